@@ -22,7 +22,7 @@ foreach(part KOMMANDER_HTTP KOMMANDER_SQLITE KOMMANDER_ROCKSDB KOMMANDER_INSTALL
   endif()
 endforeach()
 
-# The cache and the build folder belong to the top project.
+# The cache and the build directory belong to the top-level project.
 if(PROJECT_IS_TOP_LEVEL)
   option(BUILD_SHARED_LIBS "Build kommander as a shared library" OFF)
   if(NOT CMAKE_BUILD_TYPE AND NOT CMAKE_CONFIGURATION_TYPES)
@@ -35,25 +35,25 @@ endif()
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
-if(CMAKE_CXX_VISIBILITY_PRESET) # the headers have no marks for exported names
+if(CMAKE_CXX_VISIBILITY_PRESET) # the headers have no export annotations
   set(CMAKE_CXX_VISIBILITY_PRESET default)
 endif()
 if(NOT DEFINED CMAKE_INSTALL_RPATH_USE_LINK_PATH)
-  set(CMAKE_INSTALL_RPATH_USE_LINK_PATH ON) # installed files find a shared CAF outside the folders of the system
+  set(CMAKE_INSTALL_RPATH_USE_LINK_PATH ON) # installed files find a shared CAF outside the system directories
 endif()
 list(PREPEND CMAKE_MODULE_PATH "${PROJECT_SOURCE_DIR}/cmake")
 
 include(cmake/speed.cmake)
-include(cmake/folder.cmake)
+include(cmake/module.cmake)
 if(NOT TARGET CAF::io OR NOT CAF_VERSION) # a parent project may have found or built its CAF already
   find_package(CAF 0.17.6 REQUIRED COMPONENTS core io OPTIONAL_COMPONENTS test)
 endif()
-# Endings of the files that exist once for each generation of CAF, and for each version of its wire protocol.
+# Suffixes of the source files that are specific to a CAF generation or a wire protocol version.
 if(CAF_VERSION VERSION_LESS 0.18)
   set(kommander_caf v0_17)
   set(kommander_basp v3)
 elseif(CAF_VERSION VERSION_LESS 1)
-  message(FATAL_ERROR "CAF is ${CAF_VERSION}, but must be 0.17.6 or 1.1. Set CAF_ROOT to one of these in a new build folder.")
+  message(FATAL_ERROR "CAF is ${CAF_VERSION}, but must be 0.17.6 or 1.1. Set CAF_ROOT to one of these in a new build directory.")
 else()
   set(kommander_caf v1)
   set(kommander_basp v8)
@@ -70,7 +70,7 @@ endif()
 set(kommander_databases "")
 if(KOMMANDER_ROCKSDB)
   find_package(RocksDB REQUIRED)
-  set(kommander_rocksdb RocksDB::rocksdb-shared) # gets the updates of the system
+  set(kommander_rocksdb RocksDB::rocksdb-shared) # picks up system updates
   if(NOT TARGET ${kommander_rocksdb})
     set(kommander_rocksdb RocksDB::rocksdb)
   endif()
@@ -86,17 +86,17 @@ if(KOMMANDER_TESTS OR KOMMANDER_EXAMPLES)
 endif()
 
 # These flags apply only to our own code. CAF binds null references on purpose, hence no `null` check. Everything is
-# compiled as position-independent code by the same flags, so that all targets share one precompiled header and the
-# static and the shared library the same objects. -O3 costs compile time and gains nothing here. GCC 12 sees overflows and
-# overlaps in the standard library's own strings that are not there, hence some warnings less. Files that are compiled together
-# may use types of their anonymous namespaces as members.
+# compiled as PIC with the same flags, so that all targets share one precompiled header, and the static and shared
+# libraries share their objects. -O3 costs compile time and gains nothing here. Some warnings are off because GCC 12
+# reports false overflows and overlaps in std::string, and because files in a unity build may use types from their
+# anonymous namespaces as members.
 add_library(kommander_flags INTERFACE)
 target_compile_options(kommander_flags INTERFACE -fPIC -fno-semantic-interposition -ffunction-sections $<$<CONFIG:Release>:-O2>
                        -Wall -Wextra -Wpedantic -Wshadow -Wnon-virtual-dtor $<$<BOOL:${KOMMANDER_WERROR}>:-Werror>)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   target_compile_options(kommander_flags INTERFACE -Wno-restrict -Wno-stringop-overflow -Wno-array-bounds
                          -Wno-maybe-uninitialized -Wno-subobject-linkage)
-  # GCC collects its garbage only above 512 MiB.
+  # Run GCC's garbage collector only above 512 MiB.
   target_compile_options(kommander_flags INTERFACE --param=ggc-min-heapsize=524288)
 elseif(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   # std::stable_sort of GCC 12's library calls a deprecated function. Generic lambdas may need a capture in only one branch.
@@ -111,7 +111,7 @@ if(KOMMANDER_SANITIZE)
   endif()
 endif()
 
-# The programs use mimalloc where it is installed: under load, glibc's allocator takes a fifth of the processor time.
+# The programs use mimalloc where it is installed: under load, glibc's allocator takes a fifth of the CPU time.
 # They avoid version 3: with 3.0.1, the leader in the suite `process_pause` kept 130 MiB instead of 30.
 add_library(kommander_allocator INTERFACE)
 if(KOMMANDER_TESTS OR KOMMANDER_EXAMPLES)
@@ -127,7 +127,7 @@ add_subdirectory(actors)
 add_subdirectory(wal)
 add_subdirectory(net)
 
-# All that is free of CAF, for the tests of cores and for the simulator.
+# Everything that is independent of CAF, for the core tests and the simulator.
 add_library(kommander_core INTERFACE)
 get_property(kommander_cores GLOBAL PROPERTY kommander_cores)
 target_link_libraries(kommander_core INTERFACE ${kommander_cores})
@@ -154,7 +154,7 @@ endfunction()
 kommander_library(kommander)
 add_library(kommander::kommander ALIAS kommander)
 
-# What tests of applications use: clusters in one process, a network without sockets, conformance cases for logs.
+# The test kit for applications: in-process clusters, a network without sockets, conformance cases for logs.
 get_property(testing_objects GLOBAL PROPERTY kommander_testing_objects)
 add_library(kommander_testing STATIC ${testing_objects})
 set_target_properties(kommander_testing PROPERTIES EXPORT_NAME testing)

@@ -1,90 +1,93 @@
-# One library for each folder, in the order in which they may include each other (see README.md). CORES are free of CAF and
-# are compiled by themselves, so that their tests and the simulator need nothing else.
-kommander_folder(common LINK spdlog::spdlog xxHash::xxhash
+# One library per directory, in dependency order (see README.md). CORES are independent of CAF and compiled separately,
+# so that their tests and the simulator need nothing else.
+kommander_module(common LINK spdlog::spdlog xxHash::xxhash
   CORES common/address.cpp common/admission.cpp common/application_report.cpp common/audit.cpp common/base64.cpp common/config.cpp common/config_text.cpp common/descriptors.cpp common/disk_space.cpp common/diagnosis.cpp
         common/encoding.cpp common/escape.cpp
-        common/entry_line.cpp common/hash.cpp common/heard_names.cpp common/log.cpp common/overload.cpp common/partition_map.cpp
+        common/entry_line.cpp common/hash.cpp common/node_name_cache.cpp common/log.cpp common/overload.cpp common/partition_map.cpp
         common/status.cpp common/types.cpp common/value_encoding.cpp)
 target_link_libraries(kommander_common_core PRIVATE nlohmann_json::nlohmann_json)
-kommander_folder(caf USES common
+kommander_module(caf USES common
   ACTORS caf/caf_compat.cpp caf/caf_${kommander_caf}.cpp caf/call.cpp caf/fields.cpp caf/messages.cpp caf/relay.cpp)
-kommander_folder(raft USES common
+kommander_module(raft USES common
   CORES raft/configuration.cpp raft/progress.cpp raft/quorum.cpp raft/raft_core.cpp
         raft/raft_core_configuration.cpp raft/raft_core_stalls.cpp raft/raft_core_election.cpp raft/raft_core_quarantine.cpp
         raft/raft_core_quiescence.cpp raft/raft_core_reads.cpp raft/raft_core_replication.cpp
         raft/raft_core_snapshots.cpp raft/raft_log.cpp raft/read_queue.cpp raft/snapshot_receiver.cpp
         raft/snapshot_sender.cpp)
-kommander_folder(replicated USES raft
+kommander_module(replicated USES raft
   CORES replicated/map_command.cpp replicated/map_state.cpp replicated/map_state_encoding.cpp
         replicated/operation_steps.cpp replicated/ownership.cpp replicated/placement_steps.cpp
-        replicated/replica_choice.cpp replicated/replicated_state.cpp replicated/restored_part.cpp replicated/roster_steps.cpp
+        replicated/replica_selector.cpp replicated/replicated_state.cpp replicated/restored_part.cpp replicated/roster_steps.cpp
         replicated/result_table.cpp replicated/session_table.cpp replicated/ticket_table.cpp)
-kommander_folder(swim USES common COLD
+kommander_module(swim USES common COLD
   CORES swim/gossip_queue.cpp swim/liveness.cpp swim/member_list.cpp swim/suspicion.cpp swim/swim_core.cpp
         swim/swim_core_probes.cpp swim/swim_message.cpp
   ACTORS swim/swim_actor.cpp)
-kommander_folder(wal_scheduler USES common
+kommander_module(wal_scheduler USES common
   CORES wal_scheduler/disk_gauge.cpp wal_scheduler/reopening_wal.cpp
   ACTORS wal_scheduler/wal_collector_actor.cpp wal_scheduler/wal_reader_actor.cpp wal_scheduler/wal_writer_actor.cpp)
-kommander_folder(peers USES replicated
+kommander_module(peers USES replicated
   CORES peers/call_table.cpp peers/node_request.cpp)
-kommander_folder(partition USES peers swim wal_scheduler
-  CORES partition/compaction_core.cpp partition/delivery_core.cpp partition/snapshot_stream.cpp
-        partition/log_tail.cpp partition/page_reader.cpp partition/replica_watch.cpp partition/snapshot_gate.cpp
-        partition/export_core.cpp
+kommander_module(partition USES peers swim wal_scheduler
+  CORES partition/compaction/compaction_core.cpp partition/apply/delivery_core.cpp partition/snapshot/snapshot_stream.cpp
+        partition/compaction/log_tail.cpp partition/read/page_reader.cpp partition/replica_monitor.cpp partition/snapshot/snapshot_limiter.cpp
+        partition/snapshot/export_core.cpp
   ACTORS partition/partition_actor.cpp partition/partition_routes.cpp partition/local_replica.cpp
-         partition/copy_service.cpp partition/group_changes.cpp partition/log_compactor.cpp partition/machine_driver.cpp
-         partition/proposal_admission.cpp partition/range_mover.cpp partition/replica_reports.cpp partition/replies.cpp
-         partition/snapshot_transfer.cpp partition/feed_service.cpp partition/reseeding.cpp)
-kommander_folder(coordinator USES partition COLD
+         partition/snapshot/copy_service.cpp partition/group_changes.cpp partition/compaction/log_compactor.cpp partition/apply/machine_driver.cpp
+         partition/write/proposal_admission.cpp partition/snapshot/range_mover.cpp partition/replica_reporter.cpp partition/write/pending_replies.cpp
+         partition/snapshot/snapshot_transfer.cpp partition/read/feed_service.cpp partition/snapshot/reseeder.cpp)
+kommander_module(coordinator USES partition COLD
   CORES coordinator/placement/balance_core.cpp coordinator/placement/balance_planner.cpp coordinator/split_merge/driver.cpp
-        coordinator/members/eviction.cpp coordinator/founding/founding_core.cpp coordinator/members/join_tracker.cpp coordinator/members/own_membership.cpp
+        coordinator/members/eviction.cpp coordinator/bootstrap/bootstrap_core.cpp coordinator/members/join_tracker.cpp coordinator/members/local_membership.cpp
         coordinator/members/roster_manager.cpp coordinator/placement/placement_core.cpp coordinator/placement/placement_planner.cpp
-        coordinator/work_watch.cpp coordinator/split_merge/growth_core.cpp coordinator/split_merge/growth_planner.cpp
-  ACTORS coordinator/coordinator_actor.cpp coordinator/founding/founding_actor.cpp coordinator/members/member_actor.cpp)
-kommander_folder(client USES common
+        coordinator/stall_monitor.cpp coordinator/split_merge/growth_core.cpp coordinator/split_merge/growth_planner.cpp
+  ACTORS coordinator/coordinator_actor.cpp coordinator/bootstrap/bootstrap_actor.cpp coordinator/members/member_actor.cpp)
+kommander_module(client USES common
   CORES client/client_core.cpp client/client_sessions.cpp client/feed_core.cpp
   ACTORS client/client_actor.cpp client/feed_actor.cpp)
-kommander_folder(peer_actors USES partition client
+kommander_module(peer_actors USES partition client
   ACTORS peers/forwarder_actor.cpp peers/node_caller_actor.cpp)
-kommander_folder(diagnosis USES replicated COLD
+kommander_module(diagnosis USES replicated COLD
   ACTORS diagnosis/cluster_view.cpp diagnosis/diagnose.cpp diagnosis/diagnosis_actor.cpp diagnosis/member_findings.cpp
          diagnosis/partition_findings.cpp diagnosis/readiness.cpp)
-kommander_folder(node USES coordinator client
+kommander_module(node USES coordinator client
   CORES node/hosted_record.cpp node/hosting_core.cpp node/leadership_core.cpp node/worker_core.cpp
-  ACTORS node/requests.cpp node/node_identity.cpp)
-kommander_folder(node_control USES node COLD
+  ACTORS node/request_router.cpp node/node_identity.cpp)
+kommander_module(node_control USES node COLD
   ACTORS node/log_guard.cpp node/node_log.cpp node/partition_settings.cpp node/raft_actor.cpp
-         node/setup.cpp node/spawn_raft.cpp node/status_feed_actor.cpp node/helpers.cpp node/replicas.cpp node/whereabouts.cpp
-         node/members.cpp node/status.cpp node/metrics_text.cpp node/status_encoding.cpp node/supervisor_actor.cpp
+         node/setup.cpp node/spawn_raft.cpp node/status_feed_actor.cpp node/helper_actors.cpp node/hosted_replicas.cpp node/leader_locator.cpp
+         node/member_links.cpp node/status.cpp node/metrics_text.cpp node/status_encoding.cpp node/supervisor_actor.cpp
          node/reporter_actor.cpp node/store_rebuild.cpp)
 target_compile_definitions(kommander_node_control PRIVATE KOMMANDER_VERSION="${PROJECT_VERSION}")
-kommander_folder(store_records USES common # also without RocksDB, to check backups
+kommander_module(store_records USES common # also without RocksDB, to check backups
   ACTORS store/records.cpp)
-kommander_folder(offline USES node COLD
-  ACTORS offline/backup_files.cpp offline/backup_folder.cpp offline/copy.cpp offline/recover.cpp offline/restore.cpp)
+kommander_module(offline USES node COLD
+  ACTORS offline/backup_files.cpp offline/backup_directory.cpp offline/copy.cpp offline/recover.cpp offline/restore.cpp)
 target_link_libraries(kommander_offline PRIVATE nlohmann_json::nlohmann_json)
-kommander_folder(cluster_for_tests USES node FOR_TESTS COLD
+kommander_module(cluster_for_tests USES node FOR_TESTS COLD
   ACTORS testing/cluster.cpp testing/machine_conformance.cpp caf/virtual_scheduler.cpp
          caf/virtual_time_${kommander_caf}.cpp)
 
 if(NOT KOMMANDER_ROCKSDB) # all that follows needs it
   return()
 endif()
-kommander_folder(store USES common LINK ${kommander_rocksdb}
-  ACTORS store/database.cpp store/deadline_actor.cpp store/deadline_watch.cpp store/empty_ranges.cpp store/exports.cpp
-         store/half.cpp
+kommander_module(store USES common LINK ${kommander_rocksdb}
+  ACTORS store/database.cpp store/deadline_actor.cpp store/deadline_scanner.cpp store/empty_ranges.cpp store/exports.cpp
+         store/slot.cpp
          store/open_partitions.cpp store/partition_store.cpp store/row_changes.cpp store/size_histogram.cpp
          store/store_actor.cpp store/store_directory.cpp store/scrub.cpp)
-kommander_folder(durable USES common
-  ACTORS durable/rows.cpp durable/rules.cpp durable/table.cpp durable/actor_rows.cpp durable/handler_turn.cpp durable/round.cpp
-         durable/host_state.cpp durable/host_actor.cpp durable/runners.cpp durable/runtime.cpp)
-kommander_folder(durable_http USES common COLD
-  ACTORS durable/http.cpp durable/json.cpp)
+kommander_module(durable USES common
+  ACTORS durable/rows.cpp durable/rules.cpp durable/table.cpp durable/actor_rows.cpp durable/handler_invoker.cpp
+         durable/actor_batch.cpp durable/requests.cpp durable/outbox.cpp durable/inbox_dedup.cpp durable/timers.cpp
+         durable/effects.cpp durable/dead_letters.cpp
+         durable/host_state.cpp durable/host_actor.cpp durable/runner_pool.cpp durable/runtime.cpp)
+kommander_module(durable_http USES common COLD
+  ACTORS durable/admin/http_routes.cpp durable/admin/json.cpp)
 target_link_libraries(kommander_durable_http PRIVATE nlohmann_json::nlohmann_json)
-kommander_folder(durable_access USES common
-  ACTORS durable/gateway_core.cpp durable/gateway_actor.cpp durable/spawn_durable.cpp)
-kommander_folder(durable_ops USES durable COLD
-  ACTORS durable/inspector_actor.cpp durable/permissions.cpp durable/questions.cpp durable/report.cpp durable/walks.cpp)
-kommander_folder(durable_kit USES common FOR_TESTS COLD
-  ACTORS durable/kit_cluster.cpp durable/kit_lone_actor.cpp)
+kommander_module(durable_access USES common
+  ACTORS durable/client/batcher_core.cpp durable/client/batcher_actor.cpp durable/spawn_durable.cpp)
+kommander_module(durable_ops USES durable COLD
+  ACTORS durable/admin/inspector_actor.cpp durable/permissions.cpp durable/admin/queries.cpp
+         durable/admin/metrics.cpp durable/admin/scans.cpp)
+kommander_module(durable_kit USES common FOR_TESTS COLD
+  ACTORS durable/testing/durable_cluster.cpp durable/testing/standalone_actor.cpp)

@@ -1,5 +1,5 @@
 # Finds CAF. CAF 1.x has a CMake package of its own; for CAF 0.17, this module looks for headers and libraries.
-# Defines the targets CAF::core, CAF::io and CAF::test, and CAF_VERSION. CAF_ROOT names the folder of an installation.
+# Defines the targets CAF::core, CAF::io and CAF::test, and CAF_VERSION. CAF_ROOT names the directory of an installation.
 #   find_package(CAF 0.17.6 REQUIRED COMPONENTS core io test)
 include(FindPackageHandleStandardArgs)
 block(PROPAGATE CAF_FOUND CAF_VERSION)

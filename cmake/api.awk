@@ -1,6 +1,6 @@
 # Prepares a header for Doxygen, so that the headers need none of its commands.
 
-# The generated tables of settings have the only description of each: | `name` | values | default | meaning |
+# Settings are described only in the generated tables: | `name` | values | default | meaning |
 function read_settings(page,    line, cell) {
   while ((getline line < page) > 0)
     if (split(line, cell, / *\| */) == 6 && sub(/^`(security\.)?/, "", cell[2]) && sub(/`$/, "", cell[2])) {
@@ -19,17 +19,17 @@ FNR == 1 {
 
 /^#pragma once/ { next } # makes up for that line
 
-# Markdown wants four blanks before code, which follows an empty line.
+# Markdown needs an empty line before a code block, and four spaces of indentation.
 /^ *\/\/\/$/ { is_code = 1 }
 !/^ *\/\/\/(   |$)/ { is_code = 0 }
 is_code { sub(/\/\/\/   /, "///     ") }
 
-# These explain themselves, and stay out: comparisons, deleted copies, destructors, and the functions that CAF and the encoding call.
+# Omit what is self-explanatory: comparisons, deleted copies, destructors, and the hooks for CAF and the encoding.
 /^ *(friend .*|auto |constexpr auto )operator(==|<=>)|= delete;|^ *(virtual )?~[a-z_]+\(|friend .*(inspect|kommander_[a-z_]+)\(/ {
   sub(/^/, "/** @private */")
 }
 
-/^[a-z_]+ answer_to\(/ { $0 = $0 " ///< Names the answer to this request. Only declared, for `answer_of`." }
+/^[a-z_]+ response_to\(/ { $0 = $0 " ///< Names the response to this request. Only declared, for `response_of`." }
 
 /^(struct|class) / { has_settings = $2 ~ /_(config|settings)$|^node_limits$/ }
 
@@ -44,7 +44,7 @@ has_settings && /^  [a-z].*;$/ && match($0, /[a-z_]+(, [a-z_]+)*( = .*|\{.*)?;$/
   }
 }
 
-# Doxygen would add a comment to a trailing one in the line above, and drop that of a class without a definition.
+# Doxygen would merge a comment with a trailing one on the line above, and drop the comment of a forward declaration.
 above ~ /\/\/\/</ && /^ *\/\/\/ / { $0 = "/* */" $0 }
 above ~ /^\/\/\/ / && /^class [a-z_]+;/ { sub(/;/, " {};") }
 

@@ -1,15 +1,15 @@
-# What `cmake --install` puts in place: the library, its headers, a file for pkg-config, and a CMake package that brings along the
-# find modules for what ships none. The package is the same for a static and a shared library: which one it was decides what the
-# package looks for (see kommanderConfig.cmake.in).
+# Install rules: the library, its headers, a pkg-config file, and a CMake package with find modules for dependencies
+# that ship none. The same package serves static and shared builds; the library type determines which dependencies it
+# looks for (see kommanderConfig.cmake.in).
 include(CMakePackageConfigHelpers)
 include(GNUInstallDirs)
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME development)
 set(kommander_package_dir "${CMAKE_INSTALL_LIBDIR}/cmake/kommander")
 
-# kommander_pkg_config(<target> <folder> <option of install>...): installs the file for pkg-config into <folder>. The file finds
-# the prefix from its own place.
-function(kommander_pkg_config target folder)
-  cmake_path(ABSOLUTE_PATH folder BASE_DIRECTORY "${CMAKE_INSTALL_PREFIX}" OUTPUT_VARIABLE place)
+# kommander_pkg_config(<target> <directory> <install option>...): installs the pkg-config file into <directory>. The
+# file derives the prefix from its own location.
+function(kommander_pkg_config target directory)
+  cmake_path(ABSOLUTE_PATH directory BASE_DIRECTORY "${CMAKE_INSTALL_PREFIX}" OUTPUT_VARIABLE place)
   cmake_path(RELATIVE_PATH CMAKE_INSTALL_PREFIX BASE_DIRECTORY "${place}" OUTPUT_VARIABLE prefix)
   cmake_path(RELATIVE_PATH CMAKE_INSTALL_FULL_LIBDIR BASE_DIRECTORY "${CMAKE_INSTALL_PREFIX}" OUTPUT_VARIABLE libdir)
   cmake_path(RELATIVE_PATH CMAKE_INSTALL_FULL_INCLUDEDIR BASE_DIRECTORY "${CMAKE_INSTALL_PREFIX}" OUTPUT_VARIABLE includedir)
@@ -17,7 +17,7 @@ function(kommander_pkg_config target folder)
   set(libs "")
   set(requires spdlog libxxhash) # for the test kit, which is always static
   get_target_property(caf_is_installed CAF::core IMPORTED)
-  if(caf_is_installed) # CAF has no file for pkg-config
+  if(caf_is_installed) # CAF has no pkg-config file
     get_target_property(caf_headers CAF::core INTERFACE_INCLUDE_DIRECTORIES)
     get_target_property(caf_library CAF::core LOCATION)
     cmake_path(GET caf_library PARENT_PATH caf_libraries)
@@ -46,9 +46,9 @@ function(kommander_pkg_config target folder)
   foreach(words cflags libs requires)
     list(JOIN ${words} " " ${words})
   endforeach()
-  set(file "${PROJECT_BINARY_DIR}/package/${target}/${folder}/kommander.pc")
+  set(file "${PROJECT_BINARY_DIR}/package/${target}/${directory}/kommander.pc")
   configure_file("${PROJECT_SOURCE_DIR}/cmake/kommander.pc.in" "${file}" @ONLY)
-  install(FILES "${file}" DESTINATION "${folder}" ${ARGN})
+  install(FILES "${file}" DESTINATION "${directory}" ${ARGN})
 endfunction()
 
 # kommander_install(<target> [<component>] [<testing>]): installs <target> and its package, and the library <testing> with it.
@@ -77,7 +77,7 @@ function(kommander_install target)
           ARCHIVE DESTINATION "${CMAKE_INSTALL_LIBDIR}" ${component}
           LIBRARY DESTINATION "${CMAKE_INSTALL_LIBDIR}" ${component}
           INCLUDES DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}")
-  if(NOT component) # the Debian package has this file in another folder
+  if(NOT component) # the Debian package has this file in another directory
     kommander_pkg_config(${target} "${CMAKE_INSTALL_LIBDIR}/pkgconfig" COMPONENT pkg-config)
   else()
     kommander_pkg_config(${target} "${CMAKE_INSTALL_LIBDIR}/pkgconfig" ${component})

@@ -1,13 +1,13 @@
-# Debian packages, made by `cpack -G DEB` in the build folder after a complete build:
+# Debian packages, made by `cpack -G DEB` in the build directory after a complete build:
 #   libkommander-dev   the static library, its headers and the CMake package
-#   kommander-server   the server with its service for systemd, and /etc/kommander/server.conf
+#   kommander-server   the server with its systemd service, and /etc/kommander/server.conf
 #   kommanderctl       the command line tool
 # A plain `cmake --install` installs the same files below its prefix, but neither the service nor a file in /etc.
 if(NOT PROJECT_IS_TOP_LEVEL OR NOT TARGET kommander-server)
   return()
 endif()
 
-# The manual pages and the completion are made from the programs themselves.
+# The man pages and the shell completion are generated from the programs themselves.
 set(documents "${PROJECT_BINARY_DIR}/documents")
 set(manual sh "${PROJECT_SOURCE_DIR}/cmake/packages/manual.sh")
 add_custom_command(
@@ -39,7 +39,7 @@ install(FILES examples/server/server.conf DESTINATION /etc/kommander ${server} E
 kommander_pkg_config(kommander "lib/${CMAKE_LIBRARY_ARCHITECTURE}/pkgconfig" EXCLUDE_FROM_ALL) # as Debian demands
 install(DIRECTORY "${documents}/handbook/" DESTINATION "${doc}/kommander-server" ${server})
 
-# Returns the terms of a file with the MIT licence, indented as a field of Debian's format, and the line of its holder.
+# Extracts the terms of an MIT licence file, indented as a Debian control field, and its copyright line.
 function(kommander_read_licence file holder terms)
   file(READ "${PROJECT_SOURCE_DIR}/${file}" text)
   string(REGEX MATCH "Copyright \\(c\\) ([^\n]*)\n\n(.*[^\n])" found "${text}")
@@ -49,7 +49,7 @@ function(kommander_read_licence file holder terms)
   set(${terms} " ${text}" PARENT_SCOPE)
 endfunction()
 
-# Each package has the console, and so its chart library.
+# Every package contains the console, and therefore its chart library.
 set(KOMMANDER_MAINTAINER "Kommander for CAF authors <kommander@example.org>" CACHE STRING "Maintainer of the Debian packages")
 kommander_read_licence(net/http/console/uplot/LICENSE chart_holder licence_terms)
 kommander_read_licence(LICENSE own_holder licence_terms)
@@ -88,13 +88,13 @@ set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_NAME libkommander-dev)
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SECTION libdevel)
 set(CPACK_DEBIAN_DEVELOPMENT_DESCRIPTION "The static library, its headers, and files for CMake and pkg-config.")
-# What the CMake package looks for, and what links the static library.
+# Dependencies of the CMake package, and those needed to link the static library.
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS "libcaf-dev (>= 0.17.6), libcaf-dev (<< 0.18), \
 librocksdb-dev, libspdlog-dev, libsqlite3-dev, libssl-dev, libxxhash-dev")
 
 set(CPACK_DEBIAN_SERVER_PACKAGE_NAME kommander-server)
 set(CPACK_DEBIAN_SERVER_PACKAGE_SECTION database)
-set(CPACK_DEBIAN_SERVER_DESCRIPTION "A node from the command line, with its service for systemd.")
+set(CPACK_DEBIAN_SERVER_DESCRIPTION "A node from the command line, with its systemd service.")
 set(CPACK_DEBIAN_SERVER_PACKAGE_DEPENDS "adduser, libsystemd0")
 set(CPACK_DEBIAN_SERVER_PACKAGE_RECOMMENDS kommanderctl)
 file(WRITE "${documents}/server/conffiles" "/etc/kommander/server.conf\n")

@@ -1,23 +1,23 @@
-# Precompiled headers and levels of optimization. Both decide most of the time that a build takes.
+# Precompiled headers and optimization levels, which together dominate build time.
 #
 # kommander_compile_as(<target> <kind>)
 #   core        optimized, without CAF
 #   actor       optimized, with CAF
-#   cold        optimized for size, with CAF: code that is not on the way of an entry
+#   cold        optimized for size, with CAF: code off the write path
 #   core_test   not optimized, with what caf-test needs
 #   actor_test  not optimized, with CAF and the public headers
-# Each kind has its own precompiled header, because GCC takes the level of optimization from there.
+# Each kind has its own precompiled header, because GCC takes the optimization level from it.
 function(kommander_compile_as target kind)
   target_link_libraries(${target} PRIVATE kommander_as_${kind})
   target_precompile_headers(${target} REUSE_FROM kommander_precompiled_${kind})
 endfunction()
 
-# A precompiled header of Clang contains the path of its checkout, so ccache could share no file that uses it.
-if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+# Clang embeds the checkout path in a precompiled header, so ccache could not share any file that uses one.
+if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND NOT DEFINED CMAKE_DISABLE_PRECOMPILE_HEADERS)
   set(CMAKE_DISABLE_PRECOMPILE_HEADERS ON)
 endif()
 
-# Headers stand in angle brackets: otherwise they bring an absolute path in, and ccache finds nothing in another checkout.
+# Use angle brackets: otherwise headers bring in an absolute path, and ccache misses in every other checkout.
 set(headers_core <algorithm> <chrono> <deque> <filesystem> <functional> <map> <memory> <mutex> <optional> <set> <span>
     <sstream> <string> <unordered_map> <variant> <vector>)
 set(headers_actor ${headers_core} <fstream> <future> <random> <caf/all.hpp> <caf/io/all.hpp>)
@@ -42,7 +42,7 @@ endforeach()
 add_library(kommander_small INTERFACE)
 target_compile_options(kommander_small INTERFACE $<$<CONFIG:Release>:-Os>)
 target_link_libraries(kommander_as_cold INTERFACE kommander_small)
-# The hardening of `dpkg-buildflags`. All optimized code of a release has it, so the tests run what the packages contain.
+# The hardening flags of `dpkg-buildflags`. All optimized release code uses them, so tests run what the packages ship.
 if(NOT KOMMANDER_SANITIZE)
   set(hardening -fstack-protector-strong -Wdate-time -Wformat-security)
   if(NOT CMAKE_CXX_FLAGS MATCHES _FORTIFY_SOURCE)

@@ -1,10 +1,10 @@
 # What examples/run.sh and tests/run.sh share: the Debian packages, configuring and building. To be sourced by a POSIX
 # shell with `root` set to the top of the checkout.
 
-# All that the library, the tests and the examples need, on top of a minimal Debian 12.
+# Everything that the library, the tests and the examples need on top of a minimal Debian 12.
 packages="g++ cmake ninja-build make pkgconf libcaf-dev librocksdb-dev libsqlite3-dev libspdlog-dev libxxhash-dev libssl-dev openssl libboost-dev libcli11-dev libcpp-httplib-dev nlohmann-json3-dev libmimalloc-dev libnghttp2-dev clang-format doxygen iproute2 e2fsprogs ccache mold libsystemd0 dpkg-dev lintian file xz-utils adduser curl jq"
 
-# Only the builds with sanitizers and the fuzzers need these. llvm-19 puts the names of functions into their reports.
+# Only sanitizer builds and the fuzzers need these. llvm-19 symbolizes their reports.
 clang_packages="clang-19 libclang-rt-19-dev llvm-19"
 
 say() {
@@ -20,7 +20,7 @@ is_installed() {
   [ "$(dpkg-query -W -f '${db:Status-Status}' "$1" 2>/dev/null)" = installed ]
 }
 
-# Installs what is missing, and runs nothing if nothing is.
+# Installs missing packages, if there are any.
 install_packages() {
   if ! command -v dpkg-query >/dev/null 2>&1; then
     say "This is not a Debian: whatever stands for these packages must be there: $packages"
@@ -48,14 +48,14 @@ has_caf1() {
   [ -n "${CAF_ROOT:-}" ] && grep -qs '^#define CAF_VERSION_MAJOR 1$' "$CAF_ROOT/include/caf/detail/build_config.hpp"
 }
 
-# configure <preset>: makes build/<preset> with the CAF of the system, quietly unless it fails. <preset>-caf1 takes the CAF in
-# CAF_ROOT.
+# configure <preset>: configures build/<preset> with the system CAF, quietly unless it fails. <preset>-caf1 uses the CAF
+# in CAF_ROOT.
 configure() {
   mkdir -p "$root/build/$1"
   log="$root/build/$1/configure.log"
   say "Configuring build/$1"
   case $1 in
-    *-caf1) has_caf1 || die "CAF_ROOT is \"${CAF_ROOT:-}\", but must be the folder with include/ and lib/ of CAF 1.x." ;;
+    *-caf1) has_caf1 || die "CAF_ROOT is \"${CAF_ROOT:-}\", but must be the directory with include/ and lib/ of CAF 1.x." ;;
     *) ! has_caf1 || unset CAF_ROOT ;;
   esac
   if ! (cd "$root" && cmake --preset "${1%-caf1}" -B "build/$1") >"$log" 2>&1; then
@@ -66,8 +66,8 @@ configure() {
   ! grep -q 'require your cache to be deleted' "$log" || configure "$1"
 }
 
-# build <preset> <target>...: with Ninja's own progress. One job for each processor: Ninja's additional job makes the
-# compilers take each other's caches.
+# build <preset> <target>...: shows Ninja's progress. Runs one job per CPU, because with Ninja's extra job the compilers
+# evict each other's caches.
 build() {
   preset=$1
   shift

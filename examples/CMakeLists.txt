@@ -14,14 +14,14 @@ function(kommander_example name)
 endfunction()
 
 kommander_example(kommanderctl ctl/main.cpp ctl/options.cpp ctl/declarations.cpp ctl/help.cpp
-                  ctl/configuration.cpp ctl/session.cpp ctl/survey.cpp
-                  ctl/health.cpp ctl/output.cpp ctl/look.cpp ctl/top.cpp ctl/nodes.cpp ctl/change.cpp ctl/log.cpp
-                  ctl/recover.cpp ctl/backup.cpp ctl/web.cpp ctl/streams.cpp ctl/store.cpp ctl/lock.cpp ctl/guard.cpp
-                  ctl/authority.cpp ctl/cluster_folder.cpp ctl/init.cpp ctl/credentials.cpp
+                  ctl/configuration.cpp ctl/session.cpp ctl/cluster_snapshot.cpp
+                  ctl/health.cpp ctl/output.cpp ctl/status.cpp ctl/top.cpp ctl/members.cpp ctl/partitions.cpp ctl/log.cpp
+                  ctl/recover.cpp ctl/backup.cpp ctl/http_client.cpp ctl/streams.cpp ctl/store.cpp ctl/lock.cpp ctl/command_guard.cpp
+                  ctl/certificate_authority.cpp ctl/cluster_directory.cpp ctl/init.cpp ctl/credentials.cpp
                   ctl/actors.cpp COLD
                   LINK kommander_kv CLI11::CLI11 CppHttplib::CppHttplib OpenSSL::Crypto nlohmann_json::nlohmann_json spdlog::spdlog)
 
-# The chapters of the guide. A reader builds them in a project of its own, so only their tests ask for them here.
+# The guide's chapters. Readers build them in their own project, so here they are only built for their tests.
 add_custom_target(guide)
 foreach(chapter 1_one_node 2_three_nodes 3_durable_actors 4_timers_and_messages 5_testing 6_state_machine 7_partitions
         8_second_release 9_production)

@@ -82,7 +82,7 @@ next_port() {
   done
 }
 
-# choose_ports <prefix>: makes a folder with the ports of each node, and sets `cluster` and `clients`.
+# choose_ports <prefix>: makes a directory with the ports of each node, and sets `cluster` and `clients`.
 choose_ports() {
   cluster=
   clients=

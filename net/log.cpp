@@ -13,11 +13,11 @@ std::shared_ptr<spdlog::logger> network_log() {
 std::int64_t log_limiter::admit() {
   auto now = std::chrono::steady_clock::now();
   if (now < next_) {
-    ++held_back_;
+    ++suppressed_;
     return -1;
   }
   next_ = now + std::chrono::seconds{5};
-  return std::exchange(held_back_, 0);
+  return std::exchange(suppressed_, 0);
 }
 
 } // namespace kommander::net

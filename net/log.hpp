@@ -1,19 +1,19 @@
-/// Logger of the network.
+/// The network logger.
 #pragma once
 
 #include <chrono>
 #include <cstdint>
 
-#include "actors/common/heard_names.hpp"
 #include "actors/common/log.hpp"
+#include "actors/common/node_name_cache.hpp"
 #include "kommander/types.hpp"
 
 namespace kommander::net {
 
-/// Returns the logger `kommander.net`. Store it for frequent lines, because the look-up takes a lock.
+/// Returns the logger `kommander.net`. The lookup takes a lock, so cache the result on hot paths.
 std::shared_ptr<spdlog::logger> network_log();
 
-/// Admits one log line in five seconds.
+/// Admits one log line every five seconds.
 class log_limiter {
 public:
   /// Returns the number of lines suppressed since the last admitted one, or -1 if this line must be suppressed, too.
@@ -21,7 +21,7 @@ public:
 
 private:
   std::chrono::steady_clock::time_point next_{};
-  std::int64_t held_back_ = 0;
+  std::int64_t suppressed_ = 0;
 };
 
 } // namespace kommander::net

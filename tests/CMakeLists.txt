@@ -1,10 +1,10 @@
-# Every folder here that has a CMakeLists.txt is a group of suites; see tests/writing.md.
+# Every directory here that has a CMakeLists.txt is a group of suites; see tests/writing.md.
 if(NOT CAF_test_FOUND)
   message(FATAL_ERROR "The tests need CAF's own test headers (caf/test/unit_test.hpp), which Debian's libcaf-dev has. "
                       "Install them, or configure with -DKOMMANDER_TESTS=OFF.")
 endif()
 
-# Of each template and inline function, the linker takes the first copy. That of a suite is not optimized, and would make
+# The linker takes the first copy of each template and inline function. A suite's copy is not optimized and would make
 # the library much slower. mold accepts the libraries first.
 set(kommander_usual_link "${CMAKE_CXX_LINK_EXECUTABLE}")
 if(KOMMANDER_MOLD)
@@ -74,7 +74,7 @@ endfunction()
 # LINK decides how run.sh treats the suites:
 #   core       links the cores, not the actors: runs under sanitizers in every CI run
 #   real_time  links the actors or the process harness, or says REAL_TIME: gets the processors first.
-#              A folder of suites in virtual time sets `kommander_virtual_time`; there, only REAL_TIME counts
+#              A directory of suites in virtual time sets `kommander_virtual_time`; there, only REAL_TIME counts
 #   shared     the rest
 function(kommander_tests name)
   cmake_parse_arguments(PARSE_ARGV 1 tests "READS_CHECKOUT;REAL_TIME;OPTIMIZED;SINGLE_FILES" "TIMEOUT" "SOURCES;LINK")
@@ -102,7 +102,7 @@ function(kommander_tests name)
       message(FATAL_ERROR "${file} must name its suite in one line: #define CAF_SUITE name")
     endif()
     list(APPEND suites ${CMAKE_MATCH_1})
-    cmake_path(ABSOLUTE_PATH file NORMALIZE OUTPUT_VARIABLE normal_path) # Ninja refuses two spellings of one file
+    cmake_path(ABSOLUTE_PATH file NORMALIZE OUTPUT_VARIABLE normal_path) # Ninja rejects two spellings of one file
     set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${normal_path}")
     file(STRINGS "${file}" global_parts REGEX "^(#if|extern \"C\"|KOMMANDER_LOCAL_MESSAGE)")
     if(NOT global_parts)
@@ -162,11 +162,11 @@ function(kommander_skip name reason)
   set_property(GLOBAL APPEND PROPERTY kommander_suites "${name} shared 1 kommander_test_main")
 endfunction()
 
-file(GLOB_RECURSE suite_folders CONFIGURE_DEPENDS CMakeLists.txt)
-list(REMOVE_ITEM suite_folders "${CMAKE_CURRENT_LIST_FILE}")
-foreach(suite_file IN LISTS suite_folders)
-  get_filename_component(suite_folder "${suite_file}" DIRECTORY)
-  add_subdirectory("${suite_folder}")
+file(GLOB_RECURSE suite_directories CONFIGURE_DEPENDS CMakeLists.txt)
+list(REMOVE_ITEM suite_directories "${CMAKE_CURRENT_LIST_FILE}")
+foreach(suite_file IN LISTS suite_directories)
+  get_filename_component(suite_directory "${suite_file}" DIRECTORY)
+  add_subdirectory("${suite_directory}")
 endforeach()
 
 # For run.sh: each suite with its kind, its timeout and its program.

@@ -18,21 +18,21 @@ namespace kommander {
 
 namespace {
 
-failure unusable(const std::string& path, const std::string& why) {
-  return {status::storage_failed, "the data directory '" + path + "' cannot be used: " + why};
+failure unusable_directory(const std::string& path, const std::string& reason) {
+  return {status::storage_failed, "the data directory '" + path + "' cannot be used: " + reason};
 }
 
-/// Also for a path that ends with a slash.
+/// Handles a trailing slash.
 std::filesystem::path parent_of(const std::string& path, std::error_code& error) {
-  auto own = std::filesystem::absolute(path, error);
-  return (own.has_filename() ? own : own.parent_path()).parent_path();
+  auto full_path = std::filesystem::absolute(path, error);
+  return (full_path.has_filename() ? full_path : full_path.parent_path()).parent_path();
 }
 
 } // namespace
 
 failure_or<done> prepare_directory(const std::string& path) {
-  auto bad = [&path](const std::string& why) { return unusable(path, why); };
-  occupy_standard_descriptors(); // otherwise a file of the log could get one of them
+  auto bad = [&path](const std::string& reason) { return unusable_directory(path, reason); };
+  occupy_standard_descriptors(); // or a log file could be assigned one of them
   if (path.empty())
     return bad("the path is empty");
   std::error_code error;
@@ -53,8 +53,8 @@ failure_or<done> prepare_directory(const std::string& path) {
   return done{};
 }
 
-std::string_view adapter_in(const std::string& path) {
-  // Files that each log has from its creation on. A log that has lost one must not look like an empty directory.
+std::string_view detect_adapter(const std::string& path) {
+  // Files that exist from a log's creation. A log that has lost one must not look like an empty directory.
   constexpr std::pair<const char*, std::string_view> logs[] = {
     {"CURRENT", "rocksdb"},  {"shard-0.sqlite", "sqlite"}, {"segment-log", "segment"},
     {"IDENTITY", "rocksdb"}, {"manifest-size", "rocksdb"}, {"shard-1.sqlite", "sqlite"}};
@@ -74,31 +74,31 @@ bool may_hold_log(const std::string& path) {
     for (const auto* pattern : {"segment-*log", "shard-*.sqlite*", "MANIFEST-*", "*.sst", "0*[0-9].log"})
       if (::fnmatch(pattern, file->path().filename().c_str(), 0) == 0)
         return true;
-  return error ? error != std::errc::no_such_file_or_directory : !adapter_in(path).empty();
+  return error ? error != std::errc::no_such_file_or_directory : !detect_adapter(path).empty();
 }
 
-failure_or<std::string> log_folder_of(const std::string& data_dir) {
+failure_or<std::string> log_directory_of(const std::string& data_dir) {
   namespace fs = std::filesystem;
   if (data_dir.empty())
-    return unusable(data_dir, "the path is empty");
-  if (!adapter_in(data_dir).empty())
-    return unusable(data_dir,
-                    "it has the files of a log or a store itself, but these belong into its folders 'log' and "
-                    "'store'. Name the directory above them, or an empty one");
+    return unusable_directory(data_dir, "the path is empty");
+  if (!detect_adapter(data_dir).empty())
+    return unusable_directory(
+      data_dir, "it has the files of a log or a store itself, but these belong into its directories 'log' and "
+                "'store'. Name the directory above them, or an empty one");
   std::error_code ignored;
-  auto folder = (fs::path{data_dir} / "log").string();
-  if (fs::is_symlink(folder, ignored) && fs::status(folder, ignored).type() == fs::file_type::not_found)
-    return unusable(data_dir, "its 'log' is a link to " + fs::read_symlink(folder, ignored).string()
-                                + ", which is missing. Mount that disk, or create that folder");
-  return folder;
+  auto directory = (fs::path{data_dir} / "log").string();
+  if (fs::is_symlink(directory, ignored) && fs::status(directory, ignored).type() == fs::file_type::not_found)
+    return unusable_directory(data_dir, "its 'log' is a link to " + fs::read_symlink(directory, ignored).string()
+                                          + ", which is missing. Mount that disk, or create that directory");
+  return directory;
 }
 
-failure_or<done> refuse_other_log(const std::string& path, std::string_view adapter) {
-  auto present = adapter_in(path);
-  if (present.empty() || present == adapter)
+failure_or<done> check_adapter(const std::string& path, std::string_view adapter) {
+  auto existing = detect_adapter(path);
+  if (existing.empty() || existing == adapter)
     return done{};
-  return unusable(path, "it holds a log of another kind; open it with " + std::string{present}
-                          + "_wal or choose another directory");
+  return unusable_directory(path, "it holds a log of another kind; open it with " + std::string{existing}
+                                    + "_wal or choose another directory");
 }
 
 failure_or<done> sync_directory(const std::string& path) {
@@ -108,10 +108,10 @@ failure_or<done> sync_directory(const std::string& path) {
     if (file < 0)
       continue; // a parent without read permission
     auto synced = ::fsync(file) == 0 || errno == EINVAL;
-    auto why = errno;
+    auto reason = errno;
     ::close(file);
     if (!synced)
-      return unusable(path, std::string{"it cannot be synced: "} + std::strerror(why));
+      return unusable_directory(path, std::string{"it cannot be synced: "} + std::strerror(reason));
   }
   return done{};
 }
@@ -120,7 +120,7 @@ std::shared_ptr<spdlog::logger> storage_logger() {
   return component_logger("wal");
 }
 
-void warn_about_missing_syncs(const std::string& path) {
+void warn_sync_disabled(const std::string& path) {
   storage_logger()->warn(
     "the log in '{}' does not sync its writes (sync_writes = false): a crash of this machine loses "
     "entries that were acknowledged. For tests only.",
@@ -131,13 +131,13 @@ failure_or<directory_lock> directory_lock::acquire(const std::string& path) {
   auto name = path + "/LOCK";
   auto file = ::open(name.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
   if (file < 0)
-    return unusable(path, std::string{"its LOCK cannot be opened: "} + std::strerror(errno));
+    return unusable_directory(path, std::string{"its LOCK cannot be opened: "} + std::strerror(errno));
   if (::flock(file, LOCK_EX | LOCK_NB) == 0)
     return directory_lock{file};
-  auto why = errno;
+  auto reason = errno;
   ::close(file);
-  return unusable(path, std::string{"it is locked, most likely by another process that runs on it ("}
-                          + std::strerror(why) + ")");
+  return unusable_directory(path, std::string{"it is locked, most likely by another process that runs on it ("}
+                                    + std::strerror(reason) + ")");
 }
 
 directory_lock::~directory_lock() {

@@ -1,4 +1,4 @@
-/// Directory of a log, and the logger for problems with it.
+/// Helpers for a log's directory, and the storage logger.
 #pragma once
 
 #include <memory>
@@ -14,26 +14,25 @@ class logger;
 
 namespace kommander {
 
-/// Creates the directory `path` with mode 0700 (owner only), and missing parents. Checks that the process can write to
-/// it.
+/// Creates `path` with mode 0700 (owner only), along with missing parents, and checks that it is writable.
 failure_or<done> prepare_directory(const std::string& path);
 
-/// Returns the name of the adapter that has written the log in `path`, as for `wal_by_name`. Empty: there is no log.
-std::string_view adapter_in(const std::string& path);
+/// Returns the `wal_by_name` name of the adapter that wrote the log in `path`, or an empty string if there is no log.
+std::string_view detect_adapter(const std::string& path);
 
-/// Returns an error if `path` has the log of another adapter. A new, empty log beside it would look like a loss.
-failure_or<done> refuse_other_log(const std::string& path, std::string_view adapter);
+/// Fails if `path` holds another adapter's log. A new, empty log beside it would look like data loss.
+failure_or<done> check_adapter(const std::string& path, std::string_view adapter);
 
 /// Makes `path` and the names of its new files durable.
 failure_or<done> sync_directory(const std::string& path);
 
-/// Returns the application's logger `kommander.wal` if it is registered, and otherwise one like its default logger.
+/// Returns the application's `kommander.wal` logger if registered, and otherwise one like its default logger.
 std::shared_ptr<spdlog::logger> storage_logger();
 
-/// Logs that the log in `path` does not sync its writes.
-void warn_about_missing_syncs(const std::string& path);
+/// Warns that the log in `path` does not sync its writes.
+void warn_sync_disabled(const std::string& path);
 
-/// Reserves a directory for one log, within this process and among processes. The lock ends with the process.
+/// Exclusive lock on a log directory, within and across processes. Released when the process exits.
 class directory_lock {
 public:
   /// Locks the file LOCK in `path` without waiting.

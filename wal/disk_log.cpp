@@ -11,11 +11,11 @@ namespace {
 using wal_record::tag;
 using wal_record::verdict;
 
-/// A read reserves memory for at most this number of entries in advance, and expects at most this size.
+/// Caps on a read's preallocation and on its size hint.
 constexpr std::uint64_t reserved_entries_max = 8192;
 constexpr std::size_t expected_bytes_max = std::size_t{64} << 20;
 
-/// Decodes the record under `key`, if there is one. Returns the description of its damage. Empty: none.
+/// Decodes the record under `key`, if any. Returns a description of its damage, or an empty string.
 template <class F>
 failure_or<std::string> load_record(record_map& records, const std::string& path, std::string_view key,
                                     const std::string& name, F decode) {
@@ -26,7 +26,7 @@ failure_or<std::string> load_record(record_map& records, const std::string& path
   return found == verdict::good ? std::string{} : damaged_record(path, name, to_string(found)).message;
 }
 
-/// Returns the stored commit hint. Unset: its record is damaged, as `damage` describes.
+/// Returns the stored commit hint. If its record is damaged, returns nothing and sets `damage`.
 failure_or<std::optional<log_index>> load_commit(record_map& records, const std::string& path, partition_id partition,
                                                  std::string& damage) {
   log_index found;
@@ -41,8 +41,8 @@ failure_or<std::optional<log_index>> load_commit(record_map& records, const std:
   return std::optional<log_index>{};
 }
 
-/// Verifies the entries after a boundary in order. A damaged or missing entry ends the log there, or at the beginning
-/// of the last proposal before it.
+/// Verifies the entries after the compaction boundary, in order. A damaged or missing entry ends the log there, or at
+/// the start of the preceding proposal.
 class entry_scan {
 public:
   entry_scan(const std::string& path, partition_id partition, recovered_partition& into)
@@ -54,8 +54,8 @@ public:
     // nop
   }
 
-  /// Takes the next record, stored under the key of entry `index`. Returns false if the log has ended.
-  bool take(log_index index, const bytes& record) {
+  /// Handles the record stored under the key of entry `index`. Returns false if the log has ended.
+  bool on_record(log_index index, const bytes& record) {
     auto expected = into_.last + 1;
     if (index != expected)
       return stop("it is missing, though later ones are there");
@@ -73,7 +73,7 @@ public:
     else if (!same_proposal(previous_, next))
       proposal_ = expected;
     if (next.kind == entry_kind::config) {
-      next.payload = next.payload.compacted(); // outlives the buffer of the read
+      next.payload = next.payload.compacted(); // outlives the read buffer
       into_.configs.push_back(next);
     }
     previous_.term = next.term;
@@ -81,7 +81,7 @@ public:
     return true;
   }
 
-  /// Ends the log after its last record. `error`: reason why the database gave no further record. Empty: none.
+  /// Ends the log after its last record. `error` is the database error that ended the scan, if any.
   void finish(log_index committed, const std::string& error) {
     if (!error.empty())
       stop(error);
@@ -90,10 +90,10 @@ public:
   }
 
 private:
-  /// Removes the whole proposal before the damage, because the damaged entry may belong to it. If a part of a proposal
-  /// remained, it could be committed without the rest.
-  bool stop(std::string_view why) {
-    into_.damage = damaged_record(path_, wal_keys::describe_entry(partition_, into_.last + 1), why).message;
+  /// Drops the whole proposal before the damage, because the damaged entry may belong to it, and a partial proposal
+  /// must never be committed.
+  bool stop(std::string_view reason) {
+    into_.damage = damaged_record(path_, wal_keys::describe_entry(partition_, into_.last + 1), reason).message;
     into_.damaged_at = proposal_;
     into_.last = proposal_ - 1;
     std::erase_if(into_.terms, [this](const term_run& run) { return run.first > into_.last; });
@@ -111,9 +111,9 @@ private:
 
 } // namespace
 
-failure damaged_record(const std::string& path, const std::string& name, std::string_view why) {
+failure damaged_record(const std::string& path, const std::string& name, std::string_view reason) {
   return {status::storage_failed,
-          "the log in '" + path + "' is damaged: the record of " + name + ": " + std::string{why}};
+          "the log in '" + path + "' is damaged: the record of " + name + ": " + std::string{reason}};
 }
 
 failure disk_log::unknown_format(const std::string& path, std::string_view version) {
@@ -127,24 +127,24 @@ failure disk_log::unknown_format(const std::string& path, std::string_view versi
 
 failure_or<done> disk_log::check_running() {
   std::lock_guard guard{mutex_};
-  if (!stopped_.empty())
-    return failure{status::storage_failed, stopped_};
+  if (!fatal_error_.empty())
+    return failure{status::storage_failed, fatal_error_};
   return done{};
 }
 
-failure disk_log::stop(failure why) {
+failure disk_log::stop(failure reason) {
   std::lock_guard guard{mutex_};
-  if (stopped_.empty())
-    stopped_ = why.message + " (an earlier write; nothing has been written since, start the node again)";
-  return why;
+  if (fatal_error_.empty())
+    fatal_error_ = reason.message + " (an earlier write; nothing has been written since, start the node again)";
+  return reason;
 }
 
 failure_or<bool> disk_log::encode_commit(std::string& record, record_map& records, const partition_write& part,
-                                         const log_tail& before, const log_tail& after) {
+                                         const log_bounds& before, const log_bounds& after) {
   record.clear();
   auto commit = part.commit;
-  auto is_another_log = part.install && !part.install->keeps_tail; // it has no hint yet
-  if (!commit && after.last < before.last && !is_another_log) {
+  auto replaces_log = part.install && !part.install->keeps_tail; // it has no hint yet
+  if (!commit && after.last < before.last && !replaces_log) {
     std::string damage;
     auto stored = load_commit(records, {}, part.partition, damage);
     if (!stored)
@@ -156,71 +156,71 @@ failure_or<bool> disk_log::encode_commit(std::string& record, record_map& record
   }
   if (!commit)
     return false;
-  // Recovery takes a hint above the last entry for a loss.
+  // Recovery would mistake a hint above the last entry for data loss.
   wal_record::encode_commit(record, part.partition, std::min(commit, after.last));
   return true;
 }
 
 failure_or<done> disk_log::compact(partition_id partition, log_position boundary) {
   return guarded([&]() -> failure_or<done> {
-    auto tail = tail_of(partition);
-    if (!tail)
-      return tail.error();
-    if (boundary.index <= tail->boundary)
+    auto bounds = bounds_of(partition);
+    if (!bounds)
+      return bounds.error();
+    if (boundary.index <= bounds->boundary)
       return done{};
-    auto term_there = [&]() -> failure_or<raft_term> {
+    auto read_term = [&]() -> failure_or<raft_term> {
       auto found = read(partition, boundary.index, boundary.index, 0);
       return found ? failure_or<raft_term>{found->front().term} : found.error();
     };
-    if (auto checked = check_boundary(partition, boundary, *tail, term_there); !checked)
+    if (auto checked = check_boundary(partition, boundary, *bounds, read_term); !checked)
       return checked;
-    if (auto stored = store_boundary(partition, boundary, boundary.index == tail->last); !stored)
+    if (auto stored = store_boundary(partition, boundary, boundary.index == bounds->last); !stored)
       return stored;
-    remember(partition, {boundary.index, tail->last, boundary.term});
+    cache_bounds(partition, {boundary.index, bounds->last, boundary.term});
     return done{};
   });
 }
 
-// -- tails --------------------------------------------------------------------------------------------------------
+// -- bounds -------------------------------------------------------------------------------------------------------
 
-failure_or<log_tail*> disk_log::tail_in(tail_map& tails, partition_id partition) {
-  auto known = tails.find(partition);
-  if (known == tails.end()) {
-    auto tail = tail_of(partition);
-    if (!tail)
-      return tail.error();
-    known = tails.try_emplace(partition, *tail).first;
+failure_or<log_bounds*> disk_log::bounds_in(bounds_map& staged_bounds, partition_id partition) {
+  auto known = staged_bounds.find(partition);
+  if (known == staged_bounds.end()) {
+    auto bounds = bounds_of(partition);
+    if (!bounds)
+      return bounds.error();
+    known = staged_bounds.try_emplace(partition, *bounds).first;
   }
   return &known->second;
 }
 
-failure_or<log_tail> disk_log::tail_of(partition_id partition) {
+failure_or<log_bounds> disk_log::bounds_of(partition_id partition) {
   {
     std::lock_guard guard{mutex_};
-    if (auto known = tails_.find(partition); known != tails_.end())
+    if (auto known = bounds_.find(partition); known != bounds_.end())
       return known->second;
   }
   auto from = access_to(partition);
-  auto tail = load_tail(*from.records, partition);
-  if (!tail)
-    return tail;
+  auto bounds = load_bounds(*from.records, partition);
+  if (!bounds)
+    return bounds;
   std::lock_guard guard{mutex_};
-  return tails_.try_emplace(partition, *tail).first->second; // keeps a newer tail of a concurrent write
+  return bounds_.try_emplace(partition, *bounds).first->second; // a concurrent write's newer bounds win
 }
 
-void disk_log::remember(partition_id partition, log_tail tail) {
+void disk_log::cache_bounds(partition_id partition, log_bounds bounds) {
   std::lock_guard guard{mutex_};
-  tails_[partition] = tail;
+  bounds_[partition] = bounds;
 }
 
-failure_or<log_tail> disk_log::load_tail(record_map& records, partition_id partition) {
+failure_or<log_bounds> disk_log::load_bounds(record_map& records, partition_id partition) {
   auto boundary = load_boundary(records, partition);
   if (!boundary)
     return boundary.error();
   auto found = records.last(wal_keys::entries_from(partition, boundary->index + 1));
   if (!found)
     return found.error();
-  return log_tail{boundary->index, *found ? wal_keys::index_of((*found)->first) : boundary->index, boundary->term};
+  return log_bounds{boundary->index, *found ? wal_keys::index_of((*found)->first) : boundary->index, boundary->term};
 }
 
 failure_or<log_position> disk_log::load_boundary(record_map& records, partition_id partition) {
@@ -269,13 +269,14 @@ failure_or<recovered_partition> disk_log::recover_from(record_map& records, part
     found.state.incomplete = true;
   if (auto loaded = load_config(records, partition, found); !loaded)
     return loaded.error();
-  auto kept_damage = load_record(
-    records, path_, wal_keys::key{tag::kept, partition}.view(), "the kept state of partition " + to_string(partition),
-    [&](const bytes& record) { return wal_record::decode(record, partition, found.kept.emplace()); });
-  if (!kept_damage)
-    return kept_damage.error();
-  if (!kept_damage->empty())
-    return failure{status::storage_failed, *kept_damage};
+  auto state_record_damage =
+    load_record(records, path_, wal_keys::key{tag::kept, partition}.view(),
+                "the replica state of partition " + to_string(partition),
+                [&](const bytes& record) { return wal_record::decode(record, partition, found.kept.emplace()); });
+  if (!state_record_damage)
+    return state_record_damage.error();
+  if (!state_record_damage->empty())
+    return failure{status::storage_failed, *state_record_damage};
   auto committed = commit->value_or(found.boundary.index);
   scan_entries(records, partition, committed, found);
   found.commit = std::clamp(committed, found.boundary.index, found.last);
@@ -301,11 +302,11 @@ void disk_log::scan_entries(record_map& records, partition_id partition, log_ind
                             recovered_partition& into) {
   entry_scan scan{path_, partition, into};
   auto is_intact = true;
-  auto take = [&](std::string_view key, const bytes& record) {
-    is_intact = scan.take(wal_keys::index_of(key), record);
+  auto visit = [&](std::string_view key, const bytes& record) {
+    is_intact = scan.on_record(wal_keys::index_of(key), record);
     return is_intact;
   };
-  auto scanned = records.scan(wal_keys::entries_from(partition, into.last + 1), take, record_map::all_records);
+  auto scanned = records.scan(wal_keys::entries_from(partition, into.last + 1), visit, record_map::all_records);
   if (is_intact)
     scan.finish(committed, scanned ? std::string{} : scanned.error().message);
 }
@@ -322,7 +323,7 @@ failure_or<std::vector<entry>> disk_log::read(partition_id partition, log_index 
     auto expected = first;
     auto is_full = false;
     auto found = verdict::good;
-    auto take = [&](std::string_view key, const bytes& record) {
+    auto visit = [&](std::string_view key, const bytes& record) {
       if (wal_keys::index_of(key) != expected)
         return false;
       entry next;
@@ -341,7 +342,7 @@ failure_or<std::vector<entry>> disk_log::read(partition_id partition, log_index 
     };
     auto from = access_to(partition);
     auto scanned =
-      from.records->scan({wal_keys::of_entry(partition, first), wal_keys::of_entry(partition, last).successor()}, take,
+      from.records->scan({wal_keys::of_entry(partition, first), wal_keys::of_entry(partition, last).successor()}, visit,
                          std::min(bytes_max, expected_bytes_max));
     auto name = wal_keys::describe_entry(partition, expected);
     if (!scanned)

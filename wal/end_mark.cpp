@@ -19,12 +19,12 @@ namespace kommander {
 
 namespace {
 
-/// Content of the file. It lies in one sector, so a crash leaves the old or the new one.
+/// The file content. It fits in one sector, so a crash cannot tear it.
 struct stored_mark {
   std::uint64_t checksum = 0;
   std::uint64_t written = 0;
-  std::uint64_t values = 0;
-  std::uint64_t has_values = 0;
+  std::uint64_t metadata_written = 0;
+  std::uint64_t may_include_metadata = 0;
   std::array<char, 224> evidence{};
 
   [[nodiscard]] std::uint64_t digest() const noexcept {
@@ -44,11 +44,11 @@ failure mark_failure(const std::string& directory, const char* action) {
 end_mark::~end_mark() {
   if (file_ < 0)
     return;
-  ::fdatasync(file_); // after a failure, the mark only lags
+  ::fdatasync(file_); // if this fails, the mark merely lags
   ::close(file_);
 }
 
-failure_or<done> end_mark::open(const std::string& directory, const found_log& log) {
+failure_or<done> end_mark::open(const std::string& directory, const opened_log& log) {
   std::lock_guard guard{mutex_};
   directory_ = directory;
   if (file_ < 0)
@@ -61,9 +61,9 @@ failure_or<done> end_mark::open(const std::string& directory, const found_log& l
     evidence =
       "it ends with write " + std::to_string(log.written) + ", but write " + std::to_string(written_) + " was durable";
   if (!evidence.empty())
-    loss_ = {evidence, loss_.has_values || !is_valid || !log.is_ordered || log.written < values_};
+    loss_ = {evidence, loss_.may_include_metadata || !is_valid || !log.is_ordered || log.written < metadata_written_};
   written_ = log.written;
-  values_ = is_valid ? std::min(values_, written_) : written_;
+  metadata_written_ = is_valid ? std::min(metadata_written_, written_) : written_;
   if (is_valid)
     return evidence.empty() ? done{} : store(true);
   if (!log.is_new)
@@ -73,46 +73,46 @@ failure_or<done> end_mark::open(const std::string& directory, const found_log& l
   return stored ? sync_directory(directory_) : stored;
 }
 
-failure_or<done> end_mark::advance(std::uint64_t written, bool is_value) {
+failure_or<done> end_mark::advance(std::uint64_t written, bool is_metadata) {
   std::lock_guard guard{mutex_};
-  // The open files of a deleted folder still take writes, but no restart would find them.
-  if (struct statx about{}; ::statx(file_, "", AT_EMPTY_PATH, STATX_NLINK, &about) == 0
-                            && (about.stx_mask & STATX_NLINK) != 0 && about.stx_nlink == 0)
+  // Open files in a deleted directory still accept writes, but a restart would not find them.
+  if (struct statx info{}; ::statx(file_, "", AT_EMPTY_PATH, STATX_NLINK, &info) == 0
+                           && (info.stx_mask & STATX_NLINK) != 0 && info.stx_nlink == 0)
     return failure{status::storage_failed,
                    "the files in '" + directory_
-                     + "' were deleted while the node ran: stop it, and start it with empty folders"};
+                     + "' were deleted while the node ran: stop it, and start it with empty directories"};
   written_ = std::max(written_, written);
-  if (is_value)
-    values_ = written_;
-  auto stored = store(is_value);
-  return is_value ? stored : done{};
+  if (is_metadata)
+    metadata_written_ = written_;
+  auto stored = store(is_metadata);
+  return is_metadata ? stored : done{};
 }
 
-lost_end end_mark::loss() const {
+tail_loss end_mark::loss() const {
   std::lock_guard guard{mutex_};
   if (loss_.evidence.empty())
     return {};
-  return {"the log in '" + directory_ + "' has lost its end: " + loss_.evidence, loss_.has_values};
+  return {"the log in '" + directory_ + "' has lost its end: " + loss_.evidence, loss_.may_include_metadata};
 }
 
-failure_or<done> end_mark::forget_loss() {
+failure_or<done> end_mark::clear_loss() {
   std::lock_guard guard{mutex_};
   loss_ = {};
   return store(true);
 }
 
-log_place end_mark::place() const {
+log_fingerprint end_mark::fingerprint() const {
   std::lock_guard guard{mutex_};
-  struct statx about {};
-  if (::statx(file_, "", AT_EMPTY_PATH, STATX_INO | STATX_BTIME, &about) != 0)
+  struct statx info {};
+  if (::statx(file_, "", AT_EMPTY_PATH, STATX_INO | STATX_BTIME, &info) != 0)
     return {};
-  log_place found;
-  if ((about.stx_mask & STATX_BTIME) != 0)
-    found.birth = static_cast<std::uint64_t>(about.stx_btime.tv_sec) * 1'000'000'000 + about.stx_btime.tv_nsec;
+  log_fingerprint found;
+  if ((info.stx_mask & STATX_BTIME) != 0)
+    found.created = static_cast<std::uint64_t>(info.stx_btime.tv_sec) * 1'000'000'000 + info.stx_btime.tv_nsec;
   std::ifstream boot{"/proc/sys/kernel/random/boot_id"};
   if (std::string text; std::getline(boot, text)) {
-    text += " " + std::to_string(about.stx_dev_major) + ":" + std::to_string(about.stx_dev_minor) + " "
-            + std::to_string(about.stx_ino);
+    text += " " + std::to_string(info.stx_dev_major) + ":" + std::to_string(info.stx_dev_minor) + " "
+            + std::to_string(info.stx_ino);
     found.mount = XXH3_64bits(text.data(), text.size());
   }
   return found;
@@ -123,16 +123,16 @@ bool end_mark::load() {
   if (::pread(file_, &mark, sizeof mark, 0) != static_cast<ssize_t>(sizeof mark) || mark.checksum != mark.digest())
     return false;
   written_ = le64toh(mark.written);
-  values_ = le64toh(mark.values);
-  loss_ = {std::string(mark.evidence.begin(), std::ranges::find(mark.evidence, '\0')), mark.has_values != 0};
+  metadata_written_ = le64toh(mark.metadata_written);
+  loss_ = {std::string(mark.evidence.begin(), std::ranges::find(mark.evidence, '\0')), mark.may_include_metadata != 0};
   return true;
 }
 
 failure_or<done> end_mark::store(bool syncs) {
-  stored_mark mark{0, htole64(written_), htole64(values_), htole64(loss_.has_values ? 1 : 0)};
+  stored_mark mark{0, htole64(written_), htole64(metadata_written_), htole64(loss_.may_include_metadata ? 1 : 0)};
   loss_.evidence.copy(mark.evidence.data(), mark.evidence.size());
   mark.checksum = mark.digest();
-  errno = ENOSPC; // a short write sets none
+  errno = ENOSPC; // a short write does not set errno
   if (::pwrite(file_, &mark, sizeof mark, 0) != static_cast<ssize_t>(sizeof mark))
     return mark_failure(directory_, "written");
   if (syncs && ::fdatasync(file_) != 0)

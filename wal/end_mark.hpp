@@ -1,14 +1,14 @@
-/// File `end-mark` beside a log, with the number of its durable writes. A log with fewer writes has lost its end.
+/// The `end-mark` file counts a log's durable writes. A log with fewer writes has lost its tail.
 ///
-/// A missing end looks like the incomplete write of a crash, so the log alone cannot show it. The mark follows each write
-/// after its sync, and is never ahead of an honest disk. It has no sync of its own, except after a value of the node and when
-/// the log is closed. So it is exact after a stop or a killed process. After a power failure, it may lack the last seconds.
+/// The log alone cannot tell a lost tail from a torn write. The mark is updated after each write's sync, so it is never
+/// ahead of a disk that honours syncs. The mark itself is synced only after a metadata write and on close. It is thus
+/// exact after a shutdown or a process crash, but may lag by seconds after a power failure.
 ///
 ///   file := XXH3-64 of the rest     8 bytes; numbers are little-endian
 ///           written                 8 bytes: number of the last durable write
-///           values                  8 bytes: number of the last write with a value of the node
-///           has_values              8 bytes: 1 if the loss in `evidence` includes such a write, else 0
-///           evidence                224 bytes: text of a known loss, padded with zeros
+///           metadata_written        8 bytes: number of the last write of node metadata
+///           may_include_metadata              8 bytes: 1 if the loss in `evidence` includes such a write, else 0
+///           evidence                224 bytes: description of a known loss, padded with zeros
 #pragma once
 
 #include <cstdint>
@@ -25,11 +25,11 @@ inline constexpr const char* end_mark_file = "end-mark";
 class end_mark {
 public:
   /// State of a log that has just been opened.
-  struct found_log {
+  struct opened_log {
     bool is_new = false;
     std::uint64_t written = 0; ///< Number of its last write.
-    std::string evidence = {}; ///< Sign of a loss that the log has found itself. Empty: none.
-    bool is_ordered = true;    ///< True if a loss can only remove the writes with the highest numbers.
+    std::string evidence = {}; ///< Evidence of a loss that the log itself has found, if any.
+    bool is_ordered = true;    ///< True if a loss can only affect the most recent writes.
   };
 
   end_mark() = default;
@@ -37,15 +37,15 @@ public:
   end_mark& operator=(const end_mark&) = delete;
   ~end_mark();
 
-  /// Compares the log in `directory` with its mark, and stores a loss durably. A missing or invalid mark proves nothing.
-  failure_or<done> open(const std::string& directory, const found_log& log);
+  /// Compares the log in `directory` with its mark, and persists any loss. A missing or invalid mark proves nothing.
+  failure_or<done> open(const std::string& directory, const opened_log& log);
 
-  /// Call it after the sync of write `written`. Only the mark of a value can fail.
-  failure_or<done> advance(std::uint64_t written, bool is_value);
+  /// Call after write `written` is synced. Errors in writing the mark are reported only for metadata writes.
+  failure_or<done> advance(std::uint64_t written, bool is_metadata);
 
-  [[nodiscard]] lost_end loss() const;
-  failure_or<done> forget_loss();
-  [[nodiscard]] log_place place() const;
+  [[nodiscard]] tail_loss loss() const;
+  failure_or<done> clear_loss();
+  [[nodiscard]] log_fingerprint fingerprint() const;
 
 private:
   bool load();
@@ -55,8 +55,8 @@ private:
   std::string directory_;
   int file_ = -1;
   std::uint64_t written_ = 0;
-  std::uint64_t values_ = 0;
-  lost_end loss_;
+  std::uint64_t metadata_written_ = 0;
+  tail_loss loss_;
 };
 
 } // namespace kommander

@@ -1,4 +1,4 @@
-// Log in memory. Its store outlives the logs that are opened on it, as a disk outlives processes.
+// In-memory log. Its store outlives the logs opened on it, as a disk outlives processes.
 #include <algorithm>
 #include <atomic>
 #include <deque>
@@ -8,18 +8,18 @@
 
 #include "kommander/testing/memory_wal_faults.hpp"
 #include "kommander/wal.hpp"
-#include "wal/format/log_tail.hpp"
+#include "wal/format/log_bounds.hpp"
 
 namespace kommander {
 
 namespace {
 
-/// Injected fault after a number of successful calls.
+/// Injects a fault after a number of successful calls.
 struct fault_plan {
   std::uint64_t successes = std::numeric_limits<std::uint64_t>::max();
   std::string reason;
 
-  /// Returns the error of the next call. Unset: the call succeeds.
+  /// Returns the error for the next call, if it should fail.
   [[nodiscard]] std::optional<failure> next(const std::string& what) {
     if (reason.empty())
       return std::nullopt;
@@ -35,10 +35,10 @@ struct stored_partition {
   log_position boundary;
   log_index commit;
   std::deque<entry> entries;             ///< Contiguous, from `boundary.index + 1`.
-  std::optional<entry> compacted_config; ///< Last compacted configuration. Unset: none.
+  std::optional<entry> compacted_config; ///< Last compacted configuration, if any.
   std::optional<state_snapshot> kept;
 
-  [[nodiscard]] log_tail tail() const {
+  [[nodiscard]] log_bounds bounds() const {
     return {boundary.index, boundary.index + entries.size(), boundary.term};
   }
 
@@ -46,12 +46,12 @@ struct stored_partition {
     return entries[distance(boundary.index, index) - 1];
   }
 
-  void cut_from(log_index index) {
+  void truncate_suffix(log_index index) {
     while (!entries.empty() && entries.back().index >= index)
       entries.pop_back();
   }
 
-  void cut_up_to(log_index index) {
+  void truncate_prefix(log_index index) {
     for (; !entries.empty() && entries.front().index <= index; entries.pop_front())
       if (entries.front().kind == entry_kind::config)
         compacted_config = std::move(entries.front());
@@ -69,7 +69,7 @@ public:
   fault_plan read_faults;
   wal_space space;
 
-  [[nodiscard]] std::optional<failure> lack_of_space() const {
+  [[nodiscard]] std::optional<failure> disk_full_error() const {
     if (space.disk_bytes == 0 || space.free_bytes > 0)
       return std::nullopt;
     return failure{status::disk_full, "the log in memory has no space"};
@@ -120,7 +120,7 @@ public:
     const auto& log = stored->second;
     found.state = log.state;
     found.boundary = log.boundary;
-    found.last = log.tail().last;
+    found.last = log.bounds().last;
     if (log.compacted_config)
       found.configs.push_back(*log.compacted_config);
     for (const auto& next : log.entries) {
@@ -145,7 +145,7 @@ public:
     std::vector<entry> entries;
     std::size_t sum = 0;
     for (auto i = first; i <= last; ++i) {
-      if (i <= log.boundary.index || i > log.tail().last)
+      if (i <= log.boundary.index || i > log.bounds().last)
         return failure{status::storage_failed,
                        "the log in memory has no entry " + to_string(i) + " of partition " + to_string(partition)};
       const auto& next = log.at(i);
@@ -161,15 +161,15 @@ public:
     std::lock_guard guard{store_->mutex};
     if (auto fault = store_->write_faults.next("be written"))
       return *fault;
-    if (auto fault = store_->lack_of_space())
+    if (auto fault = store_->disk_full_error())
       return *fault;
-    std::map<partition_id, log_tail> tails;
-    for (const auto& part : writes) { // checks all parts before any change
-      auto tail = tails.try_emplace(part.partition, store_->partitions[part.partition].tail()).first;
-      auto after = tail_after(tail->second, part);
+    std::map<partition_id, log_bounds> staged_bounds;
+    for (const auto& part : writes) { // validate all parts before changing anything
+      auto bounds = staged_bounds.try_emplace(part.partition, store_->partitions[part.partition].bounds()).first;
+      auto after = bounds_after(bounds->second, part);
       if (!after)
         return after.error();
-      tail->second = *after;
+      bounds->second = *after;
     }
     for (const auto& part : writes)
       apply(part, store_->partitions[part.partition]);
@@ -179,15 +179,15 @@ public:
 
   failure_or<done> compact(partition_id partition, log_position boundary) override {
     std::lock_guard guard{store_->mutex};
-    if (auto fault = store_->lack_of_space())
+    if (auto fault = store_->disk_full_error())
       return *fault;
     auto& log = store_->partitions[partition];
     if (boundary.index <= log.boundary.index)
       return done{};
-    auto term_there = [&]() -> failure_or<raft_term> { return log.at(boundary.index).term; };
-    if (auto checked = check_boundary(partition, boundary, log.tail(), term_there); !checked)
+    auto read_term = [&]() -> failure_or<raft_term> { return log.at(boundary.index).term; };
+    if (auto checked = check_boundary(partition, boundary, log.bounds(), read_term); !checked)
       return checked;
-    log.cut_up_to(boundary.index);
+    log.truncate_prefix(boundary.index);
     log.boundary = boundary;
     log.commit = std::max(log.commit, boundary.index);
     return done{};
@@ -195,7 +195,7 @@ public:
 
   failure_or<done> drop(partition_id partition) override {
     std::lock_guard guard{store_->mutex};
-    if (auto fault = store_->lack_of_space())
+    if (auto fault = store_->disk_full_error())
       return *fault;
     store_->partitions.erase(partition);
     return done{};
@@ -209,7 +209,7 @@ public:
 
   failure_or<done> set_metadata(const std::string& key, const std::string& value) override {
     std::lock_guard guard{store_->mutex};
-    if (auto fault = store_->lack_of_space())
+    if (auto fault = store_->disk_full_error())
       return *fault;
     store_->metadata[key] = value;
     return done{};
@@ -227,7 +227,7 @@ public:
 private:
   static void apply(const snapshot_boundary& snapshot, stored_partition& into) {
     if (snapshot.keeps_tail) {
-      into.cut_up_to(snapshot.position.index);
+      into.truncate_prefix(snapshot.position.index);
     } else {
       into.entries.clear();
       into.commit = log_index{};
@@ -242,13 +242,13 @@ private:
     if (part.install)
       apply(*part.install, into);
     if (part.truncate_from)
-      into.cut_from(part.truncate_from);
+      into.truncate_suffix(part.truncate_from);
     into.entries.insert(into.entries.end(), part.entries.begin(), part.entries.end());
     if (part.state)
       into.state = *part.state;
     if (part.commit)
       into.commit = part.commit;
-    into.commit = std::min(into.commit, into.tail().last); // entries that replace removed ones are not committed
+    into.commit = std::min(into.commit, into.bounds().last); // entries that replace truncated ones are not committed
     if (part.kept)
       into.kept = part.kept;
   }

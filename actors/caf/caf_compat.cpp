@@ -15,9 +15,9 @@ void set_number(caf::actor_system_config& config, std::string_view name, std::si
 }
 
 void prepare(caf::actor_system_config& config) {
-  // Work stealing polls: it burns up to 40 % of a core for a single timer. Without a limit of throughput, an actor that
-  // always has a next message starves all others of its thread. With a low limit, each partition gets its proposals one
-  // at a time, and runs once for each of them.
+  // Work stealing polls, and burns up to 40 % of a core for a single timer. Without a throughput limit, an actor whose
+  // mailbox never empties starves the others on its thread. With a low limit, partitions get their proposals one at a
+  // time and cannot batch them.
   prepare_generation(config);
   set_number(config, "scheduler.max-threads", std::max<std::size_t>(2, std::thread::hardware_concurrency()));
   set_number(config, "scheduler.max-throughput", 300);
@@ -27,13 +27,13 @@ failure_or<done> may_block(std::string_view function, std::string_view instead) 
   if (!is_shared_thread)
     return done{};
   return invalid_argument("`" + std::string{function}
-                          + "` would block a thread of CAF that all actors share. In an actor or a handler of events, "
+                          + "` would block a CAF thread that all actors share. In an actor or an event handler, "
                           + (instead.empty() ? "" : std::string{instead} + ", or ")
                           + "leave it to an ordinary thread or to an actor spawned with caf::detached");
 }
 
-caf::error refuse_message(const caf::scheduled_actor& self, const caf::message& content) {
-  // An empty message stands for a request that a client may not send. Clients must not fill the log.
+caf::error reject_message(const caf::scheduled_actor& self, const caf::message& content) {
+  // An empty message replaces a forbidden client request. Do not log it, or clients could flood the log.
   if (!content.empty())
     component_logger("actors")->warn("{} (actor {}): unexpected message {}", self.name(), self.id(),
                                      to_string(content));
@@ -45,11 +45,11 @@ std::string status_text(std::uint8_t code, const caf::message& reason) {
   return reason.match_elements<std::string>() ? text + ": " + reason.get_as<std::string>(0) : text;
 }
 
-void pass_answer(const answer_handler& answered, message_content& content) {
+void pass_response(const response_handler& on_response, message_content& content) {
   if (content.match_elements<caf::error>())
-    answered(nullptr, content.get_as<caf::error>(0));
+    on_response(nullptr, content.get_as<caf::error>(0));
   else
-    answered(&content, {});
+    on_response(&content, {});
 }
 
 namespace {
@@ -61,7 +61,7 @@ auto& open_requests(caf::scheduled_actor& self) {
   return self.*&access::multiplexed_responses_;
 }
 
-std::string text_of(const std::exception_ptr& exception) {
+std::string message_of_exception(const std::exception_ptr& exception) {
   try {
     std::rethrow_exception(exception);
   } catch (const std::exception& e) {
@@ -73,27 +73,30 @@ std::string text_of(const std::exception_ptr& exception) {
 
 } // namespace
 
-caf::error exception_answer(const std::exception_ptr& exception) {
+caf::error exception_response(const std::exception_ptr& exception) {
   try {
     std::rethrow_exception(exception);
-  } catch (const refused& why) {
-    return exception_error(caf::make_message(std::string{why.what()}, true));
+  } catch (const rejection& error) {
+    return exception_error(caf::make_message(std::string{error.what()}, true));
   } catch (...) {
-    return exception_error(caf::make_message(text_of(exception)));
+    return exception_error(caf::make_message(message_of_exception(exception)));
   }
 }
 
-bool is_thrown_refusal(const caf::error& answer) {
-  return answer && answer.compare(exception_error({})) == 0 && answer.context().match_elements<std::string, bool>();
+bool is_thrown_rejection(const caf::error& response) {
+  return response && response.compare(exception_error({})) == 0
+         && response.context().match_elements<std::string, bool>();
 }
 
-std::optional<std::string> thrown_text(const caf::error& answer) {
-  auto is_thrown = answer && answer.compare(exception_error({})) == 0 && answer.context().match_elements<std::string>();
-  return is_thrown || is_thrown_refusal(answer) ? std::optional{answer.context().get_as<std::string>(0)} : std::nullopt;
+std::optional<std::string> exception_message(const caf::error& response) {
+  auto is_thrown =
+    response && response.compare(exception_error({})) == 0 && response.context().match_elements<std::string>();
+  return is_thrown || is_thrown_rejection(response) ? std::optional{response.context().get_as<std::string>(0)}
+                                                    : std::nullopt;
 }
 
 void log_thrown(const std::exception_ptr& exception) {
-  component_logger("actors")->error("a state machine has thrown: {}", text_of(exception));
+  component_logger("actors")->error("a state machine has thrown: {}", message_of_exception(exception));
 }
 
 bool has_ended(const caf::strong_actor_ptr& actor) {
@@ -115,9 +118,9 @@ void fail_open_requests(caf::scheduled_actor& self) {
 }
 
 void use_library_handlers(caf::scheduled_actor* self) {
-  refuse_unexpected_messages(*self);
+  reject_unexpected_messages(*self);
   self->set_down_handler([](caf::scheduled_actor* me, caf::down_msg& down) {
-    component_logger("actors")->info("{} (actor {}): a monitored actor has ended: {}", me->name(), me->id(),
+    component_logger("actors")->info("{} (actor {}): a monitored actor has terminated: {}", me->name(), me->id(),
                                      describe(me->system(), down.reason));
   });
   self->set_error_handler([](caf::scheduled_actor* me, caf::error& reason) {
@@ -125,8 +128,8 @@ void use_library_handlers(caf::scheduled_actor* self) {
                                       describe(me->system(), reason));
   });
   self->set_exception_handler([](caf::scheduled_actor* me, std::exception_ptr& exception) -> caf::error {
-    auto text = text_of(exception);
-    component_logger("actors")->critical("{} (actor {}) ends because of an exception: {}", me->name(), me->id(), text);
+    auto text = message_of_exception(exception);
+    component_logger("actors")->critical("{} (actor {}) terminated with an exception: {}", me->name(), me->id(), text);
     return caf::make_error(caf::sec::runtime_error, std::move(text));
   });
 }

@@ -1,33 +1,33 @@
-/// Functions between caf_compat.cpp and the file of CAF's generation, caf_v0_17.cpp or caf_v1.cpp.
+/// Interface between caf_compat.cpp and the version-specific caf_v0_17.cpp or caf_v1.cpp.
 #pragma once
 
 #include "kommander/detail/caf_compat.hpp"
 
 namespace kommander::cafx {
 
-/// True on the threads of CAF's scheduler and network, and while virtual time runs an actor.
+/// True on CAF's scheduler and network threads, and while the virtual scheduler runs an actor.
 inline thread_local bool is_shared_thread = false;
 
-/// Registers the library's errors, selects the scheduler with one shared queue, and lets its threads set `is_shared_thread`.
+/// Registers the library's errors, selects the work-sharing scheduler, and makes its threads set `is_shared_thread`.
 void prepare_generation(caf::actor_system_config& config);
 
-/// Makes `self` answer each message without a handler with the result of `refuse_message`.
-void refuse_unexpected_messages(caf::scheduled_actor& self);
+/// Makes `self` respond to unhandled messages with `reject_message`.
+void reject_unexpected_messages(caf::scheduled_actor& self);
 
-/// Logs a message without a handler, and returns the answer.
-caf::error refuse_message(const caf::scheduled_actor& self, const caf::message& content);
+/// Logs an unhandled message and returns the error response.
+caf::error reject_message(const caf::scheduled_actor& self, const caf::message& content);
 
-/// Returns an error with a text, and with a code that no handler returns by itself.
+/// Wraps `context` in an error whose code no handler would return on its own.
 caf::error exception_error(caf::message context);
 
-/// Returns the text of an error of the category `kommander::status`.
+/// Formats an error of the category `kommander::status`.
 std::string status_text(std::uint8_t code, const caf::message& reason);
 
-/// Makes `self` give the answer to its request `id` to `answered`. `limit` 0: no timeout.
-void await_answer(caf::scheduled_actor& self, caf::message_id id, answer_handler answered,
-                  std::chrono::milliseconds limit);
+/// Registers `on_response` for request `id` of `self`. A `limit` of 0 means no timeout.
+void await_response(caf::scheduled_actor& self, caf::message_id id, response_handler on_response,
+                    std::chrono::milliseconds limit);
 
-/// Gives an answer or an error to `answered`.
-void pass_answer(const answer_handler& answered, message_content& content);
+/// Dispatches a response or an error to `on_response`.
+void pass_response(const response_handler& on_response, message_content& content);
 
 } // namespace kommander::cafx

@@ -1,4 +1,4 @@
-// The functions of caf_compat.hpp that differ between the generations, for CAF 0.17.
+// CAF 0.17 implementation of the version-specific functions in caf_compat.hpp.
 #include <pthread.h>
 
 #include <array>
@@ -14,22 +14,22 @@ namespace {
 
 constexpr auto error_category = caf::atom("kommander");
 
-/// Accepts every answer.
-class any_answer : public caf::detail::behavior_impl {
+/// Accepts every response.
+class any_response : public caf::detail::behavior_impl {
 public:
-  explicit any_answer(answer_handler answered) : answered_{std::move(answered)} {}
+  explicit any_response(response_handler on_response) : on_response_{std::move(on_response)} {}
 
   caf::match_case::result invoke(caf::detail::invoke_result_visitor& result, message_content& content) override {
-    pass_answer(answered_, content);
+    pass_response(on_response_, content);
     result(caf::unit); // otherwise CAF calls this again, with an error
     return caf::match_case::match;
   }
 
 private:
-  answer_handler answered_;
+  response_handler on_response_;
 };
 
-/// CAF 0.17 tells the purpose of a thread only by the name that it has just given to it.
+/// In CAF 0.17, only a thread's name reveals its purpose.
 class shared_thread_marker : public caf::thread_hook {
 public:
   void init(caf::actor_system&) override {}
@@ -47,7 +47,7 @@ caf::error accept_value(const caf::config_value&) {
   return {};
 }
 
-/// The only element of a message, as a value by itself.
+/// Wraps the only element of a message as a standalone value.
 class single_copy final : public caf::type_erased_value {
 public:
   explicit single_copy(caf::message content) : content_{std::move(content)} {}
@@ -86,7 +86,7 @@ private:
 
 } // namespace
 
-// -- containers of messages -------------------------------------------------------------------------------------------
+// -- message containers ---- -------------------------------------------------------------------------------------------
 
 template <class Base>
 single_value<Base>::single_value(const value_type& type, void* value) : type_{type},
@@ -190,27 +190,27 @@ void handler_table::add(const std::type_info& type, caf::match_case* handler) no
   handlers_.emplace_back(&type, handler);
 }
 
-caf::match_case::result handler_table::invoke(caf::detail::invoke_result_visitor& answer,
+caf::match_case::result handler_table::invoke(caf::detail::invoke_result_visitor& response,
                                               caf::type_erased_tuple& content) {
-  const auto* wanted = content.size() == 1 ? content.type(0).second : nullptr;
-  if (wanted == nullptr)
+  const auto* content_type = content.size() == 1 ? content.type(0).second : nullptr;
+  if (content_type == nullptr)
     return caf::match_case::no_match;
-  auto found = std::ranges::find_if(handlers_, [=](const auto& each) { return each.first == wanted; });
-  if (found == handlers_.end()) // a shared library may have its own copy of the type's description
-    found = std::ranges::find_if(handlers_, [=](const auto& each) { return *each.first == *wanted; });
-  return found != handlers_.end() ? found->second->invoke(answer, content) : caf::match_case::no_match;
+  auto found = std::ranges::find_if(handlers_, [=](const auto& each) { return each.first == content_type; });
+  if (found == handlers_.end()) // a shared library may have its own copy of the type_info
+    found = std::ranges::find_if(handlers_, [=](const auto& each) { return *each.first == *content_type; });
+  return found != handlers_.end() ? found->second->invoke(response, content) : caf::match_case::no_match;
 }
 
-// -- the vocabulary ---------------------------------------------------------------------------------------------------
+// -- compatibility layer ----------------------------------------------------------------------------------------------
 
-void refuse_unexpected_messages(caf::scheduled_actor& self) {
+void reject_unexpected_messages(caf::scheduled_actor& self) {
   self.set_default_handler([](caf::scheduled_actor* me, caf::message_view& message) -> caf::result<caf::message> {
-    return refuse_message(*me, message.copy_content_to_message());
+    return reject_message(*me, message.copy_content_to_message());
   });
 }
 
 void clean_up_before_monitors(caf::scheduled_actor*) {
-  // CAF 0.17 has this order.
+  // CAF 0.17 already does this.
 }
 
 void enqueue(const caf::strong_actor_ptr& receiver, caf::strong_actor_ptr sender, caf::message content,
@@ -218,24 +218,24 @@ void enqueue(const caf::strong_actor_ptr& receiver, caf::strong_actor_ptr sender
   receiver->enqueue(std::move(sender), id, std::move(content), context);
 }
 
-void await_answer(caf::scheduled_actor& self, caf::message_id id, answer_handler answered,
-                  std::chrono::milliseconds limit) {
-  caf::behavior handler{caf::behavior::impl_ptr{caf::make_counted<any_answer>(std::move(answered))}};
+void await_response(caf::scheduled_actor& self, caf::message_id id, response_handler on_response,
+                    std::chrono::milliseconds limit) {
+  caf::behavior handler{caf::behavior::impl_ptr{caf::make_counted<any_response>(std::move(on_response))}};
   self.add_multiplexed_response_handler(id.response_id(), std::move(handler));
   if (limit.count() > 0)
     self.request_response_timeout(timeout(limit), id);
 }
 
-std::string describe(const caf::actor_system& system, const caf::error& why) {
-  return system.render(why);
+std::string describe(const caf::actor_system& system, const caf::error& error) {
+  return system.render(error);
 }
 
 caf::error status_error(status code, const std::string& reason) {
   return {static_cast<std::uint8_t>(code), error_category, caf::make_message(reason)};
 }
 
-bool is_status_error(const caf::error& why) noexcept {
-  return why && why.category() == error_category;
+bool is_status_error(const caf::error& error) noexcept {
+  return error && error.category() == error_category;
 }
 
 caf::error exception_error(caf::message context) {
@@ -254,8 +254,8 @@ void prepare_generation(caf::actor_system_config& config) {
 caf::config_option make_option(const std::string& group, const std::string& name, const std::string& text,
                                option& target) {
   auto store = [](void* to, const caf::config_value& value) { static_cast<option*>(to)->store(value); };
-  auto parse = [](void* to, caf::string_view given) -> caf::expected<caf::config_value> {
-    if (auto value = static_cast<option*>(to)->parse({given.begin(), given.end()}))
+  auto parse = [](void* to, caf::string_view argument) -> caf::expected<caf::config_value> {
+    if (auto value = static_cast<option*>(to)->parse({argument.begin(), argument.end()}))
       return *std::move(value);
     return caf::make_error(caf::pec::type_mismatch);
   };
@@ -269,7 +269,7 @@ caf::config_option make_help_option(const caf::config_option& original, std::str
   return {"global", "help,h?", original.description(), &flag, &preface};
 }
 
-std::vector<std::string> unread_arguments(const caf::actor_system_config& config) {
+std::vector<std::string> unparsed_arguments(const caf::actor_system_config& config) {
   return config.remainder;
 }
 

@@ -1,4 +1,4 @@
-// The functions of caf_compat.hpp that differ between the generations, for CAF 1.x.
+// CAF 1.x implementation of the version-specific functions in caf_compat.hpp.
 #include <iomanip>
 #include <iostream>
 #include <map>
@@ -19,19 +19,19 @@ namespace kommander::cafx {
 
 namespace {
 
-/// Accepts every answer.
-class any_answer : public caf::detail::behavior_impl {
+/// Accepts every response.
+class any_response : public caf::detail::behavior_impl {
 public:
-  explicit any_answer(answer_handler answered) : answered_{std::move(answered)} {}
+  explicit any_response(response_handler on_response) : on_response_{std::move(on_response)} {}
 
   bool invoke(caf::detail::invoke_result_visitor& result, message_content& content) override {
-    pass_answer(answered_, content);
+    pass_response(on_response_, content);
     result(caf::unit); // otherwise CAF calls this again, with an error
     return true;
   }
 
 private:
-  answer_handler answered_;
+  response_handler on_response_;
 };
 
 class shared_thread_marker : public caf::thread_hook {
@@ -72,14 +72,14 @@ void prepare_type_table() {
 }
 
 bool add_local_type(caf::type_id_t id, caf::detail::meta_object type) {
-  auto refuse = [](auto& f, auto*) {
+  auto reject = [](auto& f, auto*) {
     f.emplace_error(caf::sec::unsafe_type);
     return false;
   };
-  type.save_binary = refuse;
-  type.load_binary = refuse;
-  type.save = refuse;
-  type.load = refuse;
+  type.save_binary = reject;
+  type.load_binary = reject;
+  type.save = reject;
+  type.load = reject;
   prepare_type_table();
   caf::detail::set_global_meta_objects(id, caf::make_span(&type, 1));
   return true;
@@ -97,9 +97,9 @@ caf::type_id_t add_with_free_id(caf::detail::meta_object type) {
   return id;
 }
 
-void refuse_unexpected_messages(caf::scheduled_actor& self) {
+void reject_unexpected_messages(caf::scheduled_actor& self) {
   self.set_default_handler([](caf::scheduled_actor* me, caf::message& content) -> caf::skippable_result {
-    return refuse_message(*me, content);
+    return reject_message(*me, content);
   });
 }
 
@@ -111,7 +111,7 @@ void clean_up_before_monitors(caf::scheduled_actor* self) {
   };
   std::shared_ptr<caf::scheduled_actor> guard{self, on_quit};
   self->set_default_handler([guard](caf::scheduled_actor* me, caf::message& content) -> caf::skippable_result {
-    return refuse_message(*me, content);
+    return reject_message(*me, content);
   });
 }
 
@@ -120,24 +120,24 @@ void enqueue(const caf::strong_actor_ptr& receiver, caf::strong_actor_ptr sender
   receiver->enqueue(caf::make_mailbox_element(std::move(sender), id, std::move(content)), context);
 }
 
-void await_answer(caf::scheduled_actor& self, caf::message_id id, answer_handler answered,
-                  std::chrono::milliseconds limit) {
-  caf::behavior handler{caf::behavior::impl_ptr{caf::make_counted<any_answer>(std::move(answered))}};
+void await_response(caf::scheduled_actor& self, caf::message_id id, response_handler on_response,
+                    std::chrono::milliseconds limit) {
+  caf::behavior handler{caf::behavior::impl_ptr{caf::make_counted<any_response>(std::move(on_response))}};
   self.add_multiplexed_response_handler(id.response_id(), std::move(handler),
                                         limit.count() > 0 ? self.request_response_timeout(limit, id)
                                                           : caf::disposable{});
 }
 
-std::string describe(const caf::actor_system&, const caf::error& why) {
-  return is_status_error(why) ? status_text(why.code(), why.context()) : to_string(why);
+std::string describe(const caf::actor_system&, const caf::error& error) {
+  return is_status_error(error) ? status_text(error.code(), error.context()) : to_string(error);
 }
 
 caf::error status_error(status code, const std::string& reason) {
   return caf::make_error(code, reason);
 }
 
-bool is_status_error(const caf::error& why) noexcept {
-  return why && why.category() == caf::type_id_v<status>;
+bool is_status_error(const caf::error& error) noexcept {
+  return error && error.category() == caf::type_id_v<status>;
 }
 
 /// CAF 1.x has no name for this code, and does not use it.
@@ -153,18 +153,18 @@ void prepare_generation(caf::actor_system_config& config) {
 
 caf::config_option make_option(const std::string& group, const std::string& name, const std::string& text,
                                option& target) {
-  // CAF passes each value of the command line as a text.
+  // CAF passes all command-line values as strings.
   auto sync = [](void* address, caf::config_value& value) {
     auto& to = *static_cast<option*>(address);
-    const auto* given = caf::get_if<std::string>(&value);
-    auto parsed = given != nullptr ? to.parse(*given) : std::optional{value};
+    const auto* argument = caf::get_if<std::string>(&value);
+    auto parsed = argument != nullptr ? to.parse(*argument) : std::optional{value};
     if (parsed)
       value = *parsed;
     to.store(value);
     return parsed ? caf::error{} : caf::make_error(caf::pec::type_mismatch);
   };
   target.meta = {sync, nullptr, target.type};
-  // The commas switch the environment variable off. Kubernetes sets KOMMANDER_PORT for a service of this name.
+  // The commas disable the environment variable, since Kubernetes sets KOMMANDER_PORT for a service of that name.
   return {group, name + ",,", text, &target.meta, &target};
 }
 
@@ -178,37 +178,38 @@ caf::config_option make_help_option(const caf::config_option& original, std::str
   return {"global", "help,h?,", original.description(), &flag, &preface};
 }
 
-std::vector<std::string> unread_arguments(const caf::actor_system_config& config) {
+std::vector<std::string> unparsed_arguments(const caf::actor_system_config& config) {
   return {config.remainder().begin(), config.remainder().end()};
 }
 
-/// All samples become gauges with their present names: CAF's counters and histograms cannot take over a value.
+/// All samples become gauges under their existing names, because CAF's counters and histograms cannot be set.
 void publish_metrics(caf::actor_system& system, const std::string& node, const std::string& text) {
   const std::string help_mark = "# HELP ";
-  std::set<const caf::telemetry::dbl_gauge*> present;
+  std::set<const caf::telemetry::dbl_gauge*> published;
   std::istringstream lines{text};
   for (std::string line, help; std::getline(lines, line);) {
     if (line.starts_with(help_mark))
       help = line.substr(line.find(' ', help_mark.size()) + 1);
     if (line.starts_with('#'))
       continue;
-    sample found{line};
+    sample parsed{line};
     std::vector<caf::telemetry::label_view> labels{{"node", node}};
-    for (const auto& [label, value] : found.labels)
+    for (const auto& [label, value] : parsed.labels)
       labels.emplace_back(label, value);
-    auto name = found.name.substr(found.name.find('_') + 1);
+    auto name = parsed.name.substr(parsed.name.find('_') + 1);
     try {
       auto* gauge = system.metrics().gauge_instance<double>("kommander", name, labels, help);
-      gauge->value(found.value);
-      present.insert(gauge);
-    } catch (const std::runtime_error&) { // a figure of the application has had another label, which CAF keeps
+      gauge->value(parsed.value);
+      published.insert(gauge);
+    } catch (const std::runtime_error&) { // an application metric changed its label, but CAF keeps the old one
     }
   }
   // CAF cannot remove a sample, for example the lag of a follower after this node has stopped leading.
   auto reset_missing = [&]<class Value>(const auto* family, const auto* metric, const Value* value) {
     auto is_node = [&](const auto& label) { return label.name() == "node" && label.value() == node; };
     if constexpr (std::is_same_v<Value, caf::telemetry::dbl_gauge>)
-      if (family->prefix() == "kommander" && !present.contains(value) && std::ranges::any_of(metric->labels(), is_node))
+      if (family->prefix() == "kommander" && !published.contains(value)
+          && std::ranges::any_of(metric->labels(), is_node))
         const_cast<Value*>(value)->value(0);
   };
   system.metrics().collect(reset_missing);

@@ -19,41 +19,43 @@ namespace {
 
 using std::chrono::milliseconds;
 
-/// Time for an answer after the timeout of its request.
-constexpr milliseconds answer_grace{2000};
+/// Extra time for a response to arrive after its request has timed out.
+constexpr milliseconds response_grace{2000};
 
-/// For a request without a timeout: time before each probe of the scheduler, and time for the probe.
-constexpr milliseconds probe_time{10'000};
+/// Interval and timeout of the scheduler probes, for requests without a timeout.
+constexpr milliseconds probe_timeout{10'000};
 
-/// Keeps a late answer away from the variables of a caller that has left.
-struct caller_presence {
+/// Keeps a late response from touching the stack of a caller that has returned.
+struct caller_state {
   std::mutex mutex;
-  bool has_left = false;
-  bool has_answer = false;
+  bool has_returned = false;
+  bool has_response = false;
 };
 
-/// A node in another process may be paused, so its own timeouts are not enough.
+/// A remote node may be paused, so its own timeouts are not enough.
 milliseconds default_limit(const caf::strong_actor_ptr& receiver, milliseconds timeout) {
   if (receiver->node() == receiver->home_system->node())
     return {};
-  return timeout.count() > 0 ? timeout + answer_grace : std::chrono::minutes{1};
+  return timeout.count() > 0 ? timeout + response_grace : std::chrono::minutes{1};
 }
 
-bool scheduler_runs(caf::actor_system& system, milliseconds patience) {
+bool is_scheduler_responsive(caf::actor_system& system, milliseconds timeout) {
   auto ran = std::make_shared<std::promise<void>>();
   auto probe = ran->get_future();
   system.spawn([to = std::move(ran)](caf::event_based_actor*) { to->set_value(); });
-  return probe.wait_for(patience) == std::future_status::ready;
+  return probe.wait_for(timeout) == std::future_status::ready;
 }
 
-/// Waits by the clock of this thread, because CAF's timeouts need a free thread of the scheduler. Without a `limit`, the
-/// receiver ends the request itself, and some timeouts begin again with each progress. False: there is no answer in time.
-bool await_end(const std::future<failure>& end, caf::actor_system& system, milliseconds limit, milliseconds timeout) {
-  auto ends_within = [&](milliseconds time) { return end.wait_for(time) == std::future_status::ready; };
+/// Returns false on timeout. Uses this thread's clock, because CAF's timeouts need a free scheduler thread. Without a
+/// `limit`, the receiver times the request out itself, and some of its timeouts restart on progress.
+bool await_completion(const std::future<failure>& end, caf::actor_system& system, milliseconds limit,
+                      milliseconds timeout) {
+  auto completes_within = [&](milliseconds time) { return end.wait_for(time) == std::future_status::ready; };
   if (limit.count() > 0)
-    return ends_within(limit);
-  for (auto time = timeout.count() > 0 ? timeout : probe_time; !ends_within(time); time = std::max(time, answer_grace))
-    if (!scheduler_runs(system, timeout.count() > 0 ? answer_grace : probe_time))
+    return completes_within(limit);
+  for (auto time = timeout.count() > 0 ? timeout : probe_timeout; !completes_within(time);
+       time = std::max(time, response_grace))
+    if (!is_scheduler_responsive(system, timeout.count() > 0 ? response_grace : probe_timeout))
       return false;
   return true;
 }
@@ -61,12 +63,12 @@ bool await_end(const std::future<failure>& end, caf::actor_system& system, milli
 } // namespace
 
 void send_request(caf::scheduled_actor& self, const caf::strong_actor_ptr& receiver, caf::message request,
-                  cafx::answer_handler answered, std::chrono::milliseconds limit) {
-  cafx::open_request(self, receiver, std::move(request), std::move(answered), limit);
+                  cafx::response_handler on_response, std::chrono::milliseconds limit) {
+  cafx::open_request(self, receiver, std::move(request), std::move(on_response), limit);
 }
 
 failure send_and_wait(const caf::strong_actor_ptr& receiver, caf::message request, milliseconds limit,
-                      milliseconds timeout, std::function<void(cafx::message_content&)> answered) {
+                      milliseconds timeout, std::function<void(cafx::message_content&)> on_response) {
   if (auto allowed = cafx::may_block("call", "use `ask`"); !allowed)
     return allowed.error();
   auto lost = failure_of(caf::make_error(caf::sec::request_receiver_down));
@@ -74,31 +76,31 @@ failure send_and_wait(const caf::strong_actor_ptr& receiver, caf::message reques
     return lost;
   timeout = std::min(timeout, wait_time_max);
   limit = limit.count() != 0 ? std::min<milliseconds>(limit, std::chrono::years{1}) : default_limit(receiver, timeout);
-  auto caller = std::make_shared<caller_presence>();
-  auto ended = std::make_shared<std::promise<failure>>();
-  auto waiting = ended->get_future();
-  receiver->home_system->spawn([=, to = std::move(ended)](caf::event_based_actor* self) {
+  auto caller = std::make_shared<caller_state>();
+  auto promise = std::make_shared<std::promise<failure>>();
+  auto future = promise->get_future();
+  receiver->home_system->spawn([=, to = std::move(promise)](caf::event_based_actor* self) {
     cafx::use_library_handlers(self);
-    auto end = [self, to, watched = receiver->address()](failure why) {
-      self->demonitor(watched); // otherwise the receiver keeps the memory of this actor until its own end
-      to->set_value(std::move(why));
+    auto end = [self, to, watched = receiver->address()](failure error) {
+      self->demonitor(watched); // or the receiver would pin this actor's memory for its whole lifetime
+      to->set_value(std::move(error));
       self->quit();
     };
-    self->set_down_handler([end, lost](const caf::down_msg&) { end(lost); }); // CAF does not answer lost requests
-    auto take = [end, answered, caller](cafx::message_content* answer, const caf::error& why) {
-      if (std::lock_guard guard{caller->mutex}; answer != nullptr && !caller->has_left) {
-        answered(*answer);
-        caller->has_answer = true;
+    self->set_down_handler([end, lost](const caf::down_msg&) { end(lost); }); // CAF never completes lost requests
+    auto receive = [end, on_response, caller](cafx::message_content* response, const caf::error& error) {
+      if (std::lock_guard guard{caller->mutex}; response != nullptr && !caller->has_returned) {
+        on_response(*response);
+        caller->has_response = true;
       }
-      end(answer != nullptr ? failure{status::success, {}} : failure_of(why));
+      end(response != nullptr ? failure{status::success, {}} : failure_of(error));
     };
-    send_request(*self, receiver, request, take, limit);
-    self->monitor(receiver); // after the request, because a relay answers also after its end
+    send_request(*self, receiver, request, receive, limit);
+    self->monitor(receiver); // after the request, because a relay responds even once terminated
   });
-  if (!await_end(waiting, *receiver->home_system, limit, timeout)) {
+  if (!await_completion(future, *receiver->home_system, limit, timeout)) {
     std::lock_guard guard{caller->mutex};
-    caller->has_left = true;
-    if (caller->has_answer)
+    caller->has_returned = true;
+    if (caller->has_response)
       return {status::success, {}};
     if (limit.count() > 0)
       return failure_of(caf::make_error(caf::sec::request_timeout));
@@ -107,16 +109,16 @@ failure send_and_wait(const caf::strong_actor_ptr& receiver, caf::message reques
             "spawn actors that block with caf::detached"};
   }
   try {
-    return waiting.get();
-  } catch (const std::future_error&) { // the actor system ends
+    return future.get();
+  } catch (const std::future_error&) { // the actor system is shutting down
     return lost;
   }
 }
 
-event_listener spawn_listener(caf::actor_system& system, const std::type_info& wanted,
+event_listener spawn_listener(caf::actor_system& system, const std::type_info& event_type,
                               std::function<void(const void*)> handler) {
-  auto on = [&wanted, handler = std::move(handler)]<class Event>(const Event& event) {
-    if (typeid(Event) == wanted)
+  auto on = [&event_type, handler = std::move(handler)]<class Event>(const Event& event) {
+    if (typeid(Event) == event_type)
       handler(&event);
   };
   return system.spawn([on](event_listener::pointer self) -> event_listener::behavior_type {
@@ -135,8 +137,8 @@ event_listener spawn_listener(caf::actor_system& system, const std::type_info& w
 namespace kommander {
 
 call_result<done> serve_until_signal(const raft_actor& node) {
-  static std::atomic<unsigned> stop_signals{0}; // a handler of a signal may do little more than count
-  static std::atomic<bool> reloads{false};
+  static std::atomic<unsigned> stop_signals{0}; // a signal handler can safely do little more than count
+  static std::atomic<bool> reload_requested{false};
   if (auto allowed = cafx::may_block("serve_until_signal"); !allowed)
     return allowed;
   auto before = stop_signals.load();
@@ -145,16 +147,16 @@ call_result<done> serve_until_signal(const raft_actor& node) {
   action.sa_flags = static_cast<int>(SA_RESETHAND | SA_RESTART);
   for (auto number : {SIGTERM, SIGINT})
     sigaction(number, &action, nullptr);
-  // The diagnosis and the tool advise SIGHUP for new certificates. By default, this signal would end the process.
+  // The diagnosis and kommanderctl recommend SIGHUP for new certificates, which by default would kill the process.
   if (sigaction(SIGHUP, nullptr, &action) == 0 && (action.sa_handler == SIG_DFL || action.sa_handler == SIG_IGN)) {
-    action.sa_handler = [](int) { reloads = true; };
+    action.sa_handler = [](int) { reload_requested = true; };
     action.sa_flags = SA_RESTART;
     sigaction(SIGHUP, &action, nullptr);
   }
   for (; stop_signals == before; std::this_thread::sleep_for(std::chrono::milliseconds{100})) {
     if (!node || cafx::has_ended(caf::actor_cast<caf::strong_actor_ptr>(node)))
       return failure_or<done>{done{}};
-    if (reloads.exchange(false))
+    if (reload_requested.exchange(false))
       static_cast<void>(reload_certificates()); // which logs its outcome
   }
   auto stopped = call(node, stop{});
@@ -166,17 +168,17 @@ call_result<done> serve_until_signal(const raft_actor& node) {
 namespace kommander::cafx {
 
 caf::message_id open_request(caf::scheduled_actor& self, const caf::strong_actor_ptr& receiver, caf::message request,
-                             answer_handler answered, std::chrono::milliseconds limit) {
+                             response_handler on_response, std::chrono::milliseconds limit) {
   auto id = self.new_request_id(caf::message_priority::normal);
-  await_answer(self, id, std::move(answered), limit);
+  await_response(self, id, std::move(on_response), limit);
   if (receiver)
     enqueue(receiver, self.ctrl(), std::move(request), self.context(), id);
   else
-    give_up_request(self, id);
+    abandon_request(self, id);
   return id;
 }
 
-void give_up_request(caf::scheduled_actor& self, caf::message_id id) {
+void abandon_request(caf::scheduled_actor& self, caf::message_id id) {
   enqueue(self.ctrl(), nullptr, caf::make_message(caf::make_error(caf::sec::request_receiver_down)), self.context(),
           id.response_id());
 }

@@ -1,4 +1,4 @@
-/// Requests of the HTTP port for copies of a partition's state and log. Only within the process of the node.
+/// Process-local requests that the HTTP port uses to download a partition's state and log.
 #pragma once
 
 #include <cstddef>
@@ -14,61 +14,60 @@
 
 namespace kommander {
 
-/// Number of a copy, unique in the process.
+/// Identifies a copy; unique in the process.
 using copy_number = std::uint64_t;
 
-/// Requests the next part of a partition's state on this node: the bytes of a snapshot (partition/snapshot_stream.hpp).
-/// The first request fixes the state.
+/// Requests the next chunk of a snapshot stream from this node's replica. The first request pins the state.
 struct copy_state {
   partition_id partition;
   copy_number copy = 0;
-  std::uint64_t offset = 0;  ///< Bytes received before. 0 begins the copy.
-  std::size_t bytes_max = 0; ///< Maximum size of the part.
-  /// First part: the state after exactly this entry, or after the last entry of its proposal. 0: the present state.
+  std::uint64_t offset = 0;  ///< Bytes received so far; 0 starts the copy.
+  std::size_t bytes_max = 0; ///< Maximum chunk size.
+  /// In the first request, selects the state right after this entry's proposal. 0 selects the current state.
   log_index at = {};
 };
 
-/// `snapshot_required`: the state machine does not export its state. `errored`: the partition has passed the wanted entry,
-/// or the state machine has refused.
+/// `snapshot_required` means that the state machine cannot export. `errored` means that the partition is already past
+/// the requested entry, or that the state machine rejected the export.
 struct state_part {
   status code = status::errored;
-  std::string reason = {};        ///< Explanation for the user; empty on success.
+  std::string reason = {};        ///< Error message; empty on success.
   log_index index = {};           ///< Last entry in the state.
-  std::uint64_t milliseconds = 0; ///< Time of the latest entry in the state, by the clock of the log.
+  std::uint64_t milliseconds = 0; ///< Log clock time of the latest entry in the state.
   bytes data = {};
-  bool last = false;         ///< True if this is the last part.
-  std::uint64_t library = 0; ///< Digest of that part of the library's state that is equal on all replicas.
-  std::uint64_t records = 0; ///< Last part: sum of `state_chunk::digest` over the whole state.
+  bool last = false;         ///< True if this is the last chunk.
+  std::uint64_t library = 0; ///< Digest of the library state that is identical on all replicas.
+  std::uint64_t records = 0; ///< In the last chunk, the sum of `state_chunk::digest` over the whole state.
 };
 
-/// Ends a copy of the state or the log. Necessary after each copy, also after a complete one.
+/// Releases a state or log copy. Required even after a complete one.
 struct end_copy {
   partition_id partition;
   copy_number copy = 0;
 };
 
-/// Requests committed entries from `first` on. Waits for the first of them. A copy has one request at a time; a new one
-/// replaces the previous one.
+/// Requests committed entries from `first` on, waiting for the first if necessary. A new request for the same copy
+/// replaces the pending one.
 struct copy_log {
   partition_id partition;
   copy_number copy = 0;
   log_index first;
-  std::size_t bytes_max = 0; ///< Wanted size of the entries; at least one is returned.
-  bool waits = true;         ///< False: the answer is empty if there is no entry yet.
+  std::size_t bytes_max = 0; ///< Target size; at least one entry is returned.
+  bool waits = true;         ///< If false, responds with no entries instead of waiting.
 };
 
-/// `snapshot_required`: the log begins later, at `available`.
+/// `snapshot_required` means that the log starts later, at `available`.
 struct log_part {
   status code = status::errored;
-  std::string reason = {};  ///< Explanation for the user; empty on success.
+  std::string reason = {};  ///< Error message; empty on success.
   log_index available = {}; ///< First entry in the log of this node.
   std::vector<entry> entries = {};
 };
 
-/// Retains entries on behalf of a client. Unlike a hold of the application, it ends when it exceeds the client's share.
+/// Retains entries for a client. Unlike an application's hold, it is dropped when it exceeds the client's quota.
 struct retain_for_client {
   partition_id partition;
-  log_index index; ///< First entry to keep. 0: the first entry of the log.
+  log_index index; ///< First entry to keep, or 0 for the whole log.
   any_actor owner;
   consumer client;
 };
@@ -77,9 +76,9 @@ using copy_source =
   cafx::typed<state_part(copy_state), void(end_copy), log_part(copy_log), operation_result(retain_for_client)>;
 
 // For `call`.
-state_part answer_to(const copy_state&);
-log_part answer_to(const copy_log&);
-operation_result answer_to(const retain_for_client&);
+state_part response_to(const copy_state&);
+log_part response_to(const copy_log&);
+operation_result response_to(const retain_for_client&);
 
 } // namespace kommander
 

@@ -1,5 +1,4 @@
-/// Fields of the messages on the wire, in this order. A released message gets new fields only with
-/// `KOMMANDER_INSPECT_WITH`.
+/// The message fields in wire order. Extend a released message only through `KOMMANDER_INSPECT_WITH`.
 #include "kommander/messages.hpp"
 
 namespace kommander {
@@ -19,16 +18,16 @@ KOMMANDER_INSPECT(rollback_proposal, x.partition, x.ticket, x.forward, x.timeout
 KOMMANDER_INSPECT(checkpoint, x.partition, x.forward, x.timeout)
 KOMMANDER_INSPECT(query, x.partition, x.payload, x.policy, x.expected_generation, x.key, x.forward, x.timeout,
                   x.expected_term)
-KOMMANDER_INSPECT(query_result, x.code, x.answer, x.index, x.age, x.leader, x.reason, x.time, x.retry_after)
+KOMMANDER_INSPECT(query_result, x.code, x.response, x.index, x.age, x.leader, x.reason, x.time, x.retry_after)
 KOMMANDER_INSPECT(worker_request, x.partition, x.name, x.payload, x.key, x.forward, x.timeout)
-KOMMANDER_INSPECT(worker_result, x.code, x.answer, x.leader, x.reason, x.retry_after)
+KOMMANDER_INSPECT(worker_result, x.code, x.response, x.leader, x.reason, x.retry_after)
 KOMMANDER_INSPECT(worker_problem, x.partition, x.text)
 KOMMANDER_INSPECT(get_pending_tickets, x.partition)
 KOMMANDER_INSPECT(pending_ticket, x.ticket, x.index, x.entries, x.bytes, x.decide_before)
 KOMMANDER_INSPECT(pending_tickets, x.code, x.tickets, x.reason)
-KOMMANDER_INSPECT(payload_result, x.answer, x.refused)
-KOMMANDER_INSPECT(propose_result, x.code, x.ticket, x.index, x.leader, x.reason, x.first_sequence, x.answer, x.results,
-                  x.retry_after)
+KOMMANDER_INSPECT(payload_result, x.response, x.rejected)
+KOMMANDER_INSPECT(propose_result, x.code, x.ticket, x.index, x.leader, x.reason, x.first_sequence, x.response,
+                  x.results, x.retry_after)
 KOMMANDER_INSPECT(wait_for_leader, x.partition, x.stable_for, x.timeout)
 KOMMANDER_INSPECT(get_leader, x.partition)
 KOMMANDER_INSPECT(is_leader, x.partition)
@@ -94,31 +93,31 @@ KOMMANDER_INSPECT_WITH(partition_status, (x.code), x.partition, x.role, x.term, 
                        x.compaction_stalled_for, x.stalled_for, x.voters, x.former_voters, x.log_bytes, x.state_bytes,
                        x.machine_version, x.reseeding, x.basis)
 KOMMANDER_INSPECT(stalled_work, x.kind, x.operation, x.partition, x.node, x.stalled_for, x.cause)
-KOMMANDER_INSPECT(figure_column, x.name, x.help)
-KOMMANDER_INSPECT(figure_row, x.key, x.values)
-KOMMANDER_INSPECT(figure_table, x.name, x.label, x.columns, x.rows)
+KOMMANDER_INSPECT(metric_column, x.name, x.help)
+KOMMANDER_INSPECT(metric_row, x.key, x.values)
+KOMMANDER_INSPECT(metric_table, x.name, x.label, x.columns, x.rows)
 KOMMANDER_INSPECT(reported_problem, x.subject, x.text, x.remedy)
 KOMMANDER_INSPECT(application_report, x.tables, x.problems)
-KOMMANDER_INSPECT(audit_line, x.time, x.credential, x.address, x.request, x.result, x.is_refusal)
+KOMMANDER_INSPECT(audit_line, x.time, x.credential, x.address, x.request, x.result, x.is_rejection)
 KOMMANDER_INSPECT_WITH(node_status,
-                       (x.refusals, x.wal_write_milliseconds, x.store_failure, x.store_rebuilding, x.store_rebuilds,
+                       (x.rejections, x.wal_write_milliseconds, x.store_failure, x.store_rebuilding, x.store_rebuilds,
                         x.client_limits, x.wall_clock),
                        x.self, x.cluster_id, x.members, x.partitions, x.syncs, x.group_writes, x.writes,
                        x.queued_entries, x.queued_bytes, x.wal_queue_entries, x.wal_queue_bytes, x.clock, x.maintenance,
-                       x.resting, x.version, x.descriptors, x.descriptors_max, x.certificate_seconds,
+                       x.quiesced, x.version, x.descriptors, x.descriptors_max, x.certificate_seconds,
                        x.certificate_seconds_left, x.certificate_problem, x.disconnected, x.superseded, x.stalled,
                        x.disk_bytes, x.disk_free_bytes, x.disk_full, x.disk_shortage, x.log_failure, x.worker_problems,
-                       x.machine_version, x.cluster_machine_version, x.room_bytes, x.blocked_resizes, x.machine_name,
-                       x.application, x.overloaded_for, x.uptime, x.http_port, x.http_encrypted, x.disk_reserve_bytes,
-                       x.credentials_problem, x.credentials_digest, x.audit)
-KOMMANDER_INSPECT(resting_replica, x.partition, x.leader, x.log_bytes, x.state_bytes, x.machine_version, x.basis)
+                       x.machine_version, x.cluster_machine_version, x.available_bytes, x.blocked_resizes,
+                       x.machine_name, x.application, x.overloaded_for, x.uptime, x.http_port, x.http_encrypted,
+                       x.disk_reserve_bytes, x.credentials_problem, x.credentials_digest, x.audit)
+KOMMANDER_INSPECT(quiesced_replica, x.partition, x.leader, x.log_bytes, x.state_bytes, x.machine_version, x.basis)
 KOMMANDER_INSPECT(finding, x.code, x.severity, x.node, x.partitions, x.text, x.remedy)
-KOMMANDER_INSPECT(member_diagnosis, x.node, x.health, x.room_bytes)
-KOMMANDER_INSPECT(partition_diagnosis, x.partition, x.health, x.leader, x.voters, x.obstacle, x.state_bytes, x.basis,
+KOMMANDER_INSPECT(member_diagnosis, x.node, x.health, x.available_bytes)
+KOMMANDER_INSPECT(partition_diagnosis, x.partition, x.health, x.leader, x.voters, x.blocker, x.state_bytes, x.basis,
                   x.missing, x.tolerates)
 KOMMANDER_INSPECT(stop_verdict, x.safe, x.partitions, x.reason)
 KOMMANDER_INSPECT(get_diagnosis, x.without, x.departs, x.age_max)
-KOMMANDER_INSPECT(diagnosis, x.node, x.findings, x.members, x.partitions, x.obstacle, x.without)
+KOMMANDER_INSPECT(diagnosis, x.node, x.findings, x.members, x.partitions, x.blocker, x.without)
 KOMMANDER_INSPECT(log_cursor, x.stage, x.partition, x.next, x.keys, x.keyless, x.routed, x.operation, x.source,
                   x.cluster, x.era)
 KOMMANDER_INSPECT(read_applied, x.from, x.until, x.bytes_max, x.turn, x.waits)

@@ -47,15 +47,15 @@ std::string_view to_string(catch_up_state state) noexcept {
   return "invalid";
 }
 
-std::string_view to_string(compaction_obstacle obstacle) noexcept {
-  switch (obstacle) {
-    case compaction_obstacle::none: return "none";
-    case compaction_obstacle::no_durable_index: return "no_durable_index";
-    case compaction_obstacle::machine_lags: return "machine_lags";
-    case compaction_obstacle::hold: return "hold";
-    case compaction_obstacle::follower: return "follower";
-    case compaction_obstacle::snapshot: return "snapshot";
-    case compaction_obstacle::write_failed: return "write_failed";
+std::string_view to_string(compaction_blocker blocker) noexcept {
+  switch (blocker) {
+    case compaction_blocker::none: return "none";
+    case compaction_blocker::no_durable_index: return "no_durable_index";
+    case compaction_blocker::machine_lags: return "machine_lags";
+    case compaction_blocker::hold: return "hold";
+    case compaction_blocker::follower: return "follower";
+    case compaction_blocker::snapshot: return "snapshot";
+    case compaction_blocker::write_failed: return "write_failed";
   }
   return "invalid";
 }
@@ -196,34 +196,34 @@ change_membership end_maintenance(raft_id node, std::chrono::milliseconds timeou
   return result;
 }
 
-caf::error error_of(const failure& why) {
-  return cafx::status_error(why.code, why.message);
+caf::error error_of(const failure& error) {
+  return cafx::status_error(error.code, error.message);
 }
 
-failure failure_of(const caf::error& why) {
-  if (why == caf::sec::request_timeout)
-    return {status::proposal_timeout, "the node has not answered in time; the outcome is unknown"};
-  if (why == caf::sec::unexpected_message)
+failure failure_of(const caf::error& error) {
+  if (error == caf::sec::request_timeout)
+    return {status::proposal_timeout, "the node has not responded in time; the outcome is unknown"};
+  if (error == caf::sec::unexpected_message)
     return {
       status::unauthorized,
       "the node does not accept this request from another process: net/client-port.md lists the requests of clients"};
-  if (!cafx::is_status_error(why))
+  if (!cafx::is_status_error(error))
     return {status::replication_failed, "the node does not run, or has ended, or its connection is closed, for example "
                                         "after a request above the limit of its client port"};
-  const auto& reason = why.context();
-  return {static_cast<status>(why.code()),
+  const auto& reason = error.context();
+  return {static_cast<status>(error.code()),
           reason.match_elements<std::string>()
             ? reason.get_as<std::string>(0)
-            : "the request has failed on the node: " + std::string{to_string(static_cast<status>(why.code()))}};
+            : "the request has failed on the node: " + std::string{to_string(static_cast<status>(error.code()))}};
 }
 
-/// Ranks the status of an entry in a batch. The highest one stands for the batch.
-static int gravity_of(status code) noexcept {
+/// Ranks the statuses in a batch. The worst one becomes the status of the batch.
+static int severity_rank(status code) noexcept {
   if (code == status::result_lost)
     return 2;
   switch (outcome(code)) {
     case proposal_outcome::applied: return 0;
-    case proposal_outcome::refused: return 1;
+    case proposal_outcome::rejected: return 1;
     case proposal_outcome::not_applied: return 3;
     case proposal_outcome::unknown: break;
   }
@@ -232,24 +232,24 @@ static int gravity_of(status code) noexcept {
 
 failure failure_of(const propose_batch_result& batch) {
   const auto& all = batch.results;
-  auto worst = std::ranges::max_element(all, {}, [](const propose_result& each) { return gravity_of(each.code); });
+  auto worst = std::ranges::max_element(all, {}, [](const propose_result& each) { return severity_rank(each.code); });
   if (worst == all.end() || worst->code == status::success)
     return {status::success, {}};
-  failure why{worst->code, worst->reason.empty() ? std::string{to_string(worst->code)} : worst->reason,
-              worst->retry_after};
-  if (std::ranges::all_of(all, [&](const propose_result& each) { return each.code == why.code; }))
-    return why;
+  failure error{worst->code, worst->reason.empty() ? std::string{to_string(worst->code)} : worst->reason,
+                worst->retry_after};
+  if (std::ranges::all_of(all, [&](const propose_result& each) { return each.code == error.code; }))
+    return error;
   auto is_not_applied = [](const propose_result& each) { return outcome(each.code) == proposal_outcome::not_applied; };
   if (is_not_applied(*worst) && !std::ranges::all_of(all, is_not_applied))
-    why.code = status::partly_applied; // a repetition of the whole batch would apply the others again
-  why.message += " (entry " + std::to_string(worst - all.begin() + 1) + " of " + std::to_string(all.size()) + "; "
-                 + std::to_string(std::ranges::count(all, status::success, &propose_result::code))
-                 + " of them have succeeded, and call_unchecked returns the result of each)";
-  return why;
+    error.code = status::partly_applied; // retrying the whole batch would apply the others twice
+  error.message += " (entry " + std::to_string(worst - all.begin() + 1) + " of " + std::to_string(all.size()) + "; "
+                   + std::to_string(std::ranges::count(all, status::success, &propose_result::code))
+                   + " of them have succeeded, and call_unchecked returns the result of each)";
+  return error;
 }
 
-proposal_outcome outcome(const caf::error& why) noexcept {
-  return cafx::is_status_error(why) ? outcome(static_cast<status>(why.code())) : proposal_outcome::unknown;
+proposal_outcome outcome(const caf::error& error) noexcept {
+  return cafx::is_status_error(error) ? outcome(static_cast<status>(error.code())) : proposal_outcome::unknown;
 }
 
 } // namespace kommander

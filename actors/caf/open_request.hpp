@@ -1,4 +1,4 @@
-/// A request that its sender can give up. CAF 0.17 never answers a request if the receiver ends with the promise.
+/// Requests that the sender can abandon. CAF 0.17 never responds if the receiver terminates while holding the promise.
 #pragma once
 
 #include <chrono>
@@ -7,11 +7,11 @@
 
 namespace kommander::cafx {
 
-/// Sends a request as `detail::send_request` does, and returns its id.
+/// Like `detail::send_request`, but returns the request id.
 caf::message_id open_request(caf::scheduled_actor& self, const caf::strong_actor_ptr& receiver, caf::message request,
-                             answer_handler answered, std::chrono::milliseconds limit = {});
+                             response_handler on_response, std::chrono::milliseconds limit = {});
 
-/// Gives the error `request_receiver_down` to the handler of the request, unless its answer comes first.
-void give_up_request(caf::scheduled_actor& self, caf::message_id id);
+/// Fails the request with `request_receiver_down`, unless its response arrives first.
+void abandon_request(caf::scheduled_actor& self, caf::message_id id);
 
 } // namespace kommander::cafx

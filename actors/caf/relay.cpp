@@ -14,7 +14,7 @@ public:
   /// `void` in CAF 0.17, `bool` in CAF 1.x.
   using enqueued = decltype(std::declval<base&>().enqueue(caf::mailbox_element_ptr{}, nullptr));
 
-  relay_actor(caf::actor_config& config, relay_handler take) : base{config}, take_{std::move(take)} {}
+  relay_actor(caf::actor_config& config, relay_handler handler) : base{config}, handler_{std::move(handler)} {}
 
   const char* name() const override {
     return "kommander.handle";
@@ -28,33 +28,33 @@ public:
   using base::enqueue;
 
   enqueued enqueue(caf::mailbox_element_ptr next, cafx::execution_context* context) override {
-    if (!next->mid.is_response() && take_(next->content(), way_back{ctrl(), next->sender, next->mid}))
+    if (!next->mid.is_response() && handler_(next->content(), reply_route{ctrl(), next->sender, next->mid}))
       return static_cast<enqueued>(true);
     return base::enqueue(std::move(next), context);
   }
 
 private:
-  const relay_handler take_;
+  const relay_handler handler_;
 };
 
 } // namespace
 
-void way_back::answer(caf::message content) const {
+void reply_route::respond(caf::message content) const {
   if (sender && (id.is_request() || !content.empty()))
     cafx::enqueue(sender, relay, std::move(content), nullptr, id.response_id());
 }
 
-void way_back::fail(const failure& why, std::string_view what) const {
+void reply_route::fail(const failure& error, std::string_view what) const {
   if (sender && id.is_request())
-    return answer(caf::make_message(error_of(why)));
-  auto is_unknown = outcome(why.code) == proposal_outcome::unknown;
+    return respond(caf::make_message(error_of(error)));
+  auto is_unknown = outcome(error.code) == proposal_outcome::unknown;
   component_logger("actors")->warn("the one-way message {} {} ({}): {}. Send it as a request to handle its errors",
                                    what, is_unknown ? "has an unknown outcome" : "has had no effect",
-                                   to_string(why.code), why.message);
+                                   to_string(error.code), error.message);
 }
 
-caf::strong_actor_ptr spawn_relay(caf::actor_system& system, relay_handler take) {
-  return caf::actor_cast<caf::strong_actor_ptr>(system.spawn<relay_actor, caf::lazy_init>(std::move(take)));
+caf::strong_actor_ptr spawn_relay(caf::actor_system& system, relay_handler handler) {
+  return caf::actor_cast<caf::strong_actor_ptr>(system.spawn<relay_actor, caf::lazy_init>(std::move(handler)));
 }
 
 void end_relay(const caf::strong_actor_ptr& relay) {

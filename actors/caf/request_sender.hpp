@@ -1,4 +1,4 @@
-/// The sender of a request that waits. The request need not outlive it.
+/// Tracks the sender of a pending request, so that the request can be dropped once the sender is gone.
 #pragma once
 
 #include <utility>
@@ -7,21 +7,21 @@
 
 namespace kommander {
 
-/// Owners look at their callers with their ticks. A monitor for each request would cost time for each earlier one.
+/// Owners poll this on their ticks, because each monitor would cost time linear in the number of existing ones.
 class request_sender {
 public:
   request_sender() = default;
 
-  /// Call it with `current_sender()` before a promise is made, which takes the sender out of the message.
+  /// Pass `current_sender()` before making a promise, which moves the sender out of the message.
   explicit request_sender(caf::strong_actor_ptr sender) : sender_{std::move(sender)} {}
 
-  /// True if the sender has ended, or its process has lost its connection.
+  /// True if the sender has terminated or its process has disconnected.
   [[nodiscard]] bool is_gone() const {
     return sender_ && cafx::has_ended(sender_);
   }
 
 private:
-  caf::strong_actor_ptr sender_; ///< Null: anonymous.
+  caf::strong_actor_ptr sender_; ///< Null if anonymous.
 };
 
 } // namespace kommander

@@ -24,9 +24,9 @@ bool virtual_scheduler::step() {
   auto& jobs = virtual_time::jobs(system_);
   if (jobs.empty())
     return false;
-  auto drawn = static_cast<std::ptrdiff_t>(random_() % jobs.size());
-  std::rotate(jobs.begin(), jobs.begin() + drawn, jobs.begin() + drawn + 1);
-  struct shared_scope { // so a test refuses a blocking call of an actor, as the real scheduler does
+  auto choice = static_cast<std::ptrdiff_t>(random_() % jobs.size());
+  std::rotate(jobs.begin(), jobs.begin() + choice, jobs.begin() + choice + 1);
+  struct shared_scope { // makes blocking calls in actors fail, as on the real scheduler
     bool before = std::exchange(cafx::is_shared_thread, true);
 
     ~shared_scope() {

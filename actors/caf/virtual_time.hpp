@@ -7,7 +7,7 @@
 
 namespace kommander::testing::virtual_time {
 
-/// Returns the actors that have a message.
+/// Returns the runnable actors.
 std::deque<caf::resumable*>& jobs(caf::actor_system& system);
 
 /// Lets the first of them handle one message.
@@ -16,7 +16,7 @@ void run_first(caf::actor_system& system);
 /// Advances the clock to the next timer and runs it. If there is none up to `end`, advances to `end` and returns false.
 bool advance(caf::actor_system& system, caf::actor_clock::time_point end);
 
-/// True if the actor has a thread of its own, which virtual time does not control.
+/// True if the actor has its own thread, which virtual time does not control.
 bool is_detached(const caf::strong_actor_ptr& actor);
 
 } // namespace kommander::testing::virtual_time

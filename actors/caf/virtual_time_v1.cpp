@@ -11,7 +11,7 @@ namespace {
 
 struct manual_clock final : caf::actor_clock {
   time_point now() const noexcept override {
-    return present;
+    return current;
   }
 
   caf::disposable schedule(time_point due, caf::action what) override {
@@ -19,7 +19,7 @@ struct manual_clock final : caf::actor_clock {
     return std::move(what).as_disposable();
   }
 
-  time_point present{duration_type{1}}; ///< Not 0, which stands for "never" in many places.
+  time_point current{duration_type{1}}; ///< Not 0, which stands for "never" in many places.
   std::multimap<time_point, caf::action> timers;
 };
 
@@ -36,7 +36,7 @@ struct manual_scheduler final : caf::scheduler {
 
   void start() override {}
 
-  /// A timer may hold the last handle of an actor, which then sends messages at its end.
+  /// A timer may hold an actor's last handle, and the actor may send messages as it terminates.
   void stop() override {
     while (!jobs.empty() || !std::exchange(clock.timers, {}).empty())
       if (!jobs.empty())
@@ -88,11 +88,11 @@ void virtual_time::run_first(caf::actor_system& system) {
 bool virtual_time::advance(caf::actor_system& system, caf::actor_clock::time_point end) {
   auto& clock = scheduler_of(system).clock;
   if (clock.timers.empty() || clock.timers.begin()->first > end) {
-    clock.present = end;
+    clock.current = end;
     return false;
   }
   auto timer = clock.timers.extract(clock.timers.begin());
-  clock.present = std::max(clock.present, timer.key());
+  clock.current = std::max(clock.current, timer.key());
   timer.mapped().run(); // does nothing if the timer was cancelled
   return true;
 }

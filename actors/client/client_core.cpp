@@ -6,13 +6,13 @@ namespace kommander {
 
 namespace {
 
-/// A full disk usually stays full for longer than a request waits. But its refusal says nothing about an earlier attempt.
-bool is_last_word(const node_verdict& verdict, bool is_unknown) noexcept {
-  return verdict.code == status::disk_full && !is_unknown;
+/// A full disk usually outlasts the request's deadline. However, the error says nothing about an earlier attempt.
+bool is_final_error(const attempt_result& result, bool maybe_applied) noexcept {
+  return result.code == status::disk_full && !maybe_applied;
 }
 
-/// True if the key has left `from` with `application_moves_data`. Its new owner cannot recognise a repeated write.
-bool has_left_sessions(const partition_map& map, std::optional<partition_id> from, std::uint32_t key_hash) {
+/// True if the key left `from` with `application_moves_data`, so its new owner cannot deduplicate a retried write.
+bool moved_without_sessions(const partition_map& map, std::optional<partition_id> from, std::uint32_t key_hash) {
   const auto* owner = map.route(key_hash);
   return from && owner != nullptr && owner->id != *from
          && std::ranges::any_of(map.operations, [&](const operation_info& each) {
@@ -20,8 +20,8 @@ bool has_left_sessions(const partition_map& map, std::optional<partition_id> fro
             });
 }
 
-/// Number of requests to a node that names itself as the leader, but is not ready, before other nodes are tried.
-constexpr unsigned unready_asks_max = 3;
+/// Attempts on a node that claims leadership but is not ready, before other nodes are tried.
+constexpr unsigned unready_attempts_max = 3;
 
 bool needs_leader(const client_request& request) noexcept {
   return request.is_write || request.policy == read_policy::leader;
@@ -38,32 +38,32 @@ client_core::client_core(client_core_options options)
 
 // -- inputs -------------------------------------------------------------------------------------------------------
 
-void client_core::connected(raft_id node, bool local) {
+void client_core::on_connected(raft_id node, bool local) {
   nodes_[node] = local;
   pump_all();
 }
 
-void client_core::disconnected(raft_id node) {
+void client_core::on_disconnected(raft_id node) {
   nodes_.erase(node);
-  if (search_.asked == node)
-    map_answered(node, nullptr);
-  search_.is_wanted = true; // another node may have replaced it
-  node_verdict lost{status::replication_failed, {}, options_.name_of(node) + " was lost before it answered"};
+  if (refresh_.pending_node == node)
+    on_map_response(node, nullptr);
+  refresh_.is_needed = true; // another node may have replaced it
+  attempt_result lost{status::replication_failed, {}, options_.name_of(node) + " was lost before it responded"};
   for (auto& [number, request] : requests_)
     if (request.node == node) {
-      // A path that loses large packets accepts the next connection, and loses the request again.
-      if (now_ - request.sent >= options_.attempt_timeout / 2)
+      // A path that drops large packets would accept the next connection and lose the request again.
+      if (now_ - request.sent_at >= options_.attempt_timeout / 2)
         avoided_[node] = now_ + options_.avoid_time;
-      abandon(number, request, lost);
+      abandon_attempt(number, request, lost);
     }
   for (auto& [id, queue] : queues_)
-    leave(queue, node);
+    try_next_node(queue, node);
   pump_all();
 }
 
 request_number client_core::add(const client_request& request, time_point deadline) {
-  auto lane = routes_.find(request.key_hash).value_or(partition_id{}).value();
-  if (!request.is_for_worker && gate_.refuses(now_, lane) && deadline - now_ < detail::patient_timeout)
+  auto flow = routes_.find(request.key_hash).value_or(partition_id{}).value();
+  if (!request.is_for_worker && gate_.rejects(now_, flow) && deadline - now_ < detail::shedding_exempt_timeout)
     return {};
   if (is_full_for(request)) {
     if (!request.is_for_worker)
@@ -71,70 +71,71 @@ request_number client_core::add(const client_request& request, time_point deadli
     return {};
   }
   if (!request.is_for_worker)
-    gate_.entered(now_, lane);
-  open_bytes_ += request.bytes;
+    gate_.entered(now_, flow);
+  pending_bytes_ += request.bytes;
   auto number = ++last_request_;
-  auto& own = requests_[number];
-  own.what = request;
-  own.deadline = deadline;
-  own.added = now_;
-  own.lane = lane;
-  own.trouble.code = status::success;
+  auto& pending = requests_[number];
+  pending.spec = request;
+  pending.deadline = deadline;
+  pending.added_at = now_;
+  pending.flow = flow;
+  pending.last_error.code = status::success;
   deadlines_.emplace(deadline, number);
-  route(number, own);
+  route(number, pending);
   pump();
   return number;
 }
 
 bool client_core::is_full_for(const client_request& request) const noexcept {
   return requests_.size() >= options_.open_requests_max
-         || (open_bytes_ > 0 && open_bytes_ + request.bytes > options_.open_bytes_max);
+         || (pending_bytes_ > 0 && pending_bytes_ + request.bytes > options_.open_bytes_max);
 }
 
-failure client_core::refusal(const client_request& request) const {
+failure client_core::rejection(const client_request& request) const {
   if (!is_full_for(request))
     return {status::proposal_queue_full, gate_.explain("the cluster"), gate_.retry_after()};
   return {status::proposal_queue_full,
-          "too many requests of this client are open; wait for answers (open_requests_max is "
+          "too many requests of this client are open; wait for responses (open_requests_max is "
             + std::to_string(options_.open_requests_max) + ", open_bytes_max is "
             + std::to_string(options_.open_bytes_max) + ")",
           gate_.retry_after()};
 }
 
-void client_core::answered(request_number number, std::uint64_t attempt, const node_verdict& verdict) {
+void client_core::on_response(request_number number, std::uint64_t attempt, const attempt_result& result) {
   auto at = requests_.find(number);
   if (at == requests_.end())
     return;
   auto& request = at->second;
   if (!request.node || request.attempt != attempt) {
-    // A late result of an earlier attempt ends a write, because all attempts are the same write. A late read does not
-    // count.
-    if (is_machine_result(verdict.code))
-      avoided_.erase(request.silent); // it was only slow
-    if (is_machine_result(verdict.code) && request.what.is_write)
-      end(at, verdict.code, verdict.reason, request.node);
+    // A late result of an earlier attempt completes a write, because all attempts are the same write. Late read results
+    // are ignored.
+    if (is_machine_result(result.code))
+      avoided_.erase(request.timed_out_node); // it was only slow
+    if (is_machine_result(result.code) && request.spec.is_write)
+      complete(at, result.code, result.reason, request.node);
     return pump();
   }
   auto node = request.node;
-  end_attempt(number, request);
+  finish_attempt(number, request);
   auto& queue = queues_[*request.partition];
-  queue.forwards = needs_forwarding(queue, node, verdict);
-  if (is_machine_result(verdict.code)) {
+  queue.forwards = needs_forwarding(queue, node, result);
+  if (is_machine_result(result.code)) {
     avoided_.erase(node);
     queue.failures = 0;
     queue.not_before = time_point{};
     if (queue.leader == node)
       queue.is_confirmed = true;
-    if (!request.what.is_for_worker)
-      adjust_window(queue, now_ - request.sent, verdict.answer_bytes);
-    end(at, verdict.code, verdict.reason, node);
-  } else if (auto what = retry_of(verdict.code); what == retry::never || is_last_word(verdict, request.is_unknown)) {
-    end(at, verdict.code, verdict.reason);
-  } else if (what == retry::new_session) {
-    request.trouble = verdict;
-    expired(at);
+    if (!request.spec.is_for_worker)
+      adjust_window(queue, now_ - request.sent_at, result.response_bytes);
+    complete(at, result.code, result.reason, node);
+  } else if (auto action = retry_of(result.code);
+             action == retry::never || is_final_error(result, request.maybe_applied)) {
+    complete(at, result.code, result.reason);
+  } else if (action == retry::new_session) {
+    request.last_error = result;
+    on_session_expired(at);
   } else {
-    failed(number, request, node, verdict);
+    on_attempt_failed(number, request, node, result);
   }
   pump();
 }
@@ -142,43 +143,45 @@ void client_core::answered(request_number number, std::uint64_t attempt, const n
 void client_core::tick(time_point now) {
   now_ = std::max(now_, now);
   while (!deadlines_.empty() && deadlines_.begin()->first <= now_)
-    end_late(requests_.find(deadlines_.begin()->second));
-  while (!paused_.empty() && paused_.begin()->first <= now_)
-    if (auto at = requests_.find(paused_.extract(paused_.begin()).value().second); at != requests_.end())
+    on_deadline(requests_.find(deadlines_.begin()->second));
+  while (!worker_backoffs_.empty() && worker_backoffs_.begin()->first <= now_)
+    if (auto at = requests_.find(worker_backoffs_.extract(worker_backoffs_.begin()).value().second);
+        at != requests_.end())
       route(at->first, at->second);
-  while (!resting_.empty() && resting_.begin()->first <= now_)
-    touched_.push_back(resting_.extract(resting_.begin()).value().second);
-  if (now_ >= next_look_) {
+  while (!partition_backoffs_.empty() && partition_backoffs_.begin()->first <= now_)
+    dirty_.push_back(partition_backoffs_.extract(partition_backoffs_.begin()).value().second);
+  if (now_ >= next_scan_) {
     visits_ += requests_.size();
-    next_look_ = now_ + options_.attempt_timeout / 8;
-    // A node that hangs keeps its connections, so only its silence shows the failure.
-    auto before = now_ - options_.attempt_timeout;
+    next_scan_ = now_ + options_.attempt_timeout / 8;
+    // A hung node keeps its connections open, so only a timeout detects it.
+    auto cutoff = now_ - options_.attempt_timeout;
     std::erase_if(avoided_, [this](const auto& each) { return each.second <= now_; });
     for (auto& [number, request] : requests_)
-      if (request.node && !request.what.is_for_worker && now_ - request.sent >= patience_for(request)) {
+      if (request.node && !request.spec.is_for_worker && now_ - request.sent_at >= timeout_for(request)) {
         avoided_[request.node] = now_ + options_.avoid_time;
-        request.silent = request.node;
-        ++request.silences;
-        abandon(number, request, {status::proposal_timeout, {}, options_.name_of(request.node) + " does not answer"});
+        request.timed_out_node = request.node;
+        ++request.timeouts;
+        abandon_attempt(number, request,
+                        {status::proposal_timeout, {}, options_.name_of(request.node) + " does not respond"});
       }
-    if (search_.asked && search_.asked_at <= before)
-      map_answered(search_.asked, nullptr);
+    if (refresh_.pending_node && refresh_.requested_at <= cutoff)
+      on_map_response(refresh_.pending_node, nullptr);
   }
   pump();
 }
 
-/// A large request needs time on a slow link. The size of an answer is unknown, so a read waits longer each time.
-time_span client_core::patience_for(const open_request& request) const {
-  auto doublings = request.what.is_write ? 0U : std::min(request.silences, 4U);
+/// Large requests take longer on a slow link. The response size is unknown, so a read's timeout doubles each time.
+time_span client_core::timeout_for(const pending_request& request) const {
+  auto doublings = request.spec.is_write ? 0U : std::min(request.timeouts, 4U);
   return options_.attempt_timeout * (1 << doublings)
-         + std::chrono::seconds{request.what.bytes / options_.bytes_per_second_min};
+         + std::chrono::seconds{request.spec.bytes / options_.bytes_per_second_min};
 }
 
 std::uint64_t client_core::clock() const noexcept {
   return static_cast<std::uint64_t>(now_.time_since_epoch().count()) + options_.clock_offset;
 }
 
-std::vector<client_send> client_core::closings() {
+std::vector<client_send> client_core::close_requests() {
   std::vector<client_send> result;
   if (!nodes_.empty())
     for (const auto& [partition, number] : sessions_.closing_numbers()) {
@@ -191,65 +194,64 @@ std::vector<client_send> client_core::closings() {
 // -- the map ------------------------------------------------------------------------------------------------------
 
 std::optional<raft_id> client_core::take_refresh() {
-  if (!search_.is_wanted || search_.asked || now_ < search_.not_before || nodes_.empty())
+  if (!refresh_.is_needed || refresh_.pending_node || now_ < refresh_.not_before || nodes_.empty())
     return std::nullopt;
-  auto next =
-    nodes_.upper_bound(search_.last); // a turn of its own, or the search for a leader could skip a node each time
-  search_.last = (next == nodes_.end() ? nodes_.begin() : next)->first;
-  search_.asked = search_.last;
-  search_.asked_at = now_;
-  return search_.asked;
+  auto next = nodes_.upper_bound(refresh_.last); // a separate rotation, or the leader search could always skip a node
+  refresh_.last = (next == nodes_.end() ? nodes_.begin() : next)->first;
+  refresh_.pending_node = refresh_.last;
+  refresh_.requested_at = now_;
+  return refresh_.pending_node;
 }
 
-void client_core::map_answered(raft_id node, const std::shared_ptr<const partition_map>& map) {
-  if (!search_.asked || search_.asked != node)
+void client_core::on_map_response(raft_id node, const std::shared_ptr<const partition_map>& map) {
+  if (!refresh_.pending_node || refresh_.pending_node != node)
     return;
-  search_.asked = {};
+  refresh_.pending_node = {};
   auto is_newer = map && map->version && (!map_ || map->version > map_->version);
   if (is_newer) {
     map_ = map;
     routes_ = routing_table{*map_};
-    search_.backoff = time_span{0};
+    refresh_.backoff = time_span{0};
   } else {
-    search_.backoff = std::clamp(2 * search_.backoff, options_.backoff_min, options_.map_backoff_max);
+    refresh_.backoff = std::clamp(2 * refresh_.backoff, options_.backoff_min, options_.map_backoff_max);
   }
-  search_.not_before = now_ + search_.backoff;
+  refresh_.not_before = now_ + refresh_.backoff;
   if (is_newer)
-    route_again();
+    reroute_all();
   if (map && map_)
     for (auto number : std::exchange(unrouted_, {})) {
       auto at = requests_.find(number);
       const auto& request = at->second;
-      if (has_left_sessions(*map_, request.unknown_at, request.what.key_hash)) {
-        end(at, status::session_expired,
-            "the key has moved without its sessions, so the outcome of the write is unknown");
+      if (moved_without_sessions(*map_, request.maybe_applied_at, request.spec.key_hash)) {
+        complete(at, status::session_expired,
+                 "the key has moved without its sessions, so the outcome of the write is unknown");
         continue;
       }
       route(number, at->second);
       if (!at->second.partition)
-        end(at, status::unknown_partition,
-            request.what.partition ? "there is no partition " + to_string(*request.what.partition)
-                                   : "no partition owns the key");
+        complete(at, status::unknown_partition,
+                 request.spec.partition ? "there is no partition " + to_string(*request.spec.partition)
+                                        : "no partition owns the key");
     }
-  search_.is_wanted = !map_ || !unrouted_.empty();
+  refresh_.is_needed = !map_ || !unrouted_.empty();
   pump();
 }
 
-void client_core::unauthorized(const std::string& reason) {
+void client_core::on_unauthorized(const std::string& reason) {
   while (nodes_.empty() ? !requests_.empty() : !unrouted_.empty())
-    end(nodes_.empty() ? requests_.begin() : requests_.find(*unrouted_.begin()), status::unauthorized, reason);
-  search_.is_wanted = nodes_.empty(); // the first connection needs the map
+    complete(nodes_.empty() ? requests_.begin() : requests_.find(*unrouted_.begin()), status::unauthorized, reason);
+  refresh_.is_needed = nodes_.empty(); // the first connection needs the map
   pump();
 }
 
-/// Takes all waiting requests out of their queues, and forgets removed partitions.
-void client_core::route_again() {
+/// Dequeues all waiting requests for rerouting, and forgets removed partitions.
+void client_core::reroute_all() {
   auto is_gone = [this](partition_id id) {
-    const auto* known = map_->find(id);
-    return known == nullptr || known->state == partition_state::removed;
+    const auto* info = map_->find(id);
+    return info == nullptr || info->state == partition_state::removed;
   };
   for (auto& [id, queue] : queues_) {
-    for (auto* numbers : {&queue.again, &queue.fresh})
+    for (auto* numbers : {&queue.retries, &queue.new_writes})
       for (auto number : std::exchange(*numbers, {}))
         if (requests_.contains(number))
           unrouted_.insert(number);
@@ -259,25 +261,25 @@ void client_core::route_again() {
   std::erase_if(queues_, [&](const auto& each) { return each.second.in_flight == 0 && is_gone(each.first); });
 }
 
-/// Puts a request into the queue of its key's partition.
-void client_core::route(request_number number, open_request& request) {
-  if (const auto& named = request.what.partition) {
-    const auto* known = map_ ? map_->find(*named) : nullptr;
-    request.partition = known != nullptr && known->state != partition_state::removed ? named : std::nullopt;
+/// Queues a request on the partition that owns its key.
+void client_core::route(request_number number, pending_request& request) {
+  if (const auto& requested_id = request.spec.partition) {
+    const auto* info = map_ ? map_->find(*requested_id) : nullptr;
+    request.partition = info != nullptr && info->state != partition_state::removed ? requested_id : std::nullopt;
   } else {
-    request.partition = map_ ? routes_.find(request.what.key_hash) : std::nullopt;
+    request.partition = map_ ? routes_.find(request.spec.key_hash) : std::nullopt;
   }
   if (request.partition)
     return enqueue(number, request, false);
   unrouted_.insert(number);
-  search_.is_wanted = true;
+  refresh_.is_needed = true;
 }
 
-void client_core::enqueue(request_number number, const open_request& request, bool in_front) {
+void client_core::enqueue(request_number number, const pending_request& request, bool at_front) {
   auto& queue = queues_[*request.partition];
-  auto& numbers = request.what.is_write && !request.session.client ? queue.fresh : queue.again;
-  numbers.insert(in_front ? numbers.begin() : numbers.end(), number);
-  touched_.push_back(*request.partition);
+  auto& numbers = request.spec.is_write && !request.session.client ? queue.new_writes : queue.retries;
+  numbers.insert(at_front ? numbers.begin() : numbers.end(), number);
+  dirty_.push_back(*request.partition);
 }
 
 // -- nodes --------------------------------------------------------------------------------------------------------
@@ -286,15 +288,15 @@ bool client_core::is_usable(raft_id node) const {
   return nodes_.contains(node) && !avoided_.contains(node);
 }
 
-/// A node without a working replica knows no leader, but finds it. A replica without a leader rather refuses at once, so
-/// that the outcome stays known.
-bool client_core::needs_forwarding(const partition_queue& queue, raft_id node, const node_verdict& verdict) const {
-  if (verdict.leader)
-    return verdict.leader != node && !is_usable(verdict.leader);
-  if (is_machine_result(verdict.code))
+/// A node without a working replica knows no leader, but can find one. A leaderless replica is better left to fail
+/// fast, which keeps the outcome known.
+bool client_core::needs_forwarding(const partition_queue& queue, raft_id node, const attempt_result& result) const {
+  if (result.leader)
+    return result.leader != node && !is_usable(result.leader);
+  if (is_machine_result(result.code))
     return queue.forwards;
-  auto lacks_replica = verdict.code == status::not_hosted || verdict.code == status::restore_in_progress
-                       || verdict.code == status::errored;
+  auto lacks_replica =
+    result.code == status::not_hosted || result.code == status::restore_in_progress || result.code == status::errored;
   return lacks_replica && std::ranges::all_of(nodes_, &decltype(nodes_)::value_type::second);
 }
 
@@ -306,14 +308,14 @@ raft_id client_core::next_node() {
 }
 
 /// Rotates through the nodes that host the partition, or through all nodes if none of these is usable.
-/// A read-only member is no choice for a leader, and none for reads until it has caught up.
+/// A read-only member is never tried as leader, and serves reads only once it has caught up.
 raft_id client_core::next_host(partition_id partition, bool may_lead) {
-  const auto* known = map_ ? map_->find(partition) : nullptr;
+  const auto* info = map_ ? map_->find(partition) : nullptr;
   auto serves = [&](raft_id node) {
     const auto* member = map_ ? map_->roster.find(node) : nullptr;
     if (member != nullptr && member->read_only)
       return !may_lead && member->role == member_role::read_only;
-    return known == nullptr || known->placement.hosts(node);
+    return info == nullptr || info->placement.hosts(node);
   };
   for (std::size_t i = 0; i < nodes_.size(); ++i)
     if (auto node = next_node(); is_usable(node) && serves(node))
@@ -330,14 +332,15 @@ raft_id client_core::next_local_host(partition_id partition) {
 }
 
 /// Returns the node for a request; unset if the request must wait.
-std::optional<raft_id> client_core::target(partition_queue& queue, request_number number, const open_request& request) {
+std::optional<raft_id> client_core::target(partition_queue& queue, request_number number,
+                                           const pending_request& request) {
   if (nodes_.empty())
     return std::nullopt;
-  if (!needs_leader(request.what))
+  if (!needs_leader(request.spec))
     return next_local_host(*request.partition);
   if (!queue.leader || !nodes_.contains(queue.leader))
     forget_leader(queue, next_host(*request.partition));
-  if (!queue.is_confirmed && !request.what.is_for_worker) {
+  if (!queue.is_confirmed && !request.spec.is_for_worker) {
     if (queue.probe)
       return std::nullopt;
     queue.probe = number;
@@ -349,38 +352,38 @@ std::optional<raft_id> client_core::target(partition_queue& queue, request_numbe
 
 void client_core::pump_all() {
   for (const auto& [id, queue] : queues_)
-    touched_.push_back(id);
+    dirty_.push_back(id);
   pump();
 }
 
 void client_core::pump() {
-  for (auto id : touched_)
+  for (auto id : dirty_)
     if (auto found = queues_.find(id); found != queues_.end())
       pump(id, found->second);
-  touched_.clear();
+  dirty_.clear();
 }
 
 void client_core::pump(partition_id id, partition_queue& queue) {
   ++visits_;
-  drop_ended(queue.again);
-  drop_ended(queue.fresh);
-  while (!(queue.again.empty() && queue.fresh.empty())) {
-    if (auto pause_ends = std::max(queue.not_before, queue.held_until); now_ < pause_ends)
-      return void(resting_.emplace(pause_ends, id));
+  drop_completed(queue.retries);
+  drop_completed(queue.new_writes);
+  while (!(queue.retries.empty() && queue.new_writes.empty())) {
+    if (auto backoff_end = std::max(queue.not_before, queue.throttled_until); now_ < backoff_end)
+      return void(partition_backoffs_.emplace(backoff_end, id));
     if (queue.in_flight >= window_of(queue) || queue.in_flight_bytes >= options_.in_flight_bytes_max)
       return;
-    auto& numbers = queue.again.empty() ? queue.fresh : queue.again;
+    auto& numbers = queue.retries.empty() ? queue.new_writes : queue.retries;
     if (!send(id, queue, numbers.front()))
       return;
     numbers.pop_front();
-    drop_ended(numbers);
+    drop_completed(numbers);
   }
 }
 
 bool client_core::send(partition_id id, partition_queue& queue, request_number number) {
   auto& request = requests_.at(number);
-  auto is_new = request.what.is_write && !request.session.client;
-  if (is_new && !sessions_.has_room(id))
+  auto is_new = request.spec.is_write && !request.session.client;
+  if (is_new && !sessions_.has_capacity(id))
     return false;
   auto node = target(queue, number, request);
   if (!node)
@@ -388,149 +391,152 @@ bool client_core::send(partition_id id, partition_queue& queue, request_number n
   if (is_new)
     request.session = sessions_.assign(id, clock());
   request.node = *node;
-  request.sent = now_;
+  request.sent_at = now_;
   ++request.attempt;
-  if (!request.what.is_for_worker) {
+  if (!request.spec.is_for_worker) {
     ++queue.in_flight;
-    queue.in_flight_bytes += request.what.bytes;
+    queue.in_flight_bytes += request.spec.bytes;
   }
   sends_.push_back({number, request.attempt, request.node, id, request.session, queue.forwards});
   return true;
 }
 
 std::size_t client_core::window_of(const partition_queue& queue) const noexcept {
-  return std::min(queue.window != 0 ? queue.window : options_.usual_window, options_.in_flight_max);
+  return std::min(queue.window != 0 ? queue.window : options_.initial_window, options_.in_flight_max);
 }
 
-/// A window that limits the requests doubles in each round trip, as in the slow start of TCP (RFC 5681, section 3.1).
-void client_core::adjust_window(partition_queue& queue, time_span took, std::size_t answer_bytes) const {
+/// While it is the bottleneck, the window doubles every round trip, like TCP slow start (RFC 5681, section 3.1).
+void client_core::adjust_window(partition_queue& queue, time_span latency, std::size_t response_bytes) const {
   auto window = window_of(queue);
-  auto is_slow = took >= options_.quick_answer;
-  auto is_limit = !(queue.again.empty() && queue.fresh.empty()) && queue.in_flight + 1 >= window;
-  if (is_slow && window > options_.usual_window)
+  auto is_slow = latency >= options_.latency_target;
+  auto is_window_limited = !(queue.retries.empty() && queue.new_writes.empty()) && queue.in_flight + 1 >= window;
+  if (is_slow && window > options_.initial_window)
     queue.window = window - 1;
-  else if (now_ >= queue.held_until && (window < options_.usual_window || (is_limit && !is_slow)))
+  else if (now_ >= queue.throttled_until && (window < options_.initial_window || (is_window_limited && !is_slow)))
     queue.window = window + 1;
-  if (answer_bytes > 0) // a node closes a connection with too many unread answers
-    queue.window = std::min(queue.window, std::max(options_.usual_window, options_.in_flight_bytes_max / answer_bytes));
+  if (response_bytes > 0) // a node closes a connection with too many unread responses
+    queue.window =
+      std::min(queue.window, std::max(options_.initial_window, options_.in_flight_bytes_max / response_bytes));
 }
 
-/// Clients that a node has refused together must not return together. The maximum limits the harm of a wrong answer.
-time_span client_core::with_jitter(std::chrono::milliseconds wanted) {
-  time_span pause = std::clamp<std::chrono::milliseconds>(wanted, {}, std::chrono::seconds{5});
-  return pause + time_span{jitter_.between(0, pause.count() / 2)};
+/// Jitter keeps clients that were rejected together from retrying together. The cap bounds a bogus `retry_after`.
+time_span client_core::with_jitter(std::chrono::milliseconds retry_after) {
+  time_span delay = std::clamp<std::chrono::milliseconds>(retry_after, {}, std::chrono::seconds{5});
+  return delay + time_span{jitter_.between(0, delay.count() / 2)};
 }
 
-/// A request may end while it is in a queue.
-void client_core::drop_ended(std::deque<request_number>& numbers) const {
+/// A request may complete while it is still queued.
+void client_core::drop_completed(std::deque<request_number>& numbers) const {
   while (!numbers.empty() && !requests_.contains(numbers.front()))
     numbers.pop_front();
 }
 
-// -- answers ------------------------------------------------------------------------------------------------------
+// -- responses ----------------------------------------------------------------------------------------------------
 
-void client_core::end_attempt(request_number number, open_request& request) {
+void client_core::finish_attempt(request_number number, pending_request& request) {
   if (!std::exchange(request.node, {}))
     return;
-  touched_.push_back(*request.partition);
-  if (request.what.is_for_worker)
+  dirty_.push_back(*request.partition);
+  if (request.spec.is_for_worker)
     return;
   auto& queue = queues_.at(*request.partition);
   --queue.in_flight;
-  queue.in_flight_bytes -= request.what.bytes;
+  queue.in_flight_bytes -= request.spec.bytes;
   if (queue.probe == number)
     queue.probe = {};
 }
 
-/// The session may belong to a former partition of the key.
-void client_core::release_number(open_request& request) {
-  if (auto partition = sessions_.ended(std::exchange(request.session, {})); partition && partition != request.partition)
-    touched_.push_back(*partition);
+/// The session may belong to the key's previous partition.
+void client_core::release_sequence(pending_request& request) {
+  if (auto partition = sessions_.release(std::exchange(request.session, {}));
+      partition && partition != request.partition)
+    dirty_.push_back(*partition);
 }
 
-/// Gives up the running attempt without an answer.
-void client_core::abandon(request_number number, open_request& request, const node_verdict& verdict) {
+/// Abandons the current attempt, which got no response.
+void client_core::abandon_attempt(request_number number, pending_request& request, const attempt_result& result) {
   auto node = request.node;
-  end_attempt(number, request);
+  finish_attempt(number, request);
   auto& window = queues_[*request.partition].window;
-  window = std::min(window, options_.usual_window); // its size may have caused the loss
-  failed(number, request, node, verdict);
+  window = std::min(window, options_.initial_window); // its size may have caused the loss
+  on_attempt_failed(number, request, node, result);
 }
 
-void client_core::failed(request_number number, open_request& request, raft_id node, const node_verdict& verdict) {
-  auto what = retry_of(verdict.code);
-  request.trouble = verdict;
-  auto is_leader_new = verdict.leader && !nodes_.contains(verdict.leader); // the roster has its address
-  search_.is_wanted = search_.is_wanted || verdict.code == status::not_hosted || is_leader_new;
-  if (request.what.is_for_worker && holds_back(number, request))
+void client_core::on_attempt_failed(request_number number, pending_request& request, raft_id node,
+                                    const attempt_result& result) {
+  auto action = retry_of(result.code);
+  request.last_error = result;
+  auto is_leader_new = result.leader && !nodes_.contains(result.leader); // the roster has its address
+  refresh_.is_needed = refresh_.is_needed || result.code == status::not_hosted || is_leader_new;
+  if (request.spec.is_for_worker && defer_worker_request(number, request))
     return;
-  if (what == retry::only_with_session && request.what.is_write) {
-    request.is_unknown = true;
-    request.unknown_at = request.partition;
+  if (action == retry::only_with_session && request.spec.is_write) {
+    request.maybe_applied = true;
+    request.maybe_applied_at = request.partition;
   }
   auto& queue = queues_[*request.partition];
-  if (what == retry::after_new_map) {
-    // The write was not applied. If it kept its number, it would block its session while its key moves.
-    if (request.session.client && !request.is_unknown)
-      release_number(request);
+  if (action == retry::after_new_map) {
+    // The write was not applied. Keeping its sequence number would block the session while the key moves.
+    if (request.session.client && !request.maybe_applied)
+      release_sequence(request);
     request.partition.reset();
     unrouted_.insert(number);
-    search_.is_wanted = true;
+    refresh_.is_needed = true;
     return;
   }
-  if (verdict.retry_after.count() > 0) { // the node takes what is still on its way, and no further request
+  if (result.retry_after.count() > 0) { // the node can handle what is still in flight, but no more
     queue.window = std::clamp<std::size_t>(queue.in_flight, 1, window_of(queue));
-    if (now_ >= queue.held_until)
-      queue.held_until = now_ + with_jitter(verdict.retry_after);
+    if (now_ >= queue.throttled_until)
+      queue.throttled_until = now_ + with_jitter(result.retry_after);
   }
-  if (!needs_leader(request.what) || what == retry::after_pause || what == retry::after_change) {
+  if (!needs_leader(request.spec) || action == retry::after_backoff || action == retry::after_change) {
     back_off(queue);
-  } else if (what == retry::other_node || what == retry::see_reason) { // the partition may have failed only there
-    not_leading(queue, node, verdict.leader);
-  } else if (what == retry::only_with_session) {
-    leave(queue, node);
-  } else if (queue.leader == node) { // a transfer of the leadership takes some milliseconds, and is not a failure
+  } else if (action == retry::other_node || action == retry::see_reason) { // the partition may have failed only there
+    on_not_leader(queue, node, result.leader);
+  } else if (action == retry::only_with_session) {
+    try_next_node(queue, node);
+  } else if (queue.leader == node) { // a leadership transfer takes milliseconds and is not a failure
     forget_leader(queue, node);
     queue.not_before = now_ + options_.backoff_min;
   }
   enqueue(number, request, true);
 }
 
-/// True if a request to a worker ends with the next tick, or pauses. Callers may be iterating over the requests.
-bool client_core::holds_back(request_number number, open_request& request) {
-  auto code = request.trouble.code;
-  if (outcome(code) == proposal_outcome::unknown || (code == status::partition_moved && request.what.partition)) {
+/// True if a worker request backs off, or fails on the next tick (not now: callers may be iterating over requests).
+bool client_core::defer_worker_request(request_number number, pending_request& request) {
+  auto code = request.last_error.code;
+  if (outcome(code) == proposal_outcome::unknown || (code == status::partition_moved && request.spec.partition)) {
     deadlines_.erase({request.deadline, number});
     request.deadline = now_;
     deadlines_.emplace(now_, number);
     return true;
   }
-  if (code != status::no_worker && retry_of(code) != retry::after_pause)
+  if (code != status::no_worker && retry_of(code) != retry::after_backoff)
     return false;
-  auto pause = options_.backoff_min * (1 << std::min<std::uint64_t>(request.attempt, 16));
-  paused_.emplace(now_ + std::max(std::min(pause, options_.backoff_max), with_jitter(request.trouble.retry_after)),
-                  number);
+  auto delay = options_.backoff_min * (1 << std::min<std::uint64_t>(request.attempt, 16));
+  worker_backoffs_.emplace(
+    now_ + std::max(std::min(delay, options_.backoff_max), with_jitter(request.last_error.retry_after)), number);
   return true;
 }
 
-/// Only the first refusal by a former leader counts.
-void client_core::not_leading(partition_queue& queue, raft_id node, raft_id hint) {
+/// Only the first rejection by a former leader counts.
+void client_core::on_not_leader(partition_queue& queue, raft_id node, raft_id hint) {
   if (queue.leader != node)
     return;
-  if (hint == node && queue.failures < unready_asks_max) { // the new leader is not ready yet
+  if (hint == node && queue.failures < unready_attempts_max) { // the new leader is not ready yet
     forget_leader(queue, node);
     return back_off(queue);
   }
-  auto is_told = hint && hint != node && is_usable(hint);
-  forget_leader(queue, is_told ? hint : raft_id{});
-  if (is_told && queue.failures == 0)
-    ++queue.failures; // no pause for the first hint only, because two nodes may name each other
+  auto has_usable_hint = hint && hint != node && is_usable(hint);
+  forget_leader(queue, has_usable_hint ? hint : raft_id{});
+  if (has_usable_hint && queue.failures == 0)
+    ++queue.failures; // only the first hint skips the backoff, because two nodes may point at each other
   else
     back_off(queue);
 }
 
 /// Tries the next node if `node` was the leader.
-void client_core::leave(partition_queue& queue, raft_id node) {
+void client_core::try_next_node(partition_queue& queue, raft_id node) {
   if (queue.leader != node)
     return;
   forget_leader(queue);
@@ -551,58 +557,60 @@ void client_core::back_off(partition_queue& queue) {
   ++queue.failures;
 }
 
-/// If all attempts were refused, the write was not applied, so it can use another session.
-void client_core::expired(request_map::iterator at) {
+/// If all attempts were rejected, the write was not applied, so it can use another session.
+void client_core::on_session_expired(request_map::iterator at) {
   auto& request = at->second;
-  sessions_.expired(std::exchange(request.session, {}), request.trouble.first_sequence, clock());
-  if (!request.is_unknown) {
+  sessions_.on_expired(std::exchange(request.session, {}), request.last_error.first_sequence, clock());
+  if (!request.maybe_applied) {
     if (request.attempt > 1)
       back_off(queues_[*request.partition]);
     return enqueue(at->first, request, true);
   }
-  auto reason = request.trouble.reason.empty()
+  auto reason = request.last_error.reason.empty()
                   ? "the session has expired, so it is unknown whether the write was applied"
-                  : request.trouble.reason;
-  end(at, status::session_expired, std::move(reason));
+                  : request.last_error.reason;
+  complete(at, status::session_expired, std::move(reason));
 }
 
-void client_core::end(request_map::iterator at, status code, std::string reason, raft_id node) {
+void client_core::complete(request_map::iterator at, status code, std::string reason, raft_id node) {
   auto& request = at->second;
-  if (request.is_unknown && outcome(code) == proposal_outcome::not_applied) {
-    reason = "an earlier attempt may have been applied, and the last one was refused: " + reason;
+  if (request.maybe_applied && outcome(code) == proposal_outcome::not_applied) {
+    reason = "an earlier attempt may have been applied, and the last one was rejected: " + reason;
     code = status::replication_failed;
   }
-  end_attempt(at->first, request);
-  if (request.partition) // it may have been the first in its queue, and have blocked the others
-    touched_.push_back(*request.partition);
-  release_number(request);
-  if (!request.what.is_for_worker)
-    is_machine_result(code) ? gate_.served(now_, now_ - request.added, request.lane) : gate_.dropped(request.lane);
-  auto retry_after = code == status::proposal_queue_full ? request.trouble.retry_after : std::chrono::milliseconds{0};
-  ends_.push_back({at->first, request.partition.value_or(partition_id{}), node, code, std::move(reason),
-                   request.attempt, retry_after});
+  finish_attempt(at->first, request);
+  if (request.partition) // it may have been blocking the head of its queue
+    dirty_.push_back(*request.partition);
+  release_sequence(request);
+  if (!request.spec.is_for_worker)
+    is_machine_result(code) ? gate_.served(now_, now_ - request.added_at, request.flow) : gate_.dropped(request.flow);
+  auto retry_after =
+    code == status::proposal_queue_full ? request.last_error.retry_after : std::chrono::milliseconds{0};
+  completions_.push_back({at->first, request.partition.value_or(partition_id{}), node, code, std::move(reason),
+                          request.attempt, retry_after});
   deadlines_.erase({request.deadline, at->first});
   unrouted_.erase(at->first);
-  open_bytes_ -= request.what.bytes;
+  pending_bytes_ -= request.spec.bytes;
   requests_.erase(at);
 }
 
-void client_core::end_late(request_map::iterator at) {
+void client_core::on_deadline(request_map::iterator at) {
   auto& request = at->second;
-  if (request.node && request.what.is_for_worker) { // the node may hang, and no repetition finds that out
-    if (now_ - request.sent >= options_.attempt_timeout)
+  if (request.node && request.spec.is_for_worker) { // the node may hang, and there is no retry to detect that
+    if (now_ - request.sent_at >= options_.attempt_timeout)
       avoided_[request.node] = now_ + options_.avoid_time;
     if (auto& queue = queues_[*request.partition]; queue.leader == request.node)
       forget_leader(queue);
   }
-  if (request.is_unknown || (request.node && request.what.is_write))
-    return end(at, status::proposal_timeout, "no answer in time, so it is unknown whether the write was applied");
+  if (request.maybe_applied || (request.node && request.spec.is_write))
+    return complete(at, status::proposal_timeout,
+                    "no response in time, so it is unknown whether the write was applied");
   if (request.node)
-    return end(at, status::proposal_timeout, options_.name_of(request.node) + " has not answered in time");
-  if (request.trouble.code != status::success)
-    return end(at, request.trouble.code, std::move(request.trouble.reason));
-  end(at, status::errored,
-      nodes_.empty() ? "no node could be reached in time" : "the request could not be sent in time");
+    return complete(at, status::proposal_timeout, options_.name_of(request.node) + " has not responded in time");
+  if (request.last_error.code != status::success)
+    return complete(at, request.last_error.code, std::move(request.last_error.reason));
+  complete(at, status::errored,
+           nodes_.empty() ? "no node could be reached in time" : "the request could not be sent in time");
 }
 
 } // namespace kommander

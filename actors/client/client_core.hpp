@@ -1,29 +1,29 @@
-/// Core of the client: decides when each request goes to which node, and how it ends. Pure.
+/// The client core: decides when and where each request is sent, and how it completes. Pure.
 ///
-/// A request belongs to the partition that owns its key in the client's copy of the map. If a partition refuses the
-/// key, the client asks for the map again. Until a node has answered as the leader of a partition, it gets one request
-/// at a time. A write has a number in a session (client_sessions.hpp), so it can be repeated until its outcome is
-/// known. Reads can always be repeated.
+/// A request goes to the partition that owns its key in the client's cached map. If the partition rejects the key, the
+/// client refreshes the map. A presumed leader gets one request at a time until it has responded as leader. Each write
+/// carries a session sequence number (client_sessions.hpp), so it can be retried until its outcome is known. Reads are
+/// always safe to retry.
 ///
-/// The *window* of a partition limits its sent requests. It grows while answers are quick, so that a distance does not
-/// limit the rate. It shrinks with slow answers, because a request that waits here has a known outcome. Under lasting
-/// overload, `overload_gate` refuses new requests. An input visits only the partitions that it concerns.
+/// A per-partition *window* limits requests in flight. It grows while responses are fast, so that latency does not cap
+/// throughput, and shrinks when they are slow, because a request still queued here has a known outcome. Under sustained
+/// overload, `overload_gate` sheds new requests. An input visits only the partitions it affects.
 ///
-/// Reactions to the answers of a node:
+/// Retry policy, by response:
 ///  - The node does not lead or host the partition (`node_is_not_leader`, `leader_in_old_term`, `not_hosted`,
-///    `restore_in_progress`): try the node in the answer, or the next one.
+///    `restore_in_progress`): try the hinted leader, or the next node.
 ///  - The partition does not own the key (`partition_moved`, `unknown_partition`): wait for the next map.
-///  - `transfer_in_progress`: ask the same node again soon. It then leads again or names the new leader.
-///  - The node is busy (`proposal_queue_full`, `follower_wal_saturated`, …): repeat after a pause, at least `retry_after`.
-///  - The outcome is unknown (`proposal_timeout`, `replication_failed`, `storage_failed`, a lost node): repeat at the
+///  - `transfer_in_progress`: retry the same node soon. By then it leads again or knows the new leader.
+///  - The node is busy (`proposal_queue_full`, `follower_wal_saturated`, …): back off for at least `retry_after`.
+///  - The outcome is unknown (`proposal_timeout`, `replication_failed`, `storage_failed`, a lost node): retry on the
 ///    next node.
-///  - The node names a leader without a connection, or one that was silent: ask another node to forward the requests.
-///  - The node has no working replica, and the client has only nodes of its process: the same.
+///  - The hinted leader is disconnected or timed out recently: ask another node to forward the requests.
+///  - The node has no working replica, and the client has only in-process nodes: forward as well.
 ///  - `session_expired`: use a new session if no earlier attempt may have been applied. Otherwise the request fails.
-///  - The request is invalid (`invalid_argument`, `payload_too_large`, `unauthorized`): it fails.
+///  - The request is invalid (`invalid_argument`, `payload_too_large`, `on_unauthorized`): it fails.
 ///
-/// A request to a worker is never repeated after an unknown outcome. The worker may be slow or missing, so the request
-/// takes no place of the partition's other requests, and pauses by itself.
+/// A worker request is never retried after an unknown outcome. Since the worker may be slow or missing, such a request
+/// does not count against the partition's window and has its own backoff.
 #pragma once
 
 #include <cstddef>
@@ -48,70 +48,70 @@ namespace kommander {
 
 struct client_core_options {
   client_sessions_options sessions = {};
-  std::size_t in_flight_max = 1024;                      ///< Maximum window of a partition.
-  std::size_t open_requests_max = 4096;                  ///< Maximum number of unanswered requests. Others are refused.
-  std::size_t open_bytes_max = std::size_t{64} << 20;    ///< The same in bytes.
-  time_span backoff_min = std::chrono::milliseconds{20}; ///< First pause of a partition. It doubles with each failure.
-  time_span backoff_max = std::chrono::milliseconds{500};     ///< Maximum pause of a partition.
-  time_span map_backoff_max = std::chrono::milliseconds{100}; ///< Maximum pause between two requests for the map.
-  time_span attempt_timeout = std::chrono::seconds{5};        ///< Time after which a node counts as silent.
-  std::size_t bytes_per_second_min = std::size_t{128} << 10;  ///< Rate at which a request's size adds to that time.
-  time_span avoid_time = std::chrono::minutes{1};             ///< Time in which requests go around a silent node.
-  std::uint64_t clock_offset = 0; ///< Microseconds from 1970 to the time 0 of `tick`, modulo 2^64.
-  /// Returns the name of a node for errors.
+  std::size_t in_flight_max = 1024;                           ///< Maximum window of a partition.
+  std::size_t open_requests_max = 4096;                       ///< Limit on pending requests. Excess is rejected.
+  std::size_t open_bytes_max = std::size_t{64} << 20;         ///< Limit on their total size.
+  time_span backoff_min = std::chrono::milliseconds{20};      ///< Initial partition backoff. Doubles per failure.
+  time_span backoff_max = std::chrono::milliseconds{500};     ///< Maximum partition backoff.
+  time_span map_backoff_max = std::chrono::milliseconds{100}; ///< Maximum backoff between map requests.
+  time_span attempt_timeout = std::chrono::seconds{5};        ///< After this, a node counts as unresponsive.
+  std::size_t bytes_per_second_min = std::size_t{128} << 10;  ///< Assumed rate for scaling that timeout by size.
+  time_span avoid_time = std::chrono::minutes{1};             ///< How long an unresponsive node is avoided.
+  std::uint64_t clock_offset = 0; ///< Unix time of `tick`'s epoch in microseconds, modulo 2^64.
+  /// Returns a node's name for error messages.
   std::function<std::string(raft_id)> name_of = [](raft_id id) { return "node " + to_string(id); };
-  std::size_t usual_window = 64;                           ///< First window of a partition, and that of a slow one.
-  std::size_t in_flight_bytes_max = std::size_t{8} << 20;  ///< Size of the sent requests from which the next ones wait.
-  time_span quick_answer = std::chrono::milliseconds{250}; ///< Time of an attempt from which the window shrinks.
+  std::size_t initial_window = 64;                           ///< Initial window, and that of a slow partition.
+  std::size_t in_flight_bytes_max = std::size_t{8} << 20;    ///< Bytes in flight at which requests queue up.
+  time_span latency_target = std::chrono::milliseconds{250}; ///< Latency at which the window shrinks.
 };
 
 using request_number = tagged_number<struct request_number_tag>;
 
-/// Request of a caller.
+/// The parts of a caller's request that affect routing.
 struct client_request {
   std::uint32_t key_hash = 0;
   std::size_t bytes = 0;
   bool is_write = true;
   read_policy policy = read_policy::leader;   ///< For reads.
-  bool is_for_worker = false;                 ///< True for a `worker_request`, which is no write.
-  std::optional<partition_id> partition = {}; ///< Partition that it names. Unset: the owner of the key.
+  bool is_for_worker = false;                 ///< True for a `worker_request`, which is not a write.
+  std::optional<partition_id> partition = {}; ///< Explicit target. Unset: the key's owner.
 };
 
 struct client_send {
   request_number request;
-  std::uint64_t attempt = 0; ///< Returned with the answer.
+  std::uint64_t attempt = 0; ///< Returned with the response.
   raft_id node;
   partition_id partition;
   session_number session; ///< For writes.
-  bool forwards = false;  ///< True if the node should pass the request on to the leader.
+  bool forwards = false;  ///< True if the node should forward the request to the leader.
 
   friend bool operator==(const client_send&, const client_send&) = default;
 };
 
 /// True if the request has reached the state machine, whatever its result.
 inline bool is_machine_result(status code) noexcept {
-  return code == status::success || code == status::refused || code == status::result_lost;
+  return code == status::success || code == status::rejected || code == status::result_lost;
 }
 
-/// Answer of a node.
-struct node_verdict {
+/// A node's response to one attempt.
+struct attempt_result {
   status code = status::errored;
-  raft_id leader;                           ///< Leader that the node knows. 0: unknown.
+  raft_id leader;                           ///< Leader hint. 0: unknown.
   std::string reason;                       ///< Explanation for the user.
-  std::uint64_t first_sequence = 0;         ///< As in `propose_result`.
-  std::chrono::milliseconds retry_after{0}; ///< As in `failure`.
-  std::size_t answer_bytes = 0;             ///< Size of the state machine's answer.
+  std::uint64_t first_sequence = 0;         ///< See `propose_result::first_sequence`.
+  std::chrono::milliseconds retry_after{0}; ///< Backoff requested by the node.
+  std::size_t response_bytes = 0;           ///< Size of the state machine's response.
 };
 
-/// Result of a request.
-struct client_end {
+/// Final result of a request.
+struct client_completion {
   request_number request;
   partition_id partition; ///< 0: no partition was found.
-  raft_id node;           ///< On success: node that has answered.
+  raft_id node;           ///< On success: the responding node.
   status code = status::errored;
   std::string reason;                       ///< Empty on success.
-  std::uint64_t attempts = 0;               ///< Number of times that the request was sent.
-  std::chrono::milliseconds retry_after{0}; ///< As in `failure`.
+  std::uint64_t attempts = 0;               ///< How often the request was sent.
+  std::chrono::milliseconds retry_after{0}; ///< Suggested backoff for the caller.
 };
 
 class client_core {
@@ -121,28 +121,27 @@ public:
   // -- inputs -------------------------------------------------------------------------------------------------------
 
   /// A node is reachable. `local` is true if it runs in this process, so that its state machine can be read.
-  void connected(raft_id node, bool local);
+  void on_connected(raft_id node, bool local);
 
-  /// The connection to a node is lost, with all answers on their way.
-  void disconnected(raft_id node);
+  /// The connection to a node was lost, along with all in-flight responses.
+  void on_disconnected(raft_id node);
 
-  /// Adds a request, which ends at `deadline` at the latest. Returns 0 if the client refuses it.
+  /// Adds a request, which completes by `deadline`. Returns 0 if the client rejects it.
   request_number add(const client_request& request, time_point deadline);
 
-  /// Returns the reason why `add` has just refused this request.
-  [[nodiscard]] failure refusal(const client_request& request) const;
+  /// Explains why `add` just rejected this request.
+  [[nodiscard]] failure rejection(const client_request& request) const;
 
-  void answered(request_number number, std::uint64_t attempt, const node_verdict& verdict);
+  void on_response(request_number number, std::uint64_t attempt, const attempt_result& result);
 
-  /// `node` has answered the request from `take_refresh`. `map` is null if the node has failed.
-  void map_answered(raft_id node, const std::shared_ptr<const partition_map>& map);
+  /// Handles the response to the map request from `take_refresh`. `map` is null if the request failed.
+  void on_map_response(raft_id node, const std::shared_ptr<const partition_map>& map);
 
-  /// A node has refused the client's credential, in its answer to `take_refresh` or to a connection. Ends the requests that wait
-  /// for the map, or all requests if no node is reachable. Only a further request asks for the map again.
-  void unauthorized(const std::string& reason);
+  /// A node rejected the client's credential, on connect or in response to a map request. Fails the requests waiting
+  /// for the map, or all requests if no node is reachable. The map is not refreshed until the next request.
+  void on_unauthorized(const std::string& reason);
 
-  /// Sets the time, which never decreases. Must be called before each other input, and every 20 ms unless the core is
-  /// idle.
+  /// Advances the monotonic time. Call it before every other input, and every 20 ms unless the core is idle.
   void tick(time_point now);
 
   // -- outputs ------------------------------------------------------------------------------------------------------
@@ -151,17 +150,17 @@ public:
     return std::exchange(sends_, {});
   }
 
-  /// Returns the node to ask for the map, if the client needs it. There is one such request at a time.
+  /// Returns the node to fetch the map from, if a refresh is due. At most one refresh is in flight.
   std::optional<raft_id> take_refresh();
 
-  std::vector<client_end> take_ends() {
-    return std::exchange(ends_, {});
+  std::vector<client_completion> take_completions() {
+    return std::exchange(completions_, {});
   }
 
-  /// Returns the requests that close the sessions, for the end of the client.
-  std::vector<client_send> closings();
+  /// Returns the requests that close the sessions on shutdown.
+  std::vector<client_send> close_requests();
 
-  /// True if no request is open.
+  /// True if no request is pending.
   [[nodiscard]] bool is_idle() const noexcept {
     return requests_.empty();
   }
@@ -171,63 +170,63 @@ public:
     return map_;
   }
 
-  /// Returns how often the core has looked at the queue of a partition, or at an open request without an input for it.
+  /// Work counter: visits to partition queues, and to pending requests that had no input.
   [[nodiscard]] std::uint64_t visits() const noexcept {
     return visits_;
   }
 
 private:
-  struct open_request {
-    client_request what;
+  struct pending_request {
+    client_request spec;
     time_point deadline{};
     std::optional<partition_id> partition; ///< Unset: the request waits for the map.
     session_number session;                ///< Session of a write that was sent.
     std::uint64_t attempt = 0;
-    raft_id node; ///< Node of the running attempt. 0: none.
-    time_point sent{};
-    raft_id silent;                              ///< Last node that has not answered in time. 0: none.
-    unsigned silences = 0;                       ///< Number of attempts without an answer in time.
-    bool is_unknown = false;                     ///< True if an earlier attempt may have been applied.
-    std::optional<partition_id> unknown_at = {}; ///< Partition of the last such attempt.
-    node_verdict trouble;                        ///< Last failure. `success`: none.
-    time_point added{};
-    std::uint64_t lane = 0; ///< Lane in the gate: the first partition of the request.
+    raft_id node; ///< Target of the current attempt. 0: none.
+    time_point sent_at{};
+    raft_id timed_out_node;                            ///< Last node that timed out. 0: none.
+    unsigned timeouts = 0;                             ///< Number of attempts that timed out.
+    bool maybe_applied = false;                        ///< True if an earlier attempt may have been applied.
+    std::optional<partition_id> maybe_applied_at = {}; ///< Partition of the last such attempt.
+    attempt_result last_error;                         ///< Code `success`: none yet.
+    time_point added_at{};
+    std::uint64_t flow = 0; ///< Key in the overload gate: the request's first partition.
   };
 
   struct partition_queue {
     raft_id leader;            ///< 0: unknown.
-    bool is_confirmed = false; ///< True if the leader has carried out a request.
-    bool forwards = false;     ///< True if the last answer has named a leader that the client cannot use.
-    request_number probe;      ///< The only request at an unconfirmed leader. 0: none.
+    bool is_confirmed = false; ///< True once the leader has served a request.
+    bool forwards = false;     ///< True if the last leader hint named a node that the client cannot use.
+    request_number probe;      ///< The single request in flight to an unconfirmed leader. 0: none.
     std::size_t in_flight = 0;
-    std::deque<request_number> again; ///< Reads, and writes with a number.
-    std::deque<request_number> fresh; ///< Writes that were never sent.
-    unsigned failures = 0;            ///< Number of consecutive failures.
-    time_point not_before{};          ///< End of the pause.
-    time_point held_until{};          ///< End of the pause that a node has asked for. A success does not end it.
-    std::size_t window = 0;           ///< 0: `usual_window`.
+    std::deque<request_number> retries;    ///< Reads, and writes that have a sequence number.
+    std::deque<request_number> new_writes; ///< Writes that were never sent.
+    unsigned failures = 0;                 ///< Number of consecutive failures.
+    time_point not_before{};               ///< End of the backoff.
+    time_point throttled_until{};          ///< End of a node's `retry_after`. A success does not clear it.
+    std::size_t window = 0;                ///< 0: `initial_window`.
     std::size_t in_flight_bytes = 0;
   };
 
-  /// State of the requests for the map.
-  struct map_search {
-    bool is_wanted = true;
-    raft_id last;  ///< Node that was last asked.
-    raft_id asked; ///< Node that has not answered yet. 0: none.
-    time_point asked_at{};
+  /// State of the map refresh.
+  struct map_refresh {
+    bool is_needed = true;
+    raft_id last;         ///< Node queried last.
+    raft_id pending_node; ///< Node with an outstanding map request. 0: none.
+    time_point requested_at{};
     time_point not_before{};
     time_span backoff{0};
   };
 
-  using request_map = std::map<request_number, open_request>;
+  using request_map = std::map<request_number, pending_request>;
 
-  void route(request_number number, open_request& request);
-  void route_again();
-  void enqueue(request_number number, const open_request& request, bool in_front);
-  std::optional<raft_id> target(partition_queue& queue, request_number number, const open_request& request);
+  void route(request_number number, pending_request& request);
+  void reroute_all();
+  void enqueue(request_number number, const pending_request& request, bool at_front);
+  std::optional<raft_id> target(partition_queue& queue, request_number number, const pending_request& request);
   [[nodiscard]] bool is_usable(raft_id node) const;
-  [[nodiscard]] bool needs_forwarding(const partition_queue& queue, raft_id node, const node_verdict& verdict) const;
-  [[nodiscard]] time_span patience_for(const open_request& request) const;
+  [[nodiscard]] bool needs_forwarding(const partition_queue& queue, raft_id node, const attempt_result& result) const;
+  [[nodiscard]] time_span timeout_for(const pending_request& request) const;
   [[nodiscard]] std::uint64_t clock() const noexcept;
   raft_id next_node();
   raft_id next_host(partition_id partition, bool may_lead = true);
@@ -235,53 +234,53 @@ private:
 
   [[nodiscard]] bool is_full_for(const client_request& request) const noexcept;
   [[nodiscard]] std::size_t window_of(const partition_queue& queue) const noexcept;
-  void adjust_window(partition_queue& queue, time_span took, std::size_t answer_bytes) const;
-  time_span with_jitter(std::chrono::milliseconds wanted);
-  void release_number(open_request& request);
+  void adjust_window(partition_queue& queue, time_span latency, std::size_t response_bytes) const;
+  time_span with_jitter(std::chrono::milliseconds retry_after);
+  void release_sequence(pending_request& request);
 
   void pump_all();
   void pump();
   void pump(partition_id id, partition_queue& queue);
   bool send(partition_id id, partition_queue& queue, request_number number);
-  void drop_ended(std::deque<request_number>& numbers) const;
+  void drop_completed(std::deque<request_number>& numbers) const;
 
-  void abandon(request_number number, open_request& request, const node_verdict& verdict);
-  void failed(request_number number, open_request& request, raft_id node, const node_verdict& verdict);
-  void not_leading(partition_queue& queue, raft_id node, raft_id hint);
+  void abandon_attempt(request_number number, pending_request& request, const attempt_result& result);
+  void on_attempt_failed(request_number number, pending_request& request, raft_id node, const attempt_result& result);
+  void on_not_leader(partition_queue& queue, raft_id node, raft_id hint);
   void forget_leader(partition_queue& queue, raft_id next = {});
-  void leave(partition_queue& queue, raft_id node);
+  void try_next_node(partition_queue& queue, raft_id node);
   void back_off(partition_queue& queue);
-  bool holds_back(request_number number, open_request& request);
-  void expired(request_map::iterator at);
-  void end(request_map::iterator at, status code, std::string reason, raft_id node = {});
-  void end_late(request_map::iterator at);
-  void end_attempt(request_number number, open_request& request);
+  bool defer_worker_request(request_number number, pending_request& request);
+  void on_session_expired(request_map::iterator at);
+  void complete(request_map::iterator at, status code, std::string reason, raft_id node = {});
+  void on_deadline(request_map::iterator at);
+  void finish_attempt(request_number number, pending_request& request);
 
   client_core_options options_;
   client_sessions sessions_;
   time_point now_{};
   std::map<raft_id, bool> nodes_;         ///< Reachable nodes. True: runs in this process.
-  std::map<raft_id, time_point> avoided_; ///< Nodes that were silent, with the end of their `avoid_time`.
+  std::map<raft_id, time_point> avoided_; ///< Nodes that timed out, and when their `avoid_time` ends.
   raft_id last_node_;                     ///< Last node in the rotation.
   std::shared_ptr<const partition_map> map_;
   routing_table routes_;
-  map_search search_;
-  time_point next_look_{}; ///< Next search for silent nodes.
+  map_refresh refresh_;
+  time_point next_scan_{}; ///< Next scan for timed-out attempts.
   request_map requests_;
   request_number last_request_;
-  std::size_t open_bytes_ = 0;
+  std::size_t pending_bytes_ = 0;
   std::set<std::pair<time_point, request_number>> deadlines_;
   std::set<request_number> unrouted_;
-  std::set<std::pair<time_point, request_number>> paused_; ///< Requests to workers, with the ends of their pauses.
+  std::set<std::pair<time_point, request_number>> worker_backoffs_; ///< Worker requests, by end of backoff.
   std::map<partition_id, partition_queue> queues_;
-  std::vector<partition_id> touched_; ///< Partitions that may be able to send after this input.
+  std::vector<partition_id> dirty_; ///< Partitions that may be able to send after this input.
   std::set<std::pair<time_point, partition_id>>
-    resting_;                  ///< Partitions with waiting requests, by the end of their pause.
-  detail::overload_gate gate_; ///< Has all requests but those to workers, which may be slow by design.
+    partition_backoffs_;       ///< Partitions with queued requests, by end of backoff.
+  detail::overload_gate gate_; ///< Tracks all but worker requests, which may be slow by design.
   seeded_random jitter_;
   std::uint64_t visits_ = 0;
   std::vector<client_send> sends_;
-  std::vector<client_end> ends_;
+  std::vector<client_completion> completions_;
 };
 
 } // namespace kommander

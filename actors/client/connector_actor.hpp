@@ -10,31 +10,31 @@
 namespace kommander {
 
 /// Request to a connector.
-struct connect_now {
-  endpoint where;
+struct connector_request {
+  endpoint address;
 };
 
-struct connect_outcome {
+struct connector_result {
   raft_actor handle;        ///< Invalid after a failure.
   std::string problem = {}; ///< Cause of the failure.
-  node_info found = {};     ///< Node that has answered. Id 0: not asked.
-  bool is_refused = false;  ///< True if the node answers, but refuses the client's credential.
+  node_info found = {};     ///< Identity reported by the node. Id 0: not requested.
+  bool is_rejected = false; ///< True if the node is reachable but rejects the client's credential.
 };
 
 } // namespace kommander
 
-KOMMANDER_LOCAL_MESSAGE(20'272, kommander::connect_now)
-KOMMANDER_LOCAL_MESSAGE(20'273, kommander::connect_outcome)
+KOMMANDER_LOCAL_MESSAGE(20'272, kommander::connector_request)
+KOMMANDER_LOCAL_MESSAGE(20'273, kommander::connector_result)
 
 namespace kommander {
 
-using connector_actor = cafx::typed<connect_outcome(connect_now)>;
+using connector_actor = cafx::typed<connector_result(connector_request)>;
 
-/// Asks the node for its identity, unless the configuration has its id and names no cluster.
-inline connect_outcome identify(const raft_actor& node, const endpoint& where, std::chrono::milliseconds timeout,
-                                const client_security& wanted) {
-  auto names_cluster = wanted.cluster_id != client_security{}.cluster_id;
-  if (wanted.node && !names_cluster)
+/// Fetches the node's identity, unless its id is configured and there is no cluster id to verify.
+inline connector_result identify(const raft_actor& node, const endpoint& address, std::chrono::milliseconds timeout,
+                                 const client_security& expected) {
+  auto checks_cluster = expected.cluster_id != client_security{}.cluster_id;
+  if (expected.node && !checks_cluster)
     return {node};
   auto state = call(node, get_status{{system_partition}}, timeout);
   if (!state && state.error().code == status::unauthorized)
@@ -42,24 +42,25 @@ inline connect_outcome identify(const raft_actor& node, const endpoint& where, s
   if (!state && state.error().code == status::proposal_queue_full)
     return {{}, state.error().message};
   if (!state)
-    return {{}, to_string(where) + " accepts connections, but does not answer"};
-  if (names_cluster && state->cluster_id != wanted.cluster_id)
-    return {
-      {}, to_string(where) + " belongs to cluster \"" + state->cluster_id + "\", not to \"" + wanted.cluster_id + "\""};
-  return {node, {}, wanted.node ? node_info{} : state->self};
+    return {{}, to_string(address) + " accepts connections, but does not respond"};
+  if (checks_cluster && state->cluster_id != expected.cluster_id)
+    return {{},
+            to_string(address) + " belongs to cluster \"" + state->cluster_id + "\", not to \"" + expected.cluster_id
+              + "\""};
+  return {node, {}, expected.node ? node_info{} : state->self};
 }
 
-/// Connecting blocks, so each remote node has a connector with a thread of its own.
+/// Connecting blocks, so each remote node gets a connector with its own thread.
 inline connector_actor::behavior_type connector(connector_actor::pointer self, std::chrono::milliseconds timeout,
                                                 const client_security& security) {
   cafx::use_library_handlers(self);
   return {
-    [=](const connect_now& order) {
-      const auto& [where] = order;
-      auto found = connect(self->system(), where, timeout, security);
+    [=](const connector_request& request) {
+      const auto& [address] = request;
+      auto found = connect(self->system(), address, timeout, security);
       if (found)
-        return identify(*found, where, timeout, security);
-      return connect_outcome{{}, found.error().message, {}, found.error().code == status::unauthorized};
+        return identify(*found, address, timeout, security);
+      return connector_result{{}, found.error().message, {}, found.error().code == status::unauthorized};
     },
   };
 }

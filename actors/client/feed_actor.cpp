@@ -1,4 +1,4 @@
-// The actor behind `follow_log`. It lives as long as it has an open read, a pause, or a message at its listener.
+// The actor behind `follow_log`. A pending read, a backoff timer or an unacknowledged delivery keeps it alive.
 #include "actors/client/cursor_order.hpp"
 #include "actors/client/feed_core.hpp"
 #include "actors/common/times.hpp"
@@ -9,23 +9,23 @@ namespace kommander {
 
 namespace {
 
-/// Timer message to itself: a pause has ended.
-struct feed_alarm {};
+/// Timer message: a backoff has elapsed.
+struct feed_backoff_tick {};
 
 } // namespace
 
 } // namespace kommander
 
-KOMMANDER_LOCAL_MESSAGE(20'745, kommander::feed_alarm)
+KOMMANDER_LOCAL_MESSAGE(20'745, kommander::feed_backoff_tick)
 
 namespace kommander {
 
 namespace {
 
-using feed_base = cafx::extended<log_feed, void(feed_alarm)>;
+using feed_base = cafx::extended<log_feed, void(feed_backoff_tick)>;
 
-/// Time after which a replica counts as silent.
-constexpr std::chrono::milliseconds feed_read_limit = applied_wait + std::chrono::seconds{3};
+/// After this, a replica counts as unresponsive.
+constexpr std::chrono::milliseconds feed_read_timeout = feed_poll_timeout + std::chrono::seconds{3};
 
 class feed_impl final : public feed_base::base {
 public:
@@ -41,16 +41,17 @@ public:
 
   behavior_type make_behavior() override {
     cafx::use_library_handlers(this);
-    set_down_handler([this](const caf::down_msg& down) { down.source == listener_.address() ? end() : lose_source(); });
+    set_down_handler(
+      [this](const caf::down_msg& down) { down.source == listener_.address() ? finish() : on_source_down(); });
     monitor(listener_);
     if (auto source = caf::actor_cast<caf::strong_actor_ptr>(source_))
       monitor(source);
-    send(this, feed_alarm{});
+    send(this, feed_backoff_tick{});
     return {
-      [this](const stop_following&) { end(); },
-      [this](const feed_alarm&) {
-        alarm_at_.reset();
-        go_on();
+      [this](const stop_following&) { finish(); },
+      [this](const feed_backoff_tick&) {
+        timer_at_.reset();
+        process_outputs();
       },
     };
   }
@@ -60,56 +61,57 @@ public:
   }
 
 private:
-  void go_on() {
+  void process_outputs() {
     auto source = caf::actor_cast<caf::strong_actor_ptr>(source_);
     if (!source)
-      return lose_source();
-    if (auto batch = listener_works_ ? std::nullopt : core_.take_batch())
+      return on_source_down();
+    if (auto batch = is_delivering_ ? std::nullopt : core_.take_batch())
       deliver(std::move(*batch));
-    if (core_.end())
-      return end(core_.end());
+    if (core_.error())
+      return finish(core_.error());
     for (const auto& read : core_.take_reads(now()))
-      ask_replica(source, read);
-    if (auto next = core_.next_read(); next && (!alarm_at_ || *next < *alarm_at_)) {
-      alarm_at_ = next;
+      send_read(source, read);
+    if (auto next = core_.next_read(); next && (!timer_at_ || *next < *timer_at_)) {
+      timer_at_ = next;
       delayed_send(this, std::chrono::ceil<std::chrono::milliseconds>(std::max(*next - now(), time_span{1})),
-                   feed_alarm{});
+                   feed_backoff_tick{});
     }
   }
 
-  void ask_replica(const caf::strong_actor_ptr& source, const feed_read& read) {
-    auto answered = [this, read](cafx::message_content* answer, const caf::error& why) {
-      auto page = answer != nullptr ? cafx::take<applied_page>(*answer) : std::nullopt;
-      if (auto failed = page ? failure{} : failure_of(why); !page)
+  void send_read(const caf::strong_actor_ptr& source, const feed_read& read) {
+    auto on_page = [this, read](cafx::message_content* response, const caf::error& error) {
+      auto page = response != nullptr ? cafx::take<applied_page>(*response) : std::nullopt;
+      if (auto failed = page ? failure{} : failure_of(error); !page)
         page = applied_page{failed.code, {}, std::move(failed.message)};
-      core_.answered(read, std::move(*page), now());
-      go_on();
+      core_.on_response(read, std::move(*page), now());
+      process_outputs();
     };
-    detail::send_request(*this, source, caf::make_message(read.what), answered, feed_read_limit);
+    detail::send_request(*this, source, caf::make_message(read.request), on_page, feed_read_timeout);
   }
 
   void deliver(feed_batch batch) {
-    listener_works_ = true;
+    is_delivering_ = true;
     request(listener_, caf::infinite,
             followed_entries{batch.partition, std::move(batch.entries), std::move(batch.position)})
       .then(
         [this](const entries_seen&) {
-          listener_works_ = false;
-          go_on();
+          is_delivering_ = false;
+          process_outputs();
         },
-        [this](const caf::error& why) {
-          end(failure{status::errored, "the listener has answered with an error: " + cafx::describe(system(), why)});
+        [this](const caf::error& error) {
+          finish(
+            failure{status::errored, "the listener has responded with an error: " + cafx::describe(system(), error)});
         });
   }
 
-  void lose_source() {
-    end(failure{status::stopping, "the node or client of the feed has ended, or its connection is closed; follow "
-                                  "again from the last position"});
+  void on_source_down() {
+    finish(failure{status::stopping, "the node or client of the feed has ended, or its connection is closed; follow "
+                                     "again from the last position"});
   }
 
-  void end(const std::optional<failure>& why = {}) {
-    if (auto listener = std::exchange(listener_, {}); listener && why)
-      send(listener, follow_ended{why->code, why->message, core_.needed()});
+  void finish(const std::optional<failure>& error = {}) {
+    if (auto listener = std::exchange(listener_, {}); listener && error)
+      send(listener, follow_ended{error->code, error->message, core_.needed()});
     quit();
   }
 
@@ -117,23 +119,23 @@ private:
     return local_time(clock().now());
   }
 
-  caf::weak_actor_ptr source_; ///< Weak, because a node or a client ends with its last handle.
+  caf::weak_actor_ptr source_; ///< Weak, because a node or client exits when its last handle is released.
   entry_listener listener_;
   feed_core core_;
-  std::optional<time_point> alarm_at_;
-  bool listener_works_ = false;
+  std::optional<time_point> timer_at_;
+  bool is_delivering_ = false;
 };
 
-failure_or<std::vector<log_cursor>> first_cursors(const follow_options& from) {
-  auto is_whole = from.keys == hash_range{};
+failure_or<std::vector<log_cursor>> initial_cursors(const follow_options& from) {
+  auto has_all_keys = from.keys == hash_range{};
   if (!from.position.empty()) {
-    if (from.partition || from.first || from.key || !is_whole)
+    if (from.partition || from.first || from.key || !has_all_keys)
       return invalid_argument("a position includes its partitions and keys: set nothing else beside it");
     if (auto found = decode_position(from.position))
       return std::move(*found);
     return invalid_argument("the position cannot be read: pass followed_entries::position unchanged");
   }
-  if (from.key && !is_whole)
+  if (from.key && !has_all_keys)
     return invalid_argument("key and keys are both set: set one of them");
   auto keys = from.key ? hash_range{from.key.hash(), from.key.hash()} : from.keys;
   if (!keys.is_valid())
@@ -198,7 +200,7 @@ failure_or<log_feed> follow_log(const feed_source& source, const follow_options&
     return invalid_argument("the source and the listener of a feed must not be null");
   if (from.timeout.count() <= 0)
     return invalid_argument("timeout is " + std::to_string(from.timeout.count()) + " ms, but must be at least 1 ms");
-  auto cursors = first_cursors(from);
+  auto cursors = initial_cursors(from);
   if (!cursors)
     return cursors.error();
   auto target = caf::actor_cast<caf::strong_actor_ptr>(source);

@@ -1,4 +1,4 @@
-/// Finds the partition of a key hash in the routed partitions of a map. Pure.
+/// Maps a key hash to the routed partition that owns it. Pure.
 #pragma once
 
 #include <algorithm>
@@ -40,7 +40,7 @@ private:
     partition_id owner;
   };
 
-  std::vector<route> routes_; ///< Ascending ranges without overlaps.
+  std::vector<route> routes_; ///< Sorted and disjoint.
 };
 
 } // namespace kommander

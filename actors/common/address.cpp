@@ -16,7 +16,7 @@ namespace {
 
 constexpr std::size_t host_name_bytes_max = 253; ///< RFC 1035, as text.
 
-/// Parses all of `text` as a number above 0.
+/// Parses all of `text` as a positive integer.
 template <class T>
 bool read_number(std::string_view text, T& out) {
   const auto* end = text.data() + text.size();
@@ -28,7 +28,7 @@ bool is_blank(unsigned char character) {
   return std::isspace(character) != 0;
 }
 
-std::string_view without_blanks_around(std::string_view text) {
+std::string_view trim_whitespace(std::string_view text) {
   while (!text.empty() && is_blank(text.front()))
     text.remove_prefix(1);
   while (!text.empty() && is_blank(text.back()))
@@ -54,12 +54,12 @@ bool is_host(const std::string& host) {
   return std::ranges::all_of(host, may_be_in_name) && host.front() != '.' && host.front() != '-' && !ends_like_address;
 }
 
-bool is_every_address(const std::string& host) {
+bool is_wildcard_address(const std::string& host) {
   return host == "0.0.0.0" || host == "::";
 }
 
-/// Connecting a UDP socket sends nothing, but selects the address for packets to this destination.
-std::string address_towards(const std::string& destination) {
+/// Connecting a UDP socket sends nothing, but selects the source address for this destination.
+std::string source_address_for(const std::string& destination) {
   sockaddr_storage to{};
   socklen_t size = sizeof(sockaddr_in);
   auto* v4 = reinterpret_cast<sockaddr_in*>(&to);
@@ -102,7 +102,7 @@ failure_or<endpoint> parse_endpoint(std::string_view text) {
 }
 
 failure_or<named_node> parse_member(std::string_view text) {
-  text = without_blanks_around(text);
+  text = trim_whitespace(text);
   auto at = text.find('@');
   auto address = parse_endpoint(at == std::string_view::npos ? text : text.substr(at + 1));
   if (at == 0 || at == std::string_view::npos || !address)

@@ -17,9 +17,9 @@ struct resource_info {
 
 constexpr resource_info resource_infos[] = {
   {"connections", "connections",
-   "Close connections, or raise client_connections_max together with the limit of open files (ulimit -Hn)."},
+   "Close connections, or raise client_connections_max together with the open file limit (ulimit -Hn)."},
   {"streams", "streams", "Close watches and other streams, or raise client_connections_max."},
-  {"copies", "copies", "End a download of a log or a state, or use another node."},
+  {"copies", "copies", "Finish a log or state download, or use another node."},
   {"requests", "request slots", "Keep fewer requests open, and check for partitions without a leader."},
   {"response_bytes", "response memory", "Read responses promptly, and request fewer large values at a time."},
   {"request_bytes", "request memory", "Send fewer large requests at a time, and read responses promptly."},
@@ -27,33 +27,33 @@ constexpr resource_info resource_infos[] = {
    "Read faster, or enlarge the disk. A reader that has lost its position must read the state again."},
 };
 
-/// The reservation for a read after small responses, and without any: twice the largest response of a state machine.
-constexpr std::uint64_t read_estimate_min = std::uint64_t{256} << 10, read_estimate_first = std::uint64_t{10} << 20;
+/// Reservation per read after small responses, and initially (twice the largest state machine response).
+constexpr std::uint64_t read_estimate_min = std::uint64_t{256} << 10, read_estimate_initial = std::uint64_t{10} << 20;
 
 /// File descriptors for the log, the store, the peers and the application.
-constexpr std::uint64_t descriptors_of_node = 1280;
+constexpr std::uint64_t reserved_descriptors = 1280;
 
-constexpr std::size_t slot_of(client_resource what) {
-  return static_cast<std::size_t>(what);
+constexpr std::size_t slot_of(client_resource resource) {
+  return static_cast<std::size_t>(resource);
 }
 
 constexpr auto response_slot = slot_of(client_resource::response_bytes),
                request_slot = slot_of(client_resource::requests);
 
-constexpr std::uint64_t left_of(std::uint64_t all, std::uint64_t taken) {
+constexpr std::uint64_t remaining_after(std::uint64_t all, std::uint64_t taken) {
   return all - std::min(all, taken);
 }
 
-std::string amount_text(client_resource what, std::uint64_t amount) {
-  return what < client_resource::response_bytes ? std::to_string(amount) : std::to_string(amount >> 20) + " MiB";
+std::string amount_text(client_resource resource, std::uint64_t amount) {
+  return resource < client_resource::response_bytes ? std::to_string(amount) : std::to_string(amount >> 20) + " MiB";
 }
 
 } // namespace
 
-consumer consumer_of(const caller& sender, access_right needed) {
-  auto is_administration = needed == access_right::monitor || needed == access_right::administer;
+consumer consumer_of(const caller& sender, access_level needed) {
+  auto is_administration = needed == access_level::monitor || needed == access_level::administer;
   return {sender.name == "*anonymous" ? "*anonymous at " + sender.address : sender.name,
-          is_administration && sender.right == access_right::administer};
+          is_administration && sender.permission == access_level::administer};
 }
 
 admission_ptr admission_of(const void* system, std::uint64_t raft_actor_id) {
@@ -71,45 +71,46 @@ admission_control::admission_control() {
   set_limit(client_resource::retained_bytes, std::uint64_t{1} << 30);
 }
 
-void admission_control::set_limit(client_resource what, std::uint64_t most) {
+void admission_control::set_limit(client_resource resource, std::uint64_t maximum) {
   lock held{mutex_};
-  pools_[slot_of(what)].limit = most;
+  pools_[slot_of(resource)].limit = maximum;
 }
 
 void admission_control::set_descriptor_limit(std::uint64_t descriptors) {
   lock held{mutex_};
-  sockets_max_ = std::max({left_of(descriptors, descriptors_of_node), descriptors / 4, std::uint64_t{10}});
+  sockets_max_ = std::max({remaining_after(descriptors, reserved_descriptors), descriptors / 4, std::uint64_t{10}});
 }
 
 /// Each of the two ports may have an eighth more connections without a claim.
 std::uint64_t admission_control::descriptors_for(std::uint64_t connections) {
-  return connections + connections / 4 + descriptors_of_node;
+  return connections + connections / 4 + reserved_descriptors;
 }
 
-void admission_control::set_disk_room(std::uint64_t room_bytes) {
-  constexpr std::uint64_t least = std::uint64_t{16} << 20; // a backup must be possible on a disk that is nearly full
+void admission_control::set_available_disk_space(std::uint64_t available_bytes) {
+  constexpr std::uint64_t minimum = std::uint64_t{16} << 20; // a backup must be possible on a disk that is nearly full
   lock held{mutex_};
-  if (auto& log = pools_[slot_of(client_resource::retained_bytes)]; room_bytes != UINT64_MAX)
-    log.limit = std::max(least, (room_bytes + log.used) / 2);
+  if (auto& log = pools_[slot_of(client_resource::retained_bytes)]; available_bytes != UINT64_MAX)
+    log.limit = std::max(minimum, (available_bytes + log.used) / 2);
 }
 
-std::uint64_t admission_control::limit(client_resource what) const {
+std::uint64_t admission_control::limit(client_resource resource) const {
   auto connections = std::min(pools_[slot_of(client_resource::connections)].limit, sockets_max_ - sockets_max_ / 5);
-  switch (what) {
+  switch (resource) {
     case client_resource::connections: return connections;
     case client_resource::streams: return connections - connections / 16; // streams never become idle
-    default: return pools_[slot_of(what)].limit;
+    default: return pools_[slot_of(resource)].limit;
   }
 }
 
-std::uint64_t admission_control::common_limit(client_resource what) const {
-  return limit(what) - limit(what) / 8;
+std::uint64_t admission_control::unreserved_limit(client_resource resource) const {
+  return limit(resource) - limit(resource) / 8;
 }
 
-std::uint64_t admission_control::share(const account& holder, client_resource what, bool with_reserve) const {
-  auto others = pools_[slot_of(what)].used - holder.held[slot_of(what)];
-  auto left = left_of(common_limit(what), others);
-  return with_reserve ? std::min(left_of(limit(what), others), common_limit(what)) : left - left / 4;
+std::uint64_t admission_control::share(const account& holder, client_resource resource, bool with_reserve) const {
+  auto others = pools_[slot_of(resource)].used - holder.held[slot_of(resource)];
+  auto left = remaining_after(unreserved_limit(resource), others);
+  return with_reserve ? std::min(remaining_after(limit(resource), others), unreserved_limit(resource))
+                      : left - left / 4;
 }
 
 std::size_t admission_control::unadmitted_max(const void* port, std::size_t count) {
@@ -121,17 +122,17 @@ std::size_t admission_control::unadmitted_max(const void* port, std::size_t coun
   if (count > 0)
     unadmitted_.emplace(port, count);
   auto all = limit(client_resource::connections);
-  return std::max({left_of(all, taken), all / 8, std::uint64_t{2}});
+  return std::max({remaining_after(all, taken), all / 8, std::uint64_t{2}});
 }
 
 // -- claims -----------------------------------------------------------------------------------------------------------
 
-admission_control::account& admission_control::open(const consumer& who) {
+admission_control::account& admission_control::open(const consumer& client) {
   lock held{mutex_};
-  auto& holder = accounts_[who.name];
+  auto& holder = accounts_[client.name];
   if (holder.references++ == 0) {
-    holder.name = who.name;
-    holder.estimate = read_estimate_first;
+    holder.name = client.name;
+    holder.estimate = read_estimate_initial;
   }
   return holder;
 }
@@ -141,20 +142,20 @@ void admission_control::close(account& holder) {
     accounts_.erase(accounts_.find(holder.name));
 }
 
-void admission_control::charge(account& holder, client_resource what, std::uint64_t before, std::uint64_t after) {
-  auto& all = pools_[slot_of(what)];
-  auto& own = holder.held[slot_of(what)];
+void admission_control::charge(account& holder, client_resource resource, std::uint64_t before, std::uint64_t after) {
+  auto& all = pools_[slot_of(resource)];
+  auto& own = holder.held[slot_of(resource)];
   all.holders -= own > 0;
   own = own - before + after;
   all.holders += own > 0;
   all.used = all.used - before + after;
 }
 
-admission_control::claim::claim(admission_ptr control, client_resource what, const consumer& who)
+admission_control::claim::claim(admission_ptr control, client_resource resource, const consumer& client)
   : control_{std::move(control)},
-    what_{what},
-    may_use_reserve_{who.may_use_reserve},
-    account_{control_->open(who)} {}
+    resource_{resource},
+    may_use_reserve_{client.may_use_reserve},
+    account_{control_->open(client)} {}
 
 admission_control::claim::~claim() {
   resize(0);
@@ -163,11 +164,11 @@ admission_control::claim::~claim() {
 
 failure_or<done> admission_control::claim::try_resize(std::uint64_t amount) {
   lock held{control_->mutex_};
-  auto wanted = account_.held[slot_of(what_)] - amount_ + amount;
-  if (amount > amount_ && wanted > control_->share(account_, what_, may_use_reserve_))
-    return control_->reject(account_, what_);
-  uses_reserve_ = may_use_reserve_ && wanted > control_->share(account_, what_, false);
-  control_->charge(account_, what_, std::exchange(amount_, amount), amount);
+  auto requested = account_.held[slot_of(resource_)] - amount_ + amount;
+  if (amount > amount_ && requested > control_->share(account_, resource_, may_use_reserve_))
+    return control_->reject(account_, resource_);
+  uses_reserve_ = may_use_reserve_ && requested > control_->share(account_, resource_, false);
+  control_->charge(account_, resource_, std::exchange(amount_, amount), amount);
   return done{};
 }
 
@@ -175,39 +176,40 @@ void admission_control::claim::resize(std::uint64_t amount) {
   if (amount == amount_)
     return;
   lock held{control_->mutex_};
-  control_->charge(account_, what_, std::exchange(amount_, amount), amount);
+  control_->charge(account_, resource_, std::exchange(amount_, amount), amount);
   control_->grant_reads(std::move(held));
 }
 
-bool admission_control::claim::is_overdrawn() const {
+bool admission_control::claim::exceeds_share() const {
   lock held{control_->mutex_};
-  auto equal_part = control_->common_limit(what_) / (control_->pools_[slot_of(what_)].holders + 1);
-  return account_.held[slot_of(what_)] > std::max(equal_part, control_->share(account_, what_, may_use_reserve_));
+  auto fair_share = control_->unreserved_limit(resource_) / (control_->pools_[slot_of(resource_)].holders + 1);
+  return account_.held[slot_of(resource_)]
+         > std::max(fair_share, control_->share(account_, resource_, may_use_reserve_));
 }
 
 bool admission_control::claim::delays_reads() const {
   lock held{control_->mutex_};
   return (!account_.waiting.empty() && account_.held[response_slot] > control_->read_window(account_) / 2)
-         || (!control_->turns_.empty() && !control_->has_response_memory());
+         || (!control_->round_robin_.empty() && !control_->has_response_memory());
 }
 
 failure admission_control::claim::reject() {
   lock held{control_->mutex_};
-  return control_->reject(account_, what_);
+  return control_->reject(account_, resource_);
 }
 
-bool admission_control::claim::covers(const consumer& who) const noexcept {
-  return who.name == account_.name && (who.may_use_reserve || !uses_reserve_);
+bool admission_control::claim::covers(const consumer& client) const noexcept {
+  return client.name == account_.name && (client.may_use_reserve || !uses_reserve_);
 }
 
 // -- reads ------------------------------------------------------------------------------------------------------------
 
-admission_control::read_permit::read_permit(admission_ptr control, const consumer& who, bool expects_small,
+admission_control::read_permit::read_permit(admission_ptr control, const consumer& client, bool expects_small,
                                             std::function<void()> granted)
   : control_{std::move(control)},
-    account_{control_->open(who)},
+    account_{control_->open(client)},
     expects_small_{expects_small},
-    granted_{std::move(granted)} {
+    on_granted_{std::move(granted)} {
   lock held{control_->mutex_};
   if ((account_.waiting.empty() && control_->may_read(account_, false))
       || (expects_small && control_->may_read(account_, true))) {
@@ -215,8 +217,8 @@ admission_control::read_permit::read_permit(admission_ptr control, const consume
     return;
   }
   if (account_.waiting.empty())
-    control_->turns_.push_back(&account_);
-  place_ = account_.waiting.insert(account_.waiting.end(), this);
+    control_->round_robin_.push_back(&account_);
+  queue_position_ = account_.waiting.insert(account_.waiting.end(), this);
 }
 
 admission_control::read_permit::~read_permit() {
@@ -226,28 +228,28 @@ admission_control::read_permit::~read_permit() {
 
 bool admission_control::read_permit::is_granted() const {
   lock held{control_->mutex_};
-  return !place_;
+  return !queue_position_;
 }
 
 /// The size of a response is unknown until it exists. The estimate shrinks only while a consumer needs the concurrency, so
 /// a history of small reads does not let a burst of large ones through.
 void admission_control::read_permit::finish(std::optional<std::uint64_t> response_bytes) {
   lock held{control_->mutex_};
-  if (place_) {
-    account_.waiting.erase(*std::exchange(place_, std::nullopt));
+  if (queue_position_) {
+    account_.waiting.erase(*std::exchange(queue_position_, std::nullopt));
     if (account_.waiting.empty())
-      control_->turns_.remove(&account_);
+      control_->round_robin_.remove(&account_);
   }
   if (!epoch_)
     return;
   control_->charge(account_, client_resource::requests, 1, 0);
   auto estimate = account_.estimate;
   if (response_bytes) {
-    auto is_tight = !account_.waiting.empty() || 2 * account_.running * estimate >= control_->read_window(account_);
-    estimate = is_tight ? estimate - estimate / 16 : estimate + estimate / 16;
+    auto is_contended = !account_.waiting.empty() || 2 * account_.running * estimate >= control_->read_window(account_);
+    estimate = is_contended ? estimate - estimate / 16 : estimate + estimate / 16;
     // A response exists in several copies while it is encoded, and other requests wait behind that work.
-    estimate = std::max(std::clamp(estimate, read_estimate_min, read_estimate_first),
-                        8 * std::min(*response_bytes, read_estimate_first));
+    estimate = std::max(std::clamp(estimate, read_estimate_min, read_estimate_initial),
+                        8 * std::min(*response_bytes, read_estimate_initial));
     account_.silent_ticks = 0;
     if (*response_bytes > small_response_bytes)
       account_.busy_until = control_->ticks_ + stall_timeout / tick_interval;
@@ -271,14 +273,14 @@ void admission_control::reserve(account& holder, std::uint64_t running, std::uin
   holder.estimate = estimate;
 }
 
-/// Half of the share. The other half absorbs wrong estimates, and the responses that cannot wait.
+/// Half of the share. The other half absorbs estimation errors and responses that cannot wait.
 std::uint64_t admission_control::read_window(const account& holder) const {
   auto by_others = reserved_ - holder.running * holder.estimate;
-  return left_of(share(holder, client_resource::response_bytes, false), by_others) / 2;
+  return remaining_after(share(holder, client_resource::response_bytes, false), by_others) / 2;
 }
 
 bool admission_control::has_response_memory() const {
-  return pools_[response_slot].used + reserved_ < common_limit(client_resource::response_bytes);
+  return pools_[response_slot].used + reserved_ < unreserved_limit(client_resource::response_bytes);
 }
 
 /// A read `overtakes` only while unread responses fill the window. Otherwise small reads could starve large ones.
@@ -290,10 +292,10 @@ bool admission_control::may_read(const account& holder, bool overtakes) const {
   return overtakes ? unread > window / 2 && taken <= window + window / 2 : taken <= window;
 }
 
-/// Consumers take turns. The callbacks run without the lock, because they may end claims.
+/// Serves consumers round-robin. The callbacks run outside the lock, because they may destroy claims.
 void admission_control::grant_reads(lock held) {
   std::vector<std::function<void()>> granted;
-  for (auto turn = turns_.begin(); turn != turns_.end() && has_response_memory();) {
+  for (auto turn = round_robin_.begin(); turn != round_robin_.end() && has_response_memory();) {
     auto& holder = **turn;
     auto found = may_read(holder, false) ? holder.waiting.begin() : holder.waiting.end();
     if (found == holder.waiting.end() && may_read(holder, true))
@@ -304,20 +306,21 @@ void admission_control::grant_reads(lock held) {
     }
     auto& next = **found;
     holder.waiting.erase(found);
-    next.place_.reset();
+    next.queue_position_.reset();
     start(next);
-    granted.push_back(std::move(next.granted_));
+    granted.push_back(std::move(next.on_granted_));
     if (!holder.waiting.empty())
-      turns_.push_back(&holder);
-    turn = turns_.erase(turn);
+      round_robin_.push_back(&holder);
+    turn = round_robin_.erase(turn);
   }
   held.unlock();
   for (const auto& each : granted)
     each();
 }
 
-/// Reads that wait for a leader or an event lose their reservations, so one unavailable partition does not block the others.
-/// Small responses to other reads show this case at once. Without any response, the node may just be slow.
+/// Reads that wait for a leader or an event lose their reservations, so that one unavailable partition cannot block the
+/// rest. Small responses to other reads reveal this case immediately. With no responses at all, the node may just be
+/// slow.
 void admission_control::tick(std::chrono::steady_clock::time_point now) {
   lock held{mutex_};
   if (now < next_tick_)
@@ -328,11 +331,11 @@ void admission_control::tick(std::chrono::steady_clock::time_point now) {
     auto is_busy = ticks_ <= holder.busy_until;
     holder.waited_ticks = is_busy && !holder.waiting.empty() ? holder.waited_ticks + 1 : 0;
     if (holder.waited_ticks > stall_timeout / tick_interval)
-      note_shortage(client_resource::response_bytes);
+      record_shortage(client_resource::response_bytes);
     if (!holder.waiting.empty() && holder.held[request_slot] >= share(holder, client_resource::requests, false))
-      note_shortage(client_resource::requests);
+      record_shortage(client_resource::requests);
     auto silence = std::exchange(holder.silent_ticks, holder.running > 0 ? holder.silent_ticks + 1 : 1);
-    if (!is_busy && !turns_.empty() && silence % (stall_timeout / tick_interval) == 0) {
+    if (!is_busy && !round_robin_.empty() && silence % (stall_timeout / tick_interval) == 0) {
       ++holder.epoch;
       reserve(holder, 0, silence == 0 ? holder.estimate : std::max(holder.estimate / 2, read_estimate_min));
     }
@@ -342,28 +345,28 @@ void admission_control::tick(std::chrono::steady_clock::time_point now) {
 
 // -- reports ----------------------------------------------------------------------------------------------------------
 
-/// The text names no other consumer, because a client receives it.
-failure admission_control::reject(const account& holder, client_resource what) {
-  const auto& info = resource_infos[slot_of(what)];
-  ++pools_[slot_of(what)].rejections;
-  note_shortage(what);
+/// The message goes to a client, so it must not name other consumers.
+failure admission_control::reject(const account& holder, client_resource resource) {
+  const auto& info = resource_infos[slot_of(resource)];
+  ++pools_[slot_of(resource)].rejections;
+  record_shortage(resource);
   return {status::proposal_queue_full,
           "\"" + holder.name + "\" has used up its share of this node's " + info.noun + ": it holds "
-            + amount_text(what, holder.held[slot_of(what)]) + ", and all clients hold "
-            + amount_text(what, pools_[slot_of(what)].used) + " of " + amount_text(what, limit(what)) + ". "
-            + info.remedy,
+            + amount_text(resource, holder.held[slot_of(resource)]) + ", and all clients hold "
+            + amount_text(resource, pools_[slot_of(resource)].used) + " of " + amount_text(resource, limit(resource))
+            + ". " + info.remedy,
           tick_interval};
 }
 
-/// Remembers the holder, which may be gone before the next diagnosis.
-void admission_control::note_shortage(client_resource what) {
-  if (auto& all = pools_[slot_of(what)]; std::exchange(all.reported_at, std::nullopt) || all.shortage.empty())
-    all.shortage = describe(what);
+/// Captures the largest holder now, because it may be gone by the next diagnosis.
+void admission_control::record_shortage(client_resource resource) {
+  if (auto& all = pools_[slot_of(resource)]; std::exchange(all.reported_at, std::nullopt) || all.shortage.empty())
+    all.shortage = describe(resource);
 }
 
-resource_usage admission_control::usage_of(client_resource what) const {
-  auto slot = slot_of(what);
-  resource_usage result{resource_infos[slot].label, limit(what), 0, pools_[slot].rejections};
+resource_usage admission_control::usage_of(client_resource resource) const {
+  auto slot = slot_of(resource);
+  resource_usage result{resource_infos[slot].label, limit(resource), 0, pools_[slot].rejections};
   for (const auto& [name, holder] : accounts_) {
     auto amount = holder.held[slot] + (slot == response_slot ? holder.running * holder.estimate : 0);
     result.used += amount;
@@ -375,11 +378,11 @@ resource_usage admission_control::usage_of(client_resource what) const {
   return result;
 }
 
-std::string admission_control::describe(client_resource what) const {
-  auto found = usage_of(what);
-  return "clients hold " + amount_text(what, found.used) + " of " + amount_text(what, found.limit)
+std::string admission_control::describe(client_resource resource) const {
+  auto found = usage_of(resource);
+  return "clients hold " + amount_text(resource, found.used) + " of " + amount_text(resource, found.limit)
          + ", and the largest holder is \"" + found.largest_holder + "\" with "
-         + amount_text(what, found.largest_amount);
+         + amount_text(resource, found.largest_amount);
 }
 
 std::vector<resource_usage> admission_control::usage() const {
@@ -394,14 +397,14 @@ std::vector<reported_problem> admission_control::problems(time_point now) {
   lock held{mutex_};
   std::vector<reported_problem> result;
   for (std::size_t slot = 0; slot < resources; ++slot) {
-    auto what = static_cast<client_resource>(slot);
+    auto resource = static_cast<client_resource>(slot);
     auto& all = pools_[slot];
     all.reported_at = all.reported_at.value_or(now);
     if (now - *all.reported_at >= std::chrono::seconds{30})
       all.shortage.clear();
-    if (!all.shortage.empty() || all.used >= common_limit(what) - common_limit(what) / 5)
-      result.push_back(
-        {resource_infos[slot].noun, all.shortage.empty() ? describe(what) : all.shortage, resource_infos[slot].remedy});
+    if (!all.shortage.empty() || all.used >= unreserved_limit(resource) - unreserved_limit(resource) / 5)
+      result.push_back({resource_infos[slot].noun, all.shortage.empty() ? describe(resource) : all.shortage,
+                        resource_infos[slot].remedy});
   }
   return result;
 }

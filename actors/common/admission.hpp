@@ -1,9 +1,9 @@
 /// Admission control for all clients of a node, at both ports (include/reference/admission.md). Free of CAF, clocks and I/O.
 /// Thread-safe.
 ///
-/// One rule divides each resource. An eighth is reserved for administration. Of the rest, a consumer may hold three quarters of
-/// what the others leave, so there is always room for a newcomer (Choudhury and Hahne, "Dynamic queue length thresholds for
-/// shared-memory packet switches", section II).
+/// Every resource is shared by the same rule. An eighth is reserved for administration. Of the rest, a consumer may
+/// hold three quarters of what the others leave, so there is always capacity for a new one (Choudhury and Hahne,
+/// "Dynamic queue length thresholds for shared-memory packet switches", section II).
 #pragma once
 
 #include <array>
@@ -22,12 +22,12 @@ namespace kommander {
 
 enum class client_resource : std::uint8_t {
   connections,
-  streams,        ///< HTTP streams, and feeds of clients.
-  copies,         ///< Downloads of a log or a state, and backup holds. Each occupies a thread.
-  requests,       ///< Places in the queues for queries, forwarded requests, waits and status reports.
+  streams,        ///< HTTP streams and client feeds.
+  copies,         ///< Log and state downloads, and backup holds. Each occupies a thread.
+  requests,       ///< Queue slots for queries, forwarded requests, waits and status reports.
   response_bytes, ///< Responses that have not reached the kernel yet.
-  request_bytes,  ///< Incomplete requests and open reads at the client port.
-  retained_bytes, ///< Log entries that only a reader keeps from being compacted.
+  request_bytes,  ///< Incomplete requests and pending reads on the client port.
+  retained_bytes, ///< Log entries that would be compacted but for a reader.
 };
 
 /// The party that a resource is charged to.
@@ -36,9 +36,10 @@ struct consumer {
   bool may_use_reserve = false;
 };
 
-/// Returns the credential of `sender`, or its address if it has none. `needed` is the permission for its request. Reads and
-/// writes never use the reserve, because in a cluster without credentials every client is an administrator.
-consumer consumer_of(const caller& sender, access_right needed);
+/// Identifies `sender` by its credential or, without one, its address. `needed` is the permission that its request
+/// requires. Reads and writes never use the reserve, because in a cluster without credentials every client is an
+/// administrator.
+consumer consumer_of(const caller& sender, access_level needed);
 
 struct resource_usage {
   std::string_view resource;
@@ -55,9 +56,9 @@ class admission_control : public std::enable_shared_from_this<admission_control>
 
 public:
   static constexpr std::size_t copies_max = 32;
-  static constexpr std::size_t requests_max = 3500; ///< As many as the forwarder of a node takes.
+  static constexpr std::size_t requests_max = 3500; ///< Matches the capacity of the node's forwarder.
 
-  /// A connection that takes no bytes for this long is closed if other reads wait for its memory.
+  /// A connection that drains no bytes for this long is closed if other reads are waiting for its memory.
   static constexpr std::chrono::seconds stall_timeout{2};
 
   static constexpr std::chrono::milliseconds tick_interval{250};
@@ -65,47 +66,48 @@ public:
   /// A response below this size is never worth throttling or discarding.
   static constexpr std::uint64_t small_response_bytes = std::uint64_t{64} << 10;
 
-  /// An amount of one resource, until the end of this object. Only for one thread at a time.
+  /// Holds an amount of one resource until it is destroyed. Not thread-safe.
   class claim {
   public:
-    claim(std::shared_ptr<admission_control> control, client_resource what, const consumer& who);
+    claim(std::shared_ptr<admission_control> control, client_resource resource, const consumer& client);
     ~claim();
     claim(const claim&) = delete;
     claim& operator=(const claim&) = delete;
 
-    /// Fails with `proposal_queue_full` if the new amount is larger, and exceeds the consumer's share.
+    /// Fails with `proposal_queue_full` if growing would exceed the consumer's share.
     failure_or<done> try_resize(std::uint64_t amount);
 
-    /// Records bytes that exist already, even beyond the share.
+    /// Accounts for bytes that are already allocated, even beyond the share.
     void resize(std::uint64_t amount);
 
-    /// True if the consumer holds more than its share and more than an equal part. Its slowest user must then give way.
-    [[nodiscard]] bool is_overdrawn() const;
+    /// True if the consumer exceeds both its share and an equal split. Its slowest user must then be evicted.
+    [[nodiscard]] bool exceeds_share() const;
 
-    /// True if reads wait for the memory of this consumer.
+    /// True if reads are waiting for memory that this consumer holds.
     [[nodiscard]] bool delays_reads() const;
 
-    /// Counts a rejection or an eviction, and returns its explanation.
+    /// Counts a rejection or an eviction, and returns the error to report.
     failure reject();
 
-    /// True if `who` could have made this claim.
-    [[nodiscard]] bool covers(const consumer& who) const noexcept;
+    /// True if `client` could have made this claim.
+    [[nodiscard]] bool covers(const consumer& client) const noexcept;
 
   private:
     const std::shared_ptr<admission_control> control_;
-    const client_resource what_;
+    const client_resource resource_;
     const bool may_use_reserve_;
     account& account_;
     std::uint64_t amount_ = 0;
     bool uses_reserve_ = false;
   };
 
-  /// Reserves memory for the response to one read. Any thread may use it.
+  /// Reserves response memory for one read. Thread-safe.
   class read_permit {
   public:
-    /// If the read must wait, `granted` runs later on any thread, possibly after the end of this object. It must not block.
-    /// `expects_small`: true if its connection has had small responses. It may then overtake reads that wait for slow readers.
-    read_permit(std::shared_ptr<admission_control> control, const consumer& who, bool expects_small,
+    /// If the read must wait, `granted` runs later on any thread, possibly after this object is destroyed, and must not
+    /// block. `expects_small` is for connections with small responses so far, which may overtake reads held up by slow
+    /// readers.
+    read_permit(std::shared_ptr<admission_control> control, const consumer& client, bool expects_small,
                 std::function<void()> granted);
     ~read_permit();
     read_permit(const read_permit&) = delete;
@@ -113,7 +115,7 @@ public:
 
     [[nodiscard]] bool is_granted() const;
 
-    /// Ends the reservation or the wait. Only the first call counts. Unset: there is no response.
+    /// Releases the reservation or cancels the wait; later calls do nothing. The size is unset if there is no response.
     void finish(std::optional<std::uint64_t> response_bytes);
 
   private:
@@ -122,35 +124,35 @@ public:
     const std::shared_ptr<admission_control> control_;
     account& account_;
     const bool expects_small_;
-    std::function<void()> granted_;
-    std::optional<std::list<read_permit*>::iterator> place_; ///< Set while it waits.
-    std::optional<std::uint64_t> epoch_;                     ///< Set while it runs.
+    std::function<void()> on_granted_;
+    std::optional<std::list<read_permit*>::iterator> queue_position_; ///< Set while it waits.
+    std::optional<std::uint64_t> epoch_;                              ///< Set while it runs.
   };
 
   admission_control();
 
-  /// The limit for connections also sets the one for streams.
-  void set_limit(client_resource what, std::uint64_t limit);
+  /// The connection limit also determines the stream limit.
+  void set_limit(client_resource resource, std::uint64_t limit);
 
-  /// Lowers the limit for connections, so that the log, the store and the peers keep their file descriptors.
+  /// Caps the connection limit, so that the log, the store and the peers do not run out of file descriptors.
   void set_descriptor_limit(std::uint64_t descriptors);
 
   /// Returns the descriptor limit that this many connections need.
   static std::uint64_t descriptors_for(std::uint64_t connections);
 
-  /// Lets readers retain half of the disk space that would be free without them. `room_bytes` is that of `node_status`.
-  void set_disk_room(std::uint64_t room_bytes);
+  /// Lets readers retain half of the disk space that would be free without them. The argument comes from `node_status`.
+  void set_available_disk_space(std::uint64_t available_bytes);
 
-  /// Notes that `port` has `count` connections without a claim, and returns how many it may have. They borrow the unused
-  /// places. Some remain even on a full node, so that a probe is served and a rejected client learns the reason.
+  /// Records that `port` has `count` connections without a claim, and returns how many it may have. They borrow unused
+  /// slots. A few are allowed even on a full node, so that probes are served and rejected clients learn why.
   std::size_t unadmitted_max(const void* port, std::size_t count);
 
-  /// Call it at least once per `tick_interval` while reads wait.
+  /// Must be called at least once per `tick_interval` while reads are waiting.
   void tick(std::chrono::steady_clock::time_point now);
 
   [[nodiscard]] std::vector<resource_usage> usage() const;
 
-  /// Describes each resource that is nearly used up, or has held a client back within the last 30 s.
+  /// Describes each resource that is nearly exhausted, or has throttled a client within the last 30 s.
   std::vector<reported_problem> problems(time_point now);
 
 private:
@@ -161,9 +163,9 @@ private:
     std::size_t references = 0;
     std::array<std::uint64_t, resources> held{};
     std::list<read_permit*> waiting;
-    std::uint64_t running = 0;    ///< Reads of the present epoch that have no response yet.
+    std::uint64_t running = 0;    ///< Outstanding reads of the current epoch.
     std::uint64_t estimate = 0;   ///< Bytes reserved for each of them.
-    std::uint64_t epoch = 0;      ///< A new one voids all reservations.
+    std::uint64_t epoch = 0;      ///< Incrementing it voids all reservations.
     std::uint64_t busy_until = 0; ///< Tick until which its last large response counts as recent.
     unsigned waited_ticks = 0;
     unsigned silent_ticks = 0; ///< Ticks with running reads since its last response.
@@ -174,33 +176,33 @@ private:
     std::uint64_t used = 0;
     std::uint64_t holders = 0;
     std::uint64_t rejections = 0;
-    std::string shortage; ///< Usage when it last held a client back. Empty: not recently.
+    std::string shortage; ///< Usage when a client was last throttled; empty if none was recently.
     std::optional<time_point> reported_at;
   };
 
   using lock = std::unique_lock<std::mutex>;
 
-  account& open(const consumer& who);
+  account& open(const consumer& client);
   void close(account& holder);
-  void charge(account& holder, client_resource what, std::uint64_t before, std::uint64_t after);
+  void charge(account& holder, client_resource resource, std::uint64_t before, std::uint64_t after);
   void reserve(account& holder, std::uint64_t running, std::uint64_t estimate);
   void start(read_permit& permit);
   void grant_reads(lock held);
-  void note_shortage(client_resource what);
-  failure reject(const account& holder, client_resource what);
-  [[nodiscard]] std::uint64_t limit(client_resource what) const;
-  [[nodiscard]] std::uint64_t common_limit(client_resource what) const;
-  [[nodiscard]] std::uint64_t share(const account& holder, client_resource what, bool with_reserve) const;
+  void record_shortage(client_resource resource);
+  failure reject(const account& holder, client_resource resource);
+  [[nodiscard]] std::uint64_t limit(client_resource resource) const;
+  [[nodiscard]] std::uint64_t unreserved_limit(client_resource resource) const;
+  [[nodiscard]] std::uint64_t share(const account& holder, client_resource resource, bool with_reserve) const;
   [[nodiscard]] std::uint64_t read_window(const account& holder) const;
   [[nodiscard]] bool may_read(const account& holder, bool overtakes) const;
   [[nodiscard]] bool has_response_memory() const;
-  [[nodiscard]] resource_usage usage_of(client_resource what) const;
-  [[nodiscard]] std::string describe(client_resource what) const;
+  [[nodiscard]] resource_usage usage_of(client_resource resource) const;
+  [[nodiscard]] std::string describe(client_resource resource) const;
 
-  mutable std::mutex mutex_; ///< Guards the fields below, and the places and epochs of all permits.
+  mutable std::mutex mutex_; ///< Guards the fields below, and the queue positions and epochs of all permits.
   std::array<pool, resources> pools_;
   std::map<std::string, account> accounts_;
-  std::list<account*> turns_; ///< Accounts with waiting reads, the next one first.
+  std::list<account*> round_robin_; ///< Accounts with waiting reads, in service order.
   std::map<const void*, std::size_t> unadmitted_;
   std::uint64_t reserved_ = 0; ///< Bytes reserved for all running reads.
   std::uint64_t sockets_max_ = UINT32_MAX;

@@ -12,33 +12,33 @@ namespace {
 
 constexpr const char* report_subject = "The report of the application";
 
-/// Returns one line of UTF-8. A single wrong byte would make Prometheus refuse all metrics of the node.
-std::string report_line(std::string_view text, std::size_t most = application_report::text_bytes_max) {
-  std::string line{text.substr(0, most)};
+/// Returns a single line of valid UTF-8. One bad byte would make Prometheus reject all of the node's metrics.
+std::string sanitize_line(std::string_view text, std::size_t limit = application_report::text_bytes_max) {
+  std::string line{text.substr(0, limit)};
   std::ranges::replace_if(
     line, [](unsigned char c) { return c < 0x20 || c == 0x7f; }, ' ');
   if (std::ranges::any_of(line, [](unsigned char c) { return c >= 0x80; })) {
     using nlohmann::json;
     line = json::parse(json(line).dump(-1, ' ', false, json::error_handler_t::replace)).get<std::string>();
-    while (line.size() > most) // a replacement is longer than its byte
+    while (line.size() > limit) // a replacement character is longer than the byte it replaces
       line.erase(std::find_if(line.rbegin(), line.rend(), [](char c) { return (c & 0xc0) != 0x80; }).base() - 1,
                  line.end());
   }
   return line;
 }
 
-bool is_figure_name(std::string_view name) {
+bool is_valid_metric_name(std::string_view name) {
   auto is_letter = [](char c) { return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z'); };
   return !name.empty() && name.size() <= 64 && is_letter(name.front())
          && std::ranges::all_of(name, [&](char c) { return is_letter(c) || c == '_' || (c >= '0' && c <= '9'); });
 }
 
-/// Returns why the table is left out. Empty: it is valid. `metrics`: the names of all earlier tables and their metrics.
-std::string fault_in_head(const figure_table& table, std::set<std::string>& metrics) {
+/// Returns why the table is dropped, or an empty string. `metrics` holds the table and metric names seen so far.
+std::string validate_table(const metric_table& table, std::set<std::string>& metrics) {
   if (table.columns.size() > application_report::columns_max)
     return "it has more than " + std::to_string(application_report::columns_max) + " columns";
-  if (!is_figure_name(table.name) || !is_figure_name(table.label) || table.label == "node"
-      || !std::ranges::all_of(table.columns, is_figure_name, &figure_column::name))
+  if (!is_valid_metric_name(table.name) || !is_valid_metric_name(table.label) || table.label == "node"
+      || !std::ranges::all_of(table.columns, is_valid_metric_name, &metric_column::name))
     return "each name needs 1 to 64 letters, digits and underscores, and a letter first, and no label is \"node\"";
   if (!metrics.insert(table.name).second)
     return "an earlier table has the same name";
@@ -48,8 +48,8 @@ std::string fault_in_head(const figure_table& table, std::set<std::string>& metr
   return {};
 }
 
-std::string fault_in_row(const figure_row& row, std::size_t columns, std::set<std::string_view>& keys) {
-  if (row.key != report_line(row.key, application_report::key_bytes_max) || !keys.insert(row.key).second)
+std::string validate_row(const metric_row& row, std::size_t columns, std::set<std::string_view>& keys) {
+  if (row.key != sanitize_line(row.key, application_report::key_bytes_max) || !keys.insert(row.key).second)
     return "its key must be unique, and one line of UTF-8 with at most "
            + std::to_string(application_report::key_bytes_max) + " bytes";
   if (row.values.size() != columns || !std::ranges::all_of(row.values, [](double x) { return std::isfinite(x); }))
@@ -59,75 +59,78 @@ std::string fault_in_row(const figure_row& row, std::size_t columns, std::set<st
 
 } // namespace
 
-application_report checked_report(const application_report& given) {
-  application_report kept;
-  std::string fault;
-  auto refuses = [&](const char* part, const std::string& name, const std::string& why) {
-    if (fault.empty() && !why.empty())
-      fault = "The node leaves out the " + std::string{part} + " \"" + report_line(name, 64) + "\": " + why + ".";
-    return !why.empty();
+application_report sanitize_report(const application_report& report) {
+  application_report result;
+  std::string first_error;
+  auto rejects = [&](const char* part, const std::string& name, const std::string& reason) {
+    if (first_error.empty() && !reason.empty())
+      first_error =
+        "The node leaves out the " + std::string{part} + " \"" + sanitize_line(name, 64) + "\": " + reason + ".";
+    return !reason.empty();
   };
-  auto above = [](std::size_t count, std::size_t most, const char* things) {
-    return count < most ? std::string{} : "a report has at most " + std::to_string(most) + " " + things;
+  auto check_limit = [](std::size_t count, std::size_t limit, const char* noun) {
+    return count < limit ? std::string{} : "a report has at most " + std::to_string(limit) + " " + noun;
   };
   std::set<std::string> metrics;
   std::size_t rows = 0;
-  for (const auto& table : given.tables) {
-    if (refuses("table", table.name, above(kept.tables.size(), application_report::tables_max, "tables"))
-        || refuses("table", table.name, fault_in_head(table, metrics)))
+  for (const auto& table : report.tables) {
+    if (rejects("table", table.name, check_limit(result.tables.size(), application_report::tables_max, "tables"))
+        || rejects("table", table.name, validate_table(table, metrics)))
       continue;
-    auto& next = kept.tables.emplace_back(figure_table{table.name, table.label, {}});
+    auto& next = result.tables.emplace_back(metric_table{table.name, table.label, {}});
     for (const auto& column : table.columns)
-      next.columns.push_back({column.name, report_line(column.help)});
+      next.columns.push_back({column.name, sanitize_line(column.help)});
     std::set<std::string_view> keys;
     for (const auto& row : table.rows) {
-      if (refuses("row", row.key, above(rows, application_report::rows_max, "rows")))
+      if (rejects("row", row.key, check_limit(rows, application_report::rows_max, "rows")))
         break;
-      if (refuses("row", row.key, fault_in_row(row, table.columns.size(), keys)))
+      if (rejects("row", row.key, validate_row(row, table.columns.size(), keys)))
         continue;
       next.rows.push_back(row);
       ++rows;
     }
   }
-  for (const auto& each : given.problems) {
-    if (refuses("problem", each.subject, above(kept.problems.size(), application_report::problems_max, "problems")))
+  for (const auto& each : report.problems) {
+    if (rejects("problem", each.subject,
+                check_limit(result.problems.size(), application_report::problems_max, "problems")))
       break;
-    kept.problems.push_back({report_line(each.subject), report_line(each.text), report_line(each.remedy)});
+    result.problems.push_back({sanitize_line(each.subject), sanitize_line(each.text), sanitize_line(each.remedy)});
   }
-  if (!fault.empty())
-    kept.problems.push_back({report_subject, fault, "Correct the result of raft_parts::report, or report less."});
-  return kept;
+  if (!first_error.empty())
+    result.problems.push_back(
+      {report_subject, first_error, "Correct the result of raft_parts::report, or report less."});
+  return result;
 }
 
 application_report failed_report(const std::string& what) {
   return {{},
-          {{report_subject, report_line("The function raft_parts::report " + what),
-            "Correct this function. Until then, the figures and problems of the application are missing."}}};
+          {{report_subject, sanitize_line("The function raft_parts::report " + what),
+            "Correct this function. Until then, the application's metrics and problems are missing."}}};
 }
 
-std::string metric_name_of(const figure_table& table, const figure_column& column) {
+std::string metric_name_of(const metric_table& table, const metric_column& column) {
   return "kommander_app_" + table.name + "_" + column.name;
 }
 
-void add_figures(std::vector<figure_table>& sum, const std::vector<figure_table>& more) {
+void merge_metrics(std::vector<metric_table>& sum, const std::vector<metric_table>& more) {
   for (const auto& table : more) {
-    auto to = std::ranges::find(sum, table.name, &figure_table::name);
+    auto to = std::ranges::find(sum, table.name, &metric_table::name);
     if (to == sum.end())
       to = sum.insert(to, {table.name, table.label, {}});
-    std::vector<std::size_t> places; // nodes with different releases have different columns
+    std::vector<std::size_t> positions; // nodes with different releases have different columns
     for (const auto& column : table.columns) {
-      auto place = std::ranges::find(to->columns, column.name, &figure_column::name) - to->columns.begin();
-      if (places.emplace_back(static_cast<std::size_t>(place)) == to->columns.size())
+      auto position = std::ranges::find(to->columns, column.name, &metric_column::name) - to->columns.begin();
+      if (positions.emplace_back(static_cast<std::size_t>(position)) == to->columns.size())
         to->columns.push_back(column);
     }
     for (auto& row : to->rows)
       row.values.resize(to->columns.size());
     for (const auto& row : table.rows) {
-      auto same = std::ranges::lower_bound(to->rows, row.key, {}, &figure_row::key);
+      auto same = std::ranges::lower_bound(to->rows, row.key, {}, &metric_row::key);
       if (same == to->rows.end() || same->key != row.key)
         same = to->rows.insert(same, {row.key, std::vector<double>(to->columns.size())});
-      for (std::size_t i = 0; i < std::min(places.size(), row.values.size()); ++i)
-        same->values[places[i]] += row.values[i];
+      for (std::size_t i = 0; i < std::min(positions.size(), row.values.size()); ++i)
+        same->values[positions[i]] += row.values[i];
     }
   }
 }

@@ -1,4 +1,4 @@
-/// Makes the report of an application safe for the status and the metrics. Pure.
+/// Sanitizes the application's report for use in the status and metrics. Pure.
 #pragma once
 
 #include <string>
@@ -7,12 +7,12 @@
 
 namespace kommander {
 
-/// Returns the report within its limits, with valid names and texts. A last problem names the first part that is left out.
-application_report checked_report(const application_report& given);
+/// Enforces the size limits and validates names and strings. Appends a problem that names the first part dropped.
+application_report sanitize_report(const application_report& report);
 
-/// Returns a report without figures. `what` continues the sentence "The function raft_parts::report".
+/// Returns a report without metrics. `what` continues the sentence "The function raft_parts::report".
 application_report failed_report(const std::string& what);
 
-std::string metric_name_of(const figure_table& table, const figure_column& column);
+std::string metric_name_of(const metric_table& table, const metric_column& column);
 
 } // namespace kommander

@@ -12,7 +12,7 @@ namespace kommander {
 
 namespace {
 
-/// Quotes end a field of the line, so a caller cannot add fields.
+/// Double quotes delimit the fields, so they are replaced to keep a caller from injecting fields.
 std::string audit_field(std::string_view text) {
   auto is_long = text.size() > audit_trail::text_bytes_max;
   auto safe = escaped(text.substr(0, audit_trail::text_bytes_max)) + (is_long ? "..." : "");
@@ -20,37 +20,37 @@ std::string audit_field(std::string_view text) {
   return safe;
 }
 
-audit_line audit_line_of(const caller& sender, std::string_view request, std::string_view result, bool is_refusal) {
+audit_line audit_line_of(const caller& sender, std::string_view request, std::string_view result, bool is_rejection) {
   return {wall_microseconds() / 1000, audit_field(sender.name), audit_field(sender.address),
-          audit_field(request),       audit_field(result),      is_refusal};
+          audit_field(request),       audit_field(result),      is_rejection};
 }
 
 } // namespace
 
-void audit_trail::note(const caller& sender, std::string_view request, std::string_view result) {
-  keep(changes_, audit_line_of(sender, request, result, false), 0);
+void audit_trail::record(const caller& sender, std::string_view request, std::string_view result) {
+  append(changes_, audit_line_of(sender, request, result, false), 0);
 }
 
-void audit_trail::refuse(access_port port, const caller& sender, bool is_known, std::string_view request,
+void audit_trail::reject(access_port port, const caller& sender, bool is_authenticated, std::string_view request,
                          std::string_view reason, clock::time_point now) {
-  constexpr std::chrono::seconds price{1};
+  constexpr std::chrono::seconds interval{1};
   std::unique_lock guard{mutex_};
-  ++(is_known ? counts_[port].forbidden : counts_[port].unknown);
-  auto& paid_until = paid_until_.try_emplace(is_known, now).first->second;
-  if (paid_until > now + (refusal_burst - 1) * price)
+  ++(is_authenticated ? counts_[port].forbidden : counts_[port].unknown);
+  auto& next_allowed = next_allowed_.try_emplace(is_authenticated, now).first->second;
+  if (next_allowed > now + (rejection_burst - 1) * interval)
     return void(++skipped_);
-  paid_until = std::max(paid_until, now) + price;
+  next_allowed = std::max(next_allowed, now) + interval;
   auto skipped = std::exchange(skipped_, 0);
   guard.unlock();
-  keep(refused_, audit_line_of(sender, request, "refused: " + std::string{reason}, true), skipped);
+  append(rejected_, audit_line_of(sender, request, "rejected: " + std::string{reason}, true), skipped);
 }
 
-void audit_trail::keep(std::deque<audit_line>& lines, audit_line line, std::uint64_t skipped) {
-  log_->log(line.is_refusal ? spdlog::level::warn : spdlog::level::info,
+void audit_trail::append(std::deque<audit_line>& lines, audit_line line, std::uint64_t skipped) {
+  log_->log(line.is_rejection ? spdlog::level::warn : spdlog::level::info,
             R"(audit: credential="{}" address="{}" request="{}" result="{}"{})", line.credential, line.address,
-            line.request, line.result, skipped > 0 ? " refusals_without_a_line=" + std::to_string(skipped) : "");
+            line.request, line.result, skipped > 0 ? " rejections_without_a_line=" + std::to_string(skipped) : "");
   std::scoped_lock guard{mutex_};
-  if (lines.size() == kept_max)
+  if (lines.size() == history_max)
     lines.pop_front();
   lines.push_back(std::move(line));
 }
@@ -58,16 +58,16 @@ void audit_trail::keep(std::deque<audit_line>& lines, audit_line line, std::uint
 std::vector<audit_line> audit_trail::recent() const {
   std::unique_lock guard{mutex_};
   std::vector<audit_line> all{changes_.begin(), changes_.end()};
-  all.insert(all.end(), refused_.begin(), refused_.end());
+  all.insert(all.end(), rejected_.begin(), rejected_.end());
   guard.unlock();
   std::ranges::stable_sort(all, {}, &audit_line::time);
   return all;
 }
 
-access_refusals audit_trail::refusals(access_port port) const {
+access_rejections audit_trail::rejections(access_port port) const {
   std::scoped_lock guard{mutex_};
   auto found = counts_.find(port);
-  return found != counts_.end() ? found->second : access_refusals{};
+  return found != counts_.end() ? found->second : access_rejections{};
 }
 
 std::string audit_trail::credentials_problem() const {
@@ -77,25 +77,25 @@ std::string audit_trail::credentials_problem() const {
 
 void audit_trail::set_credentials_problem(const std::string& file, std::string text) {
   std::unique_lock guard{mutex_};
-  auto is_news = std::exchange(problems_[file], text) != text;
+  auto changed = std::exchange(problems_[file], text) != text;
   guard.unlock();
-  if (is_news)
+  if (changed)
     log_->error("the earlier credentials stay in use: {}", text);
 }
 
 std::string audit_trail::credentials_digest() const {
   std::scoped_lock guard{mutex_};
-  return digests_.empty() ? std::string{} : digests_.rbegin()->second; // a file before none
+  return digests_.empty() ? std::string{} : digests_.rbegin()->second; // prefer a real file to "none"
 }
 
 void audit_trail::set_credentials_digest(const std::string& file, std::string digest, std::size_t credentials) {
   std::unique_lock guard{mutex_};
   problems_.erase(file);
-  auto earlier = std::exchange(digests_[file], digest);
+  auto previous = std::exchange(digests_[file], digest);
   guard.unlock();
-  if (!earlier.empty() && earlier != digest)
-    note({"*this node", {}}, "read the changed file of credentials",
-         std::to_string(credentials) + " credentials, digest " + digest);
+  if (!previous.empty() && previous != digest)
+    record({"*this node", {}}, "read the changed credentials file",
+           std::to_string(credentials) + " credentials, digest " + digest);
 }
 
 std::shared_ptr<audit_trail> audit_of(const void* system, std::uint64_t raft_actor_id) {

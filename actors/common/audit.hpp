@@ -1,4 +1,4 @@
-/// The audit lines of a node: administrative changes, downloads and refusals. Thread-safe.
+/// A node's audit log: administrative changes, downloads and rejections. Thread-safe.
 #pragma once
 
 #include <chrono>
@@ -19,56 +19,57 @@ namespace kommander {
 
 enum class access_port : std::uint8_t { client, http };
 
-/// Refusals since the start of the node.
-struct access_refusals {
+/// Rejections since the node started.
+struct access_rejections {
   std::uint64_t unknown = 0;   ///< The request had no credential, or a wrong one.
-  std::uint64_t forbidden = 0; ///< The credential lacked the right.
+  std::uint64_t forbidden = 0; ///< The credential lacked the required permission.
 };
 
 class audit_trail {
 public:
   using clock = std::chrono::steady_clock;
 
-  static constexpr std::size_t kept_max = 256;       ///< Lines in memory: this many changes, and as many refusals.
-  static constexpr std::size_t text_bytes_max = 512; ///< Longer requests and results are shortened.
-  static constexpr unsigned refusal_burst = 10; ///< Lines of refusals at once. One further line follows each second.
+  static constexpr std::size_t history_max = 256;    ///< Lines kept in memory, for changes and rejections each.
+  static constexpr std::size_t text_bytes_max = 512; ///< Longer requests and results are truncated.
+  static constexpr unsigned rejection_burst = 10;    ///< Burst size for rejection lines; refills at one per second.
 
   /// Logs a change or a download to `kommander.audit`. `log_level` does not suppress it.
-  void note(const caller& sender, std::string_view request, std::string_view result);
+  void record(const caller& sender, std::string_view request, std::string_view result);
 
-  /// Counts a refusal, and logs it unless there were too many. The next line has the number of those without one.
-  /// `is_known`: true if the credential is valid, and lacks the right.
-  void refuse(access_port port, const caller& sender, bool is_known, std::string_view request, std::string_view reason,
-              clock::time_point now = clock::now());
+  /// Counts a rejection and logs it, subject to rate limiting. The next line reports how many were suppressed.
+  /// `is_authenticated` is true if the credential is valid but lacks the permission.
+  void reject(access_port port, const caller& sender, bool is_authenticated, std::string_view request,
+              std::string_view reason, clock::time_point now = clock::now());
 
-  /// Returns the last lines, the oldest first. Refusals never push a change out.
+  /// Returns the recent lines, oldest first. Rejections never evict changes.
   [[nodiscard]] std::vector<audit_line> recent() const;
 
-  [[nodiscard]] access_refusals refusals(access_port port) const;
+  [[nodiscard]] access_rejections rejections(access_port port) const;
 
-  /// Reason why the node still uses an earlier file of credentials. Empty: it uses the present one.
+  /// Why the node still uses an older version of the credentials file; empty if it is up to date.
   [[nodiscard]] std::string credentials_problem() const;
   void set_credentials_problem(const std::string& file, std::string text);
 
-  /// Hash of the credentials in use, without comments and order. "none": the node has no file. Empty: it has no port.
+  /// Hash of the credentials in use, ignoring comments and order. "none" if the node has no file, empty if it has no
+  /// port.
   [[nodiscard]] std::string credentials_digest() const;
 
-  /// Ends the problem. A change gets an audit line.
+  /// Clears the problem, and audits the change if the digest differs.
   void set_credentials_digest(const std::string& file, std::string digest, std::size_t credentials);
 
 private:
-  void keep(std::deque<audit_line>& lines, audit_line line, std::uint64_t skipped);
+  void append(std::deque<audit_line>& lines, audit_line line, std::uint64_t skipped);
 
   std::shared_ptr<spdlog::logger> log_ = component_logger("audit");
   mutable std::mutex mutex_;
-  std::deque<audit_line> changes_, refused_;
-  std::map<access_port, access_refusals> counts_;
-  std::map<std::string, std::string> problems_, digests_; ///< By file: ports of the application may have their own.
-  std::map<bool, clock::time_point> paid_until_; ///< By `is_known`, so that strangers cannot hide a known caller.
+  std::deque<audit_line> changes_, rejected_;
+  std::map<access_port, access_rejections> counts_;
+  std::map<std::string, std::string> problems_, digests_; ///< By file: application ports may have their own.
+  std::map<bool, clock::time_point> next_allowed_; ///< By `is_authenticated`, so others cannot drown out such callers.
   std::uint64_t skipped_ = 0;
 };
 
-/// Returns the trail of the raft actor with this id in this actor system. It lasts while a port of the node holds it.
+/// Returns the audit trail of the given raft actor. It lives as long as one of the node's ports holds it.
 std::shared_ptr<audit_trail> audit_of(const void* system, std::uint64_t raft_actor_id);
 
 } // namespace kommander

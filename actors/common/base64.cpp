@@ -10,7 +10,7 @@ namespace {
 
 constexpr std::string_view base64_digits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
-/// Value of each character. 64: it is no digit.
+/// Maps each character to its value, or to 64 if it is not a base64 digit.
 constexpr std::array<std::uint8_t, 256> base64_values = [] {
   std::array<std::uint8_t, 256> result{};
   result.fill(64);

@@ -1,4 +1,4 @@
-/// Numbers of a fixed size as bytes, in both orders. A field has at most eight bytes. Pure.
+/// Little- and big-endian encoding of fixed-width integers of up to eight bytes. Pure.
 #pragma once
 
 #include <endian.h>
@@ -24,13 +24,13 @@ inline std::uint64_t read_big_endian(std::string_view field) noexcept {
   return number;
 }
 
-/// Fills `field` with the lowest bytes of `number`, the lowest one first.
+/// Fills `field` with the low-order bytes of `number`, least significant first.
 inline void write_little_endian(std::span<char> field, std::uint64_t number) noexcept {
   number = htole64(number);
   std::string_view{reinterpret_cast<const char*>(&number), sizeof number}.copy(field.data(), field.size());
 }
 
-/// Fills `field` with the lowest bytes of `number`, the highest one first.
+/// Fills `field` with the low-order bytes of `number`, most significant first.
 inline void write_big_endian(std::span<char> field, std::uint64_t number) noexcept {
   write_little_endian(field, number);
   std::reverse(field.begin(), field.end());

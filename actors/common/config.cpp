@@ -1,4 +1,4 @@
-// The table of settings, and the rules for their values.
+// The settings table and its validation rules.
 #include "kommander/config.hpp"
 
 #include <arpa/inet.h>
@@ -19,7 +19,7 @@ namespace {
 
 using std::chrono::milliseconds;
 
-/// Limit for the content of one message, which has at most 6 MiB with its headers (see transport_context).
+/// Limit on a message's content. With headers, a message is at most 6 MiB (see transport_context).
 constexpr std::uint64_t message_bytes_max = std::uint64_t{5} << 20;
 
 constexpr std::string_view auth_modes[] = {"disabled", "shared_secret", "mutual_tls"};
@@ -27,7 +27,7 @@ constexpr std::string_view log_levels[] = {"trace", "debug", "info", "warn", "er
 
 constexpr setting_limits any{};
 constexpr setting_limits positive{1};
-constexpr setting_limits counted{1, UINT32_MAX};
+constexpr setting_limits positive_u32{1, UINT32_MAX};
 constexpr setting_limits partition_count{1, 65'536}; ///< The limit of the partition map.
 constexpr setting_limits timespan{1, 86'400'000};    ///< 1 ms to 24 h.
 
@@ -39,206 +39,211 @@ constexpr setting_limits timespan{1, 86'400'000};    ///< 1 ms to 24 h.
 namespace rows {
 
 constexpr setting_info node[] = {
-  {MEMBER(node_name), {0, 255}, "Name of the node. Empty: the name of the host."},
-  {MEMBER(node_id), {0, node_number_max}, "Number of the node. 0: derived from the name."},
-  {MEMBER(host), any, "Address or host name at which the node listens."},
+  {MEMBER(node_name), {0, 255}, "Name of the node. Defaults to the host name."},
+  {MEMBER(node_id), {0, node_number_max}, "Node number. 0 derives it from the name."},
+  {MEMBER(host), any, "Address or host name to listen on."},
   {MEMBER(advertised_host), any,
-   "Address or host name at which other nodes reach this one. Empty: `host`. If that is 0.0.0.0: the address in the "
-   "list of first members, or that of the network interface towards the other members."},
-  {MEMBER(port), {0, 65'535}, "Raft port. 0: any free port."},
-  {MEMBER(client_port), {0, 65'535}, "Port for client processes; must differ from `port`. 0: none."},
+   "Address or host name that other nodes connect to. Defaults to `host`. If that is 0.0.0.0, the node uses its "
+   "address in the initial members, or that of the network interface that faces the other members."},
+  {MEMBER(port), {0, 65'535}, "Raft port. 0 picks a free port."},
+  {MEMBER(client_port), {0, 65'535}, "Port for client processes; must differ from `port`. 0 disables it."},
   {MEMBER(http_port),
    {0, 65'535},
-   "Port for the console, metrics, probes and requests in JSON. It must differ from the others. 0: none."},
+   "Port for the console, metrics, probes and JSON API; must differ from the other ports. 0 disables it."},
   {MEMBER(zone),
    {0, zone_bytes_max},
    "Failure domain, for example the rack. Partitions spread their replicas over zones."},
   {MEMBER(data_dir),
    {1, 4096},
-   "Data directory, with the log in its folder `log`. The key-value store is in its folder `store`."},
-  {MEMBER(log_level), {0, 0, log_levels}, "Minimum level of the log lines."},
+   "Data directory. The log is in the subdirectory `log`, and the key-value store in `store`."},
+  {MEMBER(log_level), {0, 0, log_levels}, "Minimum severity to log."},
 };
 
 constexpr setting_info cluster[] = {
-  {MEMBER(cluster_id), {1, 64}, "Name of the cluster. Nodes of another cluster are refused."},
-  {MEMBER(initial_members), any, "All first members of a new cluster: name@host:port,... Empty: only this node."},
-  {MEMBER(join), any, "Members of an existing cluster that the node joins: name@host:port,..."},
+  {MEMBER(cluster_id), {1, 64}, "Name of the cluster. Nodes of another cluster are rejected."},
+  {MEMBER(initial_members), any,
+   "All initial members of a new cluster: name@host:port,... Defaults to this node alone."},
+  {MEMBER(join), any, "Members of an existing cluster to join through: name@host:port,..."},
   {MEMBER(read_only), any,
-   "True if a node that joins has all entries and answers reads, but never votes or leads. It is fixed at the first "
+   "Join as a member that replicates everything and serves reads, but never votes or leads. Fixed at the first "
    "start."},
   {MEMBER(initial_partitions), partition_count,
    "Partitions of a new cluster besides partition 0. The first leader's value applies."},
   {MEMBER(replication_factor),
    {0, members_max},
-   "Replicas of each partition of a new cluster. The first leader's value applies. 0: one on every member."},
+   "Replicas per partition in a new cluster; 0 puts one on every member. The first leader's value applies."},
   {MEMBER(split_bytes), any,
-   "Size above which a partition is split by itself: at least 64KiB. Neighbours below a quarter of it are merged. The "
-   "value of partition 0's leader applies. 0: never."},
+   "Size above which a partition splits automatically: at least 64KiB, or 0 to disable. Neighbours below a quarter "
+   "of it are merged. The value on partition 0's leader applies."},
   {MEMBER(dead_member_eviction_grace),
    {0, timespan.high},
-   "Time until a dead member is removed, if a majority of the others is alive. When it returns, it joins again. 0: "
-   "never."},
+   "Time before a dead member is evicted, provided that a majority of the others is alive. It rejoins when it "
+   "returns. 0 disables eviction."},
 };
 
 constexpr setting_info limits[] = {
-  {MEMBER(heartbeat_interval), timespan, "Time between two heartbeats of a leader. Below `start_election_timeout`."},
+  {MEMBER(heartbeat_interval), timespan,
+   "Interval between a leader's heartbeats. Must be below `start_election_timeout`."},
   {MEMBER(start_election_timeout), timespan,
-   "Minimum time without a leader before a follower campaigns. A new partition and a single node do not wait."},
+   "Minimum election timeout: time without a leader before a follower campaigns. A new partition or a single node "
+   "does not wait."},
   {MEMBER(end_election_timeout), timespan,
-   "Maximum of the same time. Each wait is random between the two. One follower per partition stays near the minimum."},
-  {MEMBER(proposal_timeout), timespan, "Time after which an uncommitted proposal is answered with `proposal_timeout`."},
-  {MEMBER(payload_bytes_max), {1, message_bytes_max}, "Maximum bytes of a payload."},
+   "Maximum election timeout. Each timeout is random within the range; one follower per partition stays near the "
+   "minimum."},
+  {MEMBER(proposal_timeout), timespan, "Time after which an uncommitted proposal fails with `proposal_timeout`."},
+  {MEMBER(payload_bytes_max), {1, message_bytes_max}, "Maximum payload size."},
   {MEMBER(client_connections_max),
    {16, 1'000'000},
-   "Maximum connections at `client_port` and `http_port` together. An eighth is reserved for administration, and one "
-   "credential gets about two thirds. A low limit of open files lowers it."},
+   "Maximum connections on `client_port` and `http_port` combined. An eighth is reserved for administration, and one"
+   " credential can use about two thirds. A low open file limit reduces it."},
   {MEMBER(disk_reserve_bytes),
    {},
-   "Room that stays free on the disks of the log and of the state machine; at most a tenth of each disk. With less "
-   "room, proposals get `disk_full`, while reads, compaction and administration continue. 0: no reserve."},
+   "Space to keep free on the log's and state machine's disks, capped at a tenth of each. Below it, proposals fail "
+   "with `disk_full`, while reads, compaction and administration continue. 0 disables the reserve."},
 };
 
 constexpr setting_info security[] = {
-  {MEMBER(security.mode), {0, 0, auth_modes}, "Authentication of nodes and clients."},
-  {MEMBER(security.allow_unauthenticated_cluster), any,
-   "True if other machines may connect to a node without authentication."},
+  {MEMBER(security.mode), {0, 0, auth_modes}, "How nodes and clients authenticate."},
+  {MEMBER(security.allow_unauthenticated_cluster), any, "Allow other machines to connect without authentication."},
   {MEMBER(security.credentials_file), any,
-   "File that gives rights to tokens and certificates; a change counts within a second. Empty: with authentication, "
-   "callers can write, but not administer."},
+   "File that grants permissions to tokens and certificates; changes apply within a second. Without it, "
+   "authenticated callers can write but not administer."},
   {MEMBER(security.shared_secret_file), any,
-   "For mode `shared_secret`: file with the secret in its first line, at least 32 random bytes."},
+   "File whose first line is the secret for mode `shared_secret`, at least 32 random bytes."},
   {MEMBER(security.client_secret_file), any,
-   "File with the secret of clients in its first line. It opens only the client port, and is the shared secret in a "
-   "client's settings. Empty: the nodes' secret."},
+   "File whose first line is the client secret, which is valid only on the client port. Clients configure it as "
+   "their shared secret. Defaults to the nodes' secret."},
   {MEMBER(security.require_tls), any,
-   "True if connections must use TLS. Unset: with authentication, if other machines can connect."},
+   "Require TLS. By default, it is required if authentication is on and other machines can connect."},
   {MEMBER(security.certificate_file), any, "PEM file with the node's certificate and its chain."},
   {MEMBER(security.private_key_file), any, "PEM file with the private key."},
-  {MEMBER(security.authorities_file), any, "PEM file with the authorities for certificates of nodes and clients."},
+  {MEMBER(security.ca_file), any, "PEM file with the CAs that sign node and client certificates."},
 };
 
 constexpr setting_info elections[] = {
   {MEMBER(check_leader_interval), timespan,
-   "Maximum time between two checks of the timers. Below `start_election_timeout`."},
-  {MEMBER(election_seed), any, "Seed of the random election timeouts. 0: from the operating system."},
-  {MEMBER(enable_pre_vote), any, "True if a node asks whether it would win before it begins an election."},
-  {MEMBER(enable_check_quorum), any, "True if a leader that hears no majority steps down."},
+   "Maximum interval between timer checks. Must be below `start_election_timeout`."},
+  {MEMBER(election_seed), any, "Seed for the election timeouts. 0 picks a random one."},
+  {MEMBER(enable_pre_vote), any, "Check whether an election could be won before starting it."},
+  {MEMBER(enable_check_quorum), any, "Make a leader step down when it loses contact with the majority."},
   {MEMBER(enable_quiescence), any,
-   "True if an idle partition stops heartbeats and timers. A request, or a suspected leader, wakes it. Requires "
+   "Stop the heartbeats and timers of idle partitions. A request or a suspected leader wakes them. Requires "
    "`ping_interval` below `start_election_timeout`."},
   {MEMBER(quiesce_after), timespan, "Idle time before a partition is quiesced."},
 };
 
 constexpr setting_info members[] = {
-  {MEMBER(ping_interval), timespan, "Time between two pings of the failure detector."},
-  {MEMBER(ping_timeout), timespan, "Time without an answer before other nodes also ping it. Below `ping_interval`."},
-  {MEMBER(indirect_ping_fanout), {1, 16}, "Number of other nodes that ping a silent node."},
+  {MEMBER(ping_interval), timespan, "Interval between failure detector pings."},
+  {MEMBER(ping_timeout), timespan,
+   "Time without a response before a node is pinged indirectly. Must be below `ping_interval`."},
+  {MEMBER(indirect_ping_fanout), {1, 16}, "Number of other nodes asked to ping an unresponsive node."},
   {MEMBER(suspicion_timeout), timespan,
    "Minimum time before a suspected node is declared dead. Longer in large clusters, and without confirmation by other "
    "nodes. At least `ping_interval`."},
-  {MEMBER(gossip_interval), timespan, "Time between two exchanges of the complete membership state."},
-  {MEMBER(gossip_fanout), {1, 16}, "Number of nodes in each exchange, and of nodes that receive news at once."},
-  {MEMBER(learner_promotion_lag), any, "Maximum entries that a learner may lack in each partition to become a voter."},
-  {MEMBER(learner_promotion_stable_window), timespan, "Time for which the learner must stay within that lag."},
+  {MEMBER(gossip_interval), timespan, "Interval between exchanges of the full membership state."},
+  {MEMBER(gossip_fanout), {1, 16}, "Number of nodes in each exchange, and of nodes that get an update immediately."},
+  {MEMBER(learner_promotion_lag), any,
+   "Maximum lag per partition, in entries, at which a learner is promoted to voter."},
+  {MEMBER(learner_promotion_stable_window), timespan, "How long a learner must stay within `learner_promotion_lag`."},
   {MEMBER(eviction_voters_min),
    {1, members_max},
-   "Minimum voters that remain after such a removal. A dead voter stays until a new node has become a voter."},
+   "Minimum voters left after an eviction. At this size, a dead voter stays until a new node has become a voter."},
   {MEMBER(start_record_interval), timespan,
-   "Time between two renewals of the record of this node's start. Other nodes refuse a copy of its disk that is "
-   "older."},
+   "How often the node renews its start record. Other nodes reject a copy of its disk with an older record."},
   {MEMBER(trust_moved_log), any,
-   "True if a moved or copied log takes part without asking the other voters. Safe only for the newest copy, when the "
-   "old process has ended."},
+   "Let a moved or copied log participate without confirmation by the other voters. Safe only for the newest copy, "
+   "after the old process has stopped."},
   {MEMBER(join_timeout), timespan,
-   "Time without progress after which `wait_for_join` is answered with the reason why the node has not joined yet."},
+   "Time without progress after which `wait_for_join` fails and reports what blocks the join."},
 };
 
 constexpr setting_info balance[] = {
-  {MEMBER(enable_leader_balancer), any, "True if the cluster spreads leaders over the voters."},
-  {MEMBER(leader_balancer_interval), timespan, "Time without changes before a round of moves, and between two rounds."},
-  {MEMBER(leader_balancer_moves_max), {1, 1024}, "Maximum leaders that move in a round. Two move at a time."},
-  {MEMBER(leader_balancer_cooldown), timespan, "Time for which a moved leader stays."},
-  {MEMBER(enable_replica_balancer), any, "True if the cluster spreads replicas over the voters."},
+  {MEMBER(enable_leader_balancer), any, "Spread leaders over the voters."},
+  {MEMBER(leader_balancer_interval), timespan, "Time without changes before a balancing round, and between rounds."},
+  {MEMBER(leader_balancer_moves_max), {1, 1024}, "Maximum leadership transfers per round. Two run at a time."},
+  {MEMBER(leader_balancer_cooldown), timespan, "Time before a moved leader may be moved again."},
+  {MEMBER(enable_replica_balancer), any, "Spread replicas over the voters."},
   {MEMBER(replica_balancer_interval), timespan,
-   "Time without changes before replicas move for balance. With sizes, automatic splits and earlier moves do not "
-   "count."},
-  {MEMBER(replica_moves_max), {1, 1024}, "Maximum partitions with moving replicas at a time."},
+   "Time without changes before replicas are rebalanced. If sizes are reported, automatic splits and earlier moves "
+   "do not count as changes."},
+  {MEMBER(replica_moves_max), {1, 1024}, "Maximum partitions that move replicas concurrently."},
   {MEMBER(operation_timeout), timespan,
-   "Time without progress after which a split or merge is rolled back. The "
-   "value of partition 0's leader applies, and a new leader begins again."},
+   "Time without progress after which a split or merge is rolled back. The value on partition 0's leader applies, "
+   "and a new leader restarts the timer."},
 };
 
 constexpr setting_info replication[] = {
-  {MEMBER(proposal_queue_entries_max), counted,
-   "Maximum uncommitted entries per partition. Further proposals get `proposal_queue_full`."},
-  {MEMBER(proposal_queue_bytes_max), positive, "The same limit in bytes. At least `payload_bytes_max`."},
-  {MEMBER(undecided_proposals_max), counted,
-   "Maximum manual proposals without a decision, per partition. Further ones get `proposal_queue_full`."},
+  {MEMBER(proposal_queue_entries_max), positive_u32,
+   "Maximum uncommitted entries per partition. Further proposals fail with `proposal_queue_full`."},
+  {MEMBER(proposal_queue_bytes_max), positive,
+   "Maximum uncommitted bytes per partition. At least `payload_bytes_max`."},
+  {MEMBER(undecided_proposals_max), positive_u32,
+   "Maximum undecided manual proposals per partition. Further ones fail with `proposal_queue_full`."},
   {MEMBER(undecided_bytes_max),
    {1, std::uint64_t{256} << 20},
-   "The same limit in bytes. They are part of each snapshot."},
+   "Maximum bytes of undecided manual proposals per partition. Every snapshot includes them."},
   {MEMBER(node_queue_entries_max), positive,
-   "Maximum unanswered entries proposed on this node. At least `proposal_queue_entries_max`."},
-  {MEMBER(node_queue_bytes_max), positive, "The same limit in bytes. At least `proposal_queue_bytes_max`."},
+   "Maximum pending entries proposed on this node. At least `proposal_queue_entries_max`."},
+  {MEMBER(node_queue_bytes_max), positive,
+   "Maximum pending bytes proposed on this node. At least `proposal_queue_bytes_max`."},
   {MEMBER(inflight_messages_max),
    {1, 65'536},
-   "Maximum unacknowledged appends, or parts of a snapshot, per peer and partition."},
-  {MEMBER(inflight_bytes_max), positive, "The same limit in bytes. At least `append_bytes_max`."},
+   "Maximum unacknowledged appends or snapshot chunks per peer and partition."},
+  {MEMBER(inflight_bytes_max), positive,
+   "Maximum unacknowledged bytes per peer and partition. At least `append_bytes_max`."},
   {MEMBER(append_bytes_max), {1, message_bytes_max}, "Maximum bytes of entries in one append."},
   {MEMBER(log_cache_bytes_max), positive,
-   "Maximum bytes of entries in memory per partition, for a slow state machine or follower. Up to 32 entries that are "
-   "not applied may take five times as much."},
+   "Entry cache size per partition, for a slow state machine or follower. Up to 32 unapplied entries may take five "
+   "times as much."},
   {MEMBER(apply_bytes_max), positive, "Maximum bytes of entries in one message to the state machine."},
   {MEMBER(link_window_bytes), positive,
    "Maximum bytes in flight per peer. At least `payload_bytes_max`, `append_bytes_max` and `snapshot_chunk_bytes`."},
-  {MEMBER(slow_operation_log), timespan, "Duration after which a proposal is logged as slow, at most once in 10 s."},
+  {MEMBER(slow_operation_log), timespan, "Threshold for logging a proposal as slow, at most once per 10 s."},
 };
 
 constexpr setting_info storage[] = {
-  {MEMBER(wal_writers), {1, 64}, "Number of threads that write the log. Each syncs by itself."},
+  {MEMBER(wal_writers), {1, 64}, "Number of threads that write the log. Each syncs independently."},
   {MEMBER(wal_readers), {1, 64}, "Number of threads that read the log."},
   {MEMBER(wal_group_partitions_max), partition_count, "Maximum partitions in one group commit."},
   {MEMBER(wal_group_linger),
    {0, 1000},
-   "Time for which a group commit waits for further partitions, if syncs are expensive. Below `disk_stall_timeout`."},
+   "How long a group commit waits for more partitions, if syncs are expensive. Must be below `disk_stall_timeout`."},
   {MEMBER(wal_queue_entries_max), positive,
-   "Maximum entries on their way to the disk, per partition. A follower refuses more until half of the queue is free."},
-  {MEMBER(wal_queue_bytes_max), positive, "The same limit in bytes."},
+   "Maximum entries queued for the disk per partition. A follower then rejects entries until the queue is half "
+   "empty."},
+  {MEMBER(wal_queue_bytes_max), positive, "Maximum bytes queued for the disk per partition."},
   {MEMBER(wal_node_queue_entries_max), positive,
-   "The same limit for all partitions together. Above it, only partitions without open writes accept entries."},
-  {MEMBER(wal_node_queue_bytes_max), positive, "The same limit for all partitions in bytes."},
+   "Maximum entries queued for the disk per node. Above it, only partitions without pending writes accept entries."},
+  {MEMBER(wal_node_queue_bytes_max), positive, "Maximum bytes queued for the disk per node."},
   {MEMBER(disk_stall_timeout), timespan,
-   "Duration of a write after which a leader hands over to another node. The node leads again after three writes "
-   "within a quarter of this time, or ten times this time after the last slow write. An idle partition makes such "
-   "writes by itself."},
+   "Write latency at which a leader transfers leadership. The node may lead again after three writes within a "
+   "quarter of this time, or after ten times this time without a slow write. Idle partitions issue such writes "
+   "automatically."},
   {MEMBER(machine_stall_timeout), timespan,
-   "Time without an answer for entries after which a state machine counts as hanging. A leader then hands over to a "
-   "node with a state machine that answers, and leads again only after it has caught up."},
-  {MEMBER(slow_wal_log), timespan, "Duration after which a write or a read of the log is logged as slow."},
+   "Time without a response to entries after which a state machine counts as stalled. A leader then transfers "
+   "leadership to a responsive node, and leads again only after catching up."},
+  {MEMBER(slow_wal_log), timespan, "Threshold for logging a WAL write or read as slow."},
 };
 
 constexpr setting_info compaction[] = {
   {MEMBER(compact_every_operations), any,
-   "Committed entries between two compactions of a partition's log. 0: logs are never compacted."},
-  {MEMBER(compact_every_bytes), positive, "Committed bytes between two compactions. The first limit reached applies."},
-  {MEMBER(max_entries_per_compaction), counted, "Maximum entries that one step of a compaction removes."},
+   "Committed entries between compactions of a partition's log. 0 disables compaction."},
+  {MEMBER(compact_every_bytes), positive, "Committed bytes between compactions. The first limit reached applies."},
+  {MEMBER(max_entries_per_compaction), positive_u32, "Maximum entries removed per compaction step."},
   {MEMBER(log_tail_bytes_max), any,
-   "Maximum bytes of entries that a partition keeps only because a follower lacks them. A follower that lacks more "
-   "gets a snapshot. 0: none."},
-  {MEMBER(node_tail_bytes_max), any, "The same limit for all partitions of the node together."},
-  {MEMBER(log_tail_grace), timespan,
-   "Time for which a leader keeps these entries for a follower that does not answer."},
+   "Maximum log bytes that a partition retains for lagging followers. A follower further behind gets a snapshot. 0 "
+   "retains none."},
+  {MEMBER(node_tail_bytes_max), any, "Maximum log bytes retained for lagging followers per node."},
+  {MEMBER(log_tail_grace), timespan, "How long a leader retains entries for an unresponsive follower."},
   {MEMBER(history_bytes_max), any,
-   "Bytes of recent entries that a partition keeps for feeds that return, unless the disk is low. The source of a "
-   "merge then "
-   "also stays for a minute. 0: none."},
-  {MEMBER(node_history_bytes_max), any, "The same limit for all partitions of the node together."},
+   "Recent log bytes that a partition retains so feeds can resume, unless disk space is low. The source of a merge "
+   "then also stays for a minute. 0 retains none."},
+  {MEMBER(node_history_bytes_max), any, "Maximum log bytes retained for feeds per node."},
   {MEMBER(snapshot_sessions_max), {1, 1024}, "Maximum snapshots that a node sends at a time. Further ones wait."},
   {MEMBER(snapshot_chunk_bytes),
    {1, message_bytes_max},
-   "Maximum bytes of a snapshot in one message. The parts of a split or merge have four times this size, and at most 1 "
-   "MiB."},
-  {MEMBER(snapshot_bytes_per_second), any, "Maximum rate of all snapshots that a node sends. 0: unlimited."},
+   "Maximum snapshot chunk size. Splits and merges use chunks four times as large, up to 1 MiB."},
+  {MEMBER(snapshot_bytes_per_second), any, "Rate limit on all snapshots that a node sends. 0 is unlimited."},
   {MEMBER(snapshot_step_timeout), timespan, "Time without progress after which a snapshot transfer is abandoned."},
 };
 
@@ -246,18 +251,18 @@ constexpr setting_info secrets[] = {
   {MEMBER(security.shared_secret), any, "The secret itself, instead of `shared_secret_file`."},
   {MEMBER(security.shared_secret_variable), any,
    "Name of the environment variable with the secret, instead of `shared_secret_file`."},
-  {MEMBER(security.accepted_secret), any, "Second secret, valid while the first is being replaced."},
-  {MEMBER(security.accepted_secret_file), any, "File with that second secret in its first line."},
-  {MEMBER(security.client_secret), any, "The secret of clients itself, instead of `client_secret_file`."},
-  {MEMBER(security.accepted_client_secret), any, "Second secret of clients, valid while the first is being replaced."},
-  {MEMBER(security.accepted_client_secret_file), any, "File with that second secret of clients in its first line."},
+  {MEMBER(security.accepted_secret), any, "Second secret that is accepted during a rotation."},
+  {MEMBER(security.accepted_secret_file), any, "File whose first line is the `accepted_secret`."},
+  {MEMBER(security.client_secret), any, "The client secret itself, instead of `client_secret_file`."},
+  {MEMBER(security.accepted_client_secret), any, "Second client secret that is accepted during a rotation."},
+  {MEMBER(security.accepted_client_secret_file), any, "File whose first line is the `accepted_client_secret`."},
   {MEMBER(security.private_key_password_file), any,
-   "File with the password of the private key in its first line. Empty: the key has none."},
+   "File whose first line is the private key's password, if it has one."},
   {MEMBER(security.private_key_password), any, "The password itself, instead of `private_key_password_file`."},
   {MEMBER(security.pinned_certificates), any,
-   "SHA-256 of the only accepted certificates, in hex. Replaces authorities."},
+   "Hex SHA-256 digests of the only accepted certificates. Replaces the CAs."},
   {MEMBER(security.allow_insecure_certificate_validation), any,
-   "True if any server certificate is accepted. For development; not with `mutual_tls`."},
+   "Accept any server certificate. For development only; not allowed with `mutual_tls`."},
 };
 
 } // namespace rows
@@ -278,14 +283,14 @@ constexpr setting_group groups[] = {
 
 #undef MEMBER
 
-// -- settings in words ------------------------------------------------------------------------------------------------
+// -- formatting -------------------------------------------------------------------------------------------------------
 
 std::string quoted(const std::string& x) {
   return "\"" + x + "\"";
 }
 
 /// Joins names: "a, b or c".
-std::string listed(std::span<const std::string_view> names) {
+std::string join_alternatives(std::span<const std::string_view> names) {
   std::string all;
   for (const auto& name : names)
     all += (all.empty() ? "" : &name == &names.back() ? " or " : ", ") + std::string{name};
@@ -297,7 +302,7 @@ bool is_size(const setting_info& x) {
 }
 
 struct description {
-  std::uint64_t amount = 0; ///< The limits apply to it. With names, it is the position among them.
+  std::uint64_t amount = 0; ///< Checked against the limits. For a named value, its index.
   std::string value;
   std::string accepted;
 };
@@ -316,35 +321,34 @@ description describe(const raft_config& config, const setting_info& x) {
     else if constexpr (std::is_same_v<T, std::optional<bool>>)
       return {0, !*value ? "unset" : **value ? "true" : "false", "true or false"};
     else if constexpr (std::is_same_v<T, std::vector<std::string>>)
-      return {0, std::to_string(value->size()) + " texts", "a list of texts"};
+      return {0, std::to_string(value->size()) + " strings", "a list of strings"};
     else if constexpr (std::is_enum_v<T>)
-      return {0, std::string{limits.names[static_cast<std::size_t>(*value)]}, listed(limits.names)};
+      return {0, std::string{limits.names[static_cast<std::size_t>(*value)]}, join_alternatives(limits.names)};
     else if constexpr (std::is_same_v<T, milliseconds>) // as an amount, a negative duration is above all limits
       return {static_cast<std::uint64_t>(value->count()), duration_text(*value), range(time_text)};
     else if constexpr (std::is_unsigned_v<T>)
       return {*value, number_text(*value), range(number_text)};
     else if (limits.names.empty())
-      return {value->size(), quoted(*value), limits.high == 0 ? "a text" : range(number_text) + " bytes of text"};
+      return {value->size(), quoted(*value), limits.high == 0 ? "a string" : range(number_text) + " bytes of text"};
     else
       return {
         static_cast<std::uint64_t>(std::ranges::find(limits.names, std::string_view{*value}) - limits.names.begin()),
-        quoted(*value), listed(limits.names)};
+        quoted(*value), join_alternatives(limits.names)};
   };
   return std::visit(describe_value, x.member(const_cast<raft_config&>(config))); // the member is only read
 }
 
-// -- settings from words ----------------------------------------------------------------------------------------------
+// -- parsing ----------------------------------------------------------------------------------------------------------
 
-/// Options that are not the name of their member. Most are also options of kommanderctl.
+/// Options whose name differs from their member's. Most are also kommanderctl options.
 constexpr std::pair<std::string_view, std::string_view> shorter_options[] = {
   {"security.mode", "auth-mode"},
   {"security.certificate_file", "certificate"},
   {"security.private_key_file", "private-key"},
-  {"security.authorities_file", "authorities"},
   {"security.pinned_certificates", "pinned-certificate"},
 };
 
-/// Names that the original's server has for settings, and two in their style.
+/// Option names used by the original's server, and two in their style.
 constexpr std::pair<std::string_view, std::string_view> original_options[] = {
   {"node_name", "raft-nodename"},
   {"node_id", "raft-nodeid"},
@@ -364,8 +368,8 @@ std::string dashed(std::string_view name) {
   return result;
 }
 
-/// Returns the same text for "mutual_tls", "mutual-tls" and the original's "MutualTls".
-std::string letters_of(std::string_view name) {
+/// Returns the same string for "mutual_tls", "mutual-tls" and the original's "MutualTls".
+std::string normalize_name(std::string_view name) {
   std::string result;
   for (unsigned char c : name)
     if (c != '-' && c != '_')
@@ -374,7 +378,7 @@ std::string letters_of(std::string_view name) {
 }
 
 /// Returns the items of "a, b". Brackets and quotes, as in CAF's lists, are ignored.
-std::vector<std::string> items_of(std::string_view text) {
+std::vector<std::string> split_list(std::string_view text) {
   std::vector<std::string> items(1);
   for (auto c : text)
     if (c == ',')
@@ -384,17 +388,17 @@ std::vector<std::string> items_of(std::string_view text) {
   return items;
 }
 
-/// Returns false if `text` is no value of the member's type.
+/// Returns false if `text` cannot be parsed as the member's type.
 template <class T>
 bool read_member(T& to, const setting_info& x, std::string_view text) {
   if constexpr (std::is_same_v<T, bool> || std::is_same_v<T, std::optional<bool>>) {
     to = text == "true";
     return text == "true" || text == "false";
   } else if constexpr (std::is_same_v<T, std::vector<std::string>>) {
-    to = items_of(text);
+    to = split_list(text);
     return std::ranges::none_of(to, [](const std::string& item) { return item.empty(); });
   } else if constexpr (std::is_enum_v<T>) {
-    auto found = std::ranges::find(x.limits.names, letters_of(text), letters_of);
+    auto found = std::ranges::find(x.limits.names, normalize_name(text), normalize_name);
     if (found != x.limits.names.end())
       to = static_cast<T>(found - x.limits.names.begin());
     return found != x.limits.names.end();
@@ -419,18 +423,18 @@ bool read_member(T& to, const setting_info& x, std::string_view text) {
 // -- rules ------------------------------------------------------------------------------------------------------------
 
 /// First violated rule, if any.
-using objection = std::optional<failure>;
+using rule_violation = std::optional<failure>;
 
-failure broken(std::string_view setting, const std::string& value, const std::string& rule) {
+failure invalid_setting(std::string_view setting, const std::string& value, const std::string& rule) {
   return invalid_argument(std::string{setting} + " is " + value + ", but " + rule);
 }
 
-objection check_limits(const raft_config& config, const setting_info& x) {
+rule_violation check_limits(const raft_config& config, const setting_info& x) {
   auto found = describe(config, x);
   auto high = x.limits.names.empty() ? x.limits.high : x.limits.names.size() - 1;
   if (found.amount >= x.limits.low && (high == 0 || found.amount <= high))
     return std::nullopt;
-  return broken(x.name, found.value, "must be " + found.accepted);
+  return invalid_setting(x.name, found.value, "must be " + found.accepted);
 }
 
 /// Two settings, of which the first must be below the second.
@@ -458,26 +462,26 @@ constexpr order orders[] = {
   {"wal_queue_bytes_max", "wal_node_queue_bytes_max"},
 };
 
-objection check_order(const raft_config& config, const order& x) {
+rule_violation check_order(const raft_config& config, const order& x) {
   auto low = describe(config, *std::ranges::find(all_settings(), x.low, &setting_info::name));
   auto high = describe(config, *std::ranges::find(all_settings(), x.high, &setting_info::name));
   if (low.amount < high.amount || (x.may_be_equal && low.amount == high.amount))
     return std::nullopt;
   auto relation = std::string{x.may_be_equal ? "must not be above " : "must be below "};
-  return broken(x.low, low.value, relation + std::string{x.high} + ", which is " + high.value);
+  return invalid_setting(x.low, low.value, relation + std::string{x.high} + ", which is " + high.value);
 }
 
-bool has_further_secrets(const security_config& x) {
+bool has_extra_secrets(const security_config& x) {
   return !(x.accepted_secret + x.accepted_secret_file + x.client_secret + x.client_secret_file
            + x.accepted_client_secret + x.accepted_client_secret_file)
             .empty();
 }
 
 bool has_certificates(const security_config& x) {
-  return !x.certificate_file.empty() || !x.authorities_file.empty() || !x.pinned_certificates.empty();
+  return !x.certificate_file.empty() || !x.ca_file.empty() || !x.pinned_certificates.empty();
 }
 
-objection check_other_rules(const raft_config& config) {
+rule_violation check_other_rules(const raft_config& config) {
   const auto& x = config.security;
   auto with_secret = x.mode == auth_mode::shared_secret;
   auto with_certificates = x.mode == auth_mode::mutual_tls;
@@ -488,7 +492,8 @@ objection check_other_rules(const raft_config& config) {
   const std::tuple<bool, std::string, std::string, std::string> rules[] = {
     {!is_host(config.host), "host", quoted(config.host),
      "must be an IPv4 or IPv6 address or a host name, without brackets and port"},
-    {!config.advertised_host.empty() && (!is_host(config.advertised_host) || is_every_address(config.advertised_host)),
+    {!config.advertised_host.empty()
+       && (!is_host(config.advertised_host) || is_wildcard_address(config.advertised_host)),
      "advertised_host", quoted(config.advertised_host),
      "must be an address or host name that other nodes can reach, without brackets and port"},
     {config.split_bytes != 0 && config.split_bytes < 65'536, "split_bytes", size_text(config.split_bytes),
@@ -498,7 +503,7 @@ objection check_other_rules(const raft_config& config) {
     {config.http_port != 0 && (config.http_port == config.port || config.http_port == config.client_port), "http_port",
      std::to_string(config.http_port), "must differ from port and client_port"},
     {config.http_port != 0 && with_secret && x.credentials_file.empty(), "security.credentials_file", "empty",
-     "http_port needs tokens in this mode: list them in a file of credentials"},
+     "http_port needs tokens in this mode: list them in a credentials file"},
     {config.http_port != 0 && is_exposed && x.mode != auth_mode::disabled && x.certificate_file.empty(), "http_port",
      std::to_string(config.http_port),
      "other machines can reach it, so it must use TLS: set certificate_file and private_key_file"},
@@ -507,8 +512,8 @@ objection check_other_rules(const raft_config& config) {
      "shared_secret or mutual_tls, or security.allow_unauthenticated_cluster if only trusted machines reach it"},
     {!with_secret && secrets != 0, "security.mode", with_certificates ? "mutual_tls" : "disabled",
      "a shared secret is set: set the mode shared_secret, or remove the secret"},
-    {x.mode == auth_mode::disabled && has_further_secrets(x), "security.mode", "disabled",
-     "a secret of clients or an accepted secret is set: set the mode shared_secret, or remove the secret"},
+    {x.mode == auth_mode::disabled && has_extra_secrets(x), "security.mode", "disabled",
+     "a client secret or an accepted secret is set: set the mode shared_secret, or remove the secret"},
     {with_secret && secrets != 1, "security.mode", "shared_secret",
      "this requires exactly one of security.shared_secret, shared_secret_file and shared_secret_variable, and "
        + std::to_string(secrets) + " are set"},
@@ -536,15 +541,15 @@ objection check_other_rules(const raft_config& config) {
     {with_certificates && x.allow_insecure_certificate_validation, "security.allow_insecure_certificate_validation",
      "true", "mutual_tls requires valid certificates: set it to false"},
   };
-  for (const auto& [is_broken, setting, value, rule] : rules)
-    if (is_broken)
-      return broken(setting, value, rule);
+  for (const auto& [is_violated, setting, value, rule] : rules)
+    if (is_violated)
+      return invalid_setting(setting, value, rule);
   return std::nullopt;
 }
 
 } // namespace
 
-std::string_view to_string(access_right x) noexcept {
+std::string_view to_string(access_level x) noexcept {
   constexpr std::string_view names[] = {"none", "monitor", "read", "write", "administer"};
   auto number = static_cast<std::size_t>(x);
   return number < std::size(names) ? names[number] : "invalid";
@@ -596,11 +601,11 @@ std::span<const setting_info> all_settings() {
 }
 
 const setting_info* find_setting(std::string_view option) {
-  auto wanted = dashed(option);
+  auto normalized = dashed(option);
   for (const auto& x : all_settings()) {
-    auto is_original = std::ranges::count(original_options, std::pair{x.name, std::string_view{wanted}}) > 0;
-    auto is_member = wanted != "mode" && wanted == dashed(x.name.substr(x.name.find('.') + 1));
-    if (is_original || is_member || wanted == x.option())
+    auto is_original = std::ranges::count(original_options, std::pair{x.name, std::string_view{normalized}}) > 0;
+    auto is_member = normalized != "mode" && normalized == dashed(x.name.substr(x.name.find('.') + 1));
+    if (is_original || is_member || normalized == x.option())
       return &x;
   }
   return nullptr;
@@ -621,16 +626,16 @@ bool setting_info::is_secret() const {
   return name.ends_with("_secret") || name.ends_with("_password");
 }
 
-failure_or<done> setting_info::assign(raft_config& config, std::string_view given) const {
+failure_or<done> setting_info::assign(raft_config& config, std::string_view input) const {
   auto to = member(config);
-  auto is_read = std::visit([&](auto* value) { return read_member(*value, *this, given); }, to);
-  if (is_read && !check_limits(config, *this))
+  auto parsed = std::visit([&](auto* value) { return read_member(*value, *this, input); }, to);
+  if (parsed && !check_limits(config, *this))
     return done{};
-  const auto* example = is_read                                     ? ""
+  const auto* example = parsed                                      ? ""
                         : std::holds_alternative<milliseconds*>(to) ? ". Write it like 500ms, 5s or 2min"
                         : is_size(*this)                            ? ". Write it like 64KiB, 256MiB or 2GiB"
                                                                     : "";
-  return invalid_argument("is " + (is_secret() ? "(hidden)" : quoted(std::string{given})) + ", but must be "
+  return invalid_argument("is " + (is_secret() ? "(hidden)" : quoted(std::string{input})) + ", but must be "
                           + accepted() + example);
 }
 
@@ -657,8 +662,8 @@ raft_config raft_config::quick() {
 }
 
 failure_or<done> raft_config::validate() const {
-  if (!refused_setting.empty())
-    return invalid_argument(refused_setting);
+  if (!config_error.empty())
+    return invalid_argument(config_error);
   for (const auto& x : all_settings())
     if (auto bad = check_limits(*this, x))
       return *std::move(bad);

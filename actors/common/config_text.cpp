@@ -1,4 +1,4 @@
-// The text of settings: durations and sizes with units, the lines of a configuration file, and mistyped names.
+// Parsing and formatting of settings: durations and sizes with units, configuration files, and typo suggestions.
 #include <algorithm>
 #include <cerrno>
 #include <charconv>
@@ -19,7 +19,7 @@ struct amount_unit {
   std::uint64_t factor;
 };
 
-// An output has the first unit that gives a whole number. The units after the factor 1 are only read.
+// Formatting uses the first unit that gives a whole number. Units listed after factor 1 are only parsed.
 constexpr amount_unit duration_units[] = {{"h", 3'600'000}, {"min", 60'000}, {"s", 1000},
                                           {"ms", 1},        {"m", 60'000},   {"d", 86'400'000}};
 constexpr amount_unit size_units[] = {
@@ -28,15 +28,16 @@ constexpr amount_unit size_units[] = {
 
 constexpr std::size_t config_bytes_max = std::size_t{1} << 20;
 
-std::string_view without_blanks(std::string_view text) {
+std::string_view trim_blanks(std::string_view text) {
   text.remove_prefix(std::min(text.find_first_not_of(" \t\r"), text.size()));
   return text.substr(0, text.find_last_not_of(" \t\r") + 1);
 }
 
-/// Returns the amount in the smallest unit. Unset: the syntax is wrong, or the amount is not whole or exceeds `high`.
-std::optional<std::uint64_t> amount_in(std::string_view text, std::span<const amount_unit> units, std::uint64_t high) {
+/// Returns the amount in the smallest unit, or nothing if it is malformed, fractional or above `high`.
+std::optional<std::uint64_t> parse_amount(std::string_view text, std::span<const amount_unit> units,
+                                          std::uint64_t high) {
   std::string digits{text.substr(0, text.find_first_not_of("0123456789."))};
-  auto unit_name = without_blanks(text.substr(digits.size()));
+  auto unit_name = trim_blanks(text.substr(digits.size()));
   auto unit = std::ranges::find(units, unit_name, &amount_unit::name);
   if (!unit_name.empty() && unit == units.end())
     return std::nullopt;
@@ -65,18 +66,18 @@ std::string amount_text(std::uint64_t amount, std::span<const amount_unit> units
   return std::to_string(amount / unit->factor) + std::string{unit->name};
 }
 
-/// Returns the value in the text after '='. An error is the end of a sentence, and never shows the value.
-failure_or<std::string> config_value_in(std::string_view text) {
-  auto value = without_blanks(text);
+/// Parses the text after '='. An error message is the tail of a sentence, and never reveals the value.
+failure_or<std::string> parse_config_value(std::string_view text) {
+  auto value = trim_blanks(text);
   if (value.starts_with('"') || value.starts_with('\'')) {
     auto end = value.find(value.front(), 1);
     if (end == std::string_view::npos)
       return invalid_argument("has a quote that does not end in its line: add the second quote");
-    if (auto rest = without_blanks(value.substr(end + 1)); !rest.empty() && !rest.starts_with('#'))
+    if (auto rest = trim_blanks(value.substr(end + 1)); !rest.empty() && !rest.starts_with('#'))
       return invalid_argument("has text after its quotes: put the whole value in one pair of quotes");
     value = value.substr(1, end - 1);
   } else {
-    value = without_blanks(text.substr(0, std::min(text.find(" #"), text.find("\t#"))));
+    value = trim_blanks(text.substr(0, std::min(text.find(" #"), text.find("\t#"))));
   }
   if (value.empty())
     return invalid_argument("has an empty value, perhaps from an unset variable: give a value, or remove the line");
@@ -90,22 +91,22 @@ failure_or<done> read_config_line(std::string_view text, config_line& line) {
   auto is_in_name = [](unsigned char c) { return std::isalnum(c) != 0 || c == '-' || c == '_' || c == '.'; };
   line.name.assign(text.begin(), std::ranges::find_if_not(text, is_in_name));
   std::ranges::replace(line.name, '_', '-');
-  auto rest = without_blanks(text.substr(line.name.size()));
+  auto rest = trim_blanks(text.substr(line.name.size()));
   if (text.starts_with('[') || rest.starts_with('{'))
-    return line.refusal("begins a section, but the file has no sections: write each setting as name = value");
+    return line.rejection("begins a section, but the file has no sections: write each setting as name = value");
   if (line.name.empty())
-    return line.refusal("has no name: write name = value, or begin a comment with #");
+    return line.rejection("has no name: write name = value, or begin a comment with #");
   if (!rest.starts_with('='))
-    return line.refusal("has no value: write \"" + line.name + " = VALUE\", or remove the line");
-  auto value = config_value_in(rest.substr(1));
+    return line.rejection("has no value: write \"" + line.name + " = VALUE\", or remove the line");
+  auto value = parse_config_value(rest.substr(1));
   if (!value)
-    return line.refusal(value.error().message);
+    return line.rejection(value.error().message);
   line.value = *std::move(value);
   return done{};
 }
 
-/// Returns the letters that must be added, removed, replaced or swapped to get from one text to the other.
-std::size_t edits_between(std::string_view x, std::string_view y) {
+/// Counts the insertions, deletions, substitutions and transpositions that turn one string into the other.
+std::size_t edit_distance(std::string_view x, std::string_view y) {
   std::vector<std::vector<std::size_t>> edits(x.size() + 1, std::vector<std::size_t>(y.size() + 1));
   for (std::size_t i = 0; i <= x.size(); ++i)
     for (std::size_t j = 0; j <= y.size(); ++j) {
@@ -121,19 +122,19 @@ std::size_t edits_between(std::string_view x, std::string_view y) {
 } // namespace
 
 failure_or<std::chrono::milliseconds> parse_duration(std::string_view text) {
-  // The clocks count nanoseconds in 63 bits, and callers add the duration to the present time.
+  // The clocks count nanoseconds in 63 bits, and callers add the duration to the current time.
   constexpr std::uint64_t hundred_years = std::uint64_t{36'500} * 86'400'000;
-  if (auto amount = amount_in(text, duration_units, hundred_years))
+  if (auto amount = parse_amount(text, duration_units, hundred_years))
     return std::chrono::milliseconds{static_cast<std::int64_t>(*amount)};
   return invalid_argument("\"" + std::string{text}
-                          + "\" is no duration: write whole milliseconds with a unit, like 500ms, 5s, 2min or 1h");
+                          + "\" is not a duration: write whole milliseconds with a unit, like 500ms, 5s, 2min or 1h");
 }
 
 failure_or<std::uint64_t> parse_size(std::string_view text) {
-  if (auto amount = amount_in(text, size_units, UINT64_MAX))
+  if (auto amount = parse_amount(text, size_units, UINT64_MAX))
     return *amount;
   return invalid_argument("\"" + std::string{text}
-                          + "\" is no size: write whole bytes with a unit, like 100B, 64KiB, 256MiB or 2GiB");
+                          + "\" is not a size: write whole bytes with a unit, like 100B, 64KiB, 256MiB or 2GiB");
 }
 
 std::string duration_text(std::chrono::milliseconds x) {
@@ -150,14 +151,15 @@ std::string config_line::path() const {
   return (std::filesystem::path{file}.parent_path() / value).string();
 }
 
-failure config_line::refusal(const std::string& why) const {
-  return invalid_argument(file + ":" + std::to_string(number) + ": " + (name.empty() ? "the line" : name) + " " + why);
+failure config_line::rejection(const std::string& reason) const {
+  return invalid_argument(file + ":" + std::to_string(number) + ": " + (name.empty() ? "the line" : name) + " "
+                          + reason);
 }
 
 failure_or<std::vector<config_line>> read_config_file(const std::string& path) {
   auto subject = "the configuration file " + path;
   if (std::error_code ignored; std::filesystem::is_directory(path, ignored))
-    return invalid_argument(subject + " is a folder: name a file");
+    return invalid_argument(subject + " is a directory: name a file");
   std::string content(config_bytes_max + 1, '\0');
   std::ifstream file{path};
   if (!file || file.read(content.data(), std::ssize(content)).bad())
@@ -168,9 +170,9 @@ failure_or<std::vector<config_line>> read_config_file(const std::string& path) {
   std::vector<config_line> lines;
   std::istringstream in{content};
   std::size_t number = 0;
-  for (std::string whole; std::getline(in, whole);) {
+  for (std::string raw_line; std::getline(in, raw_line);) {
     config_line line{{}, {}, path, ++number};
-    auto text = without_blanks(whole);
+    auto text = trim_blanks(raw_line);
     if (text.empty() || text.starts_with('#'))
       continue;
     if (auto read = read_config_line(text, line); !read)
@@ -178,25 +180,25 @@ failure_or<std::vector<config_line>> read_config_file(const std::string& path) {
     const auto* setting = find_setting(line.name); // it may have two names
     for (const auto& earlier : lines)
       if (earlier.name == line.name || (setting != nullptr && setting == find_setting(earlier.name)))
-        return line.refusal("is also set in line " + std::to_string(earlier.number) + ": remove one of the lines");
+        return line.rejection("is also set in line " + std::to_string(earlier.number) + ": remove one of the lines");
     lines.push_back(std::move(line));
   }
   return lines;
 }
 
-std::string similar_name(std::string_view given, std::span<const std::string> names) {
+std::string similar_name(std::string_view input, std::span<const std::string> names) {
   std::string best;
-  auto edits_max = std::min<std::size_t>(3, (given.size() + 2) / 3);
+  auto edits_max = std::min<std::size_t>(3, (input.size() + 2) / 3);
   for (const auto& name : names)
-    if (auto edits = edits_between(given.substr(0, 100), name); edits <= edits_max) {
+    if (auto edits = edit_distance(input.substr(0, 100), name); edits <= edits_max) {
       if (edits == 0)
         return name;
       best = name;
       edits_max = edits - 1;
     }
-  if (!best.empty() || given.size() < 4)
+  if (!best.empty() || input.size() < 4)
     return best;
-  auto longer = std::ranges::find_if(names, [given](const auto& x) { return x.find(given) != std::string::npos; });
+  auto longer = std::ranges::find_if(names, [input](const auto& x) { return x.find(input) != std::string::npos; });
   return longer != names.end() ? *longer : best;
 }
 

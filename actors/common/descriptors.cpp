@@ -31,22 +31,22 @@ void occupy_standard_descriptors() {
       return;
 }
 
-bool is_lack_of_descriptors(std::string_view reason) {
-  const auto& texts = std::generic_category();
-  return reason.find(texts.message(EMFILE)) != std::string_view::npos
-         || reason.find(texts.message(ENFILE)) != std::string_view::npos;
+bool is_out_of_descriptors(std::string_view reason) {
+  const auto& category = std::generic_category();
+  return reason.find(category.message(EMFILE)) != std::string_view::npos
+         || reason.find(category.message(ENFILE)) != std::string_view::npos;
 }
 
-bool is_among_last_descriptors(int descriptor, std::size_t spared) {
+bool is_near_descriptor_limit(int descriptor, std::size_t reserve) {
   rlimit limit{};
   if (::getrlimit(RLIMIT_NOFILE, &limit) != 0 || descriptor < 0)
     return false;
   auto all = to_size(limit.rlim_cur);
-  auto share = all >= usual_limit ? spared : spared * all / usual_limit;
+  auto share = all >= usual_limit ? reserve : reserve * all / usual_limit;
   return static_cast<std::size_t>(descriptor) + share >= all;
 }
 
-int with_high_number(int socket) {
+int move_to_high_descriptor(int socket) {
   auto moves = socket < FD_SETSIZE && raise_descriptor_limit(0).now >= 2 * FD_SETSIZE;
   auto high = moves ? ::fcntl(socket, F_DUPFD_CLOEXEC, FD_SETSIZE) : -1;
   if (high >= 0)
@@ -55,11 +55,11 @@ int with_high_number(int socket) {
 }
 
 std::size_t count_open_descriptors() {
-  std::error_code unknown;
-  std::filesystem::directory_iterator all{"/proc/self/fd", unknown};
-  if (unknown == std::errc::too_many_files_open)
+  std::error_code error;
+  std::filesystem::directory_iterator all{"/proc/self/fd", error};
+  if (error == std::errc::too_many_files_open)
     return raise_descriptor_limit(0).now;
-  return unknown ? 0 : static_cast<std::size_t>(std::distance(begin(all), end(all)));
+  return error ? 0 : static_cast<std::size_t>(std::distance(begin(all), end(all)));
 }
 
 bool sync_path(const std::string& path) {
@@ -72,12 +72,12 @@ bool sync_path(const std::string& path) {
   return synced;
 }
 
-descriptor_limit raise_descriptor_limit(std::size_t wanted) {
+descriptor_limit raise_descriptor_limit(std::size_t requested) {
   rlimit limit{};
   if (::getrlimit(RLIMIT_NOFILE, &limit) != 0)
-    return {wanted, wanted};
+    return {requested, requested};
   descriptor_limit result{to_size(limit.rlim_cur), to_size(limit.rlim_cur)};
-  auto allowed = std::min(wanted, to_size(limit.rlim_max));
+  auto allowed = std::min(requested, to_size(limit.rlim_max));
   if (allowed <= result.before)
     return result;
   limit.rlim_cur = static_cast<rlim_t>(allowed);

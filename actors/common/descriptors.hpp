@@ -1,4 +1,4 @@
-/// File descriptors of this process: their limit, the behaviour when none is left, and syncs. Free of CAF.
+/// File descriptor helpers: the process limit, exhaustion, and fsync. Free of CAF.
 #pragma once
 
 #include <cstddef>
@@ -7,25 +7,25 @@
 
 namespace kommander {
 
-/// Opens /dev/null for each closed standard stream. Otherwise a later file or socket gets its number, and output of the
-/// process could end up in the log on disk.
+/// Opens /dev/null for each closed standard stream. Otherwise a later file or socket would reuse its descriptor, and
+/// process output could end up in the write-ahead log.
 void occupy_standard_descriptors();
 
-/// True if the error text `reason` says that the process or the system has no descriptor left.
-bool is_lack_of_descriptors(std::string_view reason);
+/// True if the error message `reason` says that the process or the system is out of file descriptors.
+bool is_out_of_descriptors(std::string_view reason);
 
-/// True if fewer than `spared` descriptors are free above `descriptor`, the last opened one. The system always assigns
-/// the lowest free number. With a limit below 256, the reserve is proportionally smaller.
-bool is_among_last_descriptors(int descriptor, std::size_t spared);
+/// True if fewer than `reserve` descriptors are free above the most recently opened `descriptor`. The system always
+/// assigns the lowest free number. With a limit below 256, the reserve shrinks proportionally.
+bool is_near_descriptor_limit(int descriptor, std::size_t reserve);
 
-/// Gives the socket of a client a number from 1024 on, if the limit leaves room there, and returns it. The low numbers remain
-/// for the log, the store, and code that uses `select`.
-int with_high_number(int socket);
+/// Moves a client socket to a descriptor of 1024 or above, if the limit allows, and returns it. This leaves the low
+/// descriptors to the log, the store, and code that uses `select`.
+int move_to_high_descriptor(int socket);
 
-/// Returns the number of open descriptors, also if none is left.
+/// Returns the number of open descriptors. Works even if they are exhausted.
 std::size_t count_open_descriptors();
 
-/// Makes a file or the names in a folder durable. False: `errno` has the cause.
+/// Syncs a file or a directory's entries to disk. On failure, returns false and sets `errno`.
 [[nodiscard]] bool sync_path(const std::string& path);
 
 /// Soft limit RLIMIT_NOFILE before and after a change.
@@ -34,7 +34,7 @@ struct descriptor_limit {
   std::size_t now = 0;
 };
 
-/// Raises the soft limit to `wanted`, but not above the hard limit. Never lowers it.
-descriptor_limit raise_descriptor_limit(std::size_t wanted);
+/// Raises the soft limit to `requested`, but not above the hard limit. Never lowers it.
+descriptor_limit raise_descriptor_limit(std::size_t requested);
 
 } // namespace kommander

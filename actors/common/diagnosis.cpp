@@ -38,10 +38,10 @@ constexpr std::string_view finding_names[] = {
   "disk_near_limit",
   "sessions_near_limit",
   "descriptors_near_limit",
-  "certificate_near_end",
+  "certificate_expiring",
   "certificate_not_loaded",
   "cluster_near_limit",
-  "credentials_refused",
+  "credentials_rejected",
   "credentials_differ",
   "member_joining",
   "member_in_maintenance",
@@ -91,8 +91,8 @@ finding_severity severity_of(finding_code x) noexcept {
 }
 
 bool diagnosis::is_ready() const noexcept {
-  return obstacle.empty() && !partitions.empty()
-         && std::ranges::all_of(partitions, &std::string::empty, &partition_diagnosis::obstacle);
+  return blocker.empty() && !partitions.empty()
+         && std::ranges::all_of(partitions, &std::string::empty, &partition_diagnosis::blocker);
 }
 
 bool diagnosis::takes_writes() const noexcept {
@@ -119,7 +119,7 @@ cluster_summary summarize(const diagnosis& judged) {
     }
     serves_application = serves_application || each.partition != system_partition;
     result.degraded += each.health >= partition_health::lagging ? 1 : 0;
-    // The new partition of a split lacks voters while they start. No request needs it yet.
+    // The new partition of a split lacks voters while they are starting. No request needs it yet.
     if (each.health != partition_health::changing || (each.leader && each.missing.empty()))
       tolerates = std::min(tolerates, each.tolerates);
   }

@@ -17,19 +17,20 @@ wal_space measure_disk(const std::string& directory) {
   return {directory, (found.f_blocks - found.f_bfree) * unit + available, available, available};
 }
 
-bool is_tight(const wal_space& space) noexcept {
-  return std::min(space.free_bytes, space.room_bytes) < std::min(space.disk_bytes / 4, std::uint64_t{4} << 30);
+bool is_low_on_space(const wal_space& space) noexcept {
+  return std::min(space.free_bytes, space.available_bytes) < std::min(space.disk_bytes / 4, std::uint64_t{4} << 30);
 }
 
-std::uint64_t worthwhile_bytes(const wal_space& space) noexcept {
+std::uint64_t reclaim_threshold(const wal_space& space) noexcept {
   return std::max(space.free_bytes / 4, std::uint64_t{1} << 20);
 }
 
-bool is_lack_of_space(const failure& why) {
-  auto names = [&why](const char* cause) { return why.message.find(cause) != std::string::npos; };
-  return why.code == status::disk_full
-         || (why.code == status::storage_failed
-             && (names(std::strerror(ENOSPC)) || names(std::strerror(EDQUOT)) || names("database or disk is full")));
+bool is_out_of_space(const failure& error) {
+  auto mentions = [&error](const char* cause) { return error.message.find(cause) != std::string::npos; };
+  return error.code == status::disk_full
+         || (error.code == status::storage_failed
+             && (mentions(std::strerror(ENOSPC)) || mentions(std::strerror(EDQUOT))
+                 || mentions("database or disk is full")));
 }
 
 } // namespace kommander

@@ -1,4 +1,4 @@
-/// Free space of file systems, and errors for the lack of it. Free of CAF.
+/// Free disk space and out-of-space errors. Free of CAF.
 #pragma once
 
 #include <cstdint>
@@ -8,17 +8,17 @@
 
 namespace kommander {
 
-/// Measures the file system of `directory`, and may block. The size counts no blocks that are reserved for root, and
-/// the room equals the free space. Size 0: unknown.
+/// Measures the file system that holds `directory`; may block. The size excludes blocks reserved for root, and is 0 if
+/// unknown. The available space equals the free space.
 wal_space measure_disk(const std::string& directory);
 
-/// True if so little is free that a log returns its unused space at once, although this delays its writes.
-bool is_tight(const wal_space& space) noexcept;
+/// True if space is so low that a log should reclaim unused space immediately, even though that delays its writes.
+bool is_low_on_space(const wal_space& space) noexcept;
 
-/// Returns the least unused space that is worth such a delay.
-std::uint64_t worthwhile_bytes(const wal_space& space) noexcept;
+/// Returns the minimum reclaimable space that justifies such a delay.
+std::uint64_t reclaim_threshold(const wal_space& space) noexcept;
 
-/// True if the cause of an error is a full disk or quota. Databases pass the system's error on only as a text.
-bool is_lack_of_space(const failure& why);
+/// True if the error was caused by a full disk or quota. Databases pass on the system error only as a string.
+bool is_out_of_space(const failure& error);
 
 } // namespace kommander

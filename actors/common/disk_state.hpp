@@ -1,4 +1,4 @@
-/// The state of a node's disks. The actors that may block measure it, and all others read it. Thread-safe.
+/// The state of a node's disks. Written by the actors that may block, read by all others. Thread-safe.
 #pragma once
 
 #include <atomic>
@@ -15,20 +15,20 @@ namespace detail {
 class store_health;
 } // namespace detail
 
-/// Room on the fullest disk of a node.
+/// Available space on the node's fullest disk.
 enum class disk_level : std::uint8_t {
   ample,
   low,  ///< Less than twice the reserve. Logs are compacted early, and keep no entries for followers.
-  full, ///< Less than the reserve. The node refuses proposals.
+  full, ///< Less than the reserve. The node rejects proposals.
 };
 
-struct disk_facts {
+struct disk_report {
   disk_level level = disk_level::ample;
-  std::uint64_t disk_bytes = 0;          ///< Size of the log's file system. 0: unknown.
-  std::uint64_t free_bytes = 0;          ///< Free space of that file system.
-  std::string shortage;                  ///< Sentence on the full disk. Empty unless the level is `full`.
-  bool machine_is_full = false;          ///< True if the disk of a state machine is full.
-  std::uint64_t room_bytes = UINT64_MAX; ///< As in `node_status`.
+  std::uint64_t disk_bytes = 0;               ///< Size of the log's file system. 0: unknown.
+  std::uint64_t free_bytes = 0;               ///< Free space of that file system.
+  std::string shortage;                       ///< Describes the full disk. Empty unless the level is `full`.
+  bool machine_is_full = false;               ///< True if a state machine's disk is full.
+  std::uint64_t available_bytes = UINT64_MAX; ///< Reported in `node_status`.
 };
 
 class disk_state {
@@ -42,31 +42,31 @@ public:
     return level_.load(std::memory_order_relaxed) == disk_level::full;
   }
 
-  [[nodiscard]] disk_facts facts() const {
+  [[nodiscard]] disk_report facts() const {
     std::lock_guard guard{mutex_};
     return facts_;
   }
 
-  void set(disk_facts facts) {
+  void set(disk_report facts) {
     std::lock_guard guard{mutex_};
     if (level_.exchange(facts.level) < facts.level)
       has_worsened_ = true;
     facts_ = std::move(facts);
   }
 
-  /// True once after the level has risen.
+  /// Returns true once after each increase of the level.
   bool has_worsened() noexcept {
     return has_worsened_.exchange(false);
   }
 
-  /// Returns the reason why the log refuses all writes until the next start. Empty: it does not.
+  /// Returns why the log rejects all writes until the next restart, or an empty string.
   [[nodiscard]] std::string log_failure() const {
     std::lock_guard guard{mutex_};
     return log_failure_;
   }
 
-  /// The first reason stays.
-  void note_log_failure(const std::string& reason) {
+  /// Only the first reason is kept.
+  void record_log_failure(const std::string& reason) {
     std::lock_guard guard{mutex_};
     if (log_failure_.empty())
       log_failure_ = reason;
@@ -85,7 +85,7 @@ public:
 
   std::atomic<std::uint64_t> reserve_bytes{0}; ///< The setting `disk_reserve_bytes`.
 
-  /// Returns the stores among the state machines.
+  /// Returns the health of those state machines that are stores.
   [[nodiscard]] std::set<std::shared_ptr<detail::store_health>> stores() const {
     std::lock_guard guard{mutex_};
     return stores_;
@@ -100,7 +100,7 @@ private:
   std::atomic<disk_level> level_{disk_level::ample};
   std::atomic<bool> has_worsened_{false};
   mutable std::mutex mutex_;
-  disk_facts facts_;
+  disk_report facts_;
   std::string log_failure_;
   std::set<std::string> directories_;
   std::set<std::shared_ptr<detail::store_health>> stores_;

@@ -9,13 +9,13 @@ namespace {
 constexpr unsigned varint_bits = 7;
 constexpr std::uint8_t varint_more = 0x80;
 
-/// Flag in the kind byte of an entry with an origin.
+/// Flag in the kind byte: the entry has an origin.
 constexpr std::uint8_t has_origin = 0x80;
 
-/// The same for an entry with a key hash.
+/// The entry has a key hash.
 constexpr std::uint8_t has_key = 0x40;
 
-/// The same for an entry with a steady time.
+/// The entry has a steady time.
 constexpr std::uint8_t has_steady_time = 0x20;
 
 constexpr std::size_t varint_bytes_max = 10;

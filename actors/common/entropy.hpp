@@ -1,4 +1,4 @@
-/// Random numbers of the machine, for ids and seeds. A core gets them as values. Keys and nonces come from OpenSSL.
+/// System randomness for ids and seeds, which cores receive as plain values. Keys and nonces come from OpenSSL.
 #pragma once
 
 #include <cstdint>
@@ -7,7 +7,7 @@
 namespace kommander {
 
 /// Never returns 0, which means "no id".
-inline std::uint64_t draw_entropy() {
+inline std::uint64_t random_nonzero() {
   std::random_device device;
   return std::uniform_int_distribution<std::uint64_t>{1, UINT64_MAX}(device);
 }

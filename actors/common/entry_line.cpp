@@ -25,7 +25,7 @@ std::string base64_field(const nlohmann::json& from, const char* name) {
   return std::move(*content);
 }
 
-/// Numbers that may exceed 2^53 are texts, because JavaScript and jq would round them.
+/// Numbers that may exceed 2^53 are strings, because JavaScript and jq would round them.
 std::uint64_t number_field(const nlohmann::json& from, const char* name) {
   auto found = from.find(name);
   if (found != from.end() && found->is_string())
@@ -62,7 +62,7 @@ std::string to_line(const entry& from) {
   }
 }
 
-bool is_modest_json(std::string_view text, std::size_t depth_max, std::size_t values_max) noexcept {
+bool is_json_within_limits(std::string_view text, std::size_t depth_max, std::size_t values_max) noexcept {
   std::size_t depth = 0;
   std::size_t values = 0;
   for (std::size_t at = 0; at < text.size(); ++at) {
@@ -80,7 +80,7 @@ bool is_modest_json(std::string_view text, std::size_t depth_max, std::size_t va
 }
 
 failure_or<entry> parse_entry_line(std::string_view line) {
-  if (!is_modest_json(line, 4, 256))
+  if (!is_json_within_limits(line, 4, 256))
     return invalid_argument("the line is not an entry in JSON: it has too many values");
   try {
     auto from = nlohmann::json::parse(line);

@@ -1,4 +1,4 @@
-/// Entries as lines of JSON: the format of the log at the HTTP port and in backups. Free of CAF.
+/// Entries as JSON lines: the log format of the HTTP API and of backups. Free of CAF.
 #pragma once
 
 #include <string>
@@ -9,14 +9,14 @@
 
 namespace kommander {
 
-/// Returns the entry as an object, with a line break at the end.
+/// Returns the entry as a newline-terminated JSON object.
 std::string to_line(const entry& from);
 
-/// Parses a line without its line break. An error names the wrong field.
+/// Parses a line without its newline. An error names the invalid field.
 failure_or<entry> parse_entry_line(std::string_view line);
 
-/// True if a JSON text has at most this depth and about this number of values. Check foreign text before it is parsed:
-/// each value takes many times its size in memory, and copies of nested values use the stack.
-bool is_modest_json(std::string_view text, std::size_t depth_max, std::size_t values_max) noexcept;
+/// True if the JSON stays within this depth and roughly this many values. Check untrusted input before parsing it: each
+/// value takes many times its size in memory, and copying nested values consumes stack.
+bool is_json_within_limits(std::string_view text, std::size_t depth_max, std::size_t values_max) noexcept;
 
 } // namespace kommander

@@ -1,19 +1,19 @@
-// Texts from outside, made safe for logs and terminals.
+// Escapes untrusted strings for logs and terminals.
 #include "kommander/types.hpp"
 
 namespace kommander {
 
 namespace {
 
-/// True for control characters, separators of lines, and the marks that change the direction of a text.
-bool misleads(char32_t x) {
+/// True for control characters, line separators and bidirectional marks.
+bool is_unsafe_char(char32_t x) {
   return x < 0x20 || (x >= 0x7f && x <= 0x9f) || x == 0x61c || x == 0x200e || x == 0x200f
          || (x >= 0x2028 && x <= 0x202e) || (x >= 0x2066 && x <= 0x2069);
 }
 
-/// Returns the size of the harmless character at the front of `text`, in UTF-8 (RFC 3629). 0: there is none.
-std::size_t harmless_bytes(std::string_view text) {
-  constexpr char32_t lowest[] = {0, 0, 0x80, 0x800, 0x10000}; // a longer form than necessary is invalid
+/// Returns the length of the first UTF-8 character (RFC 3629) of `text`, or 0 if it is invalid or unsafe.
+std::size_t safe_char_length(std::string_view text) {
+  constexpr char32_t lowest[] = {0, 0, 0x80, 0x800, 0x10000}; // overlong encodings are invalid
   auto first = static_cast<unsigned char>(text[0]);
   std::size_t size = first < 0x80 ? 1 : first < 0xc0 ? 0 : first < 0xe0 ? 2 : first < 0xf0 ? 3 : first < 0xf8 ? 4 : 0;
   if (size == 0 || size > text.size())
@@ -25,7 +25,7 @@ std::size_t harmless_bytes(std::string_view text) {
     value = value << 6 | static_cast<char32_t>(next & 0x3f);
   }
   auto is_valid = value >= lowest[size] && value <= 0x10ffff && (value < 0xd800 || value > 0xdfff);
-  return is_valid && !misleads(value) ? size : 0;
+  return is_valid && !is_unsafe_char(value) ? size : 0;
 }
 
 } // namespace
@@ -35,7 +35,7 @@ std::string escaped(std::string_view text) {
   std::string safe;
   safe.reserve(text.size());
   while (!text.empty()) {
-    auto size = harmless_bytes(text);
+    auto size = safe_char_length(text);
     auto first = static_cast<unsigned char>(text[0]);
     if (size > 0)
       safe += text.substr(0, size);

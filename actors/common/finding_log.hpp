@@ -1,4 +1,4 @@
-/// Decides which findings reach the log: each lasting one once, and its end. Pure.
+/// Debounces findings for the log: a persistent finding is logged once when it appears and once when it clears. Pure.
 #pragma once
 
 #include <map>
@@ -14,36 +14,36 @@ namespace kommander {
 
 class finding_log {
 public:
-  /// Time for which a finding must last. An ordinary election or restart then leaves no line.
-  static constexpr time_span lasting = std::chrono::seconds{5};
+  /// How long a finding must persist, so that an ordinary election or restart logs nothing.
+  static constexpr time_span min_duration = std::chrono::seconds{5};
 
-  struct news {
+  struct changes {
     std::vector<finding> begun;
     std::vector<finding> ended;
   };
 
-  /// Takes the present findings. Those with the same code and node count as one problem, whatever their figures are.
-  news look(const std::vector<finding>& present, time_point now) {
-    news result;
+  /// Findings with the same code and node count as one problem, even if their numbers change.
+  changes update(const std::vector<finding>& current, time_point now) {
+    changes result;
     std::map<kind, problem> next;
-    for (const auto& each : present) {
+    for (const auto& each : current) {
       auto known = problems_.find(kind_of(each));
       auto is_new = known == problems_.end();
       auto since = is_new ? now : known->second.since;
       auto was_logged = !is_new && known->second.is_logged;
-      auto is_due = now - since >= lasting;
+      auto is_due = now - since >= min_duration;
       if (is_due && !was_logged)
         result.begun.push_back(each);
       next.emplace(kind_of(each), problem{each, since, is_due});
     }
-    for (auto& [key, former] : problems_)
-      if (former.is_logged && !next.contains(key))
-        result.ended.push_back(std::move(former.last));
+    for (auto& [key, previous] : problems_)
+      if (previous.is_logged && !next.contains(key))
+        result.ended.push_back(std::move(previous.last));
     problems_ = std::move(next);
     return result;
   }
 
-  /// Returns the time of the first look with this problem. Not set: the last look did not have it.
+  /// Returns when this problem was first seen, or nothing if the last update did not include it.
   [[nodiscard]] std::optional<time_point> since(const finding& x) const {
     auto found = problems_.find(kind_of(x));
     return found != problems_.end() ? std::optional{found->second.since} : std::nullopt;
@@ -52,7 +52,7 @@ public:
 private:
   using kind = std::tuple<finding_code, raft_id, std::string>;
 
-  /// The loss of a further majority is news, and so is another subject of the application.
+  /// Losing another majority counts as a new problem, and so does a different application subject.
   static kind kind_of(const finding& x) {
     if (x.code == finding_code::application_problem)
       return {x.code, x.node, x.text.substr(0, x.text.find(": "))};

@@ -25,7 +25,7 @@ std::uint32_t static_hash(std::string_view key, std::uint32_t buckets) noexcept 
 std::uint64_t hash_in_range(std::string_view key, std::uint64_t low, std::uint64_t high) noexcept {
   if (high < low)
     return low;
-  auto width = high - low + 1; // 0: all numbers
+  auto width = high - low + 1; // wraps to 0 for the full range
   return width == 0 ? hash64(key) : low + hash64(key) % width;
 }
 

@@ -24,13 +24,13 @@ namespace kommander {
 namespace {
 
 constexpr std::string_view name_prefix = "kommander.";
-constexpr std::string_view audit_name = "kommander.audit"; ///< Its lines must not depend on the level.
+constexpr std::string_view audit_name = "kommander.audit"; ///< Exempt from the log level.
 
-std::mutex creation; // protects the creation of loggers, and their initial level
-spdlog::level::level_enum present_level = spdlog::level::info;
+std::mutex creation_mutex; // guards logger creation and the initial level
+spdlog::level::level_enum current_level = spdlog::level::info;
 
-/// While it exists, writes of this thread to a pipe or socket without a reader fail without SIGPIPE. The signal
-/// settings of the application do not change.
+/// While in scope, this thread's writes to a broken pipe or socket fail without raising SIGPIPE. The application's
+/// signal settings are left unchanged.
 class broken_pipe_guard {
 public:
   broken_pipe_guard() {
@@ -44,8 +44,8 @@ public:
 
   ~broken_pipe_guard() {
     auto error = errno;
-    timespec at_once{};
-    while (!was_pending_ && sigtimedwait(&pipe_, nullptr, &at_once) < 0 && errno == EINTR)
+    timespec zero_timeout{};
+    while (!was_pending_ && sigtimedwait(&pipe_, nullptr, &zero_timeout) < 0 && errno == EINTR)
       ;
     pthread_sigmask(SIG_SETMASK, &before_, nullptr);
     errno = error;
@@ -65,10 +65,10 @@ void deliver(spdlog::logger& to, const spdlog::details::log_msg& line) {
   to.log(line.time, line.source, line.level, line.payload);
 }
 
-/// Lines of the threads that must not run the application's sinks, and the thread that delivers them.
+/// Queues lines from threads that must not run the application's sinks, and delivers them on its own thread.
 class deferred_lines {
 public:
-  /// Never destroyed, because the network's thread may log during the exit of the process.
+  /// Never destroyed, because the network thread may log during process exit.
   static deferred_lines& instance() {
     static auto* lines = new deferred_lines;
     return *lines;
@@ -87,7 +87,7 @@ public:
     changed_.notify_all();
   }
 
-  /// Returns when the lines have reached their sinks, or a sink has blocked for a second. `closes`: no line follows.
+  /// Waits until the queue has drained, or a sink has blocked for a second. With `closes`, later lines are dropped.
   void await(bool closes) {
     std::unique_lock guard{mutex_};
     is_closed_ = is_closed_ || closes;
@@ -106,7 +106,7 @@ private:
       deliver(*to, line);
       if (lost > 0)
         deliver(*to, {to->name(), spdlog::level::warn,
-                      std::to_string(lost) + " lines were lost, because a sink of the log is slow or blocked"});
+                      std::to_string(lost) + " lines were lost, because a log sink is slow or blocked"});
       guard.lock();
       waiting_.pop_front();
     }
@@ -117,12 +117,12 @@ private:
   std::deque<std::pair<std::shared_ptr<spdlog::logger>, spdlog::details::log_msg_buffer>> waiting_;
   std::size_t lost_ = 0;
   bool has_thread_ = false;
-  bool is_closed_ = false; ///< True during the exit of the process.
+  bool is_closed_ = false; ///< True during process exit.
 };
 
 thread_local bool defers_lines = false;
 
-/// Passes each line to a registered logger, which has the level and the sinks.
+/// Forwards each line to the registered logger, which owns the level and the sinks.
 class front_logger final : public spdlog::logger {
 public:
   explicit front_logger(std::shared_ptr<spdlog::logger> to) : spdlog::logger{to->name()}, to_{std::move(to)} {
@@ -133,7 +133,7 @@ private:
   void sink_it_(const spdlog::details::log_msg& line) override {
     if (!to_->should_log(line.level))
       return;
-    auto text = escaped({line.payload.data(), line.payload.size()}); // names and reasons come from outside
+    auto text = escaped({line.payload.data(), line.payload.size()}); // names and reasons are untrusted
     auto safe = line;
     safe.payload = text;
     defers_lines ? deferred_lines::instance().add(to_, safe) : deliver(*to_, safe);
@@ -150,7 +150,7 @@ private:
   std::shared_ptr<spdlog::logger> to_;
 };
 
-/// True for the logger that spdlog creates by itself. It writes to standard output, which belongs to the application.
+/// True for spdlog's built-in default logger. It writes to standard output, which belongs to the application.
 bool is_built_in(const spdlog::logger& logger) {
   return typeid(logger) == typeid(spdlog::logger) && logger.name().empty() && logger.sinks().size() == 1
          && std::dynamic_pointer_cast<spdlog::sinks::stdout_color_sink_mt>(logger.sinks().front());
@@ -160,13 +160,13 @@ bool is_built_in(const spdlog::logger& logger) {
 
 std::shared_ptr<spdlog::logger> component_logger(std::string_view component) {
   auto name = std::string{name_prefix} + std::string{component};
-  auto guard = std::scoped_lock{creation};
+  auto guard = std::scoped_lock{creation_mutex};
   auto known = spdlog::get(name);
   if (!known) {
     known = spdlog::default_logger()->clone(name);
     if (is_built_in(*spdlog::default_logger()))
       known->sinks() = {std::make_shared<spdlog::sinks::stderr_color_sink_mt>()};
-    known->set_level(name == audit_name ? spdlog::level::info : present_level);
+    known->set_level(name == audit_name ? spdlog::level::info : current_level);
     spdlog::register_logger(known);
   }
   return std::make_shared<front_logger>(std::move(known));
@@ -177,11 +177,11 @@ void defer_log_lines_of_this_thread() noexcept {
 }
 
 void set_log_level(const std::string& level) {
-  auto guard = std::scoped_lock{creation};
-  present_level = spdlog::level::from_str(level);
+  auto guard = std::scoped_lock{creation_mutex};
+  current_level = spdlog::level::from_str(level);
   spdlog::apply_all([](const std::shared_ptr<spdlog::logger>& logger) {
     if (logger->name().starts_with(name_prefix) && logger->name() != audit_name)
-      logger->set_level(present_level);
+      logger->set_level(current_level);
   });
 }
 

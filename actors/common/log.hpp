@@ -1,4 +1,4 @@
-/// Loggers of the library, one per component, named `kommander.<component>`.
+/// The library's loggers, one per component, named `kommander.<component>`.
 ///
 /// If the application has registered a spdlog logger with such a name, the library uses it. Otherwise it derives a
 /// logger from the application's default logger at the first use.
@@ -17,18 +17,19 @@ extern template void fmt::detail::vformat_to<char>(buffer<char>&, string_view, f
 
 namespace kommander {
 
-/// Returns a logger that passes its lines to `kommander.<component>`. Store it for frequent lines, because the look-up takes
-/// a lock. Its lines never raise SIGPIPE: if no process reads the output, the line is lost. Each line passes `escaped`.
+/// Returns a logger that forwards to `kommander.<component>`. Cache it on hot paths, because the lookup takes a lock.
+/// Every line is passed through `escaped`. Logging never raises SIGPIPE: if nobody reads the output, the line is
+/// dropped.
 std::shared_ptr<spdlog::logger> component_logger(std::string_view component);
 
-/// Maximum number of deferred lines that wait. Further lines are lost, and one line gives their number.
+/// Limit on queued deferred lines. Further lines are dropped, and one line reports how many.
 inline constexpr std::size_t deferred_lines_max = 4096;
 
-/// Keeps the application's sinks off the calling thread, because they may block. Its lines then reach them on the thread
-/// "kommander.log". A `flush` on another thread waits for these lines.
+/// Keeps the application's sinks, which may block, off the calling thread. Its lines are delivered on the
+/// "kommander.log" thread instead. A `flush` on another thread waits for them.
 void defer_log_lines_of_this_thread() noexcept;
 
-/// Sets the level of all present and future loggers of the library. `level`: see `raft_config::log_level`.
+/// Sets the level of all existing and future library loggers; see `raft_config::log_level`.
 void set_log_level(const std::string& level);
 
 } // namespace kommander

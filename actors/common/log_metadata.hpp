@@ -1,4 +1,4 @@
-/// Texts in the metadata of a log: the cluster's id and lists of node ids. Free of CAF.
+/// Keys and values in the log metadata: the cluster id and node id lists. Free of CAF.
 #pragma once
 
 #include <algorithm>
@@ -12,10 +12,10 @@
 
 namespace kommander {
 
-/// Metadata key for the random id of the cluster: 16 hexadecimal digits.
+/// Metadata key for the random cluster id: 16 hexadecimal digits.
 inline constexpr const char* cluster_key = "cluster";
 
-/// Metadata key for the ids that the cluster had before its recoveries with this log: 8 bytes each.
+/// Metadata key for the ids that the cluster had before each recovery from this log: 8 bytes each.
 inline constexpr const char* former_clusters_key = "former_clusters";
 
 /// Returns the id as 16 hexadecimal digits, for the log and for the user.
@@ -25,14 +25,14 @@ inline std::string cluster_text(std::uint64_t cluster) {
   return std::string(sizeof digits - text.size(), '0') + text;
 }
 
-/// Metadata key for the first voters of partition 0, used until its log contains a configuration. The value is written
-/// at the first use of the log, and never changes.
-inline constexpr const char* first_members_key = "members";
+/// Metadata key for the initial voters of partition 0, used until its log contains a configuration. Written when the
+/// log is first used, and never changed.
+inline constexpr const char* initial_members_key = "members";
 
-/// Value for a node that is not one of the first members of its cluster.
+/// Value for a node that is not an initial member.
 inline constexpr std::string_view joined_later = "none";
 
-/// Metadata key that has a value if the node is a read-only member. It is written before `first_members_key`.
+/// Metadata key that has a value if the node is a read-only member. It is written before `initial_members_key`.
 inline constexpr const char* read_only_key = "read_only";
 
 /// Returns the ids, separated by commas.
@@ -43,7 +43,7 @@ inline std::string format_node_list(const std::vector<raft_id>& ids) {
   return result;
 }
 
-/// Returns the nodes with these ids, with their addresses in `known`. Port 0: the address is unknown.
+/// Pairs each id with its address in `known`. An unknown address gets port 0.
 inline std::vector<node_info> with_addresses(const std::vector<raft_id>& ids, const std::vector<node_info>& known) {
   std::vector<node_info> result;
   for (auto id : ids) {

@@ -1,5 +1,4 @@
-/// Limit for the open entries and bytes of all partitions of a node, with the share of each partition. Pure.
-/// Thread-safe.
+/// A node-wide limit on pending entries and bytes, and each partition's share of it. Pure and thread-safe.
 #pragma once
 
 #include <algorithm>
@@ -21,26 +20,26 @@ class node_budget {
 public:
   explicit node_budget(queue_cost limit) noexcept : limit_{limit} {}
 
-  /// Takes all of `cost`, or nothing if it exceeds the rest. A request above the whole budget counts as the whole
-  /// budget.
-  bool try_take(queue_cost cost) noexcept {
-    cost = limited(cost);
-    // Near the limit, two concurrent requests may both be refused although one of them would fit.
+  /// Acquires all of `cost`, or nothing if it does not fit. A request larger than the whole budget is charged as the
+  /// whole budget.
+  bool try_acquire(queue_cost cost) noexcept {
+    cost = clamped(cost);
+    // Near the limit, two concurrent requests may both be rejected although one of them would fit.
     auto fits_entries = entries_.fetch_add(cost.entries) + cost.entries <= limit_.entries;
     auto fits_bytes = bytes_.fetch_add(cost.bytes) + cost.bytes <= limit_.bytes;
     if (fits_entries && fits_bytes)
       return true;
-    give_back(cost);
+    release(cost);
     return false;
   }
 
-  /// Takes `cost` even if it exceeds the rest.
-  void take(queue_cost cost) noexcept {
+  /// Acquires `cost` even if that exceeds the limit.
+  void acquire(queue_cost cost) noexcept {
     entries_.fetch_add(cost.entries);
     bytes_.fetch_add(cost.bytes);
   }
 
-  void give_back(queue_cost cost) noexcept {
+  void release(queue_cost cost) noexcept {
     entries_.fetch_sub(cost.entries);
     bytes_.fetch_sub(cost.bytes);
   }
@@ -49,12 +48,12 @@ public:
     return entries_.load() >= limit_.entries || bytes_.load() >= limit_.bytes;
   }
 
-  [[nodiscard]] queue_cost taken() const noexcept {
+  [[nodiscard]] queue_cost used() const noexcept {
     return {entries_.load(), bytes_.load()};
   }
 
-  /// Returns the counted size of `cost`.
-  [[nodiscard]] queue_cost limited(queue_cost cost) const noexcept {
+  /// Returns the amount actually charged for `cost`.
+  [[nodiscard]] queue_cost clamped(queue_cost cost) const noexcept {
     return {std::min(cost.entries, limit_.entries), std::min(cost.bytes, limit_.bytes)};
   }
 
@@ -64,10 +63,10 @@ private:
   std::atomic<std::uint64_t> bytes_{0};
 };
 
-/// Share of one partition. `close` returns all of it, including requests that have not reached the partition.
+/// One partition's share. `close` releases all of it, including requests that have not reached the partition yet.
 class budget_share {
 public:
-  explicit budget_share(std::shared_ptr<node_budget> from) noexcept : from_{std::move(from)} {}
+  explicit budget_share(std::shared_ptr<node_budget> parent) noexcept : parent_{std::move(parent)} {}
 
   ~budget_share() {
     close();
@@ -76,28 +75,28 @@ public:
   budget_share(const budget_share&) = delete;
   budget_share& operator=(const budget_share&) = delete;
 
-  bool try_take(queue_cost cost) noexcept {
-    if (!from_->try_take(cost))
+  bool try_acquire(queue_cost cost) noexcept {
+    if (!parent_->try_acquire(cost))
       return false;
-    cost = from_->limited(cost);
+    cost = parent_->clamped(cost);
     entries_.fetch_add(cost.entries);
     bytes_.fetch_add(cost.bytes);
     return true;
   }
 
-  void give_back(queue_cost cost) noexcept {
-    cost = from_->limited(cost);
+  void release(queue_cost cost) noexcept {
+    cost = parent_->clamped(cost);
     entries_.fetch_sub(cost.entries);
     bytes_.fetch_sub(cost.bytes);
-    from_->give_back(cost);
+    parent_->release(cost);
   }
 
-  /// Sets the size of the share. Only for a single user that does not take or return amounts otherwise.
+  /// Sets the size of the share. Only for a single user that does not otherwise acquire or release.
   void hold(queue_cost cost) noexcept {
     if (cost == queue_cost{entries_.load(), bytes_.load()})
       return;
     // If the share shrinks, the unsigned difference wraps around, so the addition subtracts.
-    from_->take({cost.entries - entries_.exchange(cost.entries), cost.bytes - bytes_.exchange(cost.bytes)});
+    parent_->acquire({cost.entries - entries_.exchange(cost.entries), cost.bytes - bytes_.exchange(cost.bytes)});
   }
 
   void close() noexcept {
@@ -105,11 +104,11 @@ public:
   }
 
   [[nodiscard]] const node_budget& budget() const noexcept {
-    return *from_;
+    return *parent_;
   }
 
 private:
-  std::shared_ptr<node_budget> from_;
+  std::shared_ptr<node_budget> parent_;
   std::atomic<std::uint64_t> entries_{0};
   std::atomic<std::uint64_t> bytes_{0};
 };

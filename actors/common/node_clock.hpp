@@ -1,9 +1,9 @@
-/// Clock of the log on one node. All partitions of the node take their tickets from it, so its tickets are unique, also
-/// when they move to another partition. Lock-free and thread-safe.
+/// A node's log clock. All partitions on the node draw their tickets from it, so tickets stay unique even when they
+/// move to another partition. Lock-free and thread-safe.
 ///
-/// It follows the steady clock, from the latest ticket of any log on this node. Wall clocks count only as a majority, see
-/// voter_clocks.hpp. A wall clock that is wrong on a minority of the nodes changes nothing, and neither does a request.
-/// It never goes back, but it may jump ahead. So durations use the steady time instead, see stopwatch.hpp.
+/// It advances with the steady clock, starting from the latest ticket in any local log. Wall clocks count only as a
+/// majority (see voter_clocks.hpp), so neither a wrong clock on a minority of nodes nor a request can move it. It never
+/// goes backwards but may jump ahead, which is why durations use the steady time instead (see stopwatch.hpp).
 #pragma once
 
 #include <algorithm>
@@ -20,12 +20,12 @@ namespace kommander {
 
 class node_clock {
 public:
-  /// Wall clocks that differ by at most this count as equal. It covers the delay of their readings.
+  /// Wall clocks within this distance count as equal. It allows for the delay in collecting their readings.
   static constexpr std::chrono::milliseconds tolerance{250};
 
   explicit node_clock(raft_id node) noexcept : node_{node.value()} {}
 
-  /// Returns milliseconds since 1970 by the log's clock. In all functions, `now` is the time of the steady clock.
+  /// Returns the log time in milliseconds since 1970. In all functions, `now` is the steady clock time.
   [[nodiscard]] std::uint64_t milliseconds(time_point now) const noexcept {
     return std::min(steady(now) + ahead_.load(std::memory_order_relaxed), hlc_timestamp::milliseconds_max);
   }
@@ -41,7 +41,7 @@ public:
     return {next, node_};
   }
 
-  /// Observes a ticket of a log. Ignores tickets beyond `milliseconds_max`, which are damaged or forged.
+  /// Observes a ticket from a log. Ignores tickets beyond `milliseconds_max`, which are corrupt or forged.
   void observe(const hlc_timestamp& ticket, time_point now) noexcept {
     if (ticket.milliseconds() > hlc_timestamp::milliseconds_max)
       return;
@@ -49,7 +49,7 @@ public:
     advance(ticket.milliseconds(), now);
   }
 
-  /// Moves the clock forward to this time at least. Ignores times beyond `milliseconds_max` (a broken clock).
+  /// Advances the clock to at least this time. Ignores times beyond `milliseconds_max` (a broken clock).
   void advance(std::uint64_t milliseconds, time_point now) noexcept {
     if (milliseconds <= hlc_timestamp::milliseconds_max && milliseconds > steady(now))
       raise(ahead_, milliseconds - steady(now));
@@ -62,13 +62,13 @@ public:
     is_synchronized_.store(true, std::memory_order_relaxed);
   }
 
-  /// Takes the wall clocks of a partition with so few voters that its majority is a minority of the cluster. They only
-  /// raise the uncertainty, which causes a poll.
+  /// Records the wall clocks of a partition whose majority is only a minority of the cluster. They merely raise the
+  /// uncertainty, which triggers a poll.
   void suggest(std::uint64_t latest, time_point now) noexcept {
     raise(latest_, offset_of(latest, now));
   }
 
-  /// Returns how far the real time may be ahead of this clock. 0: by at most `tolerance`.
+  /// Returns how far real time may be ahead of this clock, or 0 if that is within `tolerance`.
   [[nodiscard]] std::chrono::milliseconds uncertainty() const noexcept {
     auto latest = latest_.load(std::memory_order_relaxed);
     std::chrono::milliseconds gap(latest - std::min(latest, ahead_.load(std::memory_order_relaxed)));
@@ -80,7 +80,7 @@ public:
     return !is_synchronized_.load(std::memory_order_relaxed) || uncertainty().count() > 0;
   }
 
-  /// Observes a timestamp of another node, unless it is too far ahead. `wall`: milliseconds since 1970.
+  /// Observes another node's timestamp, unless it is too far ahead. `wall` is in milliseconds since 1970.
   failure_or<done> follow(const hlc_timestamp& seen, std::uint64_t wall, time_point now) {
     if (lead_of(seen, wall, now) > lead_max)
       return too_far_ahead(seen, now, "by more than an hour");
@@ -88,9 +88,9 @@ public:
     return done{};
   }
 
-  /// Observes a timestamp of the application. The limit applies to the sum of all leads, or small steps would add up.
+  /// Observes an application timestamp. The limit is cumulative, because small steps would otherwise add up.
   failure_or<done> push(const hlc_timestamp& seen, std::uint64_t wall, time_point now) {
-    // A single wall clock counts only while this clock still lacks the downtime of its node.
+    // The local wall clock is trusted only until this clock has caught up with the node's downtime.
     auto lead = lead_of(seen, is_synchronized_.load(std::memory_order_relaxed) ? 0 : wall, now);
     auto used = pushed_.load(std::memory_order_relaxed);
     do {
@@ -115,8 +115,8 @@ private:
   [[nodiscard]] std::uint64_t lead_of(const hlc_timestamp& time, std::uint64_t wall, time_point now) const noexcept {
     if (time.milliseconds() > hlc_timestamp::milliseconds_max)
       return UINT64_MAX;
-    auto present = std::max(milliseconds(now), wall);
-    return time.milliseconds() - std::min(time.milliseconds(), present);
+    auto current = std::max(milliseconds(now), wall);
+    return time.milliseconds() - std::min(time.milliseconds(), current);
   }
 
   static std::uint64_t offset_of(std::uint64_t milliseconds, time_point now) noexcept {
@@ -128,17 +128,17 @@ private:
       std::chrono::duration_cast<std::chrono::milliseconds>(now.time_since_epoch()).count());
   }
 
-  static void raise(std::atomic<std::uint64_t>& to, std::uint64_t least) noexcept {
+  static void raise(std::atomic<std::uint64_t>& to, std::uint64_t minimum) noexcept {
     auto seen = to.load(std::memory_order_relaxed);
-    while (least > seen && !to.compare_exchange_weak(seen, least, std::memory_order_relaxed))
+    while (minimum > seen && !to.compare_exchange_weak(seen, minimum, std::memory_order_relaxed))
       ;
   }
 
   std::uint64_t node_;
   std::atomic<std::uint64_t> last_{0};
-  std::atomic<std::uint64_t> ahead_{0};  ///< Milliseconds by which the log's clock is ahead of the steady clock.
-  std::atomic<std::uint64_t> latest_{0}; ///< The same for the upper bound of the real time.
-  std::atomic<std::uint64_t> pushed_{0}; ///< Sum of the leads that `push` has accepted, in milliseconds.
+  std::atomic<std::uint64_t> ahead_{0};  ///< Offset of the log clock from the steady clock, in milliseconds.
+  std::atomic<std::uint64_t> latest_{0}; ///< The same offset for the upper bound on real time.
+  std::atomic<std::uint64_t> pushed_{0}; ///< Total advance accepted by `push`, in milliseconds.
   std::atomic<bool> is_synchronized_{false};
 };
 

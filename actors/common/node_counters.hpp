@@ -1,5 +1,5 @@
-/// Counters of a node for its metrics. All actors of the node add to them. An addition costs a few relaxed atomic
-/// operations. Free of CAF.
+/// The counters behind a node's metrics, shared by all of its actors. An update costs a few relaxed atomic operations.
+/// Free of CAF.
 #pragma once
 
 #include <algorithm>
@@ -10,7 +10,7 @@
 #include <cstdint>
 #include <utility>
 
-#include "kommander/detail/overload_record.hpp"
+#include "kommander/detail/overload_counter.hpp"
 #include "kommander/status.hpp"
 
 namespace kommander {
@@ -36,13 +36,13 @@ public:
                                                         10'000,    25'000,    50'000,    100'000,   250'000, 500'000,
                                                         1'000'000, 2'500'000, 5'000'000, 10'000'000}; ///< In µs.
 
-  void note(std::chrono::nanoseconds took) noexcept {
-    auto micros = static_cast<std::uint64_t>(std::max<std::int64_t>(took.count(), 0)) / 1000;
+  void record(std::chrono::nanoseconds duration) noexcept {
+    auto micros = static_cast<std::uint64_t>(std::max<std::int64_t>(duration.count(), 0)) / 1000;
     counts_[static_cast<std::size_t>(std::ranges::lower_bound(bounds, micros) - bounds.begin())].add();
     sum_.add(micros);
   }
 
-  /// Number of durations up to the bound, and above the one before. The last one counts those above all bounds.
+  /// Returns a bucket's count, which is not cumulative. The last bucket holds the durations above all bounds.
   [[nodiscard]] std::uint64_t count(std::size_t bucket) const noexcept {
     return counts_[bucket].value();
   }
@@ -57,14 +57,14 @@ private:
   event_counter sum_;
 };
 
-/// The last 32 durations of an operation. Their median ignores a single stall, and follows a lasting change quickly.
+/// The last 32 durations of an operation. Their median ignores a single stall, but tracks a sustained change quickly.
 class recent_durations {
 public:
-  void note(std::chrono::nanoseconds took) noexcept {
-    ring_[next_++ % size] = static_cast<std::uint64_t>(std::chrono::ceil<std::chrono::milliseconds>(took).count());
+  void record(std::chrono::nanoseconds duration) noexcept {
+    ring_[next_++ % size] = static_cast<std::uint64_t>(std::chrono::ceil<std::chrono::milliseconds>(duration).count());
   }
 
-  /// Returns 0 until half of the durations are known.
+  /// Returns 0 until the window is half full.
   [[nodiscard]] std::uint64_t median_milliseconds() const noexcept {
     std::array<std::uint64_t, size> sorted{};
     std::copy(ring_.begin(), ring_.end(), sorted.begin());
@@ -81,19 +81,19 @@ private:
 
 struct node_counters {
   std::array<event_counter, 4> proposals; ///< Entries by `proposal_outcome`.
-  time_histogram commits;                 ///< From the proposal to the answer.
-  time_histogram applies;                 ///< From a message to the state machine to its answer.
-  event_counter elections;                ///< Campaigns of this node, because it heard no leader.
-  event_counter leader_changes;           ///< New leaders that this node has learned.
-  event_counter unanswered_forwards;      ///< Forwarded requests that have ended without an answer of their partition.
+  time_histogram commits;                 ///< From the proposal to the response.
+  time_histogram applies;                 ///< State machine latency per message.
+  event_counter elections;                ///< Campaigns started for lack of a leader.
+  event_counter leader_changes;           ///< New leaders that this node has observed.
+  event_counter unanswered_forwards;      ///< Forwarded requests that got no response from their partition.
   event_counter snapshots_sent;
   event_counter snapshots_installed;
-  event_counter missed_pings;       ///< Pings of the failure detector without any answer.
-  event_counter leader_moves;       ///< Leaders that the balancer on this node has moved.
-  event_counter replica_moves;      ///< Changes of the replicas of a partition that this node has seen begin.
-  detail::overload_record overload; ///< Requests that this node has refused because of load.
-  /// The same for the clients in its actor system.
-  std::shared_ptr<detail::overload_record> of_clients = std::make_shared<detail::overload_record>();
+  event_counter missed_pings;        ///< Failure detector pings that got no response at all.
+  event_counter leader_moves;        ///< Leaders that the balancer on this node has moved.
+  event_counter replica_moves;       ///< Replica moves that this node has seen start.
+  detail::overload_counter overload; ///< Requests that this node has shed due to overload.
+  /// Requests shed by the clients in its actor system.
+  std::shared_ptr<detail::overload_counter> client_overload = std::make_shared<detail::overload_counter>();
 
   void count_proposal(status code, std::uint64_t entries) noexcept {
     proposals[static_cast<std::size_t>(outcome(code))].add(entries);

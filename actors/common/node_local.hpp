@@ -1,4 +1,4 @@
-/// Objects that a node shares with its ports, which know only the handle of its actor. Thread-safe.
+/// Objects that a node shares with its ports, which know only its actor handle. Thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -8,7 +8,7 @@
 
 namespace kommander {
 
-/// Returns the `T` of the raft actor with this id in this actor system. It lasts while the node or a port holds it.
+/// Returns the given raft actor's instance of `T`. It lives as long as the node or a port holds it.
 template <class T>
 std::shared_ptr<T> node_local(const void* system, std::uint64_t raft_actor_id) {
   static std::mutex mutex;

@@ -1,4 +1,4 @@
-/// Ascending lists of node ids without duplicates, used as sets.
+/// Set operations on sorted, duplicate-free lists of node ids.
 #pragma once
 
 #include <algorithm>
@@ -9,15 +9,13 @@
 
 namespace kommander {
 
-/// Returns the intersection.
-inline std::vector<raft_id> common(const std::vector<raft_id>& xs, const std::vector<raft_id>& ys) {
+inline std::vector<raft_id> intersection_of(const std::vector<raft_id>& xs, const std::vector<raft_id>& ys) {
   std::vector<raft_id> result;
   std::ranges::set_intersection(xs, ys, std::back_inserter(result));
   return result;
 }
 
-/// Returns the union.
-inline std::vector<raft_id> united(const std::vector<raft_id>& xs, const std::vector<raft_id>& ys) {
+inline std::vector<raft_id> union_of(const std::vector<raft_id>& xs, const std::vector<raft_id>& ys) {
   std::vector<raft_id> result;
   std::ranges::set_union(xs, ys, std::back_inserter(result));
   return result;

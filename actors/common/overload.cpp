@@ -2,8 +2,8 @@
 #include <mutex>
 #include <utility>
 
+#include "kommander/detail/overload_counter.hpp"
 #include "kommander/detail/overload_gate.hpp"
-#include "kommander/detail/overload_record.hpp"
 
 namespace kommander::detail {
 
@@ -11,98 +11,99 @@ namespace {
 
 constexpr time_span gate_period_min = std::chrono::milliseconds{250};
 
-/// Wait in the queue itself under overload.
-constexpr time_span queue_wait_goal = std::chrono::milliseconds{100};
+/// Target queuing delay under overload.
+constexpr time_span queue_wait_target = std::chrono::milliseconds{100};
 
-/// A growing queue with a shorter wait is no overload, unless it overflows. Callers may still be arriving.
-constexpr time_span harmless_wait = std::chrono::seconds{1};
+/// Below this delay, a growing queue is not overload unless it overflows: callers may still be ramping up.
+constexpr time_span tolerated_wait = std::chrono::seconds{1};
 
-/// Number of periods with growth that show overload, and of periods without it after which they no longer count.
-constexpr unsigned growths_min = 4, calm_periods_min = 8;
+/// Periods of growth that indicate overload, and periods without growth that reset that count.
+constexpr unsigned growth_periods_min = 4, stable_periods_min = 8;
 
-/// Number of open requests that are always admitted.
+/// This many pending requests are always admitted.
 constexpr std::size_t open_min = 16;
 
-/// Time without a refusal after which the gate opens, and after which the record calls the overload ended.
+/// Time without a rejection after which the gate opens, and after which the overload is reported as over.
 constexpr time_span gate_release_time = std::chrono::seconds{1}, record_gap_max = std::chrono::seconds{3};
 
 } // namespace
 
 // -- the gate -------------------------------------------------------------------------------------------------------
 
-bool overload_gate::refuses(time_point now, std::uint64_t lane) {
-  look(now);
+bool overload_gate::rejects(time_point now, std::uint64_t flow) {
+  advance(now);
   if (limit_ == 0 || open_ < limit_)
     return false;
-  auto own = lanes_.find(lane);
-  if (own == lanes_.end() || own->second * lanes_.size() < limit_)
+  auto own = flows_.find(flow);
+  if (own == flows_.end() || own->second * flows_.size() < limit_)
     return false;
-  refused_at_ = now;
+  rejected_at_ = now;
   return true;
 }
 
 void overload_gate::overflowed(time_point now) noexcept {
-  ++present_.overflows;
-  refused_at_ = now;
+  ++current_.overflows;
+  rejected_at_ = now;
 }
 
-void overload_gate::entered(time_point now, std::uint64_t lane) {
-  look(now);
-  ++lanes_[lane];
-  present_.peak = std::max(present_.peak, ++open_);
+void overload_gate::entered(time_point now, std::uint64_t flow) {
+  advance(now);
+  ++flows_[flow];
+  current_.peak = std::max(current_.peak, ++open_);
 }
 
-void overload_gate::served(time_point now, time_span took, std::uint64_t lane) {
-  dropped(lane);
-  ++present_.served;
-  present_.waits += took;
-  present_.last_answer = now;
+void overload_gate::served(time_point now, time_span latency, std::uint64_t flow) {
+  dropped(flow);
+  ++current_.served;
+  current_.waits += latency;
+  current_.last_response = now;
 }
 
-void overload_gate::dropped(std::uint64_t lane) {
-  if (auto own = lanes_.find(lane); --own->second == 0)
-    lanes_.erase(own);
+void overload_gate::dropped(std::uint64_t flow) {
+  if (auto own = flows_.find(flow); --own->second == 0)
+    flows_.erase(own);
   --open_;
 }
 
-/// Only a new request ends a period, so that the period has all answers of its last batch.
-void overload_gate::look(time_point now) {
-  if (limit_ != 0 && now - refused_at_ >= gate_release_time + 2 * allowed_wait()) // refusals may come only once a round
-    limit_ = record_ = growths_ = 0;
-  if (present_.last_answer - present_.begin >= gate_period_min) {
-    judge(std::exchange(present_, {present_.last_answer, present_.last_answer, 0, 0, open_}));
-    if (limit_ != 0 && growths_ != 0)
-      refused_at_ = now; // the overload begins
-    growths_ = limit_ != 0 ? 0 : growths_;
+/// Only a new request ends a period, so that the period includes all responses from its last batch.
+void overload_gate::advance(time_point now) {
+  if (limit_ != 0
+      && now - rejected_at_ >= gate_release_time + 2 * allowed_wait()) // rejections may come only once a round
+    limit_ = peak_ = growth_periods_ = 0;
+  if (current_.last_response - current_.begin >= gate_period_min) {
+    evaluate(std::exchange(current_, {current_.last_response, current_.last_response, 0, 0, open_}));
+    if (limit_ != 0 && growth_periods_ != 0)
+      rejected_at_ = now; // the overload begins
+    growth_periods_ = limit_ != 0 ? 0 : growth_periods_;
   }
-  if (open_ == 0 && now - present_.last_answer >= gate_period_min) { // an idle time says nothing about the rate
-    if (present_.served > 0)
-      judge(present_);
-    present_ = {now, now};
-    limit_ = record_ = growths_ = 0;
+  if (open_ == 0 && now - current_.last_response >= gate_period_min) { // idle time says nothing about the rate
+    if (current_.served > 0)
+      evaluate(current_);
+    current_ = {now, now};
+    limit_ = peak_ = growth_periods_ = 0;
   }
 }
 
-void overload_gate::judge(const period& past) {
-  auto length = std::max(past.last_answer - past.begin, gate_period_min);
+void overload_gate::evaluate(const period& past) {
+  auto length = std::max(past.last_response - past.begin, gate_period_min);
   auto rate = static_cast<double>(past.served) / std::chrono::duration<double>{length}.count();
   auto wait = past.waits / static_cast<time_span::rep>(past.served);
   rate_ = wait_ ? (rate_ + rate) / 2 : rate;
   wait_ = wait;
-  // If the way has become longer, a limit shrinks with the rate that it causes. That ends here, with a new measurement.
-  auto had_queue = past.peak > 2 * open_min + lanes_.size();
-  usual_ = had_queue ? std::min(wait, usual_.value_or(queue_wait_goal)) : wait;
+  // If the base latency has grown, the limit and the rate would drag each other down. Measuring afresh stops that.
+  auto had_queue = past.peak > 2 * open_min + flows_.size();
+  baseline_wait_ = had_queue ? std::min(wait, baseline_wait_.value_or(queue_wait_target)) : wait;
   if (wait <= allowed_wait()) {
-    record_ = growths_ = 0;
+    peak_ = growth_periods_ = 0;
   } else if (limit_ == 0) {
     auto overflows = past.overflows > past.served / 32;
-    if (overflows || past.peak > record_ + record_ / 32) {
-      record_ = std::max(record_, past.peak);
-      calm_ = 0;
-      if (++growths_ >= growths_min && (overflows || wait > harmless_wait))
+    if (overflows || past.peak > peak_ + peak_ / 32) {
+      peak_ = std::max(peak_, past.peak);
+      calm_periods_ = 0;
+      if (++growth_periods_ >= growth_periods_min && (overflows || wait > tolerated_wait))
         limit_ = open_min;
-    } else if (++calm_ >= calm_periods_min) {
-      growths_ = 0;
+    } else if (++calm_periods_ >= stable_periods_min) {
+      growth_periods_ = 0;
     }
   }
   if (limit_ != 0)
@@ -110,44 +111,44 @@ void overload_gate::judge(const period& past) {
       std::max(open_min, static_cast<std::size_t>(rate_ * std::chrono::duration<double>{allowed_wait()}.count()));
 }
 
-/// A busy partition needs up to twice the usual time, because a request waits for the round before it.
+/// A busy partition needs up to twice the usual latency, because a request waits for the previous batch.
 time_span overload_gate::allowed_wait() const noexcept {
-  return queue_wait_goal + 2 * usual_.value_or(time_span{0});
+  return queue_wait_target + 2 * baseline_wait_.value_or(time_span{0});
 }
 
 std::chrono::milliseconds overload_gate::retry_after() const noexcept {
   auto half = std::min(wait_.value_or(time_span{0}), allowed_wait()) / 2;
-  return std::max(std::chrono::ceil<std::chrono::milliseconds>(half), usual_retry_after);
+  return std::max(std::chrono::ceil<std::chrono::milliseconds>(half), default_retry_after);
 }
 
 std::string overload_gate::explain(const std::string& subject) const {
   return subject + " is overloaded: it serves about " + std::to_string(static_cast<std::uint64_t>(rate_))
-         + " requests a second, and gets more; repeat the request after " + std::to_string(retry_after().count())
+         + " requests a second, and gets more; retry the request after " + std::to_string(retry_after().count())
          + " ms, and send fewer at a time";
 }
 
 // -- the record -----------------------------------------------------------------------------------------------------
 
-void overload_record::note(time_point now) noexcept {
+void overload_counter::record(time_point now) noexcept {
   auto is_first = count_.fetch_add(1, std::memory_order_relaxed) == 0;
   if (is_first || now - last_.load() >= record_gap_max)
     first_ = now;
   last_ = now;
 }
 
-time_span overload_record::lasts(time_point now) const noexcept {
+time_span overload_counter::duration(time_point now) const noexcept {
   auto last = last_.load();
   return now - last < record_gap_max ? std::max(last - first_.load(), time_span{0}) : time_span{0};
 }
 
-std::shared_ptr<overload_record> overload_of_clients(const void* system) {
+std::shared_ptr<overload_counter> client_overload_counter(const void* system) {
   static std::mutex mutex;
-  static std::map<const void*, std::weak_ptr<overload_record>> all;
+  static std::map<const void*, std::weak_ptr<overload_counter>> all;
   std::lock_guard guard{mutex};
   std::erase_if(all, [](const auto& each) { return each.second.expired(); });
   auto record = all[system].lock();
   if (!record)
-    all[system] = record = std::make_shared<overload_record>();
+    all[system] = record = std::make_shared<overload_counter>();
   return record;
 }
 

@@ -82,7 +82,7 @@ std::string_view to_string(work_kind kind) noexcept {
 
 std::string_view to_string(join_phase phase) noexcept {
   switch (phase) {
-    case join_phase::asking: return "asking";
+    case join_phase::requesting: return "requesting";
     case join_phase::catching_up: return "catching up";
     case join_phase::joined: return "joined";
   }
@@ -100,8 +100,8 @@ const member_info* cluster_roster::find(std::string_view name) const noexcept {
 }
 
 const former_member* partition_map::find_former(std::string_view name) const {
-  auto is_it = [name](const former_member& former) { return former.name == name || to_string(former.id) == name; };
-  auto found = std::find_if(former_members.rbegin(), former_members.rend(), is_it);
+  auto matches = [name](const former_member& former) { return former.name == name || to_string(former.id) == name; };
+  auto found = std::find_if(former_members.rbegin(), former_members.rend(), matches);
   return found != former_members.rend() && !name.empty() && roster.find(name) == nullptr ? &*found : nullptr;
 }
 
@@ -183,7 +183,7 @@ partition_map without_disks(partition_map map) {
   auto& members = map.roster.members;
   for (auto& member : members)
     member.id = without_disk(member.id);
-  // The newest of several disks comes first, and remains.
+  // If a node has several disks, the newest sorts first and is kept.
   std::ranges::sort(members, [](const member_info& one, const member_info& other) {
     return std::pair{one.id, other.joined} < std::pair{other.id, one.joined};
   });

@@ -1,4 +1,4 @@
-/// Tells the real actor clock from the virtual one of the test kit, which has no relation to the wall clock.
+/// Distinguishes the real actor clock from the test kit's virtual one, which is unrelated to the wall clock.
 #pragma once
 
 #include <chrono>

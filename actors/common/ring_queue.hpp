@@ -1,5 +1,5 @@
-/// Queue on the way of each entry. Its items lie in one block, so an access follows one pointer, and a steady load allocates
-/// nothing. With many partitions, each further pointer would be a cache miss. Pure.
+/// A ring buffer for the write path. Items live in one contiguous block, so an access follows a single pointer and a
+/// steady load allocates nothing. With many partitions, every extra indirection would be a cache miss. Pure.
 #pragma once
 
 #include <algorithm>
@@ -14,7 +14,7 @@
 
 namespace kommander {
 
-/// `push_back` and `shrink` may move all items. A new queue has no memory.
+/// `push_back` and `shrink` may invalidate all references. A new queue allocates nothing.
 template <class T>
 class ring_queue {
 public:
@@ -46,7 +46,7 @@ public:
     return size_;
   }
 
-  /// Returns the number of items that fit into the present block.
+  /// Returns the number of items that fit into the current block.
   [[nodiscard]] std::size_t capacity() const noexcept {
     return capacity_;
   }
@@ -54,19 +54,19 @@ public:
   // As in the standard library, an item must exist to be read or removed.
 
   T& operator[](std::size_t position) noexcept {
-    return *place_of(position);
+    return *slot_at(position);
   }
 
   const T& operator[](std::size_t position) const noexcept {
-    return *place_of(position);
+    return *slot_at(position);
   }
 
   const T& front() const noexcept {
-    return *place_of(0);
+    return *slot_at(0);
   }
 
   const T& back() const noexcept {
-    return *place_of(size_ - 1);
+    return *slot_at(size_ - 1);
   }
 
   /// `item` must not be in this queue.
@@ -74,27 +74,27 @@ public:
     emplace_back(std::move(item));
   }
 
-  /// The same without a temporary item.
+  /// Constructs the item in place.
   template <class... Arguments>
   void emplace_back(Arguments&&... arguments) {
     if (size_ == capacity_)
-      move_to_block(std::max(2 * capacity_, capacity_min));
-    else if (capacity_ > kept_capacity_max)
-      shrink_to(kept_capacity_max);
+      reallocate(std::max(2 * capacity_, capacity_min));
+    else if (capacity_ > retained_capacity_max)
+      shrink_to(retained_capacity_max);
 #ifdef __SANITIZE_ADDRESS__
-    __asan_unpoison_memory_region(place_of(size_), sizeof(T));
+    __asan_unpoison_memory_region(slot_at(size_), sizeof(T));
 #endif
-    std::construct_at(place_of(size_), std::forward<Arguments>(arguments)...);
+    std::construct_at(slot_at(size_), std::forward<Arguments>(arguments)...);
     ++size_;
   }
 
   void pop_front() noexcept {
-    remove(place_of(0));
-    first_ = --size_ == 0 ? 0 : first_ + 1; // the processor's cache may still hold the beginning of the block
+    remove(slot_at(0));
+    first_ = --size_ == 0 ? 0 : first_ + 1; // the start of the block may still be in the CPU cache
   }
 
   void pop_back() noexcept {
-    remove(place_of(--size_));
+    remove(slot_at(--size_));
   }
 
   /// Removes all items, and releases the memory.
@@ -105,7 +105,7 @@ public:
       std::allocator<T>{}.deallocate(std::exchange(block_, nullptr), std::exchange(capacity_, 0));
   }
 
-  /// Releases the memory of an empty queue, and most of the unused memory of another one.
+  /// Releases all memory if the queue is empty, and otherwise most of the unused memory.
   void shrink() {
     if (empty())
       clear();
@@ -116,31 +116,31 @@ public:
 private:
   static constexpr std::size_t capacity_min = 4;
 
-  /// Capacity that a queue keeps after a peak, even if it is never idle.
-  static constexpr std::size_t kept_capacity_max = 2048;
+  /// Maximum capacity retained after a peak, even if the queue is never idle.
+  static constexpr std::size_t retained_capacity_max = 2048;
 
   static void remove(T* item) noexcept {
     std::destroy_at(item);
-#ifdef __SANITIZE_ADDRESS__ // so that it still finds references to removed items
+#ifdef __SANITIZE_ADDRESS__ // lets ASan catch references to removed items
     __asan_poison_memory_region(item, sizeof(T));
 #endif
   }
 
-  void shrink_to(std::size_t least) {
+  void shrink_to(std::size_t minimum) {
     if (size_ < capacity_ / 4)
-      move_to_block(std::max(least, std::bit_ceil(2 * size_)));
+      reallocate(std::max(minimum, std::bit_ceil(2 * size_)));
   }
 
-  T* place_of(std::size_t position) const noexcept {
+  T* slot_at(std::size_t position) const noexcept {
     return block_ + ((first_ + position) & (capacity_ - 1));
   }
 
-  void move_to_block(std::size_t capacity) {
+  void reallocate(std::size_t capacity) {
     ring_queue moved;
     moved.block_ = std::allocator<T>{}.allocate(capacity);
     moved.capacity_ = capacity;
     for (; moved.size_ < size_; ++moved.size_)
-      std::construct_at(moved.place_of(moved.size_), std::move(*place_of(moved.size_)));
+      std::construct_at(moved.slot_at(moved.size_), std::move(*slot_at(moved.size_)));
     swap(moved);
   }
 

@@ -1,4 +1,4 @@
-/// Digest of a long text that arrives in parts: XXH3 with 128 bits. It finds damage, not forgery. Free of CAF.
+/// Streaming 128-bit XXH3 digest. Detects corruption, not tampering. Free of CAF.
 #pragma once
 
 #include <memory>

@@ -1,4 +1,4 @@
-/// The library's random generator. Its seed determines all numbers, on each platform. Not for secrets. Pure.
+/// The library's PRNG. A seed yields the same sequence on every platform. Not for secrets. Pure.
 #pragma once
 
 #include <cstdint>
@@ -8,7 +8,7 @@
 namespace kommander {
 
 /// SplitMix64 (Steele, Lea and Flood: "Fast splittable pseudorandom number generators", 2014).
-/// The stories and the recorded seeds of the simulators depend on its exact results.
+/// The stories and the simulators' recorded seeds depend on its exact output.
 class seeded_random {
 public:
   explicit seeded_random(std::uint64_t seed) noexcept : state_{seed} {}

@@ -18,7 +18,7 @@ public:
     return value_;
   }
 
-  /// The former value ends outside of the lock.
+  /// The old value is destroyed outside the lock.
   void store(std::shared_ptr<const T> next) {
     std::scoped_lock guard{mutex_};
     value_.swap(next);

@@ -6,10 +6,10 @@ namespace {
 
 struct status_row {
   std::string_view name;
-  retry how;
+  retry policy;
 };
 
-/// The table of statuses. The switch has no default, so the compiler asks for the row of a new status.
+/// The switch has no default, so that the compiler flags a new status without a row.
 status_row row_of(status code) noexcept {
   switch (code) {
     case status::success: return {"success", retry::never};
@@ -23,7 +23,7 @@ status_row row_of(status code) noexcept {
     case status::proposal_timeout: return {"proposal_timeout", retry::only_with_session};
     case status::replication_failed: return {"replication_failed", retry::only_with_session};
     case status::pending: return {"pending", retry::only_with_session};
-    case status::proposal_queue_full: return {"proposal_queue_full", retry::after_pause};
+    case status::proposal_queue_full: return {"proposal_queue_full", retry::after_backoff};
     case status::restore_in_progress: return {"restore_in_progress", retry::other_node};
     case status::partition_moved: return {"partition_moved", retry::after_new_map};
     case status::stale_membership: return {"stale_membership", retry::after_change};
@@ -32,7 +32,7 @@ status_row row_of(status code) noexcept {
     case status::log_mismatch: return {"log_mismatch", retry::after_change};
     case status::snapshot_required: return {"snapshot_required", retry::after_change};
     case status::operation_cancelled: return {"operation_cancelled", retry::only_with_session};
-    case status::follower_wal_saturated: return {"follower_wal_saturated", retry::after_pause};
+    case status::follower_wal_saturated: return {"follower_wal_saturated", retry::after_backoff};
     case status::member_not_found: return {"member_not_found", retry::after_change};
     case status::drain_in_progress: return {"drain_in_progress", retry::after_change};
     case status::not_hosted: return {"not_hosted", retry::other_node};
@@ -45,7 +45,7 @@ status_row row_of(status code) noexcept {
     case status::session_expired: return {"session_expired", retry::new_session};
     case status::transfer_in_progress: return {"transfer_in_progress", retry::same_node};
     case status::disk_full: return {"disk_full", retry::after_change};
-    case status::refused: return {"refused", retry::never};
+    case status::rejected: return {"rejected", retry::never};
     case status::result_lost: return {"result_lost", retry::never};
     case status::no_worker: return {"no_worker", retry::same_node};
     case status::worker_failed: return {"worker_failed", retry::never};
@@ -68,14 +68,14 @@ bool is_valid(status code) noexcept {
 }
 
 retry retry_of(status code) noexcept {
-  return row_of(code).how;
+  return row_of(code).policy;
 }
 
 proposal_outcome outcome(status code) noexcept {
   if (code == status::success)
     return proposal_outcome::applied;
-  if (code == status::refused)
-    return proposal_outcome::refused;
+  if (code == status::rejected)
+    return proposal_outcome::rejected;
   auto is_unknown = code == status::result_lost || code == status::worker_failed
                     || retry_of(code) == retry::only_with_session || retry_of(code) == retry::new_session;
   return is_unknown ? proposal_outcome::unknown : proposal_outcome::not_applied;

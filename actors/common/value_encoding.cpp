@@ -8,7 +8,8 @@ namespace kommander::detail {
 
 namespace {
 
-/// Returns the maximum nominal size of all elements, for data of this size. One byte may stand for a large struct.
+/// Limits the nominal memory of all elements decoded from `size` bytes, because one byte can expand into a large
+/// struct.
 std::uint64_t elements_memory_max(std::uint64_t size) {
   return (std::uint64_t{64} << 20) + 32 * size;
 }
@@ -36,7 +37,7 @@ void value_writer::put_fixed(std::uint64_t value) {
 }
 
 void value_writer::put_text(std::string_view value) {
-  // The fields after a large text must not move it again.
+  // Reserve extra space, so that the fields after a large string do not cause another reallocation.
   if (auto needed = out_.size() + value.size() + 16; value.size() > 64 && needed > out_.capacity())
     out_.reserve(needed + 48);
   byte_writer{out_}.put_bytes(value);

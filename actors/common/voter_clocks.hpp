@@ -1,6 +1,6 @@
-/// Wall clock readings of the voters, from one election or one poll. Pure.
+/// The voters' wall clock readings from one election or poll. Pure.
 ///
-/// Readings of different rounds must never be mixed: clocks that were wrong one after the other would form a majority.
+/// Never mix readings from different rounds: clocks that were wrong at different times could form a majority.
 #pragma once
 
 #include <algorithm>
@@ -25,13 +25,13 @@ public:
   /// Age at which a reading is discarded. A paused voter may respond hours after the others.
   static constexpr std::chrono::seconds age_max{15};
 
-  /// Records the wall clock of `voter`, in milliseconds since 1970, at the local time `now`. Ignores 0: unknown.
-  void heard(raft_id voter, std::uint64_t milliseconds, time_point now) {
+  /// Records `voter`'s wall clock, in milliseconds since 1970, at local time `now`. Ignores 0, which means unknown.
+  void record(raft_id voter, std::uint64_t milliseconds, time_point now) {
     if (milliseconds != 0)
       clocks_.insert_or_assign(voter, reading{std::min(milliseconds, hlc_timestamp::milliseconds_max + 1), now});
   }
 
-  /// Unset: there are no fresh readings from a majority of `voters`.
+  /// Returns nothing unless a majority of `voters` has a fresh reading.
   [[nodiscard]] std::optional<time_bounds> bounds(const std::vector<raft_id>& voters, time_point now) const {
     std::vector<std::uint64_t> times;
     for (auto voter : voters)

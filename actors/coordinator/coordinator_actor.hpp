@@ -1,5 +1,5 @@
-/// Actor of each node that accepts changes of the partition map. On the node that leads partition 0, it also sends the
-/// requests of the duties: split_merge_driver, growth_core, roster_manager, balance_core and placement_core.
+/// Per-node actor that accepts partition map changes. On the leader of partition 0, it also runs the coordinator tasks:
+/// split_merge_driver, growth_core, roster_manager, balance_core and placement_core.
 #pragma once
 
 #include <optional>
@@ -16,34 +16,34 @@
 
 namespace kommander {
 
-/// Term in which this node leads partition 0 and is ready. Unset: it does not lead.
+/// The term in which this node is the ready leader of partition 0, if it is.
 struct system_leadership {
   std::optional<raft_term> term;
-  std::uint32_t first_machine_version = 1; ///< Version of the state machine for the first map, if there is none yet.
-  std::uint8_t first_format = 1;           ///< Format of that map.
+  std::uint32_t initial_machine_version = 1; ///< State machine version for the initial map, if there is none yet.
+  std::uint8_t initial_format = 1;           ///< Format of that map.
 };
 
-/// Sent to itself while a duty or a caller needs the time.
+/// Timer message, sent while a task or a caller has a deadline.
 struct coordinator_tick {};
 
-/// Sent to itself for the next measurement, or the next planned move of leaders or replicas.
-struct move_alarm {
-  std::uint64_t number = 0; ///< Only the last alarm has an effect.
+/// Timer message for the next size measurement, leader transfer or replica move.
+struct planning_timer {
+  std::uint64_t number = 0; ///< Only the most recent timer has an effect.
 };
 
-/// Requests the work without progress, for `node_status::stalled` and `node_status::blocked_resizes`.
-struct stall_question {};
+/// Requests the data for `node_status::stalled` and `node_status::blocked_resizes`.
+struct stall_request {};
 
 struct stall_list {
   std::vector<stalled_work> work;
   std::vector<blocked_resize> resizes;
 };
 
-/// The answer to `change_partitions` comes when the operation has ended, or after the time-out. Without `wait`, it comes
-/// when partition 0 has answered.
+/// Responds to `change_partitions` when the operation finishes or the request times out. Without `wait`, it responds as
+/// soon as partition 0 has.
 using coordinator_actor = cafx::typed<change_result(change_partitions), progress_report(progress_request),
                                       void(map_update), void(system_leadership), void(liveness_changed),
-                                      void(coordinator_tick), void(move_alarm), stall_list(stall_question)>;
+                                      void(coordinator_tick), void(planning_timer), stall_list(stall_request)>;
 
 struct coordinator_parts {
   coordinator_options options;
@@ -56,13 +56,13 @@ struct coordinator_parts {
   caf::weak_actor_ptr node = {}; ///< The raft actor, for its diagnosis.
 };
 
-/// The actor ends with an exit message, and answers all callers before.
+/// On an exit message, the actor responds to all waiting callers and quits.
 coordinator_actor spawn_coordinator(caf::actor_system& system, coordinator_parts parts);
 
 } // namespace kommander
 
 KOMMANDER_LOCAL_MESSAGE(20'280, kommander::system_leadership)
 KOMMANDER_LOCAL_MESSAGE(20'281, kommander::coordinator_tick)
-KOMMANDER_LOCAL_MESSAGE(20'282, kommander::move_alarm)
-KOMMANDER_LOCAL_MESSAGE(20'283, kommander::stall_question)
+KOMMANDER_LOCAL_MESSAGE(20'282, kommander::planning_timer)
+KOMMANDER_LOCAL_MESSAGE(20'283, kommander::stall_request)
 KOMMANDER_LOCAL_MESSAGE(20'284, kommander::stall_list)

@@ -6,13 +6,13 @@ namespace kommander {
 
 namespace {
 
-/// Time over which `operations_per_second` is measured, in seconds.
+/// Measurement window of `operations_per_second`, in seconds.
 constexpr double rate_seconds = 10;
 
-/// Entries of the library that this rate does not count.
+/// Allowance for internal entries, which that rate excludes.
 constexpr double uncounted_entries = 64;
 
-bool lists(const std::vector<raft_id>& all, raft_id node) noexcept {
+bool contains_node(const std::vector<raft_id>& all, raft_id node) noexcept {
   return std::ranges::find(all, node) != all.end();
 }
 
@@ -26,25 +26,26 @@ const replica_view* partition_view::find(raft_id node) const noexcept {
 }
 
 bool partition_view::votes(raft_id node) const noexcept {
-  return lists(voters, node) || lists(former_voters, node);
+  return contains_node(voters, node) || contains_node(former_voters, node);
 }
 
 std::vector<raft_id> partition_view::all_voters() const {
-  return united(voters, former_voters);
+  return union_of(voters, former_voters);
 }
 
 std::uint64_t partition_view::lag_of(raft_id node) const noexcept {
-  if (led == nullptr)
+  if (leader_status == nullptr)
     return 0;
   if (const auto* own = find(node))
-    return own->status != nullptr ? distance(own->status->applied, led->commit) : 0;
-  auto peer = std::ranges::find(led->peers, node, &peer_status::peer);
-  return peer != led->peers.end() ? peer->lag : 0;
+    return own->status != nullptr ? distance(own->status->applied, leader_status->commit) : 0;
+  auto peer = std::ranges::find(leader_status->peers, node, &peer_status::peer);
+  return peer != leader_status->peers.end() ? peer->lag : 0;
 }
 
 bool partition_view::is_behind(raft_id node) const noexcept {
-  return led != nullptr
-         && static_cast<double>(lag_of(node)) > led->load.operations_per_second * rate_seconds + uncounted_entries;
+  return leader_status != nullptr
+         && static_cast<double>(lag_of(node))
+              > leader_status->load.operations_per_second * rate_seconds + uncounted_entries;
 }
 
 // -- the cluster ------------------------------------------------------------------------------------------------------
@@ -53,11 +54,11 @@ cluster_view::cluster_view(const cluster_facts& from) : facts{from} {
   if (!facts.map.roster.version)
     return;
   for (const auto& member : facts.map.roster.members)
-    health_[member.id] = judge(member.id);
+    health_[member.id] = evaluate_health(member.id);
   for (const auto& [node, status] : facts.statuses)
     for (auto peer : status.disconnected)
       if (is_alive(peer))
-        cuts.emplace_back(std::min(node, peer), std::max(node, peer));
+        broken_links.emplace_back(std::min(node, peer), std::max(node, peer));
   partitions.emplace_back();
   for (const auto& partition : facts.map.partitions)
     if (partition.state != partition_state::removed) {
@@ -68,25 +69,26 @@ cluster_view::cluster_view(const cluster_facts& from) : facts{from} {
   for (auto& partition : partitions) {
     add_leader(partition);
     add_voters(partition);
-    partition.has_majority = partition.most([this](raft_id voter) { return is_alive(voter); });
+    partition.has_majority = partition.majority_satisfies([this](raft_id voter) { return is_alive(voter); });
     if (!partition.has_majority) { // its leader notices this later
       partition.leader = {};
-      partition.led = nullptr;
+      partition.leader_status = nullptr;
     }
   }
 }
 
-member_health cluster_view::judge(raft_id member) const {
+member_health cluster_view::evaluate_health(raft_id member) const {
   if (status_of(member) != nullptr)
     return member_health::up;
   const auto& seen = facts.members;
   auto peer = std::ranges::find(seen.peers, member, [](const peer_contact& x) { return x.node.id; });
-  if (peer != seen.peers.end() && peer->other_disk && !are_cut(self(), member))
+  if (peer != seen.peers.end() && peer->other_disk && !are_disconnected(self(), member))
     return member_health::empty;
-  auto lacks_link = [member](const auto& each) { return lists(each.second.disconnected, member); };
-  if (lists(seen.dead, member) || lists(seen.suspects, member) || std::ranges::all_of(facts.statuses, lacks_link))
+  auto lacks_link = [member](const auto& each) { return contains_node(each.second.disconnected, member); };
+  if (contains_node(seen.dead, member) || contains_node(seen.suspects, member)
+      || std::ranges::all_of(facts.statuses, lacks_link))
     return member_health::down;
-  return facts.asked_all ? member_health::silent : member_health::up;
+  return facts.queried_all ? member_health::silent : member_health::up;
 }
 
 void cluster_view::add_replicas() {
@@ -99,29 +101,29 @@ void cluster_view::add_replicas() {
     for (const auto& replica : status.partitions)
       add(replica.partition, {node, replica.role == raft_role::leader ? node : replica.leader.id, &replica,
                               replica.state_bytes, replica.basis});
-    for (const auto& replica : status.resting)
+    for (const auto& replica : status.quiesced)
       add(replica.partition, {node, replica.leader, nullptr, replica.state_bytes, replica.basis});
   }
 }
 
-/// A leader without an answer is known from its followers.
+/// A leader that did not respond is inferred from its followers.
 void cluster_view::add_leader(partition_view& to) const {
   raft_term term;
   for (const auto& replica : to.replicas) {
     auto leads = replica.leader == replica.node;
-    auto is_hearsay = !leads && status_of(replica.leader) == nullptr && is_alive(replica.leader);
+    auto is_inferred = !leads && status_of(replica.leader) == nullptr && is_alive(replica.leader);
     auto own_term = replica.status != nullptr ? replica.status->term : raft_term{};
-    if ((leads || is_hearsay) && (!to.leader || own_term > term)) {
+    if ((leads || is_inferred) && (!to.leader || own_term > term)) {
       to.leader = replica.leader;
-      to.led = leads ? replica.status : nullptr;
+      to.leader_status = leads ? replica.status : nullptr;
       term = own_term;
     }
   }
 }
 
-/// The map only says what a group should be. The leader knows what it is, and otherwise the longest log.
+/// The map has only the desired configuration. The actual one comes from the leader, or else from the longest log.
 void cluster_view::add_voters(partition_view& to) const {
-  const auto* best = to.led;
+  const auto* best = to.leader_status;
   if (!to.leader)
     for (const auto& replica : to.replicas)
       if (const auto* x = replica.status; x != nullptr && x->votes && (best == nullptr || x->last > best->last))
@@ -149,9 +151,9 @@ const node_status* cluster_view::status_of(raft_id node) const noexcept {
   return found != facts.statuses.end() ? &found->second : nullptr;
 }
 
-bool cluster_view::are_cut(raft_id one, raft_id other) const noexcept {
+bool cluster_view::are_disconnected(raft_id one, raft_id other) const noexcept {
   auto misses = [this](raft_id x, raft_id y) {
-    return status_of(x) != nullptr && lists(status_of(x)->disconnected, y);
+    return status_of(x) != nullptr && contains_node(status_of(x)->disconnected, y);
   };
   return misses(one, other) || misses(other, one);
 }
@@ -176,7 +178,7 @@ std::string cluster_view::names_of(const std::vector<raft_id>& nodes) const {
   return text;
 }
 
-std::string cluster_view::inability_of(const partition_view& partition, raft_id node) const {
+std::string cluster_view::unavailable_reason(const partition_view& partition, raft_id node) const {
   if (!is_alive(node))
     return health_of(node) == member_health::empty ? "has an empty disk" : "is down";
   const auto* status = status_of(node);
@@ -194,21 +196,21 @@ std::string cluster_view::inability_of(const partition_view& partition, raft_id 
   return {};
 }
 
-std::string cluster_view::unable_voters(const partition_view& partition) const {
+std::string cluster_view::describe_unavailable_voters(const partition_view& partition) const {
   std::string text;
   for (auto voter : partition.all_voters()) {
-    auto why = inability_of(partition, voter);
+    auto reason = unavailable_reason(partition, voter);
     const auto* replica = partition.find(voter);
-    if (why.empty() && !partition.leader && replica != nullptr && replica->status != nullptr) {
+    if (reason.empty() && !partition.leader && replica != nullptr && replica->status != nullptr) {
       if (replica->status->quarantined)
-        why = "may lack entries and does not vote";
+        reason = "may lack entries and does not vote";
       else if (!replica->status->votes)
-        why = "does not vote yet";
+        reason = "does not vote yet";
     }
-    if (why.empty() && partition.leader && are_cut(partition.leader, voter))
-      why = "has no connection to the leader";
-    if (!why.empty())
-      text += (text.empty() ? "" : ", ") + name_of(voter) + " " + why;
+    if (reason.empty() && partition.leader && are_disconnected(partition.leader, voter))
+      reason = "has no connection to the leader";
+    if (!reason.empty())
+      text += (text.empty() ? "" : ", ") + name_of(voter) + " " + reason;
   }
   return text;
 }

@@ -7,7 +7,7 @@ namespace kommander {
 namespace {
 
 /// Replaces each "{one|many}".
-std::string with_number(std::string text, bool is_one) {
+std::string pluralize(std::string text, bool is_one) {
   for (std::string_view form : {"{has|have}", "{takes|take}", "{is|are}", "{waits|wait}"})
     if (auto at = text.find(form); at != std::string::npos) {
       auto bar = form.find('|');
@@ -16,8 +16,8 @@ std::string with_number(std::string text, bool is_one) {
   return text;
 }
 
-/// Returns why the asking node cannot serve, whatever its replicas do.
-std::string own_obstacle(const cluster_view& view) {
+/// Returns why the local node cannot serve, regardless of its replicas.
+std::string node_blocker(const cluster_view& view) {
   if (!view.facts.map.roster.version)
     return "this node is in no cluster yet: it waits for other members, which its log names";
   const auto* member = view.facts.map.roster.find(view.self());
@@ -46,9 +46,9 @@ void add_voter_count(const cluster_view& view, const partition_view& partition, 
   to.missing = std::move(counted.missing);
   to.tolerates = counted.tolerates;
   // The replicas of a split's new partition start one after another.
-  auto only_starts =
+  auto is_starting =
     partition.is_receiving() && std::ranges::all_of(to.missing, [&](raft_id voter) { return view.is_alive(voter); });
-  if (counted.is_degraded && !only_starts)
+  if (counted.is_degraded && !is_starting)
     to.health = std::max(to.health, partition_health::degraded);
 }
 
@@ -80,7 +80,7 @@ std::vector<finding> finding_list::take() {
     for (auto& each : same) {
       if (!each.partitions.empty())
         each.text = "P" + partitions_text(each.partitions).substr(1) + " "
-                    + with_number(std::move(each.text), each.partitions.size() == 1);
+                    + pluralize(std::move(each.text), each.partitions.size() == 1);
       result.push_back(std::move(each));
     }
   found_.clear();
@@ -88,38 +88,38 @@ std::vector<finding> finding_list::take() {
   return result;
 }
 
-diagnosis diagnose(const cluster_facts& facts, const get_diagnosis& question) {
+diagnosis diagnose(const cluster_facts& facts, const get_diagnosis& request) {
   cluster_view view{facts};
   finding_list found;
   diagnosis result;
   result.node = view.self();
-  result.obstacle = own_obstacle(view);
-  find_in_members(view, found);
+  result.blocker = node_blocker(view);
+  diagnose_members(view, found);
   for (const auto& member : facts.map.roster.members) {
     const auto* status = view.status_of(member.id);
     result.members.push_back(
-      {member.id, view.health_of(member.id), status != nullptr ? status->room_bytes : UINT64_MAX});
+      {member.id, view.health_of(member.id), status != nullptr ? status->available_bytes : UINT64_MAX});
   }
   for (const auto& partition : view.partitions) {
-    result.partitions.push_back({partition.id, find_in_partition(view, partition, found), partition.leader,
-                                 partition.voters, obstacle_of(view, partition, view.self())});
+    result.partitions.push_back({partition.id, diagnose_partition(view, partition, found), partition.leader,
+                                 partition.voters, readiness_blocker(view, partition, view.self())});
     add_size(partition, result.partitions.back());
     add_voter_count(view, partition, result.partitions.back());
   }
   result.findings = found.take();
   if (const auto* own = view.status_of(view.self()); own != nullptr && own->superseded) // it cannot see its cluster
     std::erase_if(result.findings, [](const finding& x) { return x.code != finding_code::member_superseded; });
-  if (!question.without.empty())
-    result.without = judge_stop(view, question);
+  if (!request.without.empty())
+    result.without = check_can_stop(view, request);
   return result;
 }
 
-commit_marks marks_of(const cluster_facts& facts) {
-  commit_marks result;
+commit_indexes commit_indexes_of(const cluster_facts& facts) {
+  commit_indexes result;
   cluster_view view{facts};
   for (const auto& partition : view.partitions)
-    if (partition.led != nullptr)
-      result.emplace_hint(result.end(), partition.id, partition.led->commit);
+    if (partition.leader_status != nullptr)
+      result.emplace_hint(result.end(), partition.id, partition.leader_status->commit);
   return result;
 }
 

@@ -1,4 +1,4 @@
-/// The one judgement of a cluster: facts in, findings out. Pure.
+/// The single place that evaluates cluster health: facts in, findings out. Pure.
 #pragma once
 
 #include <chrono>
@@ -9,26 +9,27 @@
 
 namespace kommander {
 
-/// Time without progress after which a replica, an operation or a compaction has a finding.
+/// A replica, operation or compaction that makes no progress for this long is reported as stalled.
 inline constexpr std::chrono::seconds stall_time{30};
 
-/// Median WAL write from which a leader's disk is compared with its followers' disks.
+/// Median WAL write latency at which a leader's disk is compared with its followers' disks.
 inline constexpr std::uint64_t slow_write_milliseconds = 20;
 
-/// Commit index of each partition that has a leader and is awake.
-using commit_marks = std::map<partition_id, log_index>;
+/// Commit index of each partition that has a leader and is not quiesced.
+using commit_indexes = std::map<partition_id, log_index>;
 
-/// State of a cluster, as one node has learned it.
+/// Cluster state as collected by one node.
 struct cluster_facts {
-  membership members;                      ///< As the asking node sees them.
-  partition_map map;                       ///< Without disks.
-  std::map<raft_id, node_status> statuses; ///< Answers of the members, with that of the asking node.
-  bool asked_all = true;                   ///< False if the node has only looked at itself.
-  commit_marks earlier = {}; ///< Of the previous round for the same question. A voter with these entries has caught up.
+  membership members;                      ///< As seen by the collecting node.
+  partition_map map;                       ///< Without disk numbers.
+  std::map<raft_id, node_status> statuses; ///< Member responses, including the collecting node's.
+  bool queried_all = true;                 ///< False if the node checked only itself.
+  commit_indexes previous_commits =
+    {}; ///< From this request's previous round. A voter that reaches them has caught up.
 };
 
-diagnosis diagnose(const cluster_facts& facts, const get_diagnosis& question = {});
+diagnosis diagnose(const cluster_facts& facts, const get_diagnosis& request = {});
 
-commit_marks marks_of(const cluster_facts& facts);
+commit_indexes commit_indexes_of(const cluster_facts& facts);
 
 } // namespace kommander

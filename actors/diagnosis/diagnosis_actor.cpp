@@ -17,29 +17,29 @@ namespace {
 
 using std::chrono::milliseconds;
 
-/// Time for the answer of a member. Each partition adds a millisecond, up to the maximum.
-constexpr milliseconds member_time{1500};
-constexpr milliseconds member_time_max{10'000};
+/// Timeout for a member's response. Each partition adds a millisecond, up to the maximum.
+constexpr milliseconds member_timeout{1500};
+constexpr milliseconds member_timeout_max{10'000};
 
-/// Time in which a voter must reach the commit index of the first round, to count as caught up.
+/// A voter counts as caught up if it reaches the first round's commit index within this time.
 constexpr milliseconds catch_up_time{1000};
 
-/// Polls of the wall clocks before the usual interval applies again. Together they take about 5 s.
+/// Number of fast wall clock polls before the normal interval resumes. Together they take about 5 s.
 constexpr int quick_polls_max = 16;
 constexpr milliseconds poll_backoff_step{40};
 
 struct diagnosis_caller {
   caf::typed_response_promise<diagnosis> promise;
-  get_diagnosis question;
-  std::shared_ptr<const commit_marks> earlier = {}; ///< Null before the first round.
+  get_diagnosis request;
+  std::shared_ptr<const commit_indexes> previous_commits = {}; ///< Null before the first round.
 };
 
-/// One collection of facts, and the callers that had asked before it began.
+/// One round of fact collection, and the callers whose requests arrived before it began.
 struct diagnosis_round {
   cluster_facts facts;
   voter_clocks clocks;
   std::vector<diagnosis_caller> callers;
-  std::size_t missing = 0; ///< Number of open requests.
+  std::size_t outstanding = 0; ///< Number of outstanding requests.
 };
 
 bool has_problem(const diagnosis& found) {
@@ -64,24 +64,24 @@ public:
   behavior_type make_behavior() override {
     cafx::use_library_handlers(this);
     return {
-      [this](const get_diagnosis& x) { return on_question(x); },
+      [this](const get_diagnosis& x) { return on_request(x); },
       [this](const diagnosis_tick&) {
-        // With a problem, each member asks all others. Larger clusters therefore ask less often.
-        auto turns = needs_members_ ? 1 + std::ssize(latest_.members) / 4 : 1;
+        // During a problem, every member queries all others, so larger clusters check less often.
+        auto intervals = needs_members_ ? 1 + std::ssize(latest_.members) / 4 : 1;
         if (!round_ && is_poll_due())
           begin_round(true);
-        else if (!round_ && now() - looked_at_ >= diagnosis_interval * turns - diagnosis_interval / 2)
+        else if (!round_ && now() - checked_at_ >= diagnosis_interval * intervals - diagnosis_interval / 2)
           begin_round(needs_members_);
       },
-      [this](const diagnosis_again&) {
-        std::ranges::move(std::exchange(repeating_, {}), std::back_inserter(waiting_));
+      [this](const diagnosis_recheck&) {
+        std::ranges::move(std::exchange(rechecking_, {}), std::back_inserter(waiting_));
         continue_rounds();
       },
     };
   }
 
   void on_exit() override {
-    refuse_all();
+    reject_all();
   }
 
 private:
@@ -89,17 +89,17 @@ private:
     return local_time(clock().now());
   }
 
-  caf::result<diagnosis> on_question(const get_diagnosis& question) {
-    if (question.without.size() > members_max)
-      return error_of(invalid_argument("without has " + std::to_string(question.without.size())
+  caf::result<diagnosis> on_request(const get_diagnosis& request) {
+    if (request.without.size() > members_max)
+      return error_of(invalid_argument("without has " + std::to_string(request.without.size())
                                        + " nodes, but a cluster has at most " + std::to_string(members_max)));
-    if (question.without.empty() && complete_at_ && now() - *complete_at_ < bounded(question.age_max))
+    if (request.without.empty() && complete_at_ && now() - *complete_at_ < bounded(request.age_max))
       return latest_;
-    if (waiting_.size() + repeating_.size() + (round_ ? round_->callers.size() : 0) >= diagnosis_callers_max)
+    if (waiting_.size() + rechecking_.size() + (round_ ? round_->callers.size() : 0) >= diagnosis_callers_max)
       return error_of({status::proposal_queue_full, std::to_string(diagnosis_callers_max)
                                                       + " callers wait for a diagnosis already; ask again later"});
     auto promise = make_response_promise<caf::typed_response_promise<diagnosis>>();
-    waiting_.push_back({promise, question});
+    waiting_.push_back({promise, request});
     continue_rounds();
     return promise;
   }
@@ -109,74 +109,74 @@ private:
       begin_round(true);
   }
 
-  /// Sends a request of the round to the node. `take` gets the answer, or null.
-  template <class Request, class Take>
-  void ask_node(Request what, milliseconds limit, Take take) {
+  /// Sends one of the round's requests to the node. The handler gets the response, or null.
+  template <class Request, class Handler>
+  void query_node(Request message, milliseconds timeout, Handler handler) {
     auto node = caf::actor_cast<caf::strong_actor_ptr>(node_);
     detail::send_request(
-      *this, node, caf::make_message(std::move(what)),
+      *this, node, caf::make_message(std::move(message)),
       [=, this](cafx::message_content* content, const caf::error&) {
-        auto answer = content != nullptr ? cafx::take<answer_of<Request>>(*content) : std::nullopt;
+        auto response = content != nullptr ? cafx::take<response_of<Request>>(*content) : std::nullopt;
         if (round_)
-          take(answer ? &*answer : nullptr);
+          handler(response ? &*response : nullptr);
       },
-      limit);
+      timeout);
   }
 
-  void begin_round(bool asks_all) {
+  void begin_round(bool query_all) {
     round_.emplace();
-    round_->facts.asked_all = asks_all;
-    if (asks_all)
+    round_->facts.queried_all = query_all;
+    if (query_all)
       round_->callers = std::exchange(waiting_, {});
-    ask_node(get_partition_map{}, {}, [this](partition_map* map) {
+    query_node(get_partition_map{}, {}, [this](partition_map* map) {
       if (map == nullptr)
-        return refuse_all();
+        return reject_all();
       round_->facts.map = std::move(*map);
-      ask_node(get_membership{}, {}, [this](membership* members) {
+      query_node(get_membership{}, {}, [this](membership* members) {
         if (members == nullptr)
-          return refuse_all();
+          return reject_all();
         round_->facts.members = std::move(*members);
-        ask_members();
+        query_members();
       });
     });
   }
 
-  void ask_members() {
+  void query_members() {
     const auto& facts = round_->facts;
     auto self = facts.members.self.id;
-    std::vector<raft_id> asked{self};
+    std::vector<raft_id> targets{self};
     for (const auto& member : facts.map.roster.members)
-      if (facts.asked_all && member.id != self && std::ranges::count(facts.members.dead, member.id) == 0)
-        asked.push_back(member.id);
+      if (facts.queried_all && member.id != self && std::ranges::count(facts.members.dead, member.id) == 0)
+        targets.push_back(member.id);
     // Only the leader of a quiescent partition knows its voters.
-    auto is_brief = std::ranges::all_of(round_->callers, [](const auto& x) { return x.question.without.empty(); });
-    auto limit = std::min(member_time + milliseconds{facts.map.partitions.size()}, member_time_max);
-    round_->missing = asked.size();
-    for (auto id : asked)
-      ask_node(get_status{{}, id, is_brief}, id == self ? milliseconds{0} : limit, [=, this](node_status* status) {
+    auto is_brief = std::ranges::all_of(round_->callers, [](const auto& x) { return x.request.without.empty(); });
+    auto timeout = std::min(member_timeout + milliseconds{facts.map.partitions.size()}, member_timeout_max);
+    round_->outstanding = targets.size();
+    for (auto id : targets)
+      query_node(get_status{{}, id, is_brief}, id == self ? milliseconds{0} : timeout, [=, this](node_status* status) {
         if (status != nullptr) {
-          note_wall_clock(id, status->wall_clock);
+          record_wall_clock(id, status->wall_clock);
           round_->facts.statuses.emplace(id, std::move(*status));
         }
-        if (--round_->missing == 0)
+        if (--round_->outstanding == 0)
           end_round();
       });
   }
 
-  /// New leaders may wait for an uncertain clock, so its first polls follow each other quickly.
+  /// New leaders may be waiting on an uncertain clock, so the first polls come in quick succession.
   bool is_poll_due() {
     if (log_clock_->uncertainty().count() == 0 || !is_real_time(clock())) {
       quick_polls_ = 0;
       return false;
     }
-    auto is_due = quick_polls_ < quick_polls_max && now() - looked_at_ >= quick_polls_ * poll_backoff_step;
+    auto is_due = quick_polls_ < quick_polls_max && now() - checked_at_ >= quick_polls_ * poll_backoff_step;
     quick_polls_ += is_due ? 1 : 0;
     return is_due;
   }
 
-  /// A majority is enough, so the clock does not wait for the timeout of a silent member.
-  void note_wall_clock(raft_id member, std::uint64_t reading) {
-    round_->clocks.heard(member, reading, now());
+  /// A majority suffices, so the clock need not wait for an unresponsive member to time out.
+  void record_wall_clock(raft_id member, std::uint64_t reading) {
+    round_->clocks.record(member, reading, now());
     auto wall = round_->clocks.bounds(round_->facts.map.roster.in_role(member_role::voter), now());
     if (wall && log_clock_->needs_poll())
       log_clock_->synchronize(*wall, now());
@@ -185,37 +185,37 @@ private:
   void end_round() {
     auto round = std::move(*round_);
     round_.reset();
-    if (!round.facts.statuses.contains(round.facts.members.self.id)) { // too many requests for it are open
-      refuse(round.callers, {status::proposal_queue_full, "this node is too busy to report its state; ask again"});
+    if (!round.facts.statuses.contains(round.facts.members.self.id)) { // too many status requests are pending
+      reject(round.callers, {status::proposal_queue_full, "this node is too busy to report its state; ask again"});
       return continue_rounds();
     }
     auto found = diagnose(round.facts);
     const auto& own = round.facts.statuses.at(found.node);
     needs_members_ = has_problem(found) || own.wal_write_milliseconds >= slow_write_milliseconds
                      || (own.wall_clock != 0 && log_clock_->needs_poll());
-    if (!round.facts.asked_all && needs_members_)
+    if (!round.facts.queried_all && needs_members_)
       return begin_round(true);
     latest_ = std::move(found);
-    looked_at_ = now();
-    complete_at_ = round.facts.asked_all ? std::optional{looked_at_} : std::nullopt;
+    checked_at_ = now();
+    complete_at_ = round.facts.queried_all ? std::optional{checked_at_} : std::nullopt;
     publish();
     for (auto& caller : round.callers)
-      answer(std::move(caller), round.facts);
+      respond(std::move(caller), round.facts);
     continue_rounds();
   }
 
-  /// Under load, a healthy follower always lacks the last entries. The second round shows whether it has reached them.
-  void answer(diagnosis_caller caller, cluster_facts& facts) {
-    if (caller.question.without.empty())
+  /// Under load, even a healthy follower lacks the latest entries. A second round shows whether it reaches them.
+  void respond(diagnosis_caller caller, cluster_facts& facts) {
+    if (caller.request.without.empty())
       return void(caller.promise.deliver(latest_));
-    facts.earlier = caller.earlier ? *caller.earlier : commit_marks{};
-    auto found = diagnose(facts, caller.question);
-    if (found.without.safe || caller.earlier)
+    facts.previous_commits = caller.previous_commits ? *caller.previous_commits : commit_indexes{};
+    auto found = diagnose(facts, caller.request);
+    if (found.without.safe || caller.previous_commits)
       return void(caller.promise.deliver(std::move(found)));
-    caller.earlier = std::make_shared<const commit_marks>(marks_of(facts));
-    if (repeating_.empty())
-      delayed_send(this, catch_up_time, diagnosis_again{});
-    repeating_.push_back(std::move(caller));
+    caller.previous_commits = std::make_shared<const commit_indexes>(commit_indexes_of(facts));
+    if (rechecking_.empty())
+      delayed_send(this, catch_up_time, diagnosis_recheck{});
+    rechecking_.push_back(std::move(caller));
   }
 
   void publish() {
@@ -223,26 +223,26 @@ private:
       (*counts_)[i] =
         static_cast<std::uint32_t>(std::ranges::count(latest_.findings, static_cast<finding_code>(i), &finding::code));
     constexpr spdlog::level::level_enum levels[] = {spdlog::level::info, spdlog::level::warn, spdlog::level::err};
-    auto news = logged_.look(latest_.findings, now());
-    for (const auto& x : news.begun)
+    auto changes = logged_.update(latest_.findings, now());
+    for (const auto& x : changes.begun)
       log_->log(levels[static_cast<std::size_t>(x.severity)], "finding {}: {} {}", to_string(x.code), x.text, x.remedy);
-    for (const auto& x : news.ended)
+    for (const auto& x : changes.ended)
       log_->info("finding {} has ended. It was: {}", to_string(x.code), x.text);
   }
 
-  /// The node has ended.
-  void refuse_all() {
+  /// Called when the node has exited.
+  void reject_all() {
     auto all = std::exchange(waiting_, {});
-    std::ranges::move(std::exchange(repeating_, {}), std::back_inserter(all));
+    std::ranges::move(std::exchange(rechecking_, {}), std::back_inserter(all));
     if (round_)
       std::ranges::move(round_->callers, std::back_inserter(all));
     round_.reset();
-    refuse(all, {status::stopping, "this node is stopping"});
+    reject(all, {status::stopping, "this node is stopping"});
   }
 
-  static void refuse(std::vector<diagnosis_caller>& callers, const failure& why) {
+  static void reject(std::vector<diagnosis_caller>& callers, const failure& reason) {
     for (auto& caller : callers)
-      caller.promise.deliver(error_of(why));
+      caller.promise.deliver(error_of(reason));
   }
 
   caf::weak_actor_ptr node_;
@@ -250,13 +250,13 @@ private:
   std::shared_ptr<node_clock> log_clock_;
   std::shared_ptr<spdlog::logger> log_ = component_logger("diagnosis");
   std::optional<diagnosis_round> round_;
-  std::vector<diagnosis_caller> waiting_;   ///< Callers for the next round.
-  std::vector<diagnosis_caller> repeating_; ///< Callers between their two rounds.
+  std::vector<diagnosis_caller> waiting_;    ///< Callers for the next round.
+  std::vector<diagnosis_caller> rechecking_; ///< Callers between their two rounds.
   diagnosis latest_;
-  bool needs_members_ = false; ///< True if this node sees something that it cannot judge from its own status.
+  bool needs_members_ = false; ///< True if the local status alone cannot explain what this node sees.
   int quick_polls_ = 0;
-  time_point looked_at_{};
-  std::optional<time_point> complete_at_; ///< Time of `latest_`, if all members were asked for it.
+  time_point checked_at_{};
+  std::optional<time_point> complete_at_; ///< Time of `latest_`, if it covers all members.
   finding_log logged_;
 };
 

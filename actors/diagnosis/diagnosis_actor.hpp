@@ -1,8 +1,8 @@
-/// Collects the facts for the diagnosis of one node, answers its callers, and writes lasting findings to the log.
+/// Collects the facts for a node's diagnosis, serves `get_diagnosis`, and logs findings that persist.
 ///
-/// Without callers, the actor looks only at its own node, so a healthy cluster sends nothing for it. It asks the other members
-/// when that look shows a problem, because they may know the cause. The same round polls their wall clocks, if the node's
-/// clock needs that: once after a start, and while it is uncertain.
+/// Periodic checks cover only the local node, so a healthy cluster has no diagnosis traffic. If a check finds a
+/// problem, the actor queries the other members, which may know the cause. The same round polls their wall clocks when
+/// the node's clock needs it: once after startup, and while it is uncertain.
 #pragma once
 
 #include <array>
@@ -13,28 +13,28 @@
 
 namespace kommander {
 
-/// Time between two looks without a caller.
+/// Interval between periodic checks.
 inline constexpr std::chrono::milliseconds diagnosis_interval{5000};
 
-/// Message of the node: the next look is due.
+/// Sent by the node when the next check is due.
 struct diagnosis_tick {};
 
-/// Message to itself: the second round for a question about a stop is due.
-struct diagnosis_again {};
+/// Timer message: the second round of a can-stop check is due.
+struct diagnosis_recheck {};
 
-using diagnosis_actor = cafx::typed<diagnosis(get_diagnosis), void(diagnosis_tick), void(diagnosis_again)>;
+using diagnosis_actor = cafx::typed<diagnosis(get_diagnosis), void(diagnosis_tick), void(diagnosis_recheck)>;
 
-/// Number of present findings by code, for the metrics.
+/// Number of current findings by code, for the metrics.
 using finding_counts = std::array<std::atomic<std::uint32_t>, finding_codes>;
 
-/// Maximum number of callers that wait for a diagnosis. Further ones get `proposal_queue_full`.
+/// Limit on callers waiting for a diagnosis. Further requests fail with `proposal_queue_full`.
 inline constexpr std::size_t diagnosis_callers_max = 256;
 
-/// Starts the actor for `node`, a `raft_actor` that is held weakly. It ends with an exit message.
+/// Spawns the actor for `node`, a weakly held `raft_actor`. An exit message stops it.
 diagnosis_actor spawn_diagnosis(caf::actor_system& system, caf::weak_actor_ptr node,
                                 std::shared_ptr<finding_counts> counts, std::shared_ptr<node_clock> log_clock);
 
 } // namespace kommander
 
 KOMMANDER_LOCAL_MESSAGE(20'345, kommander::diagnosis_tick)
-KOMMANDER_LOCAL_MESSAGE(20'346, kommander::diagnosis_again)
+KOMMANDER_LOCAL_MESSAGE(20'346, kommander::diagnosis_recheck)

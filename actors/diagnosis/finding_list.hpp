@@ -12,13 +12,13 @@ namespace kommander {
 
 class finding_list {
 public:
-  /// Maximum findings with the same code and node. The last one takes the partitions with further causes.
+  /// Limit on findings with the same code and node. The last one absorbs partitions with further causes.
   static constexpr std::size_t causes_max = 4;
 
   void add(finding_code code, raft_id node, std::string text, std::string remedy);
 
-  /// The finding begins with its partitions, and `text` continues it. In `text`, "{has|have}" stands for the form of a word
-  /// with one partition and with several.
+  /// The finding's text is its partition list followed by `text`, in which "{has|have}" selects the singular or plural
+  /// form.
   void add(finding_code code, raft_id node, partition_id partition, const std::string& text, std::string_view remedy);
 
   /// Returns all findings, the most severe first.
@@ -33,10 +33,10 @@ constexpr bool is_near(std::uint64_t used, std::uint64_t limit) noexcept {
   return limit != 0 && used >= limit - limit / 5;
 }
 
-/// Adds the findings about members, their machines and their links.
-void find_in_members(const cluster_view& view, finding_list& out);
+/// Adds the findings about members, their hosts and their links.
+void diagnose_members(const cluster_view& view, finding_list& out);
 
 /// Adds the findings about a partition and its replicas, and returns its health.
-partition_health find_in_partition(const cluster_view& view, const partition_view& partition, finding_list& out);
+partition_health diagnose_partition(const cluster_view& view, const partition_view& partition, finding_list& out);
 
 } // namespace kommander

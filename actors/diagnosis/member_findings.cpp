@@ -1,4 +1,4 @@
-// Findings about members, their machines and the links between them.
+// Findings about members, their hosts and the links between them.
 #include <set>
 
 #include <spdlog/fmt/fmt.h>
@@ -16,12 +16,12 @@ std::string mebibytes(std::uint64_t size) {
   return std::to_string(size >> 20) + " MiB";
 }
 
-/// Returns a sentence of a member with its full stop.
+/// Ensures that a member's message ends with a full stop.
 std::string sentence(std::string text) {
   return text.ends_with('.') ? text : text + ".";
 }
 
-void find_absence(const cluster_view& view, const member_info& member, finding_list& out) {
+void check_liveness(const cluster_view& view, const member_info& member, finding_list& out) {
   auto name = view.name_of(member.id);
   auto health = view.health_of(member.id);
   if (member.maintenance)
@@ -43,32 +43,31 @@ void find_absence(const cluster_view& view, const member_info& member, finding_l
   if (health == member_health::up || member.maintenance)
     return;
   if (health == member_health::silent)
-    return out.add(member_silent, member.id, name + " does not answer " + view.name_of(view.self()) + " in time.",
-                   "Look at its load and at the network. It counts as down if it answers no member.");
-  if (!view.are_cut(view.self(), member.id))
-    return out.add(member_down, member.id, name + " is down or hangs: its connection is open, but it does not answer.",
+    return out.add(member_silent, member.id, name + " does not respond to " + view.name_of(view.self()) + " in time.",
+                   "Look at its load and at the network. It counts as down if it responds to no member.");
+  if (!view.are_disconnected(view.self(), member.id))
+    return out.add(member_down, member.id, name + " is down or hangs: its connection is open, but it does not respond.",
                    "Look at its process, its load and the network to " + to_string(member.address) + ".");
-  // An empty folder would delete data that a partition without a majority needs.
+  // Do not suggest wiping the node while a partition without a majority may need its data.
   auto may_replace = std::ranges::all_of(view.partitions, &partition_view::has_majority);
   out.add(member_down, member.id, name + " is down, or the network to it is.",
           "If it runs, read its log, and check the network and the firewalls to " + to_string(member.address)
             + ". Otherwise start it again."
-            + (may_replace ? " If its disk is lost, start it with empty folders." : ""));
+            + (may_replace ? " If its disk is lost, start it with empty directories." : ""));
 }
 
-/// A pair of nodes may lose its connection although both run.
-void find_cuts(const cluster_view& view, raft_id node, const node_status& status, finding_list& out) {
-  for (const auto& refusal : status.refusals)
-    out.add(
-      connection_refused, node, sentence(refusal),
-      "Correct this cause first. For TLS, check the certificates of both nodes, their dates and their authorities.");
+/// Two nodes can be disconnected from each other although both are up.
+void check_links(const cluster_view& view, raft_id node, const node_status& status, finding_list& out) {
+  for (const auto& rejection : status.rejections)
+    out.add(connection_refused, node, sentence(rejection),
+            "Correct this cause first. For TLS, check the certificates of both nodes, their dates and their CAs.");
   for (auto peer : status.disconnected) {
     const auto* other = view.status_of(peer);
     if (!view.is_alive(peer) || view.facts.map.roster.find(node) == nullptr)
       continue;
     if (other != nullptr && !other->members.empty() && std::ranges::count(other->members, node, &node_info::id) == 0) {
       out.add(member_unknown, node, view.name_of(node) + " is not a member for " + view.name_of(peer) + ".",
-              "If the cluster was recovered without it, start it with an empty folder. Otherwise check the network "
+              "If the cluster was recovered without it, start it with an empty directory. Otherwise check the network "
               "between them.");
       continue;
     }
@@ -80,9 +79,9 @@ void find_cuts(const cluster_view& view, raft_id node, const node_status& status
   }
 }
 
-void find_in_disk(const std::string& name, raft_id node, const node_status& status, finding_list& out) {
+void check_disk_health(const std::string& name, raft_id node, const node_status& status, finding_list& out) {
   if (!status.log_failure.empty())
-    out.add(log_failed, node, sentence("The log of " + name + " refuses all writes: " + status.log_failure),
+    out.add(log_failed, node, sentence("The log of " + name + " rejects all writes: " + status.log_failure),
             "Repair or replace the disk, and start " + name + " again.");
   if (!status.store_failure.empty())
     out.add(store_failed, node, sentence("The store of " + name + " has failed: " + status.store_failure),
@@ -95,7 +94,7 @@ void find_in_disk(const std::string& name, raft_id node, const node_status& stat
   if (status.disk_full)
     out.add(disk_full, node,
             sentence("The disk of " + name
-                     + " is full, so partitions that need it refuse proposals: " + status.disk_shortage),
+                     + " is full, so partitions that need it reject proposals: " + status.disk_shortage),
             "Delete keys, actors or other files there, or enlarge the disk. Never delete files of the node. It "
             "continues by itself.");
   else if (is_near(used, status.disk_bytes))
@@ -105,19 +104,19 @@ void find_in_disk(const std::string& name, raft_id node, const node_status& stat
             "Delete other files there, or enlarge the disk. The metrics show the size of each log and state.");
 }
 
-void find_in_process(const std::string& name, raft_id node, const node_status& status, finding_list& out) {
+void check_process(const std::string& name, raft_id node, const node_status& status, finding_list& out) {
   if (status.superseded)
     out.add(member_superseded, node, "This process of " + name + " runs on an old copy of its disk, and takes no part.",
             "End it. If it is the only process of " + name + ", delete its log and its state, and start it again.");
   if (is_near(status.descriptors, status.descriptors_max))
     out.add(descriptors_near_limit, node,
             fmt::format("{} uses {} of {} file descriptors.", name, status.descriptors, status.descriptors_max),
-            "Raise the limit (ulimit -n, LimitNOFILE), or close connections. At the limit, the node refuses them.");
+            "Raise the limit (ulimit -n, LimitNOFILE), or close connections. At the limit, the node rejects them.");
   for (const auto& each : status.client_limits)
     out.add(client_limit, node, name + " is short of " + each.subject + ": " + each.text + ".", each.remedy);
   if (status.overloaded_for >= std::chrono::seconds{10})
     out.add(overloaded, node,
-            fmt::format("{} gets more requests than it can serve, and has been refusing the rest for {} s.", name,
+            fmt::format("{} gets more requests than it can serve, and has been rejecting the rest for {} s.", name,
                         status.overloaded_for / std::chrono::seconds{1}),
             "Send fewer requests at a time, or add partitions and nodes. The metrics show whether the disk or the "
             "state machine is slow.");
@@ -125,9 +124,9 @@ void find_in_process(const std::string& name, raft_id node, const node_status& s
   if (status.certificate_seconds > 0 && left <= status.certificate_seconds / 5) {
     constexpr std::int64_t hour = 3600, day = 24 * hour;
     auto rest = left >= 2 * day ? fmt::format("{} days", left / day) : fmt::format("less than {} h", left / hour + 1);
-    out.add(certificate_near_end, node,
+    out.add(certificate_expiring, node,
             "The certificate of " + name + (left < 0 ? " has expired." : " expires in " + rest + "."),
-            "Replace its files, and send SIGHUP to the server. After the end, the node gets no new connection.");
+            "Replace its files, and send SIGHUP to the server. Once it expires, new connections fail.");
   }
   if (!status.certificate_problem.empty())
     out.add(certificate_not_loaded, node,
@@ -135,7 +134,7 @@ void find_in_process(const std::string& name, raft_id node, const node_status& s
             "Correct the files, and send SIGHUP to the server. Do this before a restart, which would use these files.");
   for (const auto& problem : status.worker_problems)
     out.add(worker_failing, node, problem.partition, "{has|have} a problem on " + name + ": " + sentence(problem.text),
-            "Correct this cause in the application. The node starts a crashed worker again, after growing pauses.");
+            "Correct this cause in the application. The node restarts a crashed worker with exponential backoff.");
   for (const auto& problem : status.application.problems)
     out.add(application_problem, node, problem.subject + " on " + name + ": " + sentence(problem.text), problem.remedy);
   for (const auto& resize : status.blocked_resizes)
@@ -149,14 +148,14 @@ void find_in_process(const std::string& name, raft_id node, const node_status& s
                 : "Correct this cause. The work then continues by itself.");
 }
 
-/// Each node reads its own file, so a revocation that misses one would otherwise be silent.
-void find_in_credentials(const cluster_view& view, finding_list& out) {
+/// Each node reads its own file, so a revocation that misses a node would otherwise go unnoticed.
+void check_credential_files(const cluster_view& view, finding_list& out) {
   std::map<std::string_view, std::vector<raft_id>> groups;
   for (const auto& [node, status] : view.facts.statuses) {
     if (!status.credentials_problem.empty())
-      out.add(credentials_refused, node,
+      out.add(credentials_rejected, node,
               sentence(view.name_of(node) + " still uses its earlier credentials: " + status.credentials_problem),
-              "Correct the file of credentials there. Until then, a revoked credential still works at this node.");
+              "Correct the credentials file there. Until then, a revoked credential still works at this node.");
     if (!status.credentials_digest.empty())
       groups[status.credentials_digest].push_back(node);
   }
@@ -168,25 +167,25 @@ void find_in_credentials(const cluster_view& view, finding_list& out) {
   out.add(
     credentials_differ, {},
     fmt::format("The members have {} different lists of credentials: on {}.", groups.size(), fmt::join(names, "; on ")),
-    "Copy the right file of credentials to all nodes. Until then, a revoked credential may still work.");
+    "Copy the right credentials file to all nodes. Until then, a revoked credential may still work.");
 }
 
-/// Names the members that are behind the newest one in `which`. `what_they_have` gets the newest number.
+/// Reports the members whose version field is below the newest one. `describe_outdated` is called with that version.
 template <class Number>
-void find_upgrade(const cluster_view& view, Number member_info::*which, finding_list& out, auto what_they_have,
-                  const char* remedy) {
+void check_upgrade(const cluster_view& view, Number member_info::*version_field, finding_list& out,
+                   auto describe_outdated, const char* remedy) {
   const auto& members = view.facts.map.roster.members;
   Number newest = 0;
   for (const auto& member : members)
-    newest = std::max(newest, member.*which);
-  std::vector<raft_id> old_ones;
+    newest = std::max(newest, member.*version_field);
+  std::vector<raft_id> outdated;
   for (const auto& member : members)
-    if (member.*which < newest)
-      old_ones.push_back(member.id);
-  if (!old_ones.empty())
+    if (member.*version_field < newest)
+      outdated.push_back(member.id);
+  if (!outdated.empty())
     out.add(upgrade_in_progress, {},
-            "An upgrade is in progress: " + view.names_of(old_ones)
-              + (old_ones.size() == 1 ? " still has " : " still have ") + what_they_have(newest) + ".",
+            "An upgrade is in progress: " + view.names_of(outdated)
+              + (outdated.size() == 1 ? " still has " : " still have ") + describe_outdated(newest) + ".",
             remedy);
 }
 
@@ -200,28 +199,31 @@ std::string skew_text(std::int64_t skew_ms) {
   return fmt::format("{} {} {}", (seconds + size / 2) / size, unit, skew_ms > 0 ? "ahead of" : "behind");
 }
 
-/// The log clock is the latest one of all members. A member lacks its downtime until there has been an election.
-void find_clock_skew(const cluster_view& view, finding_list& out) {
-  constexpr std::int64_t skew_max = 60'000; // far above the time that a round of statuses takes
+/// Takes the maximum log clock over all members: a member's clock omits its downtime until the next election.
+void check_clock_skew(const cluster_view& view, finding_list& out) {
+  constexpr std::int64_t skew_max = 60'000; // far longer than a status round takes
   std::uint64_t log_clock = 0;
-  std::vector<std::pair<std::int64_t, raft_id>> walls;
+  std::vector<std::pair<std::int64_t, raft_id>> wall_clocks;
   for (const auto& [node, status] : view.facts.statuses) {
     log_clock = std::max(log_clock, status.clock.milliseconds());
     if (status.wall_clock != 0)
-      walls.emplace_back(static_cast<std::int64_t>(std::min(status.wall_clock, hlc_timestamp::milliseconds_max)), node);
+      wall_clocks.emplace_back(static_cast<std::int64_t>(std::min(status.wall_clock, hlc_timestamp::milliseconds_max)),
+                               node);
   }
-  if (walls.empty() || std::ranges::none_of(view.partitions, [](const auto& x) { return static_cast<bool>(x.leader); }))
+  if (wall_clocks.empty()
+      || std::ranges::none_of(view.partitions, [](const auto& x) { return static_cast<bool>(x.leader); }))
     return;
-  std::ranges::sort(walls);
+  std::ranges::sort(wall_clocks);
   auto logged = static_cast<std::int64_t>(log_clock);
-  auto median = std::clamp(logged, walls[(walls.size() - 1) / 2].first, walls[walls.size() / 2].first);
+  auto median =
+    std::clamp(logged, wall_clocks[(wall_clocks.size() - 1) / 2].first, wall_clocks[wall_clocks.size() / 2].first);
   if (std::abs(logged - median) > skew_max)
     out.add(clock_skew, {}, "The log clock is " + skew_text(logged - median) + " the wall clocks of most members.",
             logged > median ? "Check the wall clocks. If they are right, read \"Wrong clocks\" in the handbook: the "
                               "log clock never goes back."
                             : "If the wall clocks are wrong, correct them before the next election: it moves the log "
                               "clock to their time for good. If they are right, transfer a leadership.");
-  for (auto [wall, node] : walls)
+  for (auto [wall, node] : wall_clocks)
     if (std::abs(wall - median) > skew_max)
       out.add(clock_skew, node,
               "The wall clock of " + view.name_of(node) + " is " + skew_text(wall - median)
@@ -229,7 +231,7 @@ void find_clock_skew(const cluster_view& view, finding_list& out) {
               "Check the time service on all nodes. A majority of wrong wall clocks would move the log clock.");
 }
 
-void find_in_roster(const cluster_view& view, finding_list& out) {
+void check_roster_limits(const cluster_view& view, finding_list& out) {
   const auto& map = view.facts.map;
   auto voters = map.roster.in_role(member_role::voter).size();
   if (voters == 2 || voters < map.replication_factor)
@@ -247,10 +249,10 @@ void find_in_roster(const cluster_view& view, finding_list& out) {
       cluster_near_limit, {},
       fmt::format("The cluster has {} of at most {} partitions.", view.partitions.size(), map_state::partitions_max),
       "Merge or remove partitions. At the limit, none can be created or split.");
-  find_upgrade(
+  check_upgrade(
     view, &member_info::format, out, [](auto) { return std::string{"the older release"}; },
     "Install the new release there. Its new features wait for that.");
-  find_upgrade(
+  check_upgrade(
     view, &member_info::machine_version, out,
     [&](auto newest) {
       return fmt::format("a state machine below version {}, so the cluster stays at version {}", newest,
@@ -261,26 +263,26 @@ void find_in_roster(const cluster_view& view, finding_list& out) {
 
 } // namespace
 
-void find_in_members(const cluster_view& view, finding_list& out) {
+void diagnose_members(const cluster_view& view, finding_list& out) {
   const auto& roster = view.facts.map.roster;
   if (const auto* own = view.status_of(view.self()); own != nullptr && !roster.version)
     out.add(
       no_cluster, view.self(),
       view.name_of(view.self()) + " is in no running cluster yet"
         + (own->disconnected.empty() ? "." : ": it has no connection to " + view.names_of(own->disconnected) + "."),
-      "A new cluster needs all its first members, and an existing one a majority. The log of the node names the "
+      "A new cluster needs all its initial members, and an existing one a majority. The log of the node names the "
       "missing ones.");
   for (const auto& member : roster.members)
-    find_absence(view, member, out);
+    check_liveness(view, member, out);
   for (const auto& [node, status] : view.facts.statuses) {
-    find_cuts(view, node, status, out);
-    find_in_disk(view.name_of(node), node, status, out);
-    find_in_process(view.name_of(node), node, status, out);
+    check_links(view, node, status, out);
+    check_disk_health(view.name_of(node), node, status, out);
+    check_process(view.name_of(node), node, status, out);
   }
-  find_in_credentials(view, out);
-  find_clock_skew(view, out);
+  check_credential_files(view, out);
+  check_clock_skew(view, out);
   if (roster.version)
-    find_in_roster(view, out);
+    check_roster_limits(view, out);
 }
 
 } // namespace kommander

@@ -11,15 +11,15 @@ struct stall_cause {
   std::string_view remedy;
 };
 
-/// Only partition 0 needs the recovery of the whole cluster.
+/// Only the loss of partition 0 requires recovering the whole cluster.
 std::string remedy_for_lost(const cluster_view& view) {
   return view.partitions.front().leader ? "If the disks are lost for good and the data are expendable: kommanderctl "
                                           "partition remove PARTITION --force"
                                         : "If the disks are lost for good, see: kommanderctl disk recover --help";
 }
 
-/// Removes the partition's number, so that one finding can name all partitions with this reason.
-std::string without_number(std::string reason, partition_id id) {
+/// Strips the partition id, so that one finding can cover all partitions with the same reason.
+std::string strip_partition_id(std::string reason, partition_id id) {
   auto own = "partition " + to_string(id);
   if (reason.starts_with(own + ": "))
     reason.erase(0, own.size() + 2);
@@ -29,7 +29,7 @@ std::string without_number(std::string reason, partition_id id) {
   return reason.ends_with('.') ? reason : reason + ".";
 }
 
-void find_lost_majority(const cluster_view& view, const partition_view& partition, finding_list& out) {
+void report_lost_majority(const cluster_view& view, const partition_view& partition, finding_list& out) {
   std::vector<raft_id> down;
   for (auto voter : partition.all_voters())
     if (view.health_of(voter) == member_health::down)
@@ -41,55 +41,56 @@ void find_lost_majority(const cluster_view& view, const partition_view& partitio
   auto is_one = down.size() == 1;
   out.add(
     finding_code::no_majority, {}, partition.id,
-    text + view.names_of(down) + (is_one ? " does" : " do") + " not answer.",
+    text + view.names_of(down) + (is_one ? " does" : " do") + " not respond.",
     (is_one ? "Start it again, or repair the network to it. " : "Start them again, or repair the network to them. ")
       + remedy_for_lost(view));
 }
 
-void find_missing_leader(const cluster_view& view, const partition_view& partition, finding_list& out) {
-  auto can_elect = partition.most([&](raft_id voter) {
+void report_missing_leader(const cluster_view& view, const partition_view& partition, finding_list& out) {
+  auto can_elect = partition.majority_satisfies([&](raft_id voter) {
     const auto* replica = partition.find(voter);
     const auto* status = replica != nullptr ? replica->status : nullptr;
-    return view.inability_of(partition, voter).empty()
+    return view.unavailable_reason(partition, voter).empty()
            && (status == nullptr || (status->votes && !status->quarantined));
   });
   if (can_elect)
     out.add(finding_code::no_leader, {}, partition.id, "{has|have} no leader, although a majority of the voters runs.",
             "Wait: an election takes some seconds. If it fails, see the other findings and the logs of the nodes.");
   else
-    out.add(finding_code::no_leader, {}, partition.id, "{has|have} no leader: " + view.unable_voters(partition) + ".",
+    out.add(finding_code::no_leader, {}, partition.id,
+            "{has|have} no leader: " + view.describe_unavailable_voters(partition) + ".",
             "Start the missing nodes, and correct what the other findings name, but empty no further node. If too few "
             "replicas can be repaired, continue from an intact one: kommanderctl disk recover --help");
 }
 
-/// Returns true if the partition takes no writes, although it has a leader.
-bool find_stalled_writes(const cluster_view& view, const partition_view& partition, finding_list& out) {
-  auto stores = [&](raft_id voter) { return view.inability_of(partition, voter).empty(); };
-  const auto* led = partition.led;
+/// Returns true if writes stall although the partition has a leader.
+bool check_stalled_writes(const cluster_view& view, const partition_view& partition, finding_list& out) {
+  auto stores = [&](raft_id voter) { return view.unavailable_reason(partition, voter).empty(); };
+  const auto* leader_status = partition.leader_status;
   std::string cause;
-  if (!stores(partition.leader) || !partition.most(stores))
-    cause = view.unable_voters(partition);
-  else if (led != nullptr && partition.id && !led->failure.empty())
+  if (!stores(partition.leader) || !partition.majority_satisfies(stores))
+    cause = view.describe_unavailable_voters(partition);
+  else if (leader_status != nullptr && partition.id && !leader_status->failure.empty())
     cause = "the state machine of the leader has stopped";
-  else if (led == nullptr || led->stalled_for < stall_time)
+  else if (leader_status == nullptr || leader_status->stalled_for < stall_time)
     return false;
-  else if (led->applied < led->commit)
+  else if (leader_status->applied < leader_status->commit)
     cause = "the leader " + view.name_of(partition.leader) + " does not apply the committed entries";
-  else if (cause = view.unable_voters(partition); cause.empty())
+  else if (cause = view.describe_unavailable_voters(partition); cause.empty())
     cause = "no majority has stored the entries of the leader " + view.name_of(partition.leader) + " for 30 s";
   out.add(finding_code::writes_stalled, {}, partition.id, "{takes|take} no writes: " + cause + ".",
           "Correct what the other findings name for these nodes.");
   return true;
 }
 
-/// Returns why a running follower takes no entries.
+/// Returns why a live follower receives no entries.
 stall_cause cause_of(const cluster_view& view, const partition_view& partition, const peer_status& peer) {
   const auto* replica = partition.find(peer.peer);
   const auto* status = replica != nullptr ? replica->status : nullptr;
-  if (view.are_cut(partition.leader, peer.peer))
+  if (view.are_disconnected(partition.leader, peer.peer))
     return {"it has no connection to the leader " + view.name_of(partition.leader), "Repair the network between them."};
-  if (auto why = view.inability_of(partition, peer.peer); !why.empty())
-    return {"the node " + why, "Correct what the other findings and the log of this node name."};
+  if (auto reason = view.unavailable_reason(partition, peer.peer); !reason.empty())
+    return {"the node " + reason, "Correct what the other findings and the log of this node name."};
   if (status != nullptr && status->quarantined)
     return {"the replica is quarantined", "See the finding about its quarantine."};
   if (!peer.problem.empty())
@@ -105,15 +106,15 @@ stall_cause cause_of(const cluster_view& view, const partition_view& partition, 
 }
 
 /// Returns true if a follower stalls or is behind.
-bool find_in_followers(const cluster_view& view, const partition_view& partition, finding_list& out) {
+bool check_followers(const cluster_view& view, const partition_view& partition, finding_list& out) {
   auto is_lagging = false;
-  for (const auto& peer : partition.led->peers) {
+  for (const auto& peer : partition.leader_status->peers) {
     if (!view.is_alive(peer.peer)
-        || (peer.votes && std::ranges::count(partition.led->peers, peer.peer, &peer_status::peer) > 1))
+        || (peer.votes && std::ranges::count(partition.leader_status->peers, peer.peer, &peer_status::peer) > 1))
       continue; // the member has a finding, or this is its former disk
     if (const auto* own = partition.find(peer.peer);
         own != nullptr && own->status != nullptr && !own->status->failure.empty())
-      continue; // it has stopped, and says why
+      continue; // it has stopped, and reports that itself
     auto where = "on " + view.name_of(peer.peer) + " ";
     if (peer.snapshot == snapshot_progress::snapshot_required) {
       out.add(
@@ -123,7 +124,7 @@ bool find_in_followers(const cluster_view& view, const partition_view& partition
     } else if (peer.stalled_for >= stall_time) {
       auto cause = cause_of(view, partition, peer);
       out.add(finding_code::replica_stalled, peer.peer, partition.id,
-              where + "{has|have} received nothing for 30 s: " + without_number(cause.text, partition.id),
+              where + "{has|have} received nothing for 30 s: " + strip_partition_id(cause.text, partition.id),
               cause.remedy);
     } else if (peer.snapshot != snapshot_progress::none || partition.is_behind(peer.peer)) {
       out.add(finding_code::replica_behind, peer.peer, partition.id,
@@ -140,10 +141,10 @@ bool find_in_followers(const cluster_view& view, const partition_view& partition
 }
 
 /// Compares with the slowest follower: if that one is slow too, another leader may not help.
-void find_slow_leader(const cluster_view& view, const partition_view& partition, finding_list& out) {
+void check_slow_leader(const cluster_view& view, const partition_view& partition, finding_list& out) {
   constexpr std::uint64_t factor = 5;
-  if (partition.led == nullptr || partition.led->load.operations_per_second == 0)
-    return; // without writes, the measurements may be old
+  if (partition.leader_status == nullptr || partition.leader_status->load.operations_per_second == 0)
+    return; // without writes, the measurements may be stale
   auto own = view.status_of(partition.leader)->wal_write_milliseconds;
   std::uint64_t followers = 0;
   for (auto voter : partition.voters)
@@ -160,7 +161,7 @@ void find_slow_leader(const cluster_view& view, const partition_view& partition,
             + name);
 }
 
-void find_zone_majority(const cluster_view& view, const partition_view& partition, finding_list& out) {
+void check_zone_majority(const cluster_view& view, const partition_view& partition, finding_list& out) {
   if (partition.info != nullptr && partition.info->placement.phase != placement_phase::settled)
     return; // a move passes through uneven configurations
   auto zone_of = [&](raft_id voter) {
@@ -179,22 +180,22 @@ void find_zone_majority(const cluster_view& view, const partition_view& partitio
               "the cluster need not survive the loss of a zone, remove the setting zone.");
 }
 
-stall_cause cause_of(compaction_obstacle obstacle) {
-  switch (obstacle) {
-    case compaction_obstacle::no_durable_index:
+stall_cause cause_of(compaction_blocker blocker) {
+  switch (blocker) {
+    case compaction_blocker::no_durable_index:
       return {"the state machine reports no durable index, and there is no new checkpoint",
               "Let the state machine report its durable index, or propose checkpoints. Until then, the log grows."};
-    case compaction_obstacle::machine_lags:
+    case compaction_blocker::machine_lags:
       return {"the durable index of the state machine does not advance", "Look at the state machine and its disk."};
-    case compaction_obstacle::hold:
+    case compaction_blocker::hold:
       return {"an actor or a reader retains the entries", "End that reader or backup, or send release for the hold."};
-    case compaction_obstacle::write_failed:
+    case compaction_blocker::write_failed:
       return {"the write of the compaction fails", "Look at the disk. The log of the node names the error."};
-    default: return {}; // the entries for followers have a limit in bytes, and a stalled follower has its own finding
+    default: return {}; // retention for followers has a byte limit, and a stalled follower has its own finding
   }
 }
 
-void find_in_replica(const cluster_view& view, raft_id node, const partition_status& replica, finding_list& out) {
+void check_replica(const cluster_view& view, raft_id node, const partition_status& replica, finding_list& out) {
   auto id = replica.partition;
   auto where = "on " + view.name_of(node);
   if (const auto* own = view.status_of(node); !replica.failure.empty() && replica.role != raft_role::failed
@@ -206,29 +207,29 @@ void find_in_replica(const cluster_view& view, raft_id node, const partition_sta
                    "Wait for its end. A restart of this node ends it, and the replica then keeps its old state.");
   if (!replica.failure.empty())
     return out.add(finding_code::replica_stopped, node, id,
-                   "{has|have} stopped " + where + ": " + without_number(replica.failure, id),
+                   "{has|have} stopped " + where + ": " + strip_partition_id(replica.failure, id),
                    view.status_of(node)->disk_full
                      ? "Free space on its disk. It then continues by itself."
                      : "If this names no other remedy: correct the cause, and start the node again. If other replicas "
                        "work, take their state: kommanderctl partition reseed "
                          + view.name_of(node) + " PARTITION");
-  auto waits_for_room = view.status_of(node)->disk_full;
-  if (replica.load.disk_stalled && !waits_for_room)
+  auto is_disk_full = view.status_of(node)->disk_full;
+  if (replica.load.disk_stalled && !is_disk_full)
     out.add(finding_code::disk_slow, node, id, where + ": the disk is too slow, so the node avoids leadership.",
             "Free the disk of other work, or replace it.");
-  if (replica.load.machine_stalled && !waits_for_room)
-    out.add(finding_code::machine_stalled, node, id, where + ": the state machine does not answer.",
+  if (replica.load.machine_stalled && !is_disk_full)
+    out.add(finding_code::machine_stalled, node, id, where + ": the state machine does not respond.",
             "Look for slow or blocked code in its handlers, and at its disk.");
   else if (replica.stalled_for >= stall_time && replica.applied < replica.commit)
     out.add(finding_code::replica_stalled, node, id,
             where + " {has|have} applied nothing for 30 s: "
-              + (waits_for_room ? "the disk is full." : "the entries cannot be read, or wait for an export or import."),
+              + (is_disk_full ? "the disk is full." : "the entries cannot be read, or wait for an export or import."),
             "The log of this node names the error.");
   if (replica.quarantined)
     out.add(
       finding_code::replica_quarantined, node, id,
       where + ": the log may lack acknowledged entries, so the replica does not vote"
-        + (replica.quarantine_reason.empty() ? "." : ": " + without_number(replica.quarantine_reason, id)),
+        + (replica.quarantine_reason.empty() ? "." : ": " + strip_partition_id(replica.quarantine_reason, id)),
       std::ranges::all_of(replica.voters, [&](raft_id x) { return view.facts.map.roster.find(x) != nullptr; })
         ? "Start all other voters, and keep them running until it votes again."
         : "Some voters that it knows have left the cluster. If it waits for them, stop this node, delete its log and "
@@ -245,29 +246,29 @@ void find_in_replica(const cluster_view& view, raft_id node, const partition_sta
 
 } // namespace
 
-partition_health find_in_partition(const cluster_view& view, const partition_view& partition, finding_list& out) {
+partition_health diagnose_partition(const cluster_view& view, const partition_view& partition, finding_list& out) {
   auto has_failure = false;
   for (const auto& replica : partition.replicas)
     if (replica.status != nullptr) {
-      find_in_replica(view, replica.node, *replica.status, out);
+      check_replica(view, replica.node, *replica.status, out);
       has_failure = has_failure || !replica.status->failure.empty();
     }
   if (!partition.has_majority) {
-    find_lost_majority(view, partition, out);
+    report_lost_majority(view, partition, out);
     return partition_health::no_majority;
   }
-  if (!partition.leader && partition.replicas.empty() && !view.facts.asked_all)
-    return partition_health::good; // its own nodes watch it
+  if (!partition.leader && partition.replicas.empty() && !view.facts.queried_all)
+    return partition_health::good; // the nodes that host it check it
   if (!partition.leader && partition.is_receiving())
-    return partition_health::changing; // each split begins with an election, and has a finding if it stalls
+    return partition_health::changing; // every split begins with an election; a stalled split has its own finding
   if (!partition.leader) {
-    find_missing_leader(view, partition, out);
+    report_missing_leader(view, partition, out);
     return partition_health::no_leader;
   }
-  find_zone_majority(view, partition, out);
-  find_slow_leader(view, partition, out);
-  auto is_lagging = partition.led != nullptr && find_in_followers(view, partition, out);
-  if (find_stalled_writes(view, partition, out))
+  check_zone_majority(view, partition, out);
+  check_slow_leader(view, partition, out);
+  auto is_lagging = partition.leader_status != nullptr && check_followers(view, partition, out);
+  if (check_stalled_writes(view, partition, out))
     return partition_health::stalled;
   if (has_failure || is_lagging)
     return has_failure ? partition_health::failed : partition_health::lagging;
@@ -275,8 +276,8 @@ partition_health find_in_partition(const cluster_view& view, const partition_vie
       info != nullptr && (info->state != partition_state::active || info->placement.phase != placement_phase::settled))
     return partition_health::changing;
   const auto* leader = partition.find(partition.leader);
-  auto rests = leader != nullptr && (leader->status == nullptr || leader->status->quiesced);
-  return rests ? partition_health::idle : partition_health::good;
+  auto is_quiesced = leader != nullptr && (leader->status == nullptr || leader->status->quiesced);
+  return is_quiesced ? partition_health::idle : partition_health::good;
 }
 
 } // namespace kommander

@@ -1,20 +1,20 @@
-// Decides whether a replica can serve, and whether a node can stop. The probes, the tool, the page and the removal of
-// members all ask this.
+// Decides whether a replica can serve and whether a node can safely stop. Used by the probes, `kommanderctl`, the
+// console and member removal.
 #include "actors/diagnosis/cluster_view.hpp"
 
 namespace kommander {
 
 namespace {
 
-/// The state machine of partition 0 may stop, while its replica continues to store and vote.
-bool only_serves_cluster(const partition_status& replica) noexcept {
+/// Partition 0's state machine may stop while its replica keeps storing entries and voting.
+bool is_log_only(const partition_status& replica) noexcept {
   return !replica.partition && replica.role != raft_role::failed && !replica.failure.empty();
 }
 
-/// Returns why the log of a replica does not count. Empty: it counts, if it has the entries.
-std::string defect_of(const cluster_view& view, const partition_view& partition, const replica_view& replica) {
-  if (partition.led != nullptr) {
-    const auto& peers = partition.led->peers;
+/// Returns why a replica's log does not count towards a quorum. Empty: it counts once it has the entries.
+std::string log_problem(const cluster_view& view, const partition_view& partition, const replica_view& replica) {
+  if (partition.leader_status != nullptr) {
+    const auto& peers = partition.leader_status->peers;
     if (std::ranges::count(peers, replica.node, &peer_status::peer) > 1)
       return "has not replaced its former disk yet";
     auto peer = std::ranges::find(peers, replica.node, &peer_status::peer);
@@ -28,63 +28,63 @@ std::string defect_of(const cluster_view& view, const partition_view& partition,
   return replica.status->votes || view.facts.map.roster.is_read_only(replica.node) ? "" : "does not vote yet";
 }
 
-/// Returns why a voter is no part of a caught-up majority. Empty: it is one.
-std::string shortfall_of(const cluster_view& view, const partition_view& partition, raft_id node) {
-  if (auto why = view.inability_of(partition, node); !why.empty())
-    return why;
+/// Returns why a voter does not count towards a caught-up majority. Empty: it counts.
+std::string quorum_blocker(const cluster_view& view, const partition_view& partition, raft_id node) {
+  if (auto reason = view.unavailable_reason(partition, node); !reason.empty())
+    return reason;
   const auto* replica = partition.find(node);
   if (replica == nullptr)
-    return "does not answer";
+    return "does not respond";
   const auto* status = replica->status;
-  if (status != nullptr && !status->failure.empty() && !only_serves_cluster(*status))
+  if (status != nullptr && !status->failure.empty() && !is_log_only(*status))
     return "has a stopped state machine";
-  if (auto why = defect_of(view, partition, *replica); !why.empty())
-    return why;
+  if (auto reason = log_problem(view, partition, *replica); !reason.empty())
+    return reason;
   if (!partition.leader || replica->leader != partition.leader)
     return "follows no leader";
-  if (status == nullptr || partition.led == nullptr)
-    return view.status_of(partition.leader) != nullptr ? "" : "follows a leader that does not answer";
+  if (status == nullptr || partition.leader_status == nullptr)
+    return view.status_of(partition.leader) != nullptr ? "" : "follows a leader that does not respond";
   if (status->load.disk_stalled)
     return "has a stalled disk";
-  auto mark = view.facts.earlier.find(partition.id);
-  auto target = mark != view.facts.earlier.end() ? mark->second : partition.led->commit;
-  return (only_serves_cluster(*status) ? status->commit : status->applied) < target ? "has not caught up" : "";
+  auto mark = view.facts.previous_commits.find(partition.id);
+  auto target = mark != view.facts.previous_commits.end() ? mark->second : partition.leader_status->commit;
+  return (is_log_only(*status) ? status->commit : status->applied) < target ? "has not caught up" : "";
 }
 
-enum class standing : std::uint8_t { counts, behind, absent };
+enum class voter_health : std::uint8_t { counts, behind, absent };
 
-/// Unlike `shortfall_of`, it needs no second round and does not change with each election: a voter may lack the last seconds.
-standing standing_of(const cluster_view& view, const partition_view& partition, raft_id node) {
-  if (!view.inability_of(partition, node).empty())
-    return standing::absent;
+/// Unlike `quorum_blocker`, tolerates a few seconds of lag, so it needs no second round and is stable across elections.
+voter_health voter_health_of(const cluster_view& view, const partition_view& partition, raft_id node) {
+  if (!view.unavailable_reason(partition, node).empty())
+    return voter_health::absent;
   const auto* replica = partition.find(node);
   if (replica == nullptr)
-    return view.facts.asked_all ? standing::absent : standing::counts;
+    return view.facts.queried_all ? voter_health::absent : voter_health::counts;
   const auto* status = replica->status;
   if (status != nullptr
-      && ((!status->failure.empty() && !only_serves_cluster(*status)) || status->quarantined
-          || status->load.disk_stalled))
-    return standing::absent;
-  auto is_behind = partition.is_behind(node) && (status == nullptr || !only_serves_cluster(*status));
-  return is_behind || !defect_of(view, partition, *replica).empty() ? standing::behind : standing::counts;
+      && ((!status->failure.empty() && !is_log_only(*status)) || status->quarantined || status->load.disk_stalled))
+    return voter_health::absent;
+  auto is_behind = partition.is_behind(node) && (status == nullptr || !is_log_only(*status));
+  return is_behind || !log_problem(view, partition, *replica).empty() ? voter_health::behind : voter_health::counts;
 }
 
-class stop_judge {
+class stop_checker {
 public:
-  stop_judge(const cluster_view& view, const get_diagnosis& question)
+  stop_checker(const cluster_view& view, const get_diagnosis& request)
     : view_{view},
-      departs_{question.departs},
-      gone_{without_disks(question.without)} {}
+      departs_{request.departs},
+      excluded_{without_disks(request.without)} {}
 
-  stop_verdict judge() {
+  stop_verdict evaluate() {
     stop_verdict result;
     for (const auto& partition : view_.partitions) {
-      // A departure is often the remedy for a partition in trouble, so only the groups that it changes count.
-      auto is_affected = !departs_ || std::ranges::any_of(gone_, [&](raft_id node) { return partition.votes(node); });
-      auto keeps = !is_affected || (partition.is_receiving() && !partition.leader)
-                   || (keeps_majority(partition, partition.voters)
-                       && (partition.former_voters.empty() || keeps_majority(partition, partition.former_voters)));
-      if (!keeps)
+      // Removing a member often repairs an unhealthy partition, so only the groups that the removal changes count.
+      auto is_affected =
+        !departs_ || std::ranges::any_of(excluded_, [&](raft_id node) { return partition.votes(node); });
+      auto has_quorum = !is_affected || (partition.is_receiving() && !partition.leader)
+                        || (keeps_majority(partition, partition.voters)
+                            && (partition.former_voters.empty() || keeps_majority(partition, partition.former_voters)));
+      if (!has_quorum)
         result.partitions.push_back(partition.id);
     }
     result.safe = result.partitions.empty() && !view_.partitions.empty();
@@ -96,9 +96,9 @@ public:
   }
 
 private:
-  [[nodiscard]] bool is_gone(raft_id node) const {
+  [[nodiscard]] bool is_excluded(raft_id node) const {
     const auto* member = view_.facts.map.roster.find(node);
-    return std::ranges::count(gone_, node) > 0 || (member != nullptr && member->role == member_role::leaving);
+    return std::ranges::count(excluded_, node) > 0 || (member != nullptr && member->role == member_role::leaving);
   }
 
   /// Returns the number of members that can take over a placed replica.
@@ -107,45 +107,45 @@ private:
       return 0;
     auto is_spare = [&](raft_id node) {
       const auto* status = view_.status_of(node);
-      return status != nullptr && !status->disk_full && !is_gone(node) && !partition.votes(node);
+      return status != nullptr && !status->disk_full && !is_excluded(node) && !partition.votes(node);
     };
     return static_cast<std::size_t>(
       std::ranges::count_if(view_.facts.map.roster.in_role(member_role::voter), is_spare));
   }
 
   bool keeps_majority(const partition_view& partition, const std::vector<raft_id>& voters) {
-    std::vector<raft_id> able;
+    std::vector<raft_id> available;
     std::size_t moved = 0;
     std::size_t size = voters.size();
     auto spare = departs_ ? spare_members(partition) : 0;
     std::map<raft_id, std::string> missing;
     for (auto voter : voters) {
-      if (is_gone(voter) && departs_ && spare > 0) { // its replica moves before it goes
+      if (is_excluded(voter) && departs_ && spare > 0) { // its replica is moved before it leaves
         --spare;
         ++moved;
-      } else if (is_gone(voter)) {
+      } else if (is_excluded(voter)) {
         size -= departs_ ? 1 : 0;
-        if (std::ranges::count(gone_, voter) == 0)
+        if (std::ranges::count(excluded_, voter) == 0)
           missing[voter] = "leaves the cluster";
-      } else if (auto why = shortfall_of(view_, partition, voter); !why.empty()) {
-        missing[voter] = std::move(why);
+      } else if (auto reason = quorum_blocker(view_, partition, voter); !reason.empty()) {
+        missing[voter] = std::move(reason);
       } else {
-        able.push_back(voter);
+        available.push_back(voter);
       }
     }
-    auto keeps = 2 * (reach_of(able, missing) + moved) > size;
-    if (!keeps)
+    auto has_quorum = 2 * (max_reachable(available, missing) + moved) > size;
+    if (!has_quorum)
       missing_.merge(missing);
-    return keeps;
+    return has_quorum;
   }
 
-  /// Returns the largest number of these voters that one of them reaches as their leader. Notes the cuts in `missing`.
-  std::size_t reach_of(const std::vector<raft_id>& voters, std::map<raft_id, std::string>& missing) const {
+  /// Returns the most voters that any one of them could reach as leader. Records broken links in `missing`.
+  std::size_t max_reachable(const std::vector<raft_id>& voters, std::map<raft_id, std::string>& missing) const {
     std::size_t most = 0;
     for (auto leader : voters) {
       std::size_t reached = 0;
       for (auto voter : voters)
-        if (!view_.are_cut(leader, voter))
+        if (!view_.are_disconnected(leader, voter))
           ++reached;
         else if (leader < voter)
           missing[leader] = "has no connection to " + view_.name_of(voter);
@@ -156,18 +156,18 @@ private:
 
   [[nodiscard]] std::string causes() const {
     std::string text;
-    for (const auto& [node, why] : missing_)
-      text += (text.empty() ? "" : ", ") + view_.name_of(node) + " " + why;
+    for (const auto& [node, reason] : missing_)
+      text += (text.empty() ? "" : ", ") + view_.name_of(node) + " " + reason;
     return text.empty() ? "too few voters would remain" : text;
   }
 
   const cluster_view& view_;
   bool departs_;
-  std::vector<raft_id> gone_;
-  std::map<raft_id, std::string> missing_; ///< First cause for each voter that a partition would miss.
+  std::vector<raft_id> excluded_;
+  std::map<raft_id, std::string> missing_; ///< First reason found for each unavailable voter.
 };
 
-/// True if the replica arrives at the node, or leaves it. The node then serves without it.
+/// True if the replica is moving to or from the node, whose readiness then does not depend on it.
 bool is_in_transit(const partition_view& partition, raft_id node) {
   if (partition.info == nullptr || !partition.info->placement.is_placed())
     return false;
@@ -180,7 +180,7 @@ bool is_in_transit(const partition_view& partition, raft_id node) {
 
 } // namespace
 
-std::string obstacle_of(const cluster_view& view, const partition_view& partition, raft_id node) {
+std::string readiness_blocker(const cluster_view& view, const partition_view& partition, raft_id node) {
   const auto* replica = partition.find(node);
   if (is_in_transit(partition, node) || partition.is_receiving())
     return {};
@@ -197,20 +197,20 @@ std::string obstacle_of(const cluster_view& view, const partition_view& partitio
     return "accepts no proposals now: this node transfers its leadership, or has just been elected";
   if (status != nullptr && !status->restored)
     return "delivers the entries before the start of this node";
-  if (auto why = defect_of(view, partition, *replica); !why.empty())
-    return why;
+  if (auto reason = log_problem(view, partition, *replica); !reason.empty())
+    return reason;
   return partition.is_behind(node) ? "lacks " + std::to_string(partition.lag_of(node)) + " entries" : "";
 }
 
 voter_count count_voters(const cluster_view& view, const partition_view& partition) {
   voter_count result;
   for (auto voter : partition.all_voters())
-    if (auto found = standing_of(view, partition, voter); found != standing::counts) {
+    if (auto found = voter_health_of(view, partition, voter); found != voter_health::counts) {
       result.missing.push_back(voter);
-      result.is_degraded = result.is_degraded || found == standing::absent;
+      result.is_degraded = result.is_degraded || found == voter_health::absent;
     }
   auto counts = [&](raft_id node) { return partition.votes(node) && std::ranges::count(result.missing, node) == 0; };
-  for (auto [one, other] : view.cuts) // without a third voter, these two cannot form a majority
+  for (auto [one, other] : view.broken_links) // without a third voter, these two cannot form a majority
     if (counts(one) && counts(other)) {
       result.missing.push_back(other == partition.leader ? one : other);
       result.is_degraded = true;
@@ -226,8 +226,8 @@ voter_count count_voters(const cluster_view& view, const partition_view& partiti
   return result;
 }
 
-stop_verdict judge_stop(const cluster_view& view, const get_diagnosis& question) {
-  return stop_judge{view, question}.judge();
+stop_verdict check_can_stop(const cluster_view& view, const get_diagnosis& request) {
+  return stop_checker{view, request}.evaluate();
 }
 
 } // namespace kommander

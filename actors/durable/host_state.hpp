@@ -1,11 +1,11 @@
-/// Decisions of a host: which actor has its next round, and what follows a step. Without CAF, threads and timers.
+/// Core of a host: schedules each actor's batches and acts on their results. Uses no CAF, threads or timers.
 ///
-/// `take` never blocks. `work` reads the store and runs handlers. No two calls may overlap.
+/// `on_input` never blocks. `work` reads the store and runs handlers. Calls must not overlap.
 #pragma once
 
 #include <bitset>
 
-#include "actors/durable/round.hpp"
+#include "actors/durable/actor_batch.hpp"
 
 namespace kommander::durable {
 
@@ -15,71 +15,72 @@ struct task_arrived {
   bytes payload = {};
 };
 
-/// Result of a proposed step.
-struct step_ended {
+/// Result of proposing a write set.
+struct write_set_done {
   durable_id actor;
-  failure why; ///< May be `success`.
+  failure error; ///< May be `success`.
 };
 
 /// Result of the read barrier for `host_output::readers`.
-struct barrier_ended {
+struct barrier_done {
   std::vector<durable_id> actors;
-  failure why;
+  failure error;
 };
 
-struct pull_ended {
-  pull asked;
-  failure_or<bytes> answer = failure{};
-  hlc_timestamp time = {}; ///< As in `query_result`.
+struct pull_done {
+  pull_request request;
+  failure_or<bytes> response = failure{};
+  hlc_timestamp time = {}; ///< Copied from `query_result::time`.
 };
 
-struct hint_ended {
+struct hint_done {
   hint sent;
-  failure_or<bytes> answer = failure{};
+  failure_or<bytes> response = failure{};
 };
 
-/// An effect has not run, or its result has not reached a host. Its deadline repeats it.
+/// An effect did not run, or its result did not reach a host. It is retried at its deadline.
 struct effect_lost {
   std::string id;
 };
 
-/// Follows `host_output::wants_pause`.
-struct pause_ended {};
+/// Completes `host_output::needs_backoff`.
+struct backoff_elapsed {};
 
 using host_input =
-  std::variant<task_arrived, step_ended, barrier_ended, pull_ended, hint_ended, effect_lost, pause_ended>;
+  std::variant<task_arrived, write_set_done, barrier_done, pull_done, hint_done, effect_lost, backoff_elapsed>;
 
-struct effect_order {
+struct effect_job {
   durable_id actor;
   std::string row;
   effect_row content;
 };
 
-/// Each step, barrier, pull and hint needs its `…_ended`. An effect needs the task `effect_result`, or `effect_lost`.
+/// The caller must report each write set, barrier, pull and hint with its `…_done` input, and each effect with an
+/// `effect_result` task or `effect_lost`.
 struct host_output {
-  std::vector<std::pair<task_id, failure_or<bytes>>> answers;
-  std::vector<std::pair<durable_id, bytes>> steps;
-  std::set<durable_id> removals;   ///< Actors in `steps` with a step that may use the disk reserve.
-  std::vector<durable_id> readers; ///< Actors that wait for a read barrier, which must begin now.
-  std::vector<pull> pulls;
+  std::vector<std::pair<task_id, failure_or<bytes>>> responses;
+  std::vector<std::pair<durable_id, bytes>> write_sets;
+  std::set<durable_id> removals;   ///< Actors whose write set may use the disk reserve.
+  std::vector<durable_id> readers; ///< Actors waiting for a read barrier, which must start now.
+  std::vector<pull_request> pulls;
   std::vector<hint> hints;
-  std::vector<effect_order> effects;
-  bool wants_pause = false;
+  std::vector<effect_job> effects;
+  bool needs_backoff = false;
 };
 
 class host_state {
 public:
-  explicit host_state(surroundings around);
+  explicit host_state(host_context context);
   ~host_state();
 
   host_state(const host_state&) = delete;
   host_state& operator=(const host_state&) = delete;
 
-  void take(host_input input);
+  void on_input(host_input input);
 
   [[nodiscard]] bool has_work() const noexcept;
 
-  /// Does a bounded part of the work.
+  /// Does a bounded amount of work.
   void work();
 
   host_output take_output() {
@@ -87,59 +88,59 @@ public:
   }
 
 private:
-  /// Actor with inputs. It has no state in memory: each round reads the store.
+  /// An actor with queued inputs. Its state is not cached: each batch reads the store.
   struct activation {
     std::deque<actor_input> inputs;
-    std::optional<round_outcome> open; ///< Round that waits for its step or its barrier.
-    bool is_uncertain = false;         ///< True if an attempt of the open step had an unknown outcome.
-    int refusals = 0;                  ///< Number of rounds in a row that were too late.
+    std::optional<batch_outcome> pending; ///< Batch waiting for its commit or read barrier.
+    bool is_uncertain = false;            ///< A proposal of the pending write set had an unknown outcome.
+    int rejections = 0;                   ///< Consecutive batches that were stale and had to run again.
   };
 
-  struct open_pull {
+  struct pending_pull {
     std::vector<task_id> hints = {};
-    bool is_check = false;
+    bool is_receipt_check = false;
   };
 
-  using place = std::map<durable_id, activation>::iterator;
+  using actor_iterator = std::map<durable_id, activation>::iterator;
   using actor_pair = std::pair<durable_id, durable_id>; ///< Sender and receiver.
 
   void on(task_arrived& input);
-  void on(step_ended& input);
-  void on(barrier_ended& input);
-  void on(pull_ended& input);
-  void on(hint_ended& input);
+  void on(write_set_done& input);
+  void on(barrier_done& input);
+  void on(pull_done& input);
+  void on(hint_done& input);
   void on(effect_lost& input);
-  void on(pause_ended& input);
+  void on(backoff_elapsed& input);
 
   void enqueue(const durable_id& actor, actor_input input);
-  void take_hint(task_id task, const hint& told);
-  open_pull& want_pull(const actor_pair& between);
-  void begin_pull(const actor_pair& between);
-  void send_step(place at);
-  void begin_round(place at);
-  void confirm_read(place at);
-  void repeat_round(place at, const failure& why);
-  void end_round(place at, const std::optional<failure>& why);
-  void end_input(const durable_id& actor, actor_input& input, const std::optional<failure>& why);
-  void end_pull(const actor_pair& between, const failure_or<bytes>& answer);
-  void follow_up(const durable_id& actor, follow_ups& later);
-  void count_active(const durable_id& actor, int change);
+  void on_hint(task_id task, const hint& incoming);
+  pending_pull& ensure_pull(const actor_pair& channel);
+  void start_pull(const actor_pair& channel);
+  void propose_write_set(actor_iterator it);
+  void start_batch(actor_iterator it);
+  void confirm_read(actor_iterator it);
+  void retry_batch(actor_iterator it, const failure& error);
+  void finish_batch(actor_iterator it, const std::optional<failure>& error);
+  void finish_input(const durable_id& actor, actor_input& input, const std::optional<failure>& error);
+  void finish_pull(const actor_pair& channel, const failure_or<bytes>& response);
+  void run_post_commit(const durable_id& actor, post_commit_actions& post_commit);
+  void count_active(const durable_id& actor, int delta);
 
-  surroundings around_;
+  host_context context_;
   std::map<durable_id, activation> actors_;
-  std::deque<place> ready_;      ///< Actors with inputs and without an open round.
-  std::vector<place> confirmed_; ///< Actors after their read barrier.
-  std::vector<place> paused_;    ///< Actors with a step to propose again.
-  std::size_t open_bytes_ = 0;   ///< Size of all open steps.
-  /// Each entry of these three lasts until the round of its result has ended.
-  std::map<actor_pair, open_pull> pulls_;
+  std::deque<actor_iterator> ready_;           ///< Actors with inputs and no pending batch.
+  std::vector<actor_iterator> confirmed_;      ///< Actors whose read barrier has passed.
+  std::vector<actor_iterator> awaiting_retry_; ///< Actors whose write set must be proposed again.
+  std::size_t pending_bytes_ = 0;              ///< Total size of pending write sets.
+  /// Entries in these three stay until the batch that handles their result has finished.
+  std::map<actor_pair, pending_pull> pulls_;
   std::set<actor_pair> hints_;
-  std::set<std::string> effects_; ///< Ids.
+  std::set<std::string> effects_; ///< Effect ids.
   std::vector<actor_pair> unsent_pulls_;
-  std::size_t open_checks_ = 0; ///< Number of `pulls_` with `is_check`.
+  std::size_t pending_checks_ = 0; ///< Number of `pulls_` with `is_receipt_check`.
   host_output output_;
-  std::size_t waiting_hints_ = 0;  ///< Number of the tasks in `pulls_`.
-  std::bitset<256> silent_ranges_; ///< Equal parts of all key hashes. True if the last hint to this part has failed.
+  std::size_t incoming_hints_ = 0;      ///< Hint tasks waiting in `pulls_`.
+  std::bitset<256> unreachable_ranges_; ///< One bit per equal hash range: set if its last hint failed.
 };
 
 } // namespace kommander::durable

@@ -1,7 +1,7 @@
 /// What a credential may do with durable actors. Both ports use these checks; net/services.md has the rules.
 #pragma once
 
-#include "actors/durable/questions.hpp"
+#include "actors/durable/admin/queries.hpp"
 
 namespace kommander::durable {
 
@@ -12,10 +12,10 @@ std::optional<failure> check_actor_access(const caller& sender, const durable_id
 std::optional<failure> check_message_access(const caller& sender, const detail::http_offer& offer,
                                             const std::string& name, bool has_key);
 
-/// Narrows a listing to the actors of `sender`. Returns `unauthorized` if none remains.
-std::optional<failure> narrow_listing(const caller& sender, read_listed& listing);
+/// Narrows a listing to the actors that `sender` may use. Returns `unauthorized` if none remain.
+std::optional<failure> narrow_listing(const caller& sender, list_query& listing);
 
-/// Returns the value for `raft_parts::confine`. It accepts offered messages and the requests of an inspector.
+/// Returns the value for `raft_parts::confine`. It admits offered messages and inspector requests.
 key_confinement confinement(std::vector<detail::http_offer> offers);
 
 } // namespace kommander::durable

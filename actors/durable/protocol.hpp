@@ -1,5 +1,5 @@
-/// Messages between gateways, hosts and the store. All travel as bytes of `encode`: in a `worker_request` to `host_name`,
-/// in a `query`, or in an entry. README.md explains the protocol.
+/// Messages between clients, hosts and the store. All are serialized with `encode` and travel in a `worker_request` to
+/// `host_name`, a `query` or a log entry. README.md explains the protocol.
 #pragma once
 
 #include <chrono>
@@ -15,183 +15,183 @@ namespace kommander::durable {
 
 using detail::packed;
 
-/// Time of the log since 1970, or a distance in it.
+/// Log time since 1970, or a duration.
 using millis = std::chrono::milliseconds;
 
 /// Name of the worker, of the store's rules, and of the state machine.
 inline constexpr const char* host_name = "durable";
 
-/// Returns the key hash of all rows of an actor. It covers the type and the whole name.
+/// Returns the key hash shared by all of an actor's rows. It covers the type and the full name.
 std::uint32_t hash_of(const durable_id& actor);
 
-/// Returns the error for a name that is empty, too long, or has a zero byte. `what`: for example "the name of an actor".
+/// Returns an error if a name is empty, too long or has a zero byte. `what` is, for example, "the name of an actor".
 std::optional<failure> check_name(std::string_view what, std::string_view name);
 
-/// Returns the error for a size above `most`. `what`: for example "the message deposit".
-std::optional<failure> check_size(std::string_view what, std::size_t size, std::size_t most);
+/// Returns an error if `size` exceeds `limit`. `what` is, for example, "the message deposit".
+std::optional<failure> check_size(std::string_view what, std::size_t size, std::size_t limit);
 
 /// Returns `type "name"`, for errors.
-std::string text_of(const durable_id& actor);
+std::string describe_actor(const durable_id& actor);
 
-// -- requests from outside --------------------------------------------------------------------------------------------
+// -- client requests --------------------------------------------------------------------------------------------------
 
-struct request {
+struct actor_request {
   packed message;
   std::optional<std::string> key = {}; ///< Idempotency key.
 };
-KOMMANDER_FIELDS(request, message, key)
+KOMMANDER_FIELDS(actor_request, message, key)
 
-/// Limits of a batch. A single request may have more bytes.
+/// Limits for a request batch. A single request may exceed the byte limit.
 inline constexpr std::size_t batch_requests_max = 1024, batch_bytes_max = std::size_t{512} << 10;
 
-/// Maximum distance of a deadline from the host's clock. It covers the longest timeout, and clocks that differ.
+/// How far a deadline may be ahead of the host's clock: the longest timeout plus clock skew.
 inline constexpr millis deadline_lead_max = std::chrono::hours{3};
 
-/// Requests of one gateway to one actor. A gateway has one open batch for each actor, and repeats it unchanged.
-struct batch {
+/// Requests from one client to one actor. A client has one outstanding batch per actor, and retries it unchanged.
+struct request_batch {
   durable_id actor;
-  std::uint64_t gateway = 0; ///< Random id.
-  std::uint64_t number = 0;  ///< Above that of each earlier batch of this gateway.
-  millis deadline = {};      ///< No later entry carries the batch.
-  /// Latest deadline of this gateway's batches with an unknown outcome. 0: none. Until the log has a later entry, each batch writes
-  /// a receipt, also a read. So these batches take effect before this one, or never.
+  std::uint64_t client_id = 0; ///< Random.
+  std::uint64_t number = 0;    ///< Increases with each batch from this client.
+  millis deadline = {};        ///< The batch cannot take effect in a later entry.
+  /// Latest deadline of this client's batches with an unknown outcome, or 0. Until the log passes it, every batch
+  /// writes a receipt, even a read-only one. Those earlier batches thus take effect before this one, or never.
   millis unknown_until = {};
-  std::vector<request> requests = {};
+  std::vector<actor_request> requests = {};
 };
-KOMMANDER_FIELDS(batch, actor, gateway, number, deadline, unknown_until, requests)
+KOMMANDER_FIELDS(request_batch, actor, client_id, number, deadline, unknown_until, requests)
 
-struct answer {
-  /// `refused`: the handler has thrown. `invalid_argument`, `payload_too_large`, `unknown_fields`, `proposal_queue_full`: not applied.
+struct actor_response {
+  /// `rejected` if the handler threw. With `invalid_argument`, `payload_too_large`, `unknown_fields` or
+  /// `proposal_queue_full`, the request was not applied.
   status code = status::success;
-  bytes payload = {}; ///< Encoded answer, or the text of the error.
+  bytes payload = {}; ///< The encoded response or the error message.
 };
-KOMMANDER_FIELDS(answer, code, payload)
+KOMMANDER_FIELDS(actor_response, code, payload)
 
-enum class verdict : std::uint8_t {
-  handled, ///< `answers` are final. They may cover only the first requests: the others were not handled, and need a new batch.
-  mistimed, ///< The deadline has passed, or is too far ahead. This attempt has no effect.
-  failed,   ///< This attempt has no effect, and another one may succeed. `why` has the cause, for example `disk_full`.
+enum class request_batch_status : std::uint8_t {
+  handled,      ///< `responses` are final. Any requests beyond them were not handled, and need a new batch.
+  bad_deadline, ///< The deadline has passed or is too far ahead. This attempt had no effect.
+  failed,       ///< This attempt had no effect, but a retry may succeed. `error` has the cause, such as `disk_full`.
 };
 
-/// Answer to a `batch`. After an attempt with an unknown outcome, only `handled` tells what the batch has done.
-struct batch_result {
-  verdict what = verdict::failed;
-  millis now = {}; ///< Clock of the host.
-  std::vector<answer> answers = {};
-  answer why = {};
+/// Once an attempt has had an unknown outcome, only `handled` reveals what the batch did.
+struct request_batch_result {
+  request_batch_status code = request_batch_status::failed;
+  millis now = {}; ///< The host's clock.
+  std::vector<actor_response> responses = {};
+  actor_response error = {};
 };
-KOMMANDER_FIELDS(batch_result, what, now, answers, why)
+KOMMANDER_FIELDS(request_batch_result, code, now, responses, error)
 
 // -- messages between actors ------------------------------------------------------------------------------------------
 
-/// Place of a message in its sender's outbox.
-struct message_mark {
-  std::uint64_t number = 0; ///< Orders the messages of a sender. It begins again when the sender has no rows.
+/// Identifies a message in its sender's outbox.
+struct message_position {
+  std::uint64_t number = 0; ///< Orders a sender's messages. Restarts once the sender has no rows.
   std::uint64_t id = 0;     ///< Random.
 
-  friend bool operator==(const message_mark&, const message_mark&) = default;
+  friend bool operator==(const message_position&, const message_position&) = default;
 };
-KOMMANDER_FIELDS(message_mark, number, id)
+KOMMANDER_FIELDS(message_position, number, id)
 
-struct letter {
-  message_mark mark;
+struct envelope {
+  message_position position;
   packed message;
-  std::optional<std::string> rejection = {}; ///< Set: the message returns to its first sender, with this reason.
+  std::optional<std::string> rejection = {}; ///< If set, the message is bouncing back to its sender for this reason.
 };
-KOMMANDER_FIELDS(letter, mark, message, rejection)
+KOMMANDER_FIELDS(envelope, position, message, rejection)
 
-/// Tells the receiver's host that the sender has messages. It may be lost, late or repeated.
+/// Tells the receiver's host that the sender has messages. May be lost, delayed or duplicated.
 struct hint {
   durable_id sender;
   durable_id receiver;
 };
 KOMMANDER_FIELDS(hint, sender, receiver)
 
-/// Answer to a `hint`.
+/// Response to a `hint`.
 struct acknowledgement {
-  std::optional<message_mark> handled = {}; ///< The receiver has handled this message, and all before it.
-  hlc_timestamp time = {};                  ///< Later than the entry that has done so.
-  std::string trouble = {};                 ///< Reason why the next message waits. Empty: none.
+  std::optional<message_position> handled = {}; ///< The receiver has handled all messages up to this one.
+  hlc_timestamp time = {};                      ///< Later than the entry that handled it.
+  std::string last_error = {};                  ///< Why the next message is blocked, if it is.
 };
-KOMMANDER_FIELDS(acknowledgement, handled, time, trouble)
+KOMMANDER_FIELDS(acknowledgement, handled, time, last_error)
 
-/// Linearizable query of a receiver, with the sender's key.
-struct pull {
+/// A receiver's linearizable query for its messages, routed by the sender's key.
+struct pull_request {
   durable_id sender;
   durable_id receiver;
-  std::optional<message_mark> handled = {}; ///< Receipt of the receiver when the query began.
+  std::optional<message_position> handled = {}; ///< The receiver's receipt when the query started.
 };
-KOMMANDER_FIELDS(pull, sender, receiver, handled)
+KOMMANDER_FIELDS(pull_request, sender, receiver, handled)
 
-struct pulled {
-  bool has_handled = false;         ///< True if the outbox still has the message `pull::handled`.
-  std::vector<letter> letters = {}; ///< The oldest messages after that one.
+struct pull_response {
+  bool has_handled = false;             ///< True if `pull_request::handled` is still in the outbox.
+  std::vector<envelope> envelopes = {}; ///< The oldest messages after that one.
 };
-KOMMANDER_FIELDS(pulled, has_handled, letters)
+KOMMANDER_FIELDS(pull_response, has_handled, envelopes)
 
-// -- other tasks of a host --------------------------------------------------------------------------------------------
+// -- other host tasks -------------------------------------------------------------------------------------------------
 
-/// Names of one actor's rows that may be due. The answer is empty.
+/// Names of one actor's rows that may be due. The response is empty.
 struct due_rows {
   std::vector<std::string> rows;
 };
 KOMMANDER_FIELDS(due_rows, rows)
 
-/// Order of an operator for a listed row: a dead letter, a failing effect, or a timer or link that waits. The answer is an
-/// `answer`; `not_found`: there is no such row. To discard a link removes its oldest message.
-struct mend {
+/// An operator's request to retry or discard a dead letter, a failing effect, or a blocked timer or channel. Discarding
+/// a channel drops its oldest message. The response is an `actor_response`, with `not_found` if there is no such row.
+struct resolve_request {
   std::string row;
-  bool discards = false;  ///< False: retry now.
-  std::uint64_t mark = 0; ///< See `mark_of`. So a late or repeated order never hits a later message with the same row.
+  bool discard = false;          ///< False: retry now.
+  std::uint64_t fingerprint = 0; ///< Keeps a late or duplicate request from hitting a newer message in the same row.
 };
-KOMMANDER_FIELDS(mend, row, discards, mark)
+KOMMANDER_FIELDS(resolve_request, row, discard, fingerprint)
 
-/// Result of an effect's handler. It goes by key, because the actor may have another host by now. The answer is empty.
+/// Result of an effect handler. Routed by key, since the actor may have another host by now. The response is empty.
 struct effect_result {
   std::string row;
   std::string id;
-  std::optional<std::string> trouble = {}; ///< Unset: the handler has confirmed the effect.
+  std::optional<std::string> last_error = {}; ///< Unset on success.
 };
-KOMMANDER_FIELDS(effect_result, row, id, trouble)
+KOMMANDER_FIELDS(effect_result, row, id, last_error)
 
-/// Payload of a `worker_request`. Its key is that of the actor.
-using host_task = std::variant<batch, hint, due_rows, mend, effect_result>;
+/// Payload of a `worker_request`, which is routed by the actor's key.
+using host_task = std::variant<request_batch, hint, due_rows, resolve_request, effect_result>;
 
-/// Payload of a `query`. `bytes`: a question of inspection.hpp.
-using store_question = std::variant<pull, bytes>;
+/// Payload of a `query`. The `bytes` alternative is an encoded `inspection_query`.
+using store_query = std::variant<pull_request, bytes>;
 
 /// Payload of a host's query to its own replica. The response is a `partition_time`.
 inline constexpr std::string_view time_query = "time";
 
 struct partition_time {
   time_span steady = {};     ///< Reading of the partition's stopwatch.
-  std::uint32_t version = 1; ///< Version of the rules.
+  std::uint32_t version = 1; ///< Rules version.
 };
 KOMMANDER_FIELDS(partition_time, steady, version)
 
-// -- steps ------------------------------------------------------------------------------------------------------------
+// -- write sets -------------------------------------------------------------------------------------------------------
 
-/// Entry types of steps, which replicas treat alike. A removal frees space, so it may use the disk reserve. The host derives the type
-/// from the stored rows, and only hosts and administrators can propose.
-inline constexpr const char *step_type = "step", *removal_type = "removal";
+/// Entry types of write sets, which replicas apply alike. A removal frees space, so it may use the disk reserve. The
+/// host derives the type from the stored rows, and only hosts and administrators can propose.
+inline constexpr const char *write_set_type = "step", *removal_type = "removal";
 
 struct row_change {
   std::string name;
   std::optional<bytes> value = {}; ///< Unset: the row is removed.
   bool listed = false;
-  std::optional<millis> deadline = {}; ///< In the time of the log.
+  std::optional<millis> deadline = {}; ///< In log time.
 };
 KOMMANDER_FIELDS(row_change, name, value, listed, deadline)
 
-/// Payload of an entry: the outcome of some handlers of one actor. Replicas run no code of the application.
-struct step {
+/// Payload of a log entry: the row changes from one batch of an actor's handlers. Replicas run no application code.
+struct write_set {
   std::string record;       ///< Name of the actor's record.
-  std::uint64_t before = 0; ///< Version that the record must have. 0: there is no record.
-  std::uint64_t after =
-    0;                  ///< Version in the record among the `changes`. If the record has it, the step is a repetition.
-  millis deadline = {}; ///< A later entry is refused.
+  std::uint64_t before = 0; ///< Expected record version, or 0 if there must be no record.
+  std::uint64_t after = 0;  ///< New record version. If the record already has it, this write set is a duplicate.
+  millis deadline = {};     ///< An entry with a later time is rejected.
   std::vector<row_change> changes = {};
 };
-KOMMANDER_FIELDS(step, record, before, after, deadline, changes)
+KOMMANDER_FIELDS(write_set, record, before, after, deadline, changes)
 
 } // namespace kommander::durable

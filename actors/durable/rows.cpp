@@ -5,7 +5,7 @@
 namespace kommander::durable {
 
 std::uint32_t hash_of(const durable_id& actor) {
-  return routing_value(id_bytes(actor));
+  return routing_value(encode_id(actor));
 }
 
 std::optional<failure> check_name(std::string_view what, std::string_view name) {
@@ -17,23 +17,23 @@ std::optional<failure> check_name(std::string_view what, std::string_view name) 
   return std::nullopt;
 }
 
-std::optional<failure> check_size(std::string_view what, std::size_t size, std::size_t most) {
-  if (size <= most)
+std::optional<failure> check_size(std::string_view what, std::size_t size, std::size_t limit) {
+  if (size <= limit)
     return std::nullopt;
   return failure{status::payload_too_large, std::string{what} + " has " + std::to_string(size)
-                                              + " bytes, but the maximum is " + std::to_string(most)
+                                              + " bytes, but the maximum is " + std::to_string(limit)
                                               + "; divide the data, for example into the rows of a table"};
 }
 
-std::string text_of(const durable_id& actor) {
+std::string describe_actor(const durable_id& actor) {
   return actor.type + " \"" + actor.name + "\"";
 }
 
-std::string id_bytes(const durable_id& actor) {
+std::string encode_id(const durable_id& actor) {
   return actor.type + '\0' + actor.name + '\0';
 }
 
-std::optional<durable_id> take_id(std::string_view& text) {
+std::optional<durable_id> consume_id(std::string_view& text) {
   auto first = text.find('\0');
   auto second = first == std::string_view::npos ? first : text.find('\0', first + 1);
   if (second == std::string_view::npos)
@@ -43,14 +43,14 @@ std::optional<durable_id> take_id(std::string_view& text) {
   return actor;
 }
 
-std::string number_bytes(std::uint64_t number) {
+std::string encode_number(std::uint64_t number) {
   std::string out;
   detail::put_ordered_number(out, number);
   return out;
 }
 
-std::string name_of(row_kind kind, const durable_id& actor, std::string_view rest) {
-  return (static_cast<char>(kind) + id_bytes(actor)).append(rest);
+std::string name_of(row_kind kind, const durable_id& actor, std::string_view suffix) {
+  return (static_cast<char>(kind) + encode_id(actor)).append(suffix);
 }
 
 std::optional<row_name> parse_name(std::string_view name) {
@@ -58,7 +58,7 @@ std::optional<row_name> parse_name(std::string_view name) {
     return std::nullopt;
   auto kind = static_cast<row_kind>(name.front());
   name.remove_prefix(1);
-  auto actor = take_id(name);
+  auto actor = consume_id(name);
   return actor ? std::optional{row_name{kind, std::move(*actor), std::string{name}}} : std::nullopt;
 }
 
@@ -73,7 +73,7 @@ std::string group_of(std::string_view name, bool listed) {
       [[fallthrough]];
     case row_kind::dead_letter:
     case row_kind::effect:
-    case row_kind::link:
+    case row_kind::channel:
     case row_kind::timer:
     case row_kind::outbox: return std::string{name.front(), listed ? '!' : '.'}.append(name.substr(1, end - 1));
     default: return {};

@@ -9,53 +9,53 @@ const detail::durable_type* application::find(std::string_view type) const noexc
   return found == types.end() ? nullptr : &*found;
 }
 
-activity::view activity::read() const {
+host_metrics::snapshot host_metrics::read() const {
   std::scoped_lock lock{mutex_};
-  view seen{types_, {}, {}, unknown_, hidden_};
+  snapshot result{types_, {}, {}, unknown_requests_, masked_failures_};
   for (const auto& each : hosts_)
-    seen.hosted.push_back(each.first);
+    result.hosted.push_back(each.first);
   for (const auto& each : running_)
-    seen.running.push_back(each.second);
-  return seen;
+    result.running.push_back(each.second);
+  return result;
 }
 
-void activity::add_host(partition_id partition, int change) {
+void host_metrics::add_host(partition_id partition, int delta) {
   std::scoped_lock lock{mutex_};
-  if ((hosts_[partition] += change) == 0) {
+  if ((hosts_[partition] += delta) == 0) {
     hosts_.erase(partition);
-    unknown_.erase(partition);
+    unknown_requests_.erase(partition);
   }
 }
 
-void activity::note_unknown(partition_id partition, std::string reason) {
+void host_metrics::record_unknown_request(partition_id partition, std::string reason) {
   std::scoped_lock lock{mutex_};
   if (hosts_.contains(partition))
-    unknown_[partition] = {std::move(reason), std::chrono::steady_clock::now()};
+    unknown_requests_[partition] = {std::move(reason), std::chrono::steady_clock::now()};
 }
 
-void activity::note_hidden(const std::string& type, std::string reason) {
+void host_metrics::record_masked_failure(const std::string& type, std::string reason) {
   std::scoped_lock lock{mutex_};
-  hidden_[type] = {std::move(reason), std::chrono::steady_clock::now()};
+  masked_failures_[type] = {std::move(reason), std::chrono::steady_clock::now()};
 }
 
-void activity::add_active(const std::string& type, std::int64_t change) {
+void host_metrics::add_active(const std::string& type, std::int64_t delta) {
   std::scoped_lock lock{mutex_};
-  types_[type].active += change;
+  types_[type].active += delta;
 }
 
-void activity::begin_handler(const void* host, running_handler what) {
+void host_metrics::begin_handler(const void* host, running_handler handler) {
   std::scoped_lock lock{mutex_};
-  running_.insert_or_assign(host, std::move(what));
+  running_.insert_or_assign(host, std::move(handler));
 }
 
-void activity::end_handler(const void* host, bool has_failed) {
+void host_metrics::end_handler(const void* host, bool has_failed) {
   auto now = std::chrono::steady_clock::now();
   std::scoped_lock lock{mutex_};
-  auto ended = running_.extract(host);
-  auto& sums = types_[ended.mapped().actor.type];
-  ++sums.messages;
-  sums.failures += has_failed ? 1 : 0;
-  sums.handler_time += now - ended.mapped().since;
+  auto handler = running_.extract(host);
+  auto& totals = types_[handler.mapped().actor.type];
+  ++totals.messages;
+  totals.failures += has_failed ? 1 : 0;
+  totals.handler_time += now - handler.mapped().since;
 }
 
 } // namespace kommander::durable

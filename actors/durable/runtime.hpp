@@ -15,26 +15,25 @@
 
 namespace kommander::durable {
 
-/// Code of the application. It never changes.
+/// The application's actor types and effect handlers. Immutable.
 struct application {
   std::vector<detail::durable_type> types;
   decltype(durable_options::effects) effects = {};
   millis key_retention = std::chrono::hours{24};
   decltype(durable_options::effect_views) effect_views = {};
 
-  /// Null: this release does not know the type.
+  /// Returns null if this release does not know the type.
   [[nodiscard]] const detail::durable_type* find(std::string_view type) const noexcept;
 };
 
-/// Work of the hosts of one node for one type, since the start.
-struct type_activity {
-  std::int64_t active = 0;    ///< Actors with messages in memory, or with an open step.
-  std::uint64_t messages = 0; ///< Runs of handlers.
-  std::uint64_t failures = 0; ///< Runs that have thrown, without refusals.
+/// One node's metrics for one actor type, since startup.
+struct type_metrics {
+  std::int64_t active = 0;    ///< Actors with messages in memory or a pending write set.
+  std::uint64_t messages = 0; ///< Handler runs.
+  std::uint64_t failures = 0; ///< Handler runs that threw, excluding rejections.
   std::chrono::nanoseconds handler_time{0};
 };
 
-/// Handler that runs now.
 struct running_handler {
   partition_id partition;
   durable_id actor;
@@ -42,58 +41,59 @@ struct running_handler {
   std::chrono::steady_clock::time_point since;
 };
 
-/// Failure that leaves no row, so a finding shows it for a while.
-struct passing_failure {
+/// A failure that leaves no row behind, so a finding reports it for a while.
+struct recent_failure {
   std::string reason;
   std::chrono::steady_clock::time_point at;
 };
 
-/// Text of the last failure, by the kind of its row and the type of its actor.
-using trouble_notes = std::map<std::pair<row_kind, std::string>, std::string>;
+/// Last error message by row kind and actor type.
+using last_error_map = std::map<std::pair<row_kind, std::string>, std::string>;
 
-/// Counters of the hosts of one node. For any thread.
-class activity {
+/// Metrics shared by a node's hosts. Thread-safe.
+class host_metrics {
 public:
-  struct view {
-    std::map<std::string, type_activity> types; ///< Only types that this release knows.
-    std::vector<partition_id> hosted;           ///< Partitions with a host on this node, ascending.
+  struct snapshot {
+    std::map<std::string, type_metrics> types; ///< Only types that this release knows.
+    std::vector<partition_id> hosted;          ///< Partitions with a host on this node, ascending.
     std::vector<running_handler> running;
-    std::map<partition_id, passing_failure> unknown = {}; ///< Last unknown request of each present host.
-    std::map<std::string, passing_failure> hidden = {};   ///< By the type of the receiver; see `note_hidden`.
+    std::map<partition_id, recent_failure> unknown_requests = {}; ///< The last one for each current host.
+    std::map<std::string, recent_failure> masked_failures = {};   ///< By receiver type; see `record_masked_failure`.
   };
 
-  [[nodiscard]] view read() const;
+  [[nodiscard]] snapshot read() const;
 
-  void add_host(partition_id partition, int change);
-  void add_active(const std::string& type, std::int64_t change);
-  /// `host` stands for the caller, which has one running handler at a time.
-  void begin_handler(const void* host, running_handler what);
+  void add_host(partition_id partition, int delta);
+  void add_active(const std::string& type, std::int64_t delta);
+  /// `host` identifies the caller, which runs one handler at a time.
+  void begin_handler(const void* host, running_handler handler);
   void end_handler(const void* host, bool has_failed);
 
-  void note_unknown(partition_id partition, std::string reason);
+  void record_unknown_request(partition_id partition, std::string reason);
 
-  /// Notes a handler that has failed without a refusal. The sender's handler for `rejected` would hide this mistake.
-  void note_hidden(const std::string& type, std::string reason);
+  /// Records an unexpected exception in a handler, which the sender's `rejected` handler would otherwise mask.
+  void record_masked_failure(const std::string& type, std::string reason);
 
-  /// Notes the failures that a step writes. The findings cite them.
-  void note_troubles(const step& proposed);
-  [[nodiscard]] trouble_notes troubles() const;
+  /// Records the errors in a write set, for findings to quote.
+  void record_errors(const write_set& proposed);
+  [[nodiscard]] last_error_map last_errors() const;
 
 private:
   mutable std::mutex mutex_;
-  std::map<std::string, type_activity> types_;
+  std::map<std::string, type_metrics> types_;
   std::map<partition_id, int> hosts_;
   std::map<const void*, running_handler> running_;
-  std::map<partition_id, passing_failure> unknown_;
-  std::map<std::string, passing_failure> hidden_;
-  trouble_notes troubles_;
+  std::map<partition_id, recent_failure> unknown_requests_;
+  std::map<std::string, recent_failure> masked_failures_;
+  last_error_map last_errors_;
 };
 
-/// Returns the rules of the store. Questions of operators go to `answer_inspection`, with `code`.
-store_rules make_rules(std::shared_ptr<const application> code);
+/// Returns the store rules. Operator queries are passed to `serve_inspection` along with `app`.
+store_rules make_rules(std::shared_ptr<const application> app);
 
-/// Starts the hosts of a node, and its service of deadlines. They keep `store` until the end of the node. `setup`: only its threads and its seed.
-failure_or<done> start_hosts(const raft_actor& node, const row_store& store, std::shared_ptr<const application> code,
-                             std::shared_ptr<activity> counters, const detail::durable_setup& setup);
+/// Starts a node's hosts and its deadline worker, which hold `store` until the node stops. Uses only the thread and
+/// seed settings from `setup`.
+failure_or<done> start_hosts(const raft_actor& node, const row_store& store, std::shared_ptr<const application> app,
+                             std::shared_ptr<host_metrics> counters, const detail::durable_setup& setup);
 
 } // namespace kommander::durable

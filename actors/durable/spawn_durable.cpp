@@ -1,12 +1,12 @@
-// Puts a node with durable actors together: the store, the raft actor, the hosts and the gateway.
+// Assembles a node with durable actors: the store, the raft actor, the hosts and the client.
 #include <atomic>
 #include <filesystem>
 #include <mutex>
 #include <set>
 
-#include "actors/durable/gateway_actor.hpp"
-#include "actors/durable/http.hpp"
-#include "actors/durable/inspection.hpp"
+#include "actors/durable/admin/http_routes.hpp"
+#include "actors/durable/admin/inspection.hpp"
+#include "actors/durable/client/batcher_actor.hpp"
 #include "actors/durable/permissions.hpp"
 #include "actors/durable/runtime.hpp"
 
@@ -16,19 +16,19 @@ namespace durable {
 
 namespace {
 
-/// A step has the largest state and the largest outcome of a handler, with their receipts.
-constexpr std::size_t step_payload_bytes = std::size_t{4} << 20;
+/// A write set must fit the largest state and the largest handler output, plus their receipts.
+constexpr std::size_t write_set_payload_bytes = std::size_t{4} << 20;
 
-constexpr std::uint64_t usual_split_bytes = std::uint64_t{256} << 20;
+constexpr std::uint64_t default_split_bytes = std::uint64_t{256} << 20;
 
-failure_or<done> check_time(const std::string& name, millis value, millis least, millis most) {
-  if (value >= least && value <= most)
+failure_or<done> check_duration(const std::string& name, millis value, millis minimum, millis maximum) {
+  if (value >= minimum && value <= maximum)
     return done{};
   return invalid_argument(name + " is " + std::to_string(value.count()) + " ms, but must be from "
-                          + std::to_string(least.count()) + " to " + std::to_string(most.count()) + " ms");
+                          + std::to_string(minimum.count()) + " to " + std::to_string(maximum.count()) + " ms");
 }
 
-failure_or<done> check_lasting_name(const std::string& name) {
+failure_or<done> check_type_name(const std::string& name) {
   if (name.size() <= durable_type_name_bytes_max)
     return done{};
   return invalid_argument("the type " + name + " has a name of " + std::to_string(name.size())
@@ -39,15 +39,15 @@ failure_or<done> check_lasting_name(const std::string& name) {
 failure_or<done> check_types(const std::vector<detail::durable_type>& types) {
   std::set<std::string> names;
   for (const auto& type : types) {
-    if (auto good = check_lasting_name(type.name); !good)
-      return good;
+    if (auto valid = check_type_name(type.name); !valid)
+      return valid;
     if (!names.insert(type.name).second)
-      return invalid_argument("two types of actors have the name " + type.name
+      return invalid_argument("two actor types have the name " + type.name
                               + " in their KOMMANDER_FIELDS: list each type once, or rename one of them");
     std::set<std::pair<std::string, bool>> messages;
     for (const auto& handler : type.handlers) {
-      if (auto good = check_lasting_name(handler.message); !good)
-        return good;
+      if (auto valid = check_type_name(handler.message); !valid)
+        return valid;
       if (!messages.emplace(handler.message, handler.is_rejection).second)
         return invalid_argument("the actor " + type.name + " has handlers for two "
                                 + (handler.is_rejection ? "rejected messages" : "messages") + " with the name "
@@ -59,22 +59,23 @@ failure_or<done> check_types(const std::vector<detail::durable_type>& types) {
 
 failure_or<done> check_options(const durable_options& options) {
   for (const auto& [name, handler] : options.effects)
-    if (auto good = check_lasting_name(name); !good)
-      return good;
-  if (auto good = check_time("durable_options::timeout", options.timeout, request_timeout_min, request_timeout_max);
-      !good)
-    return good;
-  return check_time("durable_options::key_retention", options.key_retention, std::chrono::seconds{1},
-                    std::chrono::years{10});
+    if (auto valid = check_type_name(name); !valid)
+      return valid;
+  if (auto valid =
+        check_duration("durable_options::timeout", options.timeout, request_timeout_min, request_timeout_max);
+      !valid)
+    return valid;
+  return check_duration("durable_options::key_retention", options.key_retention, std::chrono::seconds{1},
+                        std::chrono::years{10});
 }
 
-/// Node and gateway for the routes, which exist before both. It keeps neither alive.
+/// Late-bound target for the routes, which exist before the node and the batcher. Does not keep the node alive.
 class route_target {
 public:
-  void set(const raft_actor& node, const detail::gateway_ptr& gateway) {
+  void set(const raft_actor& node, const detail::batcher_ptr& batcher) {
     std::lock_guard guard{mutex_};
     node_ = caf::actor_cast<caf::weak_actor_ptr>(node);
-    gateway_ = gateway;
+    batcher_ = batcher;
   }
 
   std::optional<http_target> get() const {
@@ -82,27 +83,27 @@ public:
     auto node = caf::actor_cast<caf::strong_actor_ptr>(node_);
     if (!node)
       return std::nullopt;
-    return http_target{caf::actor_cast<raft_actor>(std::move(node)), gateway_};
+    return http_target{caf::actor_cast<raft_actor>(std::move(node)), batcher_};
   }
 
 private:
   mutable std::mutex mutex_;
   caf::weak_actor_ptr node_;
-  detail::gateway_ptr gateway_; ///< Strong: the routes also serve an application that has kept only the raft actor.
+  detail::batcher_ptr batcher_; ///< Strong, so that routes work even if the application keeps only the raft actor.
 };
 
-/// Shows its gateway.
-struct own_client : durable_client {
+/// Exposes the protected batcher.
+struct client_accessor : durable_client {
+  using durable_client::batcher_;
   using durable_client::durable_client;
-  using durable_client::gateway_;
 };
 
-class opened_parts final : public detail::durable_parts {
+class durable_parts_impl final : public detail::durable_parts {
 public:
-  opened_parts(row_store store, std::shared_ptr<const application> code, std::shared_ptr<route_target> target,
-               durable_options options, detail::durable_setup setup)
+  durable_parts_impl(row_store store, std::shared_ptr<const application> app, std::shared_ptr<route_target> target,
+                     durable_options options, detail::durable_setup setup)
     : store_{std::move(store)},
-      code_{std::move(code)},
+      app_{std::move(app)},
       target_{std::move(target)},
       options_{std::move(options)},
       setup_{std::move(setup)} {}
@@ -114,27 +115,27 @@ public:
   void complete(raft_parts& parts) const override {
     parts.http_routes.insert(parts.http_routes.end(), options_.http_routes.begin(), options_.http_routes.end());
     parts.listeners.insert(parts.listeners.end(), options_.listeners.begin(), options_.listeners.end());
-    parts.report = make_report(code_, counters_, store_, options_.report);
+    parts.report = make_report(app_, counters_, store_, options_.report);
     parts.confine = confinement(options_.offers);
-    parts.audit_worker = [own = std::move(parts.audit_worker)](const worker_request& request) {
-      return request.name != host_name && own ? own(request) : audit_text_of_task(request);
+    parts.audit_worker = [user_audit = std::move(parts.audit_worker)](const worker_request& request) {
+      return request.name != host_name && user_audit ? user_audit(request) : audit_message(request);
     };
   }
 
   failure_or<durable_node> serve(const raft_actor& node) override {
-    if (auto started = start_hosts(node, store_, code_, counters_, setup_); !started)
+    if (auto started = start_hosts(node, store_, app_, counters_, setup_); !started)
       return started.error();
-    own_client client{node, options_.timeout, setup_.seed};
-    target_->set(node, client.gateway_);
+    client_accessor client{node, options_.timeout, setup_.seed};
+    target_->set(node, client.batcher_);
     return durable_node{node, std::move(client)};
   }
 
 private:
   row_store store_;
-  std::shared_ptr<const application> code_;
-  std::shared_ptr<activity> counters_ = std::make_shared<activity>();
+  std::shared_ptr<const application> app_;
+  std::shared_ptr<host_metrics> counters_ = std::make_shared<host_metrics>();
   std::shared_ptr<route_target> target_;
-  durable_options options_; ///< With the library's routes, and without the effects.
+  durable_options options_; ///< Includes the library's routes; the effects have been moved out.
   detail::durable_setup setup_;
 };
 
@@ -147,7 +148,7 @@ durable_client::durable_client(const feed_source& to, std::chrono::milliseconds 
     timeout_{std::clamp(timeout, durable::request_timeout_min, durable::request_timeout_max)} {
   if (!to)
     throw std::invalid_argument{"the handle for a durable_client is null: give it a raft_actor or a client_actor"};
-  gateway_ = durable::spawn_gateway(to, timeout_, seed);
+  batcher_ = durable::spawn_batcher(to, timeout_, seed);
 }
 
 durable_inspector durable_client::inspector() const {
@@ -162,23 +163,24 @@ failure_or<std::unique_ptr<detail::durable_parts>> detail::open_durable(caf::act
                                                                         std::vector<durable_type> types,
                                                                         durable_options options,
                                                                         const durable_setup& setup) {
-  if (auto good = durable::check_types(types); !good)
-    return good.error();
-  if (auto good = durable::check_options(options); !good)
-    return good.error();
-  auto code = std::make_shared<const durable::application>(durable::application{
+  if (auto valid = durable::check_types(types); !valid)
+    return valid.error();
+  if (auto valid = durable::check_options(options); !valid)
+    return valid.error();
+  auto app = std::make_shared<const durable::application>(durable::application{
     std::move(types), std::exchange(options.effects, {}), options.key_retention, options.effect_views});
   auto target = std::make_shared<durable::route_target>();
-  auto routes = durable::http_routes(code, options.offers, [target] { return target->get(); });
+  auto routes = durable::http_routes(app, options.offers, [target] { return target->get(); });
   if (!routes)
     return routes.error();
   options.http_routes.insert(options.http_routes.begin(), routes->begin(), routes->end());
-  store_options where{.folder = setup.folder, .memory_bytes = options.memory_bytes, .own_threads = setup.own_threads};
-  auto store = open_store(system, where, durable::make_rules(code));
+  store_options store_settings{
+    .directory = setup.directory, .memory_bytes = options.memory_bytes, .dedicated_threads = setup.dedicated_threads};
+  auto store = open_store(system, store_settings, durable::make_rules(app));
   if (!store)
     return store.error();
-  return std::unique_ptr<durable_parts>{std::make_unique<durable::opened_parts>(
-    std::move(store).value(), std::move(code), std::move(target), std::move(options), setup)};
+  return std::unique_ptr<durable_parts>{std::make_unique<durable::durable_parts_impl>(
+    std::move(store).value(), std::move(app), std::move(target), std::move(options), setup)};
 }
 
 failure_or<durable_node> detail::spawn_durable(caf::actor_system& system, raft_config config,
@@ -186,18 +188,18 @@ failure_or<durable_node> detail::spawn_durable(caf::actor_system& system, raft_c
   if (auto allowed = cafx::may_block("spawn_durable"); !allowed)
     return allowed.error();
   if (config.split_bytes == 0)
-    config.split_bytes = durable::usual_split_bytes;
-  if (config.payload_bytes_max < durable::step_payload_bytes)
+    config.split_bytes = durable::default_split_bytes;
+  if (config.payload_bytes_max < durable::write_set_payload_bytes)
     return invalid_argument("payload_bytes_max is " + std::to_string(config.payload_bytes_max)
-                            + ", but durable actors need at least " + std::to_string(durable::step_payload_bytes)
+                            + ", but durable actors need at least " + std::to_string(durable::write_set_payload_bytes)
                             + ": raise it, or keep its default");
-  auto parts = usual_parts(config);
+  auto parts = default_parts(config);
   if (!parts)
     return parts.error();
-  if (auto valid = config.validate(); !valid) // before the store creates its folder
+  if (auto valid = config.validate(); !valid) // before the store creates its directory
     return valid.error();
-  auto folder = std::filesystem::path{config.data_dir} / "store";
-  auto opened = open_durable(system, std::move(types), std::move(options), {.folder = folder.string()});
+  auto directory = std::filesystem::path{config.data_dir} / "store";
+  auto opened = open_durable(system, std::move(types), std::move(options), {.directory = directory.string()});
   if (!opened)
     return opened.error();
   (*opened)->complete(*parts);
@@ -212,16 +214,17 @@ failure_or<durable_node> detail::spawn_durable(caf::actor_system& system, raft_c
 
 durable_result<durable_client> connect_durable(caf::actor_system& system, client_config config,
                                                std::chrono::milliseconds timeout) {
-  if (auto good = durable::check_time("timeout", timeout, durable::request_timeout_min, durable::request_timeout_max);
-      !good)
-    return good.error();
+  if (auto valid =
+        durable::check_duration("timeout", timeout, durable::request_timeout_min, durable::request_timeout_max);
+      !valid)
+    return valid.error();
   auto seed = config.seed;
   auto client = spawn_client(system, std::move(config));
   if (!client)
     return client.error();
-  durable::own_client made{*client, timeout, seed};
-  made.gateway_ = durable::with_own_client(made.gateway_, *client);
-  return durable_client{std::move(made)};
+  durable::client_accessor accessor{*client, timeout, seed};
+  accessor.batcher_ = durable::with_owned_client(accessor.batcher_, *client);
+  return durable_client{std::move(accessor)};
 }
 
 } // namespace kommander

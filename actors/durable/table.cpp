@@ -1,4 +1,4 @@
-// The parts of detail/durable_type.hpp that are no templates.
+// The non-template parts of detail/durable_type.hpp.
 #include <algorithm>
 
 #include "kommander/detail/durable_type.hpp"
@@ -6,8 +6,8 @@
 namespace kommander::detail {
 
 std::chrono::milliseconds bounded_delay(std::chrono::duration<double, std::milli> delay) noexcept {
-  constexpr std::chrono::milliseconds most = std::chrono::years{10'000};
-  return delay < most ? std::chrono::ceil<std::chrono::milliseconds>(std::max(delay, delay.zero())) : most;
+  constexpr std::chrono::milliseconds limit = std::chrono::years{10'000};
+  return delay < limit ? std::chrono::ceil<std::chrono::milliseconds>(std::max(delay, delay.zero())) : limit;
 }
 
 void put_ordered_number(std::string& out, std::uint64_t number) {
@@ -15,7 +15,7 @@ void put_ordered_number(std::string& out, std::uint64_t number) {
     out += static_cast<char>(number >> shift);
 }
 
-/// A zero becomes 00 ff, and 00 00 ends the text. So a text is before each longer one that begins with it.
+/// Escapes a zero as 00 ff and terminates with 00 00, so a string sorts before every string that it is a prefix of.
 void put_ordered_text(std::string& out, std::string_view text) {
   for (auto each : text) {
     out += each;
@@ -51,11 +51,11 @@ std::string take_ordered_text(std::string_view& in) {
   return text;
 }
 
-turn& table_base::in() const {
-  if (turn_ == nullptr)
+invocation& table_base::in() const {
+  if (invocation_ == nullptr)
     throw std::logic_error{"a table works only as a member of a durable actor, within a handler; a test of a handler "
                            "uses kommander/testing/durable.hpp"};
-  return *turn_;
+  return *invocation_;
 }
 
 std::optional<bytes> table_base::get_row(const std::string& key) const {
@@ -88,7 +88,7 @@ bool table_base::erase_row(const std::string& key) {
     return false;
   in().set_row(head_.number, key, std::nullopt);
   if (--head_.size == 0)
-    head_ = {}; // under a new number, no search passes the removed rows
+    head_ = {}; // with a fresh table number, scans need not skip the tombstones
   return true;
 }
 

@@ -1,54 +1,53 @@
-/// Passes the read of a feed to a replica, on this node or on another one. The map names the owners of keys, and the
-/// survivors of merges.
+/// Routes a feed read to a local or remote replica. Key owners and merge survivors come from the partition map.
 #pragma once
 
-#include "actors/node/helpers.hpp"
-#include "actors/node/whereabouts.hpp"
-#include "actors/partition/page_reader.hpp"
+#include "actors/node/helper_actors.hpp"
+#include "actors/node/leader_locator.hpp"
+#include "actors/partition/read/page_reader.hpp"
 #include "kommander/call.hpp"
 
 namespace kommander {
 
 class feed_router {
 public:
-  /// Maximum number of open reads at other nodes. They must leave room for the other requests between nodes.
+  /// Limit on pending remote reads, so that they cannot starve other requests between nodes.
   static constexpr std::size_t remote_reads_max = 256;
 
-  /// Number of them after which further ones do not wait for entries. So waiting reads keep no feed out.
+  /// Beyond this many, remote reads stop long-polling, so that waiting reads cannot lock a feed out.
   static constexpr std::size_t remote_waits_max = 192;
 
-  feed_router(const node_context& node, const replica_table& running, const whereabouts& places,
+  feed_router(const node_context& node, const replica_table& running, const leader_locator& locator,
               const helper_handles& helpers)
     : node_{node},
       partitions_{running},
-      places_{places},
+      locator_{locator},
       helpers_{helpers} {}
 
   caf::result<applied_page> on_read(read_applied read) {
     auto map = node_.links->map();
-    if (!node_.runs())
+    if (!node_.is_running())
       return stopping<applied_page>();
-    if (auto early = answer_from_map(read.from, map.get()))
-      return std::move(*early);
+    if (auto response = respond_from_map(read.from, map.get()))
+      return std::move(*response);
     auto id = read.from.partition;
     auto replica = read.from.next ? replica_of(id, read.turn, *map) : raft_id{};
     if (id && map->was_removed(id))
       return read_removed({replica, read}, page_after_removal(read.from, *map));
     if (!is_same_node(replica, node_.self.id)) {
-      ask_replica({replica, read}, promised());
+      read_remote({replica, read}, make_responder());
       return caf::delegated<applied_page>{};
     }
     if (auto found = partitions_.find(id); found != partitions_.end())
       return node_.actor->delegate(found->second.actor, read);
-    return applied_page{status::restore_in_progress, {}, places_.absence(id).reason};
+    return applied_page{status::restore_in_progress, {}, locator_.why_unavailable(id).reason};
   }
 
 private:
   using page_handler = std::function<void(applied_page)>;
 
-  /// Adds the cluster and the partition to a cursor that lacks them.
-  std::optional<applied_page> answer_from_map(log_cursor& cursor, const partition_map* map) const {
-    auto cluster = node_.identity->card().cluster;
+  /// Also fills in the cursor's cluster and partition if they are missing.
+  std::optional<applied_page> respond_from_map(log_cursor& cursor, const partition_map* map) const {
+    auto cluster = node_.identity->identity().cluster;
     if (map == nullptr)
       return applied_page{status::restore_in_progress, {}, "this node does not know the partition map yet"};
     if (cursor.cluster != 0 && cursor.cluster != cluster)
@@ -67,15 +66,15 @@ private:
       cursor.partition = owner->id;
     }
     if (cursor.partition && map->find(cursor.partition) == nullptr
-        && !map->was_removed(cursor.partition)) // after the start, only this map can be old
+        && !map->was_removed(cursor.partition)) // for a started cursor, this node's map must be stale
       return applied_page{cursor.stage == cursor_stage::starting ? status::unknown_partition
                                                                  : status::restore_in_progress,
                           {},
-                          places_.absence(cursor.partition).reason};
+                          locator_.why_unavailable(cursor.partition).reason};
     return std::nullopt;
   }
 
-  /// This node comes first, if it has a replica. 0: the partition has none.
+  /// Prefers the local replica. 0: the partition has no replicas.
   [[nodiscard]] raft_id replica_of(partition_id id, std::uint64_t turn, const partition_map& map) const {
     const auto* partition = id ? map.find(id) : nullptr;
     std::vector<raft_id> hosts;
@@ -85,56 +84,56 @@ private:
     return hosts.empty() ? raft_id{} : hosts[turn % hosts.size()];
   }
 
-  /// The source of a merge stays on a node while feeds read it there. If the replica has nothing, the survivor tells whether the
-  /// cursor is at the end. Until then the cursor stays at the source, so its next read asks another replica.
-  caf::result<applied_page> read_removed(const replica_question& question, applied_page after) {
-    if (!question.of || (after.code == status::success && after.next.front().next == after_all))
+  /// A merge source stays on a node while feeds read it there. If the replica has nothing, the survivor knows whether
+  /// the cursor is at the end. Until then the cursor stays on the source, so its next read tries another replica.
+  caf::result<applied_page> read_removed(const replica_call& request, applied_page after) {
+    if (!request.of || (after.code == status::success && after.next.front().next == end_of_log))
       return after;
-    ask_replica(question, [this, after, read = question.what, to = promised()](applied_page page) {
+    read_remote(request, [this, after, read = request.what, handler = make_responder()](applied_page page) {
       if (!read.waits || (page.code == status::success && page.next != std::vector{read.from}))
-        return to(std::move(page));
+        return handler(std::move(page));
       if (after.code != status::success)
-        return to(after);
+        return handler(after);
       auto arrival = read;
       arrival.from = after.next.front();
-      ask(node_.actor->ctrl(), caf::make_message(arrival), to);
+      send_read(node_.actor->ctrl(), caf::make_message(arrival), handler);
     });
     return caf::delegated<applied_page>{};
   }
 
-  void ask_replica(replica_question question, const page_handler& to) {
+  void read_remote(replica_call request, const page_handler& handler) {
     if (remote_reads_ >= remote_reads_max)
-      return to({status::proposal_queue_full,
-                 {},
-                 "feeds of this node have " + std::to_string(remote_reads_max)
-                   + " open reads at other nodes, the maximum; follow through spawn_client"});
-    question.what.waits = question.what.waits && remote_reads_ < remote_waits_max;
+      return handler({status::proposal_queue_full,
+                      {},
+                      "feeds of this node have " + std::to_string(remote_reads_max)
+                        + " open reads at other nodes, the maximum; follow through spawn_client"});
+    request.what.waits = request.what.waits && remote_reads_ < remote_waits_max;
     ++remote_reads_;
-    ask(caf::actor_cast<caf::strong_actor_ptr>(helpers_.caller), caf::make_message(question),
-        [this, to](applied_page page) {
-          --remote_reads_;
-          if (page.code == status::unknown_partition) // only the map tells whether the partition exists
-            page.code = status::not_hosted;
-          to(std::move(page));
-        });
+    send_read(caf::actor_cast<caf::strong_actor_ptr>(helpers_.caller), caf::make_message(request),
+              [this, handler](applied_page page) {
+                --remote_reads_;
+                if (page.code == status::unknown_partition) // only the map knows whether the partition exists
+                  page.code = status::not_hosted;
+                handler(std::move(page));
+              });
   }
 
-  void ask(const caf::strong_actor_ptr& receiver, caf::message question, const page_handler& to) {
-    detail::send_request(*node_.actor, receiver, std::move(question),
-                         [to](cafx::message_content* answer, const caf::error&) {
-                           auto page = answer != nullptr ? cafx::take<applied_page>(*answer) : std::nullopt;
-                           to(page ? std::move(*page) : stopping<applied_page>());
+  void send_read(const caf::strong_actor_ptr& receiver, caf::message request, const page_handler& handler) {
+    detail::send_request(*node_.actor, receiver, std::move(request),
+                         [handler](cafx::message_content* response, const caf::error&) {
+                           auto page = response != nullptr ? cafx::take<applied_page>(*response) : std::nullopt;
+                           handler(page ? std::move(*page) : stopping<applied_page>());
                          });
   }
 
-  /// Returns the function that answers the present request.
-  [[nodiscard]] page_handler promised() const {
+  /// Returns a callback that responds to the current request.
+  [[nodiscard]] page_handler make_responder() const {
     return [promise = node_.promise<applied_page>()](applied_page page) mutable { promise.deliver(std::move(page)); };
   }
 
   const node_context& node_;
   const replica_table& partitions_;
-  const whereabouts& places_;
+  const leader_locator& locator_;
   const helper_handles& helpers_;
   std::size_t remote_reads_ = 0;
 };

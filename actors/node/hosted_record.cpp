@@ -6,36 +6,37 @@ namespace kommander {
 
 template <class Codec>
 void fields(Codec& codec, hosted_partition& partition) {
-  auto has_promised = partition.kept.has_value();
-  codec(partition.birth.id, partition.birth.created);
-  codec.flags(partition.birth.routed, partition.birth.created_by_split, partition.ending, partition.away, has_promised);
-  codec(partition.birth.initial_range, partition.birth.initial_machine_version);
-  node_ids(codec, partition.birth.initial_voters, members_max);
-  if (has_promised) {
-    auto& promised = partition.kept ? *partition.kept : partition.kept.emplace();
-    codec(promised.current_term, promised.voted_for, promised.incomplete);
+  auto has_vote = partition.saved_vote.has_value();
+  codec(partition.initial.id, partition.initial.created);
+  codec.flags(partition.initial.routed, partition.initial.created_by_split, partition.dropping, partition.moved_away,
+              has_vote);
+  codec(partition.initial.initial_range, partition.initial.initial_machine_version);
+  node_ids(codec, partition.initial.initial_voters, members_max);
+  if (has_vote) {
+    auto& vote = partition.saved_vote ? *partition.saved_vote : partition.saved_vote.emplace();
+    codec(vote.current_term, vote.voted_for, vote.incomplete);
   }
-  codec.require(partition.birth.id && (!partition.away || (!partition.ending && has_promised)));
+  codec.require(partition.initial.id && (!partition.moved_away || (!partition.dropping && has_vote)));
 }
 
 template <class Codec>
 void fields(Codec& codec, hosted_record& record) {
-  codec(record.seen);
+  codec(record.last_map);
   codec.list(record.partitions);
 }
 
-partition_info birth_of(const partition_info& x) {
-  partition_info birth;
-  birth.id = x.id;
-  birth.state = x.created_by_split ? partition_state::receiving : partition_state::active;
-  birth.routed = x.routed;
-  birth.range = x.initial_range;
-  birth.created = x.created;
-  birth.created_by_split = x.created_by_split;
-  birth.initial_range = x.initial_range;
-  birth.initial_voters = x.initial_voters;
-  birth.initial_machine_version = x.initial_machine_version;
-  return birth;
+partition_info initial_info_of(const partition_info& x) {
+  partition_info initial;
+  initial.id = x.id;
+  initial.state = x.created_by_split ? partition_state::receiving : partition_state::active;
+  initial.routed = x.routed;
+  initial.range = x.initial_range;
+  initial.created = x.created;
+  initial.created_by_split = x.created_by_split;
+  initial.initial_range = x.initial_range;
+  initial.initial_voters = x.initial_voters;
+  initial.initial_machine_version = x.initial_machine_version;
+  return initial;
 }
 
 std::string encode(const hosted_record& record) {
@@ -51,8 +52,8 @@ std::optional<hosted_record> decode_hosted_record(const std::string& data) {
   byte_reader in{bytes::copy(data)};
   in.formatted(record);
   for (auto& [id, partition] : record.partitions) {
-    in.require(id == partition.birth.id);
-    partition.birth = birth_of(partition.birth);
+    in.require(id == partition.initial.id);
+    partition.initial = initial_info_of(partition.initial);
   }
   if (!in.complete())
     return std::nullopt;

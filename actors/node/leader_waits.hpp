@@ -1,30 +1,30 @@
-/// The callers that wait for a leader, or for the join of this node. `leadership_core` decides when a wait ends.
+/// Callers waiting for a leader or for this node to join. `leadership_core` decides when a wait completes.
 #pragma once
 
 #include "actors/caf/request_sender.hpp"
-#include "actors/node/whereabouts.hpp"
+#include "actors/node/leader_locator.hpp"
 
 namespace kommander {
 
 class leader_waits {
 public:
   /// `member` is null until the cluster exists.
-  leader_waits(const node_context& node, leadership_core& leaders, const whereabouts& places,
+  leader_waits(const node_context& node, leadership_core& leaders, const leader_locator& locator,
                const member_actor& member)
     : node_{node},
       leadership_{leaders},
-      places_{places},
+      locator_{locator},
       member_{member} {}
 
   caf::result<leader_result> on_wait_for_leader(const wait_for_leader& query) {
-    if (!node_.runs())
+    if (!node_.is_running())
       return stopping<leader_result>();
     request_sender caller{node_.actor->current_sender()};
     auto promise = node_.promise<leader_result>();
     auto id = add_wait(promise, std::move(caller));
     leadership_.wait(id, query.partition, bounded(query.stable_for), node_.now() + bounded(query.timeout));
-    answer_waits();
-    if (waits_.size() > waiting_requests_max) { // a request that need not wait has its answer
+    complete_waits();
+    if (waits_.size() > waiting_requests_max) { // a request that need not wait has already completed
       leadership_.cancel(id);
       deliver({{id, status::proposal_queue_full, {}, {}, too_many_waits()}});
     }
@@ -32,7 +32,7 @@ public:
   }
 
   caf::result<operation_result> on_join() {
-    if (!node_.runs())
+    if (!node_.is_running())
       return stopping<operation_result>();
     if (waits_.size() + joining_callers_.size() >= waiting_requests_max)
       return operation_result{status::proposal_queue_full, too_many_waits()};
@@ -49,29 +49,29 @@ public:
       await_voter_role(std::move(promise));
   }
 
-  void tell_votes() {
-    if (auto news = member_ ? leadership_.take_vote_news() : std::nullopt)
-      node_.send(member_, *news);
+  void report_votes() {
+    if (auto update = member_ ? leadership_.take_vote_update() : std::nullopt)
+      node_.send(member_, *update);
   }
 
-  /// Call it after each change of `leadership_core`.
-  void answer_waits() {
-    tell_votes();
-    deliver(leadership_.take_answers(node_.now()));
+  /// Call after every change to `leadership_core`.
+  void complete_waits() {
+    report_votes();
+    deliver(leadership_.take_responses(node_.now()));
   }
 
-  void refuse_late_joins() {
+  void expire_joins() {
     std::erase_if(joining_callers_, [t = node_.now()](auto& caller) {
       if (t < caller.first)
         return false;
       caller.second.deliver(operation_result{
-        status::proposal_timeout, "the cluster does not exist yet. It begins when all its first members run: "
+        status::proposal_timeout, "the cluster does not exist yet. It begins when all its initial members run: "
                                   "start the missing ones, which the log of this node names"});
       return true;
     });
   }
 
-  void end_orphaned_waits() {
+  void cancel_orphaned_waits() {
     std::erase_if(waits_, [this](const auto& each) {
       auto is_gone = each.second.sender.is_gone();
       if (is_gone)
@@ -80,8 +80,8 @@ public:
     });
   }
 
-  void end_all(const std::string& reason) {
-    deliver(leadership_.end_all(status::stopping, reason));
+  void fail_all(const std::string& reason) {
+    deliver(leadership_.fail_all(status::stopping, reason));
     for (auto& [deadline, promise] : std::exchange(joining_callers_, {}))
       promise.deliver(operation_result{status::stopping, reason});
   }
@@ -90,27 +90,27 @@ private:
   using leader_promise = caf::typed_response_promise<leader_result>;
   using wait_promise = std::variant<leader_promise, operation_promise>;
 
-  struct open_wait {
+  struct pending_wait {
     wait_promise promise;
     request_sender sender;
   };
 
   static std::string too_many_waits() {
-    return std::to_string(waiting_requests_max)
-           + " requests wait for leaders on this node, the maximum; repeat it later";
+    return std::to_string(waiting_requests_max) + " requests wait for leaders on this node, the maximum; retry later";
   }
 
   void await_voter_role(operation_promise promise) {
     node_.actor->request(member_, caf::infinite, await_voter{node_.config.join_timeout})
       .then(
-        [=, this](const membership_result& answer) mutable {
-          if (answer.code != status::success) {
-            auto refusal = node_.links->map() ? std::string{} : node_.identity->other_machine();
-            promise.deliver(operation_result{answer.code, answer.reason + (refusal.empty() ? "" : "; ") + refusal});
+        [=, this](const membership_result& response) mutable {
+          if (response.code != status::success) {
+            auto rejection = node_.links->map() ? std::string{} : node_.identity->machine_mismatch();
+            promise.deliver(
+              operation_result{response.code, response.reason + (rejection.empty() ? "" : "; ") + rejection});
           } else {
             leadership_.wait_for_all(add_wait(promise), node_.now() + node_.config.join_timeout,
                                      node_.config.join_timeout);
-            answer_waits();
+            complete_waits();
           }
         },
         [=](const caf::error&) mutable { promise.deliver(stopping<operation_result>()); });
@@ -118,35 +118,36 @@ private:
 
   waiter_id add_wait(wait_promise promise, request_sender caller = {}) {
     auto id = ++last_wait_;
-    waits_.emplace(id, open_wait{std::move(promise), std::move(caller)});
+    waits_.emplace(id, pending_wait{std::move(promise), std::move(caller)});
     return id;
   }
 
-  void deliver(const std::vector<wait_answer>& answers) {
-    for (const auto& answer : answers) {
-      auto found = waits_.extract(answer.id);
+  void deliver(const std::vector<wait_response>& responses) {
+    for (const auto& response : responses) {
+      auto found = waits_.extract(response.id);
       if (found.empty())
         continue;
       auto* promise = std::get_if<leader_promise>(&found.mapped().promise);
-      if (promise != nullptr && answer.code == status::unknown_partition)
-        promise->deliver(places_.leader_of(answer.absent));
+      if (promise != nullptr && response.code == status::unknown_partition)
+        promise->deliver(locator_.leader_of(response.absent));
       else if (promise != nullptr)
-        promise->deliver(leader_result{answer.code, node_.links->describe(answer.leader), answer.term,
-                                       answer.code == status::proposal_timeout
-                                         ? answer.reason + node_.links->silent_text() + places_.awaited_text()
-                                         : answer.reason});
+        promise->deliver(
+          leader_result{response.code, node_.links->describe(response.leader), response.term,
+                        response.code == status::proposal_timeout
+                          ? response.reason + node_.links->unresponsive_suffix() + locator_.awaited_nodes_text()
+                          : response.reason});
       else
-        std::get<operation_promise>(found.mapped().promise).deliver(operation_result{answer.code, answer.reason});
+        std::get<operation_promise>(found.mapped().promise).deliver(operation_result{response.code, response.reason});
     }
   }
 
   const node_context& node_;
   leadership_core& leadership_;
-  const whereabouts& places_;
+  const leader_locator& locator_;
   const member_actor& member_;
-  std::map<waiter_id, open_wait> waits_;
+  std::map<waiter_id, pending_wait> waits_;
   waiter_id last_wait_;
-  std::vector<std::pair<time_point, operation_promise>> joining_callers_; ///< Until the cluster exists, or this time.
+  std::vector<std::pair<time_point, operation_promise>> joining_callers_; ///< With deadlines. They await bootstrap.
 };
 
 } // namespace kommander

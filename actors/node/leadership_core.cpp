@@ -10,10 +10,10 @@ namespace kommander {
 void leadership_core::add(partition_id partition, bool must_vote) {
   slots_.try_emplace(partition);
   auto& state = slots_.find(partition)->second;
-  change(state, state.known, must_vote);
+  update_slot(state, state.known, must_vote);
 }
 
-void leadership_core::change(slot& state, const leadership& known, bool must_vote) {
+void leadership_core::update_slot(slot& state, const leadership& known, bool must_vote) {
   ready_ -= is_ready(state) ? 1 : 0;
   lacking_votes_ -= lacks_vote(state) ? 1 : 0;
   state.known = known;
@@ -22,19 +22,19 @@ void leadership_core::change(slot& state, const leadership& known, bool must_vot
   lacking_votes_ += lacks_vote(state) ? 1 : 0;
 }
 
-std::optional<own_votes> leadership_core::take_vote_news() {
-  return std::exchange(told_votes_, votes()) != votes() ? std::optional{votes()} : std::nullopt;
+std::optional<local_voting_state> leadership_core::take_vote_update() {
+  return std::exchange(reported_votes_, votes()) != votes() ? std::optional{votes()} : std::nullopt;
 }
 
 std::optional<published_leader> leadership_core::remove(partition_id partition) {
   auto found = slots_.find(partition);
   if (found == slots_.end())
     return std::nullopt;
-  change(found->second, {}, false);
-  auto news = learn(partition, found->second, {});
+  update_slot(found->second, {}, false);
+  auto event = apply_report(partition, found->second, {});
   slots_.extract(partition);
   failures_.erase(partition);
-  return news;
+  return event;
 }
 
 std::optional<published_leader> leadership_core::update(partition_id partition, const leadership& report,
@@ -43,19 +43,19 @@ std::optional<published_leader> leadership_core::update(partition_id partition, 
   if (found == slots_.end())
     return std::nullopt;
   const auto& known = found->second.known;
-  auto same_reign = known.settled && known.leader == report.leader && known.term == report.term;
-  if (report.settled && !same_reign)
+  auto same_leadership = known.settled && known.leader == report.leader && known.term == report.term;
+  if (report.settled && !same_leadership)
     found->second.settled_since = now;
   if (report.halted.empty())
     failures_.erase(partition);
   else
     failures_[partition] = report.halted;
   auto restores = report.restoring > known.restoring;
-  auto news = learn(partition, found->second, report);
-  if (restores || ready_ > ready_most_)
+  auto event = apply_report(partition, found->second, report);
+  if (restores || ready_ > ready_peak_)
     advanced_at_ = now;
-  ready_most_ = std::max(ready_most_, ready_);
-  return news;
+  ready_peak_ = std::max(ready_peak_, ready_);
+  return event;
 }
 
 std::optional<published_leader> leadership_core::fail(partition_id partition, std::string reason) {
@@ -63,11 +63,12 @@ std::optional<published_leader> leadership_core::fail(partition_id partition, st
   if (found == slots_.end())
     return std::nullopt;
   failures_[partition] = std::move(reason);
-  return learn(partition, found->second, {});
+  return apply_report(partition, found->second, {});
 }
 
-std::optional<published_leader> leadership_core::learn(partition_id partition, slot& state, const leadership& report) {
-  change(state, report, state.must_vote);
+std::optional<published_leader> leadership_core::apply_report(partition_id partition, slot& state,
+                                                              const leadership& report) {
+  update_slot(state, report, state.must_vote);
   changed_.insert(partition);
   // This node is announced as leader only when it has applied everything that it inherited (design rule 4).
   auto visible = report.leader == self_ && !report.ready ? raft_id{} : report.leader;
@@ -120,15 +121,15 @@ void leadership_core::wait(waiter_id id, partition_id partition, time_span stabl
   by_partition_.emplace(partition, id);
 }
 
-void leadership_core::wait_for_all(waiter_id id, time_point deadline, time_span patience) {
-  ready_most_ = for_all_.empty() ? ready_ : ready_most_;
-  add_waiter({id, std::nullopt, time_span{0}, deadline, time_point::min(), patience});
+void leadership_core::wait_for_all(waiter_id id, time_point deadline, time_span timeout) {
+  ready_peak_ = for_all_.empty() ? ready_ : ready_peak_;
+  add_waiter({id, std::nullopt, time_span{0}, deadline, time_point::min(), timeout});
   for_all_.insert(id);
 }
 
-void leadership_core::add_waiter(const waiter& added) {
-  waiters_.emplace(added.id, added);
-  by_time_.emplace(added.due, added.id);
+void leadership_core::add_waiter(const waiter& new_waiter) {
+  waiters_.emplace(new_waiter.id, new_waiter);
+  by_time_.emplace(new_waiter.due, new_waiter.id);
 }
 
 void leadership_core::cancel(waiter_id id) {
@@ -141,14 +142,14 @@ void leadership_core::cancel(waiter_id id) {
   for_all_.erase(id);
 }
 
-std::vector<wait_answer> leadership_core::take_answers(time_point now) {
-  std::vector<wait_answer> result;
-  for (auto id : take_concerned(now)) {
+std::vector<wait_response> leadership_core::take_responses(time_point now) {
+  std::vector<wait_response> result;
+  for (auto id : take_affected(now)) {
     auto& waiting = waiters_.at(id);
     if (!waiting.partition)
-      waiting.deadline = std::max(waiting.deadline, advanced_at_ + waiting.patience);
-    if (auto answer = judge(waiting, now)) {
-      result.push_back(std::move(*answer));
+      waiting.deadline = std::max(waiting.deadline, advanced_at_ + waiting.timeout);
+    if (auto response = evaluate(waiting, now)) {
+      result.push_back(std::move(*response));
       cancel(id);
       continue;
     }
@@ -159,7 +160,7 @@ std::vector<wait_answer> leadership_core::take_answers(time_point now) {
   return result;
 }
 
-std::set<waiter_id> leadership_core::take_concerned(time_point now) {
+std::set<waiter_id> leadership_core::take_affected(time_point now) {
   std::set<waiter_id> result;
   for (auto next = by_time_.begin(); next != by_time_.end() && next->first <= now; ++next)
     result.insert(next->second);
@@ -167,7 +168,7 @@ std::set<waiter_id> leadership_core::take_concerned(time_point now) {
     for (auto next = by_partition_.lower_bound({partition, {}});
          next != by_partition_.end() && next->first == partition; ++next)
       result.insert(next->second);
-  if (!for_all_.empty() && judge_all(waiters_.at(*for_all_.begin())))
+  if (!for_all_.empty() && evaluate_all(waiters_.at(*for_all_.begin())))
     result.insert(for_all_.begin(), for_all_.end());
   return result;
 }
@@ -178,8 +179,8 @@ time_point leadership_core::next_due(const waiter& waiting, time_point now) cons
   return stable_at > now ? std::min(stable_at, waiting.deadline) : waiting.deadline;
 }
 
-std::vector<wait_answer> leadership_core::end_all(status code, const std::string& reason) {
-  std::vector<wait_answer> result;
+std::vector<wait_response> leadership_core::fail_all(status code, const std::string& reason) {
+  std::vector<wait_response> result;
   while (!waiters_.empty()) {
     result.push_back({waiters_.begin()->first, code, {}, {}, reason});
     cancel(result.back().id);
@@ -187,57 +188,58 @@ std::vector<wait_answer> leadership_core::end_all(status code, const std::string
   return result;
 }
 
-std::optional<wait_answer> leadership_core::judge(const waiter& waiting, time_point now) const {
-  auto answer = waiting.partition ? judge_one(waiting, now) : judge_all(waiting);
-  if (answer || now < waiting.deadline)
-    return answer;
-  wait_answer late{waiting.id, status::proposal_timeout, {}, {}, "there was no stable leader before the timeout"};
+std::optional<wait_response> leadership_core::evaluate(const waiter& waiting, time_point now) const {
+  auto response = waiting.partition ? evaluate_one(waiting, now) : evaluate_all(waiting);
+  if (response || now < waiting.deadline)
+    return response;
+  wait_response timed_out{
+    waiting.id, status::proposal_timeout, {}, {}, "there was no stable leader before the timeout"};
   if (!waiting.partition && ready_ < slots_.size())
-    late.reason = hindrance();
+    timed_out.reason = blocker();
   const auto* known = waiting.partition ? find(*waiting.partition) : nullptr;
-  if (known != nullptr && known->hands_over)
-    late.code = status::transfer_in_progress;
+  if (known != nullptr && known->transferring)
+    timed_out.code = status::transfer_in_progress;
   else if (known != nullptr)
-    late.leader = known->leader;
-  return late;
+    timed_out.leader = known->leader;
+  return timed_out;
 }
 
 /// Describes the first partition that is not ready.
-std::string leadership_core::hindrance() const {
+std::string leadership_core::blocker() const {
   auto waits = std::ranges::find_if_not(slots_, [this](const auto& x) { return is_ready(x.second); });
   const auto& known = waits->second.known;
   auto name = "partition " + to_string(waits->first);
   if (!known.leader)
     return name + " had no stable leader before the timeout";
   if (!known.restored)
-    return name + " has a leader, but its state machine on this node restores no entries: check that it answers";
+    return name + " has a leader, but its state machine on this node restores no entries: check that it responds";
   if (lacks_vote(waits->second))
     return name + " has a leader, but this node does not vote in it yet";
   return "this node leads " + name + ", but does not accept proposals yet: a majority must store its first entry";
 }
 
-std::optional<wait_answer> leadership_core::judge_one(const waiter& waiting, time_point now) const {
+std::optional<wait_response> leadership_core::evaluate_one(const waiter& waiting, time_point now) const {
   auto found = slots_.find(*waiting.partition);
-  if (found == slots_.end() && knows_all_)
-    return wait_answer{waiting.id, status::unknown_partition,      {},
-                       {},         "the partition does not exist", *waiting.partition};
+  if (found == slots_.end() && all_known_)
+    return wait_response{waiting.id, status::unknown_partition,      {},
+                         {},         "the partition does not exist", *waiting.partition};
   if (found == slots_.end())
     return std::nullopt;
   const auto& known = found->second.known;
   auto settled = known.leader && known.settled && (known.leader != self_ || known.ready);
   if (const auto& reason = failure(*waiting.partition); !reason.empty() && !settled)
-    return wait_answer{waiting.id, status::errored, {}, {}, reason};
+    return wait_response{waiting.id, status::errored, {}, {}, reason};
   if (!settled || now - found->second.settled_since < waiting.stable_for)
     return std::nullopt;
-  return wait_answer{waiting.id, status::success, known.leader, known.term, {}};
+  return wait_response{waiting.id, status::success, known.leader, known.term, {}};
 }
 
-std::optional<wait_answer> leadership_core::judge_all(const waiter& waiting) const {
+std::optional<wait_response> leadership_core::evaluate_all(const waiter& waiting) const {
   if (!failures_.empty())
-    return wait_answer{waiting.id, status::errored, {}, {}, failures_.begin()->second};
-  if (!knows_all_ || ready_ < slots_.size())
+    return wait_response{waiting.id, status::errored, {}, {}, failures_.begin()->second};
+  if (!all_known_ || ready_ < slots_.size())
     return std::nullopt;
-  return wait_answer{waiting.id, status::success, {}, {}, {}};
+  return wait_response{waiting.id, status::success, {}, {}, {}};
 }
 
 } // namespace kommander

@@ -1,6 +1,6 @@
 /// The known leaders of all partitions, and the callers that wait for a leader. Pure.
 ///
-/// Partitions report each change, so the node answers questions about leaders without asking them.
+/// Partitions report every change, so the node serves leader lookups without contacting them.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +18,7 @@
 
 namespace kommander {
 
-/// News for listeners. Leader 0: the leader is unknown.
+/// Leader change for listeners. Leader 0: unknown.
 struct published_leader {
   partition_id partition;
   raft_id leader;
@@ -30,7 +30,7 @@ struct published_leader {
 using waiter_id = tagged_number<struct waiter_id_tag>;
 
 /// Result of a wait.
-struct wait_answer {
+struct wait_response {
   waiter_id id;
   status code = status::errored;
   raft_id leader;
@@ -41,21 +41,20 @@ struct wait_answer {
 
 class leadership_core {
 public:
-  /// For the node `self`, without partitions.
+  /// Starts without partitions.
   explicit leadership_core(raft_id self) : self_{self} {
     // nop
   }
 
-  /// Adds a partition unless it is known. `must_vote`: true if the map has this node as one of its present voters.
+  /// Adds a partition unless it is known. `must_vote`: the map lists this node as a current voter.
   void add(partition_id partition, bool must_vote = false);
 
-  /// Removes a partition, which ends the waits for it. Like `update` and `fail`, returns the news for listeners.
+  /// Removes a partition, which ends the waits for it. Like `update` and `fail`, returns the change to publish.
   std::optional<published_leader> remove(partition_id partition);
 
-  /// All partitions of the cluster are added. Before this call, a wait for an unknown partition continues until it is
-  /// added.
-  void know_all() {
-    if (!std::exchange(knows_all_, true))
+  /// Declares that all partitions have been added. Until then, a wait for an unknown partition stays pending.
+  void mark_all_known() {
+    if (!std::exchange(all_known_, true))
       for (const auto& [partition, id] : by_partition_)
         changed_.insert(partition);
   }
@@ -73,10 +72,10 @@ public:
     return known != nullptr && known->leader == self_;
   }
 
-  /// Returns the time for which this node has led `partition`; unset if the node does not lead it or is not ready.
+  /// Returns how long this node has led `partition`; unset if it is not the ready leader.
   [[nodiscard]] std::optional<time_span> led_for(partition_id partition, time_point now) const noexcept;
 
-  /// Returns the reason why `partition` has stopped on this node; empty if it runs.
+  /// Returns why `partition` stopped on this node; empty if it is running.
   [[nodiscard]] const std::string& failure(partition_id partition) const noexcept;
 
   /// Returns all stopped partitions with their reasons.
@@ -95,25 +94,25 @@ public:
   void wait(waiter_id id, partition_id partition, time_span stable_for, time_point deadline);
 
   /// Waits until all partitions have restored their state, know a leader, and vote if they must. Those that this node
-  /// leads must accept proposals. Each progress moves the deadline to `patience` after it.
-  void wait_for_all(waiter_id id, time_point deadline, time_span patience = {});
+  /// leads must accept proposals. Any progress extends the deadline to `timeout` from then.
+  void wait_for_all(waiter_id id, time_point deadline, time_span timeout = {});
 
-  [[nodiscard]] own_votes votes() const noexcept {
-    return {knows_all_ && lacking_votes_ == 0, !failures_.empty()};
+  [[nodiscard]] local_voting_state votes() const noexcept {
+    return {all_known_ && lacking_votes_ == 0, !failures_.empty()};
   }
 
   /// Returns `votes` if it has changed since the last call.
-  std::optional<own_votes> take_vote_news();
+  std::optional<local_voting_state> take_vote_update();
 
-  /// Ends a wait without an answer.
+  /// Cancels a wait without responding.
   void cancel(waiter_id id);
 
-  /// Ends the waits that are successful, have failed, or have passed their deadline (`proposal_timeout`). Looks only at
-  /// those that are new or due, or that wait for a partition with news.
-  std::vector<wait_answer> take_answers(time_point now);
+  /// Completes the waits that have succeeded, failed or timed out (`proposal_timeout`). Evaluates only those that are
+  /// new or due, or whose partition has changed.
+  std::vector<wait_response> take_responses(time_point now);
 
-  /// Ends all waits with `code`.
-  std::vector<wait_answer> end_all(status code, const std::string& reason);
+  /// Fails all waits with `code`.
+  std::vector<wait_response> fail_all(status code, const std::string& reason);
 
 private:
   struct slot {
@@ -129,8 +128,8 @@ private:
     std::optional<partition_id> partition; ///< Unset: all partitions.
     time_span stable_for{0};
     time_point deadline{};
-    time_point due{}; ///< Time at which the answer changes without news.
-    time_span patience{0};
+    time_point due{}; ///< When the result changes even without an update.
+    time_span timeout{0};
   };
 
   static bool lacks_vote(const slot& state) noexcept {
@@ -142,16 +141,16 @@ private:
     return known.restored && known.leader && (known.leader != self_ || known.ready) && !lacks_vote(state);
   }
 
-  /// Changes a slot, and keeps the counters right.
-  void change(slot& state, const leadership& known, bool must_vote);
-  [[nodiscard]] std::string hindrance() const;
-  std::optional<published_leader> learn(partition_id partition, slot& state, const leadership& report);
-  void add_waiter(const waiter& added);
-  [[nodiscard]] std::set<waiter_id> take_concerned(time_point now);
+  /// Updates a slot and the counters derived from it.
+  void update_slot(slot& state, const leadership& known, bool must_vote);
+  [[nodiscard]] std::string blocker() const;
+  std::optional<published_leader> apply_report(partition_id partition, slot& state, const leadership& report);
+  void add_waiter(const waiter& new_waiter);
+  [[nodiscard]] std::set<waiter_id> take_affected(time_point now);
   [[nodiscard]] time_point next_due(const waiter& waiting, time_point now) const;
-  std::optional<wait_answer> judge(const waiter& waiting, time_point now) const;
-  std::optional<wait_answer> judge_one(const waiter& waiting, time_point now) const;
-  std::optional<wait_answer> judge_all(const waiter& waiting) const;
+  std::optional<wait_response> evaluate(const waiter& waiting, time_point now) const;
+  std::optional<wait_response> evaluate_one(const waiter& waiting, time_point now) const;
+  std::optional<wait_response> evaluate_all(const waiter& waiting) const;
 
   raft_id self_;
   std::map<partition_id, slot> slots_;
@@ -160,13 +159,13 @@ private:
   std::set<std::pair<time_point, waiter_id>> by_time_;        ///< All waiters, by `due`.
   std::set<std::pair<partition_id, waiter_id>> by_partition_; ///< Waiters for one partition.
   std::set<waiter_id> for_all_;                               ///< The other waiters.
-  std::set<partition_id> changed_;                            ///< Partitions with news since the last answers.
+  std::set<partition_id> changed_;                            ///< Partitions updated since `take_responses`.
   std::size_t ready_ = 0;                                     ///< Number of slots for which `is_ready` holds.
   std::size_t lacking_votes_ = 0;                             ///< Number of slots for which `lacks_vote` holds.
-  std::size_t ready_most_ = 0;                                ///< Highest `ready_` during the present waits for all.
-  time_point advanced_at_{}; ///< Last time at which it has risen, or a restore has advanced.
-  own_votes told_votes_;
-  bool knows_all_ = false;
+  std::size_t ready_peak_ = 0;                                ///< Peak `ready_` during the current `wait_for_all`.
+  time_point advanced_at_{};                                  ///< When that peak last rose, or a restore made progress.
+  local_voting_state reported_votes_;
+  bool all_known_ = false;
 };
 
 } // namespace kommander

@@ -1,16 +1,16 @@
-/// The load of the partitions that this node leads, for the balancer of leaders. Gets the time as a value.
+/// Measures the load on the partitions that this node leads, for the leader balancer. The caller supplies the time.
 #pragma once
 
-#include "actors/node/replicas.hpp"
+#include "actors/node/hosted_replicas.hpp"
 
 namespace kommander {
 
 class load_meter {
 public:
-  /// Time after a stall of the disk in which the node should not get more leaders.
-  static constexpr time_span stall_counts_for = std::chrono::minutes{1};
+  /// How long after a disk stall the node should not be given more leaders.
+  static constexpr time_span stall_cooldown = std::chrono::minutes{1};
 
-  void disk_has_stalled(time_point now) noexcept {
+  void on_disk_stalled(time_point now) noexcept {
     stalled_at_ = now;
   }
 
@@ -18,7 +18,7 @@ public:
     measure(running, now);
     load_report result;
     result.code = status::success;
-    result.reluctant = stalled_at_ && now - *stalled_at_ < stall_counts_for;
+    result.reluctant = stalled_at_ && now - *stalled_at_ < stall_cooldown;
     for (const auto& [id, partition] : running) {
       result.leaders += leaders.leads(id) ? 1 : 0;
       if (auto led_for = id ? leaders.led_for(id, now) : std::nullopt)
@@ -42,7 +42,7 @@ private:
   }
 
   std::optional<time_point> measured_at_;
-  std::optional<time_point> stalled_at_; ///< Last time when the disk was too slow.
+  std::optional<time_point> stalled_at_; ///< Time of the last disk stall.
 };
 
 } // namespace kommander

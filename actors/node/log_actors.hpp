@@ -1,4 +1,4 @@
-/// The log of a node, and the actors that write and read it for each partition.
+/// A node's WAL, and the writer and reader actors that serve each partition.
 #pragma once
 
 #include "actors/node/node_context.hpp"
@@ -21,12 +21,12 @@ public:
     options.gauge = gauge_;
     for (std::uint32_t i = 0; i < config.wal_writers; ++i)
       writers_.push_back(
-        node_.watch(spawn_wal_collector(node_.system(), spawn_wal_writer(node_.system(), log_, options))));
+        node_.monitored(spawn_wal_collector(node_.system(), spawn_wal_writer(node_.system(), log_, options))));
     for (std::uint32_t i = 0; i < config.wal_readers; ++i)
-      readers_.push_back(node_.watch(spawn_wal_reader(node_.system(), log_, config)));
+      readers_.push_back(node_.monitored(spawn_wal_reader(node_.system(), log_, config)));
   }
 
-  /// Returns an invalid handle if the writer has ended, as does `reader_of`.
+  /// Returns an invalid handle if the actor has exited, as does `reader_of`.
   [[nodiscard]] const wal_writer& writer_of(partition_id id) const noexcept {
     return writers_[id.value() % writers_.size()];
   }
@@ -35,13 +35,13 @@ public:
     return readers_[id.value() % readers_.size()];
   }
 
-  /// The raft actor gets a `wal_metadata_set`.
+  /// The raft actor receives `wal_metadata_set` on completion.
   void store(std::string key, std::string value) const {
     node_.send(writer_of(system_partition), wal_set_metadata{std::move(key), std::move(value), node_.actor});
   }
 
   void measure_disks() const {
-    if (readers_.back() && gauge_->ask(node_.now()))
+    if (readers_.back() && gauge_->claim_measurement(node_.now()))
       node_.send(readers_.back(), wal_measure{gauge_});
   }
 
@@ -54,20 +54,20 @@ public:
     return *counters_;
   }
 
-  /// True if the actor that has ended is one of the log.
+  /// Returns true if the terminated actor was a WAL actor.
   bool on_down(const caf::actor_addr& source) {
     auto forget = [&](auto& actor) { return actor.address() == source && std::exchange(actor, nullptr); };
     return std::ranges::any_of(writers_, forget) || std::ranges::any_of(readers_, forget);
   }
 
-  void end() {
+  void shutdown() {
     for (const auto& writer : writers_)
       shut_down(writer);
     for (const auto& reader : readers_)
       shut_down(reader);
   }
 
-  [[nodiscard]] bool have_ended() const {
+  [[nodiscard]] bool all_stopped() const {
     auto runs = [](const auto& actor) { return static_cast<bool>(actor); };
     return std::ranges::none_of(writers_, runs) && std::ranges::none_of(readers_, runs);
   }

@@ -11,8 +11,8 @@
 namespace kommander {
 
 template <class Codec>
-void fields(Codec& codec, start_place& place) {
-  codec(place.address, place.files.birth, place.files.mount);
+void fields(Codec& codec, start_location& place) {
+  codec(place.address, place.files.created, place.files.mount);
 }
 
 namespace {
@@ -22,58 +22,59 @@ using recovered_replicas = std::map<partition_id, recovered_partition>;
 constexpr const char* remedy_with_members =
   "Start this node with empty directories: it then returns as a new member, and the others send the data";
 
-/// Refuses a loss that a quarantine cannot repair.
-failure_or<done> check_losses_at_start(wal& log, const lost_end& loss, raft_id self, const hosted_record& hosted,
+/// Rejects a loss that a quarantine cannot repair.
+failure_or<done> check_losses_at_start(wal& log, const tail_loss& loss, raft_id self, const hosted_record& hosted,
                                        const recovered_replicas& recovered) {
-  auto stored = log.get_metadata(first_members_key);
-  auto first = stored ? parse_first_members(*stored) : stored.error();
+  auto stored = log.get_metadata(initial_members_key);
+  auto first = stored ? parse_initial_members(*stored) : stored.error();
   if (!first)
     return first.error();
   auto is_alone = [&](partition_id id) {
-    auto voters = id ? hosted.partitions.at(id).birth.initial_voters : *first;
+    auto voters = id ? hosted.partitions.at(id).initial.initial_voters : *first;
     configuration_history history{group_configuration::of(std::move(voters)), recovered.at(id).configs};
     return history.current().is_only_voter(self);
   };
-  auto refusal = [](const std::string& text) { return failure{status::storage_failed, text}; };
+  auto rejection = [](const std::string& text) { return failure{status::storage_failed, text}; };
   for (const auto& [id, found] : recovered) {
     const auto& evidence = loss.evidence.empty() ? found.damage : loss.evidence;
     if (evidence.empty() || !is_alone(id))
       continue;
     if (is_alone(system_partition))
-      return refusal(evidence + ". No other replica has the lost entries. Restore a backup, or accept the loss with "
-                     + "kommanderctl disk recover --force (recover_offline)");
+      return rejection(evidence + ". No other replica has the lost entries. Restore a backup, or accept the loss with "
+                       + "kommanderctl disk recover --force (recover_offline)");
     if (!loss.evidence.empty())
-      return refusal(evidence + ". Partition " + to_string(id) + " has no other voter. Restore a backup, or give that "
-                     + "partition up and remove it. " + remedy_with_members + " of the other partitions");
+      return rejection(evidence + ". Partition " + to_string(id)
+                       + " has no other voter. Restore a backup, or give that " + "partition up and remove it. "
+                       + remedy_with_members + " of the other partitions");
   }
-  if (loss.has_values)
-    return refusal(loss.evidence + ". The node's own records are among the lost writes, so it could vote twice. "
-                   + remedy_with_members + ". If it has the only copy, restore a backup, or accept the loss with "
-                   + "kommanderctl disk recover --force (recover_offline)");
+  if (loss.may_include_metadata)
+    return rejection(loss.evidence + ". The node's own records are among the lost writes, so it could vote twice. "
+                     + remedy_with_members + ". If it has the only copy, restore a backup, or accept the loss with "
+                     + "kommanderctl disk recover --force (recover_offline)");
   return done{};
 }
 
-/// Returns the place of the last start, or `otherwise` for a log without one.
-failure_or<start_place> last_place(const std::string& stored, start_place otherwise) {
+/// Returns where the node last started, or `otherwise` if the log has no record of it.
+failure_or<start_location> last_location(const std::string& stored, start_location otherwise) {
   if (stored.empty())
     return otherwise;
-  start_place found;
+  start_location found;
   byte_reader in{bytes{stored}};
   in.formatted(found);
   if (!in.complete())
-    return unreadable_value("the log's place");
+    return unreadable_value("the log's location");
   return found;
 }
 
-/// Stores the marks of all replicas with one write.
+/// Persists the flags of all replicas in one write.
 failure_or<done> mark_replicas(wal& log, bool is_lost, bool is_moved, bool trusts_move, const hosted_record& hosted,
                                recovered_replicas& recovered) {
   std::vector<partition_write> writes;
   for (auto& [id, found] : recovered) {
     auto state = found.state;
     if (is_lost || is_moved) {
-      if (id && state == hard_state{} && hosted.partitions.at(id).kept) { // the replica has returned to this node
-        state = *hosted.partitions.at(id).kept;
+      if (id && state == hard_state{} && hosted.partitions.at(id).saved_vote) { // the replica has returned to this node
+        state = *hosted.partitions.at(id).saved_vote;
         state.incomplete = state.incomplete || static_cast<bool>(state.current_term);
       }
       state.incomplete = state.incomplete || is_lost;
@@ -93,28 +94,28 @@ failure_or<done> mark_replicas(wal& log, bool is_lost, bool is_moved, bool trust
 
 } // namespace
 
-bool has_moved(const start_place& before, const start_place& now) {
-  if (before.files.birth != 0 && now.files.birth != 0 && before.files.birth != now.files.birth)
+bool has_moved(const start_location& before, const start_location& now) {
+  if (before.files.created != 0 && now.files.created != 0 && before.files.created != now.files.created)
     return true;
   auto has_same_lock = now.files.mount != 0 && before.files.mount == now.files.mount;
   return before.address != now.address && !has_same_lock;
 }
 
-failure_or<done> guard_replicas(wal& log, const guarded_start& start, const hosted_record& hosted,
+failure_or<done> guard_replicas(wal& log, const log_guard_options& start, const hosted_record& hosted,
                                 recovered_replicas& recovered) {
   auto superseded = log.get_metadata(superseded_key);
   if (!superseded)
     return superseded.error();
   if (!superseded->empty())
     return invalid_argument(
-      std::string{"the members refuse this log, because it is an old copy of the node's disk. Use "}
+      std::string{"the members reject this log, because it is an old copy of the node's disk. Use "}
       + "the newest copy. Or, if no other process of this node takes part: " + remedy_with_members);
   auto loss = log.loss();
   if (auto good = check_losses_at_start(log, loss, start.self, hosted, recovered); !good)
     return good;
-  start_place now{start.address, log.place()};
-  auto stored = log.get_metadata(start_place_key);
-  auto before = stored ? last_place(*stored, now) : stored.error();
+  start_location now{start.address, log.fingerprint()};
+  auto stored = log.get_metadata(start_location_key);
+  auto before = stored ? last_location(*stored, now) : stored.error();
   if (!before)
     return before.error();
   auto is_lost = !loss.evidence.empty();
@@ -126,19 +127,19 @@ failure_or<done> guard_replicas(wal& log, const guarded_start& start, const host
     logger->warn("trust_moved_log is set, so a copy of this disk could lose entries: remove it for the next start");
   if (is_moved)
     logger->warn("the log has moved, or is a copy; its last start was at {}. Each replica takes part when the other "
-                 "voters have answered it",
+                 "voters have responded to it",
                  before->address);
   if (is_lost) {
     for (auto& [id, found] : recovered)
       found.damage = found.damage.empty() ? loss.evidence : found.damage;
-    if (auto forgotten = log.forget_loss(); !forgotten)
+    if (auto forgotten = log.clear_loss(); !forgotten)
       return forgotten;
   }
   if (!stored->empty() && *before == now)
     return done{};
   std::string text;
   byte_writer{text}.formatted(now);
-  return log.set_metadata(start_place_key, text);
+  return log.set_metadata(start_location_key, text);
 }
 
 } // namespace kommander

@@ -1,7 +1,7 @@
-/// Protection at a start against a log that has lost its end, has moved, or is a copy.
+/// Startup protection against a log that has lost its tail, has moved, or is a copy.
 ///
-/// Such a log may lack promises of its node in each partition. All replicas therefore get a mark in their record of term and
-/// vote, before the log forgets the sign. actors/raft/replica_doubts.hpp describes how they return.
+/// Such a log may lack promises that the node made in any partition. Every replica is therefore flagged in its hard
+/// state before the log discards the evidence. actors/raft/vote_restrictions.hpp describes how they rejoin.
 #pragma once
 
 #include <map>
@@ -13,28 +13,28 @@
 
 namespace kommander {
 
-/// Metadata key for the place of the last start.
-inline constexpr const char* start_place_key = "place";
+/// Metadata key for where the node last started.
+inline constexpr const char* start_location_key = "place";
 
-struct start_place {
-  std::string address; ///< Address of the node in its settings.
-  log_place files;
+struct start_location {
+  std::string address; ///< The node's configured address.
+  log_fingerprint files;
 
-  friend bool operator==(const start_place&, const start_place&) = default;
+  friend bool operator==(const start_location&, const start_location&) = default;
 };
 
-/// True if the files may be a copy, or if a process at the earlier place may still run. False for a plain restart, also of
-/// the machine, and for the same files at a new address of the same machine.
-bool has_moved(const start_place& before, const start_place& now);
+/// True if the files may be a copy, or a process may still be running at the old location. False for a plain restart or
+/// reboot, and for the same files under a new address on the same host.
+bool has_moved(const start_location& before, const start_location& now);
 
-struct guarded_start {
+struct log_guard_options {
   raft_id self;
-  std::string address;      ///< As in `start_place`.
+  std::string address;      ///< The node's configured address.
   bool trusts_move = false; ///< The setting `trust_moved_log`.
 };
 
-/// Marks the replicas in `recovered` and in the log. An error names the remedy if the other members cannot repair a loss.
-failure_or<done> guard_replicas(wal& log, const guarded_start& start, const hosted_record& hosted,
+/// Flags the replicas in `recovered` and in the log. Fails, with a remedy, if other members cannot repair a loss.
+failure_or<done> guard_replicas(wal& log, const log_guard_options& start, const hosted_record& hosted,
                                 std::map<partition_id, recovered_partition>& recovered);
 
 } // namespace kommander

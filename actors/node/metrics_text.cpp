@@ -13,106 +13,99 @@ namespace {
 
 constexpr metric_info metrics[] = {
   {"kommander_findings", "gauge",
-   "Findings of this node's diagnosis, by `code` and `severity`. More than 0: kommanderctl health shows the cause and "
-   "the remedy."},
-  {"kommander_build_info", "gauge", "Always 1. `version` is the release of the library."},
+   "Current findings on this node, by `code` and `severity`. If nonzero, kommanderctl health shows the cause and the "
+   "remedy."},
+  {"kommander_build_info", "gauge", "Always 1. `version` is the library release."},
   {"kommander_node_machine_version", "gauge", "Version of this node's state machine."},
-  {"kommander_cluster_machine_version", "gauge", "Version that all members have. 0: not known yet."},
+  {"kommander_cluster_machine_version", "gauge", "State machine version of all members. 0: not known yet."},
   {"kommander_partition_machine_version", "gauge",
-   "Version in effect, by `partition`. It follows that of the cluster."},
-  {"kommander_disk_bytes", "gauge", "Size of the file system of the log. 0: unknown."},
-  {"kommander_disk_free_bytes", "gauge", "Its free space. Falling: look at the next two, and at other files there."},
+   "State machine version in effect, by `partition`. It follows the cluster version."},
+  {"kommander_disk_bytes", "gauge", "Size of the file system that holds the log. 0: unknown."},
+  {"kommander_disk_free_bytes", "gauge",
+   "Free space on the log's file system. If falling, check the log and state sizes, and other files there."},
   {"kommander_log_bytes", "gauge",
-   "Estimated size of the log, by `partition`. Always rising: the partition is not compacted."},
-  {"kommander_state_bytes", "gauge", "Size of the state by `partition`, if the state machine reports it."},
+   "Estimated log size, by `partition`. If it keeps rising, the partition is not being compacted."},
+  {"kommander_state_bytes", "gauge", "State size by `partition`, if the state machine reports it."},
   {"kommander_proposals_total", "counter",
-   "Entries proposed to the partitions that this node leads, by `outcome`: applied, refused by the state machine, "
-   "not_applied or unknown. Many "
-   "not_applied: the limits of the queues are reached, or callers use wrong arguments."},
-  {"kommander_overload_refusals_total", "counter",
-   "Requests refused because of load, `by` this node or by a client in its process. Rising: send fewer at a time, or "
-   "add partitions and nodes."},
-  {"kommander_unanswered_forwards_total", "counter",
-   "Requests at this node that no leader has answered in time. Rising: look for partitions without a leader."},
+   "Entries proposed to partitions led by this node, by `outcome`: applied, rejected (by the state machine), "
+   "not_applied or unknown. Many not_applied entries indicate full queues or invalid arguments."},
+  {"kommander_overload_rejections_total", "counter",
+   "Requests shed under overload, `by` this node or an in-process client. If rising, reduce concurrency, or add "
+   "partitions and nodes."},
+  {"kommander_failed_forwards_total", "counter",
+   "Forwarded requests that failed without a response from a leader. If rising, look for leaderless partitions."},
   {"kommander_commit_seconds", "histogram",
-   "Time from a proposal to its answer. High: look at the next ones, and at the lag of the followers."},
+   "Latency from proposal to response. If high, check apply latency, WAL write latency and follower lag."},
   {"kommander_apply_seconds", "histogram",
-   "Time in the state machine for one message with entries. High: profile the state machine, or give each partition "
-   "its own."},
+   "Time the state machine takes to apply one batch of entries. If high, profile it, or give each partition its own."},
   {"kommander_wal_write_seconds", "histogram",
-   "Time of one group write to the log with its sync. High: the disk is too slow or too busy."},
+   "Latency of one WAL group write, including its sync. If high, the disk is too slow or too busy."},
   {"kommander_wal_sync_seconds_total", "counter",
-   "Time in syncs and direct writes; 0 with RocksDB and SQLite. Divided by the group writes: the latency of a sync. "
-   "High: give the log a disk of its own."},
-  {"kommander_wal_group_writes_total", "counter", "Group writes to the log, each with one sync."},
+   "Time spent in syncs and direct writes; 0 with RocksDB and SQLite. Divide by group writes for the sync latency. If "
+   "high, give the log a dedicated disk."},
+  {"kommander_wal_group_writes_total", "counter", "WAL group writes, each with one sync."},
   {"kommander_wal_partition_writes_total", "counter",
-   "Writes of partitions in them. Divided by the group writes: the size of a group."},
+   "Per-partition WAL writes. Divide by group writes for the group size."},
   {"kommander_wal_entries_total", "counter",
-   "Entries in them. Divided by the writes of partitions: the size of a batch."},
-  {"kommander_wal_failed_writes_total", "counter", "Failed group writes. More than 0: look at the log of the node."},
+   "Entries written to the WAL. Divide by partition writes for the batch size."},
+  {"kommander_wal_failed_writes_total", "counter", "Failed WAL group writes. If nonzero, check the node's log output."},
   {"kommander_elections_total", "counter",
-   "Campaigns of this node, because it heard no leader. Often: the network or the processors are overloaded."},
+   "Elections this node started after hearing from no leader. If frequent, the network or the CPUs are overloaded."},
   {"kommander_leader_changes_total", "counter",
-   "New leaders that this node has learned, over all partitions. Rising: look at the elections, and for nodes that "
-   "restart."},
+   "Leader changes seen by this node, across all partitions. If rising, check for elections and restarting nodes."},
   {"kommander_missed_pings_total", "counter",
-   "Pings of the failure detector without an answer. Rising: a member is down or overloaded, or the network loses "
-   "packets."},
+   "Unacknowledged failure detector pings. If rising, a member is down or overloaded, or the network drops packets."},
   {"kommander_leader_moves_total", "counter",
-   "Leaders that the balancer has moved while this node led partition 0. Always rising: look for a node that "
-   "restarts."},
+   "Leaders moved by the balancer while this node led partition 0. If it keeps rising, look for a restarting node."},
   {"kommander_replica_moves_total", "counter",
-   "Changes of the replicas of a partition that this node has seen begin. Always rising: look for members that leave "
-   "and return."},
-  {"kommander_refused_connections_total", "counter",
-   "Refused connections of nodes and clients, by `reason`: authentication, full, malformed, throttled or timeout. "
-   "Rising: check certificates, secrets and the number of clients."},
-  {"kommander_access_refusals_total", "counter",
-   "Refused requests, by `port`, client or http, and `reason`: an unknown credential, or a forbidden request. Rising: "
-   "the audit lines name the callers."},
+   "Replica set changes that this node has seen begin. If it keeps rising, look for members that leave and return."},
+  {"kommander_rejected_connections_total", "counter",
+   "Rejected peer and client connections, by `reason`: authentication, full, malformed, throttled or timeout. If "
+   "rising, check certificates, secrets and the number of clients."},
+  {"kommander_access_rejections_total", "counter",
+   "Requests denied access, by `port` (client or http) and `reason` (unknown credential or forbidden request). If "
+   "rising, the audit lines identify the callers."},
   {"kommander_admission_limit", "gauge", "Limit for all clients of this node, by `resource`."},
-  {"kommander_admission_used", "gauge", "Amount in use, by `resource`. Near the limit: look at the largest holder."},
+  {"kommander_admission_used", "gauge", "Amount in use, by `resource`. If near the limit, check the largest holder."},
   {"kommander_admission_largest_holder", "gauge", "Amount that the largest `holder` uses, by `resource`."},
   {"kommander_admission_rejections_total", "counter",
-   "Rejected requests and evicted readers, by `resource`. Rising: the finding client_limit has the remedy."},
+   "Rejected requests and evicted readers, by `resource`. If rising, the finding client_limit has the remedy."},
   {"kommander_snapshots_sent_total", "counter",
-   "Snapshots that this node began to send. Rising: a follower is often far behind; look at its disk and network."},
+   "Snapshots this node began to send. If rising, a follower often falls far behind; check its disk and network."},
   {"kommander_snapshots_installed_total", "counter",
-   "Snapshots that this node has installed. Rising: this node is too slow for the load, or restarts."},
+   "Snapshots installed on this node. If rising, the node is too slow for the load, or keeps restarting."},
   {"kommander_partitions", "gauge",
-   "Partitions on this node, by `state`: leading, following, leaderless, failed or sleeping. Leaderless ones accept no "
-   "writes: a majority of their replicas is down or out of reach."},
+   "Partitions on this node, by `state`: leading, following, leaderless, failed or quiesced. Leaderless ones accept "
+   "no writes: a majority of their replicas is down or unreachable."},
   {"kommander_queue_entries", "gauge",
-   "Entries that wait on this node, by `queue`: proposals or wal. High: the disk or a majority is too slow; add "
-   "partitions or slow the clients down."},
-  {"kommander_queue_bytes", "gauge", "The same in bytes."},
+   "Entries queued on this node, by `queue`: proposals or wal. If high, the disk or a majority is too slow; add "
+   "partitions or throttle the clients."},
+  {"kommander_queue_bytes", "gauge", "Bytes queued on this node, by `queue`: proposals or wal."},
   {"kommander_follower_lag_entries", "gauge",
-   "Largest number of entries that a follower lacks, over the partitions that this node leads, by `peer`. High: look "
-   "at the disk and the network of that follower."},
+   "Maximum follower lag in entries across the partitions led by this node, by `peer`. If high, check that follower's "
+   "disk and network."},
   {"kommander_members", "gauge",
-   "Members of the cluster, by `state`: all, dead or read_only, as this node sees them. Start dead members again, or "
-   "remove "
-   "them."},
+   "Cluster members as seen by this node, by `state`: all, dead or read_only. Restart or remove dead members."},
   {"kommander_link_connected", "gauge",
-   "1 if this node is connected to `peer`. 0: look at that node and at the firewalls."},
+   "1 if this node is connected to `peer`. If 0, check that node and the firewalls."},
   {"kommander_link_sent_bytes_total", "counter",
-   "Bytes of messages sent to `peer`. Near the speed of the network: use smaller entries, or more nodes with placed "
+   "Message bytes sent to `peer`. If near the network bandwidth, use smaller entries, or more nodes with placed "
    "replicas."},
-  {"kommander_link_received_bytes_total", "counter", "Bytes of messages received from `peer`."},
-  {"kommander_link_connects_total", "counter", "Connections to `peer`. Rising: the network loses them."},
-  {"kommander_link_refused_frames_total", "counter",
-   "Frames of `peer` that this node refused. Rising: look at the log of the node for the reason."},
+  {"kommander_link_received_bytes_total", "counter", "Message bytes received from `peer`."},
+  {"kommander_link_connects_total", "counter", "Connections made to `peer`. If rising, the network drops them."},
+  {"kommander_link_rejected_frames_total", "counter",
+   "Frames from `peer` that this node rejected. If rising, the node's log output has the reason."},
   {"kommander_link_dropped_messages_total", "counter",
-   "Messages to `peer` that found no connection or no room. Rising while connected: the network or the peer is too "
-   "slow."},
+   "Messages to `peer` dropped for lack of a connection or buffer space. If rising while connected, the network or "
+   "the peer is too slow."},
 };
 
-/// Appends samples, each metric after its description.
+/// Appends each metric's HELP and TYPE lines, followed by its samples.
 class sample_writer {
 public:
   explicit sample_writer(std::string& out) : out_{out} {}
 
-  /// Begins the next metric of the list.
+  /// Starts a metric, which must be listed in `metrics`.
   void begin(std::string_view name) {
     const auto* info = std::ranges::find(metrics, name, &metric_info::name);
     name_ = name;
@@ -150,7 +143,7 @@ private:
 
 std::string label(std::string_view name, std::string_view value) {
   std::string quoted;
-  for (auto c : escaped(value)) { // Prometheus refuses a whole answer with invalid UTF-8
+  for (auto c : escaped(value)) { // Prometheus rejects a whole response with invalid UTF-8
     if (c == '"' || c == '\\')
       quoted += '\\';
     quoted += c;
@@ -170,16 +163,16 @@ void write_partitions(sample_writer& out, const metric_sources& from) {
   std::map<std::string_view, std::uint64_t> states{{"leading", 0}, {"following", 0}, {"leaderless", 0}, {"failed", 0}};
   std::map<std::string, std::uint64_t> lags;
   for (const auto& peer : from.peers)
-    lags[peer] = 0; // the followers of sleeping partitions lack nothing
+    lags[peer] = 0; // followers of quiesced partitions have no lag
   for (const auto& partition : from.status.partitions) {
-    ++states[partition.quiesced && partition.failure.empty() ? "sleeping" : state_of(partition)];
+    ++states[partition.quiesced && partition.failure.empty() ? "quiesced" : state_of(partition)];
     for (const auto& peer : partition.peers) {
       auto name = std::ranges::find(from.status.members, peer.peer, &node_info::id);
       auto& lag = lags[name != from.status.members.end() && !name->name.empty() ? name->name : to_string(peer.peer)];
       lag = std::max(lag, peer.lag);
     }
   }
-  states["sleeping"] += from.status.resting.size();
+  states["quiesced"] += from.status.quiesced.size();
   out.begin("kommander_partitions");
   for (const auto& [state, number] : states)
     out.add(number, label("state", state));
@@ -204,7 +197,7 @@ void write_health(sample_writer& out, const metric_sources& from) {
   out.add(1, label("version", from.status.version));
   out.one("kommander_disk_bytes", from.status.disk_bytes);
   out.one("kommander_disk_free_bytes", from.status.disk_free_bytes);
-  auto sizes = from.status.resting;
+  auto sizes = from.status.quiesced;
   for (const auto& partition : from.status.partitions)
     sizes.push_back({partition.partition, {}, partition.log_bytes, partition.state_bytes, partition.machine_version});
   out.one("kommander_node_machine_version", from.status.machine_version);
@@ -231,13 +224,13 @@ void write_links(sample_writer& out, const metric_sources& from) {
   each("kommander_link_sent_bytes_total", [](const link_status& link) { return link.sent_bytes; });
   each("kommander_link_received_bytes_total", [](const link_status& link) { return link.received_bytes; });
   each("kommander_link_connects_total", [](const link_status& link) { return link.connects; });
-  each("kommander_link_refused_frames_total", [](const link_status& link) { return link.frames_refused; });
+  each("kommander_link_rejected_frames_total", [](const link_status& link) { return link.frames_rejected; });
   each("kommander_link_dropped_messages_total", [](const link_status& link) { return link.dropped_messages; });
 }
 
 void write_access(sample_writer& out, const metric_sources& from) {
-  out.begin("kommander_access_refusals_total");
-  for (const auto& [port, counts] : {std::pair{"client", from.client_refusals}, {"http", from.http_refusals}}) {
+  out.begin("kommander_access_rejections_total");
+  for (const auto& [port, counts] : {std::pair{"client", from.client_rejections}, {"http", from.http_rejections}}) {
     out.add(counts.unknown, label("port", port) + "," + label("reason", "unknown"));
     out.add(counts.forbidden, label("port", port) + "," + label("reason", "forbidden"));
   }
@@ -256,11 +249,11 @@ void write_admission(sample_writer& out, const metric_sources& from) {
   each("kommander_admission_rejections_total", &resource_usage::rejections);
 }
 
-void write_application(std::string& out, const figure_table& table) {
+void write_application(std::string& out, const metric_table& table) {
   for (std::size_t i = 0; i < table.columns.size(); ++i) {
     auto name = metric_name_of(table, table.columns[i]);
     std::string help;
-    for (auto c : table.columns[i].help.empty() ? "Figure of the application." : escaped(table.columns[i].help))
+    for (auto c : table.columns[i].help.empty() ? "Application metric." : escaped(table.columns[i].help))
       help.append(c == '\\' ? 2 : 1, c);
     out +=
       fmt::format("# HELP {} {}\n# TYPE {} {}\n", name, help, name, name.ends_with("_total") ? "counter" : "gauge");
@@ -284,11 +277,11 @@ std::string metrics_text(const metric_sources& from) {
   out.add(counters.proposals[0].value(), label("outcome", "applied"));
   out.add(counters.proposals[1].value(), label("outcome", "not_applied"));
   out.add(counters.proposals[2].value(), label("outcome", "unknown"));
-  out.add(counters.proposals[3].value(), label("outcome", "refused"));
-  out.begin("kommander_overload_refusals_total");
+  out.add(counters.proposals[3].value(), label("outcome", "rejected"));
+  out.begin("kommander_overload_rejections_total");
   out.add(counters.overload.count(), label("by", "node"));
-  out.add(from.refused_by_clients, label("by", "client"));
-  out.one("kommander_unanswered_forwards_total", counters.unanswered_forwards.value());
+  out.add(from.rejected_by_clients, label("by", "client"));
+  out.one("kommander_failed_forwards_total", counters.unanswered_forwards.value());
   out.histogram("kommander_commit_seconds", counters.commits);
   out.histogram("kommander_apply_seconds", counters.applies);
   out.histogram("kommander_wal_write_seconds", from.writers.times);
@@ -302,8 +295,8 @@ std::string metrics_text(const metric_sources& from) {
   out.one("kommander_missed_pings_total", counters.missed_pings.value());
   out.one("kommander_leader_moves_total", counters.leader_moves.value());
   out.one("kommander_replica_moves_total", counters.replica_moves.value());
-  out.begin("kommander_refused_connections_total");
-  for (const auto& [reason, number] : from.refusals)
+  out.begin("kommander_rejected_connections_total");
+  for (const auto& [reason, number] : from.rejections)
     out.add(number, label("reason", reason));
   write_access(out, from);
   write_admission(out, from);

@@ -1,4 +1,4 @@
-/// Metrics of a node as text for Prometheus.
+/// A node's metrics in the Prometheus text format.
 #pragma once
 
 #include <array>
@@ -10,7 +10,7 @@
 #include "actors/common/admission.hpp"
 #include "actors/common/audit.hpp"
 #include "actors/common/node_counters.hpp"
-#include "actors/common/refused_connections.hpp"
+#include "actors/common/rejected_connections.hpp"
 #include "actors/wal_scheduler/wal_writer_actor.hpp"
 #include "kommander/messages.hpp"
 #include "kommander/transport.hpp"
@@ -20,27 +20,27 @@ namespace kommander {
 struct metric_info {
   std::string_view name;
   std::string_view type; ///< "counter", "gauge" or "histogram".
-  std::string_view text; ///< Meaning, as in the reference.
+  std::string_view text; ///< Help text, also shown in the reference.
 };
 
-/// Returns all metrics in their order. The reference is generated from this list.
+/// Returns all metrics in order. The reference is generated from this list.
 std::span<const metric_info> all_metrics();
 
 /// Sources of all metrics.
 struct metric_sources {
   const node_counters& counters;
   const wal_writer_counters& writers;
-  node_status status;        ///< A brief one.
-  std::uint64_t members = 0; ///< Number of members of the cluster.
-  std::uint64_t dead = 0;    ///< Number of members that count as dead.
+  node_status status;        ///< The brief form.
+  std::uint64_t members = 0; ///< Number of cluster members.
+  std::uint64_t dead = 0;    ///< Number of members considered dead.
   std::vector<link_status> links;
-  std::vector<std::string> peers{}; ///< Names of the peers of `links`.
-  refusal_counts refusals{};
+  std::vector<std::string> peers{}; ///< Peer name for each element of `links`.
+  rejection_counts rejections{};
   time_span sync_time{};                               ///< See `wal::sync_time`.
   std::array<std::uint32_t, finding_codes> findings{}; ///< Number of findings by code.
   std::uint64_t read_only = 0;                         ///< Number of read-only members.
-  std::uint64_t refused_by_clients = 0; ///< Requests that the clients in this process have refused because of load.
-  access_refusals client_refusals{}, http_refusals{};
+  std::uint64_t rejected_by_clients = 0;               ///< Requests shed by in-process clients under overload.
+  access_rejections client_rejections{}, http_rejections{};
   std::vector<resource_usage> client_resources{};
 };
 

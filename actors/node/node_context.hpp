@@ -1,4 +1,4 @@
-/// What each part of the raft actor knows: the node, the actor that runs the part, and how far its stop has come.
+/// Context shared by the raft actor's components: the node, the hosting actor and the shutdown phase.
 #pragma once
 
 #include "actors/common/log.hpp"
@@ -9,16 +9,16 @@ namespace kommander {
 
 using operation_promise = caf::typed_response_promise<operation_result>;
 
-enum class node_phase { running, ending_partitions, ending_logs, ending_links, ended };
+enum class node_phase { running, stopping_partitions, stopping_logs, stopping_links, ended };
 
-/// Only for handlers of `actor`. Answers to the requests of a part, and the ends of watched actors, arrive there.
-struct node_context : node_basics {
+/// Use only in handlers of `actor`, which receives the responses and down messages for all components.
+struct node_context : node_environment {
   node_actor::pointer actor = nullptr;
-  node_phase phase = node_phase::running; ///< Only `stop_order` changes it.
+  node_phase phase = node_phase::running; ///< Only `shutdown_sequence` changes it.
   std::shared_ptr<spdlog::logger> logger = component_logger("raft");
   std::shared_ptr<node_counters> counters = std::make_shared<node_counters>();
 
-  [[nodiscard]] bool runs() const noexcept {
+  [[nodiscard]] bool is_running() const noexcept {
     return phase == node_phase::running;
   }
 
@@ -39,34 +39,34 @@ struct node_context : node_basics {
     actor->send(receiver, std::forward<Message>(message));
   }
 
-  template <class Answer>
-  [[nodiscard]] caf::typed_response_promise<Answer> promise() const {
-    return actor->make_response_promise<caf::typed_response_promise<Answer>>();
+  template <class Response>
+  [[nodiscard]] caf::typed_response_promise<Response> promise() const {
+    return actor->make_response_promise<caf::typed_response_promise<Response>>();
   }
 
   template <class Handle>
-  Handle watch(Handle other) const {
+  Handle monitored(Handle other) const {
     actor->monitor(other);
     return other;
   }
 };
 
-/// Sends no message from the raft actor, so `on_exit` may call it.
+/// Sends anonymously, so it is safe to call from `on_exit`.
 template <class... Handles>
 void shut_down(const Handles&... actors) {
   (caf::anon_send_exit(actors, caf::exit_reason::user_shutdown), ...);
 }
 
-template <class Answer>
-Answer refused_with(status code, std::string reason, Answer answer = {}) {
-  answer.code = code;
-  answer.reason = std::move(reason);
-  return answer;
+template <class Response>
+Response error_response_of(status code, std::string reason, Response response = {}) {
+  response.code = code;
+  response.reason = std::move(reason);
+  return response;
 }
 
-template <class Answer>
-Answer stopping(Answer answer = {}) {
-  return refused_with(status::stopping, "this node is stopping", std::move(answer));
+template <class Response>
+Response stopping(Response response = {}) {
+  return error_response_of(status::stopping, "this node is stopping", std::move(response));
 }
 
 } // namespace kommander

@@ -13,112 +13,113 @@ namespace kommander {
 
 namespace {
 
-/// True if both can be one address. Different host names can be.
+/// True if both may denote the same address, as different host names can.
 bool may_be_equal(const endpoint& x, const endpoint& y) {
-  auto is_certain = [](const std::string& host) { return is_numeric_address(host) && !is_every_address(host); };
+  auto is_certain = [](const std::string& host) { return is_numeric_address(host) && !is_wildcard_address(host); };
   if (x.port != 0 && y.port != 0 && x.port != y.port)
     return false;
   return x.host == y.host || !is_certain(x.host) || !is_certain(y.host);
 }
 
-/// Beginning of the objection to a process on an old copy of a disk. The refused node recognises it, so it must be the same
-/// in all releases.
-constexpr std::string_view old_copy = "it runs on an old copy of its disk";
+/// Prefix of the rejection reason for a stale disk copy. The rejected node matches on it, so it must not change between
+/// releases.
+constexpr std::string_view old_copy_prefix = "it runs on an old copy of its disk";
 
-/// The same for the objection to a node with another state machine.
-constexpr std::string_view serves = "it serves ";
+/// Likewise for a state machine mismatch.
+constexpr std::string_view machine_mismatch_prefix = "it serves ";
 
-/// True if a disk with the known start cannot be the one that the peer has.
-bool is_older(const node_card& peer, const known_start& known) {
+/// True if the peer's disk cannot be the one that recorded the known start.
+bool is_older(const peer_identity& peer, const known_start& known) {
   if (peer.start < known.number)
     return true;
   auto since = peer.start - known.number; // starts
   if (since >= peer.start_values.size())
-    return false; // the known start is too long ago
+    return false; // the known start has dropped out of the history
   if (peer.start_values[since] != known.value)
     return true;
-  // An earlier process has renewed its record before it has told of the renewal.
+  // An earlier process persisted each renewal before announcing it.
   return since > 0 && since < peer.renewals.size() && peer.renewals[since] < known.renewals;
 }
 
 } // namespace
 
-std::string node_identity::objection_to_machine(const node_card& peer, const endpoint& address) {
+std::string node_identity::check_peer_machine(const peer_identity& peer, const endpoint& address) {
   std::lock_guard guard{mutex_};
   if (peer.machine_name == own_.machine_name)
     return {};
-  auto why = std::string{serves} + machine_text(peer.machine_name) + ", not " + machine_text(own_.machine_name)
-             + ": start all nodes of a cluster with the same state machine";
-  other_machine_ = "this node has refused the node at " + to_string(address) + ", because " + why;
-  return why;
+  auto reason = std::string{machine_mismatch_prefix} + machine_text(peer.machine_name) + ", not "
+                + machine_text(own_.machine_name) + ": start all nodes of a cluster with the same state machine";
+  machine_mismatch_ = "this node has rejected the node at " + to_string(address) + ", because " + reason;
+  return reason;
 }
 
-std::string node_identity::objection(const node_card& peer, const endpoint& address, const partition_map* map) {
-  if (auto why = objection_to_machine(peer, address); !why.empty())
-    return why;
+std::string node_identity::check_peer(const peer_identity& peer, const endpoint& address, const partition_map* map) {
+  if (auto reason = check_peer_machine(peer, address); !reason.empty())
+    return reason;
   if (map != nullptr && map->roster.find(peer.node) == nullptr)
     for (const auto& member : map->roster.members)
       if (is_same_node(member.id, peer.node) && member.role != member_role::leaving && member.address != address)
         return "its name is already in use by a member at " + to_string(member.address)
                + ": give it another name, or remove that member first";
   static const partition_map no_map;
-  if (auto why = why_too_old(peer.format, peer.machine_version, map != nullptr ? *map : no_map); !why.empty())
-    return "it " + why;
+  if (auto reason = outdated_node_error(peer.format, peer.machine_version, map != nullptr ? *map : no_map);
+      !reason.empty())
+    return "it " + reason;
   std::lock_guard guard{mutex_};
   if (peer.cluster != 0 && own_.cluster != 0 && peer.cluster != own_.cluster)
     return "it belongs to cluster " + cluster_text(peer.cluster) + ", not to cluster " + cluster_text(own_.cluster)
            + ": check the addresses in the settings of both nodes";
   if (peer.cluster == 0 && own_.cluster == 0)
-    for (const auto& member : first_members_)
+    for (const auto& member : initial_members_)
       if (is_same_node(member.id, peer.node) && !may_be_equal(member.address, address))
-        return "it listens at " + to_string(address) + ", but the list of first members has its name at "
-               + to_string(member.address) + ": start all first members with the same list";
+        return "it listens at " + to_string(address) + ", but the list of initial members has its name at "
+               + to_string(member.address) + ": start all initial members with the same list";
   if (peer.start == 0 || peer.start_values.empty())
     return {};
   auto found = starts_.find(peer.node);
-  if (const auto* other = start_against(peer))
-    return std::string{old_copy} + ", which lacks what this disk had after start " + std::to_string(other->number)
-           + ": end that process, and use only the newest folder of this node";
+  if (const auto* other = conflicting_start(peer))
+    return std::string{old_copy_prefix} + ", which lacks what this disk had after start "
+           + std::to_string(other->number) + ": end that process, and use only the newest directory of this node";
   auto renewals = peer.renewals.empty() ? 0 : peer.renewals.front();
   if (found != starts_.end() && found->second.number == peer.start)
-    renewals = std::max(renewals, found->second.renewals); // cards may arrive in another order
+    renewals = std::max(renewals, found->second.renewals); // identities may arrive out of order
   starts_.insert_or_assign(peer.node, known_start{peer.start, peer.start_values.front(), renewals});
   if (starts_.size() > starts_max && map != nullptr)
     std::erase_if(
       starts_, [&](const auto& known) { return known.first != peer.node && map->roster.find(known.first) == nullptr; });
-  take_card(peer);
-  record();
+  record_identity(peer);
+  persist();
   return {};
 }
 
-/// Returns a start of the same disk that the process does not continue, as this node or a member knows it. Null: none.
-const known_start* node_identity::start_against(const node_card& process) const {
+/// Returns a start of the same disk, known here or to a member, that the process does not descend from. Null: none.
+const known_start* node_identity::conflicting_start(const peer_identity& process) const {
   auto contradicts = [&](const known_starts& starts) -> const known_start* {
     auto found = starts.find(process.node);
     return found != starts.end() && is_older(process, found->second) ? &found->second : nullptr;
   };
   const auto* other = contradicts(starts_);
-  for (auto told = cards_.begin(); other == nullptr && told != cards_.end(); ++told)
-    other = contradicts(told->second.known);
+  for (auto reporter = identities_.begin(); other == nullptr && reporter != identities_.end(); ++reporter)
+    other = contradicts(reporter->second.known);
   return other;
 }
 
-/// The told starts are not stored on this disk, because each member stores its own ones and tells them again.
-void node_identity::take_card(const node_card& peer) {
-  auto& card = cards_[peer.node];
-  if (card == peer)
+/// Starts reported by peers are not persisted here: each member persists its own and reports them again.
+void node_identity::record_identity(const peer_identity& peer) {
+  auto& identity = identities_[peer.node];
+  if (identity == peer)
     return;
-  card = peer;
+  identity = peer;
   superseded_.erase(peer.node);
   if (peer.cluster == 0 || peer.cluster != own_.cluster || peer.known.size() > 4 * starts_max)
-    card.known.clear();
-  for (const auto& [node, start] : card.known) {
+    identity.known.clear();
+  for (const auto& [node, start] : identity.known) {
     if (node == own_.node && own_.start != 0 && is_older(own_, start))
       is_replaced_ = true;
-    else if (auto accepted = cards_.find(node); accepted != cards_.end() && is_older(accepted->second, start))
+    else if (auto accepted = identities_.find(node); accepted != identities_.end() && is_older(accepted->second, start))
       superseded_.insert(node);
   }
-  std::erase_if(cards_, [this](const auto& each) { return !starts_.contains(each.first); });
+  std::erase_if(identities_, [this](const auto& each) { return !starts_.contains(each.first); });
   std::erase_if(superseded_, [this](raft_id node) { return !starts_.contains(node); });
 }
 
@@ -126,8 +127,8 @@ std::uint8_t node_identity::lowest_format(const std::vector<node_info>& nodes) c
   std::lock_guard guard{mutex_};
   auto lowest = own_.format;
   for (const auto& node : nodes)
-    if (auto found = cards_.find(node.id); !is_same_node(node.id, own_.node))
-      lowest = std::min<std::uint8_t>(lowest, found != cards_.end() ? found->second.format : 1);
+    if (auto found = identities_.find(node.id); !is_same_node(node.id, own_.node))
+      lowest = std::min<std::uint8_t>(lowest, found != identities_.end() ? found->second.format : 1);
   return lowest;
 }
 
@@ -135,7 +136,7 @@ std::uint32_t node_identity::lowest_machine_version(const std::vector<node_info>
   std::lock_guard guard{mutex_};
   auto lowest = own_.machine_version;
   for (const auto& node : nodes)
-    if (auto found = cards_.find(node.id); found != cards_.end())
+    if (auto found = identities_.find(node.id); found != identities_.end())
       lowest = std::min(lowest, found->second.machine_version);
   return lowest;
 }
@@ -149,11 +150,11 @@ bool node_identity::is_member(raft_id node, const partition_map* map) const {
   return stored_members_.is_member(node);
 }
 
-bool node_identity::refused(const std::string& why) {
+bool node_identity::on_rejected(const std::string& reason) {
   std::lock_guard guard{mutex_};
-  if (why.starts_with(serves))
-    other_machine_ = "this node was refused, because " + why;
-  return why.starts_with(old_copy) && !std::exchange(is_replaced_, true);
+  if (reason.starts_with(machine_mismatch_prefix))
+    machine_mismatch_ = "this node was rejected, because " + reason;
+  return reason.starts_with(old_copy_prefix) && !std::exchange(is_replaced_, true);
 }
 
 // -- the record -------------------------------------------------------------------------------------------------------
@@ -161,19 +162,19 @@ bool node_identity::refused(const std::string& why) {
 void node_identity::set_recorder(std::function<void(std::string value)> store) {
   std::lock_guard guard{mutex_};
   store_ = std::move(store);
-  record();
+  persist();
 }
 
 void node_identity::on_recorded(bool is_durable) {
   std::lock_guard guard{mutex_};
   is_writing_ = false;
   if (!is_durable)
-    return; // the next message of a peer tries again
+    return; // the next peer message triggers a retry
   recorded_ = std::move(writing_);
-  record();
+  persist();
 }
 
-bool node_identity::may_take_from(raft_id peer) {
+bool node_identity::accepts_messages_from(raft_id peer) {
   std::lock_guard guard{mutex_};
   if (is_replaced_ || superseded_.contains(peer))
     return false;
@@ -181,17 +182,17 @@ bool node_identity::may_take_from(raft_id peer) {
     return true;
   auto known = starts_.find(peer);
   auto on_disk = recorded_.find(peer);
-  // A renewal may still be on its way to the disk, but not two.
+  // One renewal may still be unpersisted, but not two.
   if (!store_ || known == starts_.end()
       || (on_disk != recorded_.end() && on_disk->second.number == known->second.number
           && on_disk->second.renewals + 1 >= known->second.renewals))
     return true;
-  record();
+  persist();
   return false;
 }
 
-/// Follows each change of the starts or of their record. One write is open at a time. The next one has all changes in between.
-void node_identity::record() {
+/// Called whenever the starts or their record change. One write is pending at a time; the next batches the rest.
+void node_identity::persist() {
   is_recorded_ = starts_ == recorded_;
   if (!store_ || is_writing_ || is_recorded_)
     return;

@@ -1,25 +1,25 @@
-/// Holds this node's card and checks the cards of peers. A card has the node's id, the cluster's id and the start.
+/// Holds this node's identity (node id, cluster id, start history) and verifies the identities of peers.
 ///
-/// Two processes with the same disk, or with copies of one, would vote twice. Each start therefore has a higher number
-/// than the last one from the same disk, and a random value. The card has the values of the last starts. A node refuses
-/// a peer with a lower number than it has seen, or with another value for the start that it has seen. That peer runs on
-/// an old copy of a disk.
+/// Two processes with the same disk, or with copies of it, would vote twice. Each start from a disk therefore gets an
+/// increasing number and a random value, and the identity carries the values of the latest starts. A node rejects a
+/// peer whose start number is lower than one it has seen, or whose value for that start differs: such a peer runs on a
+/// stale copy of the disk.
 ///
-/// A running node renews the record of its start on its disk, and then tells its peers. So they also refuse a copy that
-/// was made while the node ran, unless it is younger than two `start_record_interval`s.
+/// A running node periodically renews its start record on disk and then notifies its peers. They thus also reject a
+/// copy taken while the node was running, unless it is younger than two `start_record_interval`s.
 ///
-/// The starts of peers are on this node's disk before it takes their first messages. Otherwise a restart would let it
-/// accept an old copy, while the other members accept the original.
+/// A peer's start is persisted before its first message is accepted. Otherwise this node could restart and accept a
+/// stale copy while the other members accept the original.
 ///
-/// The card also has these starts, so members tell them each other. A node refuses a process that any member would refuse,
-/// also on an open connection. A process that finds a later start of its own disk in a card ends its part.
+/// The identity also carries these known starts, so members share them. A node rejects any process that another member
+/// would reject, even on an open connection. A process that learns of a later start of its own disk withdraws.
 ///
-/// A node with another disk may take the place of a member with its name only at the member's address. Elsewhere, the
-/// name is a mistake in its settings, and its connection would keep the member out. For the same reason, first members
-/// accept each other only at the addresses in their settings.
+/// A node with a new disk may replace the member of the same name only at that member's address. Anywhere else the name
+/// is a misconfiguration, and its connection would lock the member out. For the same reason, initial members accept
+/// each other only at their configured addresses.
 ///
-/// A starting node lacks the members' addresses until it has restored its roster, which may need a majority. So it
-/// accepts such a process, and gives the link to the member when both want it.
+/// A starting node does not know the members' addresses until it has restored its roster, which may need a majority. It
+/// therefore accepts such a duplicate node, but gives the link to the real member when both compete for it.
 #pragma once
 
 #include <functional>
@@ -36,34 +36,34 @@
 
 namespace kommander {
 
-/// Metadata key for the starts of peers.
+/// Metadata key for the known starts of peers.
 inline constexpr const char* known_starts_key = "known_starts";
 
 /// Thread-safe.
 class node_identity {
 public:
-  /// Maximum number of stored starts. Above it, only members keep theirs.
+  /// Limit on stored starts. Beyond it, those of non-members are evicted.
   static constexpr std::size_t starts_max = 256;
 
-  explicit node_identity(const node_card& own, known_starts known = {})
+  explicit node_identity(const peer_identity& own, known_starts known = {})
     : own_{own},
       starts_{std::move(known)},
       recorded_{starts_} {}
 
-  [[nodiscard]] node_card card() const {
+  [[nodiscard]] peer_identity identity() const {
     std::lock_guard guard{mutex_};
-    auto shown = own_;
-    shown.known = starts_;
-    return shown;
+    auto result = own_;
+    result.known = starts_;
+    return result;
   }
 
-  /// Sets the cluster, once. Connected peers learn it with the next connection.
+  /// Sets the cluster id, once. Connected peers learn it when they reconnect.
   void set_cluster(std::uint64_t cluster) {
     std::lock_guard guard{mutex_};
     own_.cluster = cluster;
   }
 
-  /// Sets the name and the version of the state machine, before the first connection.
+  /// Sets the state machine's name and version. Call before the first connection.
   void set_machine(std::string name, std::uint32_t version) {
     std::lock_guard guard{mutex_};
     own_.machine_name = std::move(name);
@@ -73,87 +73,87 @@ public:
   /// Returns the newest format that this node and all of `nodes` are known to read.
   [[nodiscard]] std::uint8_t lowest_format(const std::vector<node_info>& nodes) const;
 
-  /// Returns the lowest version of the state machine on this node, and on those of `nodes` that have shown their cards.
+  /// Returns the lowest state machine version among this node and those of `nodes` that have identified themselves.
   [[nodiscard]] std::uint32_t lowest_machine_version(const std::vector<node_info>& nodes) const;
 
-  /// Sets the first members with the addresses in the settings, until there is a cluster.
-  void set_first_members(std::vector<node_info> members) {
+  /// Sets the initial members and their configured addresses. Used until the cluster exists.
+  void set_initial_members(std::vector<node_info> members) {
     std::lock_guard guard{mutex_};
-    first_members_ = std::move(members);
+    initial_members_ = std::move(members);
   }
 
-  /// Sets the members that the log of partition 0 has at the start.
+  /// Sets the members found in partition 0's log at startup.
   void set_stored_members(group_configuration members) {
     std::lock_guard guard{mutex_};
     stored_members_ = std::move(members);
   }
 
-  /// True if the node with this disk is a member that does not leave. If `map` is null, the stored members count.
+  /// True if the node with this disk is a member and is not leaving. Uses the stored members if `map` is null.
   [[nodiscard]] bool is_member(raft_id node, const partition_map* map) const;
 
-  /// Adds a renewal that is on the disk.
-  void renewed() {
+  /// Counts a renewal once it is durable.
+  void on_renewed() {
     std::lock_guard guard{mutex_};
     if (!own_.renewals.empty())
       ++own_.renewals.front();
   }
 
-  /// Returns the reason to refuse a peer, and otherwise remembers its start. Empty: it is accepted. `map` may be null.
-  std::string objection(const node_card& peer, const endpoint& address, const partition_map* map);
+  /// Returns the reason to reject a peer, or records its start and returns an empty string. `map` may be null.
+  std::string check_peer(const peer_identity& peer, const endpoint& address, const partition_map* map);
 
-  /// Takes the reason why a peer has refused this node. Returns true if this process must not act as its node from now
-  /// on, because it runs on an old copy, or the disk has moved to another process.
-  bool refused(const std::string& why);
+  /// Handles a peer's rejection of this node. Returns true if this process must now stop acting as the node, because it
+  /// runs on a stale copy or the disk has moved to another process.
+  bool on_rejected(const std::string& reason);
 
-  /// Returns the last refusal between this node and one with another state machine, for errors. Empty: there was none.
-  [[nodiscard]] std::string other_machine() const {
+  /// Describes the last rejection, in either direction, due to a state machine mismatch. Empty: there was none.
+  [[nodiscard]] std::string machine_mismatch() const {
     std::lock_guard guard{mutex_};
-    return other_machine_;
+    return machine_mismatch_;
   }
 
-  /// True if this node has accepted a process of the peer, and a member has told of another start of its disk since.
+  /// True if a member has reported another start of the peer's disk since this node accepted the peer.
   [[nodiscard]] bool is_superseded(raft_id peer) const {
     std::lock_guard guard{mutex_};
     return superseded_.contains(peer);
   }
 
-  /// True after `refused` has returned true, or after a member's card with another start of this disk.
+  /// True once `on_rejected` has returned true, or a member's identity has shown another start of this disk.
   [[nodiscard]] bool is_replaced() const {
     std::lock_guard guard{mutex_};
     return is_replaced_;
   }
 
-  // -- the record of the starts on this node's disk -------------------------------------------------------------------
+  // -- persistence of known starts ----------------------------------------------------------------------------------
 
-  /// Sets the function that begins to store a value of `known_starts_key`. It must not block. Null: none.
+  /// Sets the callback that starts a write of `known_starts_key`. It must not block. May be null.
   void set_recorder(std::function<void(std::string value)> store);
 
-  /// Takes the result of a write.
+  /// Handles the result of that write.
   void on_recorded(bool is_durable);
 
-  /// True if messages of the peer count: its start is on this node's disk, and is not superseded.
-  bool may_take_from(raft_id peer);
+  /// True if the peer's messages may be processed: its start is persisted here and is not superseded.
+  bool accepts_messages_from(raft_id peer);
 
 private:
-  std::string objection_to_machine(const node_card& peer, const endpoint& address);
-  void record();
-  [[nodiscard]] const known_start* start_against(const node_card& process) const;
-  void take_card(const node_card& peer);
+  std::string check_peer_machine(const peer_identity& peer, const endpoint& address);
+  void persist();
+  [[nodiscard]] const known_start* conflicting_start(const peer_identity& process) const;
+  void record_identity(const peer_identity& peer);
 
   mutable std::mutex mutex_; ///< Protects all fields.
-  node_card own_;
-  std::vector<node_info> first_members_;
+  peer_identity own_;
+  std::vector<node_info> initial_members_;
   group_configuration stored_members_;
   known_starts starts_;
-  std::map<raft_id, node_card> cards_; ///< Last accepted card of each peer in `starts_`, since this start.
-  std::set<raft_id> superseded_;       ///< Peers with a card that another card contradicts.
-  known_starts recorded_;              ///< Content of the disk.
-  bool is_recorded_ = false;           ///< True if both are equal. A frame then needs no look-up.
-  known_starts writing_;               ///< Content of the open write.
-  bool is_writing_ = false;            ///< True while a write is open.
-  bool is_replaced_ = false;           ///< True if a later start or the original of this disk is known.
+  std::map<raft_id, peer_identity> identities_; ///< Last accepted identity per peer in `starts_`, since startup.
+  std::set<raft_id> superseded_;                ///< Peers whose identity is contradicted by another peer's.
+  known_starts recorded_;                       ///< What is on disk.
+  bool is_recorded_ = false;                    ///< True if that equals `starts_`, which saves a lookup per frame.
+  known_starts writing_;                        ///< Content of the pending write.
+  bool is_writing_ = false;                     ///< True while a write is pending.
+  bool is_replaced_ = false;                    ///< True if a later start or the original of this disk is known.
   std::function<void(std::string value)> store_;
-  std::string other_machine_;
+  std::string machine_mismatch_;
 };
 
 std::string encode(const known_starts& starts);

@@ -6,7 +6,7 @@
 
 #include "actors/common/entropy.hpp"
 #include "actors/common/log_metadata.hpp"
-#include "actors/coordinator/founding/founding_actor.hpp"
+#include "actors/coordinator/bootstrap/bootstrap_actor.hpp"
 #include "actors/replicated/replicated_state.hpp"
 #include "kommander/detail/encoding.hpp"
 
@@ -84,9 +84,9 @@ failure_or<std::uint64_t> read_hex(wal& log, const char* key) {
   return number;
 }
 
-/// True if the node has neither voted nor received an entry, and has at most founded a cluster of its own.
+/// True if the node has neither voted nor received an entry, and has at most bootstrapped a cluster of its own.
 static failure_or<bool> is_unused(wal& log, const std::string& own_id) {
-  auto members = log.get_metadata(first_members_key);
+  auto members = log.get_metadata(initial_members_key);
   if (!members)
     return members.error();
   auto cluster = log.get_metadata(cluster_key);
@@ -112,7 +112,7 @@ failure_or<std::optional<std::string>> read_machine_name(wal& log) {
   if (*unused)
     return std::optional<std::string>{};
   if (stored->size() < 2 || !stored->starts_with('"') || !stored->ends_with('"'))
-    return unreadable_value("the log's name of the state machine");
+    return unreadable_value("the log's state machine name");
   return std::optional{stored->substr(1, stored->size() - 2)};
 }
 
@@ -133,7 +133,7 @@ failure_or<done> check_machine_name(wal& log, const std::string& name) {
   if (!stored)
     return stored.error();
   if (*stored == '"' + name + '"')
-    return done{}; // the usual start reads partition 0 only once
+    return done{}; // so that a normal start reads partition 0 only once
   auto owner = read_machine_name(log);
   if (!owner)
     return owner.error();
@@ -143,7 +143,7 @@ failure_or<done> check_machine_name(wal& log, const std::string& name) {
                           + ": start it with its former state machine, or with empty directories");
 }
 
-failure_or<done> forget_refused_start(wal& log, raft_id number, const std::string& cluster_name) {
+failure_or<done> reset_unused_log(wal& log, raft_id number, const std::string& cluster_name) {
   auto id = log.get_metadata(node_id_key);
   auto name = log.get_metadata(cluster_name_key);
   if (!id || !name)
@@ -155,7 +155,7 @@ failure_or<done> forget_refused_start(wal& log, raft_id number, const std::strin
   auto unused = is_unused(log, *id);
   if (!unused)
     return unused.error();
-  for (const auto* key : {first_members_key, cluster_key, cluster_name_key, node_id_key})
+  for (const auto* key : {initial_members_key, cluster_key, cluster_name_key, node_id_key})
     if (*unused)
       if (auto written = log.set_metadata(key, {}); !written)
         return written;
@@ -168,7 +168,7 @@ failure_or<raft_id> bind_node(wal& log, raft_id number, std::optional<std::uint3
   if (!stored)
     return stored.error();
   if (stored->empty()) {
-    std::uint64_t disk = disk_number ? *disk_number : draw_entropy() >> 32 | 1;
+    std::uint64_t disk = disk_number ? *disk_number : random_nonzero() >> 32 | 1;
     raft_id id{disk << 32 | number.value()};
     if (auto named = log.set_metadata(node_name_key, nodes.known_name(number)); !named)
       return named.error();
@@ -178,7 +178,7 @@ failure_or<raft_id> bind_node(wal& log, raft_id number, std::optional<std::uint3
   }
   if (*stored == incomplete_log)
     return failure{status::storage_failed,
-                   "the log is an incomplete copy or restore: delete it, and repeat that command"};
+                   "the log is an incomplete copy or restore: delete it, and rerun that command"};
   auto ids = parse_node_list(*stored);
   if (!ids || ids->size() != 1)
     return unreadable_value("the log's node id '" + *stored + "'");
@@ -233,7 +233,7 @@ std::string encode(const start_history& starts) {
   return text;
 }
 
-failure_or<start_history> count_start(wal& log) {
+failure_or<start_history> record_start(wal& log) {
   constexpr std::size_t values_max = 64;
   auto stored = log.get_metadata(starts_key);
   if (!stored)
@@ -246,7 +246,7 @@ failure_or<start_history> count_start(wal& log) {
       return unreadable_value("the log's list of starts");
   }
   ++starts.number;
-  starts.values.insert(starts.values.begin(), draw_entropy());
+  starts.values.insert(starts.values.begin(), random_nonzero());
   starts.values.resize(std::min(starts.values.size(), values_max));
   starts.renewals.insert(starts.renewals.begin(), 0);
   starts.renewals.resize(starts.values.size());
@@ -255,10 +255,10 @@ failure_or<start_history> count_start(wal& log) {
   return starts;
 }
 
-failure_or<std::vector<raft_id>> parse_first_members(const std::string& stored) {
+failure_or<std::vector<raft_id>> parse_initial_members(const std::string& stored) {
   auto ids = parse_node_list(stored);
   if (!ids)
-    return unreadable_value("the log's list of first members '" + stored + "'");
+    return unreadable_value("the log's list of initial members '" + stored + "'");
   return std::move(*ids);
 }
 
@@ -287,11 +287,11 @@ failure_or<done> check_recovered(partition_id partition, const recovered_partiti
   auto kept = found.kept ? found.kept->index : log_index{};
   auto state = found.kept ? replicated_state::decode(found.kept->data) : replicated_state{};
   if (!state || state->index() != kept)
-    return unusable(partition, unreadable_value("the kept state as of entry " + to_string(kept)).message);
-  // Delivery continues after the kept state, so the kept state must include all entries before the log's first one.
+    return unusable(partition, unreadable_value("the state record as of entry " + to_string(kept)).message);
+  // Delivery resumes after the state record, so the record must cover everything before the log's first entry.
   if (found.boundary.index > kept)
     return unusable(partition, "the log begins after entry " + to_string(found.boundary.index)
-                                 + ", but the kept state is as of entry " + to_string(kept)
+                                 + ", but the state record is as of entry " + to_string(kept)
                                  + ", so entries are missing; start with an empty directory if the other members are "
                                    "up, or restore a backup");
   return done{};

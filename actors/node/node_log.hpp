@@ -1,4 +1,4 @@
-/// What a node stores in its log about itself, and the checks of a log before a node starts with it.
+/// A node's own metadata in its log, and the checks that a log must pass at startup.
 #pragma once
 
 #include <cstddef>
@@ -15,26 +15,26 @@
 
 namespace kommander {
 
-/// Metadata key for the node's id, with the number of its disk.
+/// Metadata key for the node id, including the disk number.
 inline constexpr const char* node_id_key = "node_id";
 
-/// Metadata keys for the number of recoveries of this log, and for the report of each, from 1.
+/// Metadata keys for this log's recovery count and for each recovery's report, numbered from 1.
 inline constexpr const char* recoveries_key = "recoveries";
 std::string audit_key(std::uint32_t number);
 
 /// Returns the error for a stored value that this version cannot read.
 failure unreadable_value(const std::string& value);
 
-/// Stands in place of the node's id while a copy or a restore writes a log, so that no node starts with a part of it.
+/// Placeholder for the node id during a copy or restore, so that no node can start from a partial log.
 inline constexpr const char* incomplete_log = "incomplete copy";
 
 /// Metadata key for the newest format that the cluster uses (kommander/detail/formats.hpp).
 inline constexpr const char* format_key = "format";
 
-/// Returns the newest format in the log. An error if this release cannot read it.
+/// Returns the newest format in the log. Fails if this release cannot read it.
 failure_or<std::uint8_t> read_format(wal& log);
 
-/// Metadata key for the version of the state machine that the cluster uses.
+/// Metadata key for the cluster's state machine version.
 inline constexpr const char* machine_version_key = "machine_version";
 
 failure_or<std::uint32_t> read_machine_version(wal& log);
@@ -42,64 +42,64 @@ failure_or<std::uint32_t> read_machine_version(wal& log);
 /// Metadata key for `machine_handle::name`, in quotes because the name may be empty.
 inline constexpr const char* machine_name_key = "machine_name";
 
-/// Returns the name of the state machine that the log belongs to. Unset: any may take it, because it was never used. So a
-/// node that its cluster has refused can start again with the right machine.
+/// Returns the name of the state machine that owns the log. Unset if the log was never used and any may claim it, so
+/// that a node rejected by its cluster can restart with the correct state machine.
 failure_or<std::optional<std::string>> read_machine_name(wal& log);
 failure_or<done> write_machine_name(wal& log, const std::string& name);
 
 /// Returns an error if the log belongs to a state machine with another name.
 failure_or<done> check_machine_name(wal& log, const std::string& name);
 
-/// Returns 'the state machine "kv"', or the words for one without a name.
+/// Returns 'the state machine "kv"', or a phrase for an unnamed one.
 std::string machine_text(const std::string& name);
 
 /// Opens a log, and checks its format.
 failure_or<std::unique_ptr<wal>> open_log(const wal_factory& factory);
 
-/// Metadata key for the name of the node, for errors.
+/// Metadata key for the node name, for error messages.
 inline constexpr const char* node_name_key = "node_name";
 
 /// Metadata key for the setting `cluster_id`.
 inline constexpr const char* cluster_name_key = "cluster_id";
 
-/// Makes a log new again that has another node or cluster name, but was never used: no other node knows it. So a start that was
-/// refused, for example because of its port, leaves no name behind.
-failure_or<done> forget_refused_start(wal& log, raft_id number, const std::string& cluster_name);
+/// Resets a log that has a different node or cluster name but was never used, so that no other node knows it. A failed
+/// start, for example because of its port, thus leaves no name behind.
+failure_or<done> reset_unused_log(wal& log, raft_id number, const std::string& cluster_name);
 
 /// Returns the id of node `number` with this log. A new log gets a random disk number, or `disk_number` if it is set.
 /// An error names the node that owns the log, by its name in `nodes` or else by its number.
 failure_or<raft_id> bind_node(wal& log, raft_id number, std::optional<std::uint32_t> disk_number,
                               const node_directory& nodes = node_directory{});
 
-/// Returns the random id of the log's cluster. 0: it belongs to none yet.
+/// Returns the log's random cluster id. 0: it belongs to no cluster yet.
 failure_or<std::uint64_t> read_cluster(wal& log);
 failure_or<done> write_cluster(wal& log, std::uint64_t cluster);
 
-/// Returns the former ids of the cluster, from before its recoveries with this log.
+/// Returns the ids that the cluster had before its recoveries from this log.
 failure_or<std::vector<std::uint64_t>> read_former_clusters(wal& log);
 failure_or<done> add_former_cluster(wal& log, std::uint64_t cluster);
 
-/// Starts from the log's disk.
+/// History of node starts from this disk.
 struct start_history {
   std::uint64_t number = 0;            ///< Number of the last start, from 1.
-  std::vector<std::uint64_t> values;   ///< Random numbers of the last starts, up to 64, beginning with the last one.
-  std::vector<std::uint64_t> renewals; ///< Number of renewals of the record, for each of these starts.
+  std::vector<std::uint64_t> values;   ///< Random values of the last 64 starts at most, newest first.
+  std::vector<std::uint64_t> renewals; ///< Renewal count for each of these starts.
 };
 
-/// Metadata key that is set when a member has known another start of this disk. Without it, a process in a loop of restarts
-/// would soon have no start in common with the members' records, and they could not refuse it.
+/// Metadata key that is set once a member reports another start of this disk. Without it, a process in a restart loop
+/// would soon share no start with the members' records, and they could no longer reject it.
 inline constexpr const char* superseded_key = "superseded";
 
-/// Metadata key for the starts from this disk.
+/// Metadata key for the `start_history`.
 inline constexpr const char* starts_key = "starts";
 
 std::string encode(const start_history& starts);
 
-/// Adds a start to the log, and returns all.
-failure_or<start_history> count_start(wal& log);
+/// Records a new start and returns the updated history.
+failure_or<start_history> record_start(wal& log);
 
-/// Parses the value of `first_members_key`.
-failure_or<std::vector<raft_id>> parse_first_members(const std::string& stored);
+/// Parses the value of `initial_members_key`.
+failure_or<std::vector<raft_id>> parse_initial_members(const std::string& stored);
 
 failure_or<hosted_record> load_hosted_record(wal& log);
 

@@ -1,13 +1,13 @@
-// The raft actor gives each message to the part that owns its subject. Only news for several parts have functions here.
+// The raft actor dispatches each message to its component. Only updates that affect several are handled here.
 #include "actors/node/raft_actor.hpp"
 
 #include "actors/node/feed_router.hpp"
 #include "actors/node/leader_waits.hpp"
 #include "actors/node/load_meter.hpp"
-#include "actors/node/own_record.hpp"
-#include "actors/node/requests.hpp"
+#include "actors/node/node_metadata.hpp"
+#include "actors/node/request_router.hpp"
+#include "actors/node/shutdown_sequence.hpp"
 #include "actors/node/status.hpp"
-#include "actors/node/stop_order.hpp"
 #include "actors/node/store_rebuild.hpp"
 #include "actors/node/subscribers.hpp"
 
@@ -20,13 +20,13 @@ public:
   node_impl(caf::actor_config& cfg, node_parts parts)
     : node_actor::base{cfg},
       is_new_{!parts.recovered.at(system_partition).state.current_term},
-      first_listeners_{std::move(parts.listeners)},
+      initial_listeners_{std::move(parts.listeners)},
       node_{parts, this},
       logs_{node_, parts},
-      record_{node_, logs_, parts.format, parts.used_machine_version},
+      metadata_{node_, logs_, parts.format, parts.used_machine_version},
       members_{node_, std::move(parts.net)},
-      replicas_{node_, parts, logs_, shares_, leadership_, [this](const auto& x) { on_partition_failed(x); }},
-      helpers_{node_, logs_, shares_, std::move(parts.finder), std::move(parts.report)} {}
+      replicas_{node_, parts, logs_, shared_, leadership_, [this](const auto& x) { on_partition_failed(x); }},
+      helpers_{node_, logs_, shared_, std::move(parts.discovery), std::move(parts.report)} {}
 
   const char* name() const override {
     return "kommander.raft";
@@ -54,21 +54,21 @@ public:
       [this](const get_pending_tickets& x) { return router_.to_replica(x); },
       [this](const step_down& x) { return router_.to_replica(x); },
       [this](const reseed& x) {
-        auto taken = replicas_.reseed_failed(x);
-        return taken ? *std::move(taken) : router_.to_replica(x);
+        auto result = replicas_.reseed_failed(x);
+        return result ? *std::move(result) : router_.to_replica(x);
       },
-      [this](const wal_compacted& x) { replicas_.on_writes_ended(x); },
+      [this](const wal_compacted& x) { replicas_.on_writes_drained(x); },
       [this](const retain& x) { return router_.to_replica(x); },
       [this](const release& x) { return router_.to_replica(x); },
       [this](const read_applied& x) { return feeds_.on_read(x); },
       [this](const copy_state& x) { return router_.to_replica(x); },
       [this](const copy_log& x) { return router_.to_replica(x); },
       [this](const retain_for_client& x) { return router_.to_replica(x); },
-      [this](const end_copy& x) { router_.tell_replica(x); },
-      [this](const batch_tick& x) { router_.tell_replica(x); },
+      [this](const end_copy& x) { router_.notify_replica(x); },
+      [this](const batch_tick& x) { router_.notify_replica(x); },
       [this](const delivery_tick&) {
-        for (auto partition : shares_.awake->take_gathering())
-          router_.tell_replica(batch_tick{partition});
+        for (auto partition : shared_.active->take_lingering())
+          router_.notify_replica(batch_tick{partition});
       },
       [this](const change_partitions& x) { return router_.on_change(x); },
       [this](const create_partition& x) { return router_.on_change(x); },
@@ -81,28 +81,28 @@ public:
       [this](const progress_request& x) { return router_.to_service(helpers_.coordinator, x, progress_report{}); },
       [this](const wait_for_leader& x) { return waits_.on_wait_for_leader(x); },
       [this](const wait_for_join&) { return waits_.on_join(); },
-      [this](const get_leader& x) { return places_.leader_of(x.partition); },
-      [this](const is_leader& x) { return places_.own_leadership(x.partition); },
-      [this](const stop&) { return stop_.on_stop(); },
+      [this](const get_leader& x) { return locator_.leader_of(x.partition); },
+      [this](const is_leader& x) { return locator_.local_leadership(x.partition); },
+      [this](const stop&) { return shutdown_.on_stop(); },
       [this](const get_status& x) { return status_.on_get_status(x); },
       [this](const get_partition_status& x) { return status_.on_get_partition_status(x); },
       [this](const status_request& x) { return status_.on_status_request(x); },
       [this](const get_metrics&) { return status_.on_get_metrics(); },
-      [this](const get_settings&) { return shown_settings(node_.config); },
+      [this](const get_settings&) { return redacted_settings(node_.config); },
       [this](const get_clock&) {
-        return hybrid_clock{shares_.clock, clock()};
+        return hybrid_clock{shared_.clock, clock()};
       },
       [this](const get_diagnosis& x) { return delegate(helpers_.diagnosis, x); },
       [this](const get_partition_map&) {
         return node_.links->map() ? without_disks(*node_.links->map()) : partition_map{};
       },
-      [this](const get_membership&) { return members_.present_membership(); },
+      [this](const get_membership&) { return members_.current_membership(); },
       [this](const get_liveness&) { return liveness_changed{members_.view()}; },
-      [this](const leader_load_request&) { return present_load(); },
-      [this](const replacement_question& x) {
+      [this](const leader_load_request&) { return current_load(); },
+      [this](const replacement_request& x) {
         const auto* lost = members_.roster().find(x.lost);
         return replacement_permission{lost != nullptr && lost->address == x.address
-                                      && members_.is_known_as(x.lost, liveness::dead)};
+                                      && members_.has_liveness(x.lost, liveness::dead)};
       },
       [this](const subscribe& x) { events_.add(x.listener); },
       [this](const unsubscribe& x) { events_.remove(x.listener.address()); },
@@ -113,7 +113,7 @@ public:
       [this](const replication_error& x) { events_.publish(x); },
       [this](const join_progress& x) { events_.publish(x); },
       [this](const disk_stalled& x) {
-        load_.disk_has_stalled(node_.now());
+        load_.on_disk_stalled(node_.now());
         events_.publish(x);
       },
       [this](const partition_failed& x) { on_partition_failed(x); },
@@ -123,27 +123,27 @@ public:
       [this](wal_recovered& x) { replicas_.on_recovered(x); },
       [this](const wal_metadata_set& x) {
         if (x.key != hosted_record::name)
-          return record_.on_stored(x);
-        replicas_.core().recorded(x.failure.empty());
-        replicas_.host();
+          return metadata_.on_stored(x);
+        replicas_.core().on_recorded(x.failure.empty());
+        replicas_.reconcile();
       },
       [this](const wal_dropped& x) {
         if (x.failure.empty())
-          replicas_.core().dropped(x.partition); // after a failure, the next start tries again
-        replicas_.host();
+          replicas_.core().on_dropped(x.partition); // on failure, the next start retries
+        replicas_.reconcile();
       },
       [this](const node_introduced& x) { members_.on_introduced(x.peer); },
       [this](const contacts_found& x) { members_.on_contacts(x, !leadership_.find(system_partition)->leader); },
       [this](const liveness_changed& x) { on_liveness(x); },
-      [this](const roster_heard& x) {
-        if (members_.on_roster_heard(x))
-          alerts_.wake_removed(members_.roster());
+      [this](const roster_received& x) {
+        if (members_.on_roster_gossip(x))
+          notifier_.wake_removed(members_.roster());
       },
-      [this](const founding_call& x) { return helpers_.on_founding_call(x); },
-      [this](const founding_refused& x) { helpers_.founding_refusals = x.refusals; },
-      [this](const cluster_found& x) {
+      [this](const bootstrap_call& x) { return helpers_.on_bootstrap_call(x); },
+      [this](const bootstrap_rejected& x) { helpers_.bootstrap_rejections = x.rejections; },
+      [this](const cluster_identified& x) {
         helpers_.on_cluster_found(x);
-        if (node_.runs())
+        if (node_.is_running())
           start_services();
       },
       [this](registration_change& x) { send(helpers_.supervisor, std::move(x)); },
@@ -151,21 +151,21 @@ public:
     };
   }
 
-  /// Also called if the last handle is released. Must not send messages from this actor. Releases everything of the
-  /// application, because any thread may run the destructor.
+  /// Also runs when the last handle is released, and must not send from this actor. Releases all application objects
+  /// here, because the destructor may run on any thread.
   void on_exit() override {
     node_.identity->set_recorder(nullptr);
-    shares_.lines->sum_up();
-    stop_.on_exit();
-    end_services("the node has ended");
+    shared_.logger->log_summaries();
+    shutdown_.on_exit();
+    stop_services("the node has ended");
     node_.links->set({}); // breaks a cycle: links hold the transport's context, which holds this table
     replicas_.release_all();
-    logs_.end();
-    members_.end();
-    helpers_.end_watchers();
+    logs_.shutdown();
+    members_.shutdown();
+    helpers_.stop_monitors();
     events_.clear();
     logs_.close();
-    component_logger("wal")->flush(); // the application may destroy its sinks after the stop
+    component_logger("wal")->flush(); // the application may destroy its sinks after shutdown
   }
 
 private:
@@ -174,35 +174,35 @@ private:
     cafx::clean_up_before_monitors(this);
     set_down_handler([this](const caf::down_msg& x) { on_down(x); });
     set_exit_handler([this](caf::exit_msg& x) {
-      if (x.reason) // or a linked actor has ended normally
-        stop_.begin_stop(std::move(x.reason));
+      if (x.reason) // otherwise a linked actor exited normally
+        shutdown_.begin_stop(std::move(x.reason));
     });
     logs_.start();
-    for (const auto& listener : std::exchange(first_listeners_, {}))
+    for (const auto& listener : std::exchange(initial_listeners_, {}))
       events_.add(listener);
-    record_.start();
+    metadata_.start();
     members_.start(is_new_);
     helpers_.start_caller();
     leadership_.add(system_partition);
-    if (node_.founding.empty())
+    if (node_.bootstrap_members.empty())
       start_services();
     else
-      helpers_.start_founding();
-    helpers_.start_watchers();
+      helpers_.start_bootstrap();
+    helpers_.start_monitors();
   }
 
-  /// Starts everything that needs the members of the cluster.
+  /// Starts everything that depends on the cluster membership.
   void start_services() {
     helpers_.start_services();
     replicas_.start_recovered(helpers_.forwarder);
     waits_.on_cluster_found();
   }
 
-  void end_services(const std::string& reason) {
-    waits_.end_all(reason);
-    router_.end_transfers(reason);
-    replicas_.end_restarts(reason);
-    helpers_.end_services();
+  void stop_services(const std::string& reason) {
+    waits_.fail_all(reason);
+    router_.fail_transfers(reason);
+    replicas_.fail_restarts(reason);
+    helpers_.stop_services();
   }
 
   void on_down(const caf::down_msg& down) {
@@ -211,68 +211,68 @@ private:
       replicas_.on_log_down(down.reason);
     else if (!replicas_.on_down(down))
       members_.on_down(down);
-    stop_.continue_stop();
+    shutdown_.continue_stop();
   }
 
   void on_tick() {
-    shares_.lines->tick(node_.now());
-    stop_.tick();
-    if (!node_.runs())
+    shared_.logger->tick(node_.now());
+    shutdown_.tick();
+    if (!node_.is_running())
       return;
     replicas_.publish_routes(); // includes partitions that have started while others are still being read
-    members_.end_old_links();
-    if (members_.cut_off_if_replaced())
+    members_.close_expired_links();
+    if (members_.disconnect_if_replaced())
       logs_.store(superseded_key, "1");
-    alerts_.relieve_leaders();
-    record_.renew_start();
+    notifier_.drain_leaders();
+    metadata_.renew_start();
     logs_.measure_disks();
-    alerts_.watch_disks();
+    notifier_.watch_disks();
     rebuild_.tick();
-    waits_.refuse_late_joins();
-    waits_.end_orphaned_waits();
-    router_.repeat_transfers();
-    if (const auto& why = leadership_.failure(system_partition); !why.empty())
-      send(helpers_.member, system_leader_known{false, why});
+    waits_.expire_joins();
+    waits_.cancel_orphaned_waits();
+    router_.retry_transfers();
+    if (const auto& reason = leadership_.failure(system_partition); !reason.empty())
+      send(helpers_.member, system_leader_known{false, reason});
     status_.publish_metrics();
     helpers_.tick();
-    waits_.answer_waits();
+    waits_.complete_waits();
   }
 
   void on_map_update(const map_update& update) {
-    if (!node_.runs() || !update.map || !replicas_.core().follow(update.map))
+    if (!node_.is_running() || !update.map || !replicas_.core().apply_map(update.map))
       return;
     node_.links->set_map(update.map);
-    router_.follow(*update.map);
-    record_.learn_cluster(update.map->cluster);
-    if (!record_.learn_format(update.map->format) || !record_.learn_machine_version(update.map->machine_version))
-      stop_.begin_stop();
+    router_.apply_map(*update.map);
+    metadata_.learn_cluster(update.map->cluster);
+    if (!metadata_.learn_format(update.map->format) || !metadata_.learn_machine_version(update.map->machine_version))
+      shutdown_.begin_stop();
     events_.publish(*update.map);
     send(helpers_.coordinator, update);
-    if (members_.follow(update.map->roster))
-      helpers_.follow(update.map->roster);
-    alerts_.follow_maintenance(members_.roster());
-    alerts_.follow_machine_version(update.map->machine_version);
+    if (members_.apply_roster(update.map->roster))
+      helpers_.apply_roster(update.map->roster);
+    notifier_.update_maintenance(members_.roster());
+    notifier_.update_machine_version(update.map->machine_version);
     auto may_vote = !node_.config.read_only;
     leadership_.add(system_partition, may_vote);
     for (const auto& partition : update.map->partitions) {
       if (partition.state == partition_state::removed || !partition.placement.hosts(node_.self.id))
         events_.publish(leadership_.remove(partition.id));
       else
-        leadership_.add(partition.id, may_vote && is_present_voter(partition.placement, node_.self.id));
+        leadership_.add(partition.id, may_vote && is_current_voter(partition.placement, node_.self.id));
     }
     for (auto id : leadership_.partitions())
       if (update.map->was_removed(id)) // and forgotten by the map
         events_.publish(leadership_.remove(id));
-    leadership_.know_all();
-    helpers_.follow(leadership_);
-    waits_.tell_votes(); // before the map, which may ask for further votes
+    leadership_.mark_all_known();
+    helpers_.update_worker_scopes(leadership_);
+    waits_.report_votes(); // before the map, which may ask for further votes
     send(helpers_.member, update);
-    replicas_.host();
-    waits_.answer_waits();
+    replicas_.reconcile();
+    waits_.complete_waits();
   }
 
   void on_leader_update(const leader_update& update) {
-    if (!node_.runs())
+    if (!node_.is_running())
       return;
     const auto& report = update.what;
     const auto* known = leadership_.find(update.partition);
@@ -283,22 +283,22 @@ private:
       node_.counters->leader_changes.add();
     }
     if (known != nullptr && known->snapshot_required != report.snapshot_required)
-      send(helpers_.member, join_hindered{update.partition, report.snapshot_required});
+      send(helpers_.member, join_blocked{update.partition, report.snapshot_required});
     events_.publish(leadership_.update(update.partition, report, node_.now()));
-    helpers_.follow(update.partition, leadership_.find(update.partition));
-    alerts_.wake_under_suspicion(update.partition, report, *members_.view());
+    helpers_.update_worker_scope(update.partition, leadership_.find(update.partition));
+    notifier_.wake_if_suspected(update.partition, report, *members_.view());
     if (!update.partition) {
       send(helpers_.coordinator, system_leadership{report.ready ? std::optional{report.term} : std::nullopt,
-                                                   node_.identity->lowest_machine_version(node_.first_members),
-                                                   node_.identity->lowest_format(node_.first_members)});
+                                                   node_.identity->lowest_machine_version(node_.initial_members),
+                                                   node_.identity->lowest_format(node_.initial_members)});
       send(helpers_.member,
            system_leader_known{static_cast<bool>(report.leader), leadership_.failure(system_partition)});
     }
-    waits_.answer_waits();
+    waits_.complete_waits();
   }
 
   void on_leader_moved(const leader_moved& moved) {
-    if (!node_.runs())
+    if (!node_.is_running())
       return;
     send(helpers_.caller, moved);
     send(helpers_.forwarder, moved);
@@ -307,52 +307,54 @@ private:
   void on_partition_failed(const partition_failed& event) {
     if (leadership_.find(event.partition) == nullptr)
       return; // it was removed
-    shares_.lines->error("partition {} has stopped on this node: {}", event.partition.value(), event.reason);
+    shared_.logger->error("partition {} has stopped on this node: {}", event.partition.value(), event.reason);
     events_.publish(leadership_.fail(event.partition, event.reason));
-    helpers_.follow(event.partition, nullptr);
+    helpers_.update_worker_scope(event.partition, nullptr);
     events_.publish(event);
-    waits_.answer_waits();
+    waits_.complete_waits();
   }
 
   void on_liveness(const liveness_changed& change) {
-    if (!node_.runs() || !change.view)
+    if (!node_.is_running() || !change.view)
       return;
-    members_.believe(change.view);
+    members_.update_liveness(change.view);
     send(helpers_.coordinator, change);
     send(helpers_.member, change);
-    alerts_.believe(change.view);
+    notifier_.update_liveness(change.view);
   }
 
-  load_report present_load() {
-    auto result = node_.runs() ? load_.report(replicas_.running(), leadership_, node_.now()) : stopping<load_report>();
+  load_report current_load() {
+    auto result =
+      node_.is_running() ? load_.report(replicas_.running(), leadership_, node_.now()) : stopping<load_report>();
     result.leader = node_.self.id;
-    if (node_.runs()) {
-      result.maintenance = alerts_.is_relieved();
-      result.joined = leadership_.votes().are_complete && has_its_replicas(*node_.links->map(), node_.self.id);
+    if (node_.is_running()) {
+      result.maintenance = notifier_.is_drained();
+      result.joined = leadership_.votes().are_complete && has_assigned_replicas(*node_.links->map(), node_.self.id);
     }
     return result;
   }
 
-  bool is_new_; ///< True if this node had not taken part in a term at its start.
-  std::vector<event_listener> first_listeners_;
+  bool is_new_; ///< True if this node had not taken part in any term before it started.
+  std::vector<event_listener> initial_listeners_;
   node_context node_;
   leadership_core leadership_{node_.self.id};
-  replica_shares shares_{node_.config, node_.self.id};
+  replica_resources shared_{node_.config, node_.self.id};
   log_actors logs_;
-  own_record record_;
+  node_metadata metadata_;
   member_links members_;
   hosted_replicas replicas_;
   helper_actors helpers_;
   subscribers events_{node_, leadership_};
-  whereabouts places_{node_, leadership_, members_};
-  replica_alerts alerts_{node_, replicas_.running(), shares_, leadership_};
+  leader_locator locator_{node_, leadership_, members_};
+  replica_notifier notifier_{node_, replicas_.running(), shared_, leadership_};
   store_rebuild rebuild_{node_, replicas_.running(), leadership_};
   load_meter load_;
-  leader_waits waits_{node_, leadership_, places_, helpers_.member};
-  request_router router_{node_, replicas_.running(), leadership_, places_, helpers_};
-  feed_router feeds_{node_, replicas_.running(), places_, helpers_};
-  status_collector status_{node_, {logs_, members_, replicas_.running(), shares_, leadership_, places_, helpers_}};
-  stop_order stop_{node_, replicas_, leadership_, logs_, members_, [this] { end_services("this node is stopping"); }};
+  leader_waits waits_{node_, leadership_, locator_, helpers_.member};
+  request_router router_{node_, replicas_.running(), leadership_, locator_, helpers_};
+  feed_router feeds_{node_, replicas_.running(), locator_, helpers_};
+  status_collector status_{node_, {logs_, members_, replicas_.running(), shared_, leadership_, locator_, helpers_}};
+  shutdown_sequence shutdown_{node_, replicas_, leadership_,
+                              logs_, members_,  [this] { stop_services("this node is stopping"); }};
 };
 
 } // namespace

@@ -1,12 +1,11 @@
-/// The node's actor: answers the application, starts and stops all parts of the node, and forwards events of the
-/// partitions.
+/// The node's actor: serves the application, starts and stops the node's components, and forwards partition events.
 #pragma once
 
 #include <map>
 #include <memory>
 #include <vector>
 
-#include "actors/coordinator/founding/founding_actor.hpp"
+#include "actors/coordinator/bootstrap/bootstrap_actor.hpp"
 #include "actors/coordinator/members/member_actor.hpp"
 #include "actors/node/hosted_record.hpp"
 #include "actors/node/node_identity.hpp"
@@ -29,7 +28,7 @@ struct get_liveness {};
 
 using liveness_source = cafx::typed<liveness_changed(get_liveness)>;
 
-/// All present contacts of the node's discovery.
+/// The full current contact list from discovery.
 struct contacts_found {
   std::vector<contact> contacts;
 };
@@ -41,17 +40,17 @@ using node_actor =
   cafx::extended<raft_actor::extend_with<node_observer>::extend_with<wal_recover_client>::extend_with<wal_drop_client>::
                    extend_with<wal_metadata_client>::extend_with<swim_observer>::extend_with<liveness_source>::
                      extend_with<introduction_receiver>::extend_with<node_source>::extend_with<join_observer>::
-                       extend_with<founding_observer>::extend_with<contacts_receiver>::extend_with<copy_source>,
+                       extend_with<bootstrap_observer>::extend_with<contacts_receiver>::extend_with<copy_source>,
                  void(node_tick), void(wal_compacted), void(registration_change)>;
 
-/// What all parts of a node may read.
-struct node_basics {
+/// State that all components of a node may read.
+struct node_environment {
   raft_config config;
-  node_info self;                       ///< This node with its actual port.
-  std::vector<node_info> first_members; ///< First members of the cluster; empty if this node is not one of them.
-  std::vector<node_info> founding;      ///< All first members of a cluster that does not exist yet; otherwise empty.
-  std::vector<node_info> contacts;      ///< Configured members without this node and without their disks.
-  std::vector<std::uint64_t> former_clusters; ///< Former ids of the cluster, from before its recoveries.
+  node_info self;                             ///< This node with its actual port.
+  std::vector<node_info> initial_members;     ///< Empty if this node is not an initial member.
+  std::vector<node_info> bootstrap_members;   ///< All initial members while the cluster bootstraps; otherwise empty.
+  std::vector<node_info> contacts;            ///< The other configured members, without disk numbers.
+  std::vector<std::uint64_t> former_clusters; ///< Cluster ids from before recoveries.
   std::uint64_t seed = 1;                     ///< Seed of the election timeouts.
   std::shared_ptr<node_identity> identity;
   std::shared_ptr<disk_state> disk = std::make_shared<disk_state>();
@@ -62,12 +61,12 @@ struct node_basics {
   bool http_encrypted = false;       ///< True if the HTTP port uses TLS.
 };
 
-/// A node before its start, with an open and checked log and an open port. One part takes each of these fields.
-struct node_parts : node_basics {
+/// A node that is ready to start: its log is open and checked, and its port is open. Each field moves to one component.
+struct node_parts : node_environment {
   std::uint8_t format = 1;                ///< Newest format in the log.
-  std::uint32_t used_machine_version = 1; ///< Version of the state machine that the cluster uses, according to the log.
+  std::uint32_t used_machine_version = 1; ///< The cluster's state machine version, according to the log.
   std::vector<event_listener> listeners;
-  discovery_ptr finder;                       ///< Sends `contacts_found`; stopped by the node. May be null.
+  discovery_ptr discovery;                    ///< Sends `contacts_found`; stopped by the node. May be null.
   std::function<application_report()> report; ///< May be empty.
   std::shared_ptr<wal> log;
   std::shared_ptr<disk_gauge> gauge;                     ///< Measures the disks for `disk`.
@@ -78,14 +77,14 @@ struct node_parts : node_basics {
   state_machine_factory factory;                         ///< For partitions that are added later.
 };
 
-/// Returns the minimum number of nodes in the cluster. A node that relies on its discovery joins at least one other
-/// node.
+/// Returns a lower bound on the cluster size. A node that relies on discovery joins at least one other node.
 inline std::size_t known_nodes(const node_parts& node) {
-  return node.contacts.size() + (node.finder && node.contacts.empty() && node.first_members.empty() ? 2 : 1);
+  return node.contacts.size() + (node.discovery && node.contacts.empty() && node.initial_members.empty() ? 2 : 1);
 }
 
-/// Returns the error for a state machine with another name or version than that of its node. Empty: they are equal.
-inline std::string why_other_machine(partition_id id, const machine_handle& machine, const node_basics& node) {
+/// Returns an error if a state machine's name or version differs from the node's. Empty: they match.
+inline std::string machine_mismatch_error(partition_id id, const machine_handle& machine,
+                                          const node_environment& node) {
   auto begin = "the state machine of partition " + to_string(id) + " has ";
   if (machine.name != node.machine_name)
     return begin + "the name \"" + machine.name + "\", but that of partition 0 has the name \"" + node.machine_name
@@ -96,8 +95,8 @@ inline std::string why_other_machine(partition_id id, const machine_handle& mach
   return {};
 }
 
-/// Starts the actors of a node. They end with the returned actor, which also ends when its last handle outside the node
-/// is released.
+/// Spawns a node's actors. They exit with the returned actor, which also exits when the last external handle to it is
+/// released.
 node_actor spawn_node(caf::actor_system& system, node_parts parts);
 
 } // namespace kommander

@@ -9,8 +9,8 @@ namespace kommander {
 
 namespace {
 
-/// The diagnosis waits 1.5 s for a member, so a late report must not make its node look silent.
-constexpr std::chrono::seconds report_time{1};
+/// Below the diagnosis's 1.5 s member timeout, so that a late report does not make the node look unresponsive.
+constexpr std::chrono::seconds report_timeout{1};
 
 /// Calls the application's function.
 class report_runner final : public reporter_actor::base {
@@ -25,7 +25,7 @@ public:
 
   behavior_type make_behavior() override {
     cafx::use_library_handlers(this);
-    return {[this](const get_report&) { return made_report{make()}; }};
+    return {[this](const get_report&) { return report_result{run_report()}; }};
   }
 
   void on_exit() override {
@@ -33,9 +33,9 @@ public:
   }
 
 private:
-  application_report make() {
+  application_report run_report() {
     try {
-      return checked_report(report_());
+      return sanitize_report(report_());
     } catch (const std::exception& e) {
       return failed_report("has thrown: " + std::string{e.what()});
     } catch (...) {
@@ -46,7 +46,7 @@ private:
   std::function<application_report()> report_;
 };
 
-/// Has the timeouts, because each would keep the node alive after its last handle.
+/// Owns the request timeouts, which in the raft actor would keep the node alive after its last handle is gone.
 class reporter_impl final : public reporter_actor::base {
 public:
   reporter_impl(caf::actor_config& config, const reporter_actor& runner)
@@ -65,32 +65,32 @@ public:
   void on_exit() override {
     caf::anon_send_exit(caf::actor_cast<caf::actor>(std::exchange(runner_, nullptr)), caf::exit_reason::user_shutdown);
     for (auto& caller : std::exchange(callers_, {}))
-      caller.deliver(made_report{});
+      caller.deliver(report_result{});
   }
 
 private:
-  static made_report late() {
-    return {failed_report("has not returned within " + std::to_string(report_time.count()) + " s")};
+  static report_result timeout_report() {
+    return {failed_report("has not returned within " + std::to_string(report_timeout.count()) + " s")};
   }
 
-  caf::result<made_report> on_request() {
-    if (hangs_)
-      return late();
-    auto take = [this](cafx::message_content* content, const caf::error&) {
-      auto made = content != nullptr ? cafx::take<made_report>(*content) : std::nullopt;
-      if (!made && !std::exchange(hangs_, true))
+  caf::result<report_result> on_request() {
+    if (is_hung_)
+      return timeout_report();
+    auto on_response = [this](cafx::message_content* content, const caf::error&) {
+      auto result = content != nullptr ? cafx::take<report_result>(*content) : std::nullopt;
+      if (!result && !std::exchange(is_hung_, true))
         detail::send_request(*this, runner_, caf::make_message(get_report{}),
-                             [this](cafx::message_content*, const caf::error&) { hangs_ = false; });
-      callers_.front().deliver(made ? *std::move(made) : late());
+                             [this](cafx::message_content*, const caf::error&) { is_hung_ = false; });
+      callers_.front().deliver(result ? *std::move(result) : timeout_report());
       callers_.pop_front();
     };
-    detail::send_request(*this, runner_, caf::make_message(get_report{}), take, report_time);
-    return callers_.emplace_back(make_response_promise<caf::typed_response_promise<made_report>>());
+    detail::send_request(*this, runner_, caf::make_message(get_report{}), on_response, report_timeout);
+    return callers_.emplace_back(make_response_promise<caf::typed_response_promise<report_result>>());
   }
 
   caf::strong_actor_ptr runner_;
-  std::deque<caf::typed_response_promise<made_report>> callers_; ///< One for each open request to the runner.
-  bool hangs_ = false; ///< True from a late report until the runner is free again. So its mailbox stays bounded.
+  std::deque<caf::typed_response_promise<report_result>> callers_; ///< One per pending request to the runner.
+  bool is_hung_ = false; ///< True from a timeout until the runner is free again. Keeps its mailbox bounded.
 };
 
 } // namespace

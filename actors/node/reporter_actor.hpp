@@ -1,4 +1,4 @@
-/// Runs `raft_parts::report` on a thread of its own, so that a function that blocks or throws costs only the report.
+/// Runs `raft_parts::report` on its own thread, so that a callback that blocks or throws affects only the report.
 #pragma once
 
 #include <functional>
@@ -9,16 +9,16 @@ namespace kommander {
 
 struct get_report {};
 
-struct made_report {
-  application_report content; ///< Within its limits.
+struct report_result {
+  application_report content; ///< Already checked against the limits.
 };
 
-using reporter_actor = cafx::typed<made_report(get_report)>;
+using reporter_actor = cafx::typed<report_result(get_report)>;
 
-/// `has_thread`: false in virtual time. An exit message ends the actor, which then releases `report`.
+/// `has_thread`: false in virtual time. An exit message stops the actor, which then releases `report`.
 reporter_actor spawn_reporter(caf::actor_system& system, std::function<application_report()> report, bool has_thread);
 
 } // namespace kommander
 
 KOMMANDER_LOCAL_MESSAGE(20'893, kommander::get_report)
-KOMMANDER_LOCAL_MESSAGE(20'894, kommander::made_report)
+KOMMANDER_LOCAL_MESSAGE(20'894, kommander::report_result)

@@ -1,4 +1,4 @@
-// Makes a CAF configuration fit for nodes and clients: message types, scheduler, and an option for each setting.
+// Prepares a CAF configuration for nodes and clients: message types, scheduler, and one option per setting.
 #include <algorithm>
 #include <filesystem>
 #include <fstream>
@@ -20,10 +20,10 @@ namespace {
 
 const std::string group_name = "kommander";
 
-/// Key of the configuration for the first wrong setting.
-constexpr char refusal_key[] = "kommander-refusal";
+/// Configuration key that holds the first settings error.
+constexpr char rejection_key[] = "kommander-rejection";
 
-/// The options of a configuration are protected, and a library has no configuration class of its own to derive.
+/// `custom_options_` is protected, and a library cannot subclass the application's configuration.
 struct option_access : caf::actor_system_config {
   static caf::config_option_set& of(caf::actor_system_config& x) {
     return x.*(&option_access::custom_options_);
@@ -48,35 +48,35 @@ std::string file_of(const auto& config) {
     return caf::get_or(config, "config-file", std::string{});
 }
 
-/// Returns the settings in the text of a file. Empty: the text is invalid.
-caf::settings settings_in(const std::string& text) {
+/// Parses the content of a configuration file. Empty if it is invalid.
+caf::settings parse_caf_settings(const std::string& text) {
   std::istringstream in{text};
   auto read = caf::actor_system_config::parse_config(in);
   return read ? *read : caf::settings{};
 }
 
-/// True if the file ends within a block, a list or a value. CAF then drops that part without an error. A further setting
-/// reveals it: the parser fails, or drops this setting as well.
-bool is_cut_off(const std::string& text) {
-  const std::string last = "kommander-end-of-file";
-  auto read_with_last_at = [&](std::size_t position) {
-    return settings_in(std::string{text}.insert(position, "\n" + last + " = true\n"));
+/// True if the file ends inside a block, list or value, which CAF drops silently. Appending a sentinel setting reveals
+/// this: the parser either fails or drops the sentinel too.
+bool is_truncated_config(const std::string& text) {
+  const std::string sentinel = "kommander-end-of-file";
+  auto parse_with_sentinel_at = [&](std::size_t position) {
+    return parse_caf_settings(std::string{text}.insert(position, "\n" + sentinel + " = true\n"));
   };
-  if (caf::deep_to_string(read_with_last_at(text.size())).find(last) != std::string::npos)
+  if (caf::deep_to_string(parse_with_sentinel_at(text.size())).find(sentinel) != std::string::npos)
     return false;
   auto brace = text.rfind('}'); // CAF 1.x accepts braces around the whole file
-  return brace == std::string::npos || read_with_last_at(brace).count(last) == 0;
+  return brace == std::string::npos || parse_with_sentinel_at(brace).count(sentinel) == 0;
 }
 
-/// Option that names the file with the settings.
+/// The option that names the settings file.
 const std::string file_option = "config";
 
-std::string misplaced(const std::string& name) {
+std::string misplaced_setting_error(const std::string& name) {
   return group_name + "." + name + " is set in CAF's configuration file, but the node's settings have a file of their "
          + "own: move the line there, and name that file with --" + group_name + "." + file_option + "=FILE";
 }
 
-/// Returns the end of the error for an unknown name.
+/// Returns the error suffix for an unknown name.
 std::string no_such_setting(const std::string& name) {
   std::vector<std::string> names;
   for (const auto& x : all_settings())
@@ -86,26 +86,26 @@ std::string no_such_setting(const std::string& name) {
          + ". --long-help lists all settings";
 }
 
-/// Group "kommander" of a configuration, which owns it as a hook.
+/// The "kommander" option group. The configuration owns it as a hook.
 ///
-/// CAF 0.17 ignores a value in its file if the type is wrong, and a name without an option. A node could then run without
-/// authentication. So the group refuses all settings in that file. It stores the first error, and checks the names when
-/// the actor system starts.
+/// CAF 0.17 silently ignores mistyped values and unknown names in its file, so a node could end up running without
+/// authentication. The group therefore rejects all settings in that file. It keeps the first error, and checks the
+/// names when the actor system starts.
 struct option_group final : cafx::start_hook {
   /// Target of an option.
   struct target {
     const setting_info* setting; ///< Null for `file_option`.
     std::string name;
     cafx::option option{};
-    cafx::option alias{};   ///< The same option under its other names.
-    bool was_given = false; ///< True if CAF has stored a value, right or wrong.
+    cafx::option alias{}; ///< The same option under its other names.
+    bool is_set = false;  ///< True if CAF has stored a value, valid or not.
   };
 
   caf::actor_system_config& config;
   caf::config_option_set& options;
   raft_config* raft;         ///< Null: there are no options, and only the node's name may be set.
-  std::list<target> targets; ///< CAF has their addresses.
-  std::string refused;       ///< First error. Empty: none.
+  std::list<target> targets; ///< A list, because CAF keeps pointers to them.
+  std::string first_error;   ///< First error. Empty: none.
   std::string help;          ///< Text before CAF's own help.
 
   option_group(caf::actor_system_config& owner, raft_config* settings)
@@ -135,9 +135,9 @@ struct option_group final : cafx::start_hook {
     options.add(cafx::make_option(group_name, to.name, text, to.option));
   }
 
-  /// Checks a value of the command line. Logs errors, because CAF's own error has the argument but not the rule.
+  /// Validates a command-line value. Logs errors, because CAF's own error shows the argument but not the rule.
   std::optional<caf::config_value> parse(target& to, std::string text) {
-    if (text.size() >= 2 && text.starts_with('"') && text.ends_with('"')) // CAF's own texts may have quotes
+    if (text.size() >= 2 && text.starts_with('"') && text.ends_with('"')) // strings from CAF may be quoted
       text = text.substr(1, text.size() - 2);
     raft_config scratch;
     auto valid = to.setting != nullptr ? to.setting->assign(scratch, text) : failure_or<done>{done{}};
@@ -148,37 +148,36 @@ struct option_group final : cafx::start_hook {
   }
 
   void store(target& to, const caf::config_value& value) {
-    to.was_given = true;
+    to.is_set = true;
     const auto* text = caf::get_if<std::string>(&value);
-    if (text == nullptr) // `parse` returns only texts
-      refuse(misplaced(to.name));
+    if (text == nullptr) // `parse` returns only strings
+      reject(misplaced_setting_error(to.name));
     else if (to.setting == nullptr)
       read_settings(*text);
     else if (auto valid = to.setting->assign(*raft, *text); !valid)
-      refuse("--" + group_name + "." + to.name + " " + valid.error().message);
+      reject("--" + group_name + "." + to.name + " " + valid.error().message);
   }
 
   void read_settings(const std::string& path) {
     auto lines = read_config_file(path);
     if (!lines)
-      return refuse(lines.error().message);
+      return reject(lines.error().message);
     raft_config scratch;
     for (const auto& line : *lines) {
       const auto* to = find(line.name);
       if (to == nullptr || to->setting == nullptr)
-        return refuse(line.refusal(no_such_setting(line.name)).message);
-      auto valid =
-        to->setting->assign(to->was_given ? scratch : *raft, to->setting->is_path() ? line.path() : line.value);
+        return reject(line.rejection(no_such_setting(line.name)).message);
+      auto valid = to->setting->assign(to->is_set ? scratch : *raft, to->setting->is_path() ? line.path() : line.value);
       if (!valid)
-        return refuse(line.refusal(valid.error().message).message);
+        return reject(line.rejection(valid.error().message).message);
     }
   }
 
-  void refuse(const std::string& why) {
-    if (refused.empty())
-      refused = why;
+  void reject(const std::string& reason) {
+    if (first_error.empty())
+      first_error = reason;
     if (raft != nullptr)
-      raft->refused_setting = refused;
+      raft->config_error = first_error;
   }
 
   [[nodiscard]] const target* find(const std::string& name) const {
@@ -194,14 +193,14 @@ struct option_group final : cafx::start_hook {
 };
 
 void option_group::check_name(const std::string& name) {
-  if (const auto* known = find(name); known != nullptr && !known->was_given)
-    refuse(misplaced(name));
-  if (options.qualified_name_lookup(group_name, name) != nullptr) // also an option of the application
+  if (const auto* known = find(name); known != nullptr && !known->is_set)
+    reject(misplaced_setting_error(name));
+  if (options.qualified_name_lookup(group_name, name) != nullptr) // may be an application option
     return;
   if (raft != nullptr)
-    refuse(group_name + "." + name + " " + no_such_setting(name));
+    reject(group_name + "." + name + " " + no_such_setting(name));
   else if (name != "node-name")
-    refuse(group_name + "." + name
+    reject(group_name + "." + name
            + " is set, but this program does not read it: it must call kommander::setup with its raft_config");
 }
 
@@ -209,21 +208,21 @@ void option_group::check_file(const std::string& path) {
   auto subject = "the configuration file " + path;
   std::error_code ignored;
   if (std::filesystem::is_directory(path, ignored))
-    refuse(subject + " is a folder: name a file");
+    reject(subject + " is a directory: name a file");
   if (!std::filesystem::is_regular_file(path, ignored))
     return;
   std::ifstream file{path};
   const std::string text{std::istreambuf_iterator<char>{file}, {}};
-  if (is_cut_off(text)) {
-    refused.clear(); // CAF 1.x has stored settings of the broken file, but its syntax is the first error
-    refuse(subject
+  if (is_truncated_config(text)) {
+    first_error.clear(); // CAF 1.x has stored settings from the broken file, but the syntax error comes first
+    reject(subject
            + " ends within a block, a list or a value, and CAF ignores that part: add the missing }, ] or value");
   }
-  auto all = settings_in(text);
+  auto all = parse_caf_settings(text);
   if (const auto* group = caf::get_if<caf::settings>(&all[group_name]))
     for (const auto& entry : *group)
       if (find(entry.first) != nullptr)
-        refuse(misplaced(entry.first));
+        reject(misplaced_setting_error(entry.first));
 }
 
 void option_group::init(caf::actor_system&) {
@@ -231,27 +230,27 @@ void option_group::init(caf::actor_system&) {
   for (const auto& [name, value] : caf::content(config)) {
     const auto* group = caf::get_if<caf::settings>(&value);
     if (name == group_name && group == nullptr)
-      refuse(group_name + " is " + caf::deep_to_string(value) + ", but must be a group of settings");
+      reject(group_name + " is " + caf::deep_to_string(value) + ", but must be a group of settings");
     else if (name == group_name)
       for (const auto& entry : *group)
         check_name(entry.first);
     else if (group == nullptr && find_setting(name) != nullptr && find(name) != nullptr
              && options.qualified_name_lookup("global", name) == nullptr)
-      refuse(misplaced(name));
+      reject(misplaced_setting_error(name));
     else if (group != nullptr && !similar_name(in_lower_case(name), {&group_name, 1}).empty())
       for (const auto& [key, x] : *group)
         if (find(key) != nullptr && options.qualified_name_lookup(name, key) == nullptr)
-          refuse(misplaced(key));
+          reject(misplaced_setting_error(key));
   }
-  for (const auto& x : cafx::unread_arguments(config))
+  for (const auto& x : cafx::unparsed_arguments(config))
     if (x.starts_with("--" + group_name + "."))
-      refuse("the option " + x.substr(0, x.find('='))
+      reject("the option " + x.substr(0, x.find('='))
              + " comes after an argument that is no option, where CAF does not read it: put it first");
-  if (!refused.empty())
-    config.content[refusal_key] = caf::config_value{refused};
+  if (!first_error.empty())
+    config.content[rejection_key] = caf::config_value{first_error};
 }
 
-/// Makes --help show the usual settings before CAF's own text, which only has options without a group.
+/// Makes --help list the common settings before CAF's own text, which covers only ungrouped options.
 void option_group::show_names_in_help() {
   help = "kommander options, for example --" + group_name + ".port=4000, or lines in the file of --" + group_name + "."
          + file_option + "=FILE:\n";
@@ -291,8 +290,8 @@ application_config::application_config() {
   setup(*this, raft);
 }
 
-std::string refused_setting(const caf::actor_system_config& config) {
-  auto found = config.content.find(refusal_key);
+std::string config_error(const caf::actor_system_config& config) {
+  auto found = config.content.find(rejection_key);
   return found != config.content.end() ? cafx::value_as<std::string>(found->second).value_or("") : std::string{};
 }
 

@@ -26,14 +26,14 @@ namespace kommander {
 
 namespace {
 
-/// Maximum open files of the log: 256 table files of RocksDB, and the files that it writes.
+/// Maximum open files for the log: 256 RocksDB table files, plus the files being written.
 constexpr std::size_t log_descriptors_max = 300;
 
 /// Reserve for the application, for example its state machines and sockets.
 constexpr std::size_t application_descriptors = 128;
 
-/// Raises the limit of open files if necessary and allowed. Partitions need no files of their own.
-void provide_descriptors(const raft_config& config) {
+/// Raises the open file limit if necessary and permitted. Partitions need no files of their own.
+void ensure_descriptor_limit(const raft_config& config) {
   auto needed =
     count_open_descriptors() + log_descriptors_max + transport_context{}.connections_max + application_descriptors;
   if (config.client_port != 0 || config.http_port != 0)
@@ -43,7 +43,7 @@ void provide_descriptors(const raft_config& config) {
   if (limit.now > limit.before)
     log->info("the limit of open files is raised from {} to {}", limit.before, limit.now);
   if (limit.now < needed)
-    log->warn("the limit of open files is {}, but this node may need {}. Near the limit, connections are refused and "
+    log->warn("the limit of open files is {}, but this node may need {}. Near the limit, connections are rejected and "
               "writes are delayed. Raise the hard limit (ulimit -Hn, LimitNOFILE), or lower client_connections_max",
               limit.now, needed);
 }
@@ -66,8 +66,9 @@ failure_or<done> check_addresses(const std::vector<node_info>& nodes, const std:
   return done{};
 }
 
-/// Returns the members in `bootstrap` and this node, ascending and without their disks.
-failure_or<std::vector<node_info>> nodes_of(const node_info& self, const static_discovery& bootstrap, bool finds_more) {
+/// Returns the members in `bootstrap` plus this node, sorted and without disk numbers.
+failure_or<std::vector<node_info>> nodes_of(const node_info& self, const static_discovery& bootstrap,
+                                            bool has_discovery) {
   auto nodes = bootstrap.members;
   for (auto& node : nodes)
     node.id = without_disk(node.id);
@@ -81,10 +82,10 @@ failure_or<std::vector<node_info>> nodes_of(const node_info& self, const static_
       return invalid_argument("the list of members has " + listed_name(nodes[i].id, bootstrap.names) + " twice, at "
                               + to_string(nodes[i - 1].address) + " and at " + to_string(nodes[i].address));
   }
-  // A node that joins may have the address of a lost member that is still in the list.
-  if (auto good = check_addresses(bootstrap.join ? bootstrap.members : nodes, bootstrap.names); !good)
-    return good.error();
-  if (bootstrap.join && nodes.size() == 1 && !finds_more)
+  // A joining node may reuse the address of a lost member that is still listed.
+  if (auto checked = check_addresses(bootstrap.join ? bootstrap.members : nodes, bootstrap.names); !checked)
+    return checked.error();
+  if (bootstrap.join && nodes.size() == 1 && !has_discovery)
     return invalid_argument("join is set, but the list of members has no other member: name one, or set a discovery");
   return nodes;
 }
@@ -93,20 +94,21 @@ failure_or<std::vector<node_info>> nodes_of(const node_info& self, const static_
 std::string reachable_host(const raft_config& config, const static_discovery& bootstrap, const std::string& named) {
   if (!config.advertised_host.empty())
     return config.advertised_host;
-  if (!is_every_address(config.host))
+  if (!is_wildcard_address(config.host))
     return config.host;
-  if (!named.empty() && !is_every_address(named))
+  if (!named.empty() && !is_wildcard_address(named))
     return named;
   for (const auto& member : bootstrap.members)
-    if (auto found = address_towards(member.address.host); !found.empty() && !is_every_address(member.address.host))
+    if (auto found = source_address_for(member.address.host);
+        !found.empty() && !is_wildcard_address(member.address.host))
       return found;
   constexpr const char* elsewhere = "192.0.2.1"; // reserved for documentation (RFC 5737): selects the default route
-  auto found = address_towards(elsewhere);
+  auto found = source_address_for(elsewhere);
   return found.empty() ? "127.0.0.1" : found;
 }
 
 /// Returns the id and address of this node, from the settings and `bootstrap`.
-failure_or<node_info> own_info(const raft_config& config, const static_discovery& bootstrap) {
+failure_or<node_info> local_node_info(const raft_config& config, const static_discovery& bootstrap) {
   node_info self{config.effective_node_id(), {config.host, config.port}};
   auto named = std::ranges::find(bootstrap.members, self.id, &node_info::id);
   self.address.host =
@@ -124,8 +126,7 @@ failure_or<node_info> own_info(const raft_config& config, const static_discovery
 
 // -- the log ------------------------------------------------------------------------------------------------------
 
-/// The first use binds a log to the name of its cluster. Votes and entries of another group would break the node's
-/// promises.
+/// First use binds a log to its cluster name. Votes and entries from another group would break the node's promises.
 failure_or<done> check_cluster_name(wal& log, const raft_config& config) {
   auto stored = log.get_metadata(cluster_name_key);
   if (!stored)
@@ -139,14 +140,14 @@ failure_or<done> check_cluster_name(wal& log, const raft_config& config) {
   return done{};
 }
 
-std::vector<raft_id> first_member_ids(const node_parts& node) {
+std::vector<raft_id> initial_member_ids(const node_parts& node) {
   std::vector<raft_id> ids;
-  for (const auto& member : node.first_members)
+  for (const auto& member : node.initial_members)
     ids.push_back(member.id);
   return ids;
 }
 
-/// The first start binds a log to the setting `read_only`. A late goal could otherwise give a former voter its vote back.
+/// The first start binds a log to `read_only`. A delayed target configuration could otherwise re-promote an ex-voter.
 failure_or<done> check_read_only(wal& log, const raft_config& config, bool is_first_start) {
   auto stored = log.get_metadata(read_only_key);
   if (!stored)
@@ -161,8 +162,9 @@ failure_or<done> check_read_only(wal& log, const raft_config& config, bool is_fi
     + ". To change the role, let the node leave its cluster, and join with empty directories");
 }
 
-/// Decides how a node begins, and sets `first_members`, or `founding` if the first members must agree first.
-failure_or<done> begin(node_parts& node, const static_discovery& bootstrap, const std::vector<node_info>& nodes) {
+/// Chooses restart, join or bootstrap. Sets `initial_members`, or `bootstrap_members` if they must agree.
+failure_or<done> choose_start_mode(node_parts& node, const static_discovery& bootstrap,
+                                   const std::vector<node_info>& nodes) {
   auto& log = *node.log;
   auto left = log.get_metadata(left_cluster_key);
   if (!left)
@@ -171,54 +173,54 @@ failure_or<done> begin(node_parts& node, const static_discovery& bootstrap, cons
     return invalid_argument(
       "the log belongs to a node that has left its cluster: empty its data directory to join again. "
       "After a removal, an administrator must first admit the node");
-  auto stored = log.get_metadata(first_members_key);
+  auto stored = log.get_metadata(initial_members_key);
   if (!stored)
     return stored.error();
   if (auto same = check_read_only(log, node.config, stored->empty()); !same)
     return same;
   if (!stored->empty()) {
-    auto ids = parse_first_members(*stored);
+    auto ids = parse_initial_members(*stored);
     if (!ids)
       return ids.error();
     if (bootstrap.join && !ids->empty())
-      return invalid_argument("join is set, but the log already belongs to a first member of cluster "
-                              + cluster_text(node.identity->card().cluster)
+      return invalid_argument("join is set, but the log already belongs to an initial member of cluster "
+                              + cluster_text(node.identity->identity().cluster)
                               + ": start the node without it, or with an empty log to join another cluster");
-    node.first_members = with_addresses(*ids, nodes);
+    node.initial_members = with_addresses(*ids, nodes);
     return done{};
   }
   const auto& system = node.recovered.at(system_partition);
   auto has_joined = system.state.current_term || system.last;
   if (bootstrap.join || has_joined)
-    return log.set_metadata(first_members_key, std::string{joined_later});
+    return log.set_metadata(initial_members_key, std::string{joined_later});
   if (node.config.read_only)
-    return invalid_argument("read_only is set, but this node is a first member, and those vote. Begin the cluster "
+    return invalid_argument("read_only is set, but this node is an initial member, and those vote. Begin the cluster "
                             "without it, and then start it with join");
   if (nodes.size() > 1 && !node.config.disk_number) {
-    node.founding = nodes;
-    node.identity->set_first_members(nodes);
-    node.identity->set_cluster(0); // a crash may have left the id of a cluster without its members
+    node.bootstrap_members = nodes;
+    node.identity->set_initial_members(nodes);
+    node.identity->set_cluster(0); // a crash may have left a cluster id without its members
     return done{};
   }
-  // A node alone founds its cluster at once.
-  node.first_members = nodes;
+  // A single node bootstraps its cluster immediately.
+  node.initial_members = nodes;
   if (nodes.size() == 1) {
-    node.first_members.front().id = node.self.id;
-    auto cluster = draw_entropy();
+    node.initial_members.front().id = node.self.id;
+    auto cluster = random_nonzero();
     if (auto written = write_cluster(log, cluster); !written)
       return written;
     node.identity->set_cluster(cluster);
   }
-  return log.set_metadata(first_members_key, format_node_list(first_member_ids(node)));
+  return log.set_metadata(initial_members_key, format_node_list(initial_member_ids(node)));
 }
 
-/// Returns the last configuration of partition 0 in the log, or else the first members.
+/// Returns partition 0's last logged configuration, or else the initial members.
 group_configuration stored_members(const node_parts& node) {
-  auto first = group_configuration::of(first_member_ids(node));
+  auto first = group_configuration::of(initial_member_ids(node));
   return configuration_history{std::move(first), node.recovered.at(system_partition).configs}.current();
 }
 
-/// Reads partition 0 and all partitions that this node continues with.
+/// Reads partition 0 and all partitions that this node still hosts.
 failure_or<done> recover_all(wal& log, node_parts& node) {
   auto hosted = load_hosted_record(log);
   if (!hosted)
@@ -226,61 +228,61 @@ failure_or<done> recover_all(wal& log, node_parts& node) {
   node.hosted = std::move(*hosted);
   std::vector<partition_id> all{partition_id{}};
   for (const auto& [id, partition] : node.hosted.partitions)
-    if (!partition.ending && !partition.away)
+    if (!partition.dropping && !partition.moved_away)
       all.push_back(id);
   for (auto id : all) {
     auto found = recover_partition(log, id, known_nodes(node));
     if (!found)
       return found.error();
-    if (auto good = check_vote(id, *found); !good)
-      return good;
+    if (auto checked = check_vote(id, *found); !checked)
+      return checked;
     node.recovered.emplace(id, std::move(*found));
   }
-  guarded_start start{node.self.id, to_string(node.self.address), node.config.trust_moved_log};
+  log_guard_options start{node.self.id, to_string(node.self.address), node.config.trust_moved_log};
   return guard_replicas(log, start, node.hosted, node.recovered);
 }
 
 // -- all parts ----------------------------------------------------------------------------------------------------
 
-/// Makes the state machine of a partition. That of partition 0 is the first, and gives the node its name and version.
+/// Creates a partition's state machine. Partition 0's comes first and sets the name and version for the node.
 failure_or<done> make_machine(node_parts& node, partition_id id) {
   if (!node.factory)
-    return invalid_argument("the factory of state machines is empty");
-  machine_handle made;
+    return invalid_argument("the state machine factory is empty");
+  machine_handle created;
   try {
-    made = node.factory(id);
+    created = node.factory(id);
   } catch (const std::exception& e) {
-    return invalid_argument(std::string{"the factory of state machines has failed: "} + e.what());
+    return invalid_argument(std::string{"the state machine factory has failed: "} + e.what());
   }
-  if (!made)
+  if (!created)
     return invalid_argument("there is no state machine for partition " + to_string(id));
   if (id == system_partition) {
-    node.machine_name = made.name;
-    node.machine_version = made.version;
+    node.machine_name = created.name;
+    node.machine_version = created.version;
   }
   if (node.machine_version == 0)
     return invalid_argument("the version of the state machine is 0, but must be at least 1");
   if (node.machine_name.size() > machine_name_bytes_max)
     return invalid_argument("the name of the state machine has " + std::to_string(node.machine_name.size())
                             + " bytes, but may have at most " + std::to_string(machine_name_bytes_max));
-  if (auto why = why_other_machine(id, made, node); !why.empty())
-    return invalid_argument(std::move(why));
-  node.machines.emplace(id, std::move(made));
+  if (auto reason = machine_mismatch_error(id, created, node); !reason.empty())
+    return invalid_argument(std::move(reason));
+  node.machines.emplace(id, std::move(created));
   return done{};
 }
 
-/// Makes the remaining state machines, and checks their version against the log.
+/// Creates the remaining state machines and checks their version against the log.
 failure_or<done> make_machines(node_parts& node) {
   for (const auto& [id, found] : node.recovered)
     if (id != system_partition)
-      if (auto made = make_machine(node, id); !made)
-        return made;
+      if (auto created = make_machine(node, id); !created)
+        return created;
   auto used = read_machine_version(*node.log);
   if (!used)
     return used.error();
   node.used_machine_version = *used;
-  if (auto why = why_machine_too_old(node.machine_version, *used); !why.empty())
-    return invalid_argument("this node " + why);
+  if (auto reason = outdated_machine_error(node.machine_version, *used); !reason.empty())
+    return invalid_argument("this node " + reason);
   node.identity->set_machine(node.machine_name, node.machine_version);
   return done{};
 }
@@ -294,30 +296,31 @@ failure_or<done> start_network(caf::actor_system& system, node_parts& node) {
   context.security = node.config.security;
   context.deliver = [&system, identity = node.identity, routes = node.routes,
                      links = node.links](raft_id from, std::vector<raft_message>&& messages) {
-    if (!identity->may_take_from(from)) {
-      // Raft repeats its messages, but not the requests of nodes and their answers.
+    if (!identity->accepts_messages_from(from)) {
+      // Raft retransmits its messages, but calls between nodes and their responses are sent only once.
       std::erase_if(
         messages, [is_replaced = identity->is_replaced() || identity->is_superseded(from)](const raft_message& x) {
           return is_replaced
-                 || !(std::holds_alternative<node_call>(x.body) || std::holds_alternative<node_answer>(x.body));
+                 || !(std::holds_alternative<node_call>(x.body) || std::holds_alternative<node_response>(x.body));
         });
       if (messages.empty())
         return;
     }
-    if (!links->note_heard(from, local_time(system.clock().now())))
+    if (!links->record_contact(from, local_time(system.clock().now())))
       links->introduce({from, {}});
     routes->deliver(std::move(messages));
   };
   context.introduced = [links = node.links](const node_info& peer) { links->introduce(peer); };
-  context.card = [identity = node.identity] { return identity->card(); };
-  context.objection = [identity = node.identity, links = node.links](const node_card& peer, const endpoint& address) {
-    return identity->objection(peer, address, links->map().get());
+  context.identity = [identity = node.identity] { return identity->identity(); };
+  context.check_peer = [identity = node.identity, links = node.links](const peer_identity& peer,
+                                                                      const endpoint& address) {
+    return identity->check_peer(peer, address, links->map().get());
   };
   context.is_member = [identity = node.identity, links = node.links](raft_id id) {
     return identity->is_member(id, links->map().get());
   };
   context.name_of = [links = node.links](raft_id id) { return links->short_name(id); };
-  context.refused = [identity = node.identity](const std::string& why) { identity->refused(why); };
+  context.rejected = [identity = node.identity](const std::string& reason) { identity->on_rejected(reason); };
   context.is_superseded = [identity = node.identity](raft_id id) { return identity->is_superseded(id); };
   context.link_window_bytes = node.config.link_window_bytes;
   context.renewal_time_max = std::max(context.renewal_time_max, 5 * node.config.start_record_interval / 2);
@@ -327,7 +330,7 @@ failure_or<done> start_network(caf::actor_system& system, node_parts& node) {
   node.self.address = *address;
   node.self.name = node.config.effective_node_name();
   node.links->set_self(node.self);
-  for (auto& member : node.first_members)
+  for (auto& member : node.initial_members)
     if (member.id == node.self.id)
       member.address = *address;
   return done{};
@@ -347,11 +350,11 @@ failure_or<done> prepare_log(node_parts& node, const raft_parts& parts, const st
   node.disk->reserve_bytes = node.config.disk_reserve_bytes;
   node.gauge = std::make_shared<disk_gauge>(reopening, node.disk, node.config.disk_reserve_bytes);
   node.gauge->measure();
-  if (auto made = make_machine(node, system_partition); !made)
-    return made;
-  if (auto same = check_machine_name(*node.log, node.machine_name); !same) // before the first change of the log
+  if (auto created = make_machine(node, system_partition); !created)
+    return created;
+  if (auto same = check_machine_name(*node.log, node.machine_name); !same) // before the log is first modified
     return same;
-  if (auto forgotten = forget_refused_start(*node.log, node.self.id, node.config.cluster_id); !forgotten)
+  if (auto forgotten = reset_unused_log(*node.log, node.self.id, node.config.cluster_id); !forgotten)
     return forgotten;
   if (auto owned = check_cluster_name(*node.log, node.config); !owned)
     return owned;
@@ -374,7 +377,7 @@ failure_or<done> prepare_log(node_parts& node, const raft_parts& parts, const st
   node.format = *format;
   if (auto read = recover_all(*node.log, node); !read)
     return read;
-  auto starts = count_start(*node.log);
+  auto starts = record_start(*node.log);
   if (!starts)
     return starts.error();
   auto stored = node.log->get_metadata(known_starts_key);
@@ -383,11 +386,12 @@ failure_or<done> prepare_log(node_parts& node, const raft_parts& parts, const st
   auto known = parse_known_starts(*stored);
   if (!known)
     return known.error();
-  node.identity = std::make_shared<node_identity>(
-    node_card{*self, *cluster, starts->number, std::move(starts->values), std::move(starts->renewals), format_max()},
-    std::move(*known));
-  if (auto begun = begin(node, parts.bootstrap, nodes); !begun)
-    return begun;
+  node.identity =
+    std::make_shared<node_identity>(peer_identity{*self, *cluster, starts->number, std::move(starts->values),
+                                                  std::move(starts->renewals), format_max()},
+                                    std::move(*known));
+  if (auto chosen = choose_start_mode(node, parts.bootstrap, nodes); !chosen)
+    return chosen;
   node.identity->set_stored_members(stored_members(node));
   node.links->set_stored_members(stored_members(node).members());
   return done{};
@@ -396,8 +400,8 @@ failure_or<done> prepare_log(node_parts& node, const raft_parts& parts, const st
 /// Prepares everything except the actors.
 failure_or<node_parts> prepare(caf::actor_system& system, const raft_config& config, raft_parts parts,
                                const state_machine_factory& machines) {
-  if (auto refused = refused_setting(system.config()); !refused.empty())
-    return invalid_argument(std::move(refused));
+  if (auto rejected = config_error(system.config()); !rejected.empty())
+    return invalid_argument(std::move(rejected));
   if (auto runs = check_scheduler_settings(system.config()); !runs)
     return runs.error();
   if (auto valid = config.validate(); !valid)
@@ -407,7 +411,7 @@ failure_or<node_parts> prepare(caf::actor_system& system, const raft_config& con
     return invalid_argument("raft_parts.transport is empty: give it a transport, for example middleman_transport()");
   if (auto valid = check_http_routes(config, parts.http_routes); !valid)
     return valid.error();
-  provide_descriptors(config);
+  ensure_descriptor_limit(config);
   node_parts node;
   node.config = config;
   node.http_encrypted = encrypts_http(node.config);
@@ -417,26 +421,26 @@ failure_or<node_parts> prepare(caf::actor_system& system, const raft_config& con
     if (!member.name.empty())
       parts.bootstrap.names.emplace(without_disk(member.id), member.name);
   node.links->set_names(parts.bootstrap.names);
-  node.seed = config.election_seed != 0 ? config.election_seed : draw_entropy();
-  auto self = own_info(config, parts.bootstrap);
+  node.seed = config.election_seed != 0 ? config.election_seed : random_nonzero();
+  auto self = local_node_info(config, parts.bootstrap);
   if (!self)
     return self.error();
   node.self = *self;
   node.links->add_name(self->id, config.effective_node_name());
-  node.finder = std::move(parts.discovery);
+  node.discovery = std::move(parts.discovery);
   node.listeners = std::move(parts.listeners);
   node.report = std::move(parts.report);
-  if (node.finder && parts.bootstrap.members.empty())
-    parts.bootstrap.join = true; // new nodes that only find each other must not begin a cluster
-  auto nodes = nodes_of(node.self, parts.bootstrap, node.finder != nullptr);
+  if (node.discovery && parts.bootstrap.members.empty())
+    parts.bootstrap.join = true; // new nodes that only discover each other must not bootstrap a cluster
+  auto nodes = nodes_of(node.self, parts.bootstrap, node.discovery != nullptr);
   if (!nodes)
     return nodes.error();
   node.contacts = *nodes;
   std::erase_if(node.contacts, [&](const node_info& peer) { return peer.id == node.self.id; });
-  if (auto good = prepare_log(node, parts, *nodes); !good)
-    return good.error();
-  if (auto made = make_machines(node); !made)
-    return made.error();
+  if (auto checked = prepare_log(node, parts, *nodes); !checked)
+    return checked.error();
+  if (auto created = make_machines(node); !created)
+    return created.error();
   if (auto started = start_network(system, node); !started)
     return started.error();
   return node;
@@ -464,7 +468,7 @@ failure_or<raft_actor> spawn_raft(caf::actor_system& system, const raft_config& 
   auto confine = parts.confine;
   auto audit_worker = parts.audit_worker;
   auto prepared = prepare(system, config, std::move(parts), machines);
-  if (!prepared && is_lack_of_space(prepared.error()))
+  if (!prepared && is_out_of_space(prepared.error()))
     return failure{status::disk_full, prepared.error().message + ". Free space on this disk, and start the node again"};
   if (!prepared)
     return prepared.error();
@@ -472,17 +476,17 @@ failure_or<raft_actor> spawn_raft(caf::actor_system& system, const raft_config& 
   log->info("node {} ({}) of cluster \"{}\" listens at {}; {} nodes known, {} partitions in its log",
             config.effective_node_name(), without_disk(prepared->self.id).value(), prepared->config.cluster_id,
             to_string(prepared->self.address), prepared->contacts.size() + 1, prepared->recovered.size());
-  auto finder = prepared->finder;
+  auto finder = prepared->discovery;
   discovery_context context{prepared->config.cluster_id, {without_disk(prepared->self.id), prepared->self.address}, {}};
   raft_actor node = spawn_node(system, std::move(prepared).value());
-  auto stop_after = [&](const failure& why) {
+  auto stop_after = [&](const failure& reason) {
     caf::scoped_actor self{system};
     self->request(node, caf::infinite, stop{}).receive([](const operation_result&) {}, [](const caf::error&) {});
-    return why;
+    return reason;
   };
-  if (auto finds = start_discovery(system, finder, std::move(context), node); !finds)
-    return stop_after(finds.error());
-  // The status of a node names its HTTP port, so that port opens before the first client can ask.
+  if (auto started = start_discovery(system, finder, std::move(context), node); !started)
+    return stop_after(started.error());
+  // The node status includes the HTTP port, so open it before any client can connect.
   if (config.http_port != 0) {
     auto opened = open_http_port(system, node, config, std::move(routes), confine.is_exclusive);
     if (!opened)
@@ -490,16 +494,16 @@ failure_or<raft_actor> spawn_raft(caf::actor_system& system, const raft_config& 
     log->info("node {} has its console, metrics and probes at port {}", config.effective_node_name(), opened->port);
   }
   if (config.client_port != 0) {
-    auto offered = publish_client_port(system, node, {config.host, config.client_port}, {},
-                                       {config.security,
-                                        config.cluster_id,
-                                        config.effective_node_id(),
-                                        {},
-                                        std::move(confine),
-                                        std::move(audit_worker)});
-    if (!offered)
-      return stop_after(offered.error());
-    log->info("clients reach node {} at {}", config.effective_node_name(), to_string(*offered));
+    auto published = publish_client_port(system, node, {config.host, config.client_port}, {},
+                                         {config.security,
+                                          config.cluster_id,
+                                          config.effective_node_id(),
+                                          {},
+                                          std::move(confine),
+                                          std::move(audit_worker)});
+    if (!published)
+      return stop_after(published.error());
+    log->info("clients reach node {} at {}", config.effective_node_name(), to_string(*published));
   }
   return node;
 }
@@ -509,7 +513,7 @@ failure_or<raft_actor> spawn_raft(caf::actor_system& system, const raft_config& 
   return spawn_raft(system, config, std::move(parts), [held = std::move(machine)](partition_id) { return held; });
 }
 
-/// Adds the members in a setting: name@host:port,...
+/// Parses a member list setting: name@host:port,...
 static failure_or<done> read_members(const std::string& setting, std::string_view text, static_discovery& into) {
   while (!text.empty()) {
     auto end = std::min(text.find(','), text.size());
@@ -523,14 +527,14 @@ static failure_or<done> read_members(const std::string& setting, std::string_vie
   return done{};
 }
 
-failure_or<raft_parts> usual_parts(raft_config& config) {
+failure_or<raft_parts> default_parts(raft_config& config) {
   if (!config.initial_members.empty() && !config.join.empty())
     return invalid_argument("join and initial_members are both set: use join only for an existing cluster");
   raft_parts parts;
-  auto folder = log_folder_of(config.data_dir);
-  if (!folder)
-    return folder.error();
-  parts.wal = wal_by_name("auto", *folder);
+  auto directory = log_directory_of(config.data_dir);
+  if (!directory)
+    return directory.error();
+  parts.wal = wal_by_name("auto", *directory);
   parts.transport = middleman_transport();
   parts.bootstrap.join = !config.join.empty();
   auto read = parts.bootstrap.join ? read_members("join", config.join, parts.bootstrap)
@@ -551,7 +555,7 @@ failure_or<raft_parts> usual_parts(raft_config& config) {
 
 failure_or<raft_actor> spawn_raft(caf::actor_system& system, raft_config config, machine_handle machine,
                                   std::vector<event_listener> listeners) {
-  auto parts = usual_parts(config);
+  auto parts = default_parts(config);
   if (!parts)
     return parts.error();
   parts->listeners = std::move(listeners);

@@ -9,44 +9,43 @@
 
 namespace kommander {
 
-/// Returns a function that takes `count` answers, and then gives those that are set to `next`, ascending by `key`.
-template <class Answer, class Key, class Next>
-static auto gather(std::size_t count, Key Answer::*key, Next next) {
+/// Returns a callback that collects `count` responses, then passes the non-empty ones to `next`, sorted by `key`.
+template <class Response, class Key, class Next>
+static auto gather(std::size_t count, Key Response::*key, Next next) {
   struct gathered {
-    std::size_t missing;
+    std::size_t outstanding;
     Next done;
-    std::vector<Answer> answers = {};
+    std::vector<Response> responses = {};
   };
-  auto add = [key,
-              all = std::make_shared<gathered>(gathered{count + 1, std::move(next)})](std::optional<Answer> answer) {
-    if (answer)
-      all->answers.push_back(*std::move(answer));
-    if (--all->missing > 0)
-      return;
-    std::ranges::sort(all->answers, {}, key);
-    all->done(std::move(all->answers));
-  };
-  add({}); // ends at once if `count` is 0
+  auto add =
+    [key, all = std::make_shared<gathered>(gathered{count + 1, std::move(next)})](std::optional<Response> response) {
+      if (response)
+        all->responses.push_back(*std::move(response));
+      if (--all->outstanding > 0)
+        return;
+      std::ranges::sort(all->responses, {}, key);
+      all->done(std::move(all->responses));
+    };
+  add({}); // completes immediately if `count` is 0
   return add;
 }
 
-/// Charges a request that describes partitions, for the life of the result. `asked`: length of its list, if any.
-failure_or<std::shared_ptr<budget_share>> status_collector::admit_status(std::size_t asked) {
+/// Charges a status request to the budget while the result lives. `count`: length of its partition list, if any.
+failure_or<std::shared_ptr<budget_share>> status_collector::admit_status(std::size_t count) {
   constexpr std::size_t unknown_partitions_max = 1024;
   auto map = node_.links->map();
-  auto known = map ? map->partitions.size() + 1 : from_.running.size();
-  if (asked > known + unknown_partitions_max)
-    return failure{status::invalid_argument, "the request names " + std::to_string(asked)
+  auto known = map ? map->partitions.size() + 1 : sources_.running.size();
+  if (count > known + unknown_partitions_max)
+    return failure{status::invalid_argument, "the request names " + std::to_string(count)
                                                + " partitions, but this node knows only " + std::to_string(known)
                                                + ": name existing ones, or none for all"};
-  auto charge = std::make_shared<budget_share>(describing_);
-  auto most = describing_->limited({UINT64_MAX, UINT64_MAX});
-  if (!charge->try_take({1, asked > 0 ? asked : known}))
-    return failure{
-      status::proposal_queue_full,
-      "too many requests for the status or the metrics are open on this node; repeat the request later (at "
-      "most "
-        + std::to_string(most.entries) + ", for " + std::to_string(most.bytes) + " partitions)"};
+  auto charge = std::make_shared<budget_share>(status_budget_);
+  auto limits = status_budget_->clamped({UINT64_MAX, UINT64_MAX});
+  if (!charge->try_acquire({1, count > 0 ? count : known}))
+    return failure{status::proposal_queue_full,
+                   "too many requests for the status or the metrics are open on this node; retry the request later (at "
+                   "most "
+                     + std::to_string(limits.entries) + ", for " + std::to_string(limits.bytes) + " partitions)"};
   return charge;
 }
 
@@ -55,53 +54,54 @@ caf::result<node_status> status_collector::on_get_status(const get_status& query
   if (!charge)
     return error_of(charge.error());
   if (query.node && !is_same_node(query.node, node_.self.id))
-    return ask_for_status(query, *charge);
+    return fetch_remote_status(query, *charge);
   auto promise = node_.promise<node_status>();
   describe_node({query.partitions, query.brief, query.with_audit},
                 [promise, open = *charge](node_status&& result) mutable { promise.deliver(std::move(result)); });
   return promise;
 }
 
-/// Returns the partitions to ask. With `brief`, those that rest go to `resting` instead.
-std::set<partition_id> status_collector::partitions_in(const std::vector<partition_id>& asked, bool brief,
-                                                       std::vector<resting_replica>& resting) const {
-  std::set<partition_id> wanted{asked.begin(), asked.end()};
-  if (!wanted.empty())
-    return wanted;
+/// Returns the partitions to query. With `brief`, quiesced ones go to the output parameter instead.
+std::set<partition_id> status_collector::partitions_to_query(const std::vector<partition_id>& requested, bool brief,
+                                                             std::vector<quiesced_replica>& quiesced) const {
+  std::set<partition_id> ids{requested.begin(), requested.end()};
+  if (!ids.empty())
+    return ids;
   if (brief)
-    resting = from_.shares.awake->resting();
-  std::erase_if(resting, [this](const resting_replica& replica) { // its state machine may have ended since
-    const auto* known = from_.leaders.find(replica.partition);
+    quiesced = sources_.shares.active->quiesced();
+  std::erase_if(quiesced, [this](const quiesced_replica& replica) { // its state machine may have stopped since
+    const auto* known = sources_.leaders.find(replica.partition);
     return known == nullptr || !known->halted.empty();
   });
-  for (const auto& [id, partition] : from_.running)
-    if (!std::ranges::binary_search(resting, id, {}, &resting_replica::partition))
-      wanted.insert(id);
-  for (const auto& [id, reason] : from_.leaders.failures())
-    wanted.insert(id);
-  return wanted;
+  for (const auto& [id, partition] : sources_.running)
+    if (!std::ranges::binary_search(quiesced, id, {}, &quiesced_replica::partition))
+      ids.insert(id);
+  for (const auto& [id, reason] : sources_.leaders.failures())
+    ids.insert(id);
+  return ids;
 }
 
-/// Asks another member. Without its answer, the caller gets an error with the reason.
-caf::result<node_status> status_collector::ask_for_status(const get_status& query,
-                                                          std::shared_ptr<budget_share> charge) {
+/// Fetches another member's status. If it does not respond, the caller gets an error with the reason.
+caf::result<node_status> status_collector::fetch_remote_status(const get_status& query,
+                                                               std::shared_ptr<budget_share> charge) {
   auto promise = node_.promise<node_status>();
-  auto refuse_with = [=, name = node_.links->short_name(query.node)](status code, const std::string& reason) mutable {
+  auto reject_with = [=, name = node_.links->short_name(query.node)](status code, const std::string& reason) mutable {
     promise.deliver(error_of({code, "there is no status of " + name + ": " + reason}));
   };
-  if (from_.members.roster().version && from_.members.roster().find(node_.links->with_disk(query.node)) == nullptr) {
-    refuse_with(status::member_not_found, "it is not a member of the cluster");
+  if (sources_.members.roster().version
+      && sources_.members.roster().find(node_.links->with_disk(query.node)) == nullptr) {
+    reject_with(status::member_not_found, "it is not a member of the cluster");
     return promise;
   }
   node_.actor
-    ->request(from_.helpers.caller, caf::infinite,
-              status_question{node_.links->with_disk(query.node), {query.partitions, query.brief, query.with_audit}})
+    ->request(sources_.helpers.caller, caf::infinite,
+              status_call{node_.links->with_disk(query.node), {query.partitions, query.brief, query.with_audit}})
     .then(
       [=, this](const status_report& report) mutable {
         charge->close();
         auto found = decode_node_status(report.content);
         if (report.code != status::success || !found)
-          return refuse_with(report.code, report.code != status::success ? report.reason : "it cannot be read");
+          return reject_with(report.code, report.code != status::success ? report.reason : "it cannot be read");
         for (auto& partition : found->partitions) {
           partition.leader = node_.links->describe(partition.leader.id);
           for (auto& peer : partition.peers)
@@ -109,18 +109,18 @@ caf::result<node_status> status_collector::ask_for_status(const get_status& quer
         }
         promise.deliver(std::move(*found));
       },
-      [=](const caf::error&) mutable { refuse_with(status::stopping, "this node is stopping"); });
+      [=](const caf::error&) mutable { reject_with(status::stopping, "this node is stopping"); });
   return promise;
 }
 
-/// Answers another member.
+/// Serves another member's status request.
 caf::result<status_report> status_collector::on_status_request(const status_request& query) {
   auto charge = admit_status(query.partitions.size());
   if (!charge)
     return status_report{charge.error().code, node_.self.id, charge.error().message, {}};
   auto promise = node_.promise<status_report>();
   auto map = node_.links->map();
-  auto format = map ? map->format : format_min; // the member that asks may still run the previous release
+  auto format = map ? map->format : format_min; // the requester may still run the previous release
   describe_node(query, [promise, format, self = node_.self.id, open = *charge](node_status&& found) mutable {
     promise.deliver(status_report{status::success, self, {}, encode(found, format)});
   });
@@ -128,34 +128,34 @@ caf::result<status_report> status_collector::on_status_request(const status_requ
 }
 
 void status_collector::describe_node(const status_request& query, status_handler next) {
-  std::vector<resting_replica> resting;
-  auto wanted = partitions_in(query.partitions, query.brief, resting);
+  std::vector<quiesced_replica> quiesced;
+  auto ids = partitions_to_query(query.partitions, query.brief, quiesced);
   auto with_audit = query.with_audit;
-  ask_links([=, this](const std::vector<link_status>& links) {
+  collect_links([=, this](const std::vector<link_status>& links) {
     std::vector<raft_id> disconnected;
-    std::vector<std::string> refusals;
+    std::vector<std::string> rejections;
     for (const auto& link : links)
-      if (!link.connected && !link.refusal.empty() && node_.links->is_member(node_.links->with_disk(link.peer)))
-        refusals.push_back(node_.links->short_name(link.peer) + " runs, but has no connection to "
-                           + node_.links->short_name(node_.self.id) + ": " + link.refusal);
-      else if (auto found = from_.helpers.founding_refusals.find(link.peer);
-               link.connected && found != from_.helpers.founding_refusals.end())
-        refusals.push_back(found->second);
+      if (!link.connected && !link.rejection.empty() && node_.links->is_member(node_.links->with_disk(link.peer)))
+        rejections.push_back(node_.links->short_name(link.peer) + " runs, but has no connection to "
+                             + node_.links->short_name(node_.self.id) + ": " + link.rejection);
+      else if (auto found = sources_.helpers.bootstrap_rejections.find(link.peer);
+               link.connected && found != sources_.helpers.bootstrap_rejections.end())
+        rejections.push_back(found->second);
     auto check = [&](const auto& member) {
       auto name = without_disk(member.id);
       auto is_link = [name](const link_status& link) { return link.peer == name && link.connected; };
       if (!is_same_node(name, node_.self.id) && std::ranges::none_of(links, is_link))
         disconnected.push_back(name);
     };
-    if (from_.members.roster().version)
-      std::ranges::for_each(from_.members.roster().members, check);
+    if (sources_.members.roster().version)
+      std::ranges::for_each(sources_.members.roster().members, check);
     else
       std::ranges::for_each(node_.contacts, check);
-    collect_status(wanted, [=, this](node_status&& found) {
+    collect_status(ids, [=, this](node_status&& found) {
       found.disconnected = disconnected;
-      found.refusals = refusals;
+      found.rejections = rejections;
       found.superseded = node_.identity->is_replaced();
-      found.resting = resting;
+      found.quiesced = quiesced;
       if (with_audit)
         found.audit = audit_->recent();
       add_worker_problems(std::move(found), next);
@@ -164,36 +164,36 @@ void status_collector::describe_node(const status_request& query, status_handler
 }
 
 void status_collector::add_worker_problems(node_status found, status_handler next) {
-  if (!from_.helpers.supervisor)
+  if (!sources_.helpers.supervisor)
     return add_stalled_work(std::move(found), std::move(next));
   auto result = std::make_shared<node_status>(std::move(found));
-  node_.actor->request(from_.helpers.supervisor, caf::infinite, get_worker_problems{})
+  node_.actor->request(sources_.helpers.supervisor, caf::infinite, get_worker_problems{})
     .then(
-      [=, this](worker_problem_list& answer) {
-        result->worker_problems = std::move(answer.problems);
+      [=, this](worker_problem_list& response) {
+        result->worker_problems = std::move(response.problems);
         add_stalled_work(std::move(*result), next);
       },
       [=](const caf::error&) { next(std::move(*result)); });
 }
 
 void status_collector::add_stalled_work(node_status found, status_handler next) {
-  if (!from_.helpers.coordinator || !node_.runs() || !from_.leaders.led_for(system_partition, node_.now()))
+  if (!sources_.helpers.coordinator || !node_.is_running() || !sources_.leaders.led_for(system_partition, node_.now()))
     return next(std::move(found));
   auto result = std::make_shared<node_status>(std::move(found));
-  node_.actor->request(from_.helpers.coordinator, caf::infinite, stall_question{})
+  node_.actor->request(sources_.helpers.coordinator, caf::infinite, stall_request{})
     .then(
-      [=](stall_list& answer) {
-        result->stalled = std::move(answer.work);
-        result->blocked_resizes = std::move(answer.resizes);
+      [=](stall_list& response) {
+        result->stalled = std::move(response.work);
+        result->blocked_resizes = std::move(response.resizes);
         next(std::move(*result));
       },
       [=](const caf::error&) { next(std::move(*result)); });
 }
 
-/// Calls `next` with the state of all links, in the order of the nodes.
-void status_collector::ask_links(std::function<void(std::vector<link_status>&&)> next) {
-  auto add = gather(from_.members.links().size(), &link_status::peer, std::move(next));
-  for (const auto& [id, link] : from_.members.links())
+/// Calls `next` with the status of all links, sorted by node.
+void status_collector::collect_links(std::function<void(std::vector<link_status>&&)> next) {
+  auto add = gather(sources_.members.links().size(), &link_status::peer, std::move(next));
+  for (const auto& [id, link] : sources_.members.links())
     node_.actor->request(link.link, caf::infinite, get_link_status{})
       .then(
         [add, peer = id](link_status& state) {
@@ -203,29 +203,29 @@ void status_collector::ask_links(std::function<void(std::vector<link_status>&&)>
         [add](const caf::error&) { add({}); });
 }
 
-void status_collector::collect_status(const std::set<partition_id>& wanted, status_handler next) {
+void status_collector::collect_status(const std::set<partition_id>& ids, status_handler next) {
   auto add =
-    gather(wanted.size(), &partition_status::partition, [this, next, own = own_status()](auto&& partitions) mutable {
+    gather(ids.size(), &partition_status::partition, [this, next, own = local_status()](auto&& partitions) mutable {
       own.partitions = std::move(partitions);
       add_application(std::move(own), next);
     });
-  for (auto id : wanted)
-    if (auto found = from_.running.find(id); found == from_.running.end())
-      add(absent_status(id, from_.places.absence(id).reason));
+  for (auto id : ids)
+    if (auto found = sources_.running.find(id); found == sources_.running.end())
+      add(absent_status(id, sources_.locator.why_unavailable(id).reason));
     else
       node_.actor->request(found->second.actor, caf::infinite, get_partition_status{id})
-        .then([add](partition_status& answer) { add(std::move(answer)); },
+        .then([add](partition_status& response) { add(std::move(response)); },
               [=, this](const caf::error&) { add(absent_status(id, "the partition has ended on this node")); });
 }
 
 void status_collector::add_application(node_status found, status_handler next) {
-  if (!from_.helpers.reporter)
+  if (!sources_.helpers.reporter)
     return next(std::move(found));
   auto result = std::make_shared<node_status>(std::move(found));
-  node_.actor->request(from_.helpers.reporter, caf::infinite, get_report{})
+  node_.actor->request(sources_.helpers.reporter, caf::infinite, get_report{})
     .then(
-      [=](made_report& answer) {
-        result->application = std::move(answer.content);
+      [=](report_result& response) {
+        result->application = std::move(response.content);
         next(std::move(*result));
       },
       [=](const caf::error&) { next(std::move(*result)); });
@@ -242,14 +242,14 @@ static void add_stores(const disk_state& disk, node_status& to) {
 }
 
 /// Returns the status without partitions.
-node_status status_collector::own_status() {
+node_status status_collector::local_status() {
   node_status result;
   result.self = node_.links->describe(node_.self.id);
   result.cluster_id = node_.config.cluster_id;
-  result.clock = from_.shares.clock->issue(node_.now());
+  result.clock = sources_.shares.clock->issue(node_.now());
   if (is_real_time(node_.actor->clock()))
     result.wall_clock = wall_milliseconds();
-  result.maintenance = std::ranges::binary_search(*from_.shares.maintenance, node_.self.id);
+  result.maintenance = std::ranges::binary_search(*sources_.shares.maintenance, node_.self.id);
   result.version = KOMMANDER_VERSION;
   result.machine_version = node_.machine_version;
   result.machine_name = node_.machine_name;
@@ -263,30 +263,30 @@ node_status status_collector::own_status() {
   result.credentials_digest = audit_->credentials_digest();
   result.descriptors = count_open_descriptors();
   result.descriptors_max = raise_descriptor_limit(0).now;
-  auto certificate = from_.members.own_certificate();
+  auto certificate = sources_.members.own_certificate();
   result.certificate_seconds = certificate.end - certificate.begin;
   result.certificate_seconds_left = certificate.end;
   result.certificate_problem = std::move(certificate.problem);
-  if (!from_.members.roster().version)
-    for (const auto& member : node_.first_members)
+  if (!sources_.members.roster().version)
+    for (const auto& member : node_.initial_members)
       result.members.push_back({without_disk(member.id), member.address, node_.links->known_name(member.id)});
-  for (const auto& member : from_.members.present_membership().roster.members)
+  for (const auto& member : sources_.members.current_membership().roster.members)
     result.members.push_back({member.id, member.address, member.name});
-  result.syncs = from_.logs.log() ? from_.logs.log()->sync_count() : 0;
-  result.group_writes = from_.logs.counters().group_writes.load(std::memory_order_relaxed);
-  result.writes = from_.logs.counters().writes.load(std::memory_order_relaxed);
-  result.wal_write_milliseconds = from_.logs.counters().recent.median_milliseconds();
-  auto queued = from_.shares.queued->taken();
+  result.syncs = sources_.logs.log() ? sources_.logs.log()->sync_count() : 0;
+  result.group_writes = sources_.logs.counters().group_writes.load(std::memory_order_relaxed);
+  result.writes = sources_.logs.counters().writes.load(std::memory_order_relaxed);
+  result.wal_write_milliseconds = sources_.logs.counters().recent.median_milliseconds();
+  auto queued = sources_.shares.queued->used();
   result.queued_entries = queued.entries;
   result.queued_bytes = queued.bytes;
-  auto writing = from_.shares.writing->taken();
+  auto writing = sources_.shares.writing->used();
   result.wal_queue_entries = writing.entries;
   result.wal_queue_bytes = writing.bytes;
   auto disk = node_.disk->facts();
   result.disk_bytes = disk.disk_bytes;
   result.disk_free_bytes = disk.free_bytes;
-  result.room_bytes = disk.room_bytes;
-  admission_->set_disk_room(disk.room_bytes);
+  result.available_bytes = disk.available_bytes;
+  admission_->set_available_disk_space(disk.available_bytes);
   admission_->set_descriptor_limit(result.descriptors_max);
   result.client_limits = admission_->problems(node_.now());
   result.disk_full = disk.level == disk_level::full;
@@ -294,30 +294,30 @@ node_status status_collector::own_status() {
   result.log_failure = node_.disk->log_failure();
   add_stores(*node_.disk, result);
   result.overloaded_for = std::chrono::duration_cast<std::chrono::milliseconds>(
-    std::max(node_.counters->overload.lasts(node_.now()), node_.counters->of_clients->lasts(node_.now())));
+    std::max(node_.counters->overload.duration(node_.now()), node_.counters->client_overload->duration(node_.now())));
   return result;
 }
 
 partition_status status_collector::absent_status(partition_id id, const std::string& reason) const {
-  partition_status answer;
-  answer.partition = id;
-  answer.role = raft_role::failed;
-  answer.leader = from_.places.host_of(id);
-  answer.failure = reason;
-  return answer;
+  partition_status response;
+  response.partition = id;
+  response.role = raft_role::failed;
+  response.leader = sources_.locator.host_of(id);
+  response.failure = reason;
+  return response;
 }
 
 caf::result<partition_status> status_collector::on_get_partition_status(const get_partition_status& query) {
-  auto found = from_.running.find(query.partition);
-  if (found != from_.running.end())
+  auto found = sources_.running.find(query.partition);
+  if (found != sources_.running.end())
     return node_.actor->delegate(found->second.actor, query);
-  auto why = from_.places.absence(query.partition);
-  auto answer = absent_status(query.partition, why.reason);
-  answer.code = from_.leaders.failure(query.partition).empty() ? why.code : status::success;
-  return answer;
+  auto error = sources_.locator.why_unavailable(query.partition);
+  auto response = absent_status(query.partition, error.reason);
+  response.code = sources_.leaders.failure(query.partition).empty() ? error.code : status::success;
+  return response;
 }
 
-node_settings shown_settings(const raft_config& config) {
+node_settings redacted_settings(const raft_config& config) {
   node_settings result;
   for (const auto& setting : all_settings()) {
     auto value = setting.value(config);
@@ -343,37 +343,37 @@ void status_collector::publish_metrics() {
     [](const caf::error&) {});
 }
 
-/// Collects the state of the links, and then that of the partitions that are awake.
+/// Collects the status of the links, then that of the active partitions.
 caf::result<node_metrics> status_collector::on_get_metrics() {
   auto charge = admit_status(0);
   if (!charge)
     return error_of(charge.error());
   auto promise = node_.promise<node_metrics>();
-  ask_links([=, this](std::vector<link_status>&& links) {
-    std::vector<resting_replica> resting;
-    auto awake = partitions_in({}, true, resting);
+  collect_links([=, this](std::vector<link_status>&& links) {
+    std::vector<quiesced_replica> quiesced;
+    auto active = partitions_to_query({}, true, quiesced);
     std::vector<std::string> peers;
     for (const auto& link : links)
       peers.push_back(node_.links->short_name(link.peer));
-    collect_status(awake, [=, this](node_status&& status) mutable {
-      status.resting = std::move(resting);
+    collect_status(active, [=, this](node_status&& status) mutable {
+      status.quiesced = std::move(quiesced);
       auto dead =
-        std::ranges::count(from_.members.view()->nodes, liveness::dead, [](const auto& seen) { return seen.state; });
+        std::ranges::count(sources_.members.view()->nodes, liveness::dead, [](const auto& seen) { return seen.state; });
       metric_sources from{*node_.counters,
-                          from_.logs.counters(),
+                          sources_.logs.counters(),
                           std::move(status),
-                          from_.members.roster().members.size(),
+                          sources_.members.roster().members.size(),
                           static_cast<std::uint64_t>(dead),
                           links,
                           peers,
-                          refused_connections(node_.system()),
-                          from_.logs.log() ? from_.logs.log()->sync_time() : time_span{}};
-      from.refused_by_clients = node_.counters->of_clients->count();
-      from.client_refusals = audit_->refusals(access_port::client);
-      from.http_refusals = audit_->refusals(access_port::http);
+                          rejected_connections(node_.system()),
+                          sources_.logs.log() ? sources_.logs.log()->sync_time() : time_span{}};
+      from.rejected_by_clients = node_.counters->client_overload->count();
+      from.client_rejections = audit_->rejections(access_port::client);
+      from.http_rejections = audit_->rejections(access_port::http);
       from.client_resources = admission_->usage();
-      from.read_only = from_.members.roster().read_only_members().size();
-      std::ranges::copy(*from_.helpers.findings, from.findings.begin());
+      from.read_only = sources_.members.roster().read_only_members().size();
+      std::ranges::copy(*sources_.helpers.findings, from.findings.begin());
       (*charge)->close();
       promise.deliver(node_metrics{metrics_text(from)});
     });

@@ -1,30 +1,30 @@
-/// Collects the status and the metrics of a node from its parts, its links and its replicas.
+/// Collects a node's status and metrics from its components, links and replicas.
 #pragma once
 
 #include "actors/common/admission.hpp"
 #include "actors/common/audit.hpp"
-#include "actors/node/helpers.hpp"
-#include "actors/node/whereabouts.hpp"
+#include "actors/node/helper_actors.hpp"
+#include "actors/node/leader_locator.hpp"
 
 namespace kommander {
 
-/// Returns the settings without the values of secrets.
-node_settings shown_settings(const raft_config& config);
+/// Returns the settings with secrets redacted.
+node_settings redacted_settings(const raft_config& config);
 
 class status_collector {
 public:
-  /// The parts that the collector reads.
+  /// The components that the collector reads.
   struct sources {
     const log_actors& logs;
     const member_links& members;
     const replica_table& running;
-    const replica_shares& shares;
+    const replica_resources& shares;
     const leadership_core& leaders;
-    const whereabouts& places;
+    const leader_locator& locator;
     const helper_handles& helpers;
   };
 
-  status_collector(const node_context& node, sources from) : node_{node}, from_{from} {
+  status_collector(const node_context& node, sources from) : node_{node}, sources_{from} {
     admission_->set_limit(client_resource::connections, node_.config.client_connections_max);
   }
 
@@ -37,27 +37,27 @@ public:
 private:
   using status_handler = std::function<void(node_status&&)>;
 
-  failure_or<std::shared_ptr<budget_share>> admit_status(std::size_t asked);
-  caf::result<node_status> ask_for_status(const get_status& query, std::shared_ptr<budget_share> charge);
-  std::set<partition_id> partitions_in(const std::vector<partition_id>& asked, bool brief,
-                                       std::vector<resting_replica>& resting) const;
+  failure_or<std::shared_ptr<budget_share>> admit_status(std::size_t count);
+  caf::result<node_status> fetch_remote_status(const get_status& query, std::shared_ptr<budget_share> charge);
+  std::set<partition_id> partitions_to_query(const std::vector<partition_id>& requested, bool brief,
+                                             std::vector<quiesced_replica>& quiesced) const;
   void describe_node(const status_request& query, status_handler next);
   void add_worker_problems(node_status found, status_handler next);
   void add_stalled_work(node_status found, status_handler next);
-  void ask_links(std::function<void(std::vector<link_status>&&)> next);
-  void collect_status(const std::set<partition_id>& wanted, status_handler next);
+  void collect_links(std::function<void(std::vector<link_status>&&)> next);
+  void collect_status(const std::set<partition_id>& ids, status_handler next);
   void add_application(node_status found, status_handler next);
-  node_status own_status();
+  node_status local_status();
   partition_status absent_status(partition_id id, const std::string& reason) const;
 
   const node_context& node_;
-  sources from_;
+  sources sources_;
   const time_point started_ = node_.now();
   const std::shared_ptr<audit_trail> audit_ = audit_of(&node_.system(), node_.actor->id());
   const admission_ptr admission_ = admission_of(&node_.system(), node_.actor->id());
-  /// Budget for open requests for the status, and for the partitions that they describe.
-  std::shared_ptr<node_budget> describing_ = std::make_shared<node_budget>(queue_cost{1024, 262'144});
-  time_point metrics_due_{}; ///< Time of the next copy of the metrics to CAF's registry.
+  /// Budget for pending status requests and the partitions they cover.
+  std::shared_ptr<node_budget> status_budget_ = std::make_shared<node_budget>(queue_cost{1024, 262'144});
+  time_point metrics_due_{}; ///< When the metrics are next exported to CAF's registry.
 };
 
 } // namespace kommander

@@ -52,7 +52,7 @@ void fields(Codec& codec, partition_status& partition) {
               partition.quarantined, partition.reseeding);
   codec.list(partition.peers);
   codec(partition.quarantine_reason);
-  codec.choice(partition.compaction, compaction_obstacle::write_failed);
+  codec.choice(partition.compaction, compaction_blocker::write_failed);
   span_field(codec, partition.compaction_stalled_for);
   span_field(codec, partition.stalled_for);
   codec.list(partition.voters);
@@ -73,7 +73,7 @@ void fields(Codec& codec, stalled_work& work) {
 }
 
 template <class Codec>
-void fields(Codec& codec, resting_replica& replica) {
+void fields(Codec& codec, quiesced_replica& replica) {
   codec(replica.partition, replica.leader, replica.log_bytes, replica.state_bytes, replica.machine_version,
         replica.basis);
 }
@@ -84,12 +84,12 @@ void fields(Codec& codec, worker_problem& problem) {
 }
 
 template <class Codec>
-void fields(Codec& codec, figure_column& column) {
+void fields(Codec& codec, metric_column& column) {
   codec(column.name, column.help);
 }
 
 template <class Codec>
-void fields(Codec& codec, figure_row& row) {
+void fields(Codec& codec, metric_row& row) {
   codec(row.key);
   codec.list(row.values, application_report::columns_max, [&](double& value) {
     auto bits = std::bit_cast<std::uint64_t>(value);
@@ -99,7 +99,7 @@ void fields(Codec& codec, figure_row& row) {
 }
 
 template <class Codec>
-void fields(Codec& codec, figure_table& table) {
+void fields(Codec& codec, metric_table& table) {
   codec(table.name, table.label);
   codec.list(table.columns, application_report::columns_max);
   codec.list(table.rows, application_report::rows_max);
@@ -114,10 +114,10 @@ void fields(Codec& codec, reported_problem& problem) {
 
 template <class Codec>
 void fields(Codec& codec, audit_line& line) {
-  codec(line.time, line.credential, line.address, line.request, line.result, line.is_refusal);
+  codec(line.time, line.credential, line.address, line.request, line.result, line.is_rejection);
 }
 
-/// Lets `since` take a list, which it compares only with an empty one.
+/// Adapts a list for `since`, which only ever compares it with an empty one.
 struct problem_list_field {
   std::vector<reported_problem>* problems = nullptr;
 
@@ -146,9 +146,9 @@ void fields(Codec& codec, node_status& node) {
   codec.list(node.members);
   codec.list(node.partitions);
   codec.list(node.disconnected);
-  codec.list(node.refusals);
+  codec.list(node.rejections);
   codec.flags(node.superseded);
-  codec.list(node.resting);
+  codec.list(node.quiesced);
   codec(node.machine_version, node.cluster_machine_version, node.machine_name);
   codec(node.version, node.descriptors, node.descriptors_max);
   signed_number(codec, node.certificate_seconds);
@@ -157,7 +157,7 @@ void fields(Codec& codec, node_status& node) {
   codec.list(node.stalled);
   codec.list(node.worker_problems);
   codec(node.disk_bytes, node.disk_free_bytes, node.disk_full, node.disk_shortage, node.log_failure);
-  codec(node.room_bytes);
+  codec(node.available_bytes);
   codec.list(node.blocked_resizes);
   codec.list(node.application.tables, application_report::tables_max);
   codec.list(node.application.problems);
@@ -173,11 +173,11 @@ void fields(Codec& codec, node_status& node) {
   codec.since(2, node.wall_clock);
 }
 
-bytes encode(const node_status& what, std::uint8_t format) {
+bytes encode(const node_status& node, std::uint8_t format) {
   std::string result;
   byte_writer out{result, format};
   out.put_byte(format);
-  out(what);
+  out(node);
   return bytes{std::move(result)};
 }
 

@@ -1,4 +1,4 @@
-/// Encoding of a `node_status` that another node has requested.
+/// Wire encoding of `node_status`, for status requests between nodes.
 #pragma once
 
 #include <optional>
@@ -9,9 +9,8 @@
 
 namespace kommander {
 
-/// Omits the addresses and names of leaders, which each node knows.
-/// Leaves out the fields that are newer than `format`.
-bytes encode(const node_status& what, std::uint8_t format = format_max());
+/// Omits leader addresses and names, which every node knows, and fields newer than `format`.
+bytes encode(const node_status& node, std::uint8_t format = format_max());
 
 /// Unset if the content is invalid.
 std::optional<node_status> decode_node_status(const bytes& content);

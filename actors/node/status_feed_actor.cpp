@@ -17,7 +17,7 @@ struct subscriber {
   status_listener listener;
   milliseconds interval{0};
   caf::actor_clock::time_point due;
-  bool waits = false; ///< True until the listener has answered the last status.
+  bool awaits_ack = false; ///< True until the listener acknowledges the last status.
 };
 
 class status_feed_impl final : public status_feed::base {
@@ -43,15 +43,15 @@ public:
           return;
         monitor(x.listener);
         subscribers_.push_back({x.listener, std::clamp(x.interval, interval_min, interval_max), clock().now()});
-        ask_if_due();
+        poll_if_due();
       },
       [this](const unsubscribe_status& x) {
         if (std::erase_if(subscribers_, [&](const subscriber& each) { return each.listener == x.listener; }) > 0)
           demonitor(x.listener.address());
       },
       [this](const feed_tick&) {
-        ticks_ = false;
-        ask_if_due();
+        tick_scheduled_ = false;
+        poll_if_due();
       },
     };
   }
@@ -63,44 +63,45 @@ public:
 
 private:
   bool is_due(const subscriber& each) {
-    return !each.waits && each.due <= clock().now();
+    return !each.awaits_ack && each.due <= clock().now();
   }
 
   /// One timer and one request to the node serve all subscribers.
-  void ask_if_due() {
+  void poll_if_due() {
     if (subscribers_.empty())
       return;
-    if (!std::exchange(ticks_, true))
+    if (!std::exchange(tick_scheduled_, true))
       delayed_send(this, std::ranges::min(subscribers_, {}, &subscriber::interval).interval, feed_tick{});
     auto node = caf::actor_cast<caf::strong_actor_ptr>(node_);
-    if (asks_ || !node || std::ranges::none_of(subscribers_, [this](const auto& each) { return is_due(each); }))
+    if (is_polling_ || !node || std::ranges::none_of(subscribers_, [this](const auto& each) { return is_due(each); }))
       return;
-    asks_ = true;
+    is_polling_ = true;
     request(caf::actor_cast<raft_actor>(node), caf::infinite, get_status{})
-      .then([this](const node_status& answer) { tell(answer); }, [this](const caf::error&) { asks_ = false; });
+      .then([this](const node_status& response) { notify(response); },
+            [this](const caf::error&) { is_polling_ = false; });
   }
 
-  void tell(const node_status& answer) {
-    asks_ = false;
+  void notify(const node_status& response) {
+    is_polling_ = false;
     for (auto& each : subscribers_) {
       if (!is_due(each))
         continue;
-      each.waits = true;
+      each.awaits_ack = true;
       each.due = clock().now() + each.interval;
-      auto answered = [this, listener = each.listener.address()] {
+      auto on_ack = [this, listener = each.listener.address()] {
         for (auto& other : subscribers_)
           if (other.listener.address() == listener)
-            other.waits = false;
+            other.awaits_ack = false;
       };
-      request(each.listener, caf::infinite, status_changed{answer})
-        .then([=](const status_seen&) { answered(); }, [=](const caf::error&) { answered(); });
+      request(each.listener, caf::infinite, status_changed{response})
+        .then([=](const status_seen&) { on_ack(); }, [=](const caf::error&) { on_ack(); });
     }
   }
 
   caf::weak_actor_ptr node_;
   std::vector<subscriber> subscribers_;
-  bool ticks_ = false; ///< True while a `feed_tick` is on its way.
-  bool asks_ = false;  ///< True until the node has answered `get_status`.
+  bool tick_scheduled_ = false; ///< True while a `feed_tick` is scheduled.
+  bool is_polling_ = false;     ///< True while `get_status` is outstanding.
 };
 
 } // namespace

@@ -25,7 +25,7 @@ struct store_rebuild::survey {
   node_status own = {};
   std::map<partition_id, std::uint64_t> found = {}; ///< Size of a healthy replica.
   std::set<partition_id> smaller = {}; ///< Partitions with a replica that seems healthy, but has less data.
-  std::size_t open_requests = 0;
+  std::size_t outstanding = 0;
 
   void take(const node_status& other) {
     if (!other.store_failure.empty() || !other.log_failure.empty() || other.superseded)
@@ -38,8 +38,10 @@ struct store_rebuild::survey {
       if (was_stopped ? theirs.applied >= mine->applied : theirs.applied + 1 >= mine->first)
         found[theirs.partition] = theirs.state_bytes;
       // Release 0.9.0 could send incomplete snapshots from the very files that are now found damaged.
-      auto least = theirs.applied == mine->applied ? mine->state_bytes : was_stopped ? 0 : mine->state_bytes / 100 * 99;
-      if (mine->restored && theirs.state_bytes != 0 && theirs.state_bytes < least)
+      auto bytes_min = theirs.applied == mine->applied ? mine->state_bytes
+                       : was_stopped                   ? 0
+                                                       : mine->state_bytes / 100 * 99;
+      if (mine->restored && theirs.state_bytes != 0 && theirs.state_bytes < bytes_min)
         smaller.insert(theirs.partition);
     }
   }
@@ -55,80 +57,80 @@ void store_rebuild::tick() {
       if (!current.first)
         node_.logger->warn("the failed store is set aside; this node rebuilds it from the other replicas");
       for (const auto& [id, replica] : running_) // a quiesced replica would not notice
-        node_.send(replica.actor, disk_worsened{});
+        node_.send(replica.actor, disk_degraded{});
     }
     if (state.failure.empty() && state.is_rebuilding)
-      end_if_complete(store);
+      finish_if_complete(store);
     if (state.failure.empty() || node_.now() < own.next_survey)
       continue;
     if (own.backoff == time_span{})
       node_.logger->error("the store of this node has failed: {}", state.failure);
     own.backoff = std::clamp(2 * own.backoff, survey_backoff_min, survey_backoff_max);
     own.next_survey = node_.now() + own.backoff;
-    ask_members(std::make_shared<survey>(survey{store, current.first, current.second}));
+    survey_members(std::make_shared<survey>(survey{store, current.first, current.second}));
   }
 }
 
-void store_rebuild::ask_status(raft_id member, std::function<void(const node_status*)> next) {
-  auto take = [this, pass = std::move(next)](cafx::message_content* content, const caf::error&) {
+void store_rebuild::fetch_status(raft_id member, std::function<void(const node_status*)> next) {
+  auto take = [this, handler = std::move(next)](cafx::message_content* content, const caf::error&) {
     auto found = content != nullptr ? cafx::take<node_status>(*content) : std::nullopt;
-    if (node_.runs())
-      pass(found ? &*found : nullptr);
+    if (node_.is_running())
+      handler(found ? &*found : nullptr);
   };
   detail::send_request(*node_.actor, caf::actor_cast<caf::strong_actor_ptr>(node_.actor),
                        caf::make_message(get_status{{}, member}), take,
                        std::chrono::ceil<std::chrono::milliseconds>(survey_backoff_max));
 }
 
-void store_rebuild::ask_members(const std::shared_ptr<survey>& open) {
-  ask_status({}, [this, open](const node_status* own) {
+void store_rebuild::survey_members(const std::shared_ptr<survey>& poll) {
+  fetch_status({}, [this, poll](const node_status* own) {
     if (own == nullptr || own->partitions.empty())
       return;
-    open->own = *own;
+    poll->own = *own;
     for (const auto& member : own->members) {
       if (is_same_node(member.id, node_.self.id) || std::ranges::count(own->disconnected, member.id) > 0)
         continue;
-      ++open->open_requests;
-      ask_status(member.id, [this, open](const node_status* other) {
-        --open->open_requests;
+      ++poll->outstanding;
+      fetch_status(member.id, [this, poll](const node_status* other) {
+        --poll->outstanding;
         if (other != nullptr)
-          open->take(*other);
-        decide(*open);
+          poll->take(*other);
+        decide(*poll);
       });
     }
-    decide(*open);
+    decide(*poll);
   });
 }
 
-void store_rebuild::decide(survey& open) {
-  auto& store = *open.store;
-  if (open.open_requests > 0 || open.epoch != store.epoch())
+void store_rebuild::decide(survey& poll) {
+  auto& store = *poll.store;
+  if (poll.outstanding > 0 || poll.epoch != store.epoch())
     return;
   std::vector<partition_id> missing;
   std::uint64_t needed_bytes = 0;
-  for (const auto& replica : open.own.partitions)
-    if (auto healthy = open.found.find(replica.partition); healthy != open.found.end())
+  for (const auto& replica : poll.own.partitions)
+    if (auto healthy = poll.found.find(replica.partition); healthy != poll.found.end())
       needed_bytes += healthy->second;
     else
       missing.push_back(replica.partition);
   if (!missing.empty())
-    store.note_blocker("no other node has reported a healthy replica of " + partitions_text(missing)
-                       + ", so this may be the last copy. Start or repair the other nodes, or restore a backup");
-  else if (!open.smaller.empty())
-    store.note_blocker(
-      "another replica of " + partitions_text({open.smaller.begin(), open.smaller.end()})
+    store.record_blocker("no other node has reported a healthy replica of " + partitions_text(missing)
+                         + ", so this may be the last copy. Start or repair the other nodes, or restore a backup");
+  else if (!poll.smaller.empty())
+    store.record_blocker(
+      "another replica of " + partitions_text({poll.smaller.begin(), poll.smaller.end()})
       + " has less data, so this may be the last complete copy. Copy this data directory, and run kommanderctl check");
-  else if (needed_bytes > open.own.room_bytes)
-    store.note_blocker("a second copy needs " + std::to_string(needed_bytes) + " bytes, but only "
-                       + std::to_string(open.own.room_bytes)
-                       + " are available. Free some space, or restart the node with an empty store directory");
-  else if (!open.was_stopped)
+  else if (needed_bytes > poll.own.available_bytes)
+    store.record_blocker("a second copy needs " + std::to_string(needed_bytes) + " bytes, but only "
+                         + std::to_string(poll.own.available_bytes)
+                         + " are available. Free some space, or restart the node with an empty store directory");
+  else if (!poll.was_stopped)
     store.stop(store.describe().failure); // the next survey compares with the final state
   else
     store.replace_database();
 }
 
-void store_rebuild::end_if_complete(const store_ptr& store) {
+void store_rebuild::finish_if_complete(const store_ptr& store) {
   auto is_complete = [&](partition_id id) {
     auto replica = running_.find(id);
     return replica != running_.end() && (replica->second.store != store || store->serves(id));

@@ -1,7 +1,7 @@
-/// Decides when a failed store is set aside, and when its rebuild has ended (actors/store/failures.md).
+/// Decides when a failed store is set aside and when its rebuild is complete (actors/store/failures.md).
 #pragma once
 
-#include "actors/node/replicas.hpp"
+#include "actors/node/hosted_replicas.hpp"
 
 namespace kommander {
 
@@ -17,19 +17,19 @@ public:
 private:
   using store_ptr = std::shared_ptr<detail::store_health>;
 
-  /// What the node remembers of one store. Usually there is only one.
+  /// Rebuild state of one store. A node usually has only one.
   struct progress {
-    std::pair<bool, std::uint64_t> announced{}; ///< `is_stopped` and `epoch`, as the replicas know them.
+    std::pair<bool, std::uint64_t> announced{}; ///< `is_stopped` and `epoch`, as last announced to the replicas.
     time_point next_survey{};
     time_span backoff{};
   };
 
   struct survey;
 
-  void ask_status(raft_id member, std::function<void(const node_status*)> next);
-  void ask_members(const std::shared_ptr<survey>& open);
-  void decide(survey& open);
-  void end_if_complete(const store_ptr& store);
+  void fetch_status(raft_id member, std::function<void(const node_status*)> next);
+  void survey_members(const std::shared_ptr<survey>& poll);
+  void decide(survey& poll);
+  void finish_if_complete(const store_ptr& store);
 
   const node_context& node_;
   const replica_table& running_;

@@ -1,4 +1,4 @@
-/// The listeners of a node, and the events that a new one gets first.
+/// A node's event listeners. A new listener first gets events that describe the current state.
 #pragma once
 
 #include "actors/node/leadership_core.hpp"
@@ -42,9 +42,9 @@ public:
       node_.send(listener, event);
   }
 
-  void publish(const std::optional<published_leader>& news) {
-    if (news)
-      publish(leader_changed{news->partition, node_.links->describe(news->leader), news->term});
+  void publish(const std::optional<published_leader>& update) {
+    if (update)
+      publish(leader_changed{update->partition, node_.links->describe(update->leader), update->term});
   }
 
   void publish(const partition_map& map) {
@@ -56,7 +56,7 @@ private:
   const node_context& node_;
   const leadership_core& leadership_;
   std::vector<event_listener> listeners_;
-  std::optional<join_progress> joining_; ///< Last progress while this node joins.
+  std::optional<join_progress> joining_; ///< Latest progress event while this node is joining.
 };
 
 } // namespace kommander

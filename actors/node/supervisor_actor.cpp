@@ -12,12 +12,12 @@
 
 namespace kommander {
 
-/// Order to a starter. The context lacks its `log`.
+/// Request to a starter, which fills in the context's `log`.
 struct start_worker {
-  worker_context here;
+  worker_context context;
 };
 
-struct made_worker {
+struct worker_spawn_result {
   caf::strong_actor_ptr actor;
   std::string problem; ///< Empty if there is an actor.
 };
@@ -25,7 +25,7 @@ struct made_worker {
 } // namespace kommander
 
 KOMMANDER_LOCAL_MESSAGE(20'728, kommander::start_worker)
-KOMMANDER_LOCAL_MESSAGE(20'729, kommander::made_worker)
+KOMMANDER_LOCAL_MESSAGE(20'729, kommander::worker_spawn_result)
 
 namespace kommander {
 
@@ -33,58 +33,60 @@ namespace {
 
 constexpr std::chrono::milliseconds supervisor_tick_interval{50};
 
-/// Maximum unanswered tasks of all workers of a node.
+/// Limit on pending tasks across all workers of a node.
 constexpr queue_cost node_tasks_max{16'384, std::uint64_t{256} << 20};
 
 constexpr std::size_t worker_problems_max = 64;
 
-/// Longer texts of the application are cut.
+/// Longer application error messages are truncated.
 constexpr std::size_t worker_text_bytes_max = 1024;
 
-std::string cut_text(std::string_view text) {
+std::string truncate_worker_text(std::string_view text) {
   return std::string{text.substr(0, worker_text_bytes_max)};
 }
 
-void end_worker(const caf::strong_actor_ptr& worker, caf::exit_reason reason) {
+void send_worker_exit(const caf::strong_actor_ptr& worker, caf::exit_reason reason) {
   caf::anon_send_exit(caf::actor_cast<caf::actor>(worker), reason);
 }
 
 // -- the fence ----------------------------------------------------------------------------------------------------
 
 template <class Request>
-caf::result<answer_of<Request>> pass_fenced(fenced_log::pointer self, const worker_context& here, Request& request) {
-  if (request.partition && request.partition != here.partition)
+caf::result<response_of<Request>> forward_fenced(fenced_log::pointer self, const worker_context& context,
+                                                 Request& request) {
+  if (request.partition && request.partition != context.partition)
     return error_of(invalid_argument("the request names partition " + to_string(*request.partition)
-                                     + ", but the log of this worker is that of partition " + to_string(here.partition)
+                                     + ", but the log of this worker is that of partition "
+                                     + to_string(context.partition)
                                      + ": omit the partition, or ask worker_context::node()"));
-  auto node = here.node();
+  auto node = context.node();
   if (!node)
     return error_of({status::stopping, "the node of this worker has ended"});
-  request.partition = here.partition;
-  request.expected_term = here.term;
+  request.partition = context.partition;
+  request.expected_term = context.term;
   if constexpr (std::is_same_v<Request, propose_batch>)
     for (auto& each : request.entries)
-      each.expected_generation = here.current;
+      each.expected_generation = context.current;
   else if constexpr (requires { request.expected_generation; })
-    request.expected_generation = here.current;
+    request.expected_generation = context.current;
   return self->delegate(node, std::move(request));
 }
 
-fenced_log::behavior_type fence_requests(fenced_log::pointer self, const worker_context& here) {
+fenced_log::behavior_type fence_requests(fenced_log::pointer self, const worker_context& context) {
   cafx::use_library_handlers(self);
   return {
-    [=](propose& x) { return pass_fenced(self, here, x); },
-    [=](propose_batch& x) { return pass_fenced(self, here, x); },
-    [=](commit_proposal& x) { return pass_fenced(self, here, x); },
-    [=](rollback_proposal& x) { return pass_fenced(self, here, x); },
-    [=](query& x) { return pass_fenced(self, here, x); },
-    [=](read_barrier& x) { return pass_fenced(self, here, x); },
+    [=](propose& x) { return forward_fenced(self, context, x); },
+    [=](propose_batch& x) { return forward_fenced(self, context, x); },
+    [=](commit_proposal& x) { return forward_fenced(self, context, x); },
+    [=](rollback_proposal& x) { return forward_fenced(self, context, x); },
+    [=](query& x) { return forward_fenced(self, context, x); },
+    [=](read_barrier& x) { return forward_fenced(self, context, x); },
   };
 }
 
 // -- the starter --------------------------------------------------------------------------------------------------
 
-using starter_actor = cafx::typed<made_worker(start_worker)>;
+using starter_actor = cafx::typed<worker_spawn_result(start_worker)>;
 
 class starter_impl final : public starter_actor::base {
 public:
@@ -98,26 +100,26 @@ public:
 
   behavior_type make_behavior() override {
     cafx::use_library_handlers(this);
-    return {[this](start_worker& order) { return make(order.here); }};
+    return {[this](start_worker& action) { return spawn_worker(action.context); }};
   }
 
-  /// The supervisor may have ended while the factory ran, and then does not know the last worker.
+  /// If the supervisor exited while the factory ran, it never learned of the last worker.
   void on_exit() override {
-    end_worker(caf::actor_cast<caf::strong_actor_ptr>(last_), caf::exit_reason::kill);
+    send_worker_exit(caf::actor_cast<caf::strong_actor_ptr>(last_), caf::exit_reason::kill);
     factory_ = nullptr;
   }
 
 private:
-  made_worker make(worker_context& here) {
+  worker_spawn_result spawn_worker(worker_context& context) {
     try {
-      here.log = system().spawn(fence_requests, here);
-      auto worker = factory_(system(), here).pointer;
+      context.log = system().spawn(fence_requests, context);
+      auto worker = factory_(system(), context).pointer;
       if (!worker || worker->node() != node())
         return {nullptr, "its factory has returned no actor of this process"};
       last_ = caf::actor_cast<caf::weak_actor_ptr>(worker);
       return {std::move(worker), {}};
     } catch (const std::exception& e) {
-      return {nullptr, "its factory has thrown: " + cut_text(e.what())};
+      return {nullptr, "its factory has thrown: " + truncate_worker_text(e.what())};
     } catch (...) {
       return {nullptr, "its factory has thrown an exception that is not a std::exception"};
     }
@@ -143,15 +145,15 @@ public:
     cafx::use_library_handlers(this);
     set_down_handler([this](const caf::down_msg& down) { on_down(down); });
     return {
-      [this](worker_request& x) { return take(x); },
+      [this](worker_request& x) { return on_request(x); },
       [this](const scope_change& x) {
-        core_.lead(x.partition, x.scope, now());
-        go_on();
+        core_.set_scope(x.partition, x.scope, now());
+        process_actions();
       },
       [this](registration_change& x) { on_registration(x); },
-      [this](const end_workers&) {
-        core_.lead_none(now());
-        go_on();
+      [this](const stop_workers&) {
+        core_.clear_scopes(now());
+        process_actions();
       },
       [this](const get_worker_problems&) { return list_problems(); },
       [this](const supervisor_tick&) { on_tick(); },
@@ -161,7 +163,7 @@ public:
   void on_exit() override {
     while (!workers_.empty()) {
       auto id = workers_.begin()->first;
-      end_worker(workers_.at(id).actor, caf::exit_reason::kill);
+      send_worker_exit(workers_.at(id).actor, caf::exit_reason::kill);
       forget(id, "its node has stopped");
     }
     for (const auto& [number, starter] : std::exchange(starters_, {}))
@@ -169,8 +171,8 @@ public:
   }
 
 private:
-  /// A task counts until the answer of its worker, also after its timeout: it may still be in the worker's mailbox.
-  struct open_task {
+  /// A task counts until its worker responds, even after a timeout: it may still be in the worker's mailbox.
+  struct pending_task {
     std::size_t size = 0;
     time_point deadline{};
     std::optional<caf::typed_response_promise<worker_result>> caller; ///< Unset after the timeout.
@@ -180,7 +182,7 @@ private:
   struct running_worker {
     caf::strong_actor_ptr actor;
     std::string label;
-    std::map<std::uint64_t, open_task> tasks = {}; ///< By number, so the deadlines ascend.
+    std::map<std::uint64_t, pending_task> tasks = {}; ///< Ordered by number, and thus by deadline.
     std::size_t task_bytes = 0;
   };
 
@@ -196,47 +198,49 @@ private:
     } else {
       core_.remove(change.number, now());
     }
-    go_on();
+    process_actions();
   }
 
-  void go_on() {
-    for (const auto& order : core_.take_orders())
-      carry_out(order);
-    if ((!core_.is_idle() || !awaited_.empty()) && !std::exchange(ticks_, true))
+  void process_actions() {
+    for (const auto& action : core_.take_actions())
+      execute_action(action);
+    if ((!core_.is_idle() || !awaited_.empty()) && !std::exchange(tick_scheduled_, true))
       delayed_send(this, supervisor_tick_interval, supervisor_tick{});
   }
 
-  void carry_out(const worker_order& order) {
-    auto id = order.worker;
-    switch (order.step) {
-      case worker_step::start: return start(id, order.scope);
-      case worker_step::ask_to_end: return end_worker(workers_.at(id).actor, caf::exit_reason::user_shutdown);
-      case worker_step::kill: return end_worker(workers_.at(id).actor, caf::exit_reason::kill);
-      case worker_step::abandon: return forget(id, "it was killed");
-      case worker_step::complain: return parts_.lines->error("partition {}: {}", id.partition.value(), order.text);
-      case worker_step::release:
+  void execute_action(const worker_action& action) {
+    auto id = action.worker;
+    switch (action.kind) {
+      case worker_action_kind::start: return start(id, action.scope);
+      case worker_action_kind::request_exit:
+        return send_worker_exit(workers_.at(id).actor, caf::exit_reason::user_shutdown);
+      case worker_action_kind::kill: return send_worker_exit(workers_.at(id).actor, caf::exit_reason::kill);
+      case worker_action_kind::abandon: return forget(id, "it was killed");
+      case worker_action_kind::log_error:
+        return parts_.logger->error("partition {}: {}", id.partition.value(), action.text);
+      case worker_action_kind::release:
         return caf::anon_send_exit(starters_.extract(id.registration).mapped(), caf::exit_reason::user_shutdown);
     }
   }
 
   void start(worker_id id, const worker_scope& scope) {
-    worker_context here{id.partition, scope.term, scope.keys.current, scope.keys.range, {}, parts_.node};
-    request(starters_.at(id.registration), caf::infinite, start_worker{std::move(here)})
-      .then([this, id](made_worker& made) { on_made(id, std::move(made)); },
-            [this, id](const caf::error& why) {
-              on_made(id, {nullptr, cafx::describe(system(), why)});
+    worker_context context{id.partition, scope.term, scope.keys.current, scope.keys.range, {}, parts_.node};
+    request(starters_.at(id.registration), caf::infinite, start_worker{std::move(context)})
+      .then([this, id](worker_spawn_result& result) { on_spawned(id, std::move(result)); },
+            [this, id](const caf::error& error) {
+              on_spawned(id, {nullptr, cafx::describe(system(), error)});
             });
   }
 
-  void on_made(worker_id id, made_worker made) {
-    if (made.actor && !addresses_.emplace(made.actor->id(), id).second)
-      made = {nullptr, "its factory has returned the actor of another worker; spawn a new one in each call"};
-    if (made.actor) {
-      monitor(caf::actor_cast<caf::actor>(made.actor));
-      workers_.emplace(id, running_worker{std::move(made.actor), core_.label_of(id)});
+  void on_spawned(worker_id id, worker_spawn_result result) {
+    if (result.actor && !addresses_.emplace(result.actor->id(), id).second)
+      result = {nullptr, "its factory has returned the actor of another worker; spawn a new one in each call"};
+    if (result.actor) {
+      monitor(caf::actor_cast<caf::actor>(result.actor));
+      workers_.emplace(id, running_worker{std::move(result.actor), core_.label_of(id)});
     }
-    core_.started(id, made.problem, now());
-    go_on();
+    core_.on_started(id, result.problem, now());
+    process_actions();
   }
 
   void on_down(const caf::down_msg& down) {
@@ -245,22 +249,22 @@ private:
       return; // it was killed
     auto id = found->second;
     auto is_normal = !down.reason || down.reason == caf::exit_reason::normal;
-    auto problem = is_normal ? std::string{} : cut_text(cafx::describe(system(), down.reason));
+    auto problem = is_normal ? std::string{} : truncate_worker_text(cafx::describe(system(), down.reason));
     forget(id, is_normal ? "it has ended" : "it has ended with " + problem);
-    core_.ended(id, problem, now());
-    go_on();
+    core_.on_exited(id, problem, now());
+    process_actions();
   }
 
   void forget(worker_id id, const std::string& cause) {
     auto worker = std::move(workers_.extract(id).mapped());
     addresses_.erase(worker.actor->id());
     awaited_.erase(id);
-    open_.entries -= worker.tasks.size();
-    open_.bytes -= worker.task_bytes;
+    pending_.entries -= worker.tasks.size();
+    pending_.bytes -= worker.task_bytes;
     for (auto& [number, task] : worker.tasks) {
-      cafx::give_up_request(*this, task.request);
+      cafx::abandon_request(*this, task.request);
       if (task.caller)
-        task.caller->deliver(result_of(status::replication_failed, worker.label + " has not answered, because " + cause
+        task.caller->deliver(result_of(status::replication_failed, worker.label + " has not responded, because " + cause
                                                                      + "; the outcome is unknown"));
     }
   }
@@ -269,7 +273,7 @@ private:
     auto all = core_.problems();
     for (const auto& [id, worker] : workers_)
       if (!worker.tasks.empty() && !worker.tasks.begin()->second.caller)
-        all.emplace(id, worker.label + late_text());
+        all.emplace(id, worker.label + timeout_text());
     worker_problem_list list;
     for (auto& [id, text] : all)
       if (list.problems.size() < worker_problems_max)
@@ -279,82 +283,85 @@ private:
 
   // -- requests -----------------------------------------------------------------------------------------------------
 
-  caf::result<worker_result> take(worker_request& asked) {
-    auto found = core_.receiver(*asked.partition, asked.name, asked.key.hash());
+  caf::result<worker_result> on_request(worker_request& request) {
+    auto found = core_.receiver(*request.partition, request.name, request.key.hash());
     if (!found)
       return result_of(found.error().code, found.error().message);
     auto id = *found;
     auto& worker = workers_.at(id);
-    auto size = asked.payload.size();
+    auto size = request.payload.size();
     auto is_full = worker.tasks.size() >= worker_tasks_max
                    || (!worker.tasks.empty() && worker.task_bytes + size > worker_task_bytes_max);
-    if (is_full || open_.entries >= node_tasks_max.entries || open_.bytes + size > node_tasks_max.bytes)
+    if (is_full || pending_.entries >= node_tasks_max.entries || pending_.bytes + size > node_tasks_max.bytes)
       return result_of(status::proposal_queue_full,
                        (is_full ? worker.label + " has " : "the workers of the leader have ")
-                         + std::to_string(is_full ? worker.tasks.size() : open_.entries) + " unanswered requests with "
-                         + std::to_string(is_full ? worker.task_bytes : open_.bytes)
-                         + " bytes, and no room for this one; repeat the request later");
+                         + std::to_string(is_full ? worker.tasks.size() : pending_.entries) + " pending requests with "
+                         + std::to_string(is_full ? worker.task_bytes : pending_.bytes)
+                         + " bytes, and no capacity for this one; retry the request later");
     auto number = ++last_task_;
     auto promise = make_response_promise<caf::typed_response_promise<worker_result>>();
-    worker.tasks.emplace(number, open_task{size, now() + parts_.timeout, promise});
+    worker.tasks.emplace(number, pending_task{size, now() + parts_.timeout, promise});
     worker.task_bytes += size;
-    open_.entries += 1;
-    open_.bytes += size;
+    pending_.entries += 1;
+    pending_.bytes += size;
     awaited_.insert(id);
-    worker.tasks.at(number).request = cafx::open_request(
-      *this, worker.actor, caf::make_message(worker_task{asked.key, asked.payload.compacted()}),
-      [this, id, number](cafx::message_content* answer, const caf::error& why) { on_answer(id, number, answer, why); });
-    go_on();
+    worker.tasks.at(number).request =
+      cafx::open_request(*this, worker.actor, caf::make_message(worker_task{request.key, request.payload.compacted()}),
+                         [this, id, number](cafx::message_content* response, const caf::error& error) {
+                           on_response(id, number, response, error);
+                         });
+    process_actions();
     return promise;
   }
 
-  void on_answer(worker_id id, std::uint64_t number, cafx::message_content* answer, const caf::error& why) {
+  void on_response(worker_id id, std::uint64_t number, cafx::message_content* response, const caf::error& error) {
     auto found = workers_.find(id);
     if (found == workers_.end() || !found->second.tasks.contains(number))
       return;
     auto& worker = found->second;
     auto task = std::move(worker.tasks.extract(number).mapped());
     worker.task_bytes -= task.size;
-    open_.entries -= 1;
-    open_.bytes -= task.size;
+    pending_.entries -= 1;
+    pending_.bytes -= task.size;
     if (task.caller)
-      task.caller->deliver(answer != nullptr ? result_of(worker, cafx::take<worker_answer>(*answer))
-                                             : result_of(worker, why));
+      task.caller->deliver(response != nullptr ? result_of(worker, cafx::take<worker_response>(*response))
+                                               : result_of(worker, error));
   }
 
   [[nodiscard]] worker_result result_of(status code, std::string reason) const {
-    auto retry_after = code == status::proposal_queue_full ? detail::usual_retry_after : std::chrono::milliseconds{0};
+    auto retry_after = code == status::proposal_queue_full ? detail::default_retry_after : std::chrono::milliseconds{0};
     return {code, {}, parts_.self, std::move(reason), retry_after};
   }
 
-  [[nodiscard]] worker_result result_of(const running_worker& worker, std::optional<worker_answer> answer) const {
-    if (!answer)
-      return result_of(status::worker_failed, worker.label + " has answered with another type: return a worker_answer");
-    if (answer->payload.size() > answer_bytes_max)
-      return result_of(status::result_lost, "the answer of " + worker.label + " has "
-                                              + std::to_string(answer->payload.size()) + " bytes, but the maximum is "
-                                              + std::to_string(answer_bytes_max) + "; answer in parts");
-    return {status::success, std::move(answer->payload), parts_.self, {}};
+  [[nodiscard]] worker_result result_of(const running_worker& worker, std::optional<worker_response> response) const {
+    if (!response)
+      return result_of(status::worker_failed,
+                       worker.label + " has responded with another type: return a worker_response");
+    if (response->payload.size() > response_bytes_max)
+      return result_of(status::result_lost, "the response of " + worker.label + " has "
+                                              + std::to_string(response->payload.size()) + " bytes, but the maximum is "
+                                              + std::to_string(response_bytes_max) + "; respond in parts");
+    return {status::success, std::move(response->payload), parts_.self, {}};
   }
 
-  /// No other status of a worker reaches the caller. It could claim that the request has not arrived.
-  [[nodiscard]] worker_result result_of(const running_worker& worker, const caf::error& why) {
-    if (auto thrown = cafx::thrown_text(why))
-      return cafx::is_thrown_refusal(why)
-               ? result_of(status::refused, cut_text(*thrown))
-               : result_of(status::worker_failed, worker.label + " has thrown: " + cut_text(*thrown));
-    if (cafx::is_status_error(why) && outcome(why) == proposal_outcome::refused)
-      return result_of(status::refused, cut_text(failure_of(why).message));
+  /// No other status from a worker is passed through: it could falsely claim that the request never arrived.
+  [[nodiscard]] worker_result result_of(const running_worker& worker, const caf::error& error) {
+    if (auto thrown = cafx::exception_message(error))
+      return cafx::is_thrown_rejection(error)
+               ? result_of(status::rejected, truncate_worker_text(*thrown))
+               : result_of(status::worker_failed, worker.label + " has thrown: " + truncate_worker_text(*thrown));
+    if (cafx::is_status_error(error) && outcome(error) == proposal_outcome::rejected)
+      return result_of(status::rejected, truncate_worker_text(failure_of(error).message));
     auto has_ended = cafx::has_ended(worker.actor);
     return result_of(has_ended ? status::replication_failed : status::worker_failed,
-                     worker.label + (has_ended ? " has ended without an answer: " : " has answered with an error: ")
-                       + cut_text(cafx::describe(system(), why)));
+                     worker.label + (has_ended ? " has ended without a response: " : " has responded with an error: ")
+                       + truncate_worker_text(cafx::describe(system(), error)));
   }
 
   // -- time ---------------------------------------------------------------------------------------------------------
 
   void on_tick() {
-    ticks_ = false;
+    tick_scheduled_ = false;
     auto at = now();
     for (auto id : std::exchange(awaited_, {})) {
       auto& worker = workers_.at(id);
@@ -364,15 +371,17 @@ private:
           break;
         }
         if (auto caller = std::exchange(task.caller, std::nullopt))
-          caller->deliver(result_of(status::proposal_timeout, worker.label + late_text() + "; the outcome is unknown"));
+          caller->deliver(
+            result_of(status::proposal_timeout, worker.label + timeout_text() + "; the outcome is unknown"));
       }
     }
     core_.tick(at);
-    go_on();
+    process_actions();
   }
 
-  [[nodiscard]] std::string late_text() const {
-    return " has not answered a request within proposal_timeout (" + std::to_string(parts_.timeout.count()) + " ms)";
+  [[nodiscard]] std::string timeout_text() const {
+    return " has not responded to a request within proposal_timeout (" + std::to_string(parts_.timeout.count())
+           + " ms)";
   }
 
   time_point now() {
@@ -384,10 +393,10 @@ private:
   std::map<std::uint64_t, starter_actor> starters_; ///< By registration.
   std::map<worker_id, running_worker> workers_;
   std::map<caf::actor_id, worker_id> addresses_;
-  std::set<worker_id> awaited_; ///< Workers that may have tasks before their timeout.
-  queue_cost open_;             ///< Unanswered tasks of all workers.
+  std::set<worker_id> awaited_; ///< Workers that may have tasks that have not timed out.
+  queue_cost pending_;          ///< Pending tasks of all workers.
   std::uint64_t last_task_ = 0;
-  bool ticks_ = false;
+  bool tick_scheduled_ = false;
 };
 
 } // namespace

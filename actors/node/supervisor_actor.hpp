@@ -1,19 +1,19 @@
-/// Runs the application's workers as `worker_core` orders, and gives them their requests.
+/// Runs the application's workers as directed by `worker_core`, and dispatches requests to them.
 ///
-/// Code of the application never runs in this actor. Each registration has a starter, an actor with its own thread that
-/// calls the factory.
+/// Application code never runs in this actor. Each registration has a starter: an actor that calls the factory on its
+/// own thread.
 #pragma once
 
 #include <chrono>
 #include <memory>
 
 #include "actors/node/worker_core.hpp"
-#include "actors/partition/crowd_log.hpp"
+#include "actors/partition/throttled_logger.hpp"
 #include "kommander/workers.hpp"
 
 namespace kommander {
 
-/// Message of `spawn_on_leader`, or without a factory of `worker_registration::end`.
+/// Sent by `spawn_on_leader` and, without a factory, by `worker_registration::end`.
 struct registration_change {
   std::uint64_t number = 0;
   std::optional<partition_id> partition = {}; ///< Unset: all partitions.
@@ -21,16 +21,16 @@ struct registration_change {
   worker_factory factory = {};
 };
 
-/// The workers of a partition have another scope. Unset: the partition has none on this node.
+/// A partition's worker scope has changed. Unset: the partition has no workers on this node.
 struct scope_change {
   partition_id partition;
   std::optional<worker_scope> scope;
 };
 
-/// The node stops, so all workers get their exit message.
-struct end_workers {};
+/// The node is stopping: send all workers their exit message.
+struct stop_workers {};
 
-/// Timer message of the supervisor to itself. None runs while all workers are well and have no tasks.
+/// Timer message. Not scheduled while all workers are healthy and idle.
 struct supervisor_tick {};
 
 struct get_worker_problems {};
@@ -39,27 +39,27 @@ struct worker_problem_list {
   std::vector<worker_problem> problems;
 };
 
-/// A `worker_request` names its partition, and the node is its ready leader.
+/// A `worker_request` must name its partition, and this node must be the ready leader.
 using supervisor_actor =
-  cafx::typed<worker_result(worker_request), void(registration_change), void(scope_change), void(end_workers),
+  cafx::typed<worker_result(worker_request), void(registration_change), void(scope_change), void(stop_workers),
               worker_problem_list(get_worker_problems), void(supervisor_tick)>;
 
 struct supervisor_parts {
   caf::weak_actor_ptr node; ///< A `raft_actor`. Weak, because it owns this actor.
-  node_info self;           ///< This node, as the leader in the results.
-  std::shared_ptr<crowd_log> lines;
-  std::chrono::milliseconds timeout{10'000}; ///< Time for the answer of a worker.
+  node_info self;           ///< This node, reported as the leader in results.
+  std::shared_ptr<throttled_logger> logger;
+  std::chrono::milliseconds timeout{10'000}; ///< Timeout for a worker's response.
   bool has_threads = true;                   ///< False in virtual time.
 };
 
-/// An exit message ends the actor. It then answers all callers, and kills all workers.
+/// An exit message stops the actor, which then fails all pending requests and kills all workers.
 supervisor_actor spawn_supervisor(caf::actor_system& system, supervisor_parts parts);
 
 } // namespace kommander
 
 KOMMANDER_LOCAL_MESSAGE(20'722, kommander::registration_change)
 KOMMANDER_LOCAL_MESSAGE(20'723, kommander::scope_change)
-KOMMANDER_LOCAL_MESSAGE(20'724, kommander::end_workers)
+KOMMANDER_LOCAL_MESSAGE(20'724, kommander::stop_workers)
 KOMMANDER_LOCAL_MESSAGE(20'725, kommander::supervisor_tick)
 KOMMANDER_LOCAL_MESSAGE(20'726, kommander::get_worker_problems)
 KOMMANDER_LOCAL_MESSAGE(20'727, kommander::worker_problem_list)

@@ -1,10 +1,10 @@
-/// The timer of a node: drives the node and its awake partitions.
+/// The node's timer, which drives the node and its active partitions.
 #pragma once
 
 #include <chrono>
 #include <memory>
 
-#include "actors/partition/awake_partitions.hpp"
+#include "actors/partition/active_partitions.hpp"
 #include "kommander/detail/caf_compat.hpp"
 
 namespace kommander {
@@ -21,10 +21,9 @@ namespace kommander {
 using ticked_node = cafx::typed<void(node_tick)>;
 using ticker_actor = cafx::typed<void(node_tick)>;
 
-/// Behavior of the ticker. `node` is a `ticked_node`; it is held weakly, so the timer does not keep it alive. The
-/// ticker ends with an exit message.
+/// `node` is a `ticked_node`, held weakly so that the timer does not keep it alive. An exit message stops the ticker.
 inline ticker_actor::behavior_type ticker(ticker_actor::pointer self, std::chrono::milliseconds interval,
-                                          std::shared_ptr<const awake_partitions> partitions,
+                                          std::shared_ptr<const active_partitions> partitions,
                                           caf::weak_actor_ptr node) {
   cafx::use_library_handlers(self);
   self->delayed_send(self, interval, node_tick{});

@@ -8,163 +8,165 @@ namespace kommander {
 
 void worker_core::add(std::uint64_t number, std::optional<partition_id> partition, std::string name, time_point now) {
   registrations_.emplace(number, registration{partition, std::move(name)});
-  for (const auto& [id, scope] : led_)
-    settle({number, id}, now);
-  go_on(now);
+  for (const auto& [id, scope] : scopes_)
+    reconcile({number, id}, now);
+  dispatch(now);
 }
 
 void worker_core::remove(std::uint64_t number, time_point now) {
   auto found = registrations_.find(number);
   if (found == registrations_.end())
     return;
-  found->second.has_ended = true;
-  for (const auto& [id, scope] : led_)
-    settle({number, id}, now);
-  go_on(now);
+  found->second.is_removed = true;
+  for (const auto& [id, scope] : scopes_)
+    reconcile({number, id}, now);
+  dispatch(now);
 }
 
-void worker_core::lead(partition_id partition, const std::optional<worker_scope>& scope, time_point now) {
+void worker_core::set_scope(partition_id partition, const std::optional<worker_scope>& scope, time_point now) {
   if (scope)
-    led_.insert_or_assign(partition, *scope);
-  else if (led_.erase(partition) == 0)
+    scopes_.insert_or_assign(partition, *scope);
+  else if (scopes_.erase(partition) == 0)
     return;
   for (const auto& [number, each] : registrations_)
-    settle({number, partition}, now);
-  go_on(now);
+    reconcile({number, partition}, now);
+  dispatch(now);
 }
 
-void worker_core::lead_none(time_point now) {
-  for (const auto& [partition, scope] : std::exchange(led_, {}))
+void worker_core::clear_scopes(time_point now) {
+  for (const auto& [partition, scope] : std::exchange(scopes_, {}))
     for (const auto& [number, each] : registrations_)
-      settle({number, partition}, now);
-  go_on(now);
+      reconcile({number, partition}, now);
+  dispatch(now);
 }
 
-void worker_core::started(worker_id id, const std::string& problem, time_point now) {
-  auto& from = registrations_.at(id.registration);
-  auto& own = from.slots.at(id.partition);
-  from.is_starting = false;
-  own.state = phase::running;
-  own.due = now + stable_time;
+void worker_core::on_started(worker_id id, const std::string& problem, time_point now) {
+  auto& owner = registrations_.at(id.registration);
+  auto& worker = owner.slots.at(id.partition);
+  owner.is_starting = false;
+  worker.state = phase::running;
+  worker.due = now + stable_time;
   if (!problem.empty())
-    fail(id, own, "has not started: " + problem, now);
-  else if (own.failures == 0)
-    own.problem.clear();
-  settle(id, now);
-  go_on(now);
+    fail(id, worker, "has not started: " + problem, now);
+  else if (worker.failures == 0)
+    worker.problem.clear();
+  reconcile(id, now);
+  dispatch(now);
 }
 
-void worker_core::ended(worker_id id, const std::string& problem, time_point now) {
-  auto& own = registrations_.at(id.registration).slots.at(id.partition);
-  if (own.state == phase::ending)
-    own = slot{own.scope};
+void worker_core::on_exited(worker_id id, const std::string& problem, time_point now) {
+  auto& worker = registrations_.at(id.registration).slots.at(id.partition);
+  if (worker.state == phase::exiting)
+    worker = slot{worker.scope};
   else if (problem.empty())
-    own = slot{own.scope, phase::finished};
+    worker = slot{worker.scope, phase::finished};
   else
-    fail(id, own, "has crashed: " + problem, now);
-  settle(id, now);
-  go_on(now);
+    fail(id, worker, "has crashed: " + problem, now);
+  reconcile(id, now);
+  dispatch(now);
 }
 
 void worker_core::tick(time_point now) {
   for (auto id : std::vector<worker_id>{timed_.begin(), timed_.end()})
-    settle(id, now);
-  go_on(now);
+    reconcile(id, now);
+  dispatch(now);
 }
 
 // -- decisions ----------------------------------------------------------------------------------------------------
 
-/// Brings one worker nearer to the state that its registration and its partition want.
-void worker_core::settle(worker_id id, time_point now) {
-  auto& from = registrations_.at(id.registration);
-  auto led = from.covers(id.partition) ? led_.find(id.partition) : led_.end();
-  auto is_led = led != led_.end();
-  if (!is_led && !from.slots.contains(id.partition))
+/// Moves one worker towards the desired state given by its registration and partition.
+void worker_core::reconcile(worker_id id, time_point now) {
+  auto& owner = registrations_.at(id.registration);
+  auto led = owner.covers(id.partition) ? scopes_.find(id.partition) : scopes_.end();
+  auto is_led = led != scopes_.end();
+  if (!is_led && !owner.slots.contains(id.partition))
     return;
-  auto& own = from.slots[id.partition];
-  watch(id, own, is_led && led->second == own.scope, now);
-  from.due.erase(id.partition);
+  auto& worker = owner.slots[id.partition];
+  supervise(id, worker, is_led && led->second == worker.scope, now);
+  owner.due.erase(id.partition);
   timed_.erase(id);
-  if (own.state == phase::waiting || own.state == phase::finished) {
+  if (worker.state == phase::waiting || worker.state == phase::finished) {
     if (!is_led)
-      return void(from.slots.erase(id.partition));
-    if (led->second != own.scope)
-      own = slot{led->second};
+      return void(owner.slots.erase(id.partition));
+    if (led->second != worker.scope)
+      worker = slot{led->second};
   }
-  if (own.state == phase::waiting && own.due <= now) {
-    auto holder = from.name.empty() ? id.registration : holder_of(id.partition, from.name);
+  if (worker.state == phase::waiting && worker.due <= now) {
+    auto holder = owner.name.empty() ? id.registration : name_owner(id.partition, owner.name);
     if (holder == id.registration)
-      from.due.insert(id.partition);
-    else if (registrations_.at(holder).has_ended)
-      own.due = now + pause_min; // its worker is ending
+      owner.due.insert(id.partition);
+    else if (registrations_.at(holder).is_removed)
+      worker.due = now + backoff_min; // its worker is stopping
     else
-      fail(id, own, "has not started: an earlier registration has the same name; use another name, or end that one",
+      fail(id, worker, "has not started: an earlier registration has the same name; use another name, or end that one",
            now);
   }
-  auto rests = own.state == phase::running || own.state == phase::finished || from.due.contains(id.partition);
-  if (!rests || !own.problem.empty())
+  auto is_steady =
+    worker.state == phase::running || worker.state == phase::finished || owner.due.contains(id.partition);
+  if (!is_steady || !worker.problem.empty())
     timed_.insert(id);
 }
 
-/// Watches a worker that exists, or is being made.
-void worker_core::watch(worker_id id, slot& own, bool is_wanted, time_point now) {
-  if (own.state == phase::running && !is_wanted) {
-    own = slot{own.scope, phase::ending, now + exit_time};
-    orders_.push_back({worker_step::ask_to_end, id});
-  } else if (own.state == phase::running && own.due <= now) {
-    own.failures = 0;
-    own.problem.clear();
-  } else if (own.state == phase::ending && own.due <= now && own.is_killed) { // it blocks in a handler
-    own = slot{own.scope};
-    orders_.push_back({worker_step::abandon, id});
-  } else if (own.state == phase::ending && own.due <= now) {
-    own.is_killed = true;
-    own.due = now + exit_time;
-    orders_.push_back({worker_step::complain, id, {}, label_of(id) + " has ignored its exit message, and is killed"});
-    orders_.push_back({worker_step::kill, id});
-  } else if (own.state == phase::starting && own.due <= now) {
-    own.due = time_point::max();
-    own.problem = "does not start: its factory has not returned for " + std::to_string(start_time.count())
-                  + " s, and the other partitions wait for it";
-    orders_.push_back({worker_step::complain, id, {}, label_of(id) + " " + own.problem});
+/// Supervises a worker that exists or is being created.
+void worker_core::supervise(worker_id id, slot& worker, bool is_wanted, time_point now) {
+  if (worker.state == phase::running && !is_wanted) {
+    worker = slot{worker.scope, phase::exiting, now + exit_timeout};
+    actions_.push_back({worker_action_kind::request_exit, id});
+  } else if (worker.state == phase::running && worker.due <= now) {
+    worker.failures = 0;
+    worker.problem.clear();
+  } else if (worker.state == phase::exiting && worker.due <= now && worker.is_killed) { // it is blocked in a handler
+    worker = slot{worker.scope};
+    actions_.push_back({worker_action_kind::abandon, id});
+  } else if (worker.state == phase::exiting && worker.due <= now) {
+    worker.is_killed = true;
+    worker.due = now + exit_timeout;
+    actions_.push_back(
+      {worker_action_kind::log_error, id, {}, label_of(id) + " has ignored its exit message, and is killed"});
+    actions_.push_back({worker_action_kind::kill, id});
+  } else if (worker.state == phase::starting && worker.due <= now) {
+    worker.due = time_point::max();
+    worker.problem = "does not start: its factory has not returned for " + std::to_string(start_timeout.count())
+                     + " s, and the other partitions wait for it";
+    actions_.push_back({worker_action_kind::log_error, id, {}, label_of(id) + " " + worker.problem});
   }
 }
 
-void worker_core::fail(worker_id id, slot& own, const std::string& problem, time_point now) {
-  auto pause = std::min<std::chrono::milliseconds>(pause_min * (1 << std::min(own.failures, 16U)), pause_max);
-  own = slot{own.scope, phase::waiting, now + pause, own.failures + 1, problem};
-  orders_.push_back(
-    {worker_step::complain,
+void worker_core::fail(worker_id id, slot& worker, const std::string& problem, time_point now) {
+  auto backoff = std::min<std::chrono::milliseconds>(backoff_min * (1 << std::min(worker.failures, 16U)), backoff_max);
+  worker = slot{worker.scope, phase::waiting, now + backoff, worker.failures + 1, problem};
+  actions_.push_back(
+    {worker_action_kind::log_error,
      id,
      {},
-     label_of(id) + " " + problem + "; the next attempt follows in " + std::to_string(pause.count()) + " ms"});
+     label_of(id) + " " + problem + "; the next attempt follows in " + std::to_string(backoff.count()) + " ms"});
 }
 
-/// Gives each free factory its next partition, and forgets the registrations that have ended.
-void worker_core::go_on(time_point now) {
+/// Gives each idle factory its next partition, and erases removed registrations.
+void worker_core::dispatch(time_point now) {
   for (auto& [number, each] : registrations_) {
     if (each.is_starting || each.due.empty())
       continue;
     worker_id id{number, each.due.extract(each.due.begin()).value()};
-    auto& own = each.slots.at(id.partition);
+    auto& worker = each.slots.at(id.partition);
     each.is_starting = true;
-    own.state = phase::starting;
-    own.due = now + start_time;
+    worker.state = phase::starting;
+    worker.due = now + start_timeout;
     timed_.insert(id);
-    orders_.push_back({worker_step::start, id, own.scope});
+    actions_.push_back({worker_action_kind::start, id, worker.scope});
   }
   std::erase_if(registrations_, [this](const auto& each) {
-    auto is_over = each.second.has_ended && each.second.slots.empty();
-    if (is_over)
-      orders_.push_back({worker_step::release, {each.first, {}}});
-    return is_over;
+    auto is_done = each.second.is_removed && each.second.slots.empty();
+    if (is_done)
+      actions_.push_back({worker_action_kind::release, {each.first, {}}});
+    return is_done;
   });
 }
 
 // -- queries ------------------------------------------------------------------------------------------------------
 
 /// Returns the oldest registration that has this name in a partition. 0: none.
-std::uint64_t worker_core::holder_of(partition_id partition, const std::string& name) const {
+std::uint64_t worker_core::name_owner(partition_id partition, const std::string& name) const {
   for (const auto& [number, each] : registrations_)
     if (each.name == name && (each.covers(partition) || each.slots.contains(partition)))
       return number;
@@ -173,32 +175,32 @@ std::uint64_t worker_core::holder_of(partition_id partition, const std::string& 
 
 failure_or<worker_id> worker_core::receiver(partition_id partition, const std::string& name,
                                             std::uint32_t key_hash) const {
-  worker_id id{holder_of(partition, name), partition};
-  auto none = [&](const std::string& why) {
-    return failure{status::no_worker, "worker \"" + name + "\" of partition " + to_string(partition) + " " + why};
+  worker_id id{name_owner(partition, name), partition};
+  auto none = [&](const std::string& reason) {
+    return failure{status::no_worker, "worker \"" + name + "\" of partition " + to_string(partition) + " " + reason};
   };
   if (id.registration == 0)
     return none("is not registered on the leader: call spawn_on_leader with this name on each node");
-  auto led = led_.find(partition);
-  if (led == led_.end())
+  auto led = scopes_.find(partition);
+  if (led == scopes_.end())
     return failure{status::partition_moved,
                    "partition " + to_string(partition) + " has no workers while its keys move"};
   if (const auto& range = led->second.keys.range; key_hash != any_key && range && !range->contains(key_hash))
     return failure{status::partition_moved, "partition " + to_string(partition) + " serves the key hashes "
                                               + to_string(*range) + ", not " + std::to_string(key_hash)};
-  const auto& own = registrations_.at(id.registration).slots.at(partition);
-  if (own.state == phase::running)
+  const auto& worker = registrations_.at(id.registration).slots.at(partition);
+  if (worker.state == phase::running)
     return id;
-  if (own.state == phase::finished)
+  if (worker.state == phase::finished)
     return none("has ended normally, and starts again in the next term or generation");
-  return none(own.problem.empty() ? "has not started yet" : own.problem);
+  return none(worker.problem.empty() ? "has not started yet" : worker.problem);
 }
 
 std::map<worker_id, std::string> worker_core::problems() const {
   std::map<worker_id, std::string> found;
   for (auto id : timed_)
-    if (const auto& own = registrations_.at(id.registration).slots.at(id.partition); !own.problem.empty())
-      found.emplace(id, label_of(id) + " " + own.problem);
+    if (const auto& worker = registrations_.at(id.registration).slots.at(id.partition); !worker.problem.empty())
+      found.emplace(id, label_of(id) + " " + worker.problem);
   return found;
 }
 

@@ -16,24 +16,24 @@ namespace {
 /// The state file begins with the length of the library's state, as snapshots do.
 constexpr std::size_t length_bytes = 4;
 
-failure damaged_file(const std::string& path, const std::string& why) {
-  return {status::storage_failed, path + " is damaged: " + why + ". Use another backup"};
+failure damaged_file(const std::string& path, const std::string& reason) {
+  return {status::storage_failed, path + " is damaged: " + reason + ". Use another backup"};
 }
 
-/// Limits for a crafted backup: the largest record of a log, its line in base64, and an index far from an overflow.
+/// Guards against crafted backups: the largest log record, its base64 line, and an index far from overflow.
 constexpr std::size_t library_bytes_max = std::size_t{1} << 30;
 constexpr std::size_t line_bytes_max = std::size_t{3} << 29;
 constexpr log_index restored_index_max{std::uint64_t{1} << 62};
 
-/// Reads up to a line break. It stops early at the limit and within a hole of the file, so that `line` is invalid.
+/// Reads one line. Stops early at the size limit or in a hole of a sparse file, leaving `line` invalid.
 bool read_line(std::ifstream& file, std::string& line) {
   std::array<char, std::size_t{1} << 14> piece;
   line.clear();
   while (file.getline(piece.data(), piece.size()), file.gcount() > 0) {
-    auto is_cut = file.fail() && !file.eof() && !file.bad();
+    auto is_partial = file.fail() && !file.eof() && !file.bad();
     std::string_view part{piece.data(), static_cast<std::size_t>(file.gcount()) - (file.good() ? 1 : 0)};
     line += part;
-    if (!is_cut || line.size() > line_bytes_max || part.find('\0') != std::string_view::npos)
+    if (!is_partial || line.size() > line_bytes_max || part.find('\0') != std::string_view::npos)
       return true;
     file.clear();
   }
@@ -42,12 +42,12 @@ bool read_line(std::ifstream& file, std::string& line) {
 
 } // namespace
 
-std::string state_file_of(const std::string& folder, partition_id id) {
-  return (std::filesystem::path{folder} / ("partition-" + to_string(id) + ".state")).string();
+std::string state_file_of(const std::string& directory, partition_id id) {
+  return (std::filesystem::path{directory} / ("partition-" + to_string(id) + ".state")).string();
 }
 
-std::string log_file_of(const std::string& folder, partition_id id) {
-  return (std::filesystem::path{folder} / ("partition-" + to_string(id) + ".log")).string();
+std::string log_file_of(const std::string& directory, partition_id id) {
+  return (std::filesystem::path{directory} / ("partition-" + to_string(id) + ".log")).string();
 }
 
 failure_or<std::ifstream> open_regular(const std::string& path) {
@@ -121,20 +121,20 @@ failure_or<bool> state_file::verify() {
   auto data = read(piece_bytes);
   if (data && !row_storage::begins_export(data->view()))
     return true;
-  std::optional found{row_storage::unpacked{}};
+  std::optional found{row_storage::unpacked_export{}};
   for (; found && data && !data->empty(); data = read(piece_bytes))
-    found = row_storage::unpack(bytes{row_storage::joined(found->rest.view(), data->view())}, found->tally);
+    found = row_storage::unpack(bytes{row_storage::concat_key(found->rest.view(), data->view())}, found->tally);
   if (!data)
     return data.error();
   if (!found || !found->rest.empty())
     return damaged_file(path_, "a row is invalid or incomplete");
-  if (auto why = found->tally.mismatch())
-    return damaged_file(path_, *why);
+  if (auto reason = found->tally.mismatch())
+    return damaged_file(path_, *reason);
   return found->tally.declared.has_value();
 }
 
 failure_or<done> read_log_file(const std::string& path, log_index first,
-                               const std::function<failure_or<done>(entry&&)>& take) {
+                               const std::function<failure_or<done>(entry&&)>& visit) {
   auto file = open_regular(path);
   if (!file)
     return file.error();
@@ -150,8 +150,8 @@ failure_or<done> read_log_file(const std::string& path, log_index first,
     if (next->index != first)
       return damaged_file(path, where + " has entry " + to_string(next->index) + " instead of " + to_string(first));
     ++first;
-    if (auto taken = take(std::move(*next)); !taken)
-      return taken;
+    if (auto visited = visit(std::move(*next)); !visited)
+      return visited;
   }
   if (!file->eof())
     return damaged_file(path, "it cannot be read after line " + std::to_string(number));

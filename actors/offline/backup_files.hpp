@@ -1,4 +1,4 @@
-/// The two files of a partition in a backup: reading, without keeping them in memory.
+/// Streaming readers for a partition's two backup files.
 #pragma once
 
 #include <cstdint>
@@ -25,7 +25,7 @@ failure_or<std::ifstream> open_regular(const std::string& path);
 
 failure_or<file_digest> digest_of(const std::string& path);
 
-/// The exported state of a partition: the library's state, and the data of the state machine behind it.
+/// A partition's exported state: the library's replicated state, followed by the state machine's data.
 class state_file {
 public:
   /// Unset if there is no such file.
@@ -37,8 +37,8 @@ public:
   /// Returns the next bytes of the state machine's data, at most `bytes_max`.
   failure_or<bytes> read(std::size_t bytes_max);
 
-  /// Reads the state machine's data, and compares an export of the row store with its totals. Returns false for such an export
-  /// without totals, as release 0.9.0 has made them. The data of other state machines are opaque, and pass.
+  /// Reads the state machine's data and checks a row store export against its totals. Returns false for an export
+  /// without totals, as written by release 0.9.0. Other state machines' data is opaque and always passes.
   failure_or<bool> verify();
 
 private:
@@ -46,9 +46,8 @@ private:
   std::ifstream file_;
 };
 
-/// Passes each entry to `take`, which may end the reading with an error. The indexes must ascend without holes from
-/// `first` on.
+/// Passes each entry to `visit`, which may abort with an error. Indexes must be consecutive, starting at `first`.
 failure_or<done> read_log_file(const std::string& path, log_index first,
-                               const std::function<failure_or<done>(entry&&)>& take);
+                               const std::function<failure_or<done>(entry&&)>& visit);
 
 } // namespace kommander

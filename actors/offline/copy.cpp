@@ -1,6 +1,6 @@
-// Copy of a stopped node's log to another adapter or directory.
+// Copies a stopped node's log to another backend or directory.
 //
-// The copy gets the node's id last. Until then, its id is a text that no node accepts, so an incomplete copy never starts.
+// The node id is written last. Until then it is a placeholder that no node accepts, so a partial copy never starts.
 #include <algorithm>
 #include <charconv>
 #include <string>
@@ -19,10 +19,10 @@ namespace {
 
 constexpr std::size_t copied_bytes_max = std::size_t{4} << 20;
 
-/// Values of the node besides its id. A log cannot list its values.
-failure_or<std::vector<std::string>> value_keys(wal& log) {
+/// All metadata keys except the node id. A log cannot enumerate its keys.
+failure_or<std::vector<std::string>> metadata_keys(wal& log) {
   std::vector<std::string> keys{format_key,          "cluster_id",    cluster_key,      former_clusters_key,
-                                first_members_key,   starts_key,      known_starts_key, hosted_record::name,
+                                initial_members_key, starts_key,      known_starts_key, hosted_record::name,
                                 left_cluster_key,    recoveries_key,  node_name_key,    read_only_key,
                                 machine_version_key, machine_name_key};
   auto recoveries = log.get_metadata(recoveries_key);
@@ -32,7 +32,7 @@ failure_or<std::vector<std::string>> value_keys(wal& log) {
   std::from_chars(recoveries->data(), recoveries->data() + recoveries->size(), count);
   for (std::uint32_t i = 1; i <= count; ++i)
     keys.push_back(audit_key(i));
-  keys.insert(keys.end(), {start_place_key, superseded_key});
+  keys.insert(keys.end(), {start_location_key, superseded_key});
   return keys;
 }
 
@@ -58,21 +58,21 @@ failure_or<std::vector<std::pair<partition_id, recovered_partition>>> load_parti
   return partitions;
 }
 
-/// Returns the configuration in force at the boundary. Null: the group's first one.
+/// Returns the configuration in effect at the compaction boundary. Null: the initial one.
 const entry* compacted_configuration(const recovered_partition& found) {
   return found.configs.empty() || found.configs.front().index > found.boundary.index ? nullptr : &found.configs.front();
 }
 
-/// Passes all entries to `take`, in portions. It returns an error or `done`.
+/// Passes all entries in batches to `visit`, which returns an error or `done`.
 template <class F>
-failure_or<done> for_entries(wal& log, partition_id id, const recovered_partition& found, F take) {
+failure_or<done> for_each_entry_batch(wal& log, partition_id id, const recovered_partition& found, F visit) {
   for (auto next = found.boundary.index + 1; next <= found.last;) {
     auto entries = log.read(id, next, found.last, copied_bytes_max);
     if (!entries)
       return entries.error();
     next = entries->back().index + 1;
-    if (auto taken = take(std::move(*entries)); !taken)
-      return taken;
+    if (auto visited = visit(std::move(*entries)); !visited)
+      return visited;
   }
   return done{};
 }
@@ -92,7 +92,7 @@ failure_or<done> copy_partition(wal& from, wal& to, partition_id id, const recov
   }
   if (auto written = to.write({&begin, 1}); !written)
     return written;
-  auto copied = for_entries(from, id, found, [&](std::vector<entry> entries) {
+  auto copied = for_each_entry_batch(from, id, found, [&](std::vector<entry> entries) {
     partition_write next;
     next.partition = id;
     next.entries = std::move(entries);
@@ -124,7 +124,7 @@ failure_or<done> compare_partition(wal& from, wal& to, partition_id id, const re
     return copy.error();
   if (!is_equal(found, *copy))
     return differs;
-  return for_entries(from, id, found, [&](const std::vector<entry>& entries) -> failure_or<done> {
+  return for_each_entry_batch(from, id, found, [&](const std::vector<entry>& entries) -> failure_or<done> {
     auto copied = to.read(id, entries.front().index, entries.back().index, SIZE_MAX);
     if (!copied)
       return copied.error();
@@ -132,10 +132,10 @@ failure_or<done> compare_partition(wal& from, wal& to, partition_id id, const re
   });
 }
 
-/// Calls `use` with the key and value of each value of the node besides its id.
+/// Calls `use` with each metadata key and value, except the node id.
 template <class F>
-failure_or<done> for_values(wal& from, F use) {
-  auto keys = value_keys(from);
+failure_or<done> for_each_metadata(wal& from, F use) {
+  auto keys = metadata_keys(from);
   if (!keys)
     return keys.error();
   for (const auto& key : *keys) {
@@ -187,7 +187,7 @@ failure_or<copy_report> copy_offline(const wal_factory& from, const wal_factory&
   auto store = [&](const std::string& key, const std::string& value) {
     return value.empty() ? failure_or<done>{done{}} : (*copy)->set_metadata(key, value);
   };
-  if (auto stored = for_values(**original, store); !stored)
+  if (auto stored = for_each_metadata(**original, store); !stored)
     return stored.error();
   copy_report report;
   for (const auto& [id, found] : *partitions) {
@@ -207,7 +207,7 @@ failure_or<copy_report> copy_offline(const wal_factory& from, const wal_factory&
     return *copied == value ? failure_or<done>{done{}}
                             : failure{status::storage_failed, "the copy of the value '" + key + "' differs"};
   };
-  if (auto compared = for_values(**original, compare); !compared)
+  if (auto compared = for_each_metadata(**original, compare); !compared)
     return compared.error();
   for (const auto& [id, found] : *partitions)
     if (auto compared = compare_partition(**original, **copy, id, found); !compared)

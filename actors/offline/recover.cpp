@@ -1,8 +1,8 @@
 // Recovery after the permanent loss of a majority of the voters: one survivor becomes the only voter of each group.
 //
-// The order of the steps ensures that after a crash between two of them the node either has no quorum, or has one only
-// in the new cluster:
-//  1. Store the old id of the cluster, which the state machines have stored with their data.
+// The steps are ordered so that after a crash between any two, the node has either no quorum or a quorum only in the
+// new cluster:
+//  1. Store the old cluster id, which the state machines have stored with their data.
 //  2. Store the new id. From then on, this node and all others reject each other.
 //  3. Store a record of the intended changes.
 //  4. Give each group its new configuration, in one write.
@@ -19,7 +19,7 @@
 #include "actors/common/entropy.hpp"
 #include "actors/common/log_metadata.hpp"
 #include "actors/common/node_sets.hpp"
-#include "actors/coordinator/founding/founding_actor.hpp"
+#include "actors/coordinator/bootstrap/bootstrap_actor.hpp"
 #include "actors/node/node_log.hpp"
 #include "actors/raft/configuration.hpp"
 #include "actors/replicated/map_command.hpp"
@@ -36,7 +36,7 @@ constexpr std::size_t reason_bytes_max = 1000;
 struct stored_group {
   partition_id partition;
   recovered_partition found;
-  group_configuration present;
+  group_configuration configuration;
 
   [[nodiscard]] log_position last() const {
     return {found.last, found.terms.empty() ? found.boundary.term : found.terms.back().term};
@@ -44,12 +44,12 @@ struct stored_group {
 
   /// Returns all voters, including the old ones of a joint configuration.
   [[nodiscard]] std::vector<raft_id> voters() const {
-    return united(present.voters, present.old_voters);
+    return union_of(configuration.voters, configuration.old_voters);
   }
 
   /// True if `self` has a quorum alone and a complete log, so there is nothing to recover.
   [[nodiscard]] bool is_complete_alone(raft_id self) const {
-    return present.is_only_voter(self) && found.damage.empty() && !found.state.incomplete
+    return configuration.is_only_voter(self) && found.damage.empty() && !found.state.incomplete
            && check_vote(partition, found);
   }
 };
@@ -83,19 +83,19 @@ std::string voters_text(const stopped_node& node, const std::vector<raft_id>& vo
 
 // -- reading ------------------------------------------------------------------------------------------------------
 
-failure_or<done> read_groups(stopped_node& node, const std::string& first_members) {
+failure_or<done> read_groups(stopped_node& node, const std::string& initial_members) {
   auto hosted = load_hosted_record(*node.log);
   if (!hosted)
     return hosted.error();
-  auto first = parse_first_members(first_members);
+  auto first = parse_initial_members(initial_members);
   if (!first)
     return first.error();
   std::map<partition_id, std::vector<raft_id>> initial_voters{{partition_id{}, std::move(*first)}};
   for (const auto& [id, partition] : hosted->partitions)
-    if (!partition.ending && !partition.away)
-      initial_voters.emplace(id, partition.birth.initial_voters);
+    if (!partition.dropping && !partition.moved_away)
+      initial_voters.emplace(id, partition.initial.initial_voters);
   for (const auto& [id, voters] : initial_voters) {
-    auto found = recover_partition(*node.log, id, 2); // `objection` reports damage
+    auto found = recover_partition(*node.log, id, 2); // `recovery_blocker` reports damage
     if (!found)
       return found.error();
     if (found->damage.empty())
@@ -108,7 +108,7 @@ failure_or<done> read_groups(stopped_node& node, const std::string& first_member
   return done{};
 }
 
-/// Returns the newest partition map in the log, up to known damage. Another read error must not leave a stale map.
+/// Returns the newest partition map in the log, up to known damage. Other read errors fail, to avoid a stale map.
 failure_or<map_state> newest_map(const stopped_node& node) {
   constexpr std::size_t read_bytes_max = std::size_t{4} << 20;
   const auto& system = node.groups.front().found;
@@ -140,12 +140,12 @@ failure_or<stopped_node> read_node(const wal_factory& factory) {
     return log.error();
   node.log = std::move(*log);
   std::string id;
-  std::string first_members;
+  std::string initial_members;
   std::string recoveries;
   std::string read_only;
   for (auto [key, value] :
        {std::pair{"cluster_id", &node.cluster_id}, std::pair{recoveries_key, &recoveries}, std::pair{node_id_key, &id},
-        std::pair{first_members_key, &first_members}, std::pair{read_only_key, &read_only}}) {
+        std::pair{initial_members_key, &initial_members}, std::pair{read_only_key, &read_only}}) {
     auto stored = node.log->get_metadata(key);
     if (!stored)
       return stored.error();
@@ -161,7 +161,7 @@ failure_or<stopped_node> read_node(const wal_factory& factory) {
   if (!cluster)
     return cluster.error();
   node.cluster = *cluster;
-  if (auto read = read_groups(node, first_members); !read)
+  if (auto read = read_groups(node, initial_members); !read)
     return read.error();
   auto map = newest_map(node);
   if (!map)
@@ -205,7 +205,7 @@ failure_or<done> check_request(const stopped_node& node, const recovery_request&
   if (request.reason.empty() || request.reason.size() > reason_bytes_max)
     return invalid_argument("the reason has " + std::to_string(request.reason.size())
                             + " bytes, but must have 1 to 1000: the log records it");
-  // Only the state machine may know of a loss, so a forced recovery needs no sign in the log.
+  // The loss may be known only to the state machine, so a forced recovery needs no evidence in the log.
   auto is_complete = [&](const stored_group& group) { return group.is_complete_alone(node.self); };
   if (!request.force && std::ranges::all_of(node.groups, is_complete))
     return invalid_argument(name_in(node, node.self)
@@ -213,8 +213,9 @@ failure_or<done> check_request(const stopped_node& node, const recovery_request&
   return done{};
 }
 
-/// Returns the reason against the recovery of a group, or an empty text. `perhaps_alive` includes this node.
-std::string objection(const stored_group& group, const stopped_node& node, const std::vector<raft_id>& perhaps_alive) {
+/// Returns why a group should not be recovered, or an empty string. `maybe_alive` includes this node.
+std::string recovery_blocker(const stored_group& group, const stopped_node& node,
+                             const std::vector<raft_id>& maybe_alive) {
   auto prefix = "partition " + to_string(group.partition) + ": ";
   if (!group.found.damage.empty())
     return prefix + "the log is damaged (" + group.found.damage + "); another survivor may have a more complete log";
@@ -222,18 +223,18 @@ std::string objection(const stored_group& group, const stopped_node& node, const
     return prefix + "this node has lost entries before, and has not received them again";
   if (group.found.state == hard_state{} && !group.found.last)
     return prefix + "the log is empty";
-  if (group.present.is_only_voter(node.self))
+  if (group.configuration.is_only_voter(node.self))
     return {};
-  if (!group.present.is_voter(node.self) && !node.read_only)
+  if (!group.configuration.is_voter(node.self) && !node.read_only)
     return prefix + "this node is not one of its voters (" + voters_text(node, group.voters()) + ")";
-  if (tally(group.present, perhaps_alive, {}) == vote_result::won)
+  if (tally(group.configuration, maybe_alive, {}) == vote_result::won)
     return prefix + "a majority of its voters (" + voters_text(node, group.voters())
            + ") may be alive: this node, voters that accept connections, and voters without an address in the request "
              "(--members)";
   return {};
 }
 
-/// Checks whether the other voters are down, and adds the results to the report. Returns the reasons against recovery.
+/// Checks whether the other voters are down and adds the results to the report. Returns what blocks recovery.
 std::vector<std::string> check_losses(const stopped_node& node, const recovery_request& request,
                                       recovery_report& report) {
   std::set<raft_id> others;
@@ -241,45 +242,46 @@ std::vector<std::string> check_losses(const stopped_node& node, const recovery_r
     for (auto id : group.voters())
       others.insert(id);
   others.erase(node.self);
-  std::vector<node_info> asked;
+  std::vector<node_info> probed;
   for (const auto& member : request.members)
     if (std::ranges::any_of(others, [&](raft_id id) { return is_same_node(id, member.id); }))
-      asked.push_back(member);
-  report.reachable = find_listening(asked, request.timeout);
-  std::vector<raft_id> perhaps_alive{node.self};
+      probed.push_back(member);
+  report.reachable = find_listening(probed, request.timeout);
+  std::vector<raft_id> maybe_alive{node.self};
   for (auto id : others) {
-    auto is_it = [id](const node_info& member) { return is_same_node(member.id, id); };
-    auto reached = std::ranges::find_if(report.reachable, is_it);
-    if (reached == report.reachable.end() && std::ranges::any_of(asked, is_it))
+    auto matches = [id](const node_info& member) { return is_same_node(member.id, id); };
+    auto reached = std::ranges::find_if(report.reachable, matches);
+    if (reached == report.reachable.end() && std::ranges::any_of(probed, matches))
       continue;
-    perhaps_alive.push_back(id);
+    maybe_alive.push_back(id);
     auto name = name_in(node, id);
     report.warnings.push_back(reached != report.reachable.end()
                                 ? name + " accepts connections at " + to_string(reached->address)
                                     + ": stop it, and delete its log"
                                 : name + " is a voter, but the request has no address for it, so it was not checked");
   }
-  std::vector<std::string> objections;
+  std::vector<std::string> blockers;
   if (node.read_only)
-    objections.push_back("this node is read-only, so it may lack any number of acknowledged entries: prefer the log of "
-                         "a voter. After a recovery it votes, and starts only without read_only");
+    blockers.push_back("this node is read-only, so it may lack any number of acknowledged entries: prefer the log of "
+                       "a voter. After a recovery it votes, and starts only without read_only");
   for (const auto& partition : node.map.map().partitions)
     if (partition.state != partition_state::removed && partition.placement.is_placed()
         && !partition.placement.hosts(node.self))
-      objections.push_back("partition " + to_string(partition.id) + ": it was on nodes "
-                           + voters_text(node, partition.placement.replicas)
-                           + ", and this log has none of its entries; its data would be lost");
+      blockers.push_back("partition " + to_string(partition.id) + ": it was on nodes "
+                         + voters_text(node, partition.placement.replicas)
+                         + ", and this log has none of its entries; its data would be lost");
   for (const auto& group : node.groups)
-    if (auto text = objection(group, node, perhaps_alive); !text.empty())
-      objections.push_back(std::move(text));
-  report.warnings.insert(report.warnings.end(), objections.begin(), objections.end());
-  return objections;
+    if (auto text = recovery_blocker(group, node, maybe_alive); !text.empty())
+      blockers.push_back(std::move(text));
+  report.warnings.insert(report.warnings.end(), blockers.begin(), blockers.end());
+  return blockers;
 }
 
-failure refusal(const std::vector<std::string>& objections, const stopped_node& node, const recovery_report& report) {
+failure blocked_recovery_error(const std::vector<std::string>& blockers, const stopped_node& node,
+                               const recovery_report& report) {
   std::string text = "the cluster was not recovered, and nothing was changed";
-  for (const auto& objection : objections)
-    text += "; " + objection;
+  for (const auto& blocker : blockers)
+    text += "; " + blocker;
   for (const auto& peer : report.reachable)
     text += "; " + name_in(node, peer.id) + " accepts connections at " + to_string(peer.address);
   return {status::insufficient_voters, text + ". To recover nevertheless, force it (--force)"};
@@ -305,7 +307,7 @@ partition_write rewrite(const stored_group& group, raft_id self) {
 std::set<raft_id> lost_members(const stopped_node& node) {
   std::set<raft_id> all;
   for (const auto& group : node.groups) {
-    auto members = configuration_history{group.present, group.found.configs}.members_from(log_index{});
+    auto members = configuration_history{group.configuration, group.found.configs}.members_from(log_index{});
     all.insert(members.begin(), members.end());
   }
   if (const auto& kept = node.groups.front().found.kept)
@@ -319,15 +321,15 @@ std::set<raft_id> lost_members(const stopped_node& node) {
 /// Returns the next step of a placement towards `self` alone. The node hosts the partition after each step.
 std::optional<map_place> step_towards(const partition_info& partition, raft_id self) {
   const auto& now = partition.placement;
-  auto is_there = now.replicas == std::vector{self};
+  auto is_at_target = now.replicas == std::vector{self};
   auto step = [&](placement_phase to, std::vector<raft_id> replicas = {}) {
     return map_place{partition.id, now.version, to, std::move(replicas)};
   };
   if (partition.state == partition_state::removed || !now.is_placed() || !now.hosts(self)
-      || (is_there && now.phase == placement_phase::settled))
+      || (is_at_target && now.phase == placement_phase::settled))
     return std::nullopt;
   if (now.phase != placement_phase::switching)
-    return is_there ? step(placement_phase::switching) : step(placement_phase::adding, {self});
+    return is_at_target ? step(placement_phase::switching) : step(placement_phase::adding, {self});
   return std::ranges::binary_search(now.replicas, self) ? step(placement_phase::settled)
                                                         : step(placement_phase::adding, now.former);
 }
@@ -353,8 +355,8 @@ void rewrite_map(const stopped_node& node, std::uint64_t cluster, partition_writ
   append(map_rename{cluster});
 }
 
-failure_or<done> carry_out(stopped_node& node, const recovery_request& request, recovery_report& report) {
-  auto cluster = draw_entropy();
+failure_or<done> perform_recovery(stopped_node& node, const recovery_request& request, recovery_report& report) {
+  auto cluster = random_nonzero();
   report.cluster = cluster_text(cluster);
   auto now = std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
   auto audit =
@@ -365,8 +367,8 @@ failure_or<done> carry_out(stopped_node& node, const recovery_request& request, 
     audit += "warning: " + warning + "\n";
   std::vector<partition_write> writes;
   for (const auto& group : node.groups) {
-    // Partition 0 gets the new id of the cluster. A placement may be newer than the map in this log.
-    if (group.partition && group.is_complete_alone(node.self) && !group.present.placed && !request.force)
+    // Partition 0 must record the new cluster id. A placement may be newer than the map in this log.
+    if (group.partition && group.is_complete_alone(node.self) && !group.configuration.placed && !request.force)
       continue;
     auto& write = writes.emplace_back(rewrite(group, node.self));
     const auto& entry = write.entries.front();
@@ -388,7 +390,7 @@ failure_or<done> carry_out(stopped_node& node, const recovery_request& request, 
     return written;
   if (auto written = node.log->write(writes); !written)
     return written;
-  if (auto forgotten = node.log->forget_loss(); !forgotten)
+  if (auto forgotten = node.log->clear_loss(); !forgotten)
     return forgotten;
   if (auto written = node.log->set_metadata(superseded_key, {}); !written)
     return written;
@@ -415,15 +417,15 @@ failure_or<recovery_report> recover_offline(const wal_factory& log, const recove
   if (!node)
     return node.error();
   node->members.insert(node->members.end(), request.members.begin(), request.members.end());
-  if (auto good = check_request(*node, request); !good)
-    return good.error();
+  if (auto checked = check_request(*node, request); !checked)
+    return checked.error();
   auto report = describe(*node);
   if (!report)
     return report.error();
-  auto objections = check_losses(*node, request, *report);
-  if (!objections.empty() && !request.force)
-    return refusal(objections, *node, *report);
-  if (auto written = carry_out(*node, request, *report); !written)
+  auto blockers = check_losses(*node, request, *report);
+  if (!blockers.empty() && !request.force)
+    return blocked_recovery_error(blockers, *node, *report);
+  if (auto written = perform_recovery(*node, request, *report); !written)
     return written.error();
   return report;
 }

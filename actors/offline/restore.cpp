@@ -1,8 +1,8 @@
 // Writes the log of a new cluster's first node from a backup.
 //
-// A partition with an exported state begins far above its old indexes, so that a state machine with old data still imports
-// it. Its log then has the library's state beside it, the exported state in parts, and the later entries. A partition
-// without an exported state gets its whole log again. In both cases the configurations of the old cluster become no-ops.
+// A partition with an exported state restarts far above its old indexes, so that even a state machine with old data
+// imports it. Its log then holds the state record, the exported state in chunks, and the later entries. A partition
+// without an exported state gets its whole log back. Either way, the old cluster's configurations become no-ops.
 #include <algorithm>
 #include <chrono>
 #include <set>
@@ -11,8 +11,8 @@
 #include "actors/common/entropy.hpp"
 #include "actors/common/log_metadata.hpp"
 #include "actors/node/node_log.hpp"
+#include "actors/offline/backup_directory.hpp"
 #include "actors/offline/backup_files.hpp"
-#include "actors/offline/backup_folder.hpp"
 #include "actors/raft/configuration.hpp"
 #include "actors/replicated/map_command.hpp"
 #include "actors/replicated/restored_part.hpp"
@@ -37,7 +37,7 @@ failure changed_backup(partition_id id) {
                                     + " have changed during the restore: check the backup and its disk"};
 }
 
-/// Writes the log of one partition in bounded pieces.
+/// Writes one partition's log in bounded batches.
 class partition_restorer {
 public:
   partition_restorer(wal& log, partition_id id, raft_id self) : log_{log} {
@@ -45,7 +45,7 @@ public:
     next_.state = hard_state{restored_term, self};
   }
 
-  /// Begins the log after the state's entry, with the library's state.
+  /// Starts the log above the exported index, with the replicated state as its state record.
   void begin(replicated_state library) {
     last_ = first_index_after(library.index());
     library.begin_restored_log(last_);
@@ -53,7 +53,7 @@ public:
     next_.kept = state_snapshot{last_, library.encode()};
   }
 
-  /// Writes the exported state of the state machine in parts.
+  /// Writes the state machine's exported state in chunks.
   failure_or<done> add_state(state_file& from) {
     auto count = std::max<std::uint64_t>((from.machine_bytes + part_bytes - 1) / part_bytes, 1);
     auto end = last_ + count;
@@ -72,7 +72,7 @@ public:
     return done{};
   }
 
-  /// Writes an entry of the old log. Entries of one proposal must not be in different pieces.
+  /// Appends an entry from the old log. The entries of one proposal must stay in one batch.
   failure_or<done> add(entry next) {
     if (next.kind == entry_kind::config)
       next = {{}, {}, {}, entry_kind::noop, {}, {}};
@@ -115,35 +115,36 @@ private:
   std::size_t weight_ = 0;
 };
 
-/// `end`: a last entry for partition 0.
-failure_or<done> restore_partition(wal& log, const std::string& folder, const backup_partition& from, raft_id self,
+/// `end`: a final entry for partition 0.
+failure_or<done> restore_partition(wal& log, const std::string& directory, const backup_partition& from, raft_id self,
                                    const std::optional<map_command>& end) {
   partition_restorer to{log, from.partition, self};
-  auto state = state_file::open(state_file_of(folder, from.partition));
+  auto state = state_file::open(state_file_of(directory, from.partition));
   if (!state)
     return state.error();
   if ((*state ? (*state)->machine_bytes : 0) != from.state_bytes)
     return changed_backup(from.partition);
   if (*state) {
     auto& exported = **state;
-    auto has_data = exported.machine_bytes > 0 || (exported.library.last_delivered() && !exported.library.lacks());
+    auto has_data =
+      exported.machine_bytes > 0 || (exported.library.last_delivered() && !exported.library.missing_up_to());
     to.begin(exported.library);
     if (auto added = has_data ? to.add_state(exported) : failure_or<done>{done{}}; !added)
       return added;
   }
   // An entry that an operator has removed stays removed. The decision is in a later configuration.
-  auto path = log_file_of(folder, from.partition);
+  auto path = log_file_of(directory, from.partition);
   std::set<log_index> removed;
-  auto note = [&](entry&& next) -> failure_or<done> {
+  auto collect_skipped = [&](entry&& next) -> failure_or<done> {
     if (next.kind == entry_kind::config)
       if (auto group = decode_configuration(next.payload); group && group->skipped)
         removed.insert(group->skipped);
     return done{};
   };
-  if (auto read = read_log_file(path, from.state + 1, note); !read)
+  if (auto read = read_log_file(path, from.state + 1, collect_skipped); !read)
     return read;
   auto last = from.state;
-  auto take = [&](entry&& next) {
+  auto visit = [&](entry&& next) {
     last = next.index;
     if (removed.contains(next.index)) {
       next.kind = entry_kind::noop; // the origin stays for the client's session
@@ -151,7 +152,7 @@ failure_or<done> restore_partition(wal& log, const std::string& folder, const ba
     }
     return to.add(std::move(next));
   };
-  if (auto read = read_log_file(path, from.state + 1, take); !read)
+  if (auto read = read_log_file(path, from.state + 1, visit); !read)
     return read;
   if (last != from.last)
     return changed_backup(from.partition);
@@ -161,20 +162,20 @@ failure_or<done> restore_partition(wal& log, const std::string& folder, const ba
   return to.flush();
 }
 
-/// Writes what the node knows about itself and its partitions.
+/// Writes the node's metadata and its list of hosted partitions.
 failure_or<done> write_identity(wal& log, raft_id self, std::uint64_t cluster, const partition_map& map) {
   hosted_record hosted;
-  hosted.seen = map.version;
+  hosted.last_map = map.version;
   for (const auto& partition : map.partitions)
     if (partition.state != partition_state::removed)
-      hosted.partitions.emplace(partition.id, hosted_partition{birth_of(partition)});
+      hosted.partitions.emplace(partition.id, hosted_partition{initial_info_of(partition)});
   if (auto written = log.set_metadata(hosted_record::name, encode(hosted)); !written)
     return written;
   if (auto written = log.set_metadata(format_key, std::to_string(map.format)); !written)
     return written;
   if (auto written = log.set_metadata(machine_version_key, std::to_string(map.machine_version)); !written)
     return written;
-  if (auto written = log.set_metadata(first_members_key, format_node_list({self})); !written)
+  if (auto written = log.set_metadata(initial_members_key, format_node_list({self})); !written)
     return written;
   return write_cluster(log, cluster);
 }
@@ -194,7 +195,7 @@ failure_or<done> check_empty(wal& log) {
 failure_or<backup_report> restore_all(const wal_factory& factory, const restore_request& request) {
   if (!request.node.id || request.node.address.host.empty())
     return invalid_argument("the first node needs a name or number, and the address of its Raft port");
-  auto content = read_sealed_backup(request.folder);
+  auto content = read_sealed_backup(request.directory);
   if (!content)
     return content.error();
   auto log = open_log(factory);
@@ -209,25 +210,25 @@ failure_or<backup_report> restore_all(const wal_factory& factory, const restore_
     return self.error();
   if (auto marked = (*log)->set_metadata(node_id_key, incomplete_log); !marked)
     return marked.error();
-  map_restore founding;
-  founding.founder.id = *self;
-  founding.founder.address = request.node.address;
-  founding.founder.name = request.node.name;
-  founding.cluster = draw_entropy();
+  map_restore bootstrap;
+  bootstrap.bootstrap_node.id = *self;
+  bootstrap.bootstrap_node.address = request.node.address;
+  bootstrap.bootstrap_node.name = request.node.name;
+  bootstrap.cluster = random_nonzero();
   auto& report = content->report;
-  // A state machine may keep its data of the old cluster only if an exported state replaces them.
+  // A state machine may keep data from the old cluster only if an exported state will replace it.
   auto replaces = [](const auto& each) { return each.state && (!each.partition || each.state_bytes > 0); };
   if (std::ranges::all_of(report.partitions, replaces))
     if (auto written = add_former_cluster(**log, content->map.map().cluster); !written)
       return written.error();
-  if (auto founded = content->map.apply(log_index{}, founding); founded.code != status::success)
-    return failure{founded.code, std::move(founded.reason)};
+  if (auto bootstrapped = content->map.apply(log_index{}, bootstrap); bootstrapped.code != status::success)
+    return failure{bootstrapped.code, std::move(bootstrapped.reason)};
   for (const auto& partition : report.partitions) {
-    auto end = partition.partition ? std::nullopt : std::optional<map_command>{founding};
-    if (auto restored = restore_partition(**log, request.folder, partition, *self, end); !restored)
+    auto end = partition.partition ? std::nullopt : std::optional<map_command>{bootstrap};
+    if (auto restored = restore_partition(**log, request.directory, partition, *self, end); !restored)
       return restored.error();
   }
-  if (auto written = write_identity(**log, *self, founding.cluster, content->map.map()); !written)
+  if (auto written = write_identity(**log, *self, bootstrap.cluster, content->map.map()); !written)
     return written.error();
   if (auto named = write_machine_name(**log, report.machine_name); !named)
     return named.error();
@@ -240,7 +241,7 @@ failure_or<backup_report> restore_all(const wal_factory& factory, const restore_
 } // namespace
 
 failure_or<backup_report> restore_offline(const wal_factory& factory, const restore_request& request) {
-  return without_exceptions(request.folder, [&] { return restore_all(factory, request); });
+  return without_exceptions(request.directory, [&] { return restore_all(factory, request); });
 }
 
 } // namespace kommander

@@ -8,11 +8,11 @@ namespace kommander {
 
 namespace {
 
-/// Maximum number of entries that the next leader may lack. Callers wait until it has received them.
-constexpr std::uint64_t handover_lag_max = 100;
+/// Maximum lag of a transfer target, in entries. Callers are blocked until it has caught up.
+constexpr std::uint64_t transfer_lag_max = 100;
 
-/// Returns what a learner waits for, as the end of a sentence about it. Empty: only for entries.
-std::string obstacle_of_learner(const peer_status& peer) {
+/// Describes what blocks a learner, as a phrase to follow its name. Empty: it only needs entries.
+std::string learner_blocker(const peer_status& peer) {
   auto detail = peer.problem.empty() ? "" : ": " + peer.problem;
   switch (peer.snapshot) {
     case snapshot_progress::snapshot_required: return "needs a snapshot, and the leader's state machine exports none";
@@ -26,38 +26,39 @@ std::string obstacle_of_learner(const peer_status& peer) {
   return peer.problem.empty() ? "" : "receives no entries" + detail;
 }
 
-/// Adds the causes to the learners of a report.
+/// Adds each learner's blocker and snapshot progress to the report.
 void describe_learners(group_report& report, const std::vector<peer_status>& peers) {
-  for (std::size_t i = 0; i < report.peers.size(); ++i) // both lists have all peers of the leader, in its order
+  for (std::size_t i = 0; i < report.peers.size(); ++i) // both lists hold all peers in the same order
     if (auto& peer = report.peers[i]; std::ranges::binary_search(report.learners, peer.node)) {
       peer.snapshot_bytes = peers.at(i).snapshot_bytes;
-      peer.obstacle = obstacle_of_learner(peers.at(i));
+      peer.blocker = learner_blocker(peers.at(i));
     }
 }
 
 } // namespace
 
-void group_changes::handle(const group_request& request, const responder<group_report>& to) {
+void group_changes::handle(const group_request& request, const responder<group_report>& reply_to) {
   const auto& core = replica_.core();
-  if (auto stopped = replica_.refuse_stopped())
-    return replica_.refuse(to, std::move(*stopped));
+  if (auto stopped = replica_.check_running())
+    return replica_.reject(reply_to, std::move(*stopped));
   if (!core.is_ready())
-    return replica_.refuse(to, {status::node_is_not_leader, replica_.explain(status::node_is_not_leader)});
+    return replica_.reject(reply_to, {status::node_is_not_leader, replica_.explain(status::node_is_not_leader)});
   auto logged = core.configurations().current().placed;
-  if (auto old = request.has_goal ? goals_.take(request, replica_.links.map().get(), logged) : ""; !old.empty())
-    return replica_.refuse(to, {status::stale_membership, std::move(old)});
+  if (auto old = request.has_target ? targets_.check(request, replica_.links.map().get(), logged) : ""; !old.empty())
+    return replica_.reject(reply_to, {status::stale_membership, std::move(old)});
   auto current = describe(status::success);
   auto reached = current.settled && current.voters == request.voters && current.learners == request.learners;
-  if ((reached || !request.has_goal) && !current.learners.empty())
+  if ((reached || !request.has_target) && !current.learners.empty())
     describe_learners(current, peers_());
-  if (!request.has_goal || reached)
-    return to(std::move(current));
+  if (!request.has_target || reached)
+    return reply_to(std::move(current));
   auto next = next_members(core, request);
   if (next.voters != current.voters || next.learners != current.learners)
     replica_.log.info("{}: changing the group to {} voters and {} learners", replica_.name(), next.voters.size(),
                       next.learners.size());
-  auto id = replies_.add(replies::requester{[=, this](const core_reply& reply) { to(describe(reply.code)); },
-                                            [=, this](operation_result why) { replica_.refuse(to, std::move(why)); }});
+  auto id = replies_.add(
+    pending_replies::requester{[=, this](const core_reply& reply) { reply_to(describe(reply.code)); },
+                               [=, this](operation_result cause) { replica_.reject(reply_to, std::move(cause)); }});
   replica_.step(change_configuration_input{id, next.voters, next.learners, next.placed});
 }
 
@@ -71,53 +72,55 @@ group_report group_changes::describe(status code) const {
   result.settled = !groups.current().is_joint() && groups.index() <= core.commit_index();
   result.voters = groups.current().voters;
   result.learners = groups.current().learners;
-  // Newer entries are still on their way to the peers. Under load, they would count as a permanent lag.
+  // Newer entries are still in flight. Under load, counting them would look like permanent lag.
   auto end = std::min(last_at_tick_before_, core.log().last());
-  // A member without the present configuration could still follow an earlier map, and delete its log; see hosting_core.hpp.
+  // A member without the current configuration could still act on an older map and delete its log (hosting_core.hpp).
   if (const auto* self = std::get_if<leader>(&core.role()))
     for (const auto& [id, peer] : self->peers)
-      result.peers.push_back({id, distance(peer.match(), end), self->hears(peer) && peer.match() >= groups.index()});
+      result.peers.push_back(
+        {id, distance(peer.match(), end), self->is_healthy(peer) && peer.match() >= groups.index()});
   return result;
 }
 
 // -- the leader -------------------------------------------------------------------------------------------------------
 
-void group_changes::handle(const transfer_leadership& request, responder<operation_result> to) {
+void group_changes::handle(const transfer_leadership& request, responder<operation_result> reply_to) {
   auto target = replica_.links.with_disk(request.target);
-  if (auto reason = refuse_target(target); !reason.empty())
-    return to({status::errored, replica_.name() + ": " + reason});
-  if (auto stopped = replica_.refuse_stopped())
-    return to(std::move(*stopped));
-  replica_.step(transfer_input{add_operator(std::move(to)), target});
+  if (auto reason = check_target(target); !reason.empty())
+    return reply_to({status::errored, replica_.name() + ": " + reason});
+  if (auto stopped = replica_.check_running())
+    return reply_to(std::move(*stopped));
+  replica_.step(transfer_input{add_admin_request(std::move(reply_to)), target});
 }
 
-void group_changes::handle(const step_down&, responder<operation_result> to) {
-  if (auto stopped = replica_.refuse_stopped())
-    return to(std::move(*stopped));
-  replica_.step(step_down_input{add_operator(std::move(to))});
+void group_changes::handle(const step_down&, responder<operation_result> reply_to) {
+  if (auto stopped = replica_.check_running())
+    return reply_to(std::move(*stopped));
+  replica_.step(step_down_input{add_admin_request(std::move(reply_to))});
 }
 
-proposal_id group_changes::add_operator(responder<operation_result> to) {
-  return replies_.add(replies::request_of(std::move(to), [this](const core_reply& x) {
+proposal_id group_changes::add_admin_request(responder<operation_result> reply_to) {
+  return replies_.add(pending_replies::request_of(std::move(reply_to), [this](const core_reply& x) {
     return operation_result{x.code, explain_transfer(x.code)};
   }));
 }
 
-void group_changes::handle(const handover_request& request, responder<control_result> to) {
-  if (replica_.works() && replica_.core().is_ready() && request.target == replica_.core().options().self)
-    return to({status::success, {}, request.target, {}});
-  if (auto refused = refuse_handover(request.target))
-    return replica_.refuse(to, {refused->code, replica_.name() + ": " + refused->reason});
+void group_changes::handle(const leader_transfer_request& request, responder<control_result> reply_to) {
+  if (replica_.is_running() && replica_.core().is_ready() && request.target == replica_.core().options().self)
+    return reply_to({status::success, {}, request.target, {}});
+  if (auto error = check_transfer(request.target))
+    return replica_.reject(reply_to, {error->code, replica_.name() + ": " + error->reason});
   replica_.log.info("{}: transferring leadership to {}", replica_.name(), replica_.links.short_name(request.target));
   auto result_of = [this](const core_reply& reply) {
     return control_result{reply.code, {}, replica_.leader_info().id, explain_transfer(reply.code)};
   };
-  replica_.step(transfer_input{replies_.add(replies::request_of(std::move(to), result_of)), request.target});
+  replica_.step(
+    transfer_input{replies_.add(pending_replies::request_of(std::move(reply_to), result_of)), request.target});
 }
 
-/// A transfer blocks proposals, so the target must answer and have nearly all entries.
-std::optional<operation_result> group_changes::refuse_handover(raft_id target) const {
-  if (auto stopped = replica_.refuse_stopped())
+/// A transfer blocks proposals, so the target must be responsive and nearly caught up.
+std::optional<operation_result> group_changes::check_transfer(raft_id target) const {
+  if (auto stopped = replica_.check_running())
     return stopped;
   if (!replica_.core().is_ready())
     return {{status::node_is_not_leader, "this node does not lead it, or is not ready to"}};
@@ -125,20 +128,20 @@ std::optional<operation_result> group_changes::refuse_handover(raft_id target) c
   auto name = replica_.links.short_name(target);
   if (!group.settled || moves_.is_moving())
     return {{status::active_proposal, "its group or its content is being changed"}};
-  if (auto reason = refuse_target(target); !reason.empty())
+  if (auto reason = check_target(target); !reason.empty())
     return {{status::errored, std::move(reason)}};
   if (std::ranges::binary_search(group.learners, target))
-    return {{status::member_not_found, name + " is still a learner in it; repeat the request soon"}};
+    return {{status::member_not_found, name + " is still a learner in it; retry the request soon"}};
   if (!std::ranges::binary_search(group.voters, target))
     return {{status::member_not_found, name + " does not vote in it"}};
   auto peer = std::ranges::find(group.peers, target, &group_peer::node);
-  if (peer == group.peers.end() || !peer->known || peer->lag > handover_lag_max || liveness_.suspects(target))
-    return {{status::errored, name + " does not answer, or lacks too many of its entries"}};
+  if (peer == group.peers.end() || !peer->known || peer->lag > transfer_lag_max || liveness_.suspects(target))
+    return {{status::errored, name + " does not respond, or lacks too many of its entries"}};
   return std::nullopt;
 }
 
-/// Returns the reason why this leader does not transfer to `target`. Empty: it may.
-std::string group_changes::refuse_target(raft_id target) const {
+/// Returns why leadership must not go to `target`. Empty: it may.
+std::string group_changes::check_target(raft_id target) const {
   const auto& core = replica_.core();
   if (auto map = replica_.links.map(); map && map->roster.is_read_only(target))
     return replica_.links.short_name(target) + " is a read-only member, and never leads: name a voter";

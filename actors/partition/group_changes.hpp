@@ -1,30 +1,30 @@
-/// Changes the members and the leader of this partition's group, for operators and for the leader of partition 0.
+/// Membership changes and leadership transfers, requested by operators or by the leader of partition 0.
 #pragma once
 
 #include <vector>
 
-#include "actors/partition/range_mover.hpp"
-#include "actors/partition/stale_goal_filter.hpp"
+#include "actors/partition/snapshot/range_mover.hpp"
+#include "actors/partition/stale_target_filter.hpp"
 
 namespace kommander {
 
 class group_changes {
 public:
   /// `peers` returns the status of all peers of a leader.
-  group_changes(local_replica& replica, replies& callers, const range_mover& moves, const awake_partitions& liveness,
-                std::function<std::vector<peer_status>()> peers)
+  group_changes(local_replica& replica, pending_replies& callers, const range_mover& moves,
+                const active_partitions& liveness, std::function<std::vector<peer_status>()> peers)
     : replica_{replica},
       replies_{callers},
       moves_{moves},
       liveness_{liveness},
       peers_{std::move(peers)} {}
 
-  void handle(const group_request& request, const responder<group_report>& to);
-  void handle(const handover_request& request, responder<control_result> to);
-  void handle(const transfer_leadership& request, responder<operation_result> to);
-  void handle(const step_down& request, responder<operation_result> to);
+  void handle(const group_request& request, const responder<group_report>& reply_to);
+  void handle(const leader_transfer_request& request, responder<control_result> reply_to);
+  void handle(const transfer_leadership& request, responder<operation_result> reply_to);
+  void handle(const step_down& request, responder<operation_result> reply_to);
 
-  /// Notes the end of the log at a tick. True if it is the same as at the last one.
+  /// Samples the last log index. True if it has not changed since the previous tick.
   bool tick() noexcept {
     last_at_tick_before_ = std::exchange(last_at_tick_, replica_.core().log().last());
     return last_at_tick_ == last_at_tick_before_;
@@ -32,18 +32,18 @@ public:
 
 private:
   [[nodiscard]] group_report describe(status code) const;
-  [[nodiscard]] std::string refuse_target(raft_id target) const;
-  [[nodiscard]] std::optional<operation_result> refuse_handover(raft_id target) const;
+  [[nodiscard]] std::string check_target(raft_id target) const;
+  [[nodiscard]] std::optional<operation_result> check_transfer(raft_id target) const;
   [[nodiscard]] std::string explain_transfer(status code) const;
-  [[nodiscard]] proposal_id add_operator(responder<operation_result> to);
+  [[nodiscard]] proposal_id add_admin_request(responder<operation_result> reply_to);
 
   local_replica& replica_;
-  replies& replies_;
+  pending_replies& replies_;
   const range_mover& moves_;
-  const awake_partitions& liveness_;
+  const active_partitions& liveness_;
   std::function<std::vector<peer_status>()> peers_;
-  stale_goal_filter goals_;
-  log_index last_at_tick_;        ///< End of the log at the last tick …
+  stale_target_filter targets_;
+  log_index last_at_tick_;        ///< Last log index at the latest tick …
   log_index last_at_tick_before_; ///< … and at the one before.
 };
 

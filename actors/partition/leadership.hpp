@@ -1,4 +1,4 @@
-/// Report of a partition to its node about its leader.
+/// The leadership state that a partition reports to its node.
 #pragma once
 
 #include "actors/replicated/ownership.hpp"
@@ -11,15 +11,15 @@ struct leadership {
   raft_term term;
   bool settled = false;    ///< True if an entry of this term is known to be committed.
   bool ready = false;      ///< True if this node leads and accepts proposals.
-  bool restored = false;   ///< True if everything that was committed at the node's start is delivered.
-  std::string halted = {}; ///< Reason why the state machine gets no further entries here; empty: it gets them.
+  bool restored = false;   ///< True once everything that was committed at startup has been delivered.
+  std::string halted = {}; ///< Why the local state machine is halted; empty: it is running.
   /// True if this replica needs compacted entries, and the leader's state machine exports no snapshot.
   bool snapshot_required = false;
-  bool hands_over = false; ///< True if this node leads, but refuses proposals during a transfer of leadership.
-  /// True if this node votes in the last configuration of its log, which is committed. So it has all earlier entries.
+  bool transferring = false; ///< True if this node leads but rejects proposals during a leadership transfer.
+  /// True if the latest configuration is committed and has this node as a voter, so it holds all earlier entries.
   bool votes = false;
-  log_index restoring = {}; ///< Last applied entry, until the replica is restored. Then 0.
-  /// Keys of this node's workers, also during a transfer. Unset: the node does not lead, or its state machine lacks the keys.
+  log_index restoring = {}; ///< Applied index during the restore; 0 afterwards.
+  /// Keys for this node's workers, even during a transfer. Unset: not the leader, or the state machine lacks the keys.
   std::optional<served_keys> serves = {};
 
   friend bool operator==(const leadership&, const leadership&) = default;

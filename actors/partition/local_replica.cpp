@@ -1,6 +1,6 @@
 #include "actors/partition/local_replica.hpp"
 
-#include "actors/partition/term_fence.hpp"
+#include "actors/partition/write/term_fence.hpp"
 
 namespace kommander {
 
@@ -8,20 +8,20 @@ local_replica::local_replica(caf::scheduled_actor& self, replica_owner& owner, c
   : actor{self},
     id{parts.options.partition},
     links{*parts.links},
-    log{*parts.lines},
+    log{*parts.logger},
     ticket_clock{*parts.clock},
     batcher{parts.options.append_bytes_max},
     owner_{owner},
     observer_{parts.observer},
-    awake_{*parts.sleep},
-    pace_{id, parts.pace, parts.options.heartbeat_interval, parts.options.start_election_timeout},
+    active_{*parts.active},
+    pacer_{id, parts.elections, parts.options.heartbeat_interval, parts.options.start_election_timeout},
     core_{parts.options, raft_core_start{.recovered = parts.recovered,
-                                         .applied = kept_index(parts.recovered),
+                                         .applied = state_record_index(parts.recovered),
                                          .now = now(),
                                          .seed = parts.seed,
                                          .incomplete = parts.incomplete,
                                          .verify = true,
-                                         .question_base = wall_milliseconds() * 1000,
+                                         .read_request_base = wall_milliseconds() * 1000,
                                          .awaits_machine = static_cast<bool>(parts.machine.full)}} {}
 
 bool local_replica::propose(propose_input input) {
@@ -33,30 +33,30 @@ bool local_replica::propose(propose_input input) {
   step(std::move(input));
   if (core_.log().last() <= last)
     return false;
-  batcher.proposed(weight);
+  batcher.on_proposal(weight);
   return true;
 }
 
-/// With high priority, the flush neither waits behind a flood of proposals, nor for the end of a flood of Raft messages.
+/// High priority keeps a flood of proposals or Raft messages from starving the flush.
 void local_replica::count_input() {
   if (++inputs_ == inputs_per_flush_max && !flushing_)
     caf::anon_send<caf::message_priority::high>(caf::actor_cast<partition_actor>(&actor), flush_output{});
-  flush_soon();
+  schedule_flush();
 }
 
-void local_replica::flush_soon() {
-  if (!flushing_ && !std::exchange(flush_asked_, true))
+void local_replica::schedule_flush() {
+  if (!flushing_ && !std::exchange(flush_pending_, true))
     caf::anon_send(caf::actor_cast<partition_actor>(&actor), flush_output{});
 }
 
 void local_replica::flush(const std::function<bool(raft_core&)>& round) {
   flushing_ = true;
-  for (auto has_more = true; has_more && works();) {
+  for (auto has_more = true; has_more && is_running();) {
     inputs_ = 0;
     has_more = round(core_) || inputs_ > 0;
   }
   flushing_ = false;
-  if (auto has_leader = static_cast<bool>(core_.leader_id()); has_leader != steady.runs())
+  if (auto has_leader = static_cast<bool>(core_.leader_id()); has_leader != steady.is_running())
     steady.run(has_leader, now());
 }
 
@@ -69,43 +69,43 @@ void local_replica::start(std::vector<raft_id> maintenance) {
 
 void local_replica::tick() {
   tick_pending_->store(false);
-  if (!works())
+  if (!is_running())
     return;
   auto at = now();
-  core_.tick(at, pace_.tick(at));
+  core_.tick(at, pacer_.tick(at));
   pace_election();
   if (core_.is_quiesced())
-    for (auto peer : relied_on())
-      if (awake_.suspects(peer))
+    for (auto peer : watched_peers())
+      if (active_.suspects(peer))
         core_.step(peer_suspected_input{peer});
 }
 
 void local_replica::pace_election() {
-  auto orders = pace_.follow(works() ? stage_of(core_) : election_stage::none, now());
-  if (orders.next)
-    awake_.tick(*orders.next);
-  if (orders.elect)
+  auto actions = pacer_.update(is_running() ? stage_of(core_) : election_stage::none, now());
+  if (actions.next)
+    active_.tick(*actions.next);
+  if (actions.elect)
     step(election_permit_input{});
 }
 
 void local_replica::wake() {
-  if (!std::exchange(sleeps_, false))
+  if (!std::exchange(sleeping_, false))
     return;
-  awake_.wake(id, caf::weak_actor_ptr{actor.ctrl()}, tick_pending_);
-  if (!works())
+  active_.wake(id, caf::weak_actor_ptr{actor.ctrl()}, tick_pending_);
+  if (!is_running())
     return;
-  pace_.wake(now());
+  pacer_.wake(now());
   core_.tick(now());
-  flush_soon();
+  schedule_flush();
 }
 
 bool local_replica::sleep() {
-  if (!works())
-    awake_.remove(id);
-  return sleeps_ = !works() || awake_.sleep(id, relied_on());
+  if (!is_running())
+    active_.remove(id);
+  return sleeping_ = !is_running() || active_.sleep(id, watched_peers());
 }
 
-std::vector<raft_id> local_replica::relied_on() const {
+std::vector<raft_id> local_replica::watched_peers() const {
   const auto* self = std::get_if<leader>(&core_.role());
   if (self == nullptr)
     return {core_.leader_id()};
@@ -116,7 +116,7 @@ std::vector<raft_id> local_replica::relied_on() const {
 }
 
 void local_replica::suspect_leader() {
-  if (works() && core_.is_quiesced() && !core_.is_leader())
+  if (is_running() && core_.is_quiesced() && !core_.is_leader())
     step(peer_suspected_input{core_.leader_id()});
 }
 
@@ -127,11 +127,11 @@ void local_replica::fail(std::string reason) {
   owner_.on_failure();
 }
 
-// -- answers --------------------------------------------------------------------------------------------------------
+// -- responses ------------------------------------------------------------------------------------------------------
 
-/// During a transfer of leadership, callers must not be sent to this node, and the next leader is not known.
+/// During a leadership transfer, callers must not be sent to this node, and the next leader is not yet known.
 raft_id local_replica::known_leader() const {
-  return failure_.empty() && !core_.is_handing_over() ? core_.leader_id() : raft_id{};
+  return failure_.empty() && !core_.is_transferring_leadership() ? core_.leader_id() : raft_id{};
 }
 
 node_info local_replica::leader_info() const {
@@ -139,7 +139,7 @@ node_info local_replica::leader_info() const {
   return known ? links.describe(known) : node_info{};
 }
 
-std::optional<operation_result> local_replica::refuse_stopped() const {
+std::optional<operation_result> local_replica::check_running() const {
   if (stopping_)
     return operation_result{status::stopping, "this node is stopping"};
   if (!failure_.empty())
@@ -147,13 +147,13 @@ std::optional<operation_result> local_replica::refuse_stopped() const {
   return std::nullopt;
 }
 
-std::optional<operation_result> local_replica::refuse_term(raft_term expected) const {
-  auto code = judge_term(core_, expected);
+std::optional<operation_result> local_replica::check_term(raft_term expected) const {
+  auto code = term_fence_status(core_, expected);
   if (code == status::success)
     return std::nullopt;
   return operation_result{code, "expected_term is " + to_string(expected) + ", but " + name() + " has term "
                                   + to_string(core_.current_term())
-                                  + "; read the state again, and decide with the present term"};
+                                  + "; read the state again, and decide with the current term"};
 }
 
 std::string local_replica::explain(status code) const {
@@ -161,8 +161,8 @@ std::string local_replica::explain(status code) const {
     case status::success: return {};
     case status::node_is_not_leader: return "this node does not lead " + name() + ", or does not accept proposals yet";
     case status::transfer_in_progress:
-      return "this node hands the leadership of " + name() + " over; repeat the request soon";
-    case status::proposal_queue_full: return name() + " has a full proposal queue; repeat the request later";
+      return "this node is transferring the leadership of " + name() + "; retry the request soon";
+    case status::proposal_queue_full: return name() + " has a full proposal queue; retry the request later";
     case status::proposal_timeout:
       return "the proposal was not committed in " + name() + " in time, but may still be committed";
     case status::replication_failed:
@@ -176,10 +176,10 @@ std::string local_replica::explain(status code) const {
 
 std::string local_replica::hint_for(status code) const {
   if (code == status::node_is_not_leader && known_leader() && !core_.is_leader())
-    return "; " + links.short_name(known_leader()) + " leads it" + links.silent_text();
+    return "; " + links.short_name(known_leader()) + " leads it" + links.unresponsive_suffix();
   auto may_be_cause =
     code == status::proposal_timeout || code == status::replication_failed || code == status::node_is_not_leader;
-  return may_be_cause ? links.silent_text() : std::string{};
+  return may_be_cause ? links.unresponsive_suffix() : std::string{};
 }
 
 std::string local_replica::explain_moved(const std::string& reason, std::uint32_t key_hash) const {

@@ -1,6 +1,6 @@
-/// The Raft core of a partition on this node, and its life: working, quiesced, stopping or failed.
+/// A partition's Raft core on this node, and its lifecycle: running, quiesced, stopping or failed.
 ///
-/// Each input of the core passes `step`, which asks the actor for one flush. So no handler needs to think of the output.
+/// Every core input goes through `step`, which schedules a flush, so handlers need not deal with the output.
 #pragma once
 
 #include <functional>
@@ -9,24 +9,24 @@
 #include <utility>
 
 #include "actors/common/times.hpp"
-#include "actors/partition/append_batcher.hpp"
-#include "actors/partition/awake_partitions.hpp"
+#include "actors/partition/active_partitions.hpp"
 #include "actors/partition/stopwatch.hpp"
+#include "actors/partition/write/append_batcher.hpp"
 
 namespace kommander {
 
-/// Answers a request. Call it once.
+/// Completes a request. Call exactly once.
 template <class Result>
 using responder = std::function<void(Result)>;
 
-/// Events of one part that concern the others. The actor passes them on.
+/// Events in one component that affect the others. The actor dispatches them.
 class replica_owner {
 public:
   virtual void on_failure() = 0;
-  virtual void on_halt() = 0;                        ///< The state machine gets no further entries.
+  virtual void on_halt() = 0;                        ///< The state machine has halted.
   virtual void on_applied(const applied& reply) = 0; ///< It has applied entries.
   virtual void after_delivery() = 0;                 ///< Delivery may continue for another reason.
-  virtual void continue_stop() = 0;                  ///< The stop has one answer less to wait for.
+  virtual void continue_stop() = 0;                  ///< Something that shutdown was waiting for has completed.
 
 protected:
   ~replica_owner() = default;
@@ -34,7 +34,7 @@ protected:
 
 class local_replica {
 public:
-  /// Number of inputs after which the flush overtakes the requests in the mailbox.
+  /// After this many inputs, the flush overtakes the requests in the mailbox.
   static constexpr std::size_t inputs_per_flush_max = 512;
 
   local_replica(caf::scheduled_actor& self, replica_owner& owner, const partition_parts& parts);
@@ -47,12 +47,12 @@ public:
     return local_time(actor.clock().now());
   }
 
-  /// Returns the time on a clock that stands still while the partition waits for its busy node.
-  [[nodiscard]] time_point own_time() const {
-    return pace_.own_time(now());
+  /// Reads a clock that excludes the time during which a busy node starved this partition.
+  [[nodiscard]] time_point running_time() const {
+    return pacer_.running_time(now());
   }
 
-  /// Returns the present reading for `entry::steady_time`.
+  /// The current value for `entry::steady_time`.
   [[nodiscard]] time_span steady_time() const {
     return steady.read(now());
   }
@@ -66,54 +66,54 @@ public:
     count_input();
   }
 
-  /// Steps a proposal. False if the core has refused it.
+  /// Returns false if the core rejected the proposal.
   bool propose(propose_input input);
 
-  /// Sends `flush_output` to the actor, unless one is on its way. It arrives behind the waiting requests, so they share it.
-  void flush_soon();
+  /// Sends `flush_output` unless one is pending. It queues behind the waiting requests, so they share one flush.
+  void schedule_flush();
 
-  /// Call it when `flush_output` arrives.
-  void flush_came() noexcept {
-    flush_asked_ = false;
+  /// Call when `flush_output` arrives.
+  void clear_flush_pending() noexcept {
+    flush_pending_ = false;
   }
 
-  /// Calls `round` until it steps nothing and returns false. Only `round` may take the core's output.
+  /// Calls `round` until it returns false without having fed an input. Only `round` may take the core's output.
   void flush(const std::function<bool(raft_core&)>& round);
 
   // -- time -------------------------------------------------------------------------------------------------------
 
-  /// Begins the ticks.
+  /// Starts ticking.
   void start(std::vector<raft_id> maintenance);
 
-  /// Advances the core's time, if the partition works.
+  /// Advances the core's time if the partition is running.
   void tick();
 
-  /// Waits for a place among the elections of the node, or gives it back.
+  /// Acquires or releases one of the node's election slots.
   void pace_election();
 
-  /// Ends quiescence. The core must learn the time before its next input.
+  /// Leaves quiescence and brings the core's time up to date before its next input.
   void wake();
 
-  /// Ends the ticks. False if a peer is suspected that the working replica relies on.
+  /// Stops ticking. Returns false if the replica is running and one of its watched peers is suspected.
   bool sleep();
 
-  [[nodiscard]] bool sleeps() const noexcept {
-    return sleeps_;
+  [[nodiscard]] bool is_sleeping() const noexcept {
+    return sleeping_;
   }
 
-  /// Returns the nodes that can fail without the notice of a quiesced replica.
-  [[nodiscard]] std::vector<raft_id> relied_on() const;
+  /// The nodes whose failure a quiesced replica would not notice by itself.
+  [[nodiscard]] std::vector<raft_id> watched_peers() const;
 
-  /// A caller asks this quiesced follower for its leader's work. The caller may already know that the leader has failed.
+  /// Call when a quiesced follower gets a request meant for the leader: the caller may know that the leader is down.
   void suspect_leader();
 
   void shrink() {
     core_.shrink();
   }
 
-  // -- life -------------------------------------------------------------------------------------------------------
+  // -- lifecycle --------------------------------------------------------------------------------------------------
 
-  [[nodiscard]] bool works() const noexcept {
+  [[nodiscard]] bool is_running() const noexcept {
     return failure_.empty() && !stopping_;
   }
 
@@ -133,58 +133,57 @@ public:
   /// Stops this partition. The process and the other partitions continue (design rule 11).
   void fail(std::string reason);
 
-  /// Reports an event to the node.
   template <class T>
-  void tell(T news) const {
+  void notify_node(T event) const {
     if (auto node = caf::actor_cast<caf::strong_actor_ptr>(observer_))
-      caf::anon_send<caf::message_priority::high>(caf::actor_cast<node_observer>(node), std::move(news));
+      caf::anon_send<caf::message_priority::high>(caf::actor_cast<node_observer>(node), std::move(event));
   }
 
-  // -- answers ----------------------------------------------------------------------------------------------------
+  // -- responses --------------------------------------------------------------------------------------------------
 
   /// Returns "partition 7".
   [[nodiscard]] std::string name() const {
     return "partition " + to_string(id);
   }
 
-  /// Returns the leader for the library's own replies. 0: unknown.
+  /// The leader hint for internal replies. 0: unknown.
   [[nodiscard]] raft_id known_leader() const;
 
-  /// The same for applications.
+  /// The leader hint for applications.
   [[nodiscard]] node_info leader_info() const;
 
-  /// Returns the error of a partition that is stopping or has failed; empty while it works.
-  [[nodiscard]] std::optional<operation_result> refuse_stopped() const;
+  /// Returns an error if the partition is stopping or has failed.
+  [[nodiscard]] std::optional<operation_result> check_running() const;
 
-  /// Returns the error for a request that expects another term than the present one. `expected` 0: any term.
-  [[nodiscard]] std::optional<operation_result> refuse_term(raft_term expected) const;
+  /// Returns an error unless `expected` is the current term, or 0 for any term.
+  [[nodiscard]] std::optional<operation_result> check_term(raft_term expected) const;
 
-  /// Answers with an error and the known leader.
+  /// Responds with an error and a leader hint.
   template <class Result>
-  void refuse(const responder<Result>& to, operation_result why) const {
+  void reject(const responder<Result>& reply_to, operation_result error) const {
     Result result;
-    result.code = why.code;
-    result.reason = std::move(why.reason);
+    result.code = error.code;
+    result.reason = std::move(error.reason);
     if constexpr (requires { result.leader.address; })
       result.leader = leader_info();
     else
       result.leader = known_leader();
-    to(std::move(result));
+    reply_to(std::move(result));
   }
 
-  /// Returns the explanation of a status for the caller; empty for success.
+  /// Returns the error message for a status; empty for success.
   [[nodiscard]] std::string explain(status code) const;
 
-  /// Returns the end of an error: the leader to ask, and the members that do not answer, if they may be the cause.
+  /// Returns an error suffix that names the leader and, if they may be the cause, the unresponsive members.
   [[nodiscard]] std::string hint_for(status code) const;
 
-  /// Names the present owner of the key, if the map on this node knows it.
+  /// Adds the key's current owner to `reason`, if the local map knows it.
   [[nodiscard]] std::string explain_moved(const std::string& reason, std::uint32_t key_hash) const;
 
   caf::scheduled_actor& actor;
   const partition_id id;
   const node_directory& links;
-  crowd_log& log;
+  throttled_logger& log;
   node_clock& ticket_clock;
   append_batcher batcher;
   stopwatch steady;
@@ -194,27 +193,27 @@ private:
 
   replica_owner& owner_;
   const caf::weak_actor_ptr& observer_;
-  awake_partitions& awake_;
-  partition_pace pace_;
+  active_partitions& active_;
+  partition_pacer pacer_;
   raft_core core_;
   std::string failure_;
   bool stopping_ = false;
-  bool sleeps_ = true; ///< True while this partition gets no ticks.
+  bool sleeping_ = true; ///< True while this partition gets no ticks.
   tick_flag tick_pending_ = std::make_shared<std::atomic<bool>>(false);
   std::size_t inputs_ = 0; ///< Inputs since the last output.
-  bool flush_asked_ = false;
+  bool flush_pending_ = false;
   bool flushing_ = false;
 };
 
-/// Returns the end of a remedy: ": kommanderctl partition reseed n1 7".
+/// Returns an error suffix such as ": kommanderctl partition reseed n1 7".
 inline std::string reseed_advice(const local_replica& replica) {
   auto self = replica.core().options().self;
   auto name = replica.links.known_name(self);
   return ": kommanderctl partition reseed " + (name.empty() ? "NODE" : name) + " " + to_string(replica.id);
 }
 
-/// Returns the index of the kept state. The state machine holds everything up to it, and delivery begins after it.
-inline log_index kept_index(const recovered_partition& recovered) noexcept {
+/// The state machine holds everything up to this index, and delivery starts after it.
+inline log_index state_record_index(const recovered_partition& recovered) noexcept {
   return recovered.kept ? recovered.kept->index : log_index{};
 }
 

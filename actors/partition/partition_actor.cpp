@@ -1,28 +1,28 @@
-// The partition's actor. It passes each message to the part that owns its subject, and sets the order in which the parts work.
+// The partition actor. It dispatches each message to the responsible component and fixes the order in which they run.
 #include "actors/partition/partition_actor.hpp"
 
 #include <algorithm>
 #include <map>
 #include <utility>
 
-#include "actors/partition/commit_queue.hpp"
-#include "actors/partition/delivery_batcher.hpp"
-#include "actors/partition/feed_service.hpp"
+#include "actors/partition/apply/commit_queue.hpp"
+#include "actors/partition/apply/delivery_batcher.hpp"
+#include "actors/partition/apply/machine_recovery.hpp"
 #include "actors/partition/group_changes.hpp"
-#include "actors/partition/machine_start.hpp"
-#include "actors/partition/proposal_admission.hpp"
-#include "actors/partition/read_service.hpp"
-#include "actors/partition/replica_reports.hpp"
-#include "actors/partition/reseeding.hpp"
-#include "actors/partition/round_pace.hpp"
-#include "actors/partition/snapshot_transfer.hpp"
+#include "actors/partition/read/feed_service.hpp"
+#include "actors/partition/read/read_service.hpp"
+#include "actors/partition/replica_reporter.hpp"
+#include "actors/partition/snapshot/reseeder.hpp"
+#include "actors/partition/snapshot/snapshot_transfer.hpp"
+#include "actors/partition/write/proposal_admission.hpp"
+#include "actors/partition/write/round_pacer.hpp"
 
 namespace kommander {
 
 namespace {
 
-/// Maximum delay of the ticket alarm, because other partitions may advance the shared clock for tickets.
-constexpr std::chrono::milliseconds ticket_alarm_max{60'000};
+/// Caps the ticket timer, because other partitions may advance the shared ticket clock.
+constexpr std::chrono::milliseconds ticket_timer_max{60'000};
 
 class partition_impl : public partition_actor::base, private replica_owner {
 public:
@@ -53,15 +53,15 @@ public:
     return {
       [this](propose& x) { return lead_or_forward(x, cost_of(x)); },
       [this](const flush_output&) { on_flush(); },
-      [this](const peer_messages& x) { replica_.works() ? on_messages(x) : on_newer_leader(x); },
+      [this](const peer_messages& x) { replica_.is_running() ? on_messages(x) : on_newer_leader(x); },
       [this](const wal_written& x) { on_written(x); },
       [this](const batch_tick&) { on_batch_tick(); },
       [this](const partition_tick&) { on_tick(); },
       [this](const peer_suspected& x) { on_input(peer_suspected_input{x.peer}); },
-      [this](const disk_worsened&) { on_disk_worsened(); },
-      [this](const machine_version_rose&) { proposals_.raise_version(); },
+      [this](const disk_degraded&) { on_disk_degraded(); },
+      [this](const machine_version_raised&) { proposals_.raise_version(); },
       [this](const maintenance_changed& x) { on_input(maintenance_input{*x.nodes}); },
-      [this](const ticket_alarm&) { on_ticket_alarm(); },
+      [this](const ticket_timer&) { on_ticket_timer(); },
       [this](wal_read_done& x) { on_read(x); },
       [this](const transfer_leadership& x) { return serve<operation_result>(group_, x); },
       [this](const step_down& x) { return serve<operation_result>(group_, x); },
@@ -76,32 +76,32 @@ public:
       [this](const control_proposal& x) { return serve<control_result>(moves_, x); },
       [this](const range_export& x) { return serve<range_part>(moves_, x); },
       [this](const group_request& x) { return serve<group_report>(group_, x); },
-      [this](const handover_request& x) { return serve<control_result>(group_, x); },
+      [this](const leader_transfer_request& x) { return serve<control_result>(group_, x); },
       [this](const partition_stop& x) { on_stop(x); },
       [this](const retain& x) { return serve<operation_result>(compactor_, x); },
       [this](const release& x) { return serve<operation_result>(compactor_, x); },
       [this](const wal_compacted& x) { compactor_.on_compacted(x); },
       [this](const copy_state& x) { return serve<state_part>(copies_, x); },
-      [this](const snapshot_turn&) { replica_.flush_soon(); }, // each flush continues the exports
+      [this](const resume_snapshots&) { replica_.schedule_flush(); }, // each flush continues the exports
       [this](const end_copy& x) { copies_.handle(x); },
       [this](const copy_log& x) { return serve<log_part>(copies_, x); },
       [this](const retain_for_client& x) { return serve<operation_result>(compactor_, x); },
       [this](const read_applied& x) { return serve<applied_page>(feeds_, x); },
-      [this](const finish_feeds& x) { return serve<operation_result>(feeds_, x); },
-      [this](const feed_turn&) { feeds_.on_alarm(); },
+      [this](const drain_feeds& x) { return serve<operation_result>(feeds_, x); },
+      [this](const feed_timer&) { feeds_.on_timer(); },
       [this](const reseed& x) { return serve<operation_result>(reseed_, x); },
     };
   }
 
-  /// Answers all callers, whatever the reason of the end, and releases the application's actors.
+  /// Responds to all callers, whatever the exit reason, and releases the application's actors.
   void on_exit() override {
-    if (!parts_.sleep)
-      return; // the second call
+    if (!parts_.active)
+      return; // already called
     fail_callers(status::replication_failed,
                  "the partition has ended on this node; the entries may still be committed");
     end_transfers();
     if (core_.is_leader() && core_.is_quiesced() && !was_removed_)
-      call_successor();
+      prompt_election();
     replica_.begin_stop();
     replica_.sleep();
     replica_.pace_election();
@@ -111,110 +111,111 @@ public:
 private:
   // -- inputs -----------------------------------------------------------------------------------------------------
 
-  /// Passes a request to a part, which answers now or later.
+  /// Passes a request to a component, which responds now or later.
   template <class Result, class Part, class Request>
-  caf::result<Result> serve(Part& part, Request& asked) {
+  caf::result<Result> serve(Part& part, Request& incoming) {
     auto promise = make_response_promise<caf::typed_response_promise<Result>>();
-    part.handle(asked, responder<Result>{[promise](Result result) mutable { promise.deliver(std::move(result)); }});
+    part.handle(incoming, responder<Result>{[promise](Result result) mutable { promise.deliver(std::move(result)); }});
     return caf::delegated<Result>{};
   }
 
-  /// The forwarder takes a request if this node has stopped leading since it was sent, or while its key moves.
+  /// Delegates to the forwarder if this node lost leadership after the request was sent, or if its key is moving.
   template <class Request>
-  caf::result<application_answer_to<Request>> lead_or_forward(Request& asked, queue_cost cost) {
-    if (proposals_.leads(routing_key(asked)) || !asked.forward || !parts_.forwarder || !replica_.works())
-      return serve<application_answer_to<Request>>(proposals_, asked);
+  caf::result<application_response_to<Request>> lead_or_forward(Request& incoming, queue_cost cost) {
+    if (proposals_.leads(routing_key(incoming)) || !incoming.forward || !parts_.forwarder || !replica_.is_running())
+      return serve<application_response_to<Request>>(proposals_, incoming);
     proposals_.decline(cost);
-    return delegate(parts_.forwarder, std::move(asked));
+    return delegate(parts_.forwarder, std::move(incoming));
   }
 
   template <class Input>
   void on_input(Input input) {
-    if (replica_.works())
+    if (replica_.is_running())
       replica_.step(std::move(input));
   }
 
   void on_messages(const peer_messages& received) {
     replica_.step(write_pressure_input{parts_.writes->budget().exhausted()});
     for (const auto& message : received.messages) {
-      auto rejected = core_.unknown_senders_rejected();
+      auto rejected_before = core_.unknown_senders_rejected();
       if (const auto* vote = std::get_if<vote_reply>(&message.body))
-        reports_.note_vote(message.from, message.term, *vote);
+        reports_.on_vote(message.from, message.term, *vote);
       if (std::holds_alternative<snapshot_reply>(message.body))
         replica_.step(snapshot_time_input{replica_.now()});
       replica_.step(message);
-      if (core_.unknown_senders_rejected() != rejected) {
-        reports_.note_unknown_sender(message.from);
+      if (core_.unknown_senders_rejected() != rejected_before) {
+        reports_.log_unknown_sender(message.from);
       } else if (const auto* beat = std::get_if<heartbeat>(&message.body)) {
-        watch_.note_unneeded(beat->unneeded);
-        reports_.note_heartbeat(*beat);
-        reseed_.note_heartbeat(*beat);
+        monitor_.set_unneeded(beat->unneeded);
+        reports_.on_heartbeat(*beat);
+        reseed_.on_heartbeat(*beat);
       } else if (const auto* chunk = std::get_if<snapshot_chunk>(&message.body)) {
-        reseed_.note_chunk(*chunk);
-      } else if (const auto* answer = std::get_if<snapshot_reply>(&message.body)) {
-        if (answer->answer == snapshot_answer::refused && core_.is_leader() && core_.needs_snapshot(message.from))
-          watch_.note_problem(message.from, "it has refused the last snapshot; its own log has the reason");
+        reseed_.on_chunk(*chunk);
+      } else if (const auto* response = std::get_if<snapshot_reply>(&message.body)) {
+        if (response->response == snapshot_response::rejected && core_.is_leader()
+            && core_.needs_snapshot(message.from))
+          monitor_.record_problem(message.from, "it has rejected the last snapshot; its own log has the reason");
       } else if (const auto* reply = std::get_if<heartbeat_reply>(&message.body)) {
-        machine_.note_working_voter(message.from, *reply);
-        time_round();
+        machine_.on_heartbeat_reply(message.from, *reply);
+        sample_round_trip();
       } else if (const auto* index = std::get_if<read_index_reply>(&message.body)) {
-        if (!core_.is_leader() && rounds_.timed() != 0 && index->request >= rounds_.timed())
-          rounds_.answered(replica_.now());
+        if (!core_.is_leader() && rounds_.sampled_round() != 0 && index->request >= rounds_.sampled_round())
+          rounds_.on_response(replica_.now());
       }
       if (core_.leader_id() == message.from && core_.current_term() == message.term) {
-        reads_.heard(message);
-        deliveries_.heard(message, machine_.since_delivery());
+        reads_.on_leader_message(message);
+        deliveries_.on_leader_message(message, machine_.since_delivery());
       }
     }
   }
 
-  /// Ends the measurement of a round of heartbeats, if a quorum has answered it.
-  void time_round() {
-    if (rounds_.timed() != 0 && core_.is_answered(rounds_.timed()))
-      rounds_.answered(replica_.now());
+  /// Completes the round-trip sample once a quorum has acknowledged its heartbeat round.
+  void sample_round_trip() {
+    if (rounds_.sampled_round() != 0 && core_.is_round_confirmed(rounds_.sampled_round()))
+      rounds_.on_response(replica_.now());
   }
 
   void on_written(const wal_written& written) {
     if (writes_.is_writing() && core_.is_leader())
-      rounds_.wrote(replica_.now() - replica_.batcher.written_at());
+      rounds_.on_write(replica_.now() - replica_.batcher.written_at());
     writes_.on_written(written);
-    reseed_.note_written(written);
+    reseed_.on_written(written);
     if (replica_.is_stopping())
       written.failure.empty() ? continue_stop() : quit();
   }
 
   void on_read(wal_read_done& found) {
-    if (copies_.take_read(found) || feeds_.take_read(found))
+    if (copies_.on_read_done(found) || feeds_.on_read_done(found))
       return;
-    if (replica_.works() && !found.failure.empty())
+    if (replica_.is_running() && !found.failure.empty())
       replica_.log.error("{}: entries from {} could not be read: {}", replica_.name(), found.first.value(),
                          found.failure);
     if (found.peer && !found.failure.empty())
-      watch_.note_problem(found.peer, "the leader cannot read the entries from " + to_string(found.first)
-                                        + " on: " + found.failure);
+      monitor_.record_problem(found.peer, "the leader cannot read the entries from " + to_string(found.first)
+                                            + " on: " + found.failure);
     on_input(entries_read_input{found.peer, std::move(found.entries)});
   }
 
-  void on_disk_worsened() {
+  void on_disk_degraded() {
     machine_.check_store();
-    proposals_.on_disk_worsened();
+    proposals_.on_disk_degraded();
     compactor_.choose_history(); // a quiesced partition gets no ticks
     compactor_.compact();
   }
 
   void on_batch_tick() {
-    replica_.batcher.turn_came();
-    deliveries_.timer_came(core_.commit_index());
-    replica_.flush_soon();
+    replica_.batcher.on_yield_done();
+    deliveries_.on_timer(core_.commit_index());
+    replica_.schedule_flush();
   }
 
   void on_tick() {
-    if (replica_.works() && core_.is_leader() && !core_.is_ready() && machine_.settled() > core_.applied_index())
-      after_delivery(); // it has waited for the clock
+    if (replica_.is_running() && core_.is_leader() && !core_.is_ready() && machine_.settled() > core_.applied_index())
+      after_delivery(); // the leader was waiting for the clock
     replica_.tick();
-    if (!replica_.works()) {
-      if (called_at_ && replica_.now() - *called_at_ >= parts_.options.heartbeat_interval)
-        call_successor();
+    if (!replica_.is_running()) {
+      if (prompted_at_ && replica_.now() - *prompted_at_ >= parts_.options.heartbeat_interval)
+        prompt_election();
       return;
     }
     auto is_idle = group_.tick();
@@ -222,17 +223,17 @@ private:
     proposals_.raise_version();
     writes_.watch();
     machine_.watch([this] { return replies_.new_id(); });
-    proposals_.watch_room();
+    proposals_.transfer_if_disk_full();
     compactor_.choose_tail();
     snapshots_.watch_peers();
-    compactor_.plan.look(replica_.now());
+    compactor_.plan.update(replica_.now());
     compactor_.compact();
     reports_.report_missing();
     snapshots_.watch_import();
     reseed_.tick();
     if (is_idle)
       release_memory();
-    if (core_.has_output() || core_.is_quiesced() || committed_.may_push() || moves_.has_held())
+    if (core_.has_output() || core_.is_quiesced() || committed_.may_push() || moves_.is_throttled())
       flush(false); // entries wait at most one tick, even if the disk stalls
     try_quiesce();
   }
@@ -241,39 +242,39 @@ private:
 
   void on_flush() {
     proposals_.admit_deferred();
-    replica_.flush_came();
-    if (replica_.works())
+    replica_.clear_flush_pending();
+    if (replica_.is_running())
       flush();
   }
 
-  /// Carries out the core's output. With `may_gather`, new and committed entries may stay in the core for a larger batch.
-  void flush(bool may_gather = true) {
+  /// Processes the core's output. With `may_batch`, new and committed entries may stay behind to form a larger batch.
+  void flush(bool may_batch = true) {
     replica_.flush([&](raft_core& core) {
-      if (core.holds_reads() && !gathers_reads())
+      if (core.has_deferred_reads() && !should_batch_reads())
         replica_.step(overlap_reads_input{});
-      carry_out(core.take_output(may_gather && gathers_entries(), may_gather && gathers_committed()));
-      return committed_.may_push(); // callers get their answers before the waiting entries are pushed
+      process_output(core.take_output(may_batch && should_batch_entries(), may_batch && should_batch_committed()));
+      return committed_.may_push(); // callers get their responses before the waiting entries are pushed
     });
     try_quiesce();
     if (auto observer =
-          replica_.batcher.ask_for_turn() ? caf::actor_cast<caf::strong_actor_ptr>(parts_.observer) : nullptr)
+          replica_.batcher.request_yield() ? caf::actor_cast<caf::strong_actor_ptr>(parts_.observer) : nullptr)
       send(caf::actor_cast<node_observer>(observer), batch_tick{replica_.id});
   }
 
-  bool gathers_entries() {
+  bool should_batch_entries() {
     if (!core_.has_new_entries())
       return false;
     auto now = replica_.now();
-    auto time = rounds_.entry_gather_time();
-    auto holds = replica_.batcher.holds(now, writes_.is_writing(), core_.awaits_apply(),
-                                        time.value_or(append_batcher::gather_time_max));
-    if (holds && time && !writes_.is_writing())
+    auto time = rounds_.entry_linger();
+    auto should_wait = replica_.batcher.should_wait(now, writes_.is_writing(), core_.awaits_apply(),
+                                                    time.value_or(append_batcher::linger_max));
+    if (should_wait && time && !writes_.is_writing())
       flush_at(replica_.batcher.written_at() + *time, now);
-    return holds;
+    return should_wait;
   }
 
-  bool gathers_reads() {
-    auto time = rounds_.gather_time();
+  bool should_batch_reads() {
+    auto time = rounds_.linger_time();
     if (!time)
       return true;
     auto now = replica_.now();
@@ -284,41 +285,41 @@ private:
   }
 
   void flush_at(time_point end, time_point now) {
-    if (rounds_.ask_for_timer(end, now))
+    if (rounds_.arm_timer(end, now))
       delayed_send(this, end - now, flush_output{});
   }
 
-  /// Partition 0 never gathers, because other partitions wait for its map.
-  bool gathers_committed() {
+  /// Partition 0 never delays delivery, because other partitions wait for its map.
+  bool should_batch_committed() {
     auto is_awaited = core_.is_leader() || core_.waiting_reads() > 0 || core_.waiting_proposals() > 0;
-    if (!replica_.id || !deliveries_.holds(core_.applied_index(), core_.commit_index(), is_awaited))
+    if (!replica_.id || !deliveries_.should_wait(core_.applied_index(), core_.commit_index(), is_awaited))
       return false;
-    auto observer = deliveries_.ask_for_timer() ? caf::actor_cast<caf::strong_actor_ptr>(parts_.observer) : nullptr;
-    if (observer && parts_.sleep->await_delivery(replica_.id))
-      delayed_send<caf::message_priority::high>(caf::actor_cast<node_observer>(observer), delivery_batcher::gather_time,
+    auto observer = deliveries_.arm_timer() ? caf::actor_cast<caf::strong_actor_ptr>(parts_.observer) : nullptr;
+    if (observer && parts_.active->await_delivery(replica_.id))
+      delayed_send<caf::message_priority::high>(caf::actor_cast<node_observer>(observer), delivery_batcher::linger_time,
                                                 delivery_tick{});
     return true;
   }
 
-  void carry_out(raft_output out) {
+  void process_output(raft_output out) {
     if (out.role_changed)
-      rounds_ = {}; // the numbers of the rounds begin again
+      rounds_ = {}; // round numbers restart
     writes_.write(out, machine_.delivery.handled());
-    reseed_.note_output(out.write, snapshots_.take_refusal());
+    reseed_.on_output(out.write, snapshots_.take_rejection());
     send_messages(std::move(out.messages));
     for (const auto& reply : out.replies) {
-      moves_.note_reply(reply);
-      machine_.note_reply(reply);
+      moves_.on_core_reply(reply);
+      machine_.on_core_reply(reply);
     }
-    replies_.answer(out.replies);
-    moves_.note_committed(out.apply);
+    replies_.respond(out.replies);
+    moves_.on_committed(out.apply);
     committed_.add(std::move(out.apply));
     copies_.serve_log();
     if (!committed_.empty()) {
       committed_.push();
       after_delivery();
     }
-    if (!core_.configurations().skipped().empty() || moves_.has_held())
+    if (!core_.configurations().skipped().empty() || moves_.is_throttled())
       after_delivery(); // the decision to skip an entry may be committed now, or an export may have advanced
     feeds_.serve();
     for (const auto& read : out.reads)
@@ -332,28 +333,28 @@ private:
     parts_.writes->hold({backlog.entries, backlog.bytes});
     if (const auto* end = std::get_if<failed>(&core_.role()))
       replica_.fail(replica_.name() + ": " + end->reason);
-    else if (replica_.works())
+    else if (replica_.is_running())
       report();
   }
 
-  /// Adds the facts that the core does not know. Each link gets one message; those for a node without a link are dropped.
+  /// Fills in fields that the core does not know and sends one batch per link. Drops messages for unlinked nodes.
   void send_messages(std::vector<raft_message> messages) {
     std::map<raft_id, link_send> by_peer;
     for (auto& message : messages) {
       if (auto* vote = std::get_if<vote_reply>(&message.body)) {
         vote->clock = wall_milliseconds();
-      } else if (auto* taken = std::get_if<append_reply>(&message.body)) {
-        taken->awaits_commit = feeds_.has_readers();
+      } else if (auto* ack = std::get_if<append_reply>(&message.body)) {
+        ack->awaits_commit = feeds_.has_readers();
       } else if (auto* beat = std::get_if<heartbeat>(&message.body)) {
-        beat->snapshot_required = core_.needs_snapshot(message.to) && snapshots_.withholds();
-        beat->unneeded = beat->sleep ? beat->commit.index : watch_.unneeded();
+        beat->snapshot_required = core_.needs_snapshot(message.to) && snapshots_.cannot_export();
+        beat->unneeded = beat->sleep ? beat->commit.index : monitor_.unneeded();
         if (rounds_.sent(beat->round, replica_.now()))
-          time_round(); // a single voter needs no answer
-      } else if (const auto* question = std::get_if<read_index_request>(&message.body)) {
-        rounds_.sent(question->request, replica_.now());
+          sample_round_trip(); // a single voter needs no response
+      } else if (const auto* index_request = std::get_if<read_index_request>(&message.body)) {
+        rounds_.sent(index_request->request, replica_.now());
       } else if (auto* reply = std::get_if<heartbeat_reply>(&message.body)) {
         reply->disk_full = parts_.disk->is_full();
-        // As a leader, this replica would refuse proposals. Partition 0 would still serve the map and the roster.
+        // As a leader, this replica would reject proposals. Partition 0 would still serve the map and the roster.
         reply->machine_hangs = reply->machine_hangs || (replica_.id && (machine_.halted() || !machine_.restored()));
       }
       by_peer[without_disk(message.to)].messages.push_back(std::move(message));
@@ -364,13 +365,13 @@ private:
 
   void report() {
     replica_.pace_election();
-    moves_.settle_pending();
+    moves_.resolve_pending();
     reports_.report();
   }
 
   partition_status describe() {
-    watch_.look(core_, std::min(core_.applied_index(), machine_.delivery.handled()), exports_, replica_.now());
-    auto result = reports_.describe(watch_);
+    monitor_.update(core_, std::min(core_.applied_index(), machine_.delivery.handled()), exports_, replica_.now());
+    auto result = reports_.describe(monitor_);
     auto rates = replies_.rates();
     result.load.operations_per_second = rates.operations_per_second;
     result.load.commit_wait_p50 = std::chrono::duration_cast<std::chrono::microseconds>(rates.wait_p50);
@@ -387,7 +388,7 @@ private:
 
   void on_applied(const applied& reply) override {
     for (const auto& each : reply.results)
-      compactor_.plan.answered(sizeof each + each.answer.size());
+      compactor_.plan.add_result_bytes(sizeof each + each.response.size());
     compactor_.plan.handled(machine_.delivery.handled(), reply.durable_index);
     after_delivery();
   }
@@ -406,10 +407,10 @@ private:
       return;
     machine_.report_complete();
     machine_.check_skips();
-    moves_.check_refused_import();
-    if (!replica_.works())
+    moves_.check_rejected_import();
+    if (!replica_.is_running())
       return;
-    moves_.settle_pending();
+    moves_.resolve_pending();
     snapshots_.continue_exports();
     moves_.continue_exports();
     // A new leader becomes ready with this input, and would then issue tickets with an outdated time.
@@ -417,44 +418,44 @@ private:
     if (auto handled = machine_.settled(); !awaits_clock && handled > core_.applied_index()) {
       auto waiting = core_.waiting_proposals();
       replica_.step(applied_input{handled});
-      replica_.batcher.answering(waiting - core_.waiting_proposals());
+      replica_.batcher.expect_proposals(waiting - core_.waiting_proposals());
     }
-    start_.jump_to_machine();
-    replies_.answer_late();
+    start_.fast_forward_log();
+    replies_.respond_applied();
     if (reports_.report_restored())
       report();
     snapshots_.continue_import(!committed_.empty());
-    if (auto step = moves_.holds_delivery() ? std::nullopt : machine_.deliver_next()) {
+    if (auto step = moves_.throttle_delivery() ? std::nullopt : machine_.deliver_next()) {
       auto part = decode_restored_part(step->payload);
       part ? snapshots_.deliver_restored(std::move(*part)) : moves_.deliver(*step);
     }
     compactor_.after_delivery();
-    replica_.flush_soon(); // entries may wait, and the node must learn that a halt has ended
+    replica_.schedule_flush(); // entries may wait, and the node must learn that a halt has ended
   }
 
   // -- quiescence -------------------------------------------------------------------------------------------------
 
-  /// A failed partition still needs ticks while it calls for a new leader.
+  /// A failed partition still needs ticks while it prompts its peers to elect a new leader.
   void try_quiesce() {
-    if (replica_.sleeps() || called_at_)
+    if (replica_.is_sleeping() || prompted_at_)
       return;
-    if (!replica_.works())
+    if (!replica_.is_running())
       return void(replica_.sleep());
     if (!may_quiesce() || writes_.store_progress(machine_.delivery.handled()) || !replica_.sleep())
       return;
     release_memory();
-    set_ticket_alarm();
+    arm_ticket_timer();
     auto x = describe();
     if ((x.votes || replica_.core().options().read_only) && x.failure.empty() && !x.snapshot_required
-        && x.compaction == compaction_obstacle::none && x.counted_sessions < counted_sessions_max / 2)
-      parts_.sleep->rest({replica_.id, x.leader.id, x.log_bytes, x.state_bytes, x.machine_version, x.basis});
+        && x.compaction == compaction_blocker::none && x.counted_sessions < counted_sessions_max / 2)
+      parts_.active->mark_quiesced({replica_.id, x.leader.id, x.log_bytes, x.state_bytes, x.machine_version, x.basis});
   }
 
   bool may_quiesce() {
     return core_.is_quiesced() && !core_.has_output() && core_.applied_index() == core_.commit_index()
            && core_.next_deadline() == time_point::max() && !machine_.hangs() && !machine_.needs_reseed()
-           && (machine_.halted() ? !core_.is_leader() : !machine_.silent_for()) && compactor_.rests()
-           && !writes_.is_writing() && writes_.disk().is_calm()
+           && (machine_.halted() ? !core_.is_leader() : !machine_.silent_for()) && compactor_.is_idle()
+           && !writes_.is_writing() && writes_.disk().is_idle()
            && proposals_.next_expiry() != std::chrono::milliseconds{0} && proposals_.due_version() == 0;
   }
 
@@ -465,35 +466,36 @@ private:
   }
 
   /// A quiesced partition gets no ticks, so it needs its own timer for tickets.
-  void set_ticket_alarm() {
-    if (auto wait = proposals_.next_expiry(); wait && !std::exchange(alarm_is_set_, true))
-      delayed_send(this, std::min(*wait, ticket_alarm_max), ticket_alarm{});
+  void arm_ticket_timer() {
+    if (auto wait = proposals_.next_expiry(); wait && !std::exchange(timer_armed_, true))
+      delayed_send(this, std::min(*wait, ticket_timer_max), ticket_timer{});
   }
 
-  void on_ticket_alarm() {
-    alarm_is_set_ = false;
-    if (!replica_.works() || !replica_.sleeps())
+  void on_ticket_timer() {
+    timer_armed_ = false;
+    if (!replica_.is_running() || !replica_.is_sleeping())
       return; // `on_tick` checks the tickets
     if (proposals_.next_expiry() != std::chrono::milliseconds{0})
-      return set_ticket_alarm();
+      return arm_ticket_timer();
     replica_.wake();
     on_tick();
   }
 
   // -- stop and failure -------------------------------------------------------------------------------------------
 
-  /// The second message ends the wait for the state machine.
+  /// A second `partition_stop` is the timeout for the state machine.
   void on_stop(const partition_stop& stop) {
     if (replica_.is_stopping()) {
       if (machine_.is_awaited() && !was_removed_)
-        replica_.log.warn("{}: the state machine has not answered before the stop; the next start delivers the entries "
-                          "from {} on as new ones",
-                          replica_.name(), machine_.delivery.handled().value() + 1);
+        replica_.log.warn(
+          "{}: the state machine has not responded before the stop; the next start delivers the entries "
+          "from {} on as new ones",
+          replica_.name(), machine_.delivery.handled().value() + 1);
       machine_.abandon();
       return continue_stop();
     }
-    if (replica_.works())
-      flush(false); // callers get the answers that the core has already decided
+    if (replica_.is_running())
+      flush(false); // callers get the responses that the core has already decided
     replica_.begin_stop();
     was_removed_ = stop.removed;
     fail_callers(status::replication_failed,
@@ -501,7 +503,7 @@ private:
                    ? "the partition was removed before the entries were applied on this node; they may be lost"
                    : "the node stopped before the entries were committed; they may still be committed");
     if (machine_.delivery.is_outstanding() && !was_removed_)
-      delayed_send(this, stop.machine_time, partition_stop{});
+      delayed_send(this, stop.machine_timeout, partition_stop{});
     continue_stop();
   }
 
@@ -517,16 +519,16 @@ private:
   void on_failure() override {
     fail_callers(status::storage_failed, replica_.failure());
     end_transfers();
-    replica_.tell(partition_failed{replica_.id, replica_.failure()});
+    replica_.notify_node(partition_failed{replica_.id, replica_.failure()});
     replica_.pace_election();
     if (!reports_.has_led() || parts_.links->get()->empty())
       return try_quiesce();
-    replica_.wake(); // ticks repeat the call, because messages may be lost
-    call_successor();
+    replica_.wake(); // ticks retransmit the prompt, which may get lost
+    prompt_election();
   }
 
   void fail_callers(status code, const std::string& reason) {
-    reseed_.answer_all(code, reason);
+    reseed_.respond_to_all(code, reason);
     proposals_.fail_deferred(code, reason);
     replies_.fail_all(code, reason);
     copies_.fail_all(code, reason);
@@ -540,9 +542,10 @@ private:
     compactor_.drop_tail();
   }
 
-  /// Quiesced followers do not notice that their leader has failed or ended. This message makes them look for a new one.
-  void call_successor() {
-    called_at_ = replica_.now();
+  /// Quiesced followers do not notice that their leader has failed or stopped. This message makes them look for
+  /// another.
+  void prompt_election() {
+    prompted_at_ = replica_.now();
     auto links = parts_.links->get();
     for (const auto& [peer, linked] : *links)
       caf::anon_send(linked.link,
@@ -555,7 +558,7 @@ private:
       return message.term > core_.current_term() && !(vote != nullptr && vote->pre_vote);
     };
     if (std::ranges::any_of(received.messages, has_newer_term)) {
-      called_at_.reset();
+      prompted_at_.reset();
       try_quiesce();
     }
   }
@@ -563,35 +566,35 @@ private:
   partition_parts parts_;
   local_replica replica_{*this, *this, parts_};
   const raft_core& core_ = replica_.core();
-  durable_vote_and_log writes_{replica_, parts_};
+  raft_storage writes_{replica_, parts_};
   machine_driver machine_{replica_, *this, parts_};
-  replies replies_{replica_, machine_, parts_};
+  pending_replies replies_{replica_, machine_, parts_};
   read_service reads_{replica_, machine_, replies_};
   range_mover moves_{replica_, machine_, replies_};
   proposal_admission proposals_{
     replica_, machine_, replies_,
     moves_,   parts_,   [this](std::chrono::milliseconds wait) { delayed_send(this, wait, flush_output{}); }};
-  group_changes group_{replica_, replies_, moves_, *parts_.sleep, [this] { return describe().peers; }};
-  reseeding reseed_{replica_, machine_, replies_, parts_};
-  replica_watch watch_;
+  group_changes group_{replica_, replies_, moves_, *parts_.active, [this] { return describe().peers; }};
+  reseeder reseed_{replica_, machine_, replies_, parts_};
+  replica_monitor monitor_;
   snapshot_export exports_;
-  log_compactor compactor_{replica_, machine_, writes_, watch_, exports_, parts_};
-  machine_start start_{replica_, *this, machine_, compactor_, parts_};
+  log_compactor compactor_{replica_, machine_, writes_, monitor_, exports_, parts_};
+  machine_recovery start_{replica_, *this, machine_, compactor_, parts_};
   copy_service copies_{replica_, machine_, exports_, parts_.reader};
   commit_queue committed_{replica_, machine_, compactor_.plan, exports_, copies_};
   snapshot_transfer snapshots_{
-    replica_, *this, machine_, compactor_, copies_, exports_, watch_, parts_, [this](time_span pause) {
-      delayed_send(this, std::chrono::ceil<std::chrono::milliseconds>(pause), snapshot_turn{});
+    replica_, *this, machine_, compactor_, copies_, exports_, monitor_, parts_, [this](time_span delay) {
+      delayed_send(this, std::chrono::ceil<std::chrono::milliseconds>(delay), resume_snapshots{});
     }};
-  feed_service feeds_{replica_, machine_, compactor_, parts_.reader, *parts_.sleep, [this](time_span pause) {
-                        delayed_send(this, std::chrono::ceil<std::chrono::milliseconds>(pause), feed_turn{});
+  feed_service feeds_{replica_, machine_, compactor_, parts_.reader, *parts_.active, [this](time_span delay) {
+                        delayed_send(this, std::chrono::ceil<std::chrono::milliseconds>(delay), feed_timer{});
                       }};
-  replica_reports reports_{replica_, machine_, parts_};
+  replica_reporter reports_{replica_, machine_, parts_};
   delivery_batcher deliveries_{parts_.options.apply_bytes_max, parts_.options.log_cache_bytes_max};
-  round_pace rounds_;
-  bool was_removed_ = false;            ///< True if it stops because the partition was removed.
-  bool alarm_is_set_ = false;           ///< True while a `ticket_alarm` is on its way.
-  std::optional<time_point> called_at_; ///< Last call of a failed leader for a successor. Unset: it does not call.
+  round_pacer rounds_;
+  bool was_removed_ = false;              ///< True if it stops because the partition was removed.
+  bool timer_armed_ = false;              ///< True while a `ticket_timer` is pending.
+  std::optional<time_point> prompted_at_; ///< When this failed leader last prompted an election, if it still does.
 };
 
 } // namespace

@@ -1,7 +1,7 @@
-/// One partition of a node: the actor drives a `raft_core` and answers its callers.
+/// The actor for one partition replica. It drives a `raft_core` and responds to its callers.
 ///
-/// Each message is an input of the core at once. The first input sends `flush_output`, which arrives behind the waiting
-/// requests. Thus the proposals of many callers become one write, and one append for each peer.
+/// Each message is fed to the core immediately. The first input sends `flush_output`, which queues behind the waiting
+/// requests, so proposals from many callers become one write and one append per peer.
 #pragma once
 
 #include <map>
@@ -13,12 +13,12 @@
 #include "actors/common/node_budget.hpp"
 #include "actors/common/node_clock.hpp"
 #include "actors/common/node_counters.hpp"
-#include "actors/partition/compaction_core.hpp"
-#include "actors/partition/crowd_log.hpp"
+#include "actors/partition/compaction/compaction_core.hpp"
+#include "actors/partition/compaction/log_tail.hpp"
+#include "actors/partition/election_limiter.hpp"
 #include "actors/partition/leadership.hpp"
-#include "actors/partition/log_tail.hpp"
-#include "actors/partition/node_pace.hpp"
-#include "actors/partition/snapshot_gate.hpp"
+#include "actors/partition/snapshot/snapshot_limiter.hpp"
+#include "actors/partition/throttled_logger.hpp"
 #include "actors/peers/node_directory.hpp"
 #include "actors/peers/node_request.hpp"
 #include "actors/raft/raft_core.hpp"
@@ -39,8 +39,8 @@ struct leader_update {
   leadership what;
 };
 
-/// The node returns this message. It then arrives behind the proposals that are already on their way to the partition.
-/// A follower gets it after a `delivery_tick`.
+/// The node echoes this message, so that it arrives behind the proposals already on their way to the partition. A
+/// follower receives it after a `delivery_tick`.
 struct batch_tick {
   partition_id partition;
 };
@@ -53,19 +53,19 @@ struct map_update {
   std::shared_ptr<const partition_map> map;
 };
 
-/// Receives the reports of partitions. All have high priority, so those of one partition keep their order.
+/// Receives partition reports. All are sent with high priority, so each partition's reports stay in order.
 using node_observer =
   cafx::typed<void(leader_update), void(restore_started), void(restore_finished), void(replication_error),
               void(partition_failed), void(disk_stalled), void(map_update), void(batch_tick), void(delivery_tick)>;
 
 // -- to the partition ---------------------------------------------------------------------------------------------
 
-/// Messages of one peer for this partition, in order. They have high priority, so they do not wait behind proposals.
+/// One peer's messages for this partition, in order. Sent with high priority, so they do not wait behind proposals.
 struct peer_messages {
   std::vector<raft_message> messages;
 };
 
-/// The time has advanced.
+/// Drives the timeouts of an active partition.
 struct partition_tick {};
 
 /// This quiesced partition relies on `peer`, which the node suspects or which has restarted.
@@ -73,36 +73,36 @@ struct peer_suspected {
   raft_id peer;
 };
 
-/// A disk of this node has become low or full, or its store has failed or was replaced.
-struct disk_worsened {};
+/// A local disk has become low on space or full, or the store has failed or been replaced.
+struct disk_degraded {};
 
-/// The map has a higher version of the state machine than before.
-struct machine_version_rose {};
+/// The state machine version in the map has increased.
+struct machine_version_raised {};
 
-/// Other members are in maintenance now. Also a part of `partition_parts`.
+/// The set of members in maintenance has changed. `partition_parts` carries the initial set.
 struct maintenance_changed {
   std::shared_ptr<const std::vector<raft_id>> nodes; ///< Members in maintenance, ascending.
 };
 
-/// The partition's message to itself: the core may have output.
+/// Self-message: the core may have output.
 struct flush_output {};
 
-/// The partition's message to itself: a ticket may have expired.
-struct ticket_alarm {};
+/// Self-message: a ticket may have expired.
+struct ticket_timer {};
 
-/// The partition's message to itself: the read of a feed may have waited for long enough.
-struct feed_turn {};
+/// Self-message: a feed read may have reached its deadline.
+struct feed_timer {};
 
-/// A merge has removed the partition. The answer follows when its feeds have read the log, or their time is over.
-struct finish_feeds {};
+/// A merge has removed the partition. It responds once its feeds have read the rest of the log or timed out.
+struct drain_feeds {};
 
-/// A snapshot may continue: it has a place at the `snapshot_gate`, or the time for its next part has come.
-struct snapshot_turn {};
+/// A snapshot can proceed: the `snapshot_limiter` has granted it a slot, or its next part is due.
+struct resume_snapshots {};
 
-/// Ends the partition after its callers have their answers and its current writes are complete.
+/// Stops the partition once its callers have their responses and in-flight writes have completed.
 struct partition_stop {
   bool removed = false; ///< True if the partition was removed from this node. False if the node stops.
-  std::chrono::milliseconds machine_time{1000}; ///< Maximum wait for the last answer of the state machine.
+  std::chrono::milliseconds machine_timeout{1000}; ///< Maximum wait for the state machine's last response.
 };
 
 using partition_actor =
@@ -110,48 +110,47 @@ using partition_actor =
               propose_result(rollback_proposal), propose_result(checkpoint), pending_tickets(get_pending_tickets),
               operation_result(transfer_leadership), operation_result(step_down), read_result(read_barrier),
               operation_result(retain), operation_result(release), control_result(control_proposal),
-              range_part(range_export), group_report(group_request), control_result(handover_request),
+              range_part(range_export), group_report(group_request), control_result(leader_transfer_request),
               partition_status(get_partition_status), query_result(query), void(peer_messages), void(partition_tick),
-              void(peer_suspected), void(disk_worsened), void(machine_version_rose), void(maintenance_changed),
-              void(ticket_alarm), void(partition_stop), void(wal_written), void(wal_compacted), void(wal_read_done),
-              void(batch_tick), state_part(copy_state), void(end_copy), void(snapshot_turn), log_part(copy_log),
-              operation_result(retain_for_client), applied_page(read_applied), void(feed_turn),
-              operation_result(finish_feeds), void(flush_output), operation_result(reseed)>;
+              void(peer_suspected), void(disk_degraded), void(machine_version_raised), void(maintenance_changed),
+              void(ticket_timer), void(partition_stop), void(wal_written), void(wal_compacted), void(wal_read_done),
+              void(batch_tick), state_part(copy_state), void(end_copy), void(resume_snapshots), log_part(copy_log),
+              operation_result(retain_for_client), applied_page(read_applied), void(feed_timer),
+              operation_result(drain_feeds), void(flush_output), operation_result(reseed)>;
 
 // -- set-up -------------------------------------------------------------------------------------------------------
 
-class awake_partitions;
+class active_partitions;
 
 struct partition_parts : partition_settings {
   raft_core_options options;
   recovered_partition recovered;
   bool incomplete = false; ///< True if the log may lack acknowledged entries, in addition to the damage in `recovered`.
-  partition_info birth;    ///< The partition as it was created.
-  std::uint64_t seed = 1;  ///< Seed of the random election timeouts.
+  partition_info initial_config;                                   ///< The partition as it was created.
+  std::uint64_t seed = 1;                                          ///< Seeds the randomized election timeouts.
   std::vector<raft_id> maintenance;                                ///< Members in maintenance, ascending.
   admission_ptr admission = std::make_shared<admission_control>(); ///< Shared with the ports.
-  std::shared_ptr<node_budget> tails = std::make_shared<node_budget>(queue_cost{});   ///< Shared by the partitions.
-  std::shared_ptr<node_budget> history = std::make_shared<node_budget>(queue_cost{}); ///< The same.
-  std::shared_ptr<snapshot_gate> snapshots = std::make_shared<snapshot_gate>(1, 0);   ///< The same.
-  std::shared_ptr<slow_operation_log> slow_commits; ///< Shared by the partitions of the node.
-  std::shared_ptr<node_counters> counters;          ///< Shared by the partitions of the node.
-  std::shared_ptr<budget_share> proposals; ///< The node charges each proposal; the partition returns the charge.
-  std::shared_ptr<budget_share> writes;    ///< Entries on their way to the disk.
-  std::shared_ptr<disk_state> disk = std::make_shared<disk_state>(); ///< Shared by the partitions of the node.
+  std::shared_ptr<node_budget> tails = std::make_shared<node_budget>(queue_cost{});       ///< Node-wide.
+  std::shared_ptr<node_budget> history = std::make_shared<node_budget>(queue_cost{});     ///< Node-wide.
+  std::shared_ptr<snapshot_limiter> snapshots = std::make_shared<snapshot_limiter>(1, 0); ///< Node-wide.
+  std::shared_ptr<slow_operation_log> slow_commits;                                       ///< Node-wide.
+  std::shared_ptr<node_counters> counters;                                                ///< Node-wide.
+  std::shared_ptr<budget_share> proposals; ///< The node charges each proposal; the partition refunds it.
+  std::shared_ptr<budget_share> writes;    ///< Budget for entries that are not on disk yet.
+  std::shared_ptr<disk_state> disk = std::make_shared<disk_state>(); ///< Node-wide.
   std::shared_ptr<const node_directory> links;
-  std::shared_ptr<node_clock> clock;       ///< Shared by the partitions of the node.
-  std::shared_ptr<awake_partitions> sleep; ///< The same.
-  std::shared_ptr<node_pace> pace;         ///< The same.
-  std::shared_ptr<crowd_log> lines;        ///< The same.
-  wal_writer writer;                       ///< Gets all writes of this partition.
+  std::shared_ptr<node_clock> clock;           ///< Node-wide.
+  std::shared_ptr<active_partitions> active;   ///< Node-wide.
+  std::shared_ptr<election_limiter> elections; ///< Node-wide.
+  std::shared_ptr<throttled_logger> logger;    ///< Node-wide.
+  wal_writer writer;                           ///< Gets all writes of this partition.
   wal_reader reader;
   machine_handle machine;
-  std::uint64_t cluster = 0;                  ///< Random id of the cluster. 0: not known yet.
-  std::vector<std::uint64_t> former_clusters; ///< Former ids of the cluster, from before its recoveries.
-  log_actor forwarder;          ///< Receives requests for which this node no longer leads. Invalid: they are refused.
-  caf::weak_actor_ptr observer; ///< A `node_observer`. It is weak, so that an unused node can end.
-  std::string
-    former_failure; ///< Reason why the replica had failed, if it starts again for a reseed. Empty: a usual start.
+  std::uint64_t cluster = 0;                  ///< Random cluster id. 0: not known yet.
+  std::vector<std::uint64_t> former_clusters; ///< Ids that the cluster had before its recoveries.
+  log_actor forwarder;          ///< Takes over requests when this node no longer leads. Invalid: they are rejected.
+  caf::weak_actor_ptr observer; ///< A `node_observer`. Weak, so that an unreferenced node can terminate.
+  std::string previous_failure; ///< Why the replica failed, if it is restarting for a reseed. Empty: a normal start.
 };
 
 /// Returns the cost of a request in the node's budget.
@@ -161,7 +160,7 @@ queue_cost cost_of(const propose_batch& request) noexcept;
 /// Cost of a decision or a checkpoint.
 inline constexpr queue_cost small_request{1, 64};
 
-/// Makes a partition. With its first message, it begins to take part in Raft and to deliver the committed entries.
+/// Spawns a partition lazily. On its first message it starts taking part in Raft and delivering committed entries.
 partition_actor spawn_partition(caf::actor_system& system, partition_parts parts);
 
 } // namespace kommander
@@ -175,7 +174,7 @@ KOMMANDER_LOCAL_MESSAGE(20'365, kommander::range_part)
 KOMMANDER_LOCAL_MESSAGE(20'366, kommander::group_request)
 KOMMANDER_LOCAL_MESSAGE(20'367, kommander::group_report)
 KOMMANDER_LOCAL_MESSAGE(20'368, kommander::member_request)
-KOMMANDER_LOCAL_MESSAGE(20'369, kommander::handover_request)
+KOMMANDER_LOCAL_MESSAGE(20'369, kommander::leader_transfer_request)
 KOMMANDER_LOCAL_MESSAGE(20'370, kommander::leader_load_request)
 KOMMANDER_LOCAL_MESSAGE(20'371, kommander::load_report)
 KOMMANDER_LOCAL_MESSAGE(20'372, kommander::progress_request)
@@ -189,12 +188,12 @@ KOMMANDER_LOCAL_MESSAGE(20'379, kommander::peer_messages)
 KOMMANDER_LOCAL_MESSAGE(20'380, kommander::partition_tick)
 KOMMANDER_LOCAL_MESSAGE(20'381, kommander::peer_suspected)
 KOMMANDER_LOCAL_MESSAGE(20'382, kommander::maintenance_changed)
-KOMMANDER_LOCAL_MESSAGE(20'383, kommander::ticket_alarm)
+KOMMANDER_LOCAL_MESSAGE(20'383, kommander::ticket_timer)
 KOMMANDER_LOCAL_MESSAGE(20'384, kommander::partition_stop)
 KOMMANDER_LOCAL_MESSAGE(20'385, kommander::delivery_tick)
-KOMMANDER_LOCAL_MESSAGE(20'456, kommander::disk_worsened)
-KOMMANDER_LOCAL_MESSAGE(20'397, kommander::snapshot_turn)
+KOMMANDER_LOCAL_MESSAGE(20'456, kommander::disk_degraded)
+KOMMANDER_LOCAL_MESSAGE(20'397, kommander::resume_snapshots)
 KOMMANDER_LOCAL_MESSAGE(20'398, kommander::flush_output)
-KOMMANDER_LOCAL_MESSAGE(20'770, kommander::machine_version_rose)
-KOMMANDER_LOCAL_MESSAGE(20'746, kommander::feed_turn)
-KOMMANDER_LOCAL_MESSAGE(20'748, kommander::finish_feeds)
+KOMMANDER_LOCAL_MESSAGE(20'770, kommander::machine_version_raised)
+KOMMANDER_LOCAL_MESSAGE(20'746, kommander::feed_timer)
+KOMMANDER_LOCAL_MESSAGE(20'748, kommander::drain_feeds)

@@ -10,22 +10,22 @@ partition_actor partition_routes::find(partition_id id) const {
   return found != table->end() ? found->second : partition_actor{};
 }
 
-/// Moves the gossip out of `messages`. It has high priority, because a failure detector that answers late is suspected.
-void partition_routes::pass_on_gossip(std::vector<raft_message>& messages) const {
+/// Moves the gossip out of `messages`. It has high priority, because a node that responds late gets suspected.
+void partition_routes::dispatch_gossip(std::vector<raft_message>& messages) const {
   auto is_gossip = [](const raft_message& x) { return std::holds_alternative<node_gossip>(x.body); };
   if (std::ranges::none_of(messages, is_gossip))
     return;
-  heard_gossip heard{messages.front().from, {}};
+  gossip_received received{messages.front().from, {}};
   for (auto& message : messages)
     if (auto* gossip = std::get_if<node_gossip>(&message.body))
-      heard.packets.push_back(std::move(gossip->body));
+      received.packets.push_back(std::move(gossip->body));
   std::erase_if(messages, is_gossip);
   if (auto receiver = gossip_receiver_.load(); receiver && *receiver)
-    caf::anon_send<caf::message_priority::high>(*receiver, std::move(heard));
+    caf::anon_send<caf::message_priority::high>(*receiver, std::move(received));
 }
 
-/// Moves the calls and their answers out of `messages`.
-void partition_routes::pass_on_calls(std::vector<raft_message>& messages) const {
+/// Moves the calls and their responses out of `messages`.
+void partition_routes::dispatch_calls(std::vector<raft_message>& messages) const {
   auto first = std::ranges::stable_partition(messages, [](const raft_message& x) { return !x.is_between_nodes(); });
   if (first.empty())
     return;
@@ -37,8 +37,8 @@ void partition_routes::pass_on_calls(std::vector<raft_message>& messages) const 
 
 void partition_routes::deliver(std::vector<raft_message>&& messages) const {
   if (std::ranges::any_of(messages, &raft_message::is_between_nodes)) {
-    pass_on_gossip(messages);
-    pass_on_calls(messages);
+    dispatch_gossip(messages);
+    dispatch_calls(messages);
   }
   auto table = get();
   for (auto begin = messages.begin(), end = begin; begin != messages.end(); begin = end) {

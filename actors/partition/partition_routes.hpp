@@ -1,5 +1,4 @@
-/// Maps the partitions of a node to their actors. The links read this table directly, without a
-/// message to the node's actor.
+/// Maps a node's partitions to their actors. Links read this table directly, bypassing the node actor.
 #pragma once
 
 #include <map>
@@ -9,13 +8,13 @@
 #include "actors/common/shared_value.hpp"
 #include "actors/partition/partition_actor.hpp"
 #include "actors/peers/node_calls.hpp"
-#include "actors/swim/heard_gossip.hpp"
+#include "actors/swim/gossip_received.hpp"
 
 namespace kommander {
 
 using partition_table = std::map<partition_id, partition_actor>;
 
-/// Thread-safe. A table never changes; the node replaces it as a whole.
+/// Thread-safe. Tables are immutable; the node swaps in a new one.
 class partition_routes {
 public:
   partition_routes() : table_{std::make_shared<const partition_table>()} {}
@@ -31,12 +30,12 @@ public:
   /// Returns an invalid handle if the partition does not run here.
   [[nodiscard]] partition_actor find(partition_id id) const;
 
-  /// Sets the receiver of requests and answers of other nodes. With an invalid handle they are dropped.
+  /// Sets the receiver for other nodes' calls and responses. An invalid handle drops them.
   void set_calls_receiver(node_calls_receiver receiver) {
     calls_receiver_.store(std::make_shared<const node_calls_receiver>(std::move(receiver)));
   }
 
-  /// Sets the receiver of messages of other failure detectors. With an invalid handle they are dropped.
+  /// Sets the receiver for failure detector messages. An invalid handle drops them.
   void set_gossip_receiver(gossip_receiver receiver) {
     gossip_receiver_.store(std::make_shared<const gossip_receiver>(std::move(receiver)));
   }
@@ -46,11 +45,11 @@ public:
   void deliver(std::vector<raft_message>&& messages) const;
 
 private:
-  void pass_on_gossip(std::vector<raft_message>& messages) const;
-  void pass_on_calls(std::vector<raft_message>& messages) const;
+  void dispatch_gossip(std::vector<raft_message>& messages) const;
+  void dispatch_calls(std::vector<raft_message>& messages) const;
 
   shared_value<partition_table> table_;
-  shared_value<node_calls_receiver> calls_receiver_; ///< Null: none, as for those that follow.
+  shared_value<node_calls_receiver> calls_receiver_; ///< Either receiver may be null.
   shared_value<gossip_receiver> gossip_receiver_;
 };
 

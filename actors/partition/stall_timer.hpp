@@ -1,4 +1,4 @@
-/// Measures the time for which work has waited without progress. Pure.
+/// Measures how long pending work has made no progress. Pure.
 #pragma once
 
 #include <chrono>
@@ -8,11 +8,11 @@
 
 namespace kommander {
 
-/// The time begins at the first look that finds waiting work, so an idle partition needs no looks.
+/// Timing starts at the first update that finds pending work, so an idle partition needs no updates.
 class stall_timer {
 public:
   /// `progress` rises whenever the work advances.
-  void look(bool waits, std::uint64_t progress, time_point now) noexcept {
+  void update(bool waits, std::uint64_t progress, time_point now) noexcept {
     if (!waits || !waits_ || progress > progress_)
       since_ = now;
     waits_ = waits;

@@ -1,7 +1,7 @@
-/// Encoding of `application_request` and `application_answer`, for node_request.cpp.
+/// Encoding of `application_request` and `application_response`, for node_request.cpp.
 ///
-/// `forward` and `timeout` are omitted: the receiver answers by itself, with its own limit. Of a leader, only the id is
-/// sent, because each node knows its address and name.
+/// `forward` and `timeout` are omitted: the receiver serves the request itself, under its own timeout. Only the
+/// leader's id is sent, because every node knows its address and name.
 #pragma once
 
 #include "actors/peers/application_request.hpp"
@@ -9,7 +9,7 @@
 
 namespace kommander {
 
-/// Also keeps invalid values, which the leader refuses with a reason.
+/// Preserves invalid values too, so that the leader can reject them with a reason.
 template <class Codec, class Span>
 void span_field(Codec& codec, Span& span) {
   auto count = static_cast<std::uint64_t>(span.count());
@@ -23,14 +23,14 @@ void status_code(Codec& codec, status& code) {
   codec.require(is_valid(code));
 }
 
-/// Only one status has this time.
-template <class Codec, class Answer>
-void retry_time(Codec& codec, Answer& answer) {
-  if (answer.code == status::proposal_queue_full)
-    span_field(codec, answer.retry_after);
+/// Only `proposal_queue_full` carries `retry_after`.
+template <class Codec, class Response>
+void retry_time(Codec& codec, Response& response) {
+  if (response.code == status::proposal_queue_full)
+    span_field(codec, response.retry_after);
 }
 
-/// The forwarder has chosen the partition before it sends a request.
+/// The forwarder always resolves the partition before it sends a request.
 template <class Codec, class Request>
 void chosen_partition(Codec& codec, Request& request) {
   auto id = partition_named_by(request);
@@ -103,32 +103,33 @@ void fields(Codec& codec, worker_request& request) {
 }
 
 template <class Codec>
-void fields(Codec& codec, worker_result& answer) {
-  status_code(codec, answer.code);
-  codec(answer.answer, answer.leader.id, answer.reason);
-  retry_time(codec, answer);
+void fields(Codec& codec, worker_result& response) {
+  status_code(codec, response.code);
+  codec(response.response, response.leader.id, response.reason);
+  retry_time(codec, response);
 }
 
 template <class Codec>
-void fields(Codec& codec, propose_result& answer) {
-  status_code(codec, answer.code);
-  codec(answer.ticket, answer.index, answer.leader.id, answer.reason, answer.first_sequence, answer.answer);
-  codec.list(answer.results, SIZE_MAX, [&](payload_result& each) { codec(each.answer, each.refused); });
-  retry_time(codec, answer);
+void fields(Codec& codec, propose_result& response) {
+  status_code(codec, response.code);
+  codec(response.ticket, response.index, response.leader.id, response.reason, response.first_sequence,
+        response.response);
+  codec.list(response.results, SIZE_MAX, [&](payload_result& each) { codec(each.response, each.rejected); });
+  retry_time(codec, response);
 }
 
 template <class Codec>
-void fields(Codec& codec, propose_batch_result& answer) {
-  codec.list(answer.results);
+void fields(Codec& codec, propose_batch_result& response) {
+  codec.list(response.results);
 }
 
 template <class Codec>
-void fields(Codec& codec, query_result& answer) {
-  status_code(codec, answer.code);
-  codec(answer.answer, answer.index, answer.leader.id, answer.reason);
-  span_field(codec, answer.age);
-  codec(answer.time);
-  retry_time(codec, answer);
+void fields(Codec& codec, query_result& response) {
+  status_code(codec, response.code);
+  codec(response.response, response.index, response.leader.id, response.reason);
+  span_field(codec, response.age);
+  codec(response.time);
+  retry_time(codec, response);
 }
 
 } // namespace kommander

@@ -1,4 +1,4 @@
-/// Requests of applications on their way to the leader on another node, and the answers. Free of CAF.
+/// Application requests that are forwarded to a remote leader, and their responses. Free of CAF.
 #pragma once
 
 #include <algorithm>
@@ -12,9 +12,9 @@ namespace kommander {
 
 using application_request =
   std::variant<propose, propose_batch, commit_proposal, rollback_proposal, checkpoint, query, worker_request>;
-using application_answer = std::variant<propose_result, propose_batch_result, query_result, worker_result>;
+using application_response = std::variant<propose_result, propose_batch_result, query_result, worker_result>;
 
-// Type of the answer to each request. Only declared, for `application_answer_to`.
+// Maps each request type to its response type for `application_response_to`. Never defined.
 propose_result application_reply(const propose&);
 propose_batch_result application_reply(const propose_batch&);
 propose_result application_reply(const commit_proposal&);
@@ -24,9 +24,9 @@ query_result application_reply(const query&);
 worker_result application_reply(const worker_request&);
 
 template <class Request>
-using application_answer_to = decltype(application_reply(std::declval<const Request&>()));
+using application_response_to = decltype(application_reply(std::declval<const Request&>()));
 
-/// Stands for the partition of a request with a key that has no known owner. No partition has this id.
+/// Placeholder for a request whose key has no known owner. No partition has this id.
 inline constexpr partition_id no_partition{UINT64_MAX};
 
 /// Returns the partition that a request names, or `no_partition`.
@@ -35,7 +35,7 @@ partition_id partition_named_by(const Request& request) noexcept {
   return std::optional<partition_id>{request.partition}.value_or(no_partition);
 }
 
-/// Returns the key hash that selects the partition of a request. `any_key`: the request names its partition, or nothing.
+/// The key hash to route by. `any_key`: the request specifies its partition, or has no key.
 template <class Request>
 std::uint32_t routing_key(const Request& request) noexcept {
   if constexpr (std::is_same_v<Request, checkpoint>)
@@ -46,9 +46,9 @@ std::uint32_t routing_key(const Request& request) noexcept {
     return request.partition ? any_key : request.key.hash();
 }
 
-/// Returns the refusal of a request without a clear destination. Unset: a node can route it.
+/// Returns an error if the request has no unambiguous destination.
 template <class Request>
-std::optional<failure> refuse_destination(const Request& request) {
+std::optional<failure> check_destination(const Request& request) {
   auto has_key = [](const auto& content) { return static_cast<bool>(content.key); };
   auto any_has_key = false;
   if constexpr (std::is_same_v<Request, propose_batch>) {
@@ -72,25 +72,25 @@ std::optional<failure> refuse_destination(const Request& request) {
   return std::nullopt;
 }
 
-inline std::optional<failure> refuse_destination(const checkpoint&) {
+inline std::optional<failure> check_destination(const checkpoint&) {
   return std::nullopt;
 }
 
-/// Returns the answer that refuses a request. Each entry of a batch has the same result.
+/// Builds an error response for a request. All entries of a batch get the same result.
 template <class Request>
-application_answer_to<Request> refusal_of(const Request& request, status code, node_info leader, std::string reason,
-                                          std::chrono::milliseconds retry_after = {}) {
+application_response_to<Request> rejection_of(const Request& request, status code, node_info leader, std::string reason,
+                                              std::chrono::milliseconds retry_after = {}) {
   if constexpr (std::is_same_v<Request, propose_batch>) {
     propose_result each{code, {}, {}, std::move(leader), std::move(reason)};
     each.retry_after = retry_after;
     return {{request.entries.size(), std::move(each)}};
   } else {
-    application_answer_to<Request> answer;
-    answer.code = code;
-    answer.leader = std::move(leader);
-    answer.reason = std::move(reason);
-    answer.retry_after = retry_after;
-    return answer;
+    application_response_to<Request> response;
+    response.code = code;
+    response.leader = std::move(leader);
+    response.reason = std::move(reason);
+    response.retry_after = retry_after;
+    return response;
   }
 }
 

@@ -42,28 +42,28 @@ std::vector<call_id> call_table::expired(time_point now) const {
 
 call_table::admission call_table::admit(raft_id peer, call_id id, time_point now) {
   if (peers_.size() >= options_.peers_max && !peers_.contains(peer))
-    peers_.erase(std::ranges::min_element(peers_, {}, [](const auto& x) { return x.second.heard; }));
+    peers_.erase(std::ranges::min_element(peers_, {}, [](const auto& x) { return x.second.last_call; }));
   auto& calls = peers_[peer];
-  calls.heard = now;
-  if (calls.known.contains(id))
-    return admission::repeated;
-  if (calls.under_way.size() >= options_.served_max)
-    std::erase_if(calls.under_way, [now](const auto& x) { return x.second <= now; });
-  calls.known.insert(id); // also a refused call: its caller learns that it has no effect
+  calls.last_call = now;
+  if (calls.seen.contains(id))
+    return admission::duplicate;
+  if (calls.in_flight.size() >= options_.served_max)
+    std::erase_if(calls.in_flight, [now](const auto& x) { return x.second <= now; });
+  calls.seen.insert(id); // even if rejected, because its caller is told that it had no effect
   calls.order.push_back(id);
-  if (calls.order.size() > options_.remembered_max) {
-    calls.known.erase(calls.order.front());
+  if (calls.order.size() > options_.dedup_window) {
+    calls.seen.erase(calls.order.front());
     calls.order.pop_front();
   }
-  if (calls.under_way.size() >= options_.served_max)
-    return admission::refused;
-  calls.under_way.emplace(id, now + options_.timeout);
+  if (calls.in_flight.size() >= options_.served_max)
+    return admission::rejected;
+  calls.in_flight.emplace(id, now + options_.timeout);
   return admission::admitted;
 }
 
 void call_table::served(raft_id peer, call_id id) {
   if (auto found = peers_.find(peer); found != peers_.end())
-    found->second.under_way.erase(id);
+    found->second.in_flight.erase(id);
 }
 
 } // namespace kommander

@@ -19,140 +19,141 @@ namespace {
 
 using std::chrono::milliseconds;
 
-/// Pause between two attempts, and maximum delay of time-outs.
-constexpr milliseconds attempt_pause{20};
+/// Delay between attempts. Also the resolution of timeouts.
+constexpr milliseconds attempt_delay{20};
 
-/// Time in which the worker of a former leader may still answer.
-constexpr milliseconds former_worker_time{1000};
+/// How long to keep waiting for a former leader's worker.
+constexpr milliseconds former_worker_grace{1000};
 
-/// Rate at which the size of a request adds to the time of an attempt.
+/// Assumed bandwidth when extending the attempt timeout for a large request.
 constexpr std::size_t slow_link_bytes_per_second = std::size_t{128} << 10;
 
-using answer_promise =
+using response_promise =
   std::variant<caf::typed_response_promise<propose_result>, caf::typed_response_promise<propose_batch_result>,
                caf::typed_response_promise<query_result>, caf::typed_response_promise<worker_result>>;
 
 struct served_attempt {
   time_point sent_at{};
-  time_point answered_at{};
+  time_point responded_at{};
 };
 
-struct forwarded {
-  application_request what;
-  answer_promise promise;
+struct pending_request {
+  application_request app_request;
+  response_promise promise;
   queue_cost cost;
-  milliseconds patience{0};
+  milliseconds timeout{0};
   time_point deadline{};
-  std::uint32_t key_hash = any_key; ///< Key that selects the partition. `any_key`: the request names it.
+  std::uint32_t key_hash = any_key; ///< Routing key. `any_key`: the request specifies its partition.
   std::uint64_t attempt = 0;
-  bool is_sent = false;                        ///< True while an attempt has no answer.
-  bool is_unknown = false;                     ///< True if an earlier attempt may have had an effect.
-  bool is_late = false;                        ///< True if its time is over.
+  bool is_sent = false;                        ///< True while an attempt is in flight.
+  bool outcome_unknown = false;                ///< True if an earlier attempt may have had an effect.
+  bool is_expired = false;                     ///< True once the deadline has passed.
   time_point sent_at{};                        ///< Time of the last attempt.
-  std::optional<session_number> own_session{}; ///< Unset: the proposal has none, or one of its caller.
-  std::optional<time_point> again{};           ///< Time of the next attempt.
+  std::optional<session_number> own_session{}; ///< Unset: the proposal has no session, or uses the caller's.
+  std::optional<time_point> retry_at{};        ///< Time of the next attempt.
   forwarded_reply last{status::node_is_not_leader, {}, "the partition has no known leader", {}};
   request_sender sender{};
-  bool lacks_worker = false;              ///< True after the first `no_worker`.
-  time_point lost_at = time_point::max(); ///< End of the wait for the worker of a former leader.
-  time_point taken_at{};
-  std::optional<std::uint64_t> lane{}; ///< Lane in the gate. Unset: overload does not refuse such a request.
+  bool lacks_worker = false;                 ///< True after the first `no_worker`.
+  time_point give_up_at = time_point::max(); ///< When to stop waiting for a former leader's worker.
+  time_point accepted_at{};
+  std::optional<std::uint64_t> flow{}; ///< Key in the overload gate. Unset: exempt from load shedding.
 };
 
-queue_cost cost_of_request(const application_request& what) {
-  if (const auto* proposal = std::get_if<propose>(&what))
+queue_cost cost_of_request(const application_request& app_request) {
+  if (const auto* proposal = std::get_if<propose>(&app_request))
     return cost_of(*proposal);
-  if (const auto* batch = std::get_if<propose_batch>(&what))
+  if (const auto* batch = std::get_if<propose_batch>(&app_request))
     return cost_of(*batch);
-  if (const auto* task = std::get_if<worker_request>(&what))
+  if (const auto* task = std::get_if<worker_request>(&app_request))
     return {1, small_request.bytes + task->payload.size()};
-  const auto* question = std::get_if<query>(&what);
-  return {1, small_request.bytes + (question != nullptr ? question->payload.size() : 0)};
+  const auto* read = std::get_if<query>(&app_request);
+  return {1, small_request.bytes + (read != nullptr ? read->payload.size() : 0)};
 }
 
-/// Decisions and checkpoints reduce the load, workers may be slow by design, and partition 0 serves the administration.
+/// Exempt are decisions and checkpoints (they reduce load), workers (may be slow by design) and partition 0 (admin).
 template <class Request>
-std::optional<std::uint64_t> lane_of(const Request& request) {
+std::optional<std::uint64_t> flow_of(const Request& request) {
   constexpr auto is_load =
     std::is_same_v<Request, propose> || std::is_same_v<Request, propose_batch> || std::is_same_v<Request, query>;
   if (!is_load || partition_named_by(request) == system_partition)
     return std::nullopt;
   auto key_hash = routing_key(request);
-  return key_hash == any_key ? partition_named_by(request).value() : ~detail::lane_of_key(key_hash);
+  return key_hash == any_key ? partition_named_by(request).value() : ~detail::flow_of_key(key_hash);
 }
 
-/// Returns the time for which the leader wants no repetition.
+/// Returns the retry delay that the leader asked for.
 milliseconds retry_after_of(const forwarded_reply& reply) {
-  auto of_answer = []<class Answer>(const Answer& answer) {
-    if constexpr (std::is_same_v<Answer, propose_batch_result>)
-      return answer.results.empty() ? milliseconds{0} : answer.results.front().retry_after;
+  auto of_response = []<class Response>(const Response& response) {
+    if constexpr (std::is_same_v<Response, propose_batch_result>)
+      return response.results.empty() ? milliseconds{0} : response.results.front().retry_after;
     else
-      return answer.retry_after;
+      return response.retry_after;
   };
-  return reply.answer ? std::clamp<milliseconds>(std::visit(of_answer, *reply.answer), {}, std::chrono::seconds{5})
-                      : milliseconds{0};
+  return reply.response
+           ? std::clamp<milliseconds>(std::visit(of_response, *reply.response), {}, std::chrono::seconds{5})
+           : milliseconds{0};
 }
 
-bool may_forward(const application_request& what) {
-  return std::visit([](const auto& content) { return content.forward; }, what);
+bool may_forward(const application_request& app_request) {
+  return std::visit([](const auto& content) { return content.forward; }, app_request);
 }
 
 /// True if the request may be sent to the leader twice without harm.
-bool is_repeatable(const application_request& what) {
-  if (!may_forward(what) || std::holds_alternative<worker_request>(what))
+bool is_retryable(const application_request& app_request) {
+  if (!may_forward(app_request) || std::holds_alternative<worker_request>(app_request))
     return false;
-  if (const auto* proposal = std::get_if<propose>(&what))
+  if (const auto* proposal = std::get_if<propose>(&app_request))
     return static_cast<bool>(proposal->client);
-  const auto* batch = std::get_if<propose_batch>(&what);
+  const auto* batch = std::get_if<propose_batch>(&app_request);
   return batch == nullptr || batch->client;
 }
 
-partition_id partition_in(const application_request& what) {
-  return std::visit([](const auto& content) { return partition_named_by(content); }, what);
+partition_id partition_in(const application_request& app_request) {
+  return std::visit([](const auto& content) { return partition_named_by(content); }, app_request);
 }
 
 /// True if the request may still go to another partition.
-bool follows_key(const forwarded& open) {
-  return open.key_hash != any_key && (!open.is_unknown || std::holds_alternative<query>(open.what));
+bool follows_key(const pending_request& open) {
+  return open.key_hash != any_key && (!open.outcome_unknown || std::holds_alternative<query>(open.app_request));
 }
 
 /// True if the request is only valid for one generation of a partition.
-bool expects_generation(const application_request& what) {
+bool expects_generation(const application_request& app_request) {
   auto expects = [](const auto& content) {
     if constexpr (requires { content.expected_generation; })
       return static_cast<bool>(content.expected_generation);
     else
       return false;
   };
-  const auto* batch = std::get_if<propose_batch>(&what);
-  return batch != nullptr ? std::ranges::any_of(batch->entries, expects) : std::visit(expects, what);
+  const auto* batch = std::get_if<propose_batch>(&app_request);
+  return batch != nullptr ? std::ranges::any_of(batch->entries, expects) : std::visit(expects, app_request);
 }
 
-/// True for refusals of a node that does not lead, or not yet. The request has had no effect.
+/// True for errors from a node that is not, or not yet, the leader. The request had no effect.
 bool is_misdirected(status code) {
   return retry_of(code) == retry::other_node || retry_of(code) == retry::same_node;
 }
 
-/// True if an attempt may have had an effect. After `pending`, the entry is committed, and a repetition would only wait.
+/// True if an attempt may have had an effect. After `pending` the entry is committed, and a retry would only wait.
 bool is_uncertain(status code) {
   return retry_of(code) == retry::only_with_session && code != status::pending;
 }
 
-/// Returns the status of an answer. A batch with different results counts as a success, so it is not repeated.
-status code_of(const application_answer& answer) {
-  if (const auto* batch = std::get_if<propose_batch_result>(&answer)) {
+/// Returns a response's status. A batch with mixed results counts as a success, so it is not retried.
+status code_of(const application_response& response) {
+  if (const auto* batch = std::get_if<propose_batch_result>(&response)) {
     const auto& all = batch->results;
     auto differs = [&all](const propose_result& each) { return each.code != all.front().code; };
     return all.empty() || std::ranges::any_of(all, differs) ? status::success : all.front().code;
   }
-  if (const auto* proposed = std::get_if<propose_result>(&answer))
+  if (const auto* proposed = std::get_if<propose_result>(&response))
     return proposed->code;
-  if (const auto* worked = std::get_if<worker_result>(&answer))
-    return worked->code;
-  return std::get<query_result>(answer).code;
+  if (const auto* result = std::get_if<worker_result>(&response))
+    return result->code;
+  return std::get<query_result>(response).code;
 }
 
-/// Returns what delays the requests of a partition, for the end of an error.
+/// Returns an error suffix that explains what is delaying the partition's requests.
 std::string cause_of_delay(const partition_status& replica) {
   if (replica.applied < replica.commit)
     return "; the state machine of this node has not applied entry " + to_string(replica.applied + 1);
@@ -177,13 +178,13 @@ public:
   behavior_type make_behavior() override {
     cafx::use_library_handlers(this);
     return {
-      [this](propose& what) { return take(std::move(what)); },
-      [this](propose_batch& what) { return take(std::move(what)); },
-      [this](const commit_proposal& what) { return take(commit_proposal{what}); },
-      [this](const rollback_proposal& what) { return take(rollback_proposal{what}); },
-      [this](const checkpoint& what) { return take(checkpoint{what}); },
-      [this](query& what) { return take(std::move(what)); },
-      [this](worker_request& what) { return take(std::move(what)); },
+      [this](propose& app_request) { return submit(std::move(app_request)); },
+      [this](propose_batch& app_request) { return submit(std::move(app_request)); },
+      [this](const commit_proposal& app_request) { return submit(commit_proposal{app_request}); },
+      [this](const rollback_proposal& app_request) { return submit(rollback_proposal{app_request}); },
+      [this](const checkpoint& app_request) { return submit(checkpoint{app_request}); },
+      [this](query& app_request) { return submit(std::move(app_request)); },
+      [this](worker_request& app_request) { return submit(std::move(app_request)); },
       [this](const forwarder_tick&) { on_tick(); },
       [this](const leader_moved& moved) { on_leader_moved(moved.partition); },
     };
@@ -192,7 +193,7 @@ public:
   void on_exit() override {
     while (!open_.empty()) {
       auto& first = open_.begin()->second;
-      refuse(open_.begin()->first, first.is_sent ? status::replication_failed : status::stopping,
+      reject(open_.begin()->first, first.is_sent ? status::replication_failed : status::stopping,
              first.is_sent ? "this node has stopped; the outcome of the request is unknown" : "this node is stopping");
     }
     share_.reset();
@@ -201,321 +202,322 @@ public:
 
 private:
   template <class Request>
-  caf::result<application_answer_to<Request>> take(Request&& request) {
-    using answer = application_answer_to<Request>;
-    application_request what{std::move(request)};
-    auto& content = std::get<Request>(what);
+  caf::result<application_response_to<Request>> submit(Request&& request) {
+    using response = application_response_to<Request>;
+    application_request app_request{std::move(request)};
+    auto& content = std::get<Request>(app_request);
     if (content.timeout.count() < 0)
-      return refusal_of(content, status::invalid_argument, {}, negative_timeout(content.timeout).message);
-    auto cost = cost_of_request(what);
+      return rejection_of(content, status::invalid_argument, {}, negative_timeout(content.timeout).message);
+    auto cost = cost_of_request(app_request);
     auto at = now();
-    auto lane = lane_of(content);
-    if (lane && gate_.refuses(at, *lane) && content.timeout < detail::patient_timeout) {
-      parts_.counters->overload.note(at);
-      return refusal_of(content, status::proposal_queue_full, {}, gate_.explain("this node"), gate_.retry_after());
+    auto flow = flow_of(content);
+    if (flow && gate_.rejects(at, *flow) && content.timeout < detail::shedding_exempt_timeout) {
+      parts_.counters->overload.record(at);
+      return rejection_of(content, status::proposal_queue_full, {}, gate_.explain("this node"), gate_.retry_after());
     }
-    if (open_.size() >= parts_.open_max || !share_->try_take(cost)) {
-      parts_.counters->overload.note(at);
-      if (lane)
+    if (open_.size() >= parts_.open_max || !share_->try_acquire(cost)) {
+      parts_.counters->overload.record(at);
+      if (flow)
         gate_.overflowed(at);
-      return refusal_of(content, status::proposal_queue_full, {},
-                        "too many forwarded requests are open on this node; repeat the request later (at most "
-                          + std::to_string(parts_.open_max)
-                          + ", within node_queue_entries_max and node_queue_bytes_max)",
-                        gate_.retry_after());
+      return rejection_of(content, status::proposal_queue_full, {},
+                          "too many forwarded requests are open on this node; retry the request later (at most "
+                            + std::to_string(parts_.open_max)
+                            + ", within node_queue_entries_max and node_queue_bytes_max)",
+                          gate_.retry_after());
     }
-    if (lane)
-      gate_.entered(at, *lane);
-    auto patience = content.timeout.count() > 0 ? std::min(content.timeout, wait_time_max) : parts_.timeout;
+    if (flow)
+      gate_.entered(at, *flow);
+    auto timeout = content.timeout.count() > 0 ? std::min(content.timeout, wait_time_max) : parts_.timeout;
     request_sender from{current_sender()};
-    auto promise = this->template make_response_promise<caf::typed_response_promise<answer>>();
-    auto number = ++last_;
+    auto promise = this->template make_response_promise<caf::typed_response_promise<response>>();
+    auto id = ++last_id_;
     auto key_hash = routing_key(content);
     content.timeout = {}; // or the raft actor would pass each attempt back to this actor
     auto& open =
-      open_.emplace(number, forwarded{std::move(what), promise, cost, patience, at + patience, key_hash}).first->second;
+      open_.emplace(id, pending_request{std::move(app_request), promise, cost, timeout, at + timeout, key_hash})
+        .first->second;
     open.sender = std::move(from);
-    open.taken_at = at;
-    open.lane = lane;
-    wake();
-    begin(number);
+    open.accepted_at = at;
+    open.flow = flow;
+    arm_timer();
+    begin(id);
     return promise;
   }
 
-  void begin(std::uint64_t number) {
-    if (!find_partition(number))
+  void begin(std::uint64_t id) {
+    if (!find_partition(id))
       return;
-    const auto& what = open_.at(number).what;
-    if (std::holds_alternative<query>(what))
-      ask_here(number);
-    else if (may_forward(what))
-      send_to_leader(number);
+    const auto& app_request = open_.at(id).app_request;
+    if (std::holds_alternative<query>(app_request))
+      serve_locally(id);
+    else if (may_forward(app_request))
+      send_to_leader(id);
     else
-      propose_here(number);
+      propose_locally(id);
   }
 
-  /// Directs a request with only a key to the present owner. False: the request has ended, or waits for the map.
-  bool find_partition(std::uint64_t number) {
-    auto& open = open_.at(number);
+  /// Routes a key-only request to the current owner. False: the request has completed or is waiting for the map.
+  bool find_partition(std::uint64_t id) {
+    auto& open = open_.at(id);
     if (!follows_key(open))
       return true;
     auto owner = owner_of(open.key_hash, parts_.links->map().get());
     if (!owner) {
       open.last = {owner.error().code, {}, owner.error().message, {}};
-      open.again = now() + attempt_pause;
-      if (open.last.code != status::restore_in_progress || !may_forward(open.what))
-        finish(number, std::move(open.last));
+      open.retry_at = now() + attempt_delay;
+      if (open.last.code != status::restore_in_progress || !may_forward(open.app_request))
+        finish(id, std::move(open.last));
       return false;
     }
-    if (open.own_session && *owner != partition_in(open.what))
-      forget_number(open, status::partition_moved);
-    std::visit([&](auto& content) { content.partition = *owner; }, open.what);
+    if (open.own_session && *owner != partition_in(open.app_request))
+      clear_sequence(open, status::partition_moved);
+    std::visit([&](auto& content) { content.partition = *owner; }, open.app_request);
     return true;
   }
 
-  /// The raft actor answers a request without `forward`, and charges it to its budget.
-  void propose_here(std::uint64_t number) {
-    auto& open = open_.at(number);
+  /// The raft actor serves a request without `forward`, and charges it to its own budget.
+  void propose_locally(std::uint64_t id) {
+    auto& open = open_.at(id);
     auto node = caf::actor_cast<caf::strong_actor_ptr>(parts_.node);
     if (!node)
-      return refuse(number, status::stopping, "this node has ended");
+      return reject(id, status::stopping, "this node has ended");
     auto attempt = begin_attempt(open);
-    auto ended = [=, this](const caf::error&) {
-      on_reply(number, attempt, {status::replication_failed, {}, "this node has ended", {}}, false);
+    auto on_error = [=, this](const caf::error&) {
+      on_reply(id, attempt, {status::replication_failed, {}, "this node has ended", {}}, false);
     };
-    share_->give_back(std::exchange(open.cost, {}));
-    auto pass = [&]<class Request>(const Request& what) {
-      request(caf::actor_cast<log_actor>(node), caf::infinite, what)
+    share_->release(std::exchange(open.cost, {}));
+    auto send_to_node = [&]<class Request>(const Request& app_request) {
+      request(caf::actor_cast<log_actor>(node), caf::infinite, app_request)
         .then(
-          [=, this](application_answer_to<Request>& answer) {
-            on_reply(number, attempt, reply_with(std::move(answer)), false);
+          [=, this](application_response_to<Request>& response) {
+            on_reply(id, attempt, reply_with(std::move(response)), false);
           },
-          ended);
+          on_error);
     };
-    std::visit(pass, open.what);
+    std::visit(send_to_node, open.app_request);
   }
 
-  /// A replica on this node may answer a query at once.
-  void ask_here(std::uint64_t number) {
-    auto& open = open_.at(number);
-    const auto& question = std::get<query>(open.what);
-    auto here = parts_.routes->find(partition_in(open.what));
-    if (!here && !question.forward)
-      return refuse(number, status::restore_in_progress,
-                    "partition " + to_string(partition_in(open.what))
-                      + " does not run on this node yet; repeat the query");
-    if (!here)
-      return send_to_leader(number);
+  /// A local replica may be able to serve a query directly.
+  void serve_locally(std::uint64_t id) {
+    auto& open = open_.at(id);
+    const auto& read = std::get<query>(open.app_request);
+    auto local = parts_.routes->find(partition_in(open.app_request));
+    if (!local && !read.forward)
+      return reject(id, status::restore_in_progress,
+                    "partition " + to_string(partition_in(open.app_request))
+                      + " does not run on this node yet; retry the query");
+    if (!local)
+      return send_to_leader(id);
     auto attempt = begin_attempt(open);
-    request(here, caf::infinite, query{question})
-      .then([=, this](query_result& answer) { on_reply(number, attempt, reply_with(std::move(answer)), true); },
-            [=, this](const caf::error&) { on_reply(number, attempt, {}, true); });
+    request(local, caf::infinite, query{read})
+      .then([=, this](query_result& response) { on_reply(id, attempt, reply_with(std::move(response)), true); },
+            [=, this](const caf::error&) { on_reply(id, attempt, {}, true); });
   }
 
-  void send_to_leader(std::uint64_t number) {
-    auto& open = open_.at(number);
-    number_proposal(open);
+  void send_to_leader(std::uint64_t id) {
+    auto& open = open_.at(id);
+    assign_sequence(open);
     auto attempt = begin_attempt(open);
-    request(parts_.caller, caf::infinite, forwarded_request{open.what})
-      .then([=, this](forwarded_reply& reply) { on_reply(number, attempt, std::move(reply), false); },
+    request(parts_.caller, caf::infinite, forwarded_request{open.app_request})
+      .then([=, this](forwarded_reply& reply) { on_reply(id, attempt, std::move(reply), false); },
             [=, this](const caf::error&) {
-              on_reply(number, attempt, {status::replication_failed, {}, "this node has ended", {}}, false);
+              on_reply(id, attempt, {status::replication_failed, {}, "this node has ended", {}}, false);
             });
   }
 
-  /// Numbers a proposal in one of this node's sessions.
-  void number_proposal(forwarded& open) {
-    auto* proposal = std::get_if<propose>(&open.what);
+  /// Gives a sessionless proposal a sequence number in one of this node's sessions.
+  void assign_sequence(pending_request& open) {
+    auto* proposal = std::get_if<propose>(&open.app_request);
     if (proposal == nullptr || proposal->client || proposal->sequence != 0
-        || !sessions_.has_room(partition_in(open.what)))
+        || !sessions_.has_capacity(partition_in(open.app_request)))
       return;
-    open.own_session = sessions_.assign(partition_in(open.what), log_microseconds());
+    open.own_session = sessions_.assign(partition_in(open.app_request), log_microseconds());
     proposal->client = open.own_session->client;
     proposal->sequence = open.own_session->sequence;
   }
 
-  void end_number(const forwarded& open, status code, std::uint64_t first_sequence = 0) {
+  void release_sequence(const pending_request& open, status code, std::uint64_t first_sequence = 0) {
     if (!open.own_session)
       return;
     if (code == status::session_expired)
-      sessions_.expired(*open.own_session, first_sequence, log_microseconds());
+      sessions_.on_expired(*open.own_session, first_sequence, log_microseconds());
     else
-      sessions_.ended(*open.own_session);
+      sessions_.release(*open.own_session);
   }
 
   std::uint64_t log_microseconds() {
     return parts_.clock->milliseconds(now()) * 1000;
   }
 
-  std::uint64_t begin_attempt(forwarded& open) {
-    open.again.reset();
+  std::uint64_t begin_attempt(pending_request& open) {
+    open.retry_at.reset();
     open.is_sent = true;
-    open.lost_at = time_point::max();
+    open.give_up_at = time_point::max();
     open.sent_at = now();
     return ++open.attempt;
   }
 
-  /// Sends a request again although an attempt may still arrive.
-  void send_again(std::uint64_t number) {
-    open_.at(number).is_unknown = true;
-    send_to_leader(number);
+  /// Resends a request although the previous attempt may still arrive.
+  void send_again(std::uint64_t id) {
+    open_.at(id).outcome_unknown = true;
+    send_to_leader(id);
   }
 
   void on_leader_moved(partition_id partition) {
-    for (auto& [number, open] : open_)
-      if (partition_in(open.what) == partition && std::holds_alternative<worker_request>(open.what))
-        open.lost_at = std::min(open.lost_at, now() + former_worker_time);
+    for (auto& [id, open] : open_)
+      if (partition_in(open.app_request) == partition && std::holds_alternative<worker_request>(open.app_request))
+        open.give_up_at = std::min(open.give_up_at, now() + former_worker_grace);
     std::vector<std::uint64_t> lost;
-    for (const auto& [number, open] : open_)
-      if (partition_in(open.what) == partition && !open.is_late && is_repeatable(open.what)
-          && (open.is_sent || open.again))
-        lost.push_back(number);
-    for (auto number : lost)
-      open_.at(number).is_sent ? send_again(number) : repeat(number);
+    for (const auto& [id, open] : open_)
+      if (partition_in(open.app_request) == partition && !open.is_expired && is_retryable(open.app_request)
+          && (open.is_sent || open.retry_at))
+        lost.push_back(id);
+    for (auto id : lost)
+      open_.at(id).is_sent ? send_again(id) : retry_request(id);
   }
 
-  /// Sends a request again after a refusal.
-  void repeat(std::uint64_t number) {
-    follows_key(open_.at(number)) ? begin(number) : send_to_leader(number);
+  /// Retries a request after an error response.
+  void retry_request(std::uint64_t id) {
+    follows_key(open_.at(id)) ? begin(id) : send_to_leader(id);
   }
 
-  static forwarded_reply reply_with(application_answer answer) {
-    return {code_of(answer), {}, {}, std::move(answer)};
+  static forwarded_reply reply_with(application_response response) {
+    return {code_of(response), {}, {}, std::move(response)};
   }
 
-  void on_reply(std::uint64_t number, std::uint64_t attempt, forwarded_reply reply, bool was_here) {
-    auto found = open_.find(number);
+  void on_reply(std::uint64_t id, std::uint64_t attempt, forwarded_reply reply, bool was_local) {
+    auto found = open_.find(id);
     if (found == open_.end())
       return;
     auto& open = found->second;
-    auto is_served = reply.answer && reply.code == status::success;
-    if (open.attempt != attempt) { // each attempt of a query has begun after the request, so its answer is valid
-      if (is_served && std::holds_alternative<query>(open.what))
-        finish(number, std::move(reply));
+    auto is_served = reply.response && reply.code == status::success;
+    if (open.attempt != attempt) { // any attempt of a query started after the request, so its response is valid
+      if (is_served && std::holds_alternative<query>(open.app_request))
+        finish(id, std::move(reply));
       return;
     }
     if (is_served)
-      last_served_[partition_in(open.what)] = {open.sent_at, now()};
+      last_served_[partition_in(open.app_request)] = {open.sent_at, now()};
     open.is_sent = false;
-    const auto* proposed = reply.answer ? std::get_if<propose_result>(&*reply.answer) : nullptr;
-    if (open.own_session && proposed != nullptr && reply.code == status::session_expired && !open.is_unknown)
-      forget_number(open, reply.code, proposed->first_sequence); // the only attempt was not applied
-    else if (!may_repeat(open, reply) && !(was_here && is_broken_here(open, reply)))
-      return finish(number, std::move(reply));
+    const auto* proposed = reply.response ? std::get_if<propose_result>(&*reply.response) : nullptr;
+    if (open.own_session && proposed != nullptr && reply.code == status::session_expired && !open.outcome_unknown)
+      clear_sequence(open, reply.code, proposed->first_sequence); // the only attempt was not applied
+    else if (!should_retry(open, reply) && !(was_local && failed_locally(open, reply)))
+      return finish(id, std::move(reply));
     if (open.own_session && reply.code == status::partition_moved)
-      forget_number(open, reply.code); // it would block its session while the key moves
-    open.is_unknown = open.is_unknown || is_uncertain(reply.code);
+      clear_sequence(open, reply.code); // it would block its session while the key moves
+    open.outcome_unknown = open.outcome_unknown || is_uncertain(reply.code);
     open.last = std::move(reply);
-    if (was_here)
-      send_to_leader(number);
+    if (was_local)
+      send_to_leader(id);
     else
-      open.again = now() + (open.last.code == status::no_worker ? await_worker(open) : pause_after(open.last));
+      open.retry_at = now() + (open.last.code == status::no_worker ? await_worker(open) : backoff_after(open.last));
   }
 
-  time_span pause_after(const forwarded_reply& reply) {
-    time_span wanted = retry_after_of(reply);
-    return std::max<time_span>(attempt_pause, wanted + time_span{jitter_.between(0, wanted.count() / 2)});
+  time_span backoff_after(const forwarded_reply& reply) {
+    time_span hint = retry_after_of(reply);
+    return std::max<time_span>(attempt_delay, hint + time_span{jitter_.between(0, hint.count() / 2)});
   }
 
-  /// Returns the pause before the next attempt. The name may be wrong, so the request gets few attempts and the usual time.
-  time_span await_worker(forwarded& open) {
-    auto waited = now() - (open.deadline - open.patience);
-    auto patience = std::chrono::ceil<milliseconds>(waited) + parts_.timeout;
-    if (!std::exchange(open.lacks_worker, true) && patience < open.patience) {
-      open.deadline -= open.patience - patience;
-      open.patience = patience;
+  /// Returns the retry delay. The worker name may be wrong, so retries are sparse and only the default timeout applies.
+  time_span await_worker(pending_request& open) {
+    auto waited = now() - (open.deadline - open.timeout);
+    auto timeout = std::chrono::ceil<milliseconds>(waited) + parts_.timeout;
+    if (!std::exchange(open.lacks_worker, true) && timeout < open.timeout) {
+      open.deadline -= open.timeout - timeout;
+      open.timeout = timeout;
     }
-    return std::clamp<time_span>(waited / 4, attempt_pause, std::chrono::seconds{1});
+    return std::clamp<time_span>(waited / 4, attempt_delay, std::chrono::seconds{1});
   }
 
-  /// True if the replica on this node cannot answer a query, but its leader on another node may.
-  static bool is_broken_here(const forwarded& open, const forwarded_reply& reply) {
-    const auto& question = std::get<query>(open.what);
-    auto has_read = reply.answer && std::get<query_result>(*reply.answer).index;
-    return reply.code == status::errored && !has_read && question.forward && question.policy != read_policy::local;
+  /// True if the local replica cannot serve a query, but a remote leader might.
+  static bool failed_locally(const pending_request& open, const forwarded_reply& reply) {
+    const auto& read = std::get<query>(open.app_request);
+    auto has_read = reply.response && std::get<query_result>(*reply.response).index;
+    return reply.code == status::errored && !has_read && read.forward && read.policy != read_policy::local;
   }
 
-  void forget_number(forwarded& open, status code, std::uint64_t first_sequence = 0) {
-    end_number(open, code, first_sequence);
+  void clear_sequence(pending_request& open, status code, std::uint64_t first_sequence = 0) {
+    release_sequence(open, code, first_sequence);
     open.own_session.reset();
-    auto& proposal = std::get<propose>(open.what);
+    auto& proposal = std::get<propose>(open.app_request);
     proposal.client = {};
     proposal.sequence = 0;
   }
 
-  [[nodiscard]] bool may_repeat(const forwarded& open, const forwarded_reply& reply) const {
-    if (!may_forward(open.what))
+  [[nodiscard]] bool should_retry(const pending_request& open, const forwarded_reply& reply) const {
+    if (!may_forward(open.app_request))
       return false;
-    auto code = reply.answer ? code_of(*reply.answer) : reply.code; // of all entries of a batch
-    if (retry_of(code) == retry::after_new_map && follows_key(open) && !expects_generation(open.what))
+    auto code = reply.response ? code_of(*reply.response) : reply.code; // covers all entries of a batch
+    if (retry_of(code) == retry::after_new_map && follows_key(open) && !expects_generation(open.app_request))
       return true;
-    if (is_misdirected(reply.code) || (is_uncertain(reply.code) && is_repeatable(open.what)))
+    if (is_misdirected(reply.code) || (is_uncertain(reply.code) && is_retryable(open.app_request)))
       return true;
-    // The caller gets a refusal because of load at once, unless that would leave the outcome unknown.
-    if (code == status::proposal_queue_full && open.is_unknown && is_repeatable(open.what))
+    // An overload error goes straight to the caller, unless that would leave the outcome unknown.
+    if (code == status::proposal_queue_full && open.outcome_unknown && is_retryable(open.app_request))
       return true;
-    // If the partition has not answered, the request did not arrive: this node has no link to the leader, or the
-    // partition moves to other nodes.
+    // No response from the partition means that the request never arrived: this node has no link to the leader, or the
+    // partition is moving to other nodes.
     auto map = parts_.links->map();
-    const auto* known = map ? map->find(partition_in(open.what)) : nullptr;
+    const auto* known = map ? map->find(partition_in(open.app_request)) : nullptr;
     auto exists = known != nullptr && known->state != partition_state::removed;
-    return !reply.answer && (reply.code == status::errored || (reply.code == status::unknown_partition && exists));
+    return !reply.response && (reply.code == status::errored || (reply.code == status::unknown_partition && exists));
   }
 
-  // -- answers --------------------------------------------------------------------------------------------------------
+  // -- responses ------------------------------------------------------------------------------------------------------
 
-  void finish(std::uint64_t number, forwarded_reply reply) {
-    if (!reply.answer)
-      return refuse(number, reply.code, std::move(reply.reason), reply.leader);
-    auto ended = close(number, reply.code);
-    auto deliver = [&]<class Answer>(caf::typed_response_promise<Answer>& promise) {
-      auto* received = std::get_if<Answer>(&*reply.answer);
-      auto answer = received != nullptr ? std::move(*received) : Answer{};
+  void finish(std::uint64_t id, forwarded_reply reply) {
+    if (!reply.response)
+      return reject(id, reply.code, std::move(reply.reason), reply.leader);
+    auto ended = close(id, reply.code);
+    auto deliver = [&]<class Response>(caf::typed_response_promise<Response>& promise) {
+      auto* received = std::get_if<Response>(&*reply.response);
+      auto response = received != nullptr ? std::move(*received) : Response{};
       auto complete = [&](auto& result) {
-        settle(ended, result.code, result.reason);
+        mark_if_uncertain(ended, result.code, result.reason);
         add_address(result.leader);
       };
-      if constexpr (std::is_same_v<Answer, propose_batch_result>)
-        std::ranges::for_each(answer.results, complete);
+      if constexpr (std::is_same_v<Response, propose_batch_result>)
+        std::ranges::for_each(response.results, complete);
       else
-        complete(answer);
-      promise.deliver(std::move(answer));
+        complete(response);
+      promise.deliver(std::move(response));
     };
     std::visit(deliver, ended.promise);
   }
 
-  void refuse(std::uint64_t number, status code, std::string reason, raft_id leader = {}) {
-    auto ended = close(number, code);
-    settle(ended, code, reason);
+  void reject(std::uint64_t id, status code, std::string reason, raft_id leader = {}) {
+    auto ended = close(id, code);
+    mark_if_uncertain(ended, code, reason);
     parts_.counters->unanswered_forwards.add();
-    auto refuse_kind = [&]<class Request>(const Request& what) {
-      using answer = application_answer_to<Request>;
-      std::get<caf::typed_response_promise<answer>>(ended.promise)
-        .deliver(refusal_of(what, code, parts_.links->describe(leader), std::move(reason),
-                            code == status::proposal_queue_full ? gate_.retry_after() : milliseconds{0}));
+    auto reject_kind = [&]<class Request>(const Request& app_request) {
+      using response = application_response_to<Request>;
+      std::get<caf::typed_response_promise<response>>(ended.promise)
+        .deliver(rejection_of(app_request, code, parts_.links->describe(leader), std::move(reason),
+                              code == status::proposal_queue_full ? gate_.retry_after() : milliseconds{0}));
     };
-    std::visit(refuse_kind, ended.what);
+    std::visit(reject_kind, ended.app_request);
   }
 
-  /// A refusal says nothing about an earlier attempt without an answer, which may have been applied.
-  static void settle(const forwarded& ended, status& code, std::string& reason) {
-    // A caller that has sent its request once would conclude that it was not applied. Or the caller has no session.
-    auto is_foreign = code == status::session_expired && (ended.own_session || ended.is_unknown);
-    auto may_be_applied =
-      ended.is_unknown && !std::holds_alternative<query>(ended.what) && outcome(code) == proposal_outcome::not_applied;
+  /// An error says nothing about an earlier attempt that got no response and may have been applied.
+  static void mark_if_uncertain(const pending_request& ended, status& code, std::string& reason) {
+    // A caller that sent its request only once would conclude that it was not applied, or it has no session at all.
+    auto is_foreign = code == status::session_expired && (ended.own_session || ended.outcome_unknown);
+    auto may_be_applied = ended.outcome_unknown && !std::holds_alternative<query>(ended.app_request)
+                          && outcome(code) == proposal_outcome::not_applied;
     if (!is_foreign && !may_be_applied)
       return;
     code = status::replication_failed;
-    reason = "an earlier attempt may have been applied; the last answer was: " + reason;
+    reason = "an earlier attempt may have been applied; the last response was: " + reason;
   }
 
-  forwarded close(std::uint64_t number, status code) {
-    auto ended = std::move(open_.extract(number).mapped());
-    share_->give_back(ended.cost);
-    end_number(ended, code);
-    auto is_served = outcome(code) == proposal_outcome::applied || outcome(code) == proposal_outcome::refused;
-    if (auto at = now(); ended.lane)
-      is_served ? gate_.served(at, at - ended.taken_at, *ended.lane) : gate_.dropped(*ended.lane);
+  pending_request close(std::uint64_t id, status code) {
+    auto ended = std::move(open_.extract(id).mapped());
+    share_->release(ended.cost);
+    release_sequence(ended, code);
+    auto is_served = outcome(code) == proposal_outcome::applied || outcome(code) == proposal_outcome::rejected;
+    if (auto at = now(); ended.flow)
+      is_served ? gate_.served(at, at - ended.accepted_at, *ended.flow) : gate_.dropped(*ended.flow);
     return ended;
   }
 
@@ -528,83 +530,83 @@ private:
   // -- time -----------------------------------------------------------------------------------------------------------
 
   void on_tick() {
-    ticks_ = false;
+    timer_armed_ = false;
     std::vector<std::uint64_t> late;
     std::vector<std::uint64_t> due;
     std::vector<std::uint64_t> silent;
     for (auto next = open_.begin(); next != open_.end();)
-      if (const auto& [number, open] = *next++; open.is_sent && open.lost_at <= now())
-        refuse(number, status::replication_failed,
-               "partition " + to_string(partition_in(open.what))
-                 + " has a new leader, and the former worker has not answered; the outcome is unknown");
-    // A sender may end without waiting for the answer. Its request then keeps only the usual time.
-    for (auto& [number, open] : open_)
-      if (open.patience > parts_.timeout && !open.is_late && open.sender.is_gone()) {
-        open.deadline -= open.patience - parts_.timeout;
-        open.patience = parts_.timeout;
+      if (const auto& [id, open] = *next++; open.is_sent && open.give_up_at <= now())
+        reject(id, status::replication_failed,
+               "partition " + to_string(partition_in(open.app_request))
+                 + " has a new leader, and the former worker has not responded; the outcome is unknown");
+    // If the sender has terminated without waiting for the response, its request falls back to the default timeout.
+    for (auto& [id, open] : open_)
+      if (open.timeout > parts_.timeout && !open.is_expired && open.sender.is_gone()) {
+        open.deadline -= open.timeout - parts_.timeout;
+        open.timeout = parts_.timeout;
       }
-    for (const auto& [number, open] : open_)
+    for (const auto& [id, open] : open_)
       if (open.deadline <= now())
-        late.push_back(number);
-      else if (open.again && *open.again <= now())
-        due.push_back(number);
-      else if (open.is_sent && is_repeatable(open.what) && now() - silent_since(open) >= patience_for(open))
-        silent.push_back(number);
-    for (auto number : late)
-      explain_delay(number);
-    for (auto number : due)
-      repeat(number);
-    for (auto number : silent)
-      send_again(number);
-    open_.empty() ? last_served_.clear() : wake();
+        late.push_back(id);
+      else if (open.retry_at && *open.retry_at <= now())
+        due.push_back(id);
+      else if (open.is_sent && is_retryable(open.app_request) && now() - silent_since(open) >= timeout_for(open))
+        silent.push_back(id);
+    for (auto id : late)
+      explain_delay(id);
+    for (auto id : due)
+      retry_request(id);
+    for (auto id : silent)
+      send_again(id);
+    open_.empty() ? last_served_.clear() : arm_timer();
   }
 
-  /// While earlier requests are answered, a request waits in a queue. A repetition would only make that queue longer.
-  [[nodiscard]] time_point silent_since(const forwarded& open) const {
-    auto last = last_served_.find(partition_in(open.what));
+  /// While earlier requests are still completing, this one is merely queued. A retry would only lengthen the queue.
+  [[nodiscard]] time_point silent_since(const pending_request& open) const {
+    auto last = last_served_.find(partition_in(open.app_request));
     auto is_behind = last != last_served_.end() && last->second.sent_at <= open.sent_at;
-    return is_behind ? std::max(open.sent_at, last->second.answered_at) : open.sent_at;
+    return is_behind ? std::max(open.sent_at, last->second.responded_at) : open.sent_at;
   }
 
-  /// A repetition of a large request would only wait behind it on a slow link.
-  [[nodiscard]] time_span patience_for(const forwarded& open) const {
+  /// On a slow link, the retry of a large request would only queue behind the original.
+  [[nodiscard]] time_span timeout_for(const pending_request& open) const {
     return parts_.attempt_timeout + std::chrono::seconds{open.cost.bytes / slow_link_bytes_per_second};
   }
 
-  /// Asks the replica on this node for the cause before a request expires, until the next tick at most.
-  void explain_delay(std::uint64_t number) {
-    auto& open = open_.at(number);
-    auto partition = partition_in(open.what);
-    auto here = parts_.routes->find(partition);
-    if (!here || std::holds_alternative<worker_request>(open.what) || std::exchange(open.is_late, true))
-      return expire(number, {});
-    request(here, caf::infinite, get_partition_status{partition})
+  /// Before expiring a request, asks the local replica for the cause. Waits at most until the next tick.
+  void explain_delay(std::uint64_t id) {
+    auto& open = open_.at(id);
+    auto partition = partition_in(open.app_request);
+    auto local = parts_.routes->find(partition);
+    if (!local || std::holds_alternative<worker_request>(open.app_request) || std::exchange(open.is_expired, true))
+      return expire(id, {});
+    request(local, caf::infinite, get_partition_status{partition})
       .then(
         [=, this](const partition_status& replica) {
-          if (open_.contains(number))
-            expire(number, cause_of_delay(replica));
+          if (open_.contains(id))
+            expire(id, cause_of_delay(replica));
         },
         [](const caf::error&) {});
   }
 
-  void expire(std::uint64_t number, const std::string& cause) {
-    auto& open = open_.at(number);
-    auto missing = parts_.links->silent_text();
-    if (!open.is_sent && !open.is_unknown) {
-      if (!open.last.answer)
+  void expire(std::uint64_t id, const std::string& cause) {
+    auto& open = open_.at(id);
+    auto missing = parts_.links->unresponsive_suffix();
+    if (!open.is_sent && !open.outcome_unknown) {
+      if (!open.last.response)
         open.last.reason += missing;
-      return finish(number, std::move(open.last));
+      return finish(id, std::move(open.last));
     }
-    auto outcome = std::holds_alternative<query>(open.what) ? "repeat the query" : "the outcome is unknown";
-    refuse(number, status::proposal_timeout,
-           (std::holds_alternative<worker_request>(open.what) ? "the worker of partition " : "partition ")
-             + to_string(partition_in(open.what)) + " has not answered within " + std::to_string(open.patience.count())
-             + " ms" + cause + missing + "; " + outcome);
+    auto outcome = std::holds_alternative<query>(open.app_request) ? "retry the query" : "the outcome is unknown";
+    reject(id, status::proposal_timeout,
+           (std::holds_alternative<worker_request>(open.app_request) ? "the worker of partition " : "partition ")
+             + to_string(partition_in(open.app_request)) + " has not responded within "
+             + std::to_string(open.timeout.count()) + " ms" + cause + missing + "; " + outcome);
   }
 
-  void wake() {
-    if (!std::exchange(ticks_, true))
-      delayed_send(this, attempt_pause, forwarder_tick{});
+  void arm_timer() {
+    if (!std::exchange(timer_armed_, true))
+      delayed_send(this, attempt_delay, forwarder_tick{});
   }
 
   time_point now() {
@@ -613,13 +615,13 @@ private:
 
   forwarder_parts parts_;
   std::unique_ptr<budget_share> share_;
-  std::map<std::uint64_t, forwarded> open_; ///< By number, the oldest first.
-  std::uint64_t last_ = 0;
+  std::map<std::uint64_t, pending_request> open_; ///< By id, so the oldest comes first.
+  std::uint64_t last_id_ = 0;
   client_sessions sessions_{{.seed = parts_.seed}};
   seeded_random jitter_{~parts_.seed};
   detail::overload_gate gate_;
   std::map<partition_id, served_attempt> last_served_; ///< Empty while no request is open.
-  bool ticks_ = false;
+  bool timer_armed_ = false;
 };
 
 } // namespace
@@ -632,7 +634,7 @@ failure negative_timeout(milliseconds timeout) {
 failure_or<partition_id> owner_of(std::uint32_t key_hash, const partition_map* map) {
   if (key_hash > key_hash_max)
     return invalid_argument("the key hash is " + std::to_string(key_hash) + ", but the maximum is "
-                            + std::to_string(key_hash_max) + ": name the key as a text, or use route_key");
+                            + std::to_string(key_hash_max) + ": pass the key as a string, or use route_key");
   if (map == nullptr || !map->version)
     return failure{status::restore_in_progress, "this node does not know the partition map yet"};
   if (const auto* owner = map->route(key_hash))

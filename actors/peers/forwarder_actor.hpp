@@ -1,14 +1,15 @@
-/// Passes the requests of applications on to the leader of their partition, and answers each of them in bounded time.
+/// Forwards application requests to their partition's leader, and responds to each in bounded time.
 ///
-/// If an answer is lost, the actor repeats the request, unless that could apply an entry twice. Queries, decisions and
-/// checkpoints can always be repeated, and so can proposals in a client session. The node therefore numbers proposals
-/// without a session in sessions of its own (actors/client/client_sessions.hpp). It does not number batches. If
-/// their answer is lost, the outcome is unknown. The same holds for requests to workers.
+/// If a response is lost, the actor retries unless that could apply an entry twice. Queries, decisions, checkpoints and
+/// proposals in a client session are always safe to retry. The node therefore assigns sessionless proposals to sessions
+/// of its own (actors/client/client_sessions.hpp). It does not do so for batches, so their outcome is unknown if the
+/// response is lost. The same goes for worker requests.
 ///
 /// A request with only a key follows the key to its next partition, unless an earlier attempt may have been applied.
 /// Sessions do not always move with their keys, so the next partition might apply it again.
 ///
-/// All queries of a node pass this actor. Under lasting overload, it refuses them and proposals early (`overload_gate`).
+/// All of a node's queries pass through here. Under sustained overload, queries and proposals are shed
+/// (`overload_gate`).
 #pragma once
 
 #include <chrono>
@@ -25,7 +26,7 @@
 
 namespace kommander {
 
-/// Timer message of the forwarder to itself, while requests are open.
+/// Self-message that fires periodically while requests are pending.
 struct forwarder_tick {};
 
 using forwarder_actor = cafx::extended<log_actor, void(forwarder_tick), void(leader_moved)>;
@@ -35,22 +36,22 @@ struct forwarder_parts {
   caf::weak_actor_ptr node; ///< A `log_actor`.
   std::shared_ptr<const node_directory> links;
   std::shared_ptr<const partition_routes> routes; ///< Partitions of this node.
-  std::shared_ptr<node_budget> budget;            ///< Budget of the node for unanswered proposals.
+  std::shared_ptr<node_budget> budget;            ///< The node's budget for pending proposals.
   std::shared_ptr<const node_clock> clock;
   std::shared_ptr<node_counters> counters = std::make_shared<node_counters>();
   std::chrono::milliseconds timeout{10'500};       ///< For requests without a timeout of their own.
-  std::chrono::milliseconds attempt_timeout{4000}; ///< Time after which an attempt without an answer is repeated.
-  std::uint64_t seed = 1;                          ///< Seed of the session ids. It must be random.
-  std::size_t open_max = 3500;                     ///< Maximum number of open requests. Others are refused.
+  std::chrono::milliseconds attempt_timeout{4000}; ///< An attempt without a response is retried after this.
+  std::uint64_t seed = 1;                          ///< Seeds the session ids. Must be random.
+  std::size_t open_max = 3500;                     ///< Limit on pending requests. Further ones are rejected.
 };
 
-/// Returns the refusal of a request with a `timeout` below 0.
+/// The error for a request with a negative `timeout`.
 failure negative_timeout(std::chrono::milliseconds timeout);
 
-/// Returns the partition that owns a key, or the refusal of a request for it. `map` may be null.
+/// Returns the partition that owns a key, or the error to respond with. `map` may be null.
 failure_or<partition_id> owner_of(std::uint32_t key_hash, const partition_map* map);
 
-/// An exit message ends the actor, which first answers all callers.
+/// An exit message stops the actor, which first responds to all callers.
 forwarder_actor spawn_forwarder(caf::actor_system& system, forwarder_parts parts);
 
 } // namespace kommander

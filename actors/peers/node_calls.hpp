@@ -1,4 +1,4 @@
-/// Message with the calls and answers of other nodes.
+/// The message that carries other nodes' calls and responses.
 #pragma once
 
 #include <vector>
@@ -8,7 +8,7 @@
 
 namespace kommander {
 
-/// Calls and answers of one peer, in their order. `raft_message::is_between_nodes` holds for each. The transport has
+/// One peer's calls and responses, in order. Each satisfies `raft_message::is_between_nodes`. The transport has
 /// verified the sender.
 struct node_calls {
   raft_id from;

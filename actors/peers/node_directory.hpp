@@ -1,5 +1,5 @@
-/// Links to other nodes, their addresses, and the partition map. All actors of the node and the transport
-/// read them. Only the raft actor changes them, and replaces whole tables.
+/// Links to other nodes, their addresses, and the partition map. The transport and all of the node's actors read them.
+/// Only the raft actor writes, by replacing whole tables.
 #pragma once
 
 #include <algorithm>
@@ -10,36 +10,36 @@
 #include <utility>
 #include <vector>
 
-#include "actors/common/heard_names.hpp"
+#include "actors/common/node_name_cache.hpp"
 #include "actors/common/shared_value.hpp"
 #include "kommander/partition_map.hpp"
 #include "kommander/transport.hpp"
 
 namespace kommander {
 
-/// Node that has sent messages without a link to it, or that has changed its address.
+/// A node has sent messages although there is no link to it, or has changed its address.
 struct node_introduced {
-  node_info peer; ///< Without its disk. Port 0: the address is unknown.
+  node_info peer; ///< Without its disk number. Port 0: the address is unknown.
 };
 
 /// Time of the last message from a node. `time_point::min()`: none.
-using heard_time = std::atomic<time_point>;
+using contact_time = std::atomic<time_point>;
 
 struct linked_node {
   peer_link link;
   endpoint address;    ///< Last known address.
-  bool member = false; ///< True for members of the roster and for the first members.
-  std::shared_ptr<heard_time> heard = std::make_shared<heard_time>(time_point::min());
-  /// Sender of the last message, with its disk.
-  std::shared_ptr<std::atomic<raft_id>> heard_as = std::make_shared<std::atomic<raft_id>>();
+  bool member = false; ///< True for roster members and initial members.
+  std::shared_ptr<contact_time> last_contact = std::make_shared<contact_time>(time_point::min());
+  /// Id that sent the last message, including its disk number.
+  std::shared_ptr<std::atomic<raft_id>> last_sender = std::make_shared<std::atomic<raft_id>>();
 };
 
 using introduction_receiver = cafx::typed<void(node_introduced)>;
 
-/// By ids without disks: a node has one link, whatever disk it uses.
+/// Keyed by id without disk number: a node has one link, whichever disk it uses.
 using link_table = std::map<raft_id, linked_node>;
 
-/// By ids without disks.
+/// Keyed by id without disk number.
 using node_names = std::map<raft_id, std::string>;
 
 /// All functions except `set_self` and `set_stored_members` are thread-safe. Call these before other threads use the object.
@@ -56,7 +56,7 @@ public:
     stored_members_ = std::move(ids);
   }
 
-  /// Sets the names from the start options. A name in the roster has priority.
+  /// Sets the names from the start options. Names in the roster take precedence.
   void set_names(node_names names) {
     names_.store(std::make_shared<const node_names>(std::move(names)));
   }
@@ -83,29 +83,29 @@ public:
   }
 
   /// Records the arrival of a message. Returns false if the node has no link.
-  [[nodiscard]] bool note_heard(raft_id id, time_point now) const {
+  [[nodiscard]] bool record_contact(raft_id id, time_point now) const {
     auto table = get();
     auto found = table->find(without_disk(id));
     if (found == table->end())
       return false;
-    found->second.heard->store(now, std::memory_order_relaxed);
-    found->second.heard_as->store(id, std::memory_order_relaxed);
+    found->second.last_contact->store(now, std::memory_order_relaxed);
+    found->second.last_sender->store(id, std::memory_order_relaxed);
     return true;
   }
 
-  /// True for members of the roster and, before there is one, for the first members that the log still has. Other nodes may only ask to join.
+  /// True for roster members or, before there is a roster, initial members still in the log. Others may only ask to
+  /// join.
   [[nodiscard]] bool is_member(raft_id id) const {
     if (auto known = map(); known && known->roster.version)
       return known->roster.find(id) != nullptr;
     auto table = get();
     auto found = table->find(without_disk(id));
-    auto is_it = [id](raft_id stored) { return is_same_node(stored, id); };
+    auto matches = [id](raft_id stored) { return is_same_node(stored, id); };
     return found != table->end() && found->second.member
-           && (stored_members_.empty() || std::ranges::any_of(stored_members_, is_it));
+           && (stored_members_.empty() || std::ranges::any_of(stored_members_, matches));
   }
 
-  /// Returns the id with the disk that the node has in the roster. Ids with a disk, and those of unknown nodes, do not
-  /// change.
+  /// Adds the node's disk number from the roster. Ids that already have one, and unknown ids, are returned unchanged.
   [[nodiscard]] raft_id with_disk(raft_id id) const {
     auto known = map();
     auto result = id;
@@ -133,14 +133,14 @@ public:
     introduction_receiver_.store(std::make_shared<const caf::weak_actor_ptr>(std::move(receiver)));
   }
 
-  /// Tells the raft actor about a node. Without one, nothing happens.
+  /// Announces a node to the raft actor, if there is one.
   void introduce(const node_info& node) const {
     auto receiver = introduction_receiver_.load();
     if (auto target = receiver ? caf::actor_cast<caf::strong_actor_ptr>(*receiver) : nullptr)
       caf::anon_send(caf::actor_cast<introduction_receiver>(target), node_introduced{node});
   }
 
-  /// Returns a node with its address and name, as applications see it: without its disk. Id 0: unknown node.
+  /// Returns a node's address and name as applications see them, without the disk number. Id 0: unknown node.
   [[nodiscard]] node_info describe(raft_id id) const {
     if (is_same_node(id, self_.id))
       return {without_disk(id), self_.address, self_.name};
@@ -160,15 +160,15 @@ public:
     return found != names->end() ? found->second : std::string{};
   }
 
-  /// Returns the name of a node for the user: "n3", or "node 7" without a known name.
+  /// A node's display name: "n3", or "node 7" if the name is unknown.
   [[nodiscard]] std::string short_name(raft_id id) const {
     auto name = known_name(id);
     if (name.empty())
-      name = heard_name(id);
+      name = cached_node_name(id);
     return name.empty() ? "node " + to_string(without_disk(id)) : name;
   }
 
-  /// Returns the names of nodes for the user: "n1, n3".
+  /// A list of display names: "n1, n3".
   [[nodiscard]] std::string short_names(const std::vector<raft_id>& ids) const {
     std::string result;
     for (auto id : ids)
@@ -176,17 +176,17 @@ public:
     return result;
   }
 
-  /// Sets the members that do not answer, as the failure detector sees them.
-  void set_silent(std::vector<raft_id> ids) {
-    silent_.store(std::make_shared<const std::vector<raft_id>>(std::move(ids)));
+  /// Sets the members that the failure detector considers unresponsive.
+  void set_unresponsive(std::vector<raft_id> ids) {
+    unresponsive_.store(std::make_shared<const std::vector<raft_id>>(std::move(ids)));
   }
 
-  /// Returns the members that do not answer, for the end of an error: "; n2, n3 do not answer". Empty: all answer.
-  [[nodiscard]] std::string silent_text() const {
-    auto silent = silent_.load();
-    return silent == nullptr || silent->empty()
+  /// Returns an error suffix such as "; n2, n3 do not respond". Empty if all members respond.
+  [[nodiscard]] std::string unresponsive_suffix() const {
+    auto ids = unresponsive_.load();
+    return ids == nullptr || ids->empty()
              ? std::string{}
-             : "; " + short_names(*silent) + (silent->size() == 1 ? " does" : " do") + " not answer";
+             : "; " + short_names(*ids) + (ids->size() == 1 ? " does" : " do") + " not respond";
   }
 
   /// Returns the name of a node with its address: "n3 at 10.0.0.3:4000".
@@ -201,7 +201,7 @@ private:
   shared_value<link_table> table_;
   shared_value<caf::weak_actor_ptr> introduction_receiver_;
   shared_value<partition_map> map_;
-  shared_value<std::vector<raft_id>> silent_;
+  shared_value<std::vector<raft_id>> unresponsive_;
 };
 
 } // namespace kommander

@@ -9,10 +9,10 @@ namespace kommander {
 
 namespace {
 
-/// Longer reasons of a reply are cut.
+/// Longer reasons are truncated.
 constexpr std::size_t reply_reason_bytes_max = 1024;
 
-/// Maximum number of partitions in a list: a cluster cannot begin with more.
+/// Limit on partitions in a list. No cluster can start with more.
 constexpr std::size_t led_max = 1'000'000;
 
 } // namespace
@@ -33,14 +33,14 @@ void fields(Codec& codec, range_export& request) {
 
 template <class Codec>
 void fields(Codec& codec, group_request& request) {
-  codec(request.partition, request.has_goal);
-  if (!request.has_goal)
+  codec(request.partition, request.has_target);
+  if (!request.has_target)
     return;
   node_ids(codec, request.voters, members_max);
   node_ids(codec, request.learners, members_max);
   codec(request.version, request.placed);
-  auto learns = [&](raft_id id) { return std::ranges::binary_search(request.learners, id); };
-  codec.require(!request.voters.empty() && std::ranges::none_of(request.voters, learns));
+  auto is_learner = [&](raft_id id) { return std::ranges::binary_search(request.learners, id); };
+  codec.require(!request.voters.empty() && std::ranges::none_of(request.voters, is_learner));
 }
 
 template <class Codec>
@@ -50,7 +50,7 @@ void fields(Codec& codec, member_request& request) {
 }
 
 template <class Codec>
-void fields(Codec& codec, handover_request& request) {
+void fields(Codec& codec, leader_transfer_request& request) {
   codec(request.partition, request.target);
   codec.require(static_cast<bool>(request.target));
 }
@@ -74,8 +74,8 @@ void fields(Codec& codec, cluster_record& record) {
 }
 
 template <class Codec>
-void fields(Codec& codec, founding_request& request) {
-  node_ids(codec, request.first_members, members_max);
+void fields(Codec& codec, bootstrap_request& request) {
+  node_ids(codec, request.initial_members, members_max);
   codec(request.found);
   codec.fixed(request.ticket);
   codec.list(request.addresses, members_max);
@@ -117,7 +117,7 @@ void fields(Codec& codec, range_part& reply) {
 template <class Codec>
 void fields(Codec& codec, group_peer& peer) {
   codec(peer.node, peer.known, peer.lag, peer.snapshot_bytes);
-  codec.text(peer.obstacle, reply_reason_bytes_max);
+  codec.text(peer.blocker, reply_reason_bytes_max);
 }
 
 template <class Codec>
@@ -133,7 +133,7 @@ void fields(Codec& codec, group_report& reply) {
 }
 
 template <class Codec>
-void fields(Codec& codec, led_load& load) {
+void fields(Codec& codec, leader_load_entry& load) {
   codec(load.partition, load.led_for_seconds, load.operations_per_second);
 }
 
@@ -143,7 +143,7 @@ void fields(Codec& codec, load_report& reply) {
   codec(reply.reluctant, reply.leaders, reply.maintenance, reply.joined);
   codec.list(reply.led, led_max);
   codec.require((reply.led.empty() || reply.led.front().partition)
-                && std::ranges::adjacent_find(reply.led, std::ranges::greater_equal{}, &led_load::partition)
+                && std::ranges::adjacent_find(reply.led, std::ranges::greater_equal{}, &leader_load_entry::partition)
                      == reply.led.end());
 }
 
@@ -152,13 +152,13 @@ void fields(Codec& codec, progress_report& reply) {
   reply_fields(codec, reply);
   codec(reply.caught_up, reply.partitions);
   span_field(codec, reply.idle);
-  codec.text(reply.hindrance, reply_reason_bytes_max);
+  codec.text(reply.blocker, reply_reason_bytes_max);
   codec.require(reply.idle.count() >= 0);
   codec.require(reply.caught_up <= reply.partitions);
 }
 
 template <class Codec>
-void fields(Codec& codec, founding_reply& reply) {
+void fields(Codec& codec, bootstrap_reply& reply) {
   reply_fields(codec, reply);
   codec(reply.found);
   codec.fixed(reply.ticket);
@@ -167,13 +167,13 @@ void fields(Codec& codec, founding_reply& reply) {
 template <class Codec>
 void fields(Codec& codec, forwarded_reply& reply) {
   reply_fields(codec, reply);
-  auto has_answer = reply.answer.has_value();
-  codec(has_answer);
-  if (!has_answer)
+  auto has_response = reply.response.has_value();
+  codec(has_response);
+  if (!has_response)
     return;
-  if (!reply.answer)
-    reply.answer.emplace();
-  codec.any_of(*reply.answer);
+  if (!reply.response)
+    reply.response.emplace();
+  codec.any_of(*reply.response);
 }
 
 template <class Codec>
@@ -190,7 +190,7 @@ void fields(Codec& codec, read_applied& request) {
 template <class Codec>
 void fields(Codec& codec, applied_page& reply) {
   reply_fields(codec, reply);
-  codec.list(reply.next, 3); // a range in the middle has left
+  codec.list(reply.next, 3); // three cursors if a middle range has moved away
   codec(reply.entries, reply.merged);
 }
 
@@ -241,26 +241,26 @@ std::optional<node_reply> decode_node_reply(const bytes& data) {
   return decode_any<node_reply>(data);
 }
 
-bytes shortened(node_reply reply, std::size_t size, std::size_t bytes_max) {
+bytes encode_truncated(node_reply reply, std::size_t size, std::size_t bytes_max) {
   auto* forwarded = std::get_if<forwarded_reply>(&reply);
   auto* batch =
-    forwarded != nullptr && forwarded->answer ? std::get_if<propose_batch_result>(&*forwarded->answer) : nullptr;
-  for (auto most = batch != nullptr ? bytes_max / 2 / (batch->results.size() + 1) + 1 : 0; most > 0; most /= 2) {
-    for (auto& result : batch->results) // the status still shows the refusal
-      result.reason.resize(std::min(result.reason.size(), most));
+    forwarded != nullptr && forwarded->response ? std::get_if<propose_batch_result>(&*forwarded->response) : nullptr;
+  for (auto limit = batch != nullptr ? bytes_max / 2 / (batch->results.size() + 1) + 1 : 0; limit > 0; limit /= 2) {
+    for (auto& result : batch->results) // the status still shows the rejection
+      result.reason.resize(std::min(result.reason.size(), limit));
     if (auto body = encode(reply); body.size() <= bytes_max)
       return body;
   }
   auto has_written =
-    forwarded != nullptr && forwarded->answer && !std::holds_alternative<query_result>(*forwarded->answer);
-  auto refuse = [&]<class Reply>(const Reply&) {
-    Reply refusal;
-    refusal.code = has_written ? status::replication_failed : status::payload_too_large;
-    refusal.reason = "the answer has " + std::to_string(size) + " bytes, and nodes send each other "
-                     + std::to_string(bytes_max) + " at most";
-    return encode(node_reply{std::move(refusal)});
+    forwarded != nullptr && forwarded->response && !std::holds_alternative<query_result>(*forwarded->response);
+  auto reject = [&]<class Reply>(const Reply&) {
+    Reply rejection;
+    rejection.code = has_written ? status::replication_failed : status::payload_too_large;
+    rejection.reason = "the response has " + std::to_string(size) + " bytes, and nodes send each other "
+                       + std::to_string(bytes_max) + " at most";
+    return encode(node_reply{std::move(rejection)});
   };
-  return std::visit(refuse, reply);
+  return std::visit(reject, reply);
 }
 
 node_request empty_like(const node_request& what) {
@@ -278,7 +278,7 @@ partition_id partition_of(const node_request& x) noexcept {
     return range->what.source;
   if (const auto* read = std::get_if<read_applied>(&x))
     return read->from.partition;
-  if (const auto* handover = std::get_if<handover_request>(&x))
+  if (const auto* handover = std::get_if<leader_transfer_request>(&x))
     return handover->partition;
   if (const auto* forwarded = std::get_if<forwarded_request>(&x))
     return std::visit([](const auto& what) { return partition_named_by(what); }, forwarded->what);
@@ -287,21 +287,21 @@ partition_id partition_of(const node_request& x) noexcept {
 
 bool is_for_node(const node_request& x) noexcept {
   return std::holds_alternative<leader_load_request>(x) || std::holds_alternative<progress_request>(x)
-         || std::holds_alternative<founding_request>(x) || std::holds_alternative<status_request>(x);
+         || std::holds_alternative<bootstrap_request>(x) || std::holds_alternative<status_request>(x);
 }
 
-node_reply refusal_of(const node_request& x, status code, raft_id leader, std::string reason) {
-  auto refused = [&]<class Request>(const Request&) -> node_reply {
+node_reply rejection_of(const node_request& x, status code, raft_id leader, std::string reason) {
+  auto make_rejection = [&]<class Request>(const Request&) -> node_reply {
     reply_of<Request> reply;
     reply.code = code;
     reply.leader = leader;
     reply.reason = std::move(reason);
     return reply;
   };
-  return std::visit(refused, x);
+  return std::visit(make_rejection, x);
 }
 
-bool answers(const node_reply& reply, const node_request& request) noexcept {
+bool is_reply_to(const node_reply& reply, const node_request& request) noexcept {
   auto fits = [&]<class Request>(const Request&) { return std::holds_alternative<reply_of<Request>>(reply); };
   return std::visit(fits, request);
 }

@@ -11,8 +11,8 @@ namespace {
 
 using node_list = std::vector<raft_id>;
 
-/// True if the list is ascending, without 0 and duplicates, and not too long.
-bool is_proper(const node_list& xs) {
+/// True if the list is sorted, within the size limit, and free of duplicates and id 0.
+bool is_valid_id_list(const node_list& xs) {
   auto is_not_above = [](raft_id x, raft_id y) { return !(x < y); };
   return xs.size() <= configuration_nodes_max && (xs.empty() || xs.front())
          && std::adjacent_find(xs.begin(), xs.end(), is_not_above) == xs.end();
@@ -31,32 +31,32 @@ std::size_t count_differences(const node_list& xs, const node_list& ys) {
 }
 
 bool is_valid(const group_configuration& x) {
-  return !x.voters.empty() && is_proper(x.voters) && is_proper(x.learners) && is_proper(x.old_voters)
-         && !have_common_node(x.voters, x.learners);
+  return !x.voters.empty() && is_valid_id_list(x.voters) && is_valid_id_list(x.learners)
+         && is_valid_id_list(x.old_voters) && !have_common_node(x.voters, x.learners);
 }
 
 } // namespace
 
-configuration_step first_step(const group_configuration& now, node_list voters, node_list learners) {
-  if (now.is_joint())
-    return {status::concurrent_membership_change, now};
+configuration_step first_step(const group_configuration& current, node_list voters, node_list learners) {
+  if (current.is_joint())
+    return {status::concurrent_membership_change, current};
   if (voters.empty())
-    return {status::insufficient_voters, now};
+    return {status::insufficient_voters, current};
   std::sort(voters.begin(), voters.end());
   std::sort(learners.begin(), learners.end());
   group_configuration next{std::move(voters), std::move(learners), {}, {}, {}};
   if (!is_valid(next))
-    return {status::invalid_argument, now};
-  if (next.voters == now.voters && next.learners == now.learners)
-    return {status::success, now}; // whatever entry it removes
-  // One voter more or less: all old and new majorities overlap (thesis, section 4.1). Else both are needed (section
-  // 4.3).
-  if (count_differences(now.voters, next.voters) > 1)
-    next.old_voters = now.voters;
+    return {status::invalid_argument, current};
+  if (next.voters == current.voters && next.learners == current.learners)
+    return {status::success, current}; // regardless of which entry it skips
+  // Adding or removing one voter keeps all old and new majorities overlapping (thesis, section 4.1). Any larger change
+  // needs joint consensus (section 4.3).
+  if (count_differences(current.voters, next.voters) > 1)
+    next.old_voters = current.voters;
   return {status::success, std::move(next)};
 }
 
-group_configuration final_step(const group_configuration& joint) {
+group_configuration leave_joint(const group_configuration& joint) {
   return {joint.voters, joint.learners, {}, {}, joint.placed};
 }
 
@@ -91,20 +91,20 @@ map_version placement_of(const recovered_partition& log, raft_id node) {
 
 // -- by index -----------------------------------------------------------------------------------------------------
 
-configuration_history::configuration_history(group_configuration initial, const std::vector<entry>& found) {
+configuration_history::configuration_history(group_configuration initial, const std::vector<entry>& recovered) {
   items_.push_back({log_index{}, std::move(initial)});
-  for (const auto& x : found)
+  for (const auto& x : recovered)
     ok_ = append(x) && ok_;
 }
 
 const group_configuration& configuration_history::at(log_index index) const noexcept {
-  auto holds = [index](const item& x) { return x.index <= index; };
-  return std::find_if(items_.rbegin(), items_.rend(), holds)->group; // the first one begins at 0
+  auto is_in_effect = [index](const item& x) { return x.index <= index; };
+  return std::find_if(items_.rbegin(), items_.rend(), is_in_effect)->group; // the first one begins at 0
 }
 
 log_index configuration_history::index_at(log_index index) const noexcept {
-  auto holds = [index](const item& x) { return x.index <= index; };
-  return std::find_if(items_.rbegin(), items_.rend(), holds)->index;
+  auto is_in_effect = [index](const item& x) { return x.index <= index; };
+  return std::find_if(items_.rbegin(), items_.rend(), is_in_effect)->index;
 }
 
 std::vector<raft_id> configuration_history::members_from(log_index index) const {
@@ -122,8 +122,8 @@ std::vector<raft_id> configuration_history::members_from(log_index index) const 
 
 bool configuration_history::has_member_from(log_index index, raft_id x) const noexcept {
   auto from = index_at(index);
-  auto names = [&](const item& i) { return i.index >= from && i.group.is_member(x); };
-  return std::any_of(items_.begin(), items_.end(), names);
+  auto has_node = [&](const item& i) { return i.index >= from && i.group.is_member(x); };
+  return std::any_of(items_.begin(), items_.end(), has_node);
 }
 
 std::vector<skipped_entry> configuration_history::skipped() const {

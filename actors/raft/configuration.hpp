@@ -1,10 +1,11 @@
-/// Changes of a group's members (Raft paper, section 6; thesis, chapter 4; design rule 6): the allowed changes, their
-/// entries in the log, and the configuration in effect at an index. Pure.
+/// Membership changes (Raft paper, section 6; thesis, chapter 4; design rule 6): which changes are allowed, how they
+/// are encoded in the log, and which configuration is in effect at an index. Pure.
 ///
-/// A configuration takes effect when its entry is appended, committed or not, until the next one is appended or the
-/// entry is removed. A single voter changes directly, because the majorities before and after overlap. Other changes of
-/// voters use a joint configuration, which needs both majorities. When it is committed, its leader appends the final
-/// one. Learners may change at any step, because they never count.
+/// A configuration takes effect as soon as its entry is appended, committed or not, and lasts until the next one is
+/// appended or the entry is truncated. A single voter is added or removed directly, because the old and new majorities
+/// overlap. Any other voter change goes through joint consensus, which needs both majorities; once the joint
+/// configuration commits, the leader appends the final one. Learners never count toward a quorum, so they may change at
+/// any step.
 #pragma once
 
 #include <optional>
@@ -27,48 +28,48 @@ inline constexpr std::size_t configuration_nodes_max = 64;
 
 /// First step from one configuration to another.
 struct configuration_step {
-  status code = status::success; ///< Other than `success`: the change is refused.
-  group_configuration next;      ///< Equal to the present configuration if there is nothing to change.
+  status code = status::success; ///< Anything but `success` means that the change is rejected.
+  group_configuration next;      ///< Equals the current configuration if nothing needs to change.
 };
 
-/// Returns the first step from `now` to a group with these `voters` and `learners`, in any order.
+/// Returns the first step from `current` to a group with these `voters` and `learners`, in any order.
 ///
-/// Errors: `concurrent_membership_change` if `now` is joint; `insufficient_voters` without voters; `invalid_argument`
+/// Errors: `concurrent_membership_change` if `current` is joint; `insufficient_voters` without voters; `invalid_argument`
 /// if a list contains node 0, duplicates or more than `configuration_nodes_max` nodes, or if a node is in both lists.
-configuration_step first_step(const group_configuration& now, std::vector<raft_id> voters,
+configuration_step first_step(const group_configuration& current, std::vector<raft_id> voters,
                               std::vector<raft_id> learners);
 
 /// Returns the configuration that follows a joint one.
-group_configuration final_step(const group_configuration& joint);
+group_configuration leave_joint(const group_configuration& joint);
 
 // -- encoding -----------------------------------------------------------------------------------------------------
 
-/// Returns the payload of a `config` entry: format version, voters, learners, old voters, removed entry, version of the
-/// placement. Each list is its length and ascending ids, as varints.
+/// Returns the payload of a `config` entry: format version, voters, learners, old voters, skipped entry, placement
+/// version. Each list is encoded as varints: its length, then the ids in ascending order.
 bytes encode(const group_configuration& group);
 
-/// Parses a payload. Unset unless `encode` could have written it for a result of `first_step` or `final_step`.
+/// Parses a payload. Unset unless `encode` could have written it for a result of `first_step` or `leave_joint`.
 std::optional<group_configuration> decode_configuration(const bytes& payload);
 
-/// Returns the version of the placement that has made `node` a member, from the last configuration in a log. 0: the node
-/// is no member there.
+/// Returns the placement version that made `node` a member, according to the last configuration in the log, or 0 if the
+/// node is not a member of that configuration.
 map_version placement_of(const recovered_partition& log, raft_id node);
 
 // -- by index -----------------------------------------------------------------------------------------------------
 
-/// Removed entry, which no state machine receives.
+/// An entry that is not delivered to any state machine.
 struct skipped_entry {
   log_index index;
-  log_index decided_at; ///< Index of the `config` entry with the decision. Only a committed decision counts.
+  log_index decided_at; ///< Index of the `config` entry that skips it. Counts only once committed.
 
   friend bool operator==(const skipped_entry&, const skipped_entry&) = default;
 };
 
-/// Configurations in a log, each from the index of its entry on.
+/// The configurations in a log. Each takes effect at the index of its entry.
 class configuration_history {
 public:
-  /// `initial` is in effect if the log contains no configuration. `found`: see `recovered_partition::configs`.
-  configuration_history(group_configuration initial, const std::vector<entry>& found);
+  /// `initial` is in effect if the log contains no configuration. `recovered`: see `recovered_partition::configs`.
+  configuration_history(group_configuration initial, const std::vector<entry>& recovered);
 
   /// False if a recovered entry cannot be decoded.
   [[nodiscard]] bool ok() const noexcept {
@@ -79,7 +80,7 @@ public:
     return items_.back().group;
   }
 
-  /// Index of the present configuration's entry. 0: the initial one.
+  /// Entry index of the current configuration; 0 for the initial one.
   [[nodiscard]] log_index index() const noexcept {
     return items_.back().index;
   }
@@ -96,11 +97,11 @@ public:
   /// True if `node` is a member in the configuration at `index` or a later one.
   [[nodiscard]] bool has_member_from(log_index index, raft_id node) const noexcept;
 
-  /// Returns the removed entries. A complete log with such an entry also contains the decision.
+  /// Returns the skipped entries. A complete log that contains one also contains the decision to skip it.
   [[nodiscard]] std::vector<skipped_entry> skipped() const;
 
-  /// Returns the commit index for a peer with a log up to `last`. It covers a removed entry only together with the
-  /// decision, so that the peer does not apply the entry.
+  /// Returns the commit index to send to a peer whose log ends at `last`. It stops short of a skipped entry until the
+  /// peer also has the decision to skip it, so that the peer does not apply the entry.
   [[nodiscard]] log_index commit_for(log_index last, log_index commit) const noexcept;
 
   /// Adds a `config` entry. Returns false without changes if it cannot be decoded.
@@ -109,8 +110,8 @@ public:
   /// Removes the configurations at and above `index`. The previous one is in effect again.
   void truncate_from(log_index index);
 
-  /// Replaces all configurations by `group`, which is in effect at the boundary of the new, empty log. `index`: its
-  /// entry; 0: the initial configuration.
+  /// Replaces the history with `group`, the configuration at the boundary of a new, empty log. `index` is its entry, or
+  /// 0 for the initial configuration.
   void reset(log_index index, const group_configuration& group);
 
 private:

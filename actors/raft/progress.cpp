@@ -8,13 +8,13 @@ bool progress::may_send() const noexcept {
   if (paused_ || mode_ == replication_mode::snapshot)
     return false;
   if (mode_ == replication_mode::probe)
-    return !probe_out_;
+    return !probe_sent_;
   return inflight_.size() < messages_max_ && inflight_bytes_ < bytes_max_;
 }
 
 void progress::sent(log_index last, std::size_t bytes) {
   if (mode_ == replication_mode::probe) {
-    probe_out_ = true;
+    probe_sent_ = true;
     probe_last_ = last;
     probe_bytes_ = bytes;
     return;
@@ -25,7 +25,7 @@ void progress::sent(log_index last, std::size_t bytes) {
 }
 
 bool progress::accepted(log_index index) {
-  auto news = index > match_;
+  auto updated = index > match_;
   match_ = std::max(match_, index);
   while (!inflight_.empty() && inflight_.front().last <= match_) {
     inflight_bytes_ -= inflight_.front().bytes;
@@ -33,29 +33,29 @@ bool progress::accepted(log_index index) {
   }
   next_ = std::max(next_, match_ + 1);
   if (mode_ != replication_mode::probe)
-    return news;
-  auto carried = probe_last_;
-  auto carried_bytes = probe_bytes_;
+    return updated;
+  auto probe_last = probe_last_;
+  auto probe_bytes = probe_bytes_;
   restart();
   mode_ = replication_mode::replicate;
-  if (carried > match_)
-    sent(carried, carried_bytes);
+  if (probe_last > match_)
+    sent(probe_last, probe_bytes);
   return true;
 }
 
-bool progress::refused(log_index previous, log_index candidate) {
-  auto is_probe_answer = mode_ == replication_mode::probe && previous + 1 == next_;
-  if (!is_probe_answer && (mode_ != replication_mode::replicate || previous <= match_))
+bool progress::rejected(log_index previous, log_index candidate) {
+  auto is_probe_response = mode_ == replication_mode::probe && previous + 1 == next_;
+  if (!is_probe_response && (mode_ != replication_mode::replicate || previous <= match_))
     return false;
   auto next = std::max(candidate, match_) + 1;
-  auto is_news = mode_ != replication_mode::probe || next != next_;
+  auto changed = mode_ != replication_mode::probe || next != next_;
   restart();
   next_ = next;
-  probe_out_ = !is_news; // the same probe would be refused again, so wait for the next heartbeat
-  return is_news;
+  probe_sent_ = !changed; // the same probe would be rejected again, so wait for the next heartbeat
+  return changed;
 }
 
-void progress::lost_entries(log_index last) {
+void progress::on_entries_lost(log_index last) {
   match_ = log_index{};
   restart();
   next_ = last + 1;
@@ -63,7 +63,7 @@ void progress::lost_entries(log_index last) {
 
 void progress::restart() {
   mode_ = replication_mode::probe;
-  probe_out_ = false;
+  probe_sent_ = false;
   probe_last_ = log_index{};
   probe_bytes_ = 0;
   next_ = match_ + 1;
@@ -75,7 +75,7 @@ void progress::pause() {
   paused_ = true;
   if (mode_ == replication_mode::replicate && next_ > match_ + 1)
     restart();
-  else if (mode_ == replication_mode::probe) // the common entry is still unknown
+  else if (mode_ == replication_mode::probe) // the match index is still unknown
     probe_last_ = log_index{};
 }
 
@@ -87,7 +87,7 @@ void progress::needs_snapshot() {
 void progress::installed(log_index index) {
   restart();
   next_ = std::max(index, match_) + 1;
-  if (match_ >= index) // the peer has acknowledged this before; without new entries it would not answer a probe
+  if (match_ >= index) // already acknowledged; without new entries, the peer would not respond to a probe
     mode_ = replication_mode::replicate;
 }
 

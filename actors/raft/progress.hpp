@@ -1,4 +1,4 @@
-/// State of a peer on the leader, and the entries to send next (thesis, section 10.2.1; design rule 9). Pure.
+/// The leader's view of a peer's log, and which entries to send next (thesis, section 10.2.1; design rule 9). Pure.
 #pragma once
 
 #include <cstdint>
@@ -10,15 +10,15 @@
 namespace kommander {
 
 enum class replication_mode : std::uint8_t {
-  probe,     ///< The last common entry is unknown: one append at a time.
-  replicate, ///< Several appends in flight, within the limits.
+  probe,     ///< The match index is unknown: one append at a time.
+  replicate, ///< Appends are pipelined, up to the in-flight limits.
   snapshot,  ///< The peer needs compacted entries.
 };
 
-/// A peer with more unanswered heartbeat rounds than this counts as unreachable.
-inline constexpr std::uint64_t unanswered_rounds_max = 3;
+/// A peer that misses more heartbeat rounds than this is considered unreachable.
+inline constexpr std::uint64_t missed_rounds_max = 3;
 
-/// Progress of one peer. Always `match < next`. Entries up to `match` are durable there.
+/// Replication progress of one peer. Invariant: `match < next`. Entries up to `match` are durable on the peer.
 class progress {
 public:
   progress(log_index next, std::size_t messages_max, std::size_t bytes_max)
@@ -41,37 +41,37 @@ public:
   /// True if another append may be sent now.
   [[nodiscard]] bool may_send() const noexcept;
 
-  /// An append with entries up to `last` and a weight of `bytes` was sent. In replicate mode, `last + 1` is next. In
-  /// probe mode, the next append waits for an answer or a heartbeat reply.
+  /// Records an append of `bytes` that ends at `last`. In replicate mode, `next` advances to `last + 1`. In probe mode,
+  /// the next append waits for a response or a heartbeat reply.
   void sent(log_index last, std::size_t bytes);
 
-  /// The peer durably holds all entries up to `index`. Returns true if this is new. In probe mode, this is the expected
-  /// answer, and replication continues after the entries of the probe.
+  /// Records that the peer has persisted all entries up to `index`, and returns true if that is progress. In probe mode
+  /// this completes the probe, and replication resumes after the probe's entries.
   bool accepted(log_index index);
 
-  /// The peer refused an append after `previous`; the next attempt follows `candidate`. Returns false without changes
-  /// if the refusal is out of date.
-  bool refused(log_index previous, log_index candidate);
+  /// Records that the peer rejected an append after `previous`; the next probe starts after `candidate`. Returns false
+  /// and changes nothing if the rejection is stale.
+  bool rejected(log_index previous, log_index candidate);
 
-  /// The peer's disk has lost acknowledged entries. Its earlier answers no longer count. `last`: its last entry.
-  void lost_entries(log_index last);
+  /// The peer's disk has lost acknowledged entries, which voids its earlier acknowledgements. Its log ends at `last`.
+  void on_entries_lost(log_index last);
 
-  /// Returns to probing from the last common entry, with nothing in flight.
+  /// Returns to probing from the match index, with nothing in flight.
   void restart();
 
   /// The peer needs compacted entries.
   void needs_snapshot();
 
-  /// The peer has installed a snapshot up to `index`. Probing continues after it, unless the peer has acknowledged it
-  /// itself. Its next answers show its log.
+  /// The peer has installed a snapshot up to `index`. Unless it has already acknowledged that index, probing resumes
+  /// there to find out what its log contains.
   void installed(log_index index);
 
-  /// The peer answered a heartbeat, so a lost probe may be repeated.
-  void heard_heartbeat() noexcept {
-    probe_out_ = false;
+  /// Allows a lost probe to be retransmitted.
+  void on_heartbeat_reply() noexcept {
+    probe_sent_ = false;
   }
 
-  /// The peer accepts no entries until `resume`. Entries in flight are then sent again.
+  /// Stops sending entries until `resume`. In-flight entries are then retransmitted.
   void pause();
 
   void resume() noexcept {
@@ -90,25 +90,25 @@ public:
     return inflight_bytes_;
   }
 
-  /// Releases the unused memory of the queue.
+  /// Releases unused queue memory.
   void shrink() {
     inflight_.shrink();
   }
 
   // The leader sets the following fields itself.
 
-  bool recently_active = false;  ///< True if the peer was heard since the last quorum check.
-  time_point heard{};            ///< Time of its last answer. 0: none yet.
-  bool reading = false;          ///< True if entries for the peer are being read from the log.
-  bool read_failed = false;      ///< True if the read has failed. The next heartbeat repeats it.
-  log_index commit_sent;         ///< Highest commit index sent to the peer.
-  std::uint64_t round_heard = 0; ///< Last heartbeat round that the peer answered.
-  bool quarantined = false;      ///< `quarantined` of the last answer.
-  bool machine_hangs = false;    ///< `machine_hangs` of the last answer.
-  bool disk_full = false;        ///< `disk_full` of the last answer.
-  std::uint64_t round_slept = 0; ///< Last round that it answered as quiescent.
-  bool wants_state = false;      ///< `wants_state` of the last answer.
-  bool awaits_commit = false;    ///< `awaits_commit` of the last acknowledgement.
+  bool recently_active = false;     ///< True if the peer has responded since the last quorum check.
+  time_point last_contact{};        ///< Time of its last response. 0: none yet.
+  bool reading = false;             ///< True if entries for the peer are being read from the log.
+  bool read_failed = false;         ///< True if that read failed. It is retried with the next heartbeat.
+  log_index commit_sent;            ///< Highest commit index sent to the peer.
+  std::uint64_t acked_round = 0;    ///< Last heartbeat round that the peer acknowledged.
+  bool quarantined = false;         ///< `quarantined` of the last response.
+  bool machine_hangs = false;       ///< `machine_hangs` of the last response.
+  bool disk_full = false;           ///< `disk_full` of the last response.
+  std::uint64_t quiesced_round = 0; ///< Last round in which it reported being quiesced.
+  bool wants_snapshot = false;      ///< `wants_snapshot` of the last response.
+  bool awaits_commit = false;       ///< `awaits_commit` of the last acknowledgement.
 
 private:
   struct window_slot {
@@ -119,9 +119,9 @@ private:
   log_index match_;
   log_index next_;
   replication_mode mode_ = replication_mode::probe;
-  bool probe_out_ = false;
+  bool probe_sent_ = false;
   bool paused_ = false;
-  log_index probe_last_; ///< Last entry of the present probe.
+  log_index probe_last_; ///< Last entry of the outstanding probe.
   std::size_t probe_bytes_ = 0;
   ring_queue<window_slot> inflight_;
   std::size_t inflight_bytes_ = 0;
@@ -129,7 +129,7 @@ private:
   std::size_t bytes_max_;
 };
 
-/// Ordered, so that the simulator can repeat a run.
+/// Ordered, so that simulator runs are reproducible.
 using progress_map = std::map<raft_id, progress>;
 
 } // namespace kommander

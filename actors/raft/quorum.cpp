@@ -24,9 +24,9 @@ std::size_t majority_of(const std::vector<raft_id>& voters) noexcept {
 log_index reached_by_majority(const std::vector<raft_id>& voters, const std::function<log_index(raft_id)>& match) {
   if (voters.empty())
     return {};
-  std::array<log_index, 9> few; // saves an allocation for each acknowledgement
-  std::vector<log_index> many(voters.size() > few.size() ? voters.size() : 0);
-  std::span reached{many.empty() ? few.data() : many.data(), voters.size()};
+  std::array<log_index, 9> on_stack; // saves an allocation for each acknowledgement
+  std::vector<log_index> on_heap(voters.size() > on_stack.size() ? voters.size() : 0);
+  std::span reached{on_heap.empty() ? on_stack.data() : on_heap.data(), voters.size()};
   std::ranges::transform(voters, reached.begin(), std::cref(match));
   auto nth = reached.begin() + static_cast<std::ptrdiff_t>(majority_of(voters) - 1);
   std::nth_element(reached.begin(), nth, reached.end(), std::greater<>{});
@@ -34,14 +34,14 @@ log_index reached_by_majority(const std::vector<raft_id>& voters, const std::fun
 }
 
 vote_result tally_of(const std::vector<raft_id>& voters, const std::vector<raft_id>& granted,
-                     const std::vector<raft_id>& refused) {
+                     const std::vector<raft_id>& rejected) {
   auto count = [&voters](const std::vector<raft_id>& votes) {
     auto is_counted = [&voters](raft_id node) { return contains(voters, node); };
     return static_cast<std::size_t>(std::count_if(votes.begin(), votes.end(), is_counted));
   };
   if (count(granted) >= majority_of(voters))
     return vote_result::won;
-  if (voters.size() - count(refused) < majority_of(voters))
+  if (voters.size() - count(rejected) < majority_of(voters))
     return vote_result::lost;
   return vote_result::pending;
 }
@@ -76,11 +76,11 @@ log_index majority_index(const group_configuration& group, const std::function<l
 }
 
 vote_result tally(const group_configuration& group, const std::vector<raft_id>& granted,
-                  const std::vector<raft_id>& refused) {
-  auto by_new = tally_of(group.voters, granted, refused);
+                  const std::vector<raft_id>& rejected) {
+  auto by_new = tally_of(group.voters, granted, rejected);
   if (!group.is_joint() || by_new == vote_result::lost)
     return by_new;
-  auto by_old = tally_of(group.old_voters, granted, refused);
+  auto by_old = tally_of(group.old_voters, granted, rejected);
   return by_old == vote_result::won ? by_new : by_old;
 }
 

@@ -1,4 +1,4 @@
-/// Voters of a group, and majorities. Pure.
+/// Group membership and quorum calculations. Pure.
 #pragma once
 
 #include <algorithm>
@@ -9,14 +9,14 @@
 
 namespace kommander {
 
-/// Members of a group. The group's log determines the configuration in effect; see configuration.hpp. All lists are
-/// ascending without duplicates. Without voters: the node does not know its group yet.
+/// The members of a group, as determined by its log; see configuration.hpp. All lists are sorted and free of
+/// duplicates. An empty voter list means that the node does not know its group yet.
 struct group_configuration {
-  std::vector<raft_id> voters;     ///< Joint: voters of the new configuration.
-  std::vector<raft_id> learners;   ///< Receive all entries, never count. Joint: may include old voters.
-  std::vector<raft_id> old_voters; ///< Joint: old voters, with a majority of their own.
-  log_index skipped = {};          ///< Entry that this configuration's own entry removes, see `skip_input`. 0: none.
-  map_version placed = {};         ///< Version of the partition's placement that led to these members. 0: none.
+  std::vector<raft_id> voters;     ///< If joint, the incoming voters.
+  std::vector<raft_id> learners;   ///< Non-voting members. If joint, may include outgoing voters.
+  std::vector<raft_id> old_voters; ///< If joint, the outgoing voters, which need their own majority.
+  log_index skipped = {};          ///< Entry that this configuration skips; see `skip_input`. 0: none.
+  map_version placed = {};         ///< Placement version that produced this membership. 0: none.
 
   /// Sorts the lists and removes duplicates.
   static group_configuration of(std::vector<raft_id> voters, std::vector<raft_id> learners = {});
@@ -46,15 +46,15 @@ struct group_configuration {
   friend bool operator==(const group_configuration&, const group_configuration&) = default;
 };
 
-/// Returns the highest index that a majority of voters has reached (Raft paper, section 5.3). Joint: a majority of the
-/// old and of the new voters (section 6). 0 without voters. `match` returns the index of a node.
+/// Returns the highest index replicated on a majority of voters (Raft paper, section 5.3), or 0 if there are none. A
+/// joint configuration needs both the old and the new majority (section 6). `match` returns a node's match index.
 log_index majority_index(const group_configuration& group, const std::function<log_index(raft_id)>& match);
 
 enum class vote_result { pending, won, lost };
 
-/// Counts votes. `granted` and `refused` contain each node at most once; only voters count. Joint: needs a majority of
-/// the old and of the new voters. Never won without voters.
+/// Counts the votes, ignoring non-voters. `granted` and `rejected` must contain each node at most once. A joint
+/// configuration needs both the old and the new majority. A group without voters never wins.
 vote_result tally(const group_configuration& group, const std::vector<raft_id>& granted,
-                  const std::vector<raft_id>& refused);
+                  const std::vector<raft_id>& rejected);
 
 } // namespace kommander

@@ -1,4 +1,4 @@
-// Inputs and output of the core: writes, messages that wait for them, commits, applied entries, callers.
+// The core's inputs and output: writes, messages held until they are durable, commit, apply, and responses to callers.
 #include "actors/raft/raft_core.hpp"
 
 #include <algorithm>
@@ -17,15 +17,15 @@ raft_core::raft_core(raft_core_options options, raft_core_start start)
     applied_{std::max(start.applied, log_.boundary().index)},
     apply_sent_{applied_},
     durable_{log_.last()},
-    taken_{log_.last()},
+    submitted_{log_.last()},
     matched_{commit_},
-    read_request_{start.question_base},
+    read_request_{start.read_request_base},
     sender_{options_},
     receiver_{options_} {
-  role_ = follower{raft_id{}, now_, first_timeout()};
-  reported_ = reportable();
-  disk_.leader_heard = now_ - (group().voters.empty() ? options_.start_election_timeout : time_span{0});
-  start_quarantine(start);
+  role_ = follower{raft_id{}, now_, initial_timeout()};
+  prev_soft_state_ = current_soft_state();
+  health_.last_leader_contact = now_ - (group().voters.empty() ? options_.start_election_timeout : time_span{0});
+  init_quarantine(start);
   expect(configurations_.ok(), "a configuration in the log is damaged");
 }
 
@@ -36,20 +36,20 @@ void raft_core::step(const raft_message& message) {
     return;
   if (message.from == options_.self || message.is_between_nodes() || !is_relevant(message))
     return;
-  if (doubts_.asks_voters() && !concerns_quarantine(message))
+  if (restrictions_.is_polling_voters() && !is_catch_up_message(message))
     return;
-  woken_by(message);
+  maybe_wake(message);
   if (!may_act_on(message)) {
     ++unknown_senders_;
     if (is_quiesced())
       wake(); // the other nodes may follow the unknown node by now
     return;
   }
-  repeat_vote_request(message);
-  greet_new_replica(message);
-  if (!concerns_quarantine(message)) {
+  maybe_resend_vote_request(message);
+  heartbeat_new_replica(message);
+  if (!is_catch_up_message(message)) {
     if (message.term < state_.current_term) {
-      answer_stale(message);
+      reject_stale_term(message);
       return;
     }
     if (message.term > state_.current_term && !adopt_higher_term(message))
@@ -61,12 +61,12 @@ void raft_core::step(const raft_message& message) {
 void raft_core::step(propose_input input) {
   auto* self = std::get_if<leader>(&role_);
   if (has_failed() || input.entries.empty()) {
-    answer(input.id, has_failed() ? status::errored : status::invalid_argument);
+    respond(input.id, has_failed() ? status::errored : status::invalid_argument);
     return;
   }
   wake();
   if (self == nullptr || !is_ready() || self->transferee) {
-    answer(input.id, refusal());
+    respond(input.id, not_leader_status());
     return;
   }
   std::size_t weight = 0;
@@ -76,10 +76,10 @@ void raft_core::step(propose_input input) {
   if (uncommitted + input.entries.size() > options_.proposal_queue_entries_max
       || proposals_.size() >= options_.proposal_queue_entries_max
       || uncommitted_bytes_ + weight > options_.proposal_queue_bytes_max) {
-    answer(input.id, status::proposal_queue_full);
+    respond(input.id, status::proposal_queue_full);
     return;
   }
-  if (out_.append.empty()) // the next round is often as large as the one that waits for its answers
+  if (out_.append.empty()) // the next batch tends to be as large as the pending one
     out_.append.reserve(std::clamp<std::size_t>(proposals_.size(), 4, 128));
   auto ticket = input.entries.front().time;
   for (auto& proposed : input.entries)
@@ -97,21 +97,21 @@ void raft_core::step(const durable_input& input) {
     writes_.pop_front();
   }
   for (; !held_.empty() && held_.front().after <= durable_write_; held_.pop_front())
-    if (held_.front().message.term == state_.current_term) // messages of an older term have become useless
+    if (held_.front().message.term == state_.current_term) // messages from an older term are obsolete
       out_.messages.push_back(std::move(held_.front().message));
   if (auto* self = std::get_if<candidate>(&role_); self != nullptr && state_is_durable() && self->granted.empty()) {
-    self->granted.push_back(options_.self); // its own vote counts when it is durable, like all others
+    self->granted.push_back(options_.self); // like any vote, its own counts only once it is durable
     count_votes();
   }
   if (is_leader())
-    commit_by_majority();
+    maybe_commit();
   else
     acknowledge(false);
   if (installed_ && durable_ >= installed_->index && !out_.install) {
-    answer_chunk(*installed_); // the installed state would survive a crash
+    send_snapshot_reply(*installed_); // the installed snapshot is now durable
     installed_.reset();
   }
-  settle_quarantine();
+  maybe_end_quarantine();
 }
 
 void raft_core::step(const storage_failed_input& input) {
@@ -122,8 +122,8 @@ void raft_core::step(const applied_input& input) {
   if (has_failed() || !expect(input.index <= apply_sent_, "an entry was applied that was never delivered"))
     return;
   applied_ = std::max(applied_, input.index);
-  answer_applied();
-  answer_reads();
+  complete_applied_proposals();
+  serve_reads();
 }
 
 void raft_core::step(entries_read_input input) {
@@ -132,24 +132,24 @@ void raft_core::step(entries_read_input input) {
   if (!input.peer) {
     apply_reading_ = false;
     apply_read_failed_ = input.entries.empty();
-    if (!input.entries.empty() && !disk_.wants_state)
+    if (!input.entries.empty() && !health_.wants_snapshot)
       emit_apply(std::move(input.entries));
     return;
   }
-  // Only the answer to the last request counts. The answer to a request of an earlier leadership may match this log and
-  // still end within a proposal, because another proposal ended there then.
-  auto under_way = reads_under_way_.find(input.peer);
-  if (under_way == reads_under_way_.end() || --under_way->second > 0)
+  // Only the latest log read counts. One issued in an earlier term may match this log and still end in the middle of a
+  // proposal, because a different proposal ended at that index back then.
+  auto inflight = inflight_log_reads_.find(input.peer);
+  if (inflight == inflight_log_reads_.end() || --inflight->second > 0)
     return;
-  reads_under_way_.erase(under_way);
+  inflight_log_reads_.erase(inflight);
   auto* self = std::get_if<leader>(&role_);
   if (self == nullptr || !self->peers.contains(input.peer) || !self->peers.at(input.peer).reading)
     return;
   auto& peer = self->peers.at(input.peer);
-  // Entries from an earlier leadership may have been removed since. Do not send them.
+  // Entries read in an earlier term may have been truncated since, and must not be sent.
   auto is_current = [this](const entry& read) { return log_.matches({read.index, read.term}); };
   if (input.entries.empty() || !std::all_of(input.entries.begin(), input.entries.end(), is_current)) {
-    peer.read_failed = true; // repeated with the next heartbeat
+    peer.read_failed = true; // retried with the next heartbeat
     return;
   }
   peer.reading = false;
@@ -162,46 +162,45 @@ void raft_core::step(const transfer_input& input) {
   wake();
   auto* self = std::get_if<leader>(&role_);
   if (self == nullptr || !is_ready()) {
-    answer(input.id, status::node_is_not_leader);
+    respond(input.id, status::node_is_not_leader);
     return;
   }
   if (transfer_ || self->transferee) {
-    answer(input.id, status::active_proposal);
+    respond(input.id, status::active_proposal);
     return;
   }
-  auto target = input.target ? input.target : most_complete_voter(*self);
+  auto target = input.target ? input.target : best_transferee(*self);
   if (target == options_.self || !group().is_voter(target)) {
-    answer(input.id, target == options_.self ? status::success : status::member_not_found);
+    respond(input.id, target == options_.self ? status::success : status::member_not_found);
     return;
   }
   if (input.target && is_in_maintenance(target)) {
-    answer(input.id, status::errored);
+    respond(input.id, status::errored);
     return;
   }
-  transfer_ = waiting_transfer{input.id, input.target, now_ + options_.end_election_timeout};
+  transfer_ = pending_transfer{input.id, input.target, now_ + options_.end_election_timeout};
   if (input.target) {
     begin_transfer(*self, target);
   } else {
-    self->successor_round = self->round + 1;
+    self->transferee_round = self->round + 1;
     send_heartbeats(*self);
   }
 }
 
 void raft_core::begin_transfer(leader& self, raft_id target) {
   self.transferee = target;
-  self.handed_over = false;
+  self.timeout_now_sent = false;
   replicate_pending_ = true;
-  hand_over_if_caught_up(self);
+  maybe_send_timeout_now(self);
 }
 
-/// Transfers only to a voter that has answered: a dead one would leave the group without a leader for an election
-/// timeout.
-void raft_core::choose_successor(leader& self) {
+/// Picks only a voter that has just responded: a dead one would leave the group leaderless for an election timeout.
+void raft_core::choose_transferee(leader& self) {
   if (!transfer_ || transfer_->target || self.transferee)
     return;
-  auto best = most_complete_voter(self);
+  auto best = best_transferee(self);
   auto found = self.peers.find(best);
-  if (found == self.peers.end() || found->second.round_heard < self.successor_round || !self.hears(found->second)
+  if (found == self.peers.end() || found->second.acked_round < self.transferee_round || !self.is_healthy(found->second)
       || found->second.match() < commit_)
     return;
   transfer_->target = best;
@@ -210,21 +209,23 @@ void raft_core::choose_successor(leader& self) {
 
 void raft_core::step(const step_down_input& input) {
   wake();
-  auto leads = is_leader();
-  if (leads)
+  auto was_leader = is_leader();
+  if (was_leader)
     become_follower(state_.current_term, raft_id{});
-  answer(input.id, leads ? status::success : status::node_is_not_leader);
+  respond(input.id, was_leader ? status::success : status::node_is_not_leader);
 }
 
 // -- output -------------------------------------------------------------------------------------------------------
 
 raft_output raft_core::take_output(bool hold_entries, bool hold_apply) {
-  if (wants_proof())
-    is_leader() ? send_heartbeats(std::get<leader>(role_)) : ask_leader();
+  if (can_start_read_attempt())
+    is_leader() ? send_heartbeats(std::get<leader>(role_)) : request_read_index();
   std::vector<entry> held_entries;
-  auto holds_no_configuration = configurations_.index() <= taken_; // takes effect when appended, so it must not wait
+  auto holds_no_configuration =
+    configurations_.index() <= submitted_; // takes effect when appended, so it must not wait
   auto is_urgent = out_.state || out_.install || out_.truncate_from || !holds_no_configuration;
-  is_urgent = is_urgent || (disk_.wants_state && receiver_.is_importing()); // the import keeps only written entries
+  is_urgent =
+    is_urgent || (health_.wants_snapshot && receiver_.is_importing()); // the import keeps only written entries
   if (hold_entries && !is_urgent && !out_.append.empty()) {
     held_entries.swap(out_.append);
   } else {
@@ -241,30 +242,30 @@ raft_output raft_core::take_output(bool hold_entries, bool hold_apply) {
   out_.commit = commit_;
   if (out_.state || out_.install || out_.truncate_from || !out_.append.empty()) {
     out_.write = ++last_write_;
-    taken_ = log_.last();
-    writes_.push_back({last_write_, taken_});
+    submitted_ = log_.last();
+    writes_.push_back({last_write_, submitted_});
   }
-  auto reportable_now = reportable();
-  out_.role_changed = reportable_now.role != reported_.role || reportable_now.term != reported_.term;
-  out_.leader_changed = reportable_now != reported_;
-  reported_ = reportable_now;
+  auto current = current_soft_state();
+  out_.role_changed = current.role != prev_soft_state_.role || current.term != prev_soft_state_.term;
+  out_.leader_changed = current != prev_soft_state_;
+  prev_soft_state_ = current;
   auto result = std::exchange(out_, raft_output{});
   out_.append = std::move(held_entries);
   return result;
 }
 
-/// Only entries that the state machine or a peer still needs may fill the cache. Full caches of many groups would take
-/// much memory.
+/// Only entries that the state machine or a peer still needs may fill the cache. With many groups, full caches would
+/// use too much memory.
 void raft_core::evict_entries() {
-  // A few large entries commit at once, and the state machine takes them next. To read them again costs a quarter of the rate.
+  // Keep a burst of a few large entries until it is applied: rereading it from disk costs a quarter of the throughput.
   constexpr std::uint64_t burst_entries_max = 32, burst_caches = 5;
-  auto is_burst = !disk_.machine_hangs && log_.last() <= applied_ + burst_entries_max;
+  auto is_burst = !health_.machine_hangs && log_.last() <= applied_ + burst_entries_max;
   auto cache = std::min(options_.log_cache_bytes_max, SIZE_MAX / burst_caches);
   log_.evict(std::min(durable_, commit_), is_burst ? burst_caches * cache : cache);
   auto used = std::min(durable_, applied_);
   log_.evict(used);
   if (is_quiesced())
-    return log_.evict(used, 0); // thousands of quiescent groups would otherwise keep too much memory
+    return log_.evict(used, 0); // thousands of quiesced groups would otherwise hold too much memory
   if (const auto* self = std::get_if<leader>(&role_))
     for (const auto& [id, peer] : self->peers)
       used = std::min(used, peer.match());
@@ -290,21 +291,22 @@ bool raft_core::has_output() const noexcept {
                      || !out_.snapshot_closed.empty() || !out_.snapshot_reads.empty() || !out_.snapshot_writes.empty()
                      || out_.compact.index;
   auto may_apply = !has_failed() && apply_sent_ == applied_ && apply_sent_ < commit_ && !apply_reading_
-                   && !apply_read_failed_ && !receiver_.is_importing() && !disk_.wants_state;
-  return has_effects || may_apply || replicate_pending_ || wants_proof() || reportable() != reported_;
+                   && !apply_read_failed_ && !receiver_.is_importing() && !health_.wants_snapshot;
+  return has_effects || may_apply || replicate_pending_ || can_start_read_attempt()
+         || current_soft_state() != prev_soft_state_;
 }
 
-raft_core::reported_state raft_core::reportable() const noexcept {
-  return {role_.index(), state_.current_term, leader_id(), is_ready(), is_handing_over()};
+raft_core::soft_state raft_core::current_soft_state() const noexcept {
+  return {role_.index(), state_.current_term, leader_id(), is_ready(), is_transferring_leadership()};
 }
 
 void raft_core::fail(std::string reason) {
   if (has_failed())
     return;
   role_ = failed{std::move(reason)};
-  answer_all(status::storage_failed, log_index{});
+  fail_proposals(status::storage_failed, log_index{});
   for (const auto& read : reads_.take_all())
-    answer(read.id, status::storage_failed);
+    respond(read.id, status::storage_failed);
   held_.clear();
   out_.state.reset();
   out_.install.reset();
@@ -314,8 +316,8 @@ void raft_core::fail(std::string reason) {
   out_.truncate_from = log_index{};
   out_.append.clear();
   out_.messages.clear();
-  settle_transfer();
-  answer_change(status::storage_failed);
+  maybe_finish_transfer();
+  finish_change(status::storage_failed);
 }
 
 bool raft_core::expect(bool condition, const char* invariant) {
@@ -363,15 +365,15 @@ void raft_core::append_entry(entry&& added) {
   log_.append(std::move(added));
 }
 
-void raft_core::cut_log(log_index from) {
+void raft_core::truncate_log(log_index from) {
   if (!expect(from > commit_, "a committed entry would be removed"))
     return;
   log_.truncate_from(from);
   configurations_.truncate_from(from);
   std::erase_if(out_.append, [from](const entry& pending) { return pending.index >= from; });
-  if (from <= taken_) {
+  if (from <= submitted_) {
     out_.truncate_from = out_.truncate_from ? std::min(out_.truncate_from, from) : from;
-    taken_ = from - 1;
+    submitted_ = from - 1;
   }
   durable_ = std::min(durable_, from - 1);
   for (std::size_t i = 0; i < writes_.size(); ++i)
@@ -390,7 +392,7 @@ void raft_core::advance_commit(log_index index) {
 
 void raft_core::collect_apply() {
   if (has_failed() || apply_sent_ != applied_ || apply_sent_ >= commit_ || apply_reading_ || apply_read_failed_
-      || receiver_.is_importing() || disk_.wants_state)
+      || receiver_.is_importing() || health_.wants_snapshot)
     return;
   auto entries = log_.slice(apply_sent_ + 1, commit_, options_.apply_bytes_max);
   if (!entries.empty()) {
@@ -416,41 +418,41 @@ void raft_core::emit_apply(std::vector<entry> entries) {
 
 // -- callers ------------------------------------------------------------------------------------------------------
 
-void raft_core::answer(proposal_id id, status code) {
+void raft_core::respond(proposal_id id, status code) {
   out_.replies.push_back({id, code, log_index{}, hlc_timestamp{}});
 }
 
-void raft_core::answer_applied() {
+void raft_core::complete_applied_proposals() {
   if (out_.replies.empty())
     out_.replies.reserve(proposals_.size());
   while (!proposals_.empty() && proposals_.front().last <= applied_) {
     const auto& proposal = proposals_.front();
-    // Design rule 7: success is only for the proposed entry, by index and term.
+    // Design rule 7: report success only if the applied entry has the proposed index and term.
     auto code = log_.term_at(proposal.last) == proposal.term ? status::success : status::replication_failed;
     out_.replies.push_back({proposal.id, code, proposal.last, proposal.ticket});
     proposals_.pop_front();
   }
 }
 
-void raft_core::answer_timeouts() {
+void raft_core::expire_requests() {
   while (!proposals_.empty() && proposals_.front().deadline <= now_) {
     const auto& proposal = proposals_.front();
     out_.replies.push_back({proposal.id, status::proposal_timeout, proposal.last, proposal.ticket});
     proposals_.pop_front();
   }
   if (change_ && change_->deadline <= now_)
-    answer_change(status::proposal_timeout);
+    finish_change(status::proposal_timeout);
   for (const auto& read : reads_.take_expired(now_))
-    answer(read.id, status::proposal_timeout);
+    respond(read.id, status::proposal_timeout);
   if (transfer_ && transfer_->deadline <= now_) {
-    answer(transfer_->id, status::proposal_timeout);
+    respond(transfer_->id, status::proposal_timeout);
     transfer_.reset();
     if (auto* self = std::get_if<leader>(&role_))
       self->transferee = raft_id{};
   }
 }
 
-void raft_core::answer_all(status code, log_index above) {
+void raft_core::fail_proposals(status code, log_index above) {
   while (!proposals_.empty() && proposals_.back().last > above) {
     const auto& proposal = proposals_.back();
     out_.replies.push_back({proposal.id, code, proposal.last, proposal.ticket});
@@ -458,10 +460,10 @@ void raft_core::answer_all(status code, log_index above) {
   }
 }
 
-void raft_core::settle_transfer() {
+void raft_core::maybe_finish_transfer() {
   if (!transfer_ || (!has_failed() && (is_leader() || !leader_id())))
     return;
-  answer(transfer_->id, leader_id() == transfer_->target ? status::success : status::replication_failed);
+  respond(transfer_->id, leader_id() == transfer_->target ? status::success : status::replication_failed);
   transfer_.reset();
 }
 
@@ -495,14 +497,14 @@ bool raft_core::is_ready() const noexcept {
   return self != nullptr && applied_ >= self->first_of_term;
 }
 
-bool raft_core::is_handing_over() const noexcept {
+bool raft_core::is_transferring_leadership() const noexcept {
   const auto* self = std::get_if<leader>(&role_);
   return self != nullptr && self->transferee;
 }
 
-/// Returns the reason why this core refuses requests for the leader.
-status raft_core::refusal() const noexcept {
-  return is_handing_over() ? status::transfer_in_progress : status::node_is_not_leader;
+/// Returns the status for a leader-only request that this core cannot accept.
+status raft_core::not_leader_status() const noexcept {
+  return is_transferring_leadership() ? status::transfer_in_progress : status::node_is_not_leader;
 }
 
 bool raft_core::has_failed() const noexcept {
@@ -538,7 +540,7 @@ std::size_t raft_core::uncommitted_bytes() const noexcept {
 }
 
 bool raft_core::awaits_apply() const noexcept {
-  return is_leader() && applied_ < taken_;
+  return is_leader() && applied_ < submitted_;
 }
 
 std::size_t raft_core::waiting_reads() const noexcept {

@@ -1,16 +1,16 @@
-/// Member of a Raft group: only the protocol. Pure: no CAF, threads, clocks, random sources, files or sockets. Inputs
-/// are values, time is a number, and `raft_output` contains the resulting work.
+/// The Raft protocol for one group member. Pure: no CAF, threads, clocks, random sources, files or sockets. Inputs are
+/// values, time is a number, and the resulting work is returned as a `raft_output`.
 ///
 /// The owner calls `step` and `tick` any number of times, then takes the output and carries it out:
 ///  1. If `output.needs_write()`: write `state`, `truncate_from` and `append` atomically, in the order of the write
 ///     sequences. When they are durable, step with `durable_input{write}`.
 ///  2. Send `messages` at once, without waiting for the write. The core holds votes and acknowledgements back until the
 ///     write that they depend on is durable.
-///  3. Send `apply` to the state machine. Step with `applied_input{index}` after its answer.
+///  3. Send `apply` to the state machine. Step with `applied_input{index}` after its response.
 ///  4. Read the entries in `reads` from the log, and step with `entries_read_input`.
-///  5. Answer the callers in `replies`.
+///  5. Respond to the callers in `replies`.
 ///  6. Release the sessions in `snapshot_closed`, and serve `snapshot_reads` and `snapshot_writes`; see snapshots.hpp.
-///  7. If `compact` is set: move the boundary of the log on disk there, at any time after the earlier writes.
+///  7. If `compact` is set: compact the log on disk up to that entry, at any time after the earlier writes.
 #pragma once
 
 #include <cstdint>
@@ -24,14 +24,14 @@
 
 #include "actors/common/seeded_random.hpp"
 #include "actors/raft/configuration.hpp"
-#include "actors/raft/proposal_callers.hpp"
+#include "actors/raft/pending_proposals.hpp"
 #include "actors/raft/quorum.hpp"
 #include "actors/raft/raft_log.hpp"
 #include "actors/raft/read_queue.hpp"
-#include "actors/raft/replica_doubts.hpp"
 #include "actors/raft/roles.hpp"
 #include "actors/raft/snapshot_receiver.hpp"
 #include "actors/raft/snapshot_sender.hpp"
+#include "actors/raft/vote_restrictions.hpp"
 #include "kommander/detail/raft_message.hpp"
 #include "kommander/status.hpp"
 #include "kommander/wal.hpp"
@@ -42,14 +42,14 @@ namespace kommander {
 struct raft_core_options : protocol_settings {
   partition_id partition;
   raft_id self;
-  group_configuration group; ///< Initial configuration for a log without one. Empty: the node waits for its group.
+  group_configuration group; ///< Used if the log has no configuration. If empty, the node waits for its group.
   bool paced = false;        ///< True if an election after a pre-vote waits for `election_permit_input`.
-  std::size_t waiting_reads_max = 2048; ///< Maximum waiting reads; further ones are refused.
+  std::size_t waiting_reads_max = 2048; ///< Limit on pending reads; further ones are rejected.
 };
 
 // -- inputs -------------------------------------------------------------------------------------------------------
 
-/// Payload of a proposal. The core assigns its position.
+/// One entry of a proposal. The core assigns its index and term.
 struct proposed_entry {
   hlc_timestamp time; ///< Ticket, common to all entries of a proposal and unique to it.
   entry_kind kind = entry_kind::command;
@@ -59,11 +59,11 @@ struct proposed_entry {
   std::uint32_t key_hash = any_key;
 };
 
-/// Proposal of a client: all of it or nothing. `output.replies` contains the answer with this `id`.
+/// An atomic client proposal. Its response appears in `output.replies` under this `id`.
 struct propose_input {
   proposal_id id;
   std::vector<proposed_entry> entries;
-  time_span steady_time = {}; ///< As in `entry`.
+  time_span steady_time = {}; ///< Copied to `entry::steady_time`.
 };
 
 /// All writes up to this one are durable.
@@ -71,7 +71,7 @@ struct durable_input {
   write_sequence write;
 };
 
-/// A write has failed. Its content may be on the disk or not. The core stops.
+/// A write has failed, and may or may not have reached the disk. The core stops.
 struct storage_failed_input {
   std::string reason;
 };
@@ -81,47 +81,47 @@ struct applied_input {
   log_index index;
 };
 
-/// Answer to a `log_read` with whole proposals. Without entries: the read has failed, and may be repeated.
+/// Response to a `log_read`, made up of whole proposals. If it is empty, the read failed and may be retried.
 struct entries_read_input {
-  raft_id peer; ///< As in the request.
+  raft_id peer; ///< Echoes `log_read::peer`.
   std::vector<entry> entries;
 };
 
-/// The disk has stalled, or is fast again; see disk_watch.hpp.
+/// The disk has stalled or recovered; see disk_stall_detector.hpp.
 struct disk_input {
   bool stalled = false;
 };
 
-/// The node has room for the election of a core that `awaits_permit`.
+/// Allows a core that `awaits_permit` to start its election.
 struct election_permit_input {};
 
-/// Asks for a write that changes nothing, to measure a stalled disk.
+/// Requests a no-op write, to measure a stalled disk.
 struct disk_probe_input {};
 
-/// The state machine hangs, or answers again; see machine_watch.hpp.
+/// The state machine has stalled or recovered; see apply_stall_detector.hpp.
 struct machine_input {
-  bool hangs = false;
+  bool stalled = false;
 };
 
-/// Members of the cluster in maintenance, ascending. They vote, but should not lead. This node may be one of them.
+/// Sorted list of the members in maintenance, possibly including this node. They vote, but should not lead.
 struct maintenance_input {
   std::vector<raft_id> nodes;
 };
 
-/// Reports whether all partitions of this node together have reached the limit of their disk queues.
+/// Reports whether the node-wide write queue limit has been reached.
 struct write_pressure_input {
   bool full = false;
 };
 
-/// The owner suspects that node `peer` is dead or unreachable, or knows that it has restarted and may no longer lead.
-/// Only a quiescent core needs this input, because it hears no heartbeats: once when the suspicion begins, and whenever
-/// the core becomes quiescent during the suspicion. The suspicion may be wrong. The owner must call `tick` before.
+/// The owner suspects that `peer` is dead or unreachable, or knows that it has restarted and may no longer be the
+/// leader. Only a quiesced core needs this, because it receives no heartbeats: once when the suspicion starts, and
+/// again whenever the core quiesces while it lasts. False positives are allowed. The owner must call `tick` first.
 struct peer_suspected_input {
   raft_id peer;
 };
 
-/// Requests a transfer of the leadership to `target`. 0: to the most complete voter that answers the next heartbeat;
-/// until then the leader accepts requests.
+/// Transfers leadership to `target` or, if that is 0, to the most up-to-date voter that responds to the next heartbeat.
+/// The leader keeps accepting requests until that voter is chosen.
 struct transfer_input {
   proposal_id id;
   raft_id target;
@@ -131,36 +131,36 @@ struct step_down_input {
   proposal_id id;
 };
 
-/// Changes the members of the group to these lists. `success`: the change is committed, also the end of a joint
-/// configuration. `proposal_timeout`, `replication_failed`: the change may still happen. Other errors: nothing has
-/// changed, for example because the leader is not ready or another change is not complete.
+/// Changes the group's membership to these lists. `success` means that the change is committed, including the exit from
+/// a joint configuration. After `proposal_timeout` or `replication_failed`, it may still take effect. Any other error
+/// means that nothing changed, for example because the leader is not ready or another change is in progress.
 struct change_configuration_input {
   proposal_id id;
   std::vector<raft_id> voters;
   std::vector<raft_id> learners;
-  map_version placed = {}; ///< As in `group_configuration`.
+  map_version placed = {}; ///< Placement version that calls for this membership.
 };
 
-/// Removes the committed entry `index`: no state machine receives it. The decision is a `config` entry with the same
-/// members, because these entries take effect when appended, and a restart finds them first. Answered like
-/// `change_configuration_input`.
+/// Skips the committed entry `index`, so that no state machine receives it. The decision is stored as a `config` entry
+/// with unchanged membership, because such entries take effect when appended and are the first to be found after a
+/// restart. The responses are those of `change_configuration_input`.
 struct skip_input {
   proposal_id id;
   log_index index;
 };
 
-/// Requests an index that makes a local read linearizable (design rule 10). With `success`, everything up to this index
-/// is applied here, and it covers every entry that was committed anywhere when the request arrived. With
-/// `read_policy::local`, the answer is the applied index without any confirmation.
+/// Requests a read index, which makes a local read linearizable (design rule 10). On `success`, everything up to that
+/// index is applied here, and it covers every entry that was committed anywhere when the request arrived.
+/// `read_policy::local` returns the applied index without any confirmation.
 ///
-/// Errors: with `read_policy::leader`, `node_is_not_leader` and `transfer_in_progress`; `proposal_queue_full` (too many
-/// reads wait), `proposal_timeout` (no confirmation in time). A failed read may always be repeated.
+/// Errors: `node_is_not_leader` and `transfer_in_progress` (with `read_policy::leader`), `proposal_queue_full` (too
+/// many pending reads), `proposal_timeout` (not confirmed in time). A failed read is always safe to retry.
 struct read_input {
   proposal_id id;
   read_policy policy = read_policy::leader;
 };
 
-/// Begins the attempt for which reads wait (`holds_reads`), although an earlier one has no answer yet. Safe at any time.
+/// Starts a read-index attempt for deferred reads (`has_deferred_reads`) while another is outstanding. Always safe.
 struct overlap_reads_input {};
 
 // -- outputs ------------------------------------------------------------------------------------------------------
@@ -180,7 +180,7 @@ struct write_backlog {
   std::size_t bytes = 0;
 };
 
-/// Answer to a proposal, read, transfer or step-down.
+/// Response to a proposal, read, transfer or step-down.
 struct core_reply {
   proposal_id id;
   status code = status::errored;
@@ -192,14 +192,14 @@ struct core_reply {
 
 /// Work for the owner, in the order given at the top of this file.
 struct raft_output {
-  write_sequence write; ///< Number of this write. 0: nothing to write.
+  write_sequence write; ///< Sequence number of this write. 0: nothing to write.
   std::optional<hard_state> state;
-  std::optional<snapshot_boundary> install; ///< Part of the write, applied before the removal of entries.
+  std::optional<snapshot_boundary> install; ///< Part of the write; applied before the truncation.
   log_index truncate_from;                  ///< First entry to remove. 0: none.
   std::vector<entry> append;
   log_index commit;                   ///< Current commit index; a hint for the next write.
   std::vector<raft_message> messages; ///< Can be sent immediately.
-  std::vector<entry> apply;           ///< Entries of all kinds, directly after the last ones.
+  std::vector<entry> apply;           ///< Committed entries of all kinds, contiguous with the last batch.
   std::vector<log_read> reads;
   std::vector<core_reply> replies;
   std::vector<snapshot_close> snapshot_closed;
@@ -222,15 +222,15 @@ struct raft_core_start {
   log_index applied;
   time_point now{};
   std::uint64_t seed = 1;  ///< Seed of the random election timeouts.
-  bool incomplete = false; ///< True if the log may lack acknowledged entries, in addition to recovered damage.
+  bool incomplete = false; ///< True if the log may lack acknowledged entries, even if recovery found no damage.
   bool verify = false;     ///< True if the node asks the first leader whether this log lacks acknowledged entries.
-  /// Read requests to leaders are numbered from here. Must be far above the value of each earlier start of this
-  /// replica, for example the wall clock in microseconds. Otherwise, a late answer could match a new request.
-  std::uint64_t question_base = 0;
-  bool awaits_machine = false; ///< True if the replica votes only after a `machine_holds_input` or a `machine_input`.
+  /// Base for read-index request ids. Must be far above the value used at any earlier start of this replica (the wall
+  /// clock in microseconds will do), or a late response could match a new request.
+  std::uint64_t read_request_base = 0;
+  bool awaits_machine = false; ///< True if the replica votes only after a `machine_index_input` or a `machine_input`.
 };
 
-/// The class has many fields, because the rules of the Raft paper read and change one state together.
+/// The class is large because the rules of Raft all read and update the same state.
 class raft_core {
 public:
   raft_core(raft_core_options options, raft_core_start start);
@@ -259,27 +259,28 @@ public:
   void step(const snapshot_unavailable_input& input);
   void step(const snapshot_stored_input& input);
   void step(const snapshot_imported_input& input);
-  void step(const machine_holds_input& input);
-  void step(const jump_input& input);
+  void step(const machine_index_input& input);
+  void step(const fast_forward_input& input);
   void step(const compact_input& input);
   void step(const reseed_input& input);
 
-  /// Advances the time, which never goes back. A step above an election timeout counts as a pause of the process:
-  /// timers restart, and a leader that may have been replaced steps down. `behind`: the part of the step in which the
-  /// core waited for other work of its node. Messages of peers waited as well, so it counts against no peer.
+  /// Advances the time, which never goes backwards. A gap longer than an election timeout is treated as a process
+  /// pause: timers restart, and a leader that may have been replaced steps down. `behind` is the part of the gap that
+  /// the core spent queued behind other work on its node. Peer messages were queued too, so it is not held against any
+  /// peer.
   void tick(time_point now, time_span behind = {});
 
-  /// Returns the work since the last call.
+  /// Returns the work accumulated since the last call.
   ///
-  /// With `hold_entries`, new entries stay in the core until a call without it, unless urgent work depends on them. An
-  /// owner that holds them during its current write combines many small writes and messages into few large ones. Terms,
-  /// votes, heartbeats, commits and answers are never held. With `hold_apply`, committed entries wait in the same way.
+  /// With `hold_entries`, new entries stay in the core until a call without it, unless urgent work depends on them. By
+  /// holding them while a write is in flight, the owner batches many small writes and messages into a few large ones.
+  /// Terms, votes, heartbeats, commits and responses are never held. `hold_apply` does the same for committed entries.
   raft_output take_output(bool hold_entries = false, bool hold_apply = false);
 
   /// True if `hold_entries` would have an effect.
   [[nodiscard]] bool has_new_entries() const noexcept;
 
-  /// Releases the unused memory of the queues. The owner calls it when the group is idle.
+  /// Releases unused queue memory. The owner calls it when the group is idle.
   void shrink();
 
   /// True if `take_output` would return work.
@@ -292,55 +293,55 @@ public:
   [[nodiscard]] raft_id voted_for() const noexcept;
   [[nodiscard]] raft_id leader_id() const noexcept; ///< 0: unknown.
   [[nodiscard]] bool is_leader() const noexcept;
-  /// True for this node, and for peers that answer the heartbeats of this leader.
+  /// True for this node, and for peers that respond to this leader's heartbeats.
   [[nodiscard]] bool reaches(raft_id node) const;
   /// True if this node leads, its no-op is committed, and everything before it is applied (design rule 4).
   [[nodiscard]] bool is_ready() const noexcept;
-  /// True if this leader waits for its successor. It accepts no requests until the transfer succeeds or fails.
-  [[nodiscard]] bool is_handing_over() const noexcept;
+  /// True during a leadership transfer. The leader accepts no requests until it succeeds or fails.
+  [[nodiscard]] bool is_transferring_leadership() const noexcept;
   [[nodiscard]] bool has_failed() const noexcept;
   /// True if this replica is quarantined, because its log may lack acknowledged entries. It neither votes nor
   /// campaigns.
   [[nodiscard]] bool is_quarantined() const noexcept;
   [[nodiscard]] bool is_unconfirmed() const noexcept; ///< See `hard_state::unconfirmed`.
-  [[nodiscard]] const replica_doubts& doubts() const noexcept;
+  [[nodiscard]] const vote_restrictions& restrictions() const noexcept;
   /// True if the node is in maintenance, as far as this core knows.
   [[nodiscard]] bool is_in_maintenance(raft_id node) const noexcept;
   [[nodiscard]] bool awaits_permit() const noexcept; ///< True if it has won a pre-vote, and is `paced`.
-  /// Voters that have not answered this candidate.
-  [[nodiscard]] std::vector<raft_id> awaited() const;
-  /// True if the core is quiescent; see raft_core_quiescence.cpp.
+  /// Voters that have not yet responded to this candidate.
+  [[nodiscard]] std::vector<raft_id> pending_voters() const;
+  /// See raft_core_quiescence.cpp.
   [[nodiscard]] bool is_quiesced() const noexcept;
   [[nodiscard]] log_index commit_index() const noexcept;
   [[nodiscard]] log_index applied_index() const noexcept;
   [[nodiscard]] log_index durable_index() const noexcept;
   [[nodiscard]] const raft_log& log() const noexcept;
-  /// Configurations of the log. `current()` is in effect, and committed if `index()` is not above the commit index.
+  /// `current()` is the configuration in effect. It is committed if `index()` is at most the commit index.
   [[nodiscard]] const configuration_history& configurations() const noexcept;
   [[nodiscard]] const raft_core_options& options() const noexcept;
   [[nodiscard]] std::size_t waiting_proposals() const noexcept;
-  /// Leader: true if entries that the owner has taken are not applied yet.
+  /// True on a leader whose submitted entries are not all applied yet.
   [[nodiscard]] bool awaits_apply() const noexcept;
   [[nodiscard]] std::size_t waiting_reads() const noexcept;
-  /// True if reads of this node or of a peer wait for the end of an attempt that began before them.
-  [[nodiscard]] bool holds_reads() const noexcept;
-  /// Leader: true if a quorum has answered this round of heartbeats, or a later one.
-  [[nodiscard]] bool is_answered(std::uint64_t round) const;
+  /// True if local or forwarded reads are waiting for an earlier read-index attempt to finish.
+  [[nodiscard]] bool has_deferred_reads() const noexcept;
+  /// True on a leader if a quorum has acknowledged this heartbeat round or a later one.
+  [[nodiscard]] bool is_round_confirmed(std::uint64_t round) const;
   [[nodiscard]] std::size_t uncommitted_bytes() const noexcept;          ///< Leader: bytes of its own term.
-  [[nodiscard]] write_backlog backlog() const noexcept;                  ///< Entries on their way to this node's disk.
+  [[nodiscard]] write_backlog backlog() const noexcept;                  ///< Entries queued for the local disk.
   [[nodiscard]] std::uint64_t unknown_senders_rejected() const noexcept; ///< Ignored leader and vote messages.
-  [[nodiscard]] bool wants_state() const noexcept; ///< True from a `reseed_input` until the import.
-  /// Leader: true if `peer` needs compacted entries or wants the state, and waits for a snapshot or receives one.
+  [[nodiscard]] bool wants_snapshot() const noexcept; ///< True from a `reseed_input` until the import.
+  /// True on a leader if `peer` is waiting for or receiving a snapshot, due to compaction or a reseed.
   [[nodiscard]] bool needs_snapshot(raft_id peer) const noexcept;
   [[nodiscard]] const snapshot_sender& snapshots_sent() const noexcept;
-  [[nodiscard]] snapshot_session snapshot_received() const noexcept; ///< Session of the parts that arrive. 0: none.
+  [[nodiscard]] snapshot_session snapshot_received() const noexcept; ///< Incoming session. 0: none.
   [[nodiscard]] time_point next_deadline() const noexcept;           ///< Latest time for the next `tick`.
 
 private:
-  /// Write that the owner has taken, but not reported as durable.
+  /// A write that was submitted to the owner, but not yet reported as durable.
   struct pending_write {
     write_sequence sequence;
-    log_index last; ///< End of the log on disk after the write; lowered if a later write removes entries.
+    log_index last; ///< Last index on disk after this write; lowered if a later write truncates the log.
   };
 
   /// Message that must wait until a write is durable.
@@ -349,48 +350,48 @@ private:
     raft_message message;
   };
 
-  /// Transfer with a waiting caller.
-  struct waiting_transfer {
+  /// A leadership transfer whose caller is waiting.
+  struct pending_transfer {
     proposal_id id;
-    raft_id target; ///< 0: no voter has answered yet.
+    raft_id target; ///< 0 until a voter has responded.
     time_point deadline{};
   };
 
-  /// State of the node's own disk and state machine; see raft_core_stalls.cpp.
-  struct disk_state {
+  /// Health of the local disk and state machine; see raft_core_stalls.cpp.
+  struct local_health {
     bool stalled = false;
     bool machine_hangs = false;
-    time_point machine_since{}; ///< Time of the last change of `machine_hangs`.
-    bool node_full = false;
-    bool refused = false;      ///< True if entries were refused, and less than half of the queue is free.
-    time_point leader_heard{}; ///< Last time with a known leader, or start of the stall.
-    bool wants_state = false;  ///< True while the state machine gets no entries, because it waits for a snapshot.
+    time_point machine_changed_at{}; ///< Time of the last change of `machine_hangs`.
+    bool node_queue_full = false;
+    bool rejected = false;            ///< Set when an append is rejected, until half of the queue is free.
+    time_point last_leader_contact{}; ///< When a leader was last known, or when the stall began.
+    bool wants_snapshot = false;      ///< True while applying is suspended to wait for a snapshot.
 
-    [[nodiscard]] bool applies_nothing() const noexcept {
-      return machine_hangs || wants_state;
+    [[nodiscard]] bool is_apply_blocked() const noexcept {
+      return machine_hangs || wants_snapshot;
     }
 
     /// True if this node should not lead.
     [[nodiscard]] bool is_impaired() const noexcept {
-      return stalled || applies_nothing();
+      return stalled || is_apply_blocked();
     }
   };
 
-  /// Change of the configuration with a waiting caller.
-  struct waiting_change {
+  /// A configuration change whose caller is waiting.
+  struct pending_change {
     proposal_id id;
     time_point deadline{};
   };
 
-  /// State that the owner knows, to detect changes.
-  struct reported_state {
+  /// The volatile state last reported to the owner, used to detect changes.
+  struct soft_state {
     std::size_t role = 0;
     raft_term term;
     raft_id leader;
     bool ready = false;
-    bool hands_over = false;
+    bool transferring = false;
 
-    friend bool operator==(const reported_state&, const reported_state&) = default;
+    friend bool operator==(const soft_state&, const soft_state&) = default;
   };
 
   // -- raft_core.cpp: writes, output, applying, callers -----------------------------------------------------------
@@ -402,66 +403,66 @@ private:
   void send(raft_id to, raft_term term, raft_message_body body);
   void send(raft_id to, raft_message_body body);
   void append_entry(entry&& added);
-  void cut_log(log_index from);
+  void truncate_log(log_index from);
   void advance_commit(log_index index);
   void collect_apply();
   void evict_entries();
   void emit_apply(std::vector<entry> entries);
-  void answer(proposal_id id, status code);
-  void answer_applied();
-  void answer_timeouts();
-  void answer_all(status code, log_index above);
-  [[nodiscard]] status refusal() const noexcept;
-  void choose_successor(leader& self);
+  void respond(proposal_id id, status code);
+  void complete_applied_proposals();
+  void expire_requests();
+  void fail_proposals(status code, log_index above);
+  [[nodiscard]] status not_leader_status() const noexcept;
+  void choose_transferee(leader& self);
   void begin_transfer(leader& self, raft_id target);
-  void settle_transfer();
-  [[nodiscard]] reported_state reportable() const noexcept;
+  void maybe_finish_transfer();
+  [[nodiscard]] soft_state current_soft_state() const noexcept;
 
   // -- raft_core_election.cpp -------------------------------------------------------------------------------------
 
   bool adopt_higher_term(const raft_message& message);
-  void answer_stale(const raft_message& message);
-  [[nodiscard]] bool hears_leader(bool pre_vote) const noexcept;
-  [[nodiscard]] time_span draw_timeout();
+  void reject_stale_term(const raft_message& message);
+  [[nodiscard]] bool has_active_leader(bool pre_vote) const noexcept;
+  [[nodiscard]] time_span randomized_timeout();
   [[nodiscard]] time_span follower_timeout();
-  [[nodiscard]] time_span timeout_of(const follower& self) const noexcept;
-  [[nodiscard]] time_span first_timeout();
+  [[nodiscard]] time_span effective_timeout(const follower& self) const noexcept;
+  [[nodiscard]] time_span initial_timeout();
   [[nodiscard]] bool is_new_group() const noexcept;
   bool wait_for_turn();
-  void repeat_vote_request(const raft_message& message);
-  void greet_new_replica(const raft_message& message);
+  void maybe_resend_vote_request(const raft_message& message);
+  void heartbeat_new_replica(const raft_message& message);
   [[nodiscard]] time_point role_deadline() const noexcept;
   void become_follower(raft_term term, raft_id leader);
   void become_leader();
   void campaign();
-  bool ask_again();
-  void ask_for_vote(raft_id voter);
-  void campaign_as_successor();
+  bool retry_vote_requests();
+  void request_vote(raft_id voter);
+  void campaign_as_transferee();
   void start_pre_vote();
   void start_election(bool transfer);
   void count_votes();
-  void heard_leader(raft_id from);
+  void record_leader_contact(raft_id from);
   void on(const raft_message& message, const vote_request& request);
   void on(const raft_message& message, const vote_reply& reply);
   void on(const raft_message& message, const timeout_now& request);
   void tick_leader(leader& self);
-  void absorb_pause();
+  void on_process_pause();
   void delay_timers(time_span behind);
 
   // -- raft_core_quarantine.cpp -----------------------------------------------------------------------------------
 
-  void start_quarantine(const raft_core_start& start);
+  void init_quarantine(const raft_core_start& start);
   void begin_quarantine();
   void end_quarantine();
   void tick_quarantine();
-  [[nodiscard]] static bool concerns_quarantine(const raft_message& message) noexcept;
+  [[nodiscard]] static bool is_catch_up_message(const raft_message& message) noexcept;
   static void on(const raft_message&, const node_call&) noexcept {}
-  static void on(const raft_message&, const node_answer&) noexcept {}
+  static void on(const raft_message&, const node_response&) noexcept {}
   static void on(const raft_message&, const node_gossip&) noexcept {}
   void on(const raft_message& message, const catch_up_request& request);
   void on(const raft_message& message, const catch_up_reply& reply);
-  void settle_quarantine();
-  void settle_doubts();
+  void maybe_end_quarantine();
+  void maybe_confirm_log();
 
   // -- raft_core_replication.cpp ----------------------------------------------------------------------------------
 
@@ -470,10 +471,10 @@ private:
   void on(const raft_message& message, const heartbeat& beat);
   void on(const raft_message& message, const heartbeat_reply& reply);
   [[nodiscard]] static bool is_well_formed(const raft_message& message, const append_request& request);
-  void take_entries(const append_request& request);
-  void acknowledge(bool repeat);
-  [[nodiscard]] log_index next_candidate(const append_reply& reply) const noexcept;
-  void commit_by_majority();
+  void append_from_leader(const append_request& request);
+  void acknowledge(bool resend);
+  [[nodiscard]] log_index next_probe_index(const append_reply& reply) const noexcept;
+  void maybe_commit();
   void replicate(raft_id peer, progress& state);
   void send_entries(raft_id peer, progress& state, std::vector<entry> entries);
   void send_heartbeats(leader& self);
@@ -481,70 +482,70 @@ private:
   void send_commit_notices(leader& self, bool to_all = true);
   void send_heartbeat(const leader& self, raft_id peer, progress& state);
   [[nodiscard]] log_index commit_for(const progress& peer) const noexcept;
-  void hand_over_if_caught_up(leader& self);
+  void maybe_send_timeout_now(leader& self);
 
   // -- raft_core_configuration.cpp --------------------------------------------------------------------------------
 
   [[nodiscard]] const group_configuration& group() const noexcept;
   [[nodiscard]] bool is_relevant(const raft_message& message) const;
   [[nodiscard]] static bool is_from_leader(const raft_message& message) noexcept;
-  [[nodiscard]] bool is_configured(raft_id node) const;
+  [[nodiscard]] bool is_known_node(raft_id node) const;
   [[nodiscard]] bool may_act_on(const raft_message& message) const;
   [[nodiscard]] bool may_campaign() const noexcept;
-  [[nodiscard]] time_point last_resort() const noexcept;
-  [[nodiscard]] raft_id most_complete_voter(const leader& self) const;
-  [[nodiscard]] status refuse_change();
+  [[nodiscard]] time_point last_resort_deadline() const noexcept;
+  [[nodiscard]] raft_id best_transferee(const leader& self) const;
+  [[nodiscard]] status check_change_allowed();
   void append_configuration(const group_configuration& next);
-  void follow_configuration(leader& self, log_index next);
+  void update_peers(leader& self, log_index next);
   void configuration_committed();
-  void answer_change(status code);
+  void finish_change(status code);
 
   // -- raft_core_reads.cpp ----------------------------------------------------------------------------------------
 
   void on(const raft_message& message, const read_index_request& request);
   void on(const raft_message& message, const read_index_reply& reply);
-  [[nodiscard]] bool lacks_attempt() const noexcept;
-  [[nodiscard]] bool wants_proof() const noexcept;
-  void ask_leader();
-  [[nodiscard]] time_point next_question() const noexcept;
-  [[nodiscard]] bool is_proven(const leader& self, std::uint64_t round) const;
+  [[nodiscard]] bool needs_read_attempt() const noexcept;
+  [[nodiscard]] bool can_start_read_attempt() const noexcept;
+  void request_read_index();
+  [[nodiscard]] time_point read_retry_deadline() const noexcept;
+  [[nodiscard]] bool has_quorum_ack(const leader& self, std::uint64_t round) const;
   void confirm_reads();
-  void answer_reads();
+  void serve_reads();
 
   // -- raft_core_quiescence.cpp -----------------------------------------------------------------------------------
 
   void wake();
-  void woken_by(const raft_message& message);
+  void maybe_wake(const raft_message& message);
   void wake_follower(follower& self);
-  [[nodiscard]] bool is_quiet(const leader& self) const;
+  [[nodiscard]] bool leader_can_quiesce(const leader& self) const;
   [[nodiscard]] bool try_quiesce(leader& self);
   void quiesce_if_all_agree(leader& self);
-  [[nodiscard]] bool may_sleep(const heartbeat& beat) const noexcept;
-  [[nodiscard]] bool seeks_leader() const noexcept;
+  [[nodiscard]] bool follower_can_quiesce(const heartbeat& beat) const noexcept;
+  [[nodiscard]] bool should_seek_leader() const noexcept;
   void seek_leader();
 
   // -- raft_core_stalls.cpp -----------------------------------------------------------------------------------------
 
   [[nodiscard]] bool avoids_leadership() const noexcept;
-  void keep_leading(leader& self);
+  void abort_transfer(leader& self);
   bool transfer_if_stalled(leader& self);
-  [[nodiscard]] bool yields_to_another(const leader& self) const;
+  [[nodiscard]] bool should_yield_leadership(const leader& self) const;
   [[nodiscard]] bool has_better_leader(const leader& self) const;
-  [[nodiscard]] bool is_saturated(std::size_t parts) const noexcept;
+  [[nodiscard]] bool is_saturated(std::size_t divisor) const noexcept;
 
   // -- raft_core_snapshots.cpp ------------------------------------------------------------------------------------
 
   void on(const raft_message& message, const snapshot_chunk& chunk);
   void on(const raft_message& message, const snapshot_reply& reply);
   void continue_snapshot_transfer(raft_id id, progress& peer);
-  void send_parts(raft_id peer);
+  void send_chunks(raft_id peer);
   [[nodiscard]] time_point snapshot_time() const noexcept;
   void tick_snapshots();
-  void note_closed();
-  void take_chunk(raft_id from, const snapshot_chunk& chunk);
-  void answer_chunk(const snapshot_reply& reply);
-  void commit_held();
-  [[nodiscard]] bool replaces_state(log_index index) const noexcept;
+  void emit_closed_sessions();
+  void receive_chunk(raft_id from, const snapshot_chunk& chunk);
+  void send_snapshot_reply(const snapshot_reply& reply);
+  void commit_to_machine_index();
+  [[nodiscard]] bool accepts_for_reseed(log_index index) const noexcept;
   void install(snapshot_boundary boundary);
   [[nodiscard]] static bool is_well_formed(const raft_message& message, const snapshot_chunk& chunk);
 
@@ -562,17 +563,17 @@ private:
   bool apply_reading_ = false;
   bool apply_read_failed_ = false;
 
-  write_sequence last_write_;    ///< Last write that the owner has taken.
+  write_sequence last_write_;    ///< Last write submitted to the owner.
   write_sequence durable_write_; ///< Last write reported as durable.
   write_sequence state_write_;   ///< Last write with a hard state.
   log_index durable_;            ///< Last durable entry.
-  log_index taken_;              ///< Last entry that the owner has taken for writing.
+  log_index submitted_;          ///< Last entry submitted to the owner for writing.
   ring_queue<pending_write> writes_;
   std::list<held_message> held_;
 
   quarantine_state quarantine_;
-  replica_doubts doubts_;
-  disk_state disk_;
+  vote_restrictions restrictions_;
+  local_health health_;
   std::vector<raft_id> maintenance_;  ///< Members in maintenance, ascending.
   std::uint64_t unknown_senders_ = 0; ///< Number of rejected messages.
 
@@ -580,22 +581,22 @@ private:
   log_index acknowledged_; ///< Follower: last entry acknowledged to the leader.
 
   bool replicate_pending_ = false;
-  std::map<raft_id, std::uint64_t> reads_under_way_; ///< For peers, also from earlier leaderships.
-  std::size_t uncommitted_bytes_ = 0;                ///< Leader: uncommitted bytes of its own term.
+  std::map<raft_id, std::uint64_t> inflight_log_reads_; ///< By peer, including those from earlier terms.
+  std::size_t uncommitted_bytes_ = 0;                   ///< Leader: uncommitted bytes of its own term.
   proposal_queue proposals_;
-  std::optional<waiting_transfer> transfer_;
-  std::optional<waiting_change> change_;
+  std::optional<pending_transfer> transfer_;
+  std::optional<pending_change> change_;
 
   read_queue reads_;
-  std::uint64_t read_request_ = 0; ///< Number of the last request to a leader.
-  time_point read_asked_{};        ///< Time of that request.
+  std::uint64_t read_request_ = 0; ///< Id of the last read-index request.
+  time_point read_requested_at_{}; ///< Time of that request.
 
   snapshot_sender sender_;
   snapshot_receiver receiver_;
   std::optional<snapshot_reply> installed_; ///< Sent when the installed snapshot is durable.
   time_point exact_time_{};                 ///< Last `snapshot_time_input`.
 
-  reported_state reported_;
+  soft_state prev_soft_state_;
   raft_output out_;
 };
 

@@ -1,4 +1,4 @@
-// Elections of the core: terms, votes, roles, and the timers that change them.
+// Leader election: terms, votes, roles, and the timers that drive them.
 #include "actors/raft/raft_core.hpp"
 
 #include <algorithm>
@@ -8,28 +8,28 @@ namespace kommander {
 
 namespace {
 
-/// Number of maximum election timeouts without a leader after which a node campaigns that should not lead; see
+/// A node that should not lead campaigns anyway after this many maximum election timeouts without a leader; see
 /// raft_core_stalls.cpp.
-constexpr int patience_timeouts = 4;
+constexpr int grace_timeouts = 4;
 
-/// Number of repeated vote requests that still delay a campaign of the voter. A busy candidate needs some. A candidate
-/// that cannot hear the answers would repeat its request without end.
-constexpr unsigned repeated_votes_max = 8;
+/// Limit on duplicate vote requests that reset the voter's election timer. A busy candidate needs a few, but one that
+/// cannot receive the responses would retransmit forever.
+constexpr unsigned duplicate_votes_max = 8;
 
-/// The first candidate of a group uses only this part of the range of election timeouts: its first eighth.
-constexpr int first_candidate_parts = 8;
+/// The group's first candidate uses only the first eighth of the election timeout range.
+constexpr int first_candidate_divisor = 8;
 
-bool is_among(const std::vector<raft_id>& votes, raft_id voter) {
+bool contains_vote(const std::vector<raft_id>& votes, raft_id voter) {
   return std::find(votes.begin(), votes.end(), voter) != votes.end();
 }
 
-void add_vote(std::vector<raft_id>& granted, std::vector<raft_id>& refused, raft_id from, bool grants) {
-  if (!is_among(granted, from) && !is_among(refused, from))
-    (grants ? granted : refused).push_back(from);
+void add_vote(std::vector<raft_id>& granted, std::vector<raft_id>& rejected, raft_id from, bool grants) {
+  if (!contains_vote(granted, from) && !contains_vote(rejected, from))
+    (grants ? granted : rejected).push_back(from);
 }
 
-bool has_answered(const ballot& votes, raft_id voter) {
-  return is_among(votes.granted, voter) || is_among(votes.refused, voter);
+bool has_responded(const ballot& votes, raft_id voter) {
+  return contains_vote(votes.granted, voter) || contains_vote(votes.rejected, voter);
 }
 
 /// Returns the ballot of a running campaign, or null.
@@ -45,33 +45,33 @@ auto ballot_of(Role& role) noexcept {
 
 bool raft_core::adopt_higher_term(const raft_message& message) {
   if (const auto* request = std::get_if<vote_request>(&message.body)) {
-    // A node that does not hear the leader cannot depose a leader that others hear (thesis, section 4.2.3).
-    auto is_handed_over = request->transfer && group().is_voter(message.from);
-    if (!is_handed_over && hears_leader(request->pre_vote))
+    // A node that has lost contact must not depose a leader that others still hear from (thesis, section 4.2.3).
+    auto is_transfer = request->transfer && group().is_voter(message.from);
+    if (!is_transfer && has_active_leader(request->pre_vote))
       return false;
     if (request->pre_vote)
-      return true; // a pre-vote changes no term
+      return true; // a pre-vote never changes the term
   }
   const auto* reply = std::get_if<vote_reply>(&message.body);
   if (reply != nullptr && reply->pre_vote && reply->granted)
-    return true; // contains the term of the planned election
+    return true; // a granted pre-vote carries the future term
   become_follower(message.term, is_from_leader(message) ? message.from : raft_id{});
   return true;
 }
 
 /// The sender learns of the newer term (Raft paper, section 5.1), so an old leader steps down.
-void raft_core::answer_stale(const raft_message& message) {
+void raft_core::reject_stale_term(const raft_message& message) {
   if (std::holds_alternative<append_request>(message.body))
     send(message.from, append_reply{true, log_index{}, log_position{}, log_.last()});
   else if (std::holds_alternative<heartbeat>(message.body))
     send(message.from, heartbeat_reply{});
   else if (const auto* chunk = std::get_if<snapshot_chunk>(&message.body))
-    send(message.from, snapshot_reply{chunk->session, snapshot_answer::refused, 0, {}});
+    send(message.from, snapshot_reply{chunk->session, snapshot_response::rejected, 0, {}});
   else if (const auto* request = std::get_if<vote_request>(&message.body))
     send(message.from, vote_reply{request->pre_vote, false});
 }
 
-bool raft_core::hears_leader(bool pre_vote) const noexcept {
+bool raft_core::has_active_leader(bool pre_vote) const noexcept {
   if (!options_.enable_check_quorum && !pre_vote)
     return false;
   if (is_leader())
@@ -82,55 +82,56 @@ bool raft_core::hears_leader(bool pre_vote) const noexcept {
 
 // -- roles --------------------------------------------------------------------------------------------------------
 
-time_span raft_core::draw_timeout() {
+time_span raft_core::randomized_timeout() {
   time_span low = options_.start_election_timeout, high = options_.end_election_timeout;
   return time_span{jitter_.between(low.count(), high.count())};
 }
 
-/// A single voter has no other leader to wait for, so it does not wait.
+/// A sole voter has no other leader to wait for, so it campaigns immediately.
 time_span raft_core::follower_timeout() {
-  auto timeout = draw_timeout();
+  auto timeout = randomized_timeout();
   return group().is_only_voter(options_.self) ? time_span{0} : timeout;
 }
 
-/// One follower campaigns early, so a failover takes little more than the minimum timeout. The choice depends on the
-/// partition, which spreads the partitions of a lost leader. Other followers, and later campaigns, use the whole range.
-time_span raft_core::timeout_of(const follower& self) const noexcept {
+/// One follower campaigns early, so that failover takes little more than the minimum timeout. Which one depends on the
+/// partition id, which spreads out a failed leader's partitions. Other followers and later campaigns use the full
+/// range.
+time_span raft_core::effective_timeout(const follower& self) const noexcept {
   const auto& voters = group().voters;
-  auto led_by = static_cast<std::size_t>(std::ranges::find(voters, self.leader) - voters.begin());
+  auto leader_position = static_cast<std::size_t>(std::ranges::find(voters, self.leader) - voters.begin());
   auto extra = self.election_timeout - options_.start_election_timeout;
-  if (led_by == voters.size() || voters.size() < 2 || extra < time_span{0})
+  if (leader_position == voters.size() || voters.size() < 2 || extra < time_span{0})
     return self.election_timeout;
-  auto first = (led_by + 1 + options_.partition.value() % (voters.size() - 1)) % voters.size();
-  return options_.start_election_timeout + (voters[first] == options_.self ? extra / first_candidate_parts : extra);
+  auto first = (leader_position + 1 + options_.partition.value() % (voters.size() - 1)) % voters.size();
+  return options_.start_election_timeout + (voters[first] == options_.self ? extra / first_candidate_divisor : extra);
 }
 
 void raft_core::become_follower(raft_term term, raft_id leader_of_term) {
-  auto led = is_leader();
+  auto was_leader = is_leader();
   if (term > state_.current_term)
     save_state(term, raft_id{});
   role_ = follower{leader_of_term, now_, follower_timeout()};
   matched_ = commit_;
   acknowledged_ = log_index{};
-  if (led) {
-    // Committed proposals are answered when they are applied. The outcome of the others is unknown (design rule 7).
-    answer_all(status::replication_failed, commit_);
+  if (was_leader) {
+    // Committed proposals still complete when they are applied. The outcome of the others is unknown (design rule 7).
+    fail_proposals(status::replication_failed, commit_);
     uncommitted_bytes_ = 0;
-    answer_change(status::replication_failed);
-    disk_.leader_heard = now_;
+    finish_change(status::replication_failed);
+    health_.last_leader_contact = now_;
   }
   sender_.close_all();
   if (!receiver_.is_importing())
     receiver_.close();
-  note_closed();
+  emit_closed_sessions();
   for (const auto& read : reads_.take_unconfirmed(read_policy::leader))
-    answer(read.id, status::node_is_not_leader);
-  reads_.forget_attempts();
-  settle_transfer();
+    respond(read.id, status::node_is_not_leader);
+  reads_.reset_attempts();
+  maybe_finish_transfer();
 }
 
-void raft_core::heard_leader(raft_id from) {
-  disk_.leader_heard = now_;
+void raft_core::record_leader_contact(raft_id from) {
+  health_.last_leader_contact = now_;
   auto* self = std::get_if<follower>(&role_);
   if (self == nullptr) {
     if (!expect(!is_leader(), "two leaders in one term"))
@@ -144,8 +145,8 @@ void raft_core::heard_leader(raft_id from) {
   self->last_contact = now_;
   self->quiesced = false;
   if (self->election_timeout == time_span{0}) // the group is not new, or has voters that this log does not contain
-    self->election_timeout = draw_timeout();
-  settle_transfer();
+    self->election_timeout = randomized_timeout();
+  maybe_finish_transfer();
 }
 
 void raft_core::become_leader() {
@@ -153,18 +154,18 @@ void raft_core::become_leader() {
   self.first_of_term = log_.last() + 1;
   self.last_heartbeat = now_;
   self.last_quorum_check = now_;
-  if (is_in_maintenance(options_.self)) // two such nodes, each with another map, must not alternate
-    self.next_hand_over = now_ + options_.start_election_timeout;
-  self.rest.quiet_since = now_;
-  follow_configuration(self, self.first_of_term);
+  if (is_in_maintenance(options_.self)) // two such nodes with different maps must not pass leadership back and forth
+    self.next_transfer_at = now_ + options_.start_election_timeout;
+  self.quiescence.idle_since = now_;
+  update_peers(self, self.first_of_term);
   role_ = std::move(self);
   uncommitted_bytes_ = 0;
   // Design rule 4: the no-op commits all inherited entries (Raft paper, sections 5.4.2 and 8).
   append_entry({log_.last() + 1, state_.current_term, {}, entry_kind::noop, {}, {}});
-  // The state machine holds only committed entries, and this log contains them (section 5.4.3). Otherwise, a node that
-  // needs a snapshot could not get the current state, although its vote may be necessary for the next commit.
+  // The state machine holds only committed entries, and this log contains them (section 5.4.3). Without this, a node
+  // that needs a snapshot could not get the current state, although the next commit may depend on that node.
   advance_commit(applied_);
-  commit_held();
+  commit_to_machine_index();
   send_heartbeats(std::get<leader>(role_));
 }
 
@@ -180,20 +181,21 @@ bool raft_core::is_new_group() const noexcept {
   return !state_.current_term && !log_.last();
 }
 
-time_span raft_core::first_timeout() {
+time_span raft_core::initial_timeout() {
   auto timeout = follower_timeout();
   return is_new_group() && group().is_voter(options_.self) ? time_span{0} : timeout;
 }
 
-/// True if another voter campaigns first. Tells it that this node runs: its vote request may have come too early.
+/// True if another voter campaigns first. Pings that voter, whose vote request may have arrived before this node
+/// started.
 bool raft_core::wait_for_turn() {
   auto* self = std::get_if<follower>(&role_);
   const auto& voters = group().voters;
   if (self == nullptr || self->election_timeout > time_span{0} || !is_new_group() || !group().is_voter(options_.self))
     return false;
   auto first = options_.partition.value() % voters.size();
-  auto place = static_cast<std::size_t>(std::ranges::find(voters, options_.self) - voters.begin());
-  auto turn = (place + voters.size() - first) % voters.size();
+  auto position = static_cast<std::size_t>(std::ranges::find(voters, options_.self) - voters.begin());
+  auto turn = (position + voters.size() - first) % voters.size();
   if (turn == 0)
     return false;
   self->last_contact = now_;
@@ -202,27 +204,27 @@ bool raft_core::wait_for_turn() {
   return true;
 }
 
-/// Repeats the vote request for a voter that reports a restart, because it may have missed the first one.
-void raft_core::repeat_vote_request(const raft_message& message) {
-  const auto* call = std::get_if<heartbeat_reply>(&message.body);
+/// A voter that announces a restart may have missed the original request.
+void raft_core::maybe_resend_vote_request(const raft_message& message) {
+  const auto* reply = std::get_if<heartbeat_reply>(&message.body);
   const auto* votes = ballot_of(role_);
-  if (call != nullptr && call->round == 0 && votes != nullptr && !has_answered(*votes, message.from))
-    ask_for_vote(message.from);
+  if (reply != nullptr && reply->round == 0 && votes != nullptr && !has_responded(*votes, message.from))
+    request_vote(message.from);
 }
 
-/// A replica that begins after the first election has missed the leader's messages. It need not wait for the next ones.
-void raft_core::greet_new_replica(const raft_message& message) {
+/// A replica that starts after the first election has missed the leader's messages. This saves it waiting for the next.
+void raft_core::heartbeat_new_replica(const raft_message& message) {
   auto* self = std::get_if<leader>(&role_);
-  const auto* call = std::get_if<heartbeat_reply>(&message.body);
-  if (self != nullptr && call != nullptr && call->round == 0 && !message.term && self->peers.contains(message.from))
+  const auto* reply = std::get_if<heartbeat_reply>(&message.body);
+  if (self != nullptr && reply != nullptr && reply->round == 0 && !message.term && self->peers.contains(message.from))
     send_heartbeat(*self, message.from, self->peers.at(message.from));
 }
 
-std::vector<raft_id> raft_core::awaited() const {
+std::vector<raft_id> raft_core::pending_voters() const {
   std::vector<raft_id> result;
   if (const auto* votes = ballot_of(role_))
     for (auto voter : group().members())
-      if (voter != options_.self && group().is_voter(voter) && !has_answered(*votes, voter))
+      if (voter != options_.self && group().is_voter(voter) && !has_responded(*votes, voter))
         result.push_back(voter);
   return result;
 }
@@ -232,58 +234,59 @@ std::vector<raft_id> raft_core::awaited() const {
 void raft_core::campaign() {
   if (!may_campaign())
     seek_leader();
-  else if (!ask_again() && !wait_for_turn())
+  else if (!retry_vote_requests() && !wait_for_turn())
     options_.enable_pre_vote ? start_pre_vote() : start_election(false);
 }
 
-/// Resends the vote request in the same term if no voter has refused, so that late votes still count. A new campaign
-/// would invalidate them, and on a busy node with thousands of starting partitions none would ever win. Not after a
-/// leadership transfer: the old leader may continue to lead.
-bool raft_core::ask_again() {
+/// Retransmits the vote requests in the same term if no voter has rejected, so that late votes still count. A new
+/// campaign would invalidate them, and on a busy node that is starting thousands of partitions no candidate would ever
+/// win. Does not apply to a leadership transfer, because the old leader may continue to lead.
+bool raft_core::retry_vote_requests() {
   auto* votes = ballot_of(role_);
-  const auto* running = std::get_if<candidate>(&role_);
-  if (votes == nullptr || !votes->refused.empty() || (running != nullptr && running->transfer))
+  const auto* as_candidate = std::get_if<candidate>(&role_);
+  if (votes == nullptr || !votes->rejected.empty() || (as_candidate != nullptr && as_candidate->transfer))
     return false;
   votes->started = now_;
-  votes->election_timeout = draw_timeout();
+  votes->election_timeout = randomized_timeout();
   for (auto voter : group().members())
-    if (!is_among(votes->granted, voter))
-      ask_for_vote(voter);
+    if (!contains_vote(votes->granted, voter))
+      request_vote(voter);
   return true;
 }
 
-/// Sends the request that belongs to the present role.
-void raft_core::ask_for_vote(raft_id voter) {
+/// Sends a vote or pre-vote request, depending on the current role.
+void raft_core::request_vote(raft_id voter) {
   if (voter == options_.self || !group().is_voter(voter))
     return;
-  if (const auto* running = std::get_if<candidate>(&role_))
-    send(voter, vote_request{false, running->transfer, log_.last_position()});
+  if (const auto* as_candidate = std::get_if<candidate>(&role_))
+    send(voter, vote_request{false, as_candidate->transfer, log_.last_position()});
   else
     send(voter, state_.current_term + 1, vote_request{true, false, log_.last_position()});
 }
 
-/// Other followers may have heard one more heartbeat of the lost leader, and then ignore the request. So the first
-/// repetition comes early.
+/// Other followers may have received one more heartbeat from the failed leader, in which case they ignore the request.
+/// The first retransmission therefore comes early.
 void raft_core::start_pre_vote() {
   auto has_lost_leader = static_cast<bool>(leader_id());
   become_follower(state_.current_term, raft_id{});
-  role_ = pre_candidate{{{options_.self}, {}, now_, has_lost_leader ? options_.heartbeat_interval : draw_timeout()}};
+  role_ =
+    pre_candidate{{{options_.self}, {}, now_, has_lost_leader ? options_.heartbeat_interval : randomized_timeout()}};
   for (auto voter : group().members())
-    ask_for_vote(voter);
+    request_vote(voter);
   count_votes();
 }
 
 void raft_core::start_election(bool transfer) {
   become_follower(state_.current_term + 1, raft_id{});
   save_state(state_.current_term, options_.self);
-  role_ = candidate{{{}, {}, now_, draw_timeout()}, transfer};
+  role_ = candidate{{{}, {}, now_, randomized_timeout()}, transfer};
   for (auto voter : group().members())
-    ask_for_vote(voter);
+    request_vote(voter);
 }
 
 void raft_core::count_votes() {
   const auto* votes = ballot_of(role_);
-  auto result = votes != nullptr ? tally(group(), votes->granted, votes->refused) : vote_result::pending;
+  auto result = votes != nullptr ? tally(group(), votes->granted, votes->rejected) : vote_result::pending;
   if (result == vote_result::lost)
     become_follower(state_.current_term, raft_id{});
   else if (result == vote_result::won && !std::holds_alternative<pre_candidate>(role_))
@@ -299,7 +302,7 @@ bool raft_core::awaits_permit() const noexcept {
   return self != nullptr && self->has_won;
 }
 
-/// The wait equals a delay of the last answer to the pre-vote, so it changes no guarantee.
+/// Waiting for the permit is equivalent to a delayed pre-vote response, so it affects no guarantee.
 void raft_core::step(const election_permit_input&) {
   if (awaits_permit())
     start_election(false);
@@ -311,9 +314,9 @@ void raft_core::on(const raft_message& message, const vote_request& request) {
   if (request.pre_vote) {
     // Granted only for a new term, and to a log that could win (thesis, section 9.6).
     auto grants = !is_quarantined() && message.term > state_.current_term && log_.is_up_to_date(request.last);
-    grants = grants && doubts_.permit(request.last);
+    grants = grants && restrictions_.may_vote_for(request.last);
     send(message.from, grants ? message.term : state_.current_term, vote_reply{true, grants});
-    // The early candidate may lack the last entries of the lost leader. This follower then takes its place.
+    // The early candidate may lack the failed leader's last entries. If so, this follower takes its place.
     auto* self = std::get_if<follower>(&role_);
     if (self != nullptr && self->leader && message.term > state_.current_term && !log_.is_up_to_date(request.last))
       self->election_timeout = std::min<time_span>(self->election_timeout, options_.start_election_timeout);
@@ -322,13 +325,13 @@ void raft_core::on(const raft_message& message, const vote_request& request) {
   // One vote per term (Raft paper, section 5.2; design rule 1).
   auto may_vote = state_.voted_for == message.from || (!state_.voted_for && !leader_id());
   auto grants = may_vote && !is_quarantined() && log_.is_up_to_date(request.last);
-  grants = grants && doubts_.permit(request.last);
+  grants = grants && restrictions_.may_vote_for(request.last);
   if (grants) {
-    auto is_repeated = state_.voted_for == message.from;
-    if (!is_repeated)
+    auto is_duplicate = state_.voted_for == message.from;
+    if (!is_duplicate)
       save_state(state_.current_term, message.from);
     if (auto* self = std::get_if<follower>(&role_);
-        self != nullptr && (!is_repeated || self->repeated_votes++ < repeated_votes_max))
+        self != nullptr && (!is_duplicate || self->duplicate_votes++ < duplicate_votes_max))
       self->last_contact = now_;
   }
   send(message.from, vote_reply{false, grants});
@@ -336,12 +339,12 @@ void raft_core::on(const raft_message& message, const vote_request& request) {
 
 void raft_core::on(const raft_message& message, const vote_reply& reply) {
   auto* votes = ballot_of(role_);
-  // A granted pre-vote has the term of the planned election.
+  // A granted pre-vote carries the future term.
   auto expected_term = reply.pre_vote && reply.granted ? state_.current_term + 1 : state_.current_term;
   if (votes == nullptr || reply.pre_vote != std::holds_alternative<pre_candidate>(role_)
       || message.term != expected_term)
     return;
-  add_vote(votes->granted, votes->refused, message.from, reply.granted);
+  add_vote(votes->granted, votes->rejected, message.from, reply.granted);
   count_votes();
 }
 
@@ -350,13 +353,13 @@ void raft_core::on(const raft_message& message, const timeout_now&) {
   // Only the leader of the term may request it, after it has checked that this log is complete (thesis, section 3.10).
   if (self == nullptr || self->leader != message.from)
     return;
-  if (disk_.stalled)
+  if (health_.stalled)
     self->campaign_until = now_ + options_.start_election_timeout;
-  campaign_as_successor();
+  campaign_as_transferee();
 }
 
-void raft_core::campaign_as_successor() {
-  if (may_campaign() && !disk_.is_impaired())
+void raft_core::campaign_as_transferee() {
+  if (may_campaign() && !health_.is_impaired())
     start_election(true);
 }
 
@@ -369,10 +372,10 @@ void raft_core::tick(time_point now, time_span behind) {
   now_ = now;
   if (behind > time_span{0})
     delay_timers(behind);
-  if (paused && !is_quiesced()) // a quiescent core receives no ticks
-    absorb_pause();
+  if (paused && !is_quiesced()) // a quiesced core receives no ticks
+    on_process_pause();
   apply_read_failed_ = false;
-  answer_timeouts();
+  expire_requests();
   tick_snapshots();
   tick_quarantine();
   if (auto* self = std::get_if<leader>(&role_))
@@ -381,23 +384,23 @@ void raft_core::tick(time_point now, time_span behind) {
     seek_leader();
   else if (now_ >= role_deadline())
     campaign();
-  if (leader_id() && now_ >= next_question())
-    ask_leader();
+  if (leader_id() && now_ >= read_retry_deadline())
+    request_read_index();
 }
 
 void raft_core::delay_timers(time_span behind) {
   auto delay = [&](time_point& start) { start = std::min(start + behind, now_); };
-  delay(disk_.leader_heard);
+  delay(health_.last_leader_contact);
   if (auto* self = std::get_if<follower>(&role_))
     delay(self->last_contact);
   else if (auto* votes = ballot_of(role_))
     delay(votes->started);
-  else if (auto* leads = std::get_if<leader>(&role_))
-    delay(leads->last_quorum_check);
+  else if (auto* as_leader = std::get_if<leader>(&role_))
+    delay(as_leader->last_quorum_check);
 }
 
-void raft_core::absorb_pause() {
-  disk_.leader_heard = now_;
+void raft_core::on_process_pause() {
+  health_.last_leader_contact = now_;
   if (auto* self = std::get_if<follower>(&role_))
     self->last_contact = now_;
   else if (auto* votes = ballot_of(role_))
@@ -411,12 +414,12 @@ void raft_core::tick_leader(leader& self) {
     return;
   if (options_.enable_check_quorum && now_ - self.last_quorum_check >= options_.start_election_timeout) {
     self.last_quorum_check = now_;
-    std::vector<raft_id> heard{options_.self};
+    std::vector<raft_id> responders{options_.self};
     for (auto& [id, peer] : self.peers) {
       if (std::exchange(peer.recently_active, false))
-        heard.push_back(id);
+        responders.push_back(id);
     }
-    if (tally(group(), heard, {}) != vote_result::won) {
+    if (tally(group(), responders, {}) != vote_result::won) {
       become_follower(state_.current_term, raft_id{}); // thesis, section 6.2
       return;
     }
@@ -429,20 +432,20 @@ void raft_core::tick_leader(leader& self) {
 
 time_point raft_core::next_deadline() const noexcept {
   return has_failed() ? time_point::max()
-                      : std::min({role_deadline(), reads_.deadline(), next_question(), receiver_.deadline()});
+                      : std::min({role_deadline(), reads_.deadline(), read_retry_deadline(), receiver_.deadline()});
 }
 
 time_point raft_core::role_deadline() const noexcept {
   if (is_quiesced() || awaits_permit())
     return time_point::max();
   if (is_quarantined())
-    return quarantine_.asked + options_.heartbeat_interval;
+    return quarantine_.requested_at + options_.heartbeat_interval;
   if (const auto* self = std::get_if<follower>(&role_)) {
-    if (!may_campaign() && !seeks_leader())
-      return last_resort();
-    auto next = self->last_contact + timeout_of(*self);
-    auto patience = patience_timeouts * options_.end_election_timeout;
-    return avoids_leadership() ? std::max(next, disk_.leader_heard + patience) : next;
+    if (!may_campaign() && !should_seek_leader())
+      return last_resort_deadline();
+    auto next = self->last_contact + effective_timeout(*self);
+    auto timeout = grace_timeouts * options_.end_election_timeout;
+    return avoids_leadership() ? std::max(next, health_.last_leader_contact + timeout) : next;
   }
   if (const auto* votes = ballot_of(role_))
     return votes->started + votes->election_timeout;
@@ -452,8 +455,8 @@ time_point raft_core::role_deadline() const noexcept {
       next = std::min(next, proposals_.front().deadline);
     if (change_)
       next = std::min(next, change_->deadline);
-    if (self->hand_over_until > time_point{})
-      next = std::min(next, self->hand_over_until);
+    if (self->transfer_deadline > time_point{})
+      next = std::min(next, self->transfer_deadline);
     return transfer_ ? std::min(next, transfer_->deadline) : next;
   }
   return time_point::max();

@@ -1,23 +1,23 @@
-// Replication of the log: appends, acknowledgements, heartbeats and the commit rule.
+// Log replication: appends, acknowledgements, heartbeats and the commit rule.
 #include "actors/raft/raft_core.hpp"
 
 #include <algorithm>
 
 namespace kommander {
 
-bool leader::hears(const progress& peer) const noexcept {
-  auto is_heard = peer.round_heard != 0 && is_answered_by(peer);
-  auto answers = rest.quiesced || (is_heard && !peer.quarantined && !peer.machine_hangs);
-  return answers && peer.mode() == replication_mode::replicate;
+bool leader::is_healthy(const progress& peer) const noexcept {
+  auto has_contact = peer.acked_round != 0 && is_responsive(peer);
+  auto responsive = quiescence.quiesced || (has_contact && !peer.quarantined && !peer.machine_hangs);
+  return responsive && peer.mode() == replication_mode::replicate;
 }
 
 void raft_core::on(const raft_message& message, const append_request& request) {
   if (!is_well_formed(message, request))
     return;
-  heard_leader(message.from);
+  record_leader_contact(message.from);
   if (has_failed() || receiver_.is_importing())
     return; // the log will be replaced
-  // Design rule 2. Each leader has the entries committed here, so there is no difference below the commit index.
+  // Design rule 2. Every leader has the entries committed here, so the logs cannot conflict below the commit index.
   if (!log_.matches(request.previous)) {
     if (request.previous.index > commit_) {
       auto at = std::min(request.previous.index, log_.last());
@@ -33,11 +33,11 @@ void raft_core::on(const raft_message& message, const append_request& request) {
   // Entries that this log already contains need no write, and are acknowledged as usual.
   auto is_known = [this](const entry& last) { return log_.matches({last.index, last.term}); };
   if (!request.entries.empty() && is_saturated(1) && !is_known(request.entries.back())) {
-    disk_.refused = true;
+    health_.rejected = true;
     send(message.from, append_reply{true, request.previous.index, log_position{}, log_.last(), true});
     return;
   }
-  take_entries(request);
+  append_from_leader(request);
   if (has_failed())
     return;
   if (auto* self = std::get_if<follower>(&role_); self != nullptr && !request.entries.empty())
@@ -46,7 +46,7 @@ void raft_core::on(const raft_message& message, const append_request& request) {
   matched_ = std::max(matched_, last);
   advance_commit(std::min(request.commit, last));
   acknowledge(true);
-  settle_quarantine();
+  maybe_end_quarantine();
 }
 
 bool raft_core::is_well_formed(const raft_message& message, const append_request& request) {
@@ -61,14 +61,14 @@ bool raft_core::is_well_formed(const raft_message& message, const append_request
   return previous.term <= message.term;
 }
 
-void raft_core::take_entries(const append_request& request) {
+void raft_core::append_from_leader(const append_request& request) {
   if (out_.append.empty())
     out_.append.reserve(request.entries.size());
   for (const auto& next : request.entries) {
     if (next.index <= log_.last()) {
       if (next.index <= log_.boundary().index || log_.matches({next.index, next.term}))
         continue;
-      cut_log(next.index); // Raft paper, section 5.3
+      truncate_log(next.index); // Raft paper, section 5.3
       if (has_failed())
         return;
     }
@@ -76,19 +76,19 @@ void raft_core::take_entries(const append_request& request) {
   }
 }
 
-void raft_core::acknowledge(bool repeat) {
+void raft_core::acknowledge(bool resend) {
   const auto* self = std::get_if<follower>(&role_);
   if (self == nullptr || !self->leader)
     return;
   auto index = std::min(matched_, durable_); // only entries on this disk
-  if (index > acknowledged_ || (repeat && matched_ <= durable_)) {
+  if (index > acknowledged_ || (resend && matched_ <= durable_)) {
     send(self->leader, append_reply{false, index, log_position{}, log_.last()});
     acknowledged_ = std::max(acknowledged_, index);
   }
 }
 
 void raft_core::on(const raft_message& message, const heartbeat& beat) {
-  heard_leader(message.from);
+  record_leader_contact(message.from);
   if (has_failed())
     return;
   if (log_.matches(beat.commit) && !receiver_.is_importing()) {
@@ -96,12 +96,12 @@ void raft_core::on(const raft_message& message, const heartbeat& beat) {
     advance_commit(beat.commit.index);
   }
   if (auto* self = std::get_if<follower>(&role_); self != nullptr)
-    self->quiesced = may_sleep(beat);
+    self->quiesced = follower_can_quiesce(beat);
   if (is_quiesced())
-    receiver_.close(); // the new leader does not need the session of the old one
-  disk_.refused = disk_.refused && is_saturated(2);
-  heartbeat_reply reply{beat.round, is_quiesced(), disk_.refused, !quarantine_.settled, disk_.applies_nothing()};
-  reply.wants_state = disk_.wants_state;
+    receiver_.close(); // the old leader's snapshot session is obsolete
+  health_.rejected = health_.rejected && is_saturated(2);
+  heartbeat_reply reply{beat.round, is_quiesced(), health_.rejected, !quarantine_.settled, health_.is_apply_blocked()};
+  reply.wants_snapshot = health_.wants_snapshot;
   send(message.from, reply);
 }
 
@@ -118,32 +118,32 @@ void raft_core::on(const raft_message& message, const append_reply& reply) {
   }
   auto& peer = self->peers.at(message.from);
   peer.recently_active = true;
-  peer.heard = now_;
+  peer.last_contact = now_;
   if (reply.saturated) {
     peer.pause();
     return;
   }
   if (reply.rejected) {
-    if (peer.refused(reply.index, next_candidate(reply)))
+    if (peer.rejected(reply.index, next_probe_index(reply)))
       replicate_pending_ = true;
     return;
   }
   if (reply.index > log_.last())
     return; // no peer can have more entries than this leader has sent
   peer.awaits_commit = reply.awaits_commit;
-  auto news = peer.accepted(reply.index);
+  auto updated = peer.accepted(reply.index);
   if (peer.next() <= log_.last())
     replicate_pending_ = true;
-  if (!news)
+  if (!updated)
     return;
-  commit_by_majority(); // may end this leadership, or remove the peer
+  maybe_commit(); // may end this leadership, or remove the peer
   if (self = std::get_if<leader>(&role_); self != nullptr) {
-    choose_successor(*self);
-    hand_over_if_caught_up(*self);
+    choose_transferee(*self);
+    maybe_send_timeout_now(*self);
   }
 }
 
-log_index raft_core::next_candidate(const append_reply& reply) const noexcept {
+log_index raft_core::next_probe_index(const append_reply& reply) const noexcept {
   auto limit = std::min(reply.index - 1, reply.last);
   if (!reply.conflict.index)
     return limit;
@@ -158,41 +158,40 @@ void raft_core::on(const raft_message& message, const heartbeat_reply& reply) {
     return;
   auto& peer = self->peers.at(message.from);
   peer.recently_active = true;
-  peer.heard = now_;
-  peer.heard_heartbeat();
-  if (reply.round <= self->round && reply.round >= peer.round_heard) {
-    peer.round_heard = reply.round;
+  peer.last_contact = now_;
+  peer.on_heartbeat_reply();
+  if (reply.round <= self->round && reply.round >= peer.acked_round) {
+    peer.acked_round = reply.round;
     peer.quarantined = reply.quarantined;
     peer.machine_hangs = reply.machine_hangs;
     peer.disk_full = reply.disk_full;
-    peer.wants_state = reply.wants_state;
+    peer.wants_snapshot = reply.wants_snapshot;
   }
   if (reply.quiesced && reply.round <= self->round)
-    peer.round_slept = std::max(peer.round_slept, reply.round);
+    peer.quiesced_round = std::max(peer.quiesced_round, reply.round);
   quiesce_if_all_agree(*self);
   confirm_reads();
   if (peer.mode() == replication_mode::snapshot) {
     continue_snapshot_transfer(message.from, peer);
     return;
   }
-  if (peer.wants_state)
-    continue_snapshot_transfer(message.from, peer); // entries continue, because a majority may need this peer
+  if (peer.wants_snapshot)
+    continue_snapshot_transfer(message.from, peer); // keep replicating, because the quorum may need this peer
   reply.saturated ? peer.pause() : peer.resume();
-  choose_successor(*self);
+  choose_transferee(*self);
   if (peer.match() >= log_.last() || peer.paused())
     return;
   replicate_pending_ = true;
-  // If the last message in flight is lost, only a later message reveals it. The same holds for the search for the
-  // common entry after a snapshot.
+  // If the last in-flight append is lost, only a later one reveals that. The same goes for probing after a snapshot.
   auto previous = peer.next() - 1;
   auto term = log_.term_at(previous);
   if (term && (peer.mode() == replication_mode::replicate || previous == log_.last()))
     send(message.from, append_request{{previous, *term}, commit_for(peer), {}});
   else if (!term)
-    peer.needs_snapshot(); // entries after those in flight are compacted
+    peer.needs_snapshot(); // the entries after the in-flight ones are compacted
 }
 
-void raft_core::commit_by_majority() {
+void raft_core::maybe_commit() {
   auto* self = std::get_if<leader>(&role_);
   if (self == nullptr)
     return;
@@ -200,10 +199,11 @@ void raft_core::commit_by_majority() {
     return voter == options_.self ? durable_ : self->peers.at(voter).match();
   };
   auto reached = majority_index(group(), match);
-  // Design rule 3: only a later entry of this term commits entries of older terms (Raft paper, section 5.4.2).
+  // Design rule 3: entries from older terms commit only via a later entry from this term (Raft paper, section 5.4.2).
   if (reached > commit_ && log_.term_at(reached) == state_.current_term)
     advance_commit(reached);
-  // At once, because other partitions start when their nodes know the map, and a merge soon ends the leader of its source.
+  // Notify immediately: other partitions start once their nodes have the map, and a merge soon stops its source's
+  // leader.
   if (const auto* last = log_.find(commit_);
       !options_.partition || (last != nullptr && last->kind == entry_kind::control))
     send_commit_notices(*self);
@@ -223,7 +223,7 @@ void raft_core::replicate(raft_id peer, progress& state) {
       state.needs_snapshot();
     } else {
       state.reading = true;
-      ++reads_under_way_[peer];
+      ++inflight_log_reads_[peer];
       out_.reads.push_back({peer, state.next(), log_.first_in_memory() - 1, options_.append_bytes_max});
     }
   }
@@ -248,8 +248,8 @@ void raft_core::send_entries(raft_id peer, progress& state, std::vector<entry> e
 
 void raft_core::send_heartbeats(leader& self) {
   self.last_heartbeat = now_;
-  std::shift_left(self.counted_rounds.begin(), self.counted_rounds.end(), 1);
-  self.counted_rounds.back() = self.round + 1;
+  std::shift_left(self.recent_rounds.begin(), self.recent_rounds.end(), 1);
+  self.recent_rounds.back() = self.round + 1;
   begin_round(self);
 }
 
@@ -262,7 +262,7 @@ void raft_core::begin_round(leader& self) {
     }
     send_heartbeat(self, id, peer);
   }
-  reads_.begin(self.round); // this round also proves the leadership for all waiting reads
+  reads_.begin(self.round); // this round also confirms leadership for all pending reads
   for (auto& [peer, read] : self.peer_reads)
     read.round = read.round != 0 ? read.round : self.round;
   confirm_reads();
@@ -279,7 +279,7 @@ void raft_core::send_heartbeat(const leader& self, raft_id peer, progress& state
   auto index = std::min(commit_for(state), state.match());
   auto term = log_.term_at(index);
   state.commit_sent = std::max(state.commit_sent, index);
-  auto sleep = self.rest.quiesce_round != 0 && self.round >= self.rest.quiesce_round;
+  auto sleep = self.quiescence.quiesce_round != 0 && self.round >= self.quiescence.quiesce_round;
   send(peer, heartbeat{term ? log_position{index, *term} : log_position{}, self.round, sleep});
 }
 
@@ -287,11 +287,11 @@ log_index raft_core::commit_for(const progress& peer) const noexcept {
   return configurations_.commit_for(peer.match(), commit_);
 }
 
-void raft_core::hand_over_if_caught_up(leader& self) {
-  if (!self.transferee || self.handed_over || !self.peers.contains(self.transferee)
+void raft_core::maybe_send_timeout_now(leader& self) {
+  if (!self.transferee || self.timeout_now_sent || !self.peers.contains(self.transferee)
       || self.peers.at(self.transferee).match() != log_.last())
     return;
-  self.handed_over = true;
+  self.timeout_now_sent = true;
   send(self.transferee, timeout_now{});
 }
 

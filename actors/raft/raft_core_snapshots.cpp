@@ -1,22 +1,23 @@
-// Snapshots: a peer that needs compacted entries receives the state of the state machine, and its log continues after
+// Snapshots: a peer that needs compacted entries receives a snapshot of the state machine, and its log continues after
 // the last included entry (thesis, chapter 5). snapshot_sender.hpp and snapshot_receiver.hpp manage the sessions; this
 // file applies their results to the log.
 //
 // The receiver's state machine first installs the state, atomically and durably. A write with the new boundary, its
-// configuration and the commit index follows. The leader gets an answer when this write is durable. After a crash in
+// configuration and the commit index follows. The leader gets a response when this write is durable. After a crash in
 // between, the state machine is ahead of its log, which is safe:
 //  - The installed entries are committed, and are not delivered again. Delivery continues after `applied_`.
-//  - The node has acknowledged none of them, so it answers by its log; replica_doubts.hpp limits its votes. Entries
+//  - The node has acknowledged none of them, so it responds based on its log (but see vote_restrictions.hpp). Entries
 //    between the commit index and `applied_` may still be replaced by those of another leader.
 //  - It leads only with a log that contains all committed entries (Raft paper, section 5.4.1), including `applied_`.
 //  - A further snapshot up to `applied_` is not imported again; only its boundary is installed.
 //
-// After the last part is delivered, the core applies nothing, accepts no entries and does not campaign until it knows
+// Once the last chunk is delivered, the core applies nothing, accepts no entries and does not campaign until it knows
 // the outcome of the import.
 //
-// In a reseed, a follower asks for a snapshot because its state is wrong. It keeps its term, its vote and its log, so it goes
-// on to vote and to acknowledge entries. It applies nothing, and takes only a state that includes all that it has applied. So
-// its state never goes back, and a crash leaves the old state or the new one. It leads only as a last resort.
+// In a reseed, a follower requests a snapshot because its state is wrong. It keeps its term, vote and log, so it
+// continues to vote and acknowledge entries. It stops applying, and accepts only a snapshot that covers everything it
+// has applied. Its state thus never regresses, and a crash leaves either the old or the new state. It leads only as a
+// last resort.
 #include <algorithm>
 
 #include "actors/raft/raft_core.hpp"
@@ -26,7 +27,7 @@ namespace kommander {
 void raft_core::step(const compact_input& input) {
   if (has_failed() || receiver_.is_importing())
     return;
-  // A peer that receives a snapshot needs the entries after it next.
+  // A peer that is receiving a snapshot will need the entries that follow it.
   auto index = sender_.lowest_position(std::min({input.index, applied_, commit_, durable_}));
   while (index > log_.boundary().index && log_.splits_proposal(index))
     index = index - 1;
@@ -39,25 +40,25 @@ void raft_core::step(const compact_input& input) {
 
 // -- leader -------------------------------------------------------------------------------------------------------
 
-/// Called when the peer shows that it runs, and needs a snapshot.
+/// Called when a peer that needs a snapshot proves to be alive.
 void raft_core::continue_snapshot_transfer(raft_id id, progress& peer) {
   if (peer.mode() == replication_mode::snapshot && peer.match() >= log_.boundary().index) {
     sender_.close(id); // the peer has acknowledged an entry that is still in the log
     peer.installed(peer.match());
     replicate_pending_ = true;
-  } else if (disk_.wants_state) {
-    return; // the state of this leader is wrong or lost, and must not spread
-  } else if (sender_.repeats(id, peer.round_heard, snapshot_time())) {
-    send_parts(id); // parts or their answers may be lost
+  } else if (health_.wants_snapshot) {
+    return; // this leader's own state is wrong or lost, and must not spread
+  } else if (sender_.maybe_retransmit(id, peer.acked_round, snapshot_time())) {
+    send_chunks(id); // chunks or their acknowledgements may have been lost
   } else if (auto read = sender_.open(id, now_)) {
     out_.snapshot_reads.push_back(*read);
   }
-  note_closed();
+  emit_closed_sessions();
 }
 
-/// Fills the window of the peer's session.
-void raft_core::send_parts(raft_id peer) {
-  while (const auto* chunk = sender_.next_part(peer, snapshot_time(), std::get<leader>(role_).round))
+/// Fills the session's send window.
+void raft_core::send_chunks(raft_id peer) {
+  while (const auto* chunk = sender_.next_chunk(peer, snapshot_time(), std::get<leader>(role_).round))
     send(peer, *chunk);
   if (auto read = sender_.next_read(peer))
     out_.snapshot_reads.push_back(*read);
@@ -82,20 +83,20 @@ void raft_core::step(snapshot_chunk_input input) {
     sender_.fail(input.peer, now_);
   } else {
     auto at = configurations_.index_at(input.index);
-    // Term of the last included entry, with which the receiver's log is compared later.
-    snapshot_sender::head about{{input.index, *term}, at, at ? encode(configurations_.at(input.index)) : bytes{}};
+    // The receiver later matches its log against the last included term.
+    snapshot_sender::header metadata{{input.index, *term}, at, at ? encode(configurations_.at(input.index)) : bytes{}};
     auto peer = input.peer;
-    sender_.take(std::move(input), about, now_);
-    send_parts(peer);
+    sender_.on_chunk(std::move(input), metadata, now_);
+    send_chunks(peer);
   }
-  note_closed();
+  emit_closed_sessions();
 }
 
 void raft_core::step(const snapshot_unavailable_input& input) {
   if (has_failed() || sender_.session_of(input.peer) != input.session || input.session == 0)
     return;
   sender_.fail(input.peer, now_);
-  note_closed();
+  emit_closed_sessions();
 }
 
 void raft_core::on(const raft_message& message, const snapshot_reply& reply) {
@@ -104,35 +105,36 @@ void raft_core::on(const raft_message& message, const snapshot_reply& reply) {
     return;
   auto& peer = self->peers.at(message.from);
   peer.recently_active = true;
-  peer.heard = now_;
+  peer.last_contact = now_;
   if (!needs_snapshot(message.from))
     return;
-  auto is_of_session = reply.session != 0 && sender_.session_of(message.from) == reply.session;
-  if (reply.answer == snapshot_answer::wants) {
-    sender_.wanted(message.from, reply.session, reply.offset, snapshot_time(), self->round);
-    send_parts(message.from);
-  } else if (reply.answer == snapshot_answer::refused) {
-    if (is_of_session)
+  auto is_current_session = reply.session != 0 && sender_.session_of(message.from) == reply.session;
+  if (reply.response == snapshot_response::wants) {
+    sender_.on_ack(message.from, reply.session, reply.offset, snapshot_time(), self->round);
+    send_chunks(message.from);
+  } else if (reply.response == snapshot_response::rejected) {
+    if (is_current_session)
       sender_.fail(message.from, now_);
   } else if (peer.mode() != replication_mode::snapshot) {
-    peer.wants_state = peer.wants_state && !is_of_session; // its next answer tells if the state was too old
-    if (is_of_session)
+    // its next reply shows if the snapshot was too old
+    peer.wants_snapshot = peer.wants_snapshot && !is_current_session;
+    if (is_current_session)
       sender_.close(message.from);
   } else if (reply.index >= log_.boundary().index && reply.index <= log_.last()) {
-    // Also accepts the answer of an earlier session, which is still true. Otherwise, snapshots would follow each other.
+    // A reply from an earlier session is still valid. Ignoring it would trigger one snapshot after another.
     sender_.close(message.from);
     peer.installed(reply.index);
     replicate_pending_ = true;
-  } else if (is_of_session) {
+  } else if (is_current_session) {
     sender_.close(message.from);
   }
-  note_closed();
+  emit_closed_sessions();
 }
 
 bool raft_core::needs_snapshot(raft_id peer) const noexcept {
   const auto* self = std::get_if<leader>(&role_);
   return self != nullptr && self->peers.contains(peer)
-         && (self->peers.at(peer).mode() == replication_mode::snapshot || self->peers.at(peer).wants_state);
+         && (self->peers.at(peer).mode() == replication_mode::snapshot || self->peers.at(peer).wants_snapshot);
 }
 
 const snapshot_sender& raft_core::snapshots_sent() const noexcept {
@@ -146,61 +148,62 @@ snapshot_session raft_core::snapshot_received() const noexcept {
 // -- follower -----------------------------------------------------------------------------------------------------
 
 void raft_core::step(const reseed_input& input) {
-  if (has_failed() || disk_.wants_state == input.wanted || (!input.wanted && receiver_.is_importing()))
+  if (has_failed() || health_.wants_snapshot == input.wanted || (!input.wanted && receiver_.is_importing()))
     return;
-  disk_.wants_state = input.wanted;
-  disk_.machine_since = now_;
+  health_.wants_snapshot = input.wanted;
+  health_.machine_changed_at = now_;
   wake();
-  if (auto* self = std::get_if<leader>(&role_); self != nullptr && !disk_.is_impaired())
-    keep_leading(*self);
+  if (auto* self = std::get_if<leader>(&role_); self != nullptr && !health_.is_impaired())
+    abort_transfer(*self);
   if (input.wanted && !leader_id())
     for (auto member : group().members())
       if (member != options_.self)
-        send(member, heartbeat_reply{}); // wakes a quiescent leader
+        send(member, heartbeat_reply{}); // wakes a quiesced leader
 }
 
-bool raft_core::wants_state() const noexcept {
-  return disk_.wants_state;
+bool raft_core::wants_snapshot() const noexcept {
+  return health_.wants_snapshot;
 }
 
-/// True if a reseed takes the state as of this entry.
-bool raft_core::replaces_state(log_index index) const noexcept {
-  return disk_.wants_state && !doubts_.awaits_machine() && index >= std::max(apply_sent_, doubts_.machine_index());
+/// True if a pending reseed can use a snapshot taken at `index`.
+bool raft_core::accepts_for_reseed(log_index index) const noexcept {
+  return health_.wants_snapshot && !restrictions_.awaits_machine()
+         && index >= std::max(apply_sent_, restrictions_.machine_index());
 }
 
 void raft_core::on(const raft_message& message, const snapshot_chunk& chunk) {
   if (!is_well_formed(message, chunk))
     return;
-  heard_leader(message.from);
+  record_leader_contact(message.from);
   if (has_failed() || receiver_.is_importing())
     return;
-  if (replaces_state(chunk.position.index)) {
-    take_chunk(message.from, chunk);
+  if (accepts_for_reseed(chunk.position.index)) {
+    receive_chunk(message.from, chunk);
   } else if (commit_ >= chunk.position.index) {
     receiver_.close();
     if (durable_ >= chunk.position.index)
-      answer_chunk({chunk.session, snapshot_answer::installed, 0, chunk.position.index});
+      send_snapshot_reply({chunk.session, snapshot_response::installed, 0, chunk.position.index});
   } else if (applied_ >= chunk.position.index) {
     receiver_.close(); // the state machine was ahead of its log
-    if (!snapshot_receiver::begins_well(chunk)) {
-      answer_chunk({chunk.session, snapshot_answer::wants, 0, {}});
-      note_closed();
+    if (!snapshot_receiver::is_valid_first_chunk(chunk)) {
+      send_snapshot_reply({chunk.session, snapshot_response::wants, 0, {}});
+      emit_closed_sessions();
       return;
     }
-    installed_ = snapshot_reply{chunk.session, snapshot_answer::installed, 0, chunk.position.index};
+    installed_ = snapshot_reply{chunk.session, snapshot_response::installed, 0, chunk.position.index};
     install({chunk.position, false, chunk.configuration_index, chunk.configuration});
   } else {
-    take_chunk(message.from, chunk);
+    receive_chunk(message.from, chunk);
   }
-  note_closed();
+  emit_closed_sessions();
 }
 
-void raft_core::take_chunk(raft_id from, const snapshot_chunk& chunk) {
-  auto decision = receiver_.take(from, chunk, now_);
+void raft_core::receive_chunk(raft_id from, const snapshot_chunk& chunk) {
+  auto decision = receiver_.on_chunk(from, chunk, now_);
   if (decision.write)
     out_.snapshot_writes.push_back(std::move(*decision.write));
   if (decision.reply)
-    answer_chunk(*decision.reply);
+    send_snapshot_reply(*decision.reply);
 }
 
 bool raft_core::is_well_formed(const raft_message& message, const snapshot_chunk& chunk) {
@@ -209,7 +212,7 @@ bool raft_core::is_well_formed(const raft_message& message, const snapshot_chunk
          && (at ? decode_configuration(chunk.configuration).has_value() : chunk.configuration.empty());
 }
 
-void raft_core::answer_chunk(const snapshot_reply& reply) {
+void raft_core::send_snapshot_reply(const snapshot_reply& reply) {
   const auto* self = std::get_if<follower>(&role_);
   if (self != nullptr && self->leader)
     send(self->leader, reply);
@@ -219,7 +222,7 @@ void raft_core::step(const snapshot_stored_input& input) {
   if (has_failed())
     return;
   if (auto reply = receiver_.stored(input, now_))
-    answer_chunk(*reply);
+    send_snapshot_reply(*reply);
 }
 
 void raft_core::step(const snapshot_imported_input& input) {
@@ -230,56 +233,56 @@ void raft_core::step(const snapshot_imported_input& input) {
     return;
   auto reply = receiver_.finish(input.ok);
   if (!input.ok) {
-    answer_chunk(reply);
+    send_snapshot_reply(reply);
     return;
   }
   installed_ = reply;
   install(std::move(boundary));
-  disk_.wants_state = false;
+  health_.wants_snapshot = false;
 }
 
-void raft_core::step(const machine_holds_input& input) {
-  auto has_waited = doubts_.awaits_machine();
-  doubts_.machine_holds(input.index);
-  commit_held();
-  if (has_waited && !has_failed() && group().is_only_voter(options_.self) && may_campaign())
+void raft_core::step(const machine_index_input& input) {
+  auto was_waiting = restrictions_.awaits_machine();
+  restrictions_.set_machine_index(input.index);
+  commit_to_machine_index();
+  if (was_waiting && !has_failed() && group().is_only_voter(options_.self) && may_campaign())
     campaign(); // a single voter has no other reason to wait
 }
 
-void raft_core::step(const jump_input&) {
+void raft_core::step(const fast_forward_input&) {
   auto last = log_.last_position();
   if (has_failed() || !expect(group().is_only_voter(options_.self), "the log of one of several voters would jump"))
     return;
   advance_commit(last.index);
   auto at = configurations_.index();
   if (applied_ == last.index)
-    install({{doubts_.machine_index(), last.term}, false, at, at ? encode(group()) : bytes{}});
+    install({{restrictions_.machine_index(), last.term}, false, at, at ? encode(group()) : bytes{}});
 }
 
 /// Only a leader's log is known to contain all committed entries (see the top of this file). The leader may need them
-/// to export a state: the library's part must reach the state machine's index, and other nodes may need the state to
-/// commit.
-void raft_core::commit_held() {
+/// committed to export a snapshot: the library state must catch up with the state machine's index, and other nodes may
+/// need the snapshot before anything else can commit.
+void raft_core::commit_to_machine_index() {
   if (const auto* self = std::get_if<leader>(&role_))
-    advance_commit(std::min(doubts_.machine_index(), self->first_of_term - 1));
+    advance_commit(std::min(restrictions_.machine_index(), self->first_of_term - 1));
 }
 
 /// Moves the log to the boundary that the state machine has durably installed.
 void raft_core::install(snapshot_boundary boundary) {
   auto at = boundary.position;
-  if (!expect(!is_leader() && (at.index > commit_ || disk_.wants_state),
+  if (!expect(!is_leader() && (at.index > commit_ || health_.wants_snapshot),
               "an imported snapshot contains no new entries"))
     return;
   if (at.index == log_.boundary().index) {
-    out_.state = state_; // the log stays as it is, and this write carries the owner's kept state
+    out_.state = state_; // the log is unchanged; this write carries the owner's replica state record
     return;
   }
   auto group = boundary.configuration_index ? decode_configuration(boundary.configuration) : std::nullopt;
   applied_ = std::max(applied_, at.index);
   apply_sent_ = std::max(apply_sent_, at.index);
-  answer_applied(); // while the log still contains these entries
-  // Later entries belong to this log if it contains exactly this entry. Entries that were not taken for writing do not.
-  boundary.keeps_tail = log_.matches(at) && at.index <= taken_;
+  complete_applied_proposals(); // while the log still contains these entries
+  // Keep later entries only if the log contains exactly this entry, and has already submitted it for writing.
+  boundary.keeps_tail = log_.matches(at) && at.index <= submitted_;
   if (boundary.keeps_tail) {
     log_.compact(at.index);
   } else {
@@ -287,7 +290,7 @@ void raft_core::install(snapshot_boundary boundary) {
     configurations_.reset(boundary.configuration_index, group.value_or(group_configuration{}));
     out_.append.clear();
     out_.truncate_from = log_index{};
-    taken_ = at.index;
+    submitted_ = at.index;
     durable_ = log_index{}; // the durable entries belong to the old log until the boundary is durable
     for (std::size_t i = 0; i < writes_.size(); ++i)
       writes_[i].last = log_index{};
@@ -295,7 +298,7 @@ void raft_core::install(snapshot_boundary boundary) {
   commit_ = std::max(commit_, at.index);
   matched_ = std::max(matched_, at.index);
   out_.install = std::move(boundary);
-  answer_reads();
+  serve_reads();
 }
 
 void raft_core::tick_snapshots() {
@@ -304,10 +307,10 @@ void raft_core::tick_snapshots() {
       sender_.close(peer); // removed, or back to probing
   sender_.expire(now_);
   receiver_.expire(now_);
-  note_closed();
+  emit_closed_sessions();
 }
 
-void raft_core::note_closed() {
+void raft_core::emit_closed_sessions() {
   for (const auto& closed : sender_.take_closed())
     out_.snapshot_closed.push_back(closed);
   if (auto closed = receiver_.take_closed())

@@ -1,27 +1,29 @@
-// Behaviour of the core when its disk is too slow, its state machine does not answer, or its node is in maintenance.
+// What the core does when its disk is too slow, its state machine is unresponsive, or its node is in maintenance.
 //
-// A node with a stalled disk continues to vote, but should not lead, because its own writes accumulate. A leader hands
-// over to the most complete voter that answers, and steps down if that fails within an election timeout. The node does
-// not campaign until its disk is fast again, or until the group has had no leader for several election timeouts: a slow
-// leader is better than none. A leader that was elected in this way keeps the leadership.
+// A node with a stalled disk keeps voting but should not lead, because its own writes pile up. A leader transfers
+// leadership to the most up-to-date responsive voter, and steps down if that does not succeed within an election
+// timeout. The node does not campaign until its disk recovers or the group has been leaderless for several election
+// timeouts: a slow leader is better than none. A leader elected this way stays leader.
 //
-// A shared disk stalls on all nodes at once. The successor then cannot campaign, and the leader accepts no proposals, so no
-// write shows the end of the stall. Therefore the owner asks for probes, and the successor campaigns when its disk recovers.
+// A shared disk stalls on all nodes at once. The transferee then cannot campaign and the leader accepts no proposals,
+// so no write reveals the end of the stall. The owner therefore issues probes, and the transferee campaigns once its
+// disk recovers.
 //
-// A node with a hanging state machine commits, but answers no caller. It hands over in the same way, but only if the
-// state machine of another voter answers. The other nodes have an election timeout to detect a hanging state machine.
+// A leader with a stalled state machine still commits, but responds to no caller. It transfers leadership in the same
+// way, but only if another voter's state machine is responsive. The other nodes get an election timeout to detect a
+// stall.
 //
-// A node in maintenance votes and stores, but gives its leadership to a voter outside maintenance that answers. It does
-// not step down without such a successor, because it serves as well as any other leader. It also does not campaign while
-// others may. Those others can all be gone: the last one outside maintenance crashes, or the nodes in maintenance restart
-// first. With a majority, the group then needs one of them, so the rule for a stalled disk applies: after several
-// election timeouts without a leader, a node in maintenance campaigns. If it is the only voter, it does so at once. It
-// hands over when another node can lead. A request to campaign from the leader always counts, because the leader prefers
-// other successors and has none.
+// A node in maintenance votes and stores entries, but transfers leadership to a responsive voter that is not in
+// maintenance. Without such a voter it stays leader, because it serves as well as any other. It also does not campaign
+// while others can. But they may all be gone: the last node outside maintenance crashes, or the nodes in maintenance
+// restart first. If a majority remains, the group needs one of them to lead, so the stalled-disk rule applies: a node
+// in maintenance campaigns after several leaderless election timeouts, or immediately if it is the only voter, and
+// transfers leadership once another node can lead. It always honours `timeout_now`, which the leader sends to it only
+// for lack of a better transferee.
 //
-// A follower with a full disk queue refuses further entries, which limits its memory. The leader sends no entries until
-// a heartbeat reply reports that half of the queue is free. A partition without open writes always accepts entries, so
-// a busy partition cannot block the others of its node.
+// A follower with a full write queue rejects further entries, which bounds its memory. The leader sends none until a
+// heartbeat reply reports that half of the queue is free. A partition without pending writes always accepts entries, so
+// a busy partition cannot starve the others on its node.
 #include "actors/raft/raft_core.hpp"
 
 #include <algorithm>
@@ -30,31 +32,31 @@ namespace kommander {
 
 namespace {
 
-/// Number of maximum election timeouts between two transfers of a leader in maintenance, because each one blocks
+/// Backoff between transfer attempts by a leader in maintenance, in maximum election timeouts. Each attempt blocks
 /// proposals.
-constexpr int pause_after_hand_over = 4;
+constexpr int transfer_backoff_timeouts = 4;
 
 } // namespace
 
 void raft_core::step(const disk_input& input) {
-  if (has_failed() || disk_.stalled == input.stalled)
+  if (has_failed() || health_.stalled == input.stalled)
     return;
-  disk_.stalled = input.stalled;
-  disk_.leader_heard = now_;
+  health_.stalled = input.stalled;
+  health_.last_leader_contact = now_;
   auto* self = std::get_if<leader>(&role_);
   if (self == nullptr) {
     const auto* successor = std::get_if<follower>(&role_);
     if (input.stalled && successor == nullptr)
       become_follower(state_.current_term, raft_id{}); // a candidacy from before the stall must not win now
     else if (successor != nullptr && now_ < successor->campaign_until)
-      campaign_as_successor();
+      campaign_as_transferee();
     return;
   }
   if (!input.stalled) {
-    keep_leading(*self);
+    abort_transfer(*self);
   } else if (!group().is_only_voter(options_.self)) {
     wake();
-    self->hand_over_until = now_ + options_.end_election_timeout;
+    self->transfer_deadline = now_ + options_.end_election_timeout;
     transfer_if_stalled(*self);
   }
 }
@@ -66,15 +68,15 @@ void raft_core::step(const disk_probe_input&) {
 }
 
 void raft_core::step(const machine_input& input) {
-  if (has_failed() || disk_.machine_hangs == input.hangs)
+  if (has_failed() || health_.machine_hangs == input.stalled)
     return;
-  disk_.machine_hangs = input.hangs;
-  doubts_.machine_holds({}); // the other voters may need this vote
-  disk_.machine_since = now_;
+  health_.machine_hangs = input.stalled;
+  restrictions_.set_machine_index({}); // the other voters may need this vote
+  health_.machine_changed_at = now_;
   auto* self = std::get_if<leader>(&role_);
-  if (self != nullptr && !disk_.is_impaired())
-    keep_leading(*self);
-  else if (self == nullptr && input.hangs && !std::holds_alternative<follower>(role_))
+  if (self != nullptr && !health_.is_impaired())
+    abort_transfer(*self);
+  else if (self == nullptr && input.stalled && !std::holds_alternative<follower>(role_))
     become_follower(state_.current_term, raft_id{}); // as with a stalled disk
 }
 
@@ -85,11 +87,11 @@ void raft_core::step(maintenance_input input) {
   maintenance_ = std::move(input.nodes);
   auto* self = std::get_if<leader>(&role_);
   if (!is_in_maintenance(options_.self)) {
-    if (self != nullptr && was_in_maintenance && !disk_.is_impaired())
-      keep_leading(*self);
+    if (self != nullptr && was_in_maintenance && !health_.is_impaired())
+      abort_transfer(*self);
   } else if (self != nullptr) {
     wake();
-    self->successor_round = self->round + 1; // earlier answers may be from nodes that are gone
+    self->transferee_round = self->round + 1; // earlier responses may be from nodes that are gone
     send_heartbeats(*self);
   } else if (!was_in_maintenance && !std::holds_alternative<follower>(role_) && avoids_leadership()) {
     become_follower(state_.current_term, raft_id{}); // as with a stalled disk
@@ -102,67 +104,66 @@ bool raft_core::is_in_maintenance(raft_id node) const noexcept {
 
 /// True if this node campaigns only as a last resort.
 bool raft_core::avoids_leadership() const noexcept {
-  return disk_.is_impaired() || (is_in_maintenance(options_.self) && !group().is_only_voter(options_.self));
+  return health_.is_impaired() || (is_in_maintenance(options_.self) && !group().is_only_voter(options_.self));
 }
 
-/// True if this node should not lead because its state machine hangs or because of its maintenance, and another voter
-/// can lead.
-bool raft_core::yields_to_another(const leader& self) const {
-  if (is_in_maintenance(options_.self) && now_ >= self.next_hand_over && has_better_leader(self))
+/// True if this node has a stalled state machine or is in maintenance, and another voter can lead instead.
+bool raft_core::should_yield_leadership(const leader& self) const {
+  if (is_in_maintenance(options_.self) && now_ >= self.next_transfer_at && has_better_leader(self))
     return true;
-  if (!disk_.applies_nothing() || now_ - disk_.machine_since < options_.start_election_timeout)
+  if (!health_.is_apply_blocked() || now_ - health_.machine_changed_at < options_.start_election_timeout)
     return false;
-  auto best = most_complete_voter(self);
-  return best && self.hears(self.peers.at(best));
+  auto best = best_transferee(self);
+  return best && self.is_healthy(self.peers.at(best));
 }
 
-/// True if a voter outside maintenance answers and has nearly all entries. A transfer blocks proposals until it has the
-/// rest.
+/// True if a voter outside maintenance is responsive and nearly caught up. A transfer blocks proposals until it has
+/// caught up fully.
 bool raft_core::has_better_leader(const leader& self) const {
-  auto best = most_complete_voter(self);
+  auto best = best_transferee(self);
   if (!best || is_in_maintenance(best))
     return false;
   const auto& peer = self.peers.at(best);
-  return self.hears(peer) && peer.round_heard >= self.successor_round && peer.match() >= commit_;
+  return self.is_healthy(peer) && peer.acked_round >= self.transferee_round && peer.match() >= commit_;
 }
 
-/// Cancels the transfer, because this node may lead again. If the successor was already told to campaign,
-/// `transfer_if_stalled` waits for it.
-void raft_core::keep_leading(leader& self) {
-  if (self.hand_over_until == time_point{} || (self.transferee && self.handed_over))
+/// Aborts the transfer because this node is fit to lead again. If `timeout_now` was already sent, `transfer_if_stalled`
+/// waits for the outcome.
+void raft_core::abort_transfer(leader& self) {
+  if (self.transfer_deadline == time_point{} || (self.transferee && self.timeout_now_sent))
     return;
   if (!transfer_)
     self.transferee = raft_id{};
-  self.hand_over_until = time_point{};
+  self.transfer_deadline = time_point{};
 }
 
 /// Returns true if the leader has stepped down because no successor was elected in time.
 bool raft_core::transfer_if_stalled(leader& self) {
-  auto yields = yields_to_another(self);
-  if (yields && self.hand_over_until == time_point{})
-    self.hand_over_until = now_ + options_.end_election_timeout;
-  if (self.hand_over_until == time_point{})
+  auto yields = should_yield_leadership(self);
+  if (yields && self.transfer_deadline == time_point{})
+    self.transfer_deadline = now_ + options_.end_election_timeout;
+  if (self.transfer_deadline == time_point{})
     return false;
-  yields = yields || disk_.stalled;
-  if (now_ >= self.hand_over_until && yields && disk_.is_impaired()) {
+  yields = yields || health_.stalled;
+  if (now_ >= self.transfer_deadline && yields && health_.is_impaired()) {
     become_follower(state_.current_term, raft_id{});
     return true;
   }
-  if (now_ >= self.hand_over_until) {
-    self.hand_over_until = time_point{};
-    self.next_hand_over = now_ + pause_after_hand_over * options_.end_election_timeout;
+  if (now_ >= self.transfer_deadline) {
+    self.transfer_deadline = time_point{};
+    self.next_transfer_at = now_ + transfer_backoff_timeouts * options_.end_election_timeout;
     if (!transfer_)
-      self.transferee = raft_id{}; // it does not campaign; its disk may be stalled as well
+      self.transferee = raft_id{}; // the transferee did not campaign; its disk may be stalled too
     return false;
   }
   if (!yields || commit_ < self.first_of_term || transfer_ || self.transferee)
     return false; // not needed, too early, or a transfer is in progress
-  begin_transfer(self, most_complete_voter(self));
+  begin_transfer(self, best_transferee(self));
   return false;
 }
 
 void raft_core::step(const write_pressure_input& input) {
-  disk_.node_full = input.full;
+  health_.node_queue_full = input.full;
 }
 
 write_backlog raft_core::backlog() const noexcept {
@@ -170,13 +171,13 @@ write_backlog raft_core::backlog() const noexcept {
   return {distance(first, log_.last() + 1), log_.weight(first, log_.last())}; // they are all in memory
 }
 
-/// True if at least one of `parts` equal parts of the queue is in use.
-bool raft_core::is_saturated(std::size_t parts) const noexcept {
+/// True if at least 1/`divisor` of the write queue is in use.
+bool raft_core::is_saturated(std::size_t divisor) const noexcept {
   if (log_.last() <= std::max(durable_, log_.boundary().index))
     return false;
-  auto now = backlog();
-  return disk_.node_full || now.entries * parts >= options_.wal_queue_entries_max
-         || now.bytes * parts >= options_.wal_queue_bytes_max;
+  auto queued = backlog();
+  return health_.node_queue_full || queued.entries * divisor >= options_.wal_queue_entries_max
+         || queued.bytes * divisor >= options_.wal_queue_bytes_max;
 }
 
 } // namespace kommander

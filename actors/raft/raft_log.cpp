@@ -9,7 +9,7 @@ namespace {
 /// Returns the run of `index`, or `terms.end()` if it is before all runs.
 auto run_of(const std::vector<term_run>& terms, log_index index) {
   auto above = std::upper_bound(terms.begin(), terms.end(), index,
-                                [](log_index wanted, const term_run& run) { return wanted < run.first; });
+                                [](log_index target, const term_run& run) { return target < run.first; });
   return above == terms.begin() ? terms.end() : above - 1;
 }
 
@@ -95,9 +95,9 @@ void raft_log::reset(const log_position& boundary) {
 }
 
 bool raft_log::splits_proposal(log_index index) const noexcept {
-  const auto* present = find(index);
+  const auto* current = find(index);
   const auto* next = find(index + 1);
-  return present != nullptr && next != nullptr && same_proposal(*present, *next);
+  return current != nullptr && next != nullptr && same_proposal(*current, *next);
 }
 
 std::vector<entry> raft_log::slice(log_index first, log_index last, std::size_t bytes_max) const {

@@ -1,7 +1,7 @@
-/// Log of a partition in its core: the terms of all entries, and the newest entries. Pure.
+/// The core's in-memory view of a partition's log: the terms of all entries, and a cache of the newest entries. Pure.
 ///
-/// Entries leave memory after their use, or when the cache is full. Their terms stay as runs, so comparisons of logs
-/// need no storage. The owner reads other entries from the write-ahead log.
+/// Entries are evicted once used, or when the cache is full. Their terms are kept run-length encoded, so log matching
+/// never touches storage. The owner reads evicted entries from the write-ahead log.
 #pragma once
 
 #include <optional>
@@ -15,7 +15,7 @@ namespace kommander {
 
 class raft_log {
 public:
-  /// Maximum weight in memory of entries that no replica is known to need. A new leader may send them without a read.
+  /// Limit on cached entries that no replica is known to need, in bytes. They can save a new leader a disk read.
   static constexpr std::size_t spare_bytes_max = std::size_t{2} << 10;
 
   /// Starts with the recovered log, without entries in memory.
@@ -55,10 +55,10 @@ public:
   /// True if a log that ends with `other` is at least as up to date as this one (Raft paper, section 5.4.1).
   [[nodiscard]] bool is_up_to_date(const log_position& other) const noexcept;
 
-  /// Returns the first entry in the log of the run of equal terms at `index`.
+  /// Returns the first index still in the log that has the same term as `index`.
   [[nodiscard]] log_index first_of_term_at(log_index index) const noexcept;
 
-  /// Returns the last entry up to `index` with a term up to `term`: the next attempt after a conflict.
+  /// Returns the last entry up to `index` whose term is at most `term`: the next probe position after a conflict.
   [[nodiscard]] log_index last_not_above(log_index index, raft_term term) const noexcept;
 
   /// Appends the next entry. Its term must not be lower than the last one.
@@ -81,25 +81,25 @@ public:
     return last_ + 1 - memory_.size();
   }
 
-  /// Returns the entries from `first` to `last` from memory, up to `bytes_max` of weight, but at least one, and without
-  /// splitting a proposal. Empty if `first` is not in memory.
+  /// Returns the cached entries in [`first`, `last`], limited to `bytes_max`. Returns at least one entry and never
+  /// splits a proposal. Empty if `first` is not cached.
   [[nodiscard]] std::vector<entry> slice(log_index first, log_index last, std::size_t bytes_max) const;
 
   /// Returns the entry at `index`, or null if it is not in memory.
   [[nodiscard]] const entry* find(log_index index) const noexcept;
 
-  /// Returns the weight of the entries from `first` to `last` that are in memory. It takes constant time.
+  /// Returns the total weight of the cached entries in [`first`, `last`], in constant time.
   [[nodiscard]] std::size_t weight(log_index first, log_index last) const noexcept;
 
-  /// Removes entries up to `unpinned` from memory while they exceed `bytes_max`: the oldest first, and whole proposals.
+  /// Evicts entries up to `unpinned` until the cache fits in `bytes_max`, oldest first and whole proposals at a time.
   void evict(log_index unpinned, std::size_t bytes_max);
 
-  /// The same with the limit of the cache.
+  /// Evicts down to the configured cache size.
   void evict(log_index unpinned) {
     evict(unpinned, cache_bytes_max_);
   }
 
-  /// Releases the memory that no entry uses.
+  /// Releases unused cache memory.
   void shrink() {
     memory_.shrink();
   }
@@ -113,7 +113,7 @@ public:
   }
 
 private:
-  /// The weights of all entries lie on one axis, so the weight of a range is a difference.
+  /// `begin` is a prefix sum of entry weights, so the weight of a range is a single subtraction.
   struct cached_entry : entry {
     cached_entry(entry&& content, std::size_t position) noexcept : entry{std::move(content)}, begin{position} {}
 
@@ -127,7 +127,7 @@ private:
   log_index last_;
   std::vector<term_run> terms_;     ///< Runs of (boundary, last], ascending. Neighbours have different terms.
   ring_queue<cached_entry> memory_; ///< Newest entries, contiguous up to `last_`.
-  std::size_t begin_ = 0;           ///< Range of `memory_` on the axis of weights.
+  std::size_t begin_ = 0;           ///< Prefix sums at both ends of `memory_`.
   std::size_t end_ = 0;
   std::size_t cache_bytes_max_;
 };

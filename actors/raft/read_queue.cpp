@@ -20,15 +20,15 @@ void read_queue::confirm(std::uint64_t attempt, log_index index) {
     reads_[confirmed_].index = index;
 }
 
-void read_queue::forget_attempts() {
+void read_queue::reset_attempts() {
   for (auto i = confirmed_; i < reads_.size(); ++i)
     reads_[i].attempt = 0;
 }
 
 template <class Predicate>
-std::vector<settled_read> read_queue::take_front(Predicate leaves) {
-  std::vector<settled_read> result;
-  for (; !reads_.empty() && leaves(reads_.front()); reads_.pop_front()) {
+std::vector<completed_read> read_queue::take_front(Predicate should_remove) {
+  std::vector<completed_read> result;
+  for (; !reads_.empty() && should_remove(reads_.front()); reads_.pop_front()) {
     result.push_back({reads_.front().id, reads_.front().index});
     confirmed_ -= confirmed_ > 0 ? 1 : 0;
   }
@@ -37,16 +37,16 @@ std::vector<settled_read> read_queue::take_front(Predicate leaves) {
   return result;
 }
 
-std::vector<settled_read> read_queue::take_applied(log_index applied) {
-  return take_front([&](const waiting_read& x) { return confirmed_ > 0 && x.index <= applied; });
+std::vector<completed_read> read_queue::take_applied(log_index applied) {
+  return take_front([&](const pending_read& x) { return confirmed_ > 0 && x.index <= applied; });
 }
 
-std::vector<settled_read> read_queue::take_expired(time_point now) {
-  return take_front([&](const waiting_read& x) { return x.deadline <= now; });
+std::vector<completed_read> read_queue::take_expired(time_point now) {
+  return take_front([&](const pending_read& x) { return x.deadline <= now; });
 }
 
-std::vector<settled_read> read_queue::take_unconfirmed(read_policy policy) {
-  std::vector<settled_read> result;
+std::vector<completed_read> read_queue::take_unconfirmed(read_policy policy) {
+  std::vector<completed_read> result;
   auto kept = confirmed_;
   for (auto i = confirmed_; i < reads_.size(); ++i) {
     if (reads_[i].policy == policy)
@@ -59,8 +59,8 @@ std::vector<settled_read> read_queue::take_unconfirmed(read_policy policy) {
   return result;
 }
 
-std::vector<settled_read> read_queue::take_all() {
-  return take_front([](const waiting_read&) { return true; });
+std::vector<completed_read> read_queue::take_all() {
+  return take_front([](const pending_read&) { return true; });
 }
 
 } // namespace kommander

@@ -1,8 +1,8 @@
-/// Reads that wait for linearizability: first for the confirmation of a later attempt, then for the application of all
-/// entries up to the confirmed index (thesis, section 6.4). Pure.
+/// Pending linearizable reads. Each waits first for a read-index attempt that started after it, and then for all
+/// entries up to the read index to be applied (thesis, section 6.4). Pure.
 ///
-/// An attempt confirms the leadership: by a leader's round of heartbeats, or by a follower's request to its leader. The
-/// caller numbers attempts in ascending order from 1. All waiting reads share the next attempt.
+/// An attempt confirms leadership: a heartbeat round on the leader, or a request to the leader on a follower. The
+/// caller numbers attempts in ascending order from 1. All pending reads share the next attempt.
 #pragma once
 
 #include <cstddef>
@@ -10,26 +10,26 @@
 #include <vector>
 
 #include "actors/common/ring_queue.hpp"
-#include "actors/raft/proposal_callers.hpp"
+#include "actors/raft/pending_proposals.hpp"
 
 namespace kommander {
 
-/// Read with a result.
-struct settled_read {
+/// A read that has left the queue.
+struct completed_read {
   proposal_id id;
-  log_index index; ///< Index that a confirmed read had to wait for. 0: not confirmed.
+  log_index index; ///< The read index, or 0 if the read was not confirmed.
 
-  friend bool operator==(const settled_read&, const settled_read&) = default;
+  friend bool operator==(const completed_read&, const completed_read&) = default;
 };
 
-/// Attempts and deadlines both ascend. Confirmed reads come before all others.
+/// Sorted by both attempt and deadline. Confirmed reads come first.
 class read_queue {
 public:
   /// Adds a read with a policy other than `local`. `deadline` must not be before the last one.
   void add(proposal_id id, read_policy policy, time_point deadline);
 
-  /// True if a read waits without an attempt.
-  [[nodiscard]] bool wants_attempt() const noexcept {
+  /// True if some read is not yet covered by an attempt.
+  [[nodiscard]] bool needs_attempt() const noexcept {
     return !reads_.empty() && reads_.back().attempt == 0;
   }
 
@@ -44,18 +44,18 @@ public:
   void confirm(std::uint64_t attempt, log_index index);
 
   /// Invalidates all attempts. All unconfirmed reads need a new one.
-  void forget_attempts();
+  void reset_attempts();
 
-  /// Removes and returns the confirmed reads with all entries applied.
-  std::vector<settled_read> take_applied(log_index applied);
+  /// Removes and returns the confirmed reads whose read index has been applied.
+  std::vector<completed_read> take_applied(log_index applied);
 
-  /// Removes and returns the reads after their deadline.
-  std::vector<settled_read> take_expired(time_point now);
+  /// Removes and returns the reads whose deadline has passed.
+  std::vector<completed_read> take_expired(time_point now);
 
   /// Removes and returns the unconfirmed reads with this policy.
-  std::vector<settled_read> take_unconfirmed(read_policy policy);
+  std::vector<completed_read> take_unconfirmed(read_policy policy);
 
-  std::vector<settled_read> take_all();
+  std::vector<completed_read> take_all();
 
   [[nodiscard]] std::size_t size() const noexcept {
     return reads_.size();
@@ -67,20 +67,19 @@ public:
   }
 
 private:
-  struct waiting_read {
+  struct pending_read {
     proposal_id id;
     read_policy policy = read_policy::leader;
     time_point deadline{};
     std::uint64_t attempt = 0; ///< 0: none yet.
-    log_index index;           ///< Index of a confirmed read.
+    log_index index;           ///< The read index, once confirmed.
   };
 
-  /// Returns the first unconfirmed read.
-  /// Removes reads from the front while `leaves` returns true.
+  /// Removes reads from the front while `should_remove` returns true.
   template <class Predicate>
-  std::vector<settled_read> take_front(Predicate leaves);
+  std::vector<completed_read> take_front(Predicate should_remove);
 
-  ring_queue<waiting_read> reads_;
+  ring_queue<pending_read> reads_;
   std::size_t confirmed_ = 0; ///< Number of confirmed reads, at the front of the queue.
 };
 

@@ -4,41 +4,41 @@
 
 namespace kommander {
 
-snapshot_receiver::decision snapshot_receiver::take(raft_id from, const snapshot_chunk& chunk, time_point now) {
-  auto wants = [&](std::uint64_t offset) {
-    return decision{{}, snapshot_reply{chunk.session, snapshot_answer::wants, offset, {}}};
+snapshot_receiver::decision snapshot_receiver::on_chunk(raft_id from, const snapshot_chunk& chunk, time_point now) {
+  auto request_offset = [&](std::uint64_t offset) {
+    return decision{{}, snapshot_reply{chunk.session, snapshot_response::wants, offset, {}}};
   };
-  auto continues = session_ && session_->leader == from && session_->theirs == chunk.session
+  auto continues = session_ && session_->leader == from && session_->leader_session == chunk.session
                    && session_->boundary.position == chunk.position;
   if (!continues) {
     if (chunk.offset != 0)
-      return wants(0);
+      return request_offset(0);
     close();
-    session begun;
-    begun.leader = from;
-    begun.theirs = chunk.session;
-    begun.number = ++last_;
-    begun.boundary = {chunk.position, false, chunk.configuration_index, chunk.configuration};
-    session_ = std::move(begun);
+    session fresh;
+    fresh.leader = from;
+    fresh.leader_session = chunk.session;
+    fresh.number = ++last_;
+    fresh.boundary = {chunk.position, false, chunk.configuration_index, chunk.configuration};
+    session_ = std::move(fresh);
   }
   auto& current = *session_;
   auto is_storing = current.stored != current.received;
-  if (chunk.offset != current.received || (chunk.last && is_storing)) // an answer follows for each stored part
-    return is_storing ? decision{} : wants(current.received);
+  if (chunk.offset != current.received || (chunk.last && is_storing)) // every stored chunk is acknowledged anyway
+    return is_storing ? decision{} : request_offset(current.received);
   auto digest = chain_digest(current.digest, chunk);
   if (digest != chunk.digest) {
     close();
-    return wants(0);
+    return request_offset(0);
   }
   current.digest = digest;
   current.received += chunk.data.size();
   current.complete = chunk.last;
-  current.progress = now;
-  closed_.reset(); // the owner discards old parts when a session begins
+  current.last_progress = now;
+  closed_.reset(); // the owner discards old chunks when a session begins
   return {snapshot_write{current.number, chunk.position, chunk.offset, chunk.data, chunk.last}, {}};
 }
 
-bool snapshot_receiver::begins_well(const snapshot_chunk& chunk) {
+bool snapshot_receiver::is_valid_first_chunk(const snapshot_chunk& chunk) {
   return chunk.offset == 0 && chunk.digest == chain_digest(0, chunk);
 }
 
@@ -46,17 +46,17 @@ std::optional<snapshot_reply> snapshot_receiver::stored(const snapshot_stored_in
   if (!session_ || session_->number != input.session || input.end > session_->received || input.end <= session_->stored)
     return std::nullopt;
   session_->stored = input.end;
-  session_->progress = now;
+  session_->last_progress = now;
   if (session_->complete)
-    return std::nullopt; // the answer follows after the import
-  return snapshot_reply{session_->theirs, snapshot_answer::wants, input.end, {}};
+    return std::nullopt; // the response follows after the import
+  return snapshot_reply{session_->leader_session, snapshot_response::wants, input.end, {}};
 }
 
 snapshot_reply snapshot_receiver::finish(bool ok) {
-  auto over = *std::exchange(session_, std::nullopt);
+  auto finished = *std::exchange(session_, std::nullopt);
   if (!ok)
-    return {over.theirs, snapshot_answer::refused, 0, {}};
-  return {over.theirs, snapshot_answer::installed, 0, over.boundary.position.index};
+    return {finished.leader_session, snapshot_response::rejected, 0, {}};
+  return {finished.leader_session, snapshot_response::installed, 0, finished.boundary.position.index};
 }
 
 void snapshot_receiver::close() {
@@ -75,7 +75,7 @@ std::optional<snapshot_close> snapshot_receiver::take_closed() {
 }
 
 time_point snapshot_receiver::deadline() const noexcept {
-  return session_ && !session_->complete ? session_->progress + limits_.snapshot_step_timeout : time_point::max();
+  return session_ && !session_->complete ? session_->last_progress + limits_.snapshot_step_timeout : time_point::max();
 }
 
 } // namespace kommander

@@ -10,17 +10,17 @@
 
 namespace kommander {
 
-std::uint64_t chain_digest(std::uint64_t before, const snapshot_chunk& part) {
-  std::string head;
-  byte_writer out{head};
-  out.put(part.position.index);
-  out.put(part.position.term);
-  out.put(part.configuration_index);
-  out.put_bytes(part.configuration.view());
-  out.put_varint(part.offset);
-  out.put_byte(part.last ? 1 : 0);
-  auto seed = XXH3_64bits_withSeed(head.data(), head.size(), before);
-  return XXH3_64bits_withSeed(part.data.data(), part.data.size(), seed);
+std::uint64_t chain_digest(std::uint64_t previous, const snapshot_chunk& chunk) {
+  std::string header;
+  byte_writer out{header};
+  out.put(chunk.position.index);
+  out.put(chunk.position.term);
+  out.put(chunk.configuration_index);
+  out.put_bytes(chunk.configuration.view());
+  out.put_varint(chunk.offset);
+  out.put_byte(chunk.last ? 1 : 0);
+  auto seed = XXH3_64bits_withSeed(header.data(), header.size(), previous);
+  return XXH3_64bits_withSeed(chunk.data.data(), chunk.data.size(), seed);
 }
 
 snapshot_sender::snapshot_sender(const protocol_settings& limits)
@@ -31,13 +31,13 @@ snapshot_sender::snapshot_sender(const protocol_settings& limits)
 std::optional<snapshot_read> snapshot_sender::open(raft_id peer, time_point now) {
   if (sessions_.contains(peer) || sessions_.size() >= limits_.snapshot_sessions_max)
     return std::nullopt;
-  if (auto waits = not_before_.find(peer); waits != not_before_.end() && now < waits->second)
+  if (auto backoff = not_before_.find(peer); backoff != not_before_.end() && now < backoff->second)
     return std::nullopt;
   not_before_.erase(peer);
-  session made;
-  made.number = ++last_;
-  made.progress = now;
-  sessions_.emplace(peer, std::move(made));
+  session fresh;
+  fresh.number = ++last_;
+  fresh.last_progress = now;
+  sessions_.emplace(peer, std::move(fresh));
   return snapshot_read{peer, last_, 0, limits_.snapshot_chunk_bytes};
 }
 
@@ -62,11 +62,11 @@ void snapshot_sender::close_all() {
 }
 
 void snapshot_sender::expire(time_point now) {
-  std::vector<raft_id> late;
+  std::vector<raft_id> expired;
   for (const auto& [peer, transfer] : sessions_)
-    if (now - transfer.progress >= limits_.snapshot_step_timeout)
-      late.push_back(peer);
-  for (auto peer : late)
+    if (now - transfer.last_progress >= limits_.snapshot_step_timeout)
+      expired.push_back(peer);
+  for (auto peer : expired)
     close(peer);
 }
 
@@ -74,111 +74,118 @@ std::vector<snapshot_close> snapshot_sender::take_closed() {
   return std::exchange(closed_, {});
 }
 
-bool snapshot_sender::expects(const snapshot_chunk_input& part) const {
-  auto i = sessions_.find(part.peer);
-  return i != sessions_.end() && i->second.number == part.session && i->second.is_reading
-         && i->second.offset == part.offset;
+bool snapshot_sender::expects(const snapshot_chunk_input& input) const {
+  auto i = sessions_.find(input.peer);
+  return i != sessions_.end() && i->second.number == input.session && i->second.is_reading
+         && i->second.offset == input.offset;
 }
 
-bool snapshot_sender::fits(const snapshot_chunk_input& part) const {
-  auto is_same = part.offset == 0 || sessions_.at(part.peer).position.index == part.index;
-  return is_same && part.data.size() <= limits_.snapshot_chunk_bytes && (part.last || !part.data.empty());
+bool snapshot_sender::fits(const snapshot_chunk_input& input) const {
+  auto is_same = input.offset == 0 || sessions_.at(input.peer).position.index == input.index;
+  return is_same && input.data.size() <= limits_.snapshot_chunk_bytes && (input.last || !input.data.empty());
 }
 
-void snapshot_sender::take(snapshot_chunk_input part, const head& about, time_point now) {
-  auto& to = sessions_.at(part.peer);
-  to.position = about.position;
-  to.progress = now;
+void snapshot_sender::on_chunk(snapshot_chunk_input input, const header& metadata, time_point now) {
+  auto& to = sessions_.at(input.peer);
+  to.position = metadata.position;
+  to.last_progress = now;
   to.is_reading = false;
-  to.has_last = part.last;
-  to.offset += part.data.size();
-  snapshot_chunk chunk{
-    to.number, about.position, about.configuration_index, about.configuration, part.offset, std::move(part.data),
-    0,         part.last};
+  to.has_last = input.last;
+  to.offset += input.data.size();
+  snapshot_chunk chunk{to.number,
+                       metadata.position,
+                       metadata.configuration_index,
+                       metadata.configuration,
+                       input.offset,
+                       std::move(input.data),
+                       0,
+                       input.last};
   to.digest = chunk.digest = chain_digest(to.digest, chunk);
-  to.parts.push_back({std::move(chunk), {}, 0, 0});
+  to.chunks.push_back({std::move(chunk), {}, 0, 0});
 }
 
-void snapshot_sender::wanted(raft_id peer, snapshot_session number, std::uint64_t offset, time_point now,
+void snapshot_sender::on_ack(raft_id peer, snapshot_session number, std::uint64_t offset, time_point now,
                              std::uint64_t round) {
   auto i = sessions_.find(peer);
   if (i == sessions_.end() || i->second.number != number)
     return;
   auto& transfer = i->second;
   if (offset == 0 && transfer.stored > 0)
-    return close(peer); // the peer has lost its parts; its next request must not continue this session
-  auto is_stored = [offset](const kept_part& part) {
-    return part.copies > 0 && !part.chunk.last && part.chunk.offset + part.chunk.data.size() <= offset;
+    return close(peer); // the peer has lost its chunks; its next request must not continue this session
+  auto is_stored = [offset](const buffered_chunk& buffered) {
+    return buffered.transmissions > 0 && !buffered.chunk.last
+           && buffered.chunk.offset + buffered.chunk.data.size() <= offset;
   };
-  for (; !transfer.parts.empty() && is_stored(transfer.parts.front()); transfer.parts.pop_front()) {
-    const auto& part = transfer.parts.front();
-    adapt_window(transfer, part, now - part.sent);
-    transfer.stored += part.chunk.data.size();
+  for (; !transfer.chunks.empty() && is_stored(transfer.chunks.front()); transfer.chunks.pop_front()) {
+    const auto& buffered = transfer.chunks.front();
+    adapt_window(transfer, buffered, now - buffered.sent_at);
+    transfer.stored += buffered.chunk.data.size();
     transfer.in_flight -= std::min<std::size_t>(transfer.in_flight, 1);
-    transfer.pause = 2 * (now - part.sent);
-    transfer.progress = transfer.awaited = now;
+    transfer.retransmit_delay = 2 * (now - buffered.sent_at);
+    transfer.last_progress = transfer.waiting_since = now;
     transfer.round = round;
   }
 }
 
-void snapshot_sender::adapt_window(session& transfer, const kept_part& answered, time_span took) const {
-  if (answered.copies > 1)
-    return; // the answer may be for an earlier copy, so its time is unknown
-  transfer.fastest = std::min(transfer.fastest, took);
-  if (took > std::min(transfer.fastest + queue_time_max, answer_time_max))
-    transfer.window = std::clamp<std::size_t>(answered.window / 2, 1, transfer.window);
-  else // a window that a slow export does not fill says nothing about the link
-    transfer.window = std::min({transfer.window + 1, 2 * transfer.widest, window_max_});
+void snapshot_sender::adapt_window(session& transfer, const buffered_chunk& acked, time_span rtt) const {
+  if (acked.transmissions > 1)
+    return; // the acknowledgement may be for an earlier transmission, so the round-trip time is unknown
+  transfer.min_rtt = std::min(transfer.min_rtt, rtt);
+  if (rtt > std::min(transfer.min_rtt + queue_time_max, response_time_max))
+    transfer.window = std::clamp<std::size_t>(acked.window / 2, 1, transfer.window);
+  else // if a slow export does not fill the window, that says nothing about the link
+    transfer.window = std::min({transfer.window + 1, 2 * transfer.peak_in_flight, window_max_});
 }
 
-bool snapshot_sender::repeats(raft_id peer, std::uint64_t round_heard, time_point now) {
-  constexpr int repetitions_min = 8; // before the session ends
+bool snapshot_sender::maybe_retransmit(raft_id peer, std::uint64_t acked_round, time_point now) {
+  constexpr int retransmits_min = 8; // before the session times out
   auto i = sessions_.find(peer);
   if (i == sessions_.end() || i->second.in_flight == 0)
     return false;
   auto& transfer = i->second;
-  auto waited = now - transfer.awaited;
-  // Reads cause many heartbeats, and a short delay must not repeat a whole window.
-  auto pause = transfer.in_flight > 1 ? std::max(transfer.pause, 4 * queue_time_max) : transfer.pause;
-  if (round_heard <= transfer.round
-      || waited < std::min(pause, time_span{limits_.snapshot_step_timeout} / repetitions_min))
+  auto waited = now - transfer.waiting_since;
+  // Reads cause frequent heartbeats, and a brief delay must not retransmit a whole window.
+  auto retransmit_delay =
+    transfer.in_flight > 1 ? std::max(transfer.retransmit_delay, 4 * queue_time_max) : transfer.retransmit_delay;
+  if (acked_round <= transfer.round
+      || waited < std::min(retransmit_delay, time_span{limits_.snapshot_step_timeout} / retransmits_min))
     return false;
-  transfer.pause = 2 * waited;
+  transfer.retransmit_delay = 2 * waited;
   transfer.in_flight = 0;
   transfer.window = 1;
   return true;
 }
 
-const snapshot_chunk* snapshot_sender::next_part(raft_id peer, time_point now, std::uint64_t round) {
+const snapshot_chunk* snapshot_sender::next_chunk(raft_id peer, time_point now, std::uint64_t round) {
   auto i = sessions_.find(peer);
-  if (i == sessions_.end() || i->second.in_flight >= std::min(i->second.window, i->second.parts.size()))
+  if (i == sessions_.end() || i->second.in_flight >= std::min(i->second.window, i->second.chunks.size()))
     return nullptr;
   auto& transfer = i->second;
-  auto& part = transfer.parts[transfer.in_flight];
-  if (part.chunk.last && transfer.in_flight > 0)
+  auto& buffered = transfer.chunks[transfer.in_flight];
+  if (buffered.chunk.last && transfer.in_flight > 0)
     return nullptr;
   if (transfer.in_flight++ == 0) {
-    transfer.awaited = now;
+    transfer.waiting_since = now;
     transfer.round = round;
   }
-  transfer.widest = std::max(transfer.widest, transfer.in_flight);
-  part.sent = now;
-  part.window = transfer.window;
-  ++part.copies;
-  return &part.chunk;
+  transfer.peak_in_flight = std::max(transfer.peak_in_flight, transfer.in_flight);
+  buffered.sent_at = now;
+  buffered.window = transfer.window;
+  ++buffered.transmissions;
+  return &buffered.chunk;
 }
 
 std::optional<snapshot_read> snapshot_sender::next_read(raft_id peer) {
   auto i = sessions_.find(peer);
-  if (i == sessions_.end() || i->second.is_reading || i->second.has_last || i->second.parts.size() >= i->second.window)
+  if (i == sessions_.end() || i->second.is_reading || i->second.has_last || i->second.chunks.size() >= i->second.window)
     return std::nullopt;
   i->second.is_reading = true;
   return snapshot_read{peer, i->second.number, i->second.offset, limits_.snapshot_chunk_bytes};
 }
 
-std::size_t snapshot_sender::parts_of(raft_id peer) const {
+std::size_t snapshot_sender::buffered_chunks(raft_id peer) const {
   auto i = sessions_.find(peer);
-  return i == sessions_.end() ? 0 : i->second.parts.size();
+  return i == sessions_.end() ? 0 : i->second.chunks.size();
 }
 
 snapshot_session snapshot_sender::session_of(raft_id peer) const {

@@ -1,5 +1,5 @@
-/// The entries of a partition's log at which keys have arrived or left, for feeds. They outlive the compaction of these
-/// entries. Every replica computes them from the log only. Pure.
+/// Records, for feeds, the log indexes at which keys moved into or out of a partition. The records survive compaction
+/// of those entries. Every replica derives them from the log alone. Pure.
 #pragma once
 
 #include <algorithm>
@@ -15,7 +15,7 @@ struct key_move {
   log_index index;
   moving_state what;
   hash_range owned_before;
-  /// Arrival: last entry of the source that concerns a feed. 0: unknown, because the application has moved the data.
+  /// For incoming keys, the source's last entry that is relevant to feeds. 0 if the application moved the data.
   log_index source_end = {};
 
   friend bool operator==(const key_move&, const key_move&) = default;
@@ -28,7 +28,7 @@ struct key_move {
 
 class key_moves {
 public:
-  /// Number of remembered moves. All replicas must use the same value.
+  /// Size of the move history. All replicas must use the same value.
   static constexpr std::size_t moves_max = 256;
 
   void add(const key_move& move) {
@@ -39,24 +39,24 @@ public:
     moves_.erase(moves_.begin());
   }
 
-  /// Returns the first move at or after this entry; null: none.
+  /// Returns the first move at or after `index`, or null.
   [[nodiscard]] const key_move* from(log_index index) const noexcept {
     auto found = std::ranges::lower_bound(moves_, index, {}, &key_move::index);
     return found != moves_.end() ? &*found : nullptr;
   }
 
-  /// Returns null if the operation has moved nothing here, or is forgotten.
+  /// Returns null if the operation moved nothing here, or has been evicted from the history.
   [[nodiscard]] const key_move* find(operation_id operation) const noexcept {
     auto found = std::ranges::find(moves_, operation, [](const key_move& each) { return each.what.operation; });
     return found != moves_.end() ? &*found : nullptr;
   }
 
-  /// Returns the entry of the last move. 0: none.
+  /// Returns the index of the last move, or 0.
   [[nodiscard]] log_index last() const noexcept {
     return moves_.empty() ? log_index{} : moves_.back().index;
   }
 
-  /// Returns the entry of the last forgotten move. 0: none.
+  /// Returns the index of the last evicted move, or 0.
   [[nodiscard]] log_index forgotten() const noexcept {
     return forgotten_;
   }

@@ -7,7 +7,7 @@
 
 namespace kommander {
 
-// The number of a command is its position in the variant, and part of the format.
+// A command's position in the variant is its tag in the log format.
 static_assert(std::is_same_v<map_command,
                              std::variant<map_initialize, map_create, map_begin, map_advance, map_cancel, member_change,
                                           map_replication, map_place, map_rename, map_prefer, map_restore, map_pause>>);
@@ -98,11 +98,11 @@ void fields(Codec& codec, map_prefer& command) {
 
 template <class Codec>
 void fields(Codec& codec, map_restore& command) {
-  codec(command.founder.id);
-  address_fields(codec, command.founder.address, command.founder.zone);
-  name_fields(codec, command.founder.name, command.founder.client);
+  codec(command.bootstrap_node.id);
+  address_fields(codec, command.bootstrap_node.address, command.bootstrap_node.zone);
+  name_fields(codec, command.bootstrap_node.name, command.bootstrap_node.client);
   codec.fixed(command.cluster);
-  codec.require(without_disk(command.founder.id) && command.cluster != 0);
+  codec.require(without_disk(command.bootstrap_node.id) && command.cluster != 0);
 }
 
 template <class Codec>

@@ -1,5 +1,5 @@
-/// Encoding of key ranges, replicas and the roster in the library's own entries, messages and records: one description
-/// for both directions (kommander/detail/encoding.hpp). Input that no encoder writes is refused.
+/// Encoding of key ranges, replicas and the roster in the library's own entries, messages and records. Each function
+/// both encodes and decodes (kommander/detail/encoding.hpp). Input that no encoder would produce is rejected.
 #pragma once
 
 #include <algorithm>
@@ -13,7 +13,7 @@
 
 namespace kommander {
 
-/// An ascending list of up to `count_max` ids without 0.
+/// A sorted list of up to `count_max` nonzero ids.
 template <class Codec>
 void node_ids(Codec& codec, std::vector<raft_id>& ids, std::size_t count_max) {
   codec.list(ids, count_max);
@@ -49,7 +49,7 @@ void address_fields(Codec& codec, endpoint& address, std::string& zone) {
   codec.require(address.host.size() <= host_bytes_max && zone.size() <= zone_bytes_max);
 }
 
-/// The name of a member and the address of its client port. Both may be empty.
+/// A member's name and client address. Both may be empty.
 template <class Codec>
 void name_fields(Codec& codec, std::string& name, endpoint& client) {
   codec(name, client.host, client.port);

@@ -11,11 +11,11 @@ namespace kommander {
 
 namespace {
 
-map_outcome refused(status code, std::string reason, operation_id operation = {}) {
+map_outcome rejected(status code, std::string reason, operation_id operation = {}) {
   return {code, operation, {}, std::move(reason), false};
 }
 
-map_outcome repeated(operation_id operation, partition_id partition) {
+map_outcome already_applied(operation_id operation, partition_id partition) {
   return {status::success, operation, partition, {}, false};
 }
 
@@ -27,22 +27,22 @@ std::string name(operation_id id) {
   return "operation " + to_string(id);
 }
 
-map_outcome occupied(const operation_info& by, partition_id where) {
-  return refused(status::active_proposal, name(by.id) + " is in progress in " + name(where), by.id);
+map_outcome partition_busy(const operation_info& by, partition_id where) {
+  return rejected(status::active_proposal, name(by.id) + " is in progress in " + name(where), by.id);
 }
 
 bool exists(const partition_info* found) {
   return found != nullptr && found->state != partition_state::removed;
 }
 
-/// Refuses a command for a partition that does not exist.
+/// Rejects a command for a partition that does not exist.
 map_outcome missing(partition_id id, const partition_map& map) {
-  return refused(status::unknown_partition,
-                 map.was_removed(id) ? name(id) + " was removed" : "there is no " + name(id));
+  return rejected(status::unknown_partition,
+                  map.was_removed(id) ? name(id) + " was removed" : "there is no " + name(id));
 }
 
 map_outcome missing(operation_id id) {
-  return refused(status::proposal_not_found, "there is no " + name(id) + ", or it ended long ago");
+  return rejected(status::proposal_not_found, "there is no " + name(id) + ", or it ended long ago");
 }
 
 std::string too_many_replicas(std::uint32_t factor) {
@@ -50,13 +50,13 @@ std::string too_many_replicas(std::uint32_t factor) {
          + ", or 0 for a replica on every member";
 }
 
-bool are_neighbours(const hash_range& one, const hash_range& other) {
+bool are_adjacent(const hash_range& one, const hash_range& other) {
   return (one.last < other.first && one.last + 1 == other.first)
          || (other.last < one.first && other.last + 1 == one.first);
 }
 
 /// True if an operation may move from one phase to the other.
-bool is_step(operation_phase from, operation_phase to) {
+bool is_valid_transition(operation_phase from, operation_phase to) {
   using phase = operation_phase;
   switch (from) {
     case phase::copying: return to == phase::fencing || to == phase::rolling_back;
@@ -78,18 +78,18 @@ bool has_passed(operation_phase now, operation_phase passed) {
   return !rolls_back(now) && now >= passed; // the phases up to `done` ascend
 }
 
-/// Returns the completed split or merge that the same request has begun, or null. Ids are used only once, so the target
-/// of a split or the source of a merge identifies the operation.
+/// Returns the completed split or merge that an identical request started, or null. Ids are never reused, so a split's
+/// target or a merge's source identifies the operation.
 const operation_info* find_done(const partition_map& map, const map_begin& request) {
   if (request.kind == operation_kind::remove || !request.target)
     return nullptr;
-  auto is_it = [&](const operation_info& x) {
+  auto matches = [&](const operation_info& x) {
     return x.phase == operation_phase::done && x.kind == request.kind && x.source == request.source
            && x.target == request.target
            && (request.kind == operation_kind::merge
                || (x.routed == request.routed && (request.boundary == any_key || request.boundary == x.moving.first)));
   };
-  auto found = std::ranges::find_if(map.operations, is_it);
+  auto found = std::ranges::find_if(map.operations, matches);
   return found != map.operations.end() ? &*found : nullptr;
 }
 
@@ -99,33 +99,33 @@ const operation_info* find_done(const partition_map& map, const map_begin& reque
 
 map_outcome map_state::apply(log_index index, const map_command& command) {
   if (!map_.version && !std::holds_alternative<map_initialize>(command))
-    return refused(status::restore_in_progress, "the partition map does not exist yet");
+    return rejected(status::restore_in_progress, "the partition map does not exist yet");
   operation_id id{index.value()};
   auto begins = std::holds_alternative<map_create>(command) || std::holds_alternative<map_begin>(command);
-  if (begins && id <= last_operation_) // indexes in a log ascend
-    return refused(status::errored, "entry " + to_string(index) + " is out of order");
+  if (begins && id <= last_operation_) // log indexes only increase
+    return rejected(status::errored, "entry " + to_string(index) + " is out of order");
   return std::visit([&](const auto& content) { return apply(id, content); }, command);
 }
 
 map_outcome map_state::apply(operation_id, const map_initialize& command) {
   if (command.partitions == 0 || command.partitions > partitions_max)
-    return refused(status::invalid_argument,
-                   "a map begins with 1 to " + std::to_string(partitions_max) + " partitions");
+    return rejected(status::invalid_argument,
+                    "a map begins with 1 to " + std::to_string(partitions_max) + " partitions");
   if (command.replication_factor > members_max)
-    return refused(status::invalid_argument, too_many_replicas(command.replication_factor));
-  if (auto wrong = wrong_with_first(command.members); !wrong.empty())
-    return refused(status::invalid_argument, std::move(wrong));
+    return rejected(status::invalid_argument, too_many_replicas(command.replication_factor));
+  if (auto error = validate_initial_members(command.members); !error.empty())
+    return rejected(status::invalid_argument, std::move(error));
   if (map_.version)
-    return repeated({}, {}); // each new leader may repeat it
-  map_.roster = first_roster(command.members);
+    return already_applied({}, {}); // every new leader may propose it again
+  map_.roster = initial_roster(command.members);
   if (!map_.roster.members.empty())
-    map_.format = common_to_all(map_.roster, &member_info::format);
+    map_.format = min_supported(map_.roster, &member_info::format);
   map_.machine_version = command.machine_version;
   for (auto& member : map_.roster.members)
     member.machine_version = command.machine_version;
   map_.replication_factor = command.replication_factor;
   map_.cluster = command.cluster;
-  auto nodes = voters_for_replicas();
+  auto nodes = make_replica_selector();
   auto hashes = std::uint64_t{key_hash_max} + 1;
   std::uint64_t next = 0;
   for (std::uint64_t i = 0; i < command.partitions; ++i) {
@@ -139,7 +139,7 @@ map_outcome map_state::apply(operation_id, const map_initialize& command) {
 
 map_outcome map_state::apply(operation_id, const map_rename& command) {
   if (map_.cluster == command.cluster)
-    return repeated({}, {});
+    return already_applied({}, {});
   map_.cluster = command.cluster;
   return changed({}, {});
 }
@@ -147,25 +147,26 @@ map_outcome map_state::apply(operation_id, const map_rename& command) {
 map_outcome map_state::apply(operation_id, const map_restore& command) {
   for (const auto& operation : map_.operations)
     if (!is_over(operation.phase))
-      return occupied(operation, operation.source);
-  auto founder = command.founder;
-  founder.role = member_role::voter;
-  founder.format = map_.format;
-  founder.machine_version = map_.machine_version;
-  founder.joined = map_.roster.version + 1;
-  if (auto wrong = wrong_with_first({founder}); !wrong.empty())
-    return refused(status::invalid_argument, std::move(wrong));
-  map_.roster = {founder.joined, {founder}};
-  std::erase_if(map_.former_members, [&](const former_member& former) { return is_same_node(former.id, founder.id); });
+      return partition_busy(operation, operation.source);
+  auto bootstrap_node = command.bootstrap_node;
+  bootstrap_node.role = member_role::voter;
+  bootstrap_node.format = map_.format;
+  bootstrap_node.machine_version = map_.machine_version;
+  bootstrap_node.joined = map_.roster.version + 1;
+  if (auto error = validate_initial_members({bootstrap_node}); !error.empty())
+    return rejected(status::invalid_argument, std::move(error));
+  map_.roster = {bootstrap_node.joined, {bootstrap_node}};
+  std::erase_if(map_.former_members,
+                [&](const former_member& former) { return is_same_node(former.id, bootstrap_node.id); });
   map_.cluster = command.cluster;
   map_.preferred = {};
   map_.paused = {};
   for (auto& partition : map_.partitions) {
     partition.preferred = {};
-    partition.initial_voters = {founder.id};
+    partition.initial_voters = {bootstrap_node.id};
     partition.placement = {partition.placement.factor, {}, {}, placement_phase::settled, map_.version + 1};
-    if (replicas_wanted(map_, partition.placement, 1) > 0)
-      partition.placement.replicas = {founder.id};
+    if (target_replica_count(map_, partition.placement, 1) > 0)
+      partition.placement.replicas = {bootstrap_node.id};
   }
   return changed({}, {});
 }
@@ -177,42 +178,42 @@ map_outcome map_state::apply(operation_id, const map_pause&) {
 
 map_outcome map_state::apply(operation_id id, const map_create& command) {
   if (command.id > id_max || (command.routed && !command.range.is_valid()))
-    return refused(status::invalid_argument, "the partition id or the range of key hashes is invalid");
+    return rejected(status::invalid_argument, "the partition id or the range of key hashes is invalid");
   if (command.replication_factor > members_max)
-    return refused(status::invalid_argument, too_many_replicas(command.replication_factor));
+    return rejected(status::invalid_argument, too_many_replicas(command.replication_factor));
   if (const auto* same = find(command.id); same != nullptr && same->state == partition_state::active
                                            && same->routed == command.routed
                                            && (!command.routed || same->range == command.range))
-    return repeated({}, command.id);
-  if (auto refusal = refusal_of_new(command.id))
-    return *refusal;
+    return already_applied({}, command.id);
+  if (auto rejection = check_new_partition(command.id))
+    return *rejection;
   for (const auto& other : map_.partitions)
     if (command.routed && other.routed && exists(&other) && other.range.overlaps(command.range))
-      return refused(status::errored,
-                     name(other.id) + " owns key hashes " + to_string(other.range) + ", or will own them");
-  auto nodes = voters_for_replicas();
-  auto made = add_partition(command.id, command.routed, command.range, false, command.replication_factor, nodes);
-  add_operation(id, operation_kind::create, *find(made));
+      return rejected(status::errored,
+                      name(other.id) + " owns key hashes " + to_string(other.range) + ", or will own them");
+  auto nodes = make_replica_selector();
+  auto created = add_partition(command.id, command.routed, command.range, false, command.replication_factor, nodes);
+  add_operation(id, operation_kind::create, *find(created));
   end(id, operation_phase::done);
-  return changed(id, made);
+  return changed(id, created);
 }
 
 map_outcome map_state::apply(operation_id id, const map_begin& command) {
   if (command.kind == operation_kind::create || (command.boundary > key_hash_max && command.boundary != any_key))
-    return refused(status::invalid_argument, "the kind of the operation or the boundary is invalid");
+    return rejected(status::invalid_argument, "the kind of the operation or the boundary is invalid");
   if (command.planned_in && command.planned_in != map_.version)
-    return refused(status::errored, "the operation was planned in version " + to_string(command.planned_in)
-                                      + " of the map, but the present one is " + to_string(map_.version));
+    return rejected(status::errored, "the operation was planned in version " + to_string(command.planned_in)
+                                       + " of the map, but the current one is " + to_string(map_.version));
   if (const auto* same = find_done(map_, command))
-    return repeated(same->id, same->target);
+    return already_applied(same->id, same->target);
   auto* source = find(command.source);
   if (map_.was_removed(command.source) && command.kind == operation_kind::remove)
-    return repeated({}, command.source);
+    return already_applied({}, command.source);
   if (!exists(source))
     return missing(command.source, map_);
   if (const auto* other = map_.running_at(command.source);
       other != nullptr && !(command.kind == operation_kind::remove && command.force))
-    return occupied(*other, command.source);
+    return partition_busy(*other, command.source);
   switch (command.kind) {
     case operation_kind::remove: return begin_remove(id, command, *source);
     case operation_kind::split: return begin_split(id, command, *source);
@@ -222,8 +223,8 @@ map_outcome map_state::apply(operation_id id, const map_begin& command) {
 
 map_outcome map_state::begin_remove(operation_id id, const map_begin& command, partition_info& source) {
   if (source.routed && !command.allow_unowned_range)
-    return refused(status::errored, name(source.id) + " owns key hashes " + to_string(source.range)
-                                      + ", which would have no owner: merge it, or set allow_unowned_range");
+    return rejected(status::errored, name(source.id) + " owns key hashes " + to_string(source.range)
+                                       + ", which would have no owner: merge it, or set allow_unowned_range");
   if (command.force)
     return remove_lost(id, source);
   source.state = partition_state::draining;
@@ -232,8 +233,8 @@ map_outcome map_state::begin_remove(operation_id id, const map_begin& command, p
   return changed(id, source.id);
 }
 
-/// Removes a partition that cannot confirm a step, so there are none. An operation in progress there continues without
-/// its steps in this partition.
+/// Removes a partition in a single step, because it cannot confirm any. An operation in progress there continues,
+/// skipping its steps in this partition.
 map_outcome map_state::remove_lost(operation_id id, partition_info& lost) {
   if (const auto* other = map_.running_at(lost.id); other != nullptr && other->phase < operation_phase::committed)
     roll_back(*find(other->id), name(lost.id) + " was removed by force");
@@ -241,79 +242,80 @@ map_outcome map_state::remove_lost(operation_id id, partition_info& lost) {
   add_operation(id, operation_kind::remove, lost);
   if (exists(&lost)) // the rollback of a split removes its target
     remove(lost);
-  auto removed = lost.id; // before `lost` moves in memory
+  auto removed = lost.id; // before `lost` is invalidated
   end(id, operation_phase::done);
   return changed(id, removed);
 }
 
 map_outcome map_state::begin_split(operation_id id, const map_begin& command, partition_info& source) {
   if (!command.routed && command.boundary != any_key)
-    return refused(status::invalid_argument, "an unrouted split has no boundary");
+    return rejected(status::invalid_argument, "an unrouted split has no boundary");
   if (command.routed && !source.routed)
-    return refused(status::errored, name(source.id) + " owns no keys, so it cannot be split at a key hash");
+    return rejected(status::errored, name(source.id) + " owns no keys, so it cannot be split at a key hash");
   auto boundary = command.boundary;
   if (command.routed && boundary == any_key) // the range has at least two key hashes
     boundary = source.range.first + (source.range.last - source.range.first) / 2 + 1;
   if (command.routed && (boundary <= source.range.first || boundary > source.range.last))
-    return refused(status::errored, "the boundary must leave key hashes on both sides, and " + name(source.id)
-                                      + " owns " + to_string(source.range));
+    return rejected(status::errored, "the boundary must leave key hashes on both sides, and " + name(source.id)
+                                       + " owns " + to_string(source.range));
   if (command.target > id_max)
-    return refused(status::invalid_argument, "the target's partition id is invalid");
-  if (auto refusal = refusal_of_new(command.target))
-    return *refusal;
+    return rejected(status::invalid_argument, "the target's partition id is invalid");
+  if (auto rejection = check_new_partition(command.target))
+    return *rejection;
   hash_range moving = command.routed ? hash_range{boundary, source.range.last} : hash_range{};
   source.state = partition_state::splitting;
   auto factor = source.placement.factor;
   auto preferred = source.preferred;
-  auto& operation = add_operation(id, operation_kind::split, source); // before `source` moves in memory
+  auto& operation = add_operation(id, operation_kind::split, source); // before `source` is invalidated
   operation.routed = command.routed;
   operation.moving = moving;
   operation.application_moves_data = command.application_moves_data;
-  auto nodes = voters_for_replicas();
+  auto nodes = make_replica_selector();
   operation.target = add_partition(command.target, command.routed, moving, true, factor, nodes, command.replicas);
   find(operation.target)->automatic_boundary = static_cast<bool>(command.planned_in);
   find(operation.target)->preferred = std::move(preferred);
   operation.target_generation = generation{1};
-  return begun(operation, command);
+  return on_started(operation, command);
 }
 
 map_outcome map_state::begin_merge(operation_id id, const map_begin& command, partition_info& source) {
   if (command.source == command.target)
-    return refused(status::invalid_argument, "a partition cannot be merged with itself");
+    return rejected(status::invalid_argument, "a partition cannot be merged with itself");
   auto* target = find(command.target);
   if (!exists(target))
     return missing(command.target, map_);
   if (const auto* other = map_.running_at(command.target))
-    return occupied(*other, command.target);
+    return partition_busy(*other, command.target);
   if (source.routed != target->routed)
-    return refused(status::errored, "only one of the two partitions owns keys: merge partitions of the same kind");
-  if (source.routed && !are_neighbours(source.range, target->range))
-    return refused(status::errored, "the key hashes " + to_string(source.range) + " and " + to_string(target->range)
-                                      + " are not neighbours");
+    return rejected(status::errored, "only one of the two partitions owns keys: merge partitions of the same kind");
+  if (source.routed && !are_adjacent(source.range, target->range))
+    return rejected(status::errored, "the key hashes " + to_string(source.range) + " and " + to_string(target->range)
+                                       + " are not neighbours");
   source.state = partition_state::draining;
   auto& operation = add_operation(id, operation_kind::merge, source);
   operation.application_moves_data = command.application_moves_data;
   operation.target = command.target;
   operation.target_generation = target->current;
-  return begun(operation, command);
+  return on_started(operation, command);
 }
 
 map_outcome map_state::apply(operation_id, const map_advance& step) {
-  if (!is_step(step.from, step.to))
-    return refused(status::invalid_argument, "an operation cannot go from " + std::string{to_string(step.from)} + " to "
-                                               + std::string{to_string(step.to)});
+  if (!is_valid_transition(step.from, step.to))
+    return rejected(status::invalid_argument, "an operation cannot go from " + std::string{to_string(step.from)}
+                                                + " to " + std::string{to_string(step.to)});
   auto* operation = find(step.operation);
   if (operation == nullptr)
     return missing(step.operation);
   if (operation->phase != step.from) {
     if (has_passed(operation->phase, step.to))
-      return repeated(operation->id, operation->target);
-    return refused(status::errored, name(step.operation) + " is " + std::string{to_string(operation->phase)},
-                   step.operation);
+      return already_applied(operation->id, operation->target);
+    return rejected(status::errored, name(step.operation) + " is " + std::string{to_string(operation->phase)},
+                    step.operation);
   }
   auto target = operation->target;
   switch (step.to) {
-    case operation_phase::fencing: // only now, so that the map and the source's log have one generation during the copy
+    // not earlier: the map and the source's log must agree on the generation during the copy
+    case operation_phase::fencing:
       operation->source_generation = ++find(operation->source)->current;
       operation->phase = step.to;
       break;
@@ -331,10 +333,10 @@ map_outcome map_state::apply(operation_id, const map_cancel& command) {
   if (operation == nullptr)
     return missing(command.operation);
   if (has_passed(operation->phase, operation_phase::rolling_back)) // the result is as requested, whatever its cause
-    return repeated(operation->id, operation->target);
+    return already_applied(operation->id, operation->target);
   if (operation->phase >= operation_phase::committed)
-    return refused(status::errored, name(command.operation) + " is committed, and cannot be cancelled",
-                   command.operation);
+    return rejected(status::errored, name(command.operation) + " is committed, and cannot be cancelled",
+                    command.operation);
   cancelled_.insert(command.operation);
   roll_back(*operation, "it was cancelled");
   return changed(command.operation, operation->target);
@@ -344,40 +346,40 @@ map_outcome map_state::apply(operation_id, const member_change& change) {
   if (change.what == member_step::remove)
     for (const auto& partition : map_.partitions)
       if (exists(&partition) && partition.placement.is_placed() && partition.placement.hosts(change.node))
-        return refused(status::errored, member_name(map_.roster, change.node)
-                                          + " cannot be removed: it still has a replica of " + name(partition.id));
+        return rejected(status::errored, member_name(map_.roster, change.node)
+                                           + " cannot be removed: it still has a replica of " + name(partition.id));
   if (change.what == member_step::begin_maintenance)
-    if (const auto* partition = only_led_by(change.node))
-      return refused(status::insufficient_voters,
-                     member_name(map_.roster, change.node) + " cannot begin maintenance: " + name(partition->id)
-                       + " has no replica on another voter outside maintenance. Raise its replication factor, or end "
-                         "the maintenance of another node");
+    if (const auto* partition = find_sole_leadership(change.node))
+      return rejected(status::insufficient_voters,
+                      member_name(map_.roster, change.node) + " cannot begin maintenance: " + name(partition->id)
+                        + " has no replica on another voter outside maintenance. Raise its replication factor, or end "
+                          "the maintenance of another node");
   if (change.what == member_step::join)
-    if (auto why = why_too_old(change.format, change.machine_version, map_); !why.empty())
-      return refused(status::invalid_argument,
-                     (change.name.empty() ? member_name(map_.roster, change.node) : change.name) + " " + why);
+    if (auto reason = outdated_node_error(change.format, change.machine_version, map_); !reason.empty())
+      return rejected(status::invalid_argument,
+                      (change.name.empty() ? member_name(map_.roster, change.node) : change.name) + " " + reason);
   auto found = change_members(map_, change);
   if (found.code != status::success)
-    return refused(found.code, std::move(found.reason));
+    return rejected(found.code, std::move(found.reason));
   if (!found.changed)
-    return repeated({}, {});
+    return already_applied({}, {});
   for (auto& partition : map_.partitions)
     if (exists(&partition))
-      follow_read_only(partition.placement, map_.roster, map_.version + 1);
-  map_.format = std::max(map_.format, common_to_all(map_.roster, &member_info::format));
-  map_.machine_version = common_to_all(map_.roster, &member_info::machine_version); // no member has a lower one
+      sync_read_only_replicas(partition.placement, map_.roster, map_.version + 1);
+  map_.format = std::max(map_.format, min_supported(map_.roster, &member_info::format));
+  map_.machine_version = min_supported(map_.roster, &member_info::machine_version); // no member has a lower one
   return changed({}, {});
 }
 
 map_outcome map_state::apply(operation_id, const map_replication& change) {
   if (change.factor > members_max)
-    return refused(status::invalid_argument, too_many_replicas(change.factor));
+    return rejected(status::invalid_argument, too_many_replicas(change.factor));
   auto* found = change.partition ? find(change.partition) : nullptr;
   if (change.partition && !exists(found))
     return missing(change.partition, map_);
   auto& factor = found != nullptr ? found->placement.factor : map_.replication_factor;
   if (factor == change.factor)
-    return repeated({}, change.partition);
+    return already_applied({}, change.partition);
   factor = change.factor;
   return changed({}, change.partition);
 }
@@ -386,29 +388,29 @@ map_outcome map_state::apply(operation_id, const map_prefer& change) {
   const auto& [node, zone] = change.preferred;
   const auto& members = map_.roster.members;
   if (node && !zone.empty())
-    return refused(status::invalid_argument, "a preferred leader is a node or a zone, but not both");
+    return rejected(status::invalid_argument, "a preferred leader is a node or a zone, but not both");
   if (node && std::ranges::none_of(members, [&](const auto& member) { return is_same_node(member.id, node); }))
-    return refused(status::member_not_found, member_name(map_.roster, node) + " is not a member, so it cannot lead");
+    return rejected(status::member_not_found, member_name(map_.roster, node) + " is not a member, so it cannot lead");
   if (!zone.empty() && std::ranges::find(members, zone, &member_info::zone) == members.end())
-    return refused(status::invalid_argument,
-                   "no member is in zone \"" + zone + "\": use a zone of the members, which is their setting zone");
+    return rejected(status::invalid_argument,
+                    "no member is in zone \"" + zone + "\": use the zone setting of an existing member");
   auto may_lead = [&](const member_info& member) {
     return !member.read_only
            && (change.preferred.node ? is_same_node(member.id, change.preferred.node)
                                      : member.zone == change.preferred.zone);
   };
   if (change.preferred.is_set() && std::ranges::none_of(members, may_lead))
-    return refused(status::invalid_argument, (node ? member_name(map_.roster, node) + " is read-only"
-                                                   : "all members in zone \"" + zone + "\" are read-only")
-                                               + ", and a read-only member never leads: prefer a voter");
+    return rejected(status::invalid_argument, (node ? member_name(map_.roster, node) + " is read-only"
+                                                    : "all members in zone \"" + zone + "\" are read-only")
+                                                + ", and a read-only member never leads: prefer a voter");
   auto* found = change.partition ? find(change.partition) : nullptr;
   if (change.partition && !exists(found))
     return missing(change.partition, map_);
   leader_preference next{without_disk(node), zone};
-  auto& present = found != nullptr ? found->preferred : map_.preferred;
-  if (present == next)
-    return repeated({}, change.partition);
-  present = std::move(next);
+  auto& current = found != nullptr ? found->preferred : map_.preferred;
+  if (current == next)
+    return already_applied({}, change.partition);
+  current = std::move(next);
   return changed({}, change.partition);
 }
 
@@ -418,13 +420,13 @@ map_outcome map_state::apply(operation_id, const map_place& step) {
     return missing(step.partition, map_);
   auto result = change_placement(*found, map_.roster, step, map_.version + 1);
   if (result.code != status::success)
-    return refused(result.code, std::move(result.reason));
-  return result.changed ? changed({}, step.partition) : repeated({}, step.partition);
+    return rejected(result.code, std::move(result.reason));
+  return result.changed ? changed({}, step.partition) : already_applied({}, step.partition);
 }
 
 // -- steps ----------------------------------------------------------------------------------------------------------
 
-map_outcome map_state::begun(operation_info& operation, const map_begin& command) {
+map_outcome map_state::on_started(operation_info& operation, const map_begin& command) {
   operation.automatic = static_cast<bool>(command.planned_in);
   if (operation.automatic)
     map_.paused = {};
@@ -471,31 +473,31 @@ void map_state::roll_back(operation_info& operation, const std::string& reason) 
   operation.reason = reason.substr(0, reason_bytes_max);
 }
 
-/// Keeps the latest ended operations in the map.
-void map_state::end(operation_id id, operation_phase how) {
-  find(id)->phase = how;
+/// Finishes an operation. Only the most recent finished operations stay in the map.
+void map_state::end(operation_id id, operation_phase final_phase) {
+  find(id)->phase = final_phase;
   cancelled_.erase(id);
   ended_.push_back(id);
   if (ended_.size() > ended_operations_max) {
     std::erase_if(map_.operations, [&](const auto& x) { return x.id == ended_.front(); });
     ended_.erase(ended_.begin());
-    forget_removed();
+    prune_removed();
   }
 }
 
-/// A removed partition stays while an operation names it, or while only its record shows that its id is used.
-void map_state::forget_removed() {
+/// A removed partition is retained while an operation refers to it, or while nothing else marks its id as used.
+void map_state::prune_removed() {
   std::erase_if(map_.partitions, [this](const partition_info& partition) {
-    auto names_it = [&](const operation_info& x) { return x.source == partition.id || x.target == partition.id; };
-    return !exists(&partition) && partition.id < map_.next_id && std::ranges::none_of(map_.operations, names_it);
+    auto references_it = [&](const operation_info& x) { return x.source == partition.id || x.target == partition.id; };
+    return !exists(&partition) && partition.id < map_.next_id && std::ranges::none_of(map_.operations, references_it);
   });
 }
 
 // -- records --------------------------------------------------------------------------------------------------------
 
-/// Returns a partition with its own placement that only this node may lead, because the other voters with a replica are
-/// in maintenance. Null: none, or the node is in maintenance already.
-const partition_info* map_state::only_led_by(raft_id id) const {
+/// Returns an explicitly placed partition that only this node can lead, because its other voters are in maintenance.
+/// Returns null if there is none, or if the node is already in maintenance.
+const partition_info* map_state::find_sole_leadership(raft_id id) const {
   const auto* member = map_.roster.find(id);
   if (member == nullptr || member->maintenance)
     return nullptr;
@@ -517,27 +519,29 @@ map_outcome map_state::changed(operation_id operation, partition_id partition) {
   return {status::success, operation, partition, {}, true};
 }
 
-/// Returns the reason why a partition with this id cannot be created. 0: the next free id.
-std::optional<map_outcome> map_state::refusal_of_new(partition_id id) const {
-  if (kept_ >= partitions_max)
-    return refused(status::errored, "there are already " + std::to_string(kept_)
-                                      + " partitions, the maximum: merge or remove some of them");
+/// Returns a rejection if a partition with this id cannot be created. Id 0 stands for the next free id.
+std::optional<map_outcome> map_state::check_new_partition(partition_id id) const {
+  if (live_count_ >= partitions_max)
+    return rejected(status::errored, "there are already " + std::to_string(live_count_)
+                                       + " partitions, the maximum: merge or remove some of them");
   if (map_.was_removed(id))
-    return refused(status::errored, name(id) + " was removed, and its id cannot be used again");
+    return rejected(status::errored, name(id) + " was removed, and its id cannot be used again");
   if (map_.find(id) != nullptr)
-    return refused(status::errored, name(id) + " already exists");
-  if (auto removed = map_.partitions.size() - kept_; id > map_.next_id && removed >= removed_max)
-    return refused(status::errored, name(id) + " has a chosen id, but the map remembers " + std::to_string(removed)
-                                      + " removed partitions, and the maximum is " + std::to_string(removed_max)
-                                      + ": omit the id, so that the cluster selects it");
+    return rejected(status::errored, name(id) + " already exists");
+  if (auto removed = map_.partitions.size() - live_count_; id > map_.next_id && removed >= removed_max)
+    return rejected(status::errored, name(id) + " has an explicit id, but the map remembers " + std::to_string(removed)
+                                       + " removed partitions, and the maximum is " + std::to_string(removed_max)
+                                       + ": omit the id, so that the cluster selects it");
   if (!id && map_.next_id > id_max)
-    return refused(status::errored, "no partition id is left");
+    return rejected(status::errored, "no partition id is left");
   return std::nullopt;
 }
 
-/// Returns the new partition's id. `id` 0: the next free id. Voters among `wished` get its replicas first.
+/// Returns the new partition's id, which is the next free one if `id` is 0. Prefers `requested` voters for its
+/// replicas.
 partition_id map_state::add_partition(partition_id id, bool routed, const hash_range& range, bool receiving,
-                                      std::uint32_t factor, replica_choice& nodes, const std::vector<raft_id>& wished) {
+                                      std::uint32_t factor, replica_selector& nodes,
+                                      const std::vector<raft_id>& requested) {
   partition_info added;
   added.id = id ? id : map_.next_id;
   added.state = receiving ? partition_state::receiving : partition_state::active;
@@ -550,25 +554,26 @@ partition_id map_state::add_partition(partition_id id, bool routed, const hash_r
   added.initial_voters = map_.roster.in_role(member_role::voter);
   added.placement.factor = factor;
   added.placement.version = added.created;
-  if (auto wanted = replicas_wanted(map_, added.placement, added.initial_voters.size()); wanted > 0) {
-    added.placement.replicas = added.initial_voters = nodes.choose(wanted, common(wished, added.initial_voters));
+  if (auto count = target_replica_count(map_, added.placement, added.initial_voters.size()); count > 0) {
+    added.placement.replicas = added.initial_voters =
+      nodes.choose(count, intersection_of(requested, added.initial_voters));
     added.placement.read_only = map_.roster.read_only_members();
     nodes.place({}, added.placement.replicas);
   }
   map_.partitions.insert(std::ranges::lower_bound(map_.partitions, added.id, {}, &partition_info::id), added);
-  ++kept_;
+  ++live_count_;
   while (map_.find(map_.next_id) != nullptr)
     ++map_.next_id;
   return added.id;
 }
 
-replica_choice map_state::voters_for_replicas() const {
+replica_selector map_state::make_replica_selector() const {
   return {map_, map_.roster.in_role(member_role::voter)};
 }
 
 void map_state::remove(partition_info& partition) {
   partition.state = partition_state::removed;
-  --kept_;
+  --live_count_;
 }
 
 /// Adds the operation at the end, because it has the highest id.

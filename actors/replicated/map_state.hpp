@@ -1,13 +1,13 @@
-/// Partition map according to the log of partition 0. Every replica computes it from the committed commands only,
+/// The partition map as defined by partition 0's log. Every replica derives it from the committed commands alone,
 /// without settings or clocks. Pure.
 ///
 /// Invariants after each command:
 ///  - The ranges of routed partitions that are neither removed nor receiving do not overlap. Their gaps change only by
 ///    removals with `allow_unowned_range`, and by new partitions that fill a gap.
 ///  - Each partition has at most one operation in progress. An operation's id is the index of its first entry.
-///  - Ids are not used again. Each change of a partition's ownership raises its generation.
-///  - Each id below `next_id` was used. So the map can forget removed partitions with such ids, and does not grow.
-///  - At least one voter is not leaving (see roster_steps.hpp). The first voters of a new partition are voters of the
+///  - Ids are never reused. Every ownership change increments the partition's generation.
+///  - Every id below `next_id` has been used, so removed partitions with such ids can be pruned to bound the map.
+///  - At least one voter is not leaving (see roster_steps.hpp). The initial voters of a new partition are voters of the
 ///    roster, as many as it needs replicas (see placement_steps.hpp).
 #pragma once
 
@@ -18,7 +18,7 @@
 #include <vector>
 
 #include "actors/replicated/map_command.hpp"
-#include "actors/replicated/replica_choice.hpp"
+#include "actors/replicated/replica_selector.hpp"
 #include "kommander/detail/encoding.hpp"
 #include "kommander/partition_map.hpp"
 #include "kommander/status.hpp"
@@ -27,15 +27,15 @@ namespace kommander {
 
 /// Result of a command.
 struct map_outcome {
-  /// `success`: the command is in effect, now or from before. Otherwise, nothing has changed:
-  ///  - `errored`: not possible in the present state,
-  ///  - `active_proposal`: not possible during the present operation of this partition,
+  /// `success` if the command took effect, now or earlier. With any other status, nothing has changed:
+  ///  - `errored`: not possible in the current state,
+  ///  - `active_proposal`: not possible during the current operation of this partition,
   ///  - `unknown_partition`, `proposal_not_found`: the partition or operation does not exist, or no longer,
   ///  - `invalid_argument`: the command is invalid,
   ///  - a status of roster_steps.hpp, for a member,
-  ///  - `restore_in_progress`: the first map does not exist yet.
+  ///  - `restore_in_progress`: the initial map does not exist yet.
   status code = status::success;
-  operation_id operation; ///< Operation that the command has begun, now or before, or that it concerns.
+  operation_id operation; ///< The operation that the command started, now or earlier, or refers to.
   partition_id partition; ///< Created partition, or the target of the keys.
   std::string reason;     ///< Explanation for the user; empty on success.
   bool changed = false;   ///< True if the map has a new version.
@@ -45,13 +45,13 @@ struct map_outcome {
 
 class map_state {
 public:
-  // All replicas must use the same values, so these are not settings. Other values require a new format of the log.
-  static constexpr std::uint64_t partitions_max = 65'536;   ///< Maximum number of partitions that are not removed.
-  static constexpr std::uint64_t removed_max = 10'000;      ///< Removed partitions in the map that end chosen ids.
-  static constexpr std::size_t ended_operations_max = 64;   ///< Maximum number of ended operations in the map.
+  // Not settings, because all replicas must agree on them. Changing one requires a new log format.
+  static constexpr std::uint64_t partitions_max = 65'536;   ///< Limit on live partitions.
+  static constexpr std::uint64_t removed_max = 10'000;      ///< Tombstones at which explicit ids are rejected.
+  static constexpr std::size_t ended_operations_max = 64;   ///< Finished operations retained in the map.
   static constexpr partition_id id_max{0x7fffffffffffffff}; ///< Highest id of a partition.
 
-  /// Applies the next committed command, of the entry at `index`. Accepts any content; the map always stays valid.
+  /// Applies the command committed at `index`. The map stays valid whatever the command contains.
   map_outcome apply(log_index index, const map_command& command);
 
   [[nodiscard]] const partition_map& map() const noexcept {
@@ -75,7 +75,7 @@ public:
 
 private:
   template <class Codec>
-  void content(Codec& codec);
+  void serialize(Codec& codec);
 
   // `id`: the operation that the command begins, if any.
   map_outcome apply(operation_id id, const map_initialize& command);
@@ -96,18 +96,18 @@ private:
   map_outcome begin_split(operation_id id, const map_begin& command, partition_info& source);
   map_outcome begin_merge(operation_id id, const map_begin& command, partition_info& source);
 
-  map_outcome begun(operation_info& operation, const map_begin& command);
+  map_outcome on_started(operation_info& operation, const map_begin& command);
   void commit(operation_info& operation);
   void roll_back(operation_info& operation, const std::string& reason);
-  void end(operation_id id, operation_phase how);
-  void forget_removed();
+  void end(operation_id id, operation_phase final_phase);
+  void prune_removed();
 
-  [[nodiscard]] const partition_info* only_led_by(raft_id id) const;
+  [[nodiscard]] const partition_info* find_sole_leadership(raft_id id) const;
   map_outcome changed(operation_id operation, partition_id partition);
-  [[nodiscard]] std::optional<map_outcome> refusal_of_new(partition_id id) const;
-  [[nodiscard]] replica_choice voters_for_replicas() const;
+  [[nodiscard]] std::optional<map_outcome> check_new_partition(partition_id id) const;
+  [[nodiscard]] replica_selector make_replica_selector() const;
   partition_id add_partition(partition_id id, bool routed, const hash_range& range, bool receiving,
-                             std::uint32_t factor, replica_choice& nodes, const std::vector<raft_id>& wished = {});
+                             std::uint32_t factor, replica_selector& nodes, const std::vector<raft_id>& requested = {});
   void remove(partition_info& partition);
   operation_info& add_operation(operation_id id, operation_kind kind, const partition_info& source);
   partition_info* find(partition_id id) noexcept;
@@ -117,10 +117,10 @@ private:
   [[nodiscard]] bool is_consistent(const operation_info& x) const;
 
   partition_map map_;
-  std::uint64_t kept_ = 0;           ///< Number of partitions that are not removed.
+  std::uint64_t live_count_ = 0;     ///< Number of partitions that are not removed.
   operation_id last_operation_;      ///< Last operation that has begun.
-  std::set<operation_id> cancelled_; ///< Operations with a rollback by request.
-  std::vector<operation_id> ended_;  ///< Ended operations in the map, in the order of their ends.
+  std::set<operation_id> cancelled_; ///< Operations that are rolling back on request.
+  std::vector<operation_id> ended_;  ///< Finished operations in the map, in completion order.
 };
 
 } // namespace kommander

@@ -1,4 +1,4 @@
-/// Format of the map in a snapshot of partition 0, and the consistency checks that the commands rely on.
+/// The map's encoding in snapshots of partition 0, and the consistency checks that the commands rely on.
 #include "actors/replicated/map_state.hpp"
 
 #include <algorithm>
@@ -53,19 +53,19 @@ bool may_roll_back(const operation_info& x) {
   return x.phase == operation_phase::fencing || x.phase == operation_phase::copying;
 }
 
-/// True if no place has two owners.
-bool are_apart(const std::vector<partition_info>& partitions) {
+/// True if no key hash has two owners.
+bool are_disjoint(const std::vector<partition_info>& partitions) {
   std::vector<hash_range> owned;
   for (const auto& x : partitions)
     if (x.routed && x.state != partition_state::removed && x.state != partition_state::receiving)
       owned.push_back(x.range);
   std::ranges::sort(owned);
-  auto meet = [](const hash_range& x, const hash_range& y) { return y.first <= x.last; };
-  return std::ranges::adjacent_find(owned, meet) == owned.end();
+  auto overlap = [](const hash_range& x, const hash_range& y) { return y.first <= x.last; };
+  return std::ranges::adjacent_find(owned, overlap) == owned.end();
 }
 
 template <class T>
-bool ascend(const std::vector<T>& x) {
+bool is_sorted_by_id(const std::vector<T>& x) {
   auto not_below = [](const T& first, const T& second) { return first.id >= second.id; };
   return (x.empty() || x.front().id) && std::ranges::adjacent_find(x, not_below) == x.end();
 }
@@ -73,7 +73,7 @@ bool ascend(const std::vector<T>& x) {
 } // namespace
 
 template <class Codec>
-void map_state::content(Codec& codec) {
+void map_state::serialize(Codec& codec) {
   codec(map_.version, map_.next_id, last_operation_);
   codec.list(map_.partitions);
   codec.list(map_.operations);
@@ -88,59 +88,61 @@ void map_state::content(Codec& codec) {
 }
 
 void map_state::encode(byte_writer& out) const {
-  const_cast<map_state*>(this)->content(out); // a writer changes nothing
+  const_cast<map_state*>(this)->serialize(out); // encoding does not mutate
 }
 
 map_state map_state::decode(byte_reader& in) {
   map_state found;
-  found.content(in);
+  found.serialize(in);
   auto exists = [](const partition_info& partition) { return partition.state != partition_state::removed; };
-  found.kept_ = static_cast<std::size_t>(std::ranges::count_if(found.map_.partitions, exists));
+  found.live_count_ = static_cast<std::size_t>(std::ranges::count_if(found.map_.partitions, exists));
   in.require(found.is_consistent());
   return in.ok() ? found : map_state{};
 }
 
 bool map_state::is_consistent() const {
-  if (!ascend(map_.partitions) || !ascend(map_.operations) || !are_apart(map_.partitions) || kept_ > partitions_max)
+  if (!is_sorted_by_id(map_.partitions) || !is_sorted_by_id(map_.operations) || !are_disjoint(map_.partitions)
+      || live_count_ > partitions_max)
     return false;
   if (!map_.next_id || map_.next_id > id_max + 1 || map_.find(map_.next_id) != nullptr)
     return false;
   if (!map_.version)
     return *this == map_state{};
   if (!kommander::is_consistent(map_.roster) || map_.roster.version.value() > map_.version.value()
-      || map_.format < common_to_all(map_.roster, &member_info::format)
-      || map_.machine_version != common_to_all(map_.roster, &member_info::machine_version))
+      || map_.format < min_supported(map_.roster, &member_info::format)
+      || map_.machine_version != min_supported(map_.roster, &member_info::machine_version))
     return false;
-  auto belongs = [&](const partition_info& x) {
+  auto is_valid_partition = [&](const partition_info& x) {
     return x.id <= id_max && x.current && x.created <= map_.version && !x.initial_voters.empty()
            && kommander::is_consistent(x, map_);
   };
-  if (!std::ranges::all_of(map_.partitions, belongs))
+  if (!std::ranges::all_of(map_.partitions, is_valid_partition))
     return false;
-  std::size_t over = 0;
+  std::size_t ended_count = 0;
   std::map<partition_id, const operation_info*> busy;
   for (const auto& x : map_.operations) {
     if (x.id > last_operation_ || !is_consistent(x))
       return false;
-    over += is_over(x.phase) ? 1 : 0;
+    ended_count += is_over(x.phase) ? 1 : 0;
     for (auto y : {x.source, x.target})
       if (y && !is_over(x.phase) && !busy.emplace(y, &x).second)
         return false; // one operation per partition
   }
   for (const auto& x : map_.partitions) {
-    auto rests = x.state == partition_state::active || x.state == partition_state::removed;
+    auto is_stable = x.state == partition_state::active || x.state == partition_state::removed;
     auto by = busy.find(x.id);
-    if (!rests && (by == busy.end() || !may_roll_back(*by->second)))
+    if (!is_stable && (by == busy.end() || !may_roll_back(*by->second)))
       return false; // no step would ever complete it
   }
   auto ended = ended_;
   std::ranges::sort(ended);
-  auto is_known_to_be_over = [&](operation_id x) { return map_.find(x) != nullptr && is_over(map_.find(x)->phase); };
+  auto has_ended = [&](operation_id x) { return map_.find(x) != nullptr && is_over(map_.find(x)->phase); };
   auto is_rolling_back = [&](operation_id x) {
     return map_.find(x) != nullptr && map_.find(x)->phase == operation_phase::rolling_back;
   };
-  return over == ended_.size() && over <= ended_operations_max && std::ranges::adjacent_find(ended) == ended.end()
-         && std::ranges::all_of(ended, is_known_to_be_over) && std::ranges::all_of(cancelled_, is_rolling_back);
+  return ended_count == ended_.size() && ended_count <= ended_operations_max
+         && std::ranges::adjacent_find(ended) == ended.end() && std::ranges::all_of(ended, has_ended)
+         && std::ranges::all_of(cancelled_, is_rolling_back);
 }
 
 /// True if the remaining steps of the operation are possible.

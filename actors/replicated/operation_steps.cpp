@@ -2,7 +2,7 @@
 
 namespace kommander {
 
-moving_state moving_of(const operation_info& operation) {
+moving_state moving_state_of(const operation_info& operation) {
   moving_state result;
   result.operation = operation.id;
   result.source = operation.source;
@@ -49,7 +49,7 @@ operation_phase next_phase(const operation_info& operation) noexcept {
 ownership_change change_of(ownership_step what, const operation_info& operation, const partition_map& map) {
   ownership_change result;
   result.step = what;
-  result.what = moving_of(operation);
+  result.what = moving_state_of(operation);
   auto at_target = what == ownership_step::activate || what == ownership_step::discard;
   result.current = at_target ? operation.target_generation : operation.source_generation;
   if (what == ownership_step::activate || what == ownership_step::release) {

@@ -1,5 +1,5 @@
-/// Steps of an operation in its partitions, as `control` entries in their logs. They depend only on the operation's
-/// record and the map, so every leader of partition 0 takes the same steps. Pure.
+/// The steps that an operation performs in its partitions, as `control` entries in their logs. They depend only on the
+/// operation record and the map, so every leader of partition 0 takes the same steps. Pure.
 #pragma once
 
 #include <vector>
@@ -9,8 +9,8 @@
 
 namespace kommander {
 
-/// Returns the part of the source's state that moves. Removal: all of it, without a target.
-moving_state moving_of(const operation_info& operation);
+/// Returns the part of the source's state that moves. For a removal that is everything, with no target.
+moving_state moving_state_of(const operation_info& operation);
 
 /// True if the library copies the state. Otherwise, `copying` and `fencing` end after their steps.
 inline bool copies_state(const operation_info& operation) noexcept {
@@ -25,14 +25,14 @@ struct partition_step {
   friend bool operator==(const partition_step&, const partition_step&) = default;
 };
 
-/// Returns the steps of the present phase in order, except the copy itself.
+/// Returns the steps of the current phase in order, except the copy itself.
 std::vector<partition_step> steps_of(const operation_info& operation);
 
-/// Returns the phase after the present one, or the same phase if the operation has ended.
+/// Returns the phase after the current one, or the same phase if the operation has ended.
 operation_phase next_phase(const operation_info& operation) noexcept;
 
-/// Returns the entry for a step other than `import`, which contains exported data. In `map`, the operation must be in
-/// the phase with this step.
+/// Returns the entry for any step but `import`, which carries exported data. In `map`, the operation must be in the
+/// phase that this step belongs to.
 ownership_change change_of(ownership_step what, const operation_info& operation, const partition_map& map);
 
 } // namespace kommander

@@ -32,15 +32,15 @@ std::optional<ownership_change> decode_ownership_change(const bytes& data) {
   return change;
 }
 
-// -- what is committed ----------------------------------------------------------------------------------------------
+// -- committed changes ----------------------------------------------------------------------------------------------
 
 namespace {
 
-ownership::outcome refused(std::string reason) {
+ownership::outcome rejected(std::string reason) {
   return {status::errored, false, std::move(reason), {}};
 }
 
-ownership::outcome repeated() {
+ownership::outcome already_applied() {
   return {};
 }
 
@@ -48,121 +48,123 @@ ownership::outcome applied(bytes library = {}) {
   return {status::success, true, {}, std::move(library)};
 }
 
-std::string is_over(operation_id x) {
+std::string already_ended_error(operation_id x) {
   return "operation " + to_string(x) + " has already ended here";
 }
 
 } // namespace
 
-ownership::ownership(const partition_info& birth)
-  : serves_{!birth.created_by_split},
-    routed_{birth.routed},
-    owns_{birth.initial_range} {
+ownership::ownership(const partition_info& initial)
+  : serves_{!initial.created_by_split},
+    routed_{initial.routed},
+    owns_{initial.initial_range} {
   // nop
 }
 
-ownership::outcome ownership::commit(const ownership_change& x) {
-  switch (x.step) {
-    case ownership_step::fence: return commit_fence(x);
-    case ownership_step::unfence: return commit_unfence(x);
-    case ownership_step::import: return commit_import(x);
-    case ownership_step::activate: return commit_activate(x);
-    case ownership_step::release: return commit_release(x);
-    case ownership_step::discard: return commit_discard(x);
-    case ownership_step::ready: return repeated();
+ownership::outcome ownership::commit(const ownership_change& change) {
+  switch (change.step) {
+    case ownership_step::fence: return commit_fence(change);
+    case ownership_step::unfence: return commit_unfence(change);
+    case ownership_step::import: return commit_import(change);
+    case ownership_step::activate: return commit_activate(change);
+    case ownership_step::release: return commit_release(change);
+    case ownership_step::discard: return commit_discard(change);
+    case ownership_step::ready: return already_applied();
   }
-  return refused("no such step");
+  return rejected("no such step");
 }
 
-void ownership::end(const ownership_change& x) {
-  last_over_ = x.what.operation;
-  current_ = std::max(current_, x.current);
+void ownership::end(const ownership_change& change) {
+  last_ended_ = change.what.operation;
+  current_ = std::max(current_, change.current);
   fence_.reset();
   incoming_.reset();
 }
 
-ownership::outcome ownership::commit_fence(const ownership_change& x) {
-  if (x.what.operation <= last_over_)
-    return refused(is_over(x.what.operation));
-  if (fence_ && fence_->operation == x.what.operation)
-    return repeated();
+ownership::outcome ownership::commit_fence(const ownership_change& change) {
+  if (change.what.operation <= last_ended_)
+    return rejected(already_ended_error(change.what.operation));
+  if (fence_ && fence_->operation == change.what.operation)
+    return already_applied();
   if (fence_ || incoming_)
-    return refused("operation " + to_string(fence_ ? fence_->operation : incoming_->operation) + " goes on here");
+    return rejected("operation " + to_string(fence_ ? fence_->operation : incoming_->operation)
+                    + " is in progress here");
   if (!serves_)
-    return refused("it owns nothing yet");
-  fence_ = x.what;
-  current_ = std::max(current_, x.current);
+    return rejected("it owns nothing yet");
+  fence_ = change.what;
+  current_ = std::max(current_, change.current);
   return applied();
 }
 
-/// Also without a fence, so that a late fence is refused.
-ownership::outcome ownership::commit_unfence(const ownership_change& x) {
-  if (x.what.operation <= last_over_)
-    return repeated();
-  end(x);
+/// Ends the operation even if nothing is fenced, so that a late fence is rejected.
+ownership::outcome ownership::commit_unfence(const ownership_change& change) {
+  if (change.what.operation <= last_ended_)
+    return already_applied();
+  end(change);
   return applied();
 }
 
-ownership::outcome ownership::commit_import(const ownership_change& x) {
-  if (x.what.operation <= last_over_)
-    return refused(is_over(x.what.operation));
+ownership::outcome ownership::commit_import(const ownership_change& change) {
+  if (change.what.operation <= last_ended_)
+    return rejected(already_ended_error(change.what.operation));
   if (fence_)
-    return refused("operation " + to_string(fence_->operation) + " goes on here");
-  auto is_known = incoming_ && incoming_->operation == x.what.operation;
-  // A last part follows the fence, so every complete attempt has the same data. The leader that has seen this complete
-  // attempt may commit the operation at any time, even if another leader has begun a later attempt.
+    return rejected("operation " + to_string(fence_->operation) + " is in progress here");
+  auto is_known = incoming_ && incoming_->operation == change.what.operation;
+  // The last part is exported under the fence, so every complete attempt has the same data. The leader that saw this
+  // attempt complete may commit the operation at any time, even if another leader has started a later attempt.
   if (is_known && incoming_->complete)
-    return repeated();
-  if (is_known && x.attempt < incoming_->attempt)
-    return refused("attempt " + std::to_string(incoming_->attempt) + " has already begun");
-  if (!is_known || x.attempt > incoming_->attempt) {
-    if (x.number != 0)
-      return refused("part " + std::to_string(x.number) + " must come first");
-    incoming_ = incoming{x.what.operation, x.attempt, 0, false, {}};
+    return already_applied();
+  if (is_known && change.attempt < incoming_->attempt)
+    return rejected("attempt " + std::to_string(incoming_->attempt) + " has already begun");
+  if (!is_known || change.attempt > incoming_->attempt) {
+    if (change.number != 0)
+      return rejected("part " + std::to_string(change.number) + " must come first");
+    incoming_ = incoming{change.what.operation, change.attempt, 0, false, {}};
   }
-  if (x.number < incoming_->next)
-    return repeated();
-  if (x.number > incoming_->next)
-    return refused("part " + std::to_string(x.number) + " arrived instead of part " + std::to_string(incoming_->next));
+  if (change.number < incoming_->next)
+    return already_applied();
+  if (change.number > incoming_->next)
+    return rejected("part " + std::to_string(change.number) + " arrived instead of part "
+                    + std::to_string(incoming_->next));
   ++incoming_->next;
-  incoming_->complete = x.last;
-  incoming_->library = x.library;
+  incoming_->complete = change.last;
+  incoming_->library = change.library;
   return applied();
 }
 
-ownership::outcome ownership::commit_activate(const ownership_change& x) {
-  if (x.what.operation == last_over_)
-    return repeated();
-  if (x.what.operation < last_over_)
-    return refused(is_over(x.what.operation));
-  auto complete = incoming_ && incoming_->operation == x.what.operation && incoming_->complete;
-  if (!complete && !x.without_data)
-    return refused("the import of the moving data is not complete");
+ownership::outcome ownership::commit_activate(const ownership_change& change) {
+  if (change.what.operation == last_ended_)
+    return already_applied();
+  if (change.what.operation < last_ended_)
+    return rejected(already_ended_error(change.what.operation));
+  auto complete = incoming_ && incoming_->operation == change.what.operation && incoming_->complete;
+  if (!complete && !change.without_data)
+    return rejected("the import of the moving data is not complete");
   auto library = complete ? std::move(incoming_->library) : bytes{};
-  end(x);
+  end(change);
   serves_ = true;
-  owns_ = x.owns;
+  owns_ = change.owns;
   return applied(std::move(library));
 }
 
-ownership::outcome ownership::commit_release(const ownership_change& x) {
-  if (x.what.operation <= last_over_)
-    return repeated();
-  if (!fence_ || fence_->operation != x.what.operation)
-    return refused("operation " + to_string(x.what.operation) + " has fenced nothing here");
-  end(x);
-  owns_ = x.owns;
+ownership::outcome ownership::commit_release(const ownership_change& change) {
+  if (change.what.operation <= last_ended_)
+    return already_applied();
+  if (!fence_ || fence_->operation != change.what.operation)
+    return rejected("operation " + to_string(change.what.operation) + " has fenced nothing here");
+  end(change);
+  owns_ = change.owns;
   return applied();
 }
 
-ownership::outcome ownership::commit_discard(const ownership_change& x) {
-  if (x.what.operation <= last_over_)
-    return repeated();
-  end(x);
+ownership::outcome ownership::commit_discard(const ownership_change& change) {
+  if (change.what.operation <= last_ended_)
+    return already_applied();
+  end(change);
   return applied();
 }
 
-// -- what is owned --------------------------------------------------------------------------------------------------
+// -- key ownership --------------------------------------------------------------------------------------------------
 
 bool ownership::is_fenced(std::uint32_t key_hash) const noexcept {
   if (!fence_)
@@ -182,32 +184,32 @@ std::optional<served_keys> ownership::served() const noexcept {
   return served_keys{current_, routed_ ? std::optional{range} : std::nullopt};
 }
 
-ownership::obstacle ownership::obstacle_for(std::uint32_t key_hash, generation expected) const noexcept {
+ownership::blocker ownership::blocker_for(std::uint32_t key_hash, generation expected) const noexcept {
   if (expected && expected != current_)
-    return obstacle::other_generation;
+    return blocker::other_generation;
   if (!serves_)
-    return obstacle::copying;
+    return blocker::copying;
   if (is_fenced(key_hash))
-    return obstacle::fenced;
+    return blocker::fenced;
   if (fence_ && key_hash == any_key && !expected)
-    return obstacle::no_key;
+    return blocker::no_key;
   if (routed_ && key_hash != any_key && !owns_.contains(key_hash))
-    return obstacle::other_owner;
-  return obstacle::none;
+    return blocker::other_owner;
+  return blocker::none;
 }
 
-std::optional<std::string> ownership::refusal(std::uint32_t key_hash, generation expected) const {
-  switch (obstacle_for(key_hash, expected)) {
-    case obstacle::none: break;
-    case obstacle::other_generation: return "it has generation " + to_string(current_) + ", not " + to_string(expected);
-    case obstacle::copying: return "its data are still being copied, and it owns no keys yet";
-    case obstacle::fenced:
+std::optional<std::string> ownership::rejection(std::uint32_t key_hash, generation expected) const {
+  switch (blocker_for(key_hash, expected)) {
+    case blocker::none: break;
+    case blocker::other_generation: return "it has generation " + to_string(current_) + ", not " + to_string(expected);
+    case blocker::copying: return "its data are still being copied, and it owns no keys yet";
+    case blocker::fenced:
       return "operation " + to_string(fence_->operation)
              + (fence_->target ? " moves this to partition " + to_string(fence_->target) : " removes this partition");
-    case obstacle::no_key:
+    case blocker::no_key:
       return "operation " + to_string(fence_->operation)
              + " moves a part of it: set the key_hash or the expected_generation of the request";
-    case obstacle::other_owner:
+    case blocker::other_owner:
       return "it owns the key hashes " + to_string(owns_) + ", not " + std::to_string(key_hash);
   }
   return std::nullopt;

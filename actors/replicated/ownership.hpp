@@ -1,9 +1,9 @@
-/// Keys that a partition owns, according to its own log, independent of the node's copy of the partition map. The steps
-/// of an operation are `control` entries in the logs of its partitions. Every replica computes the ownership from the
-/// log only. Pure.
+/// The keys that a partition owns according to its own log, independent of the node's copy of the partition map. An
+/// operation's steps are `control` entries in the logs of its partitions, and every replica derives ownership from the
+/// log alone. Pure.
 ///
-/// A partition takes part in one operation at a time, and their ids ascend. Steps of an ended or earlier operation
-/// change nothing.
+/// A partition takes part in one operation at a time, in ascending id order. Steps of a finished or older operation
+/// have no effect.
 #pragma once
 
 #include <cstdint>
@@ -17,7 +17,7 @@
 namespace kommander {
 
 enum class ownership_step : std::uint8_t {
-  fence = 0,    ///< The source refuses writes to the moving keys.
+  fence = 0,    ///< The source rejects writes to the moving keys.
   unfence = 1,  ///< The operation is rolled back: the source accepts these writes again.
   import = 2,   ///< The target receives a part of the moving data.
   activate = 3, ///< The target owns the moved keys, and serves them.
@@ -26,20 +26,20 @@ enum class ownership_step : std::uint8_t {
   ready = 6,    ///< Asks whether the partition has a leader that accepts entries. Not an entry.
 };
 
-/// Content of a `control` entry of a data partition.
+/// Payload of a data partition's `control` entry.
 struct ownership_change {
   ownership_step step = ownership_step::fence;
   moving_state what;
-  generation current;        ///< Generation of the partition from then on. Import: unused.
+  generation current;        ///< The partition's new generation. Unused by an import.
   hash_range owns;           ///< Activate and release of routed partitions: the whole owned range from then on.
   bool without_data = false; ///< True if the application moves the data itself.
   std::uint64_t attempt = 0; ///< Import: a later attempt replaces an earlier, incomplete one.
-  std::uint64_t number = 0;  ///< Import: number of the part, from 0.
+  std::uint64_t number = 0;  ///< Import: part number, starting at 0.
   std::uint64_t offset = 0;  ///< Import: position of `data`.
-  bytes library;             ///< Import, last part: the library's own state of the moving keys.
+  bytes library;             ///< Import, last part: the library state for the moving keys.
   bytes data;                ///< Import: data exported by the source's state machine.
   bool last = false;         ///< Import: true for the last part, which was exported under the fence.
-  /// Import and activate: version of the state machine, at least that of the source at the export.
+  /// Import and activate: state machine version, at least the source's version at export time.
   std::uint32_t machine_version = 1;
 
   friend bool operator==(const ownership_change&, const ownership_change&) = default;
@@ -63,9 +63,9 @@ public:
   ownership() = default;
 
   /// Initial ownership of a partition.
-  explicit ownership(const partition_info& birth);
+  explicit ownership(const partition_info& initial);
 
-  /// Result of a change: `success` if it is in effect, now or from before; otherwise `errored`.
+  /// `success` if the change took effect, now or earlier; otherwise `errored`.
   struct outcome {
     status code = status::success;
     bool is_new = false; ///< True if it has changed the ownership.
@@ -75,23 +75,23 @@ public:
 
   outcome commit(const ownership_change& change);
 
-  /// Returns the reason why this partition must refuse a request with these values. Unset: it accepts the request.
-  [[nodiscard]] std::optional<std::string> refusal(std::uint32_t key_hash, generation expected) const;
+  /// Returns why this partition must reject such a request, or nothing if it can accept it.
+  [[nodiscard]] std::optional<std::string> rejection(std::uint32_t key_hash, generation expected) const;
 
-  /// True if `refusal` gives no reason. It builds no text.
+  /// Equivalent to `!rejection(...)`, but builds no string.
   [[nodiscard]] bool accepts(std::uint32_t key_hash, generation expected) const noexcept {
-    return obstacle_for(key_hash, expected) == obstacle::none;
+    return blocker_for(key_hash, expected) == blocker::none;
   }
 
   /// True if this key hash is fenced. With `any_key`: true if a fence covers everything.
   [[nodiscard]] bool is_fenced(std::uint32_t key_hash) const noexcept;
 
-  /// False: a split still fills the partition.
+  /// False while a split is still populating the partition.
   [[nodiscard]] bool serves() const noexcept {
     return serves_;
   }
 
-  /// Returns the keys without the fenced ones. Unset: the partition serves nothing.
+  /// Returns the owned keys minus the fenced ones, or nothing if the partition serves none.
   [[nodiscard]] std::optional<served_keys> served() const noexcept;
 
   /// True if the partition owns a range of keys.
@@ -99,7 +99,7 @@ public:
     return routed_;
   }
 
-  /// Returns the keys with the fenced ones. Only for a partition that `is_routed`.
+  /// Returns the owned keys, including fenced ones. Requires `is_routed`.
   [[nodiscard]] hash_range owns() const noexcept {
     return owns_;
   }
@@ -110,15 +110,15 @@ public:
 
   /// True if the operation has ended in this partition, with or without success.
   [[nodiscard]] bool has_ended(operation_id operation) const noexcept {
-    return operation <= last_over_;
+    return operation <= last_ended_;
   }
 
-  /// True if these keys may be exported: no other operation goes on here, and this one has not ended.
+  /// True if these keys may be exported: no other operation is in progress here, and this one has not ended.
   [[nodiscard]] bool may_export(const moving_state& what) const noexcept {
     return fence_ ? *fence_ == what : serves_ && !incoming_ && !has_ended(what.operation);
   }
 
-  /// Returns the moving keys of the present fence, if any.
+  /// Returns the keys that are currently fenced for a move, if any.
   [[nodiscard]] const std::optional<moving_state>& fence() const noexcept {
     return fence_;
   }
@@ -129,7 +129,7 @@ public:
     auto receives = state.incoming_.has_value();
     codec(state.current_);
     codec.flags(state.serves_, state.routed_, is_fenced, receives);
-    codec(state.owns_, state.last_over_);
+    codec(state.owns_, state.last_ended_);
     if (is_fenced)
       codec(state.fence_ ? *state.fence_ : state.fence_.emplace());
     if (receives)
@@ -139,11 +139,11 @@ public:
   friend bool operator==(const ownership&, const ownership&) = default;
 
 private:
-  enum class obstacle : std::uint8_t { none, other_generation, copying, fenced, no_key, other_owner };
+  enum class blocker : std::uint8_t { none, other_generation, copying, fenced, no_key, other_owner };
 
-  [[nodiscard]] obstacle obstacle_for(std::uint32_t key_hash, generation expected) const noexcept;
+  [[nodiscard]] blocker blocker_for(std::uint32_t key_hash, generation expected) const noexcept;
 
-  /// Data that arrive from a source.
+  /// An import in progress.
   struct incoming {
     operation_id operation;
     std::uint64_t attempt = 0;
@@ -173,7 +173,7 @@ private:
   hash_range owns_;
   std::optional<moving_state> fence_;
   std::optional<incoming> incoming_;
-  operation_id last_over_; ///< Last operation that has ended in this partition.
+  operation_id last_ended_; ///< Last operation that has ended in this partition.
 };
 
 } // namespace kommander

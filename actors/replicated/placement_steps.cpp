@@ -13,17 +13,17 @@ std::string partition_name(partition_id id) {
   return "partition " + to_string(id);
 }
 
-placement_outcome placement_refused(status code, std::string reason) {
+placement_outcome placement_rejected(status code, std::string reason) {
   return {code, std::move(reason), false};
 }
 
-bool ascends(const std::vector<raft_id>& ids) {
+bool is_sorted_id_list(const std::vector<raft_id>& ids) {
   return (ids.empty() || ids.front()) && std::ranges::adjacent_find(ids, std::ranges::greater_equal{}) == ids.end();
 }
 
-/// Returns the voters until the switch. A group that follows the roster may be behind it, so any member may vote,
-/// except a read-only one.
-std::vector<raft_id> present_voters(const partition_placement& placement, const cluster_roster& roster) {
+/// Returns the voters before the switch. A group that follows the roster may lag behind it, so any member that is not
+/// read-only may be a voter.
+std::vector<raft_id> current_voters(const partition_placement& placement, const cluster_roster& roster) {
   if (placement.phase == placement_phase::adding)
     return placement.former;
   if (placement.is_placed())
@@ -35,8 +35,8 @@ std::vector<raft_id> present_voters(const partition_placement& placement, const 
   return all;
 }
 
-std::string wrong_with_replicas(const std::vector<raft_id>& replicas, const cluster_roster& roster) {
-  if (replicas.empty() || replicas.size() > members_max || !ascends(replicas))
+std::string validate_replicas(const std::vector<raft_id>& replicas, const cluster_roster& roster) {
+  if (replicas.empty() || replicas.size() > members_max || !is_sorted_id_list(replicas))
     return "must have 1 to " + std::to_string(members_max) + " replicas, in ascending order of node ids";
   for (auto id : replicas)
     if (const auto* member = roster.find(id); member == nullptr || member->role != member_role::voter)
@@ -48,17 +48,17 @@ std::string wrong_with_replicas(const std::vector<raft_id>& replicas, const clus
 placement_outcome add(partition_info& partition, const cluster_roster& roster, const map_place& step) {
   auto& placement = partition.placement;
   if (placement.phase == placement_phase::switching && step.replicas == placement.former) {
-    // The switch turns back. It may have happened already, so all nodes keep their replicas until the group settles.
+    // Reverse the switch. It may already have happened, so all nodes keep their replicas until the group settles.
     std::swap(placement.former, placement.replicas);
     return {status::success, {}, true};
   }
   if (placement.phase == placement_phase::switching)
-    return placement_refused(status::errored, partition_name(partition.id) + " is switching its replicas");
-  if (auto wrong = wrong_with_replicas(step.replicas, roster); !wrong.empty())
-    return placement_refused(status::invalid_argument, partition_name(partition.id) + " " + wrong);
+    return placement_rejected(status::errored, partition_name(partition.id) + " is switching its replicas");
+  if (auto error = validate_replicas(step.replicas, roster); !error.empty())
+    return placement_rejected(status::invalid_argument, partition_name(partition.id) + " " + error);
   if (step.replicas == placement.replicas)
     return {};
-  placement.former = present_voters(placement, roster);
+  placement.former = current_voters(placement, roster);
   placement.replicas = step.replicas;
   placement.read_only = roster.read_only_members();
   auto adds = !std::ranges::includes(placement.former, step.replicas);
@@ -72,10 +72,10 @@ placement_outcome change_placement(partition_info& partition, const cluster_rost
                                    map_version next) {
   auto& placement = partition.placement;
   if (step.expected != placement.version)
-    return placement_refused(status::stale_membership, "the step is for the replicas of map version "
-                                                         + to_string(step.expected) + ", but those of "
-                                                         + partition_name(partition.id) + " have version "
-                                                         + to_string(placement.version));
+    return placement_rejected(status::stale_membership, "the step is for the replicas of map version "
+                                                          + to_string(step.expected) + ", but those of "
+                                                          + partition_name(partition.id) + " have version "
+                                                          + to_string(placement.version));
   placement_outcome result{status::success, {}, true};
   if (step.to == placement_phase::adding) {
     result = add(partition, roster, step);
@@ -85,18 +85,18 @@ placement_outcome change_placement(partition_info& partition, const cluster_rost
     placement.phase = placement_phase::settled;
     placement.former.clear();
   } else {
-    return placement_refused(status::errored, "the replicas of " + partition_name(partition.id) + " cannot go from "
-                                                + std::string{to_string(placement.phase)} + " to "
-                                                + std::string{to_string(step.to)});
+    return placement_rejected(status::errored, "the replicas of " + partition_name(partition.id) + " cannot go from "
+                                                 + std::string{to_string(placement.phase)} + " to "
+                                                 + std::string{to_string(step.to)});
   }
   if (result.changed)
     placement.version = next;
   return result;
 }
 
-void follow_read_only(partition_placement& placement, const cluster_roster& roster, map_version next) {
-  auto wanted = roster.read_only_members();
-  if (!placement.is_placed() || placement.read_only == wanted)
+void sync_read_only_replicas(partition_placement& placement, const cluster_roster& roster, map_version next) {
+  auto read_only_ids = roster.read_only_members();
+  if (!placement.is_placed() || placement.read_only == read_only_ids)
     return;
   auto has_taken_over = [&](raft_id id) {
     const auto* member = roster.find(id);
@@ -104,12 +104,12 @@ void follow_read_only(partition_placement& placement, const cluster_roster& rost
   };
   if (auto survivor = std::ranges::find_if(placement.read_only, has_taken_over); survivor != placement.read_only.end())
     placement = {placement.factor, {*survivor}, {}, placement_phase::settled, next};
-  placement.read_only = std::move(wanted);
+  placement.read_only = std::move(read_only_ids);
   placement.version = next;
 }
 
-std::size_t replicas_wanted(const partition_map& map, const partition_placement& placement,
-                            std::size_t voters) noexcept {
+std::size_t target_replica_count(const partition_map& map, const partition_placement& placement,
+                                 std::size_t voters) noexcept {
   auto factor = placement.factor != 0 ? placement.factor : map.replication_factor;
   if (factor == 0)
     return placement.is_placed() ? voters : 0; // a partition with its own placement keeps it
@@ -121,7 +121,7 @@ bool is_consistent(const partition_info& partition, const partition_map& map) {
   if (placement.factor > members_max || placement.version < partition.created || placement.version > map.version)
     return false;
   for (const auto* ids : {&placement.replicas, &placement.former})
-    if (ids->size() > members_max || !ascends(*ids))
+    if (ids->size() > members_max || !is_sorted_id_list(*ids))
       return false;
   if (placement.former.empty() != (placement.phase == placement_phase::settled)
       || (!placement.is_placed() && !placement.former.empty()))

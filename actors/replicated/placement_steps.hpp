@@ -1,23 +1,23 @@
-/// Steps of a partition's placement. They are part of partition 0's log, so every replica must get the same result.
-/// Pure.
+/// State transitions of a partition's placement. They are applied from partition 0's log, so they must be
+/// deterministic. Pure.
 ///
 /// Invariants after each step:
-///  - The wanted voters of each partition are members of the cluster. A member leaves the roster only after it has left
+///  - The target voters of each partition are members of the cluster. A member leaves the roster only after it has left
 ///    all partitions.
-///  - Two groups of voters are always separated by `switching`, which needs the majorities of both.
+///  - Every change of the voter set passes through `switching`, which needs both majorities.
 #pragma once
 
 #include <string>
 #include <vector>
 
 #include "actors/replicated/map_command.hpp"
-#include "actors/replicated/replica_choice.hpp"
+#include "actors/replicated/replica_selector.hpp"
 #include "kommander/partition_map.hpp"
 #include "kommander/status.hpp"
 
 namespace kommander {
 
-/// Result of a step. Without `success`, nothing has changed:
+/// Result of a step. With any status but `success`, nothing has changed:
 ///  - `stale_membership`: the step is for another version of the placement,
 ///  - `invalid_argument`: the replicas are invalid,
 ///  - `errored`: the step is not the next one.
@@ -27,17 +27,17 @@ struct placement_outcome {
   bool changed = false; ///< True if the placement has a new version.
 };
 
-/// Changes the placement of a partition that is not removed. `next`: the resulting version of the map.
+/// Changes the placement of a live partition. `next` is the resulting map version.
 placement_outcome change_placement(partition_info& partition, const cluster_roster& roster, const map_place& step,
                                    map_version next);
 
-/// Gives each read-only member of a changed roster a replica, in map version `next`. A member that has taken over becomes
-/// the only voter in the same step: a version without its replica would delete its log.
-void follow_read_only(partition_placement& placement, const cluster_roster& roster, map_version next);
+/// After a roster change, gives each read-only member a replica in map version `next`. A member that has taken over
+/// becomes the sole voter in the same step, because an intermediate version without its replica would delete its log.
+void sync_read_only_replicas(partition_placement& placement, const cluster_roster& roster, map_version next);
 
-/// Returns the wanted number of replicas with this number of voters. 0: no placement of its own.
-std::size_t replicas_wanted(const partition_map& map, const partition_placement& placement,
-                            std::size_t voters) noexcept;
+/// Returns the target replica count for this many voters, or 0 if the partition needs no explicit placement.
+std::size_t target_replica_count(const partition_map& map, const partition_placement& placement,
+                                 std::size_t voters) noexcept;
 
 /// True if a sequence of steps can lead to this placement.
 bool is_consistent(const partition_info& partition, const partition_map& map);

@@ -11,21 +11,22 @@ namespace kommander {
 
 namespace {
 
-/// Maximum size of sessions and results in a split or merge. The last part also has decisions and data, in 5 MiB.
+/// Limit on sessions and results in a split or merge. They share the last part's 5 MiB with decisions and data.
 constexpr std::size_t moved_sessions_bytes_max = std::size_t{3} << 20;
 
-/// Returns the answer to a request that is not applied.
-entry_outcome refusal(const entry& x, const session_table::answer& known, std::uint64_t first_sequence) {
+/// Returns the response to a request that is not applied.
+entry_outcome rejection(const entry& committed, const session_table::lookup_result& known,
+                        std::uint64_t first_sequence) {
   auto remedy = "begin a new session with the time in microseconds since 1970, now " + std::to_string(first_sequence);
   switch (known.what) {
-    case session_table::knowledge::done:
+    case session_table::request_state::done:
       return {status::success,
               known.first.ticket,
               known.first.index,
               {},
               0,
-              x.kind == entry_kind::command ? std::optional{x.origin} : std::nullopt};
-    case session_table::knowledge::no_room:
+              committed.kind == entry_kind::command ? std::optional{committed.origin} : std::nullopt};
+    case session_table::request_state::table_full:
       return {
         status::proposal_queue_full,
         {},
@@ -37,15 +38,15 @@ entry_outcome refusal(const entry& x, const session_table::answer& known, std::u
       return {status::session_expired,
               {},
               {},
-              "nothing is known of request " + std::to_string(x.origin.sequence) + " of client "
-                + to_string(x.origin.client) + ": an open session remembers the last "
+              "nothing is known of request " + std::to_string(committed.origin.sequence) + " of client "
+                + to_string(committed.origin.client) + ": an open session remembers the last "
                 + std::to_string(session_table::results_max) + "; " + remedy,
               first_sequence};
   }
 }
 
-/// Returns the time of the log that has written `library` with `encode_moving`; 0 if it is empty.
-std::uint64_t time_of_source(const bytes& library) {
+/// Returns the source's log time from the output of `encode_moving`, or 0 if `library` is empty.
+std::uint64_t source_log_time(const bytes& library) {
   std::uint64_t milliseconds = 0;
   byte_reader{library}.formatted(milliseconds);
   return std::min(milliseconds, hlc_timestamp::milliseconds_max);
@@ -59,45 +60,47 @@ result_table::is_needed needed_by(const session_table& sessions, const ticket_ta
 
 } // namespace
 
-void replicated_state::note_time(const entry& x) noexcept {
-  milliseconds_ = std::max(milliseconds_, x.time.milliseconds());
-  sessions_.advance(x.steady_time);
+void replicated_state::advance_time(const entry& committed) noexcept {
+  milliseconds_ = std::max(milliseconds_, committed.time.milliseconds());
+  sessions_.advance(committed.steady_time);
 }
 
-bool replicated_state::commit_if_plain(const entry& x) noexcept {
-  if (x.kind != entry_kind::command || x.origin.client)
+bool replicated_state::commit_if_plain(const entry& committed) noexcept {
+  if (committed.kind != entry_kind::command || committed.origin.client)
     return false;
-  last_delivered_ = index_ = x.index;
-  note_time(x);
+  last_delivered_ = index_ = committed.index;
+  advance_time(committed);
   return true;
 }
 
-replicated_state::effect replicated_state::commit(entry x) {
-  if (commit_if_plain(x))
-    return {std::move(x), std::nullopt};
-  index_ = x.index;
-  note_time(x);
-  auto known = x.origin.client ? std::optional{sessions_.commit(x, milliseconds_)} : std::nullopt;
-  auto is_fresh = !known || known->what == session_table::knowledge::fresh;
-  auto result =
-    is_fresh ? commit_kind(std::move(x)) : effect{{}, refusal(x, *known, sessions_.first_sequence(milliseconds_))};
+replicated_state::effect replicated_state::commit(entry committed) {
+  if (commit_if_plain(committed))
+    return {std::move(committed), std::nullopt};
+  index_ = committed.index;
+  advance_time(committed);
+  auto known = committed.origin.client ? std::optional{sessions_.commit(committed, milliseconds_)} : std::nullopt;
+  auto is_fresh = !known || known->what == session_table::request_state::fresh;
+  auto result = is_fresh ? commit_kind(std::move(committed))
+                         : effect{{}, rejection(committed, *known, sessions_.first_sequence(milliseconds_))};
   if (result.deliver)
     last_delivered_ = index_;
   return result;
 }
 
-replicated_state::effect replicated_state::commit_kind(entry&& x) {
-  switch (x.kind) {
-    case entry_kind::command: results_.expect(x.time, x.origin); return {std::move(x), std::nullopt};
-    case entry_kind::prepared: tickets_.commit(x); return {};
-    case entry_kind::decision: return commit_decision(x);
-    case entry_kind::checkpoint: checkpoint_ = x.index; return {};
-    case entry_kind::control: return commit_control(std::move(x));
+replicated_state::effect replicated_state::commit_kind(entry&& committed) {
+  switch (committed.kind) {
+    case entry_kind::command:
+      results_.expect(committed.time, committed.origin);
+      return {std::move(committed), std::nullopt};
+    case entry_kind::prepared: tickets_.commit(committed); return {};
+    case entry_kind::decision: return commit_decision(committed);
+    case entry_kind::checkpoint: checkpoint_ = committed.index; return {};
+    case entry_kind::control: return commit_control(std::move(committed));
     case entry_kind::noop:
-      if (x.type == close_session_type)
-        sessions_.close(x.origin.client);
-      else if (x.origin.client) // a removed entry in a restored log, which never gets a result
-        results_.expect(x.time, x.origin);
+      if (committed.type == close_session_type)
+        sessions_.close(committed.origin.client);
+      else if (committed.origin.client) // a skipped entry in a restored log, which never gets a result
+        results_.expect(committed.time, committed.origin);
       return {};
     default: return {};
   }
@@ -105,9 +108,9 @@ replicated_state::effect replicated_state::commit_kind(entry&& x) {
 
 // -- results --------------------------------------------------------------------------------------------------------
 
-void replicated_state::note_result(const hlc_timestamp& ticket, const payload_result* result) {
-  results_.note(ticket, result);
-  if (results_.is_crowded()) // with some room, so that the next answers need no further pass
+void replicated_state::record_result(const hlc_timestamp& ticket, const payload_result* result) {
+  results_.record_result(ticket, result);
+  if (results_.needs_trim()) // leave headroom, so that the next results do not trigger another pass
     results_.trim(needed_by(sessions_, tickets_), results_.weight() > result_table::bytes_max
                                                     ? result_table::bytes_max / 4 * 3
                                                     : result_table::bytes_max);
@@ -116,7 +119,7 @@ void replicated_state::note_result(const hlc_timestamp& ticket, const payload_re
 void replicated_state::explain(const entry_origin& origin, propose_result& result) const {
   if (const auto* record = results_.find(result.ticket))
     record->explain(result);
-  else if (!needed_by(sessions_, tickets_)(result.ticket, origin)) // later requests have taken its place
+  else if (!needed_by(sessions_, tickets_)(result.ticket, origin)) // evicted by later requests
     proposal_record{.is_lost = true}.explain(result);
 }
 
@@ -130,31 +133,31 @@ bytes replicated_state::with_results(const bytes& earlier) const {
 
 // -- control entries ------------------------------------------------------------------------------------------------
 
-replicated_state::effect replicated_state::commit_control(entry&& x) {
-  if (is_restored_part(x.payload))
-    return {std::move(x), std::nullopt};
-  if (auto raise = decode_version_raise(x.payload)) {
-    if (takes_version(raise->version))
+replicated_state::effect replicated_state::commit_control(entry&& committed) {
+  if (is_restored_part(committed.payload))
+    return {std::move(committed), std::nullopt};
+  if (auto raise = decode_version_raise(committed.payload)) {
+    if (can_raise_version(raise->version))
       machine_version_ = raise->version;
     return {};
   }
-  auto cannot_be_read = entry_outcome{status::invalid_argument, {}, {}, "the entry cannot be read"};
+  auto malformed = entry_outcome{status::invalid_argument, {}, {}, "the entry cannot be read"};
   if (!is_system_) {
-    auto change = decode_ownership_change(x.payload);
-    return change ? commit_ownership(std::move(x), *change) : effect{std::nullopt, std::move(cannot_be_read)};
+    auto change = decode_ownership_change(committed.payload);
+    return change ? commit_ownership(std::move(committed), *change) : effect{std::nullopt, std::move(malformed)};
   }
-  auto command = decode_map_command(x.payload);
+  auto command = decode_map_command(committed.payload);
   if (!command)
-    return {std::nullopt, std::move(cannot_be_read)};
-  auto found = map_.apply(x.index, *command);
-  auto is_of_another = found.operation && found.operation.value() != x.index.value();
-  if (found.code == status::success && found.changed && !is_of_another)
+    return {std::nullopt, std::move(malformed)};
+  auto found = map_.apply(committed.index, *command);
+  auto is_other_operation = found.operation && found.operation.value() != committed.index.value();
+  if (found.code == status::success && found.changed && !is_other_operation)
     return {};
   // If an operation already exists, the proposer receives its id.
   return {std::nullopt, entry_outcome{found.code, {}, log_index{found.operation.value()}, std::move(found.reason)}};
 }
 
-replicated_state::effect replicated_state::commit_ownership(entry&& x, const ownership_change& change) {
+replicated_state::effect replicated_state::commit_ownership(entry&& committed, const ownership_change& change) {
   auto owned_before = ownership_.owns();
   auto found = ownership_.commit(change);
   if (found.code != status::success)
@@ -162,18 +165,18 @@ replicated_state::effect replicated_state::commit_ownership(entry&& x, const own
   if (!found.is_new)
     return {};
   machine_version_ = std::max(machine_version_, change.machine_version);
-  milliseconds_ = std::max(milliseconds_, time_of_source(change.library));
-  auto source_end = take_over(found.library);
+  milliseconds_ = std::max(milliseconds_, source_log_time(change.library));
+  auto source_end = import_library_state(found.library);
   if (change.step == ownership_step::activate || change.step == ownership_step::release)
     moves_.add({index_, change.what, owned_before, source_end});
   if (change.step == ownership_step::activate && change.without_data)
-    sessions_.distrust_earlier(milliseconds_);
+    sessions_.reject_earlier_requests(milliseconds_);
   auto has_moved = change.step == ownership_step::release;
-  auto is_forgotten = has_moved || change.step == ownership_step::discard;
+  auto deletes_data = has_moved || change.step == ownership_step::discard;
   if (has_moved)
     tickets_.drop(change.what);
-  if (change.step == ownership_step::import || (is_forgotten && !change.without_data))
-    return {std::move(x), std::nullopt};
+  if (change.step == ownership_step::import || (deletes_data && !change.without_data))
+    return {std::move(committed), std::nullopt};
   return {};
 }
 
@@ -194,7 +197,7 @@ void replicated_state::begin_restored_log(log_index index) noexcept {
   index_ = index;
   last_delivered_ = {};
   checkpoint_ = checkpoint_ ? index : log_index{};
-  lacks_ = lacks_ ? index : log_index{};
+  missing_up_to_ = missing_up_to_ ? index : log_index{};
 }
 
 bytes replicated_state::encode_moving(const moving_state& what) const {
@@ -215,9 +218,9 @@ bytes replicated_state::encode_moving(const moving_state& what) const {
   return bytes{std::move(result)};
 }
 
-/// Ignores unreadable content: the application's data are complete, and only the sessions of the clients are unknown.
-/// Returns the source's `last_change`. 0: unknown.
-log_index replicated_state::take_over(const bytes& library) {
+/// Returns the source's `last_change`, or 0 if unknown. Malformed input is ignored: the application data is complete,
+/// and only the client sessions are lost.
+log_index replicated_state::import_library_state(const bytes& library) {
   if (library.empty())
     return {};
   byte_reader in{library};
@@ -236,12 +239,12 @@ log_index replicated_state::take_over(const bytes& library) {
   results_.add(results);
   sessions_.add(sessions);
   tickets_.add(tickets);
-  taken_over_at_ = index_;
+  last_import_index_ = index_;
   return source_end;
 }
 
-replicated_state::effect replicated_state::commit_decision(const entry& x) {
-  auto decision = decode_decision(x.payload);
+replicated_state::effect replicated_state::commit_decision(const entry& committed) {
+  auto decision = decode_decision(committed.payload);
   if (!decision)
     return {std::nullopt, entry_outcome{status::errored, {}, {}, "the decision cannot be read"}};
   auto ticket = to_string(decision->ticket);
@@ -253,10 +256,10 @@ replicated_state::effect replicated_state::commit_decision(const entry& x) {
                           {},
                           "proposal " + ticket + " is moving to partition " + to_string(ownership_.fence()->target)}};
   auto key_hash = open != nullptr ? open->key_hash : any_key;
-  auto found = tickets_.commit(x, *decision);
+  auto found = tickets_.commit(committed, *decision);
   using effect_of = ticket_table::effect;
   switch (found.what) {
-    case effect_of::contradicts:
+    case effect_of::conflict:
       return {std::nullopt, entry_outcome{status::errored, decision->ticket, found.index,
                                           "proposal " + ticket + " was "
                                             + (decision->what == verdict::commit ? "rolled back" : "committed")
@@ -267,8 +270,8 @@ replicated_state::effect replicated_state::commit_decision(const entry& x) {
                                           {},
                                           "proposal " + ticket + " has moved to partition "
                                             + to_string(tickets_.find_moved(decision->ticket))}};
-    case effect_of::foreign:
-      return {std::nullopt, entry_outcome{status::unauthorized, {}, {}, why_foreign(decision->ticket)}};
+    case effect_of::wrong_owner:
+      return {std::nullopt, entry_outcome{status::unauthorized, {}, {}, wrong_owner_error(decision->ticket)}};
     case effect_of::unknown:
       return {
         std::nullopt,
@@ -280,16 +283,17 @@ replicated_state::effect replicated_state::commit_decision(const entry& x) {
     result.outcome->result_of = entry_origin{};
   if (auto& part = found.deliver) {
     results_.expect(decision->ticket, {});
-    result.deliver = entry{
-      x.index,      x.term,   decision->ticket, entry_kind::command, std::move(part->type), std::move(part->payload),
-      part->origin, key_hash, x.steady_time};
+    result.deliver =
+      entry{committed.index,          committed.term, decision->ticket, entry_kind::command,  std::move(part->type),
+            std::move(part->payload), part->origin,   key_hash,         committed.steady_time};
   }
   return result;
 }
 
 template <class Codec>
-void replicated_state::content(Codec& codec) {
-  codec(is_system_, index_, last_delivered_, taken_over_at_, checkpoint_, lacks_, milliseconds_, sessions_, tickets_);
+void replicated_state::serialize(Codec& codec) {
+  codec(is_system_, index_, last_delivered_, last_import_index_, checkpoint_, missing_up_to_, milliseconds_, sessions_,
+        tickets_);
   if (is_system_)
     codec(map_);
   else
@@ -300,7 +304,7 @@ bytes replicated_state::encode() const {
   std::string result;
   byte_writer out{result};
   out.formatted_by([&] {
-    const_cast<replicated_state*>(this)->content(out); // a writer changes nothing
+    const_cast<replicated_state*>(this)->serialize(out); // encoding does not mutate
     out(results_);
   });
   if (!record_.empty())
@@ -318,7 +322,7 @@ bytes replicated_state::with_record(const bytes& state, const bytes& record) {
 bytes replicated_state::encode_common() const {
   std::string result;
   byte_writer out{result};
-  out.formatted_by([&] { const_cast<replicated_state*>(this)->content(out); });
+  out.formatted_by([&] { const_cast<replicated_state*>(this)->serialize(out); });
   return bytes{std::move(result)};
 }
 
@@ -326,7 +330,7 @@ std::optional<replicated_state> replicated_state::decode(const bytes& data) {
   byte_reader in{data};
   in.get_format();
   replicated_state result;
-  result.content(in);
+  result.serialize(in);
   in(result.results_);
   if (in.remaining() > 0) {
     in(result.record_);

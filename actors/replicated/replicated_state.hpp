@@ -1,12 +1,12 @@
-/// State that a partition's log defines besides the application's state: client sessions, manual proposals, the last
-/// checkpoint, the owned keys and, in partition 0, the partition map. Every replica computes it from the committed
-/// entries only. It also selects the entries for the state machine: a repeated request is not delivered, and a prepared
-/// entry is delivered at the position of its decision. Pure.
+/// The library state that a partition's log defines alongside the application state: client sessions, manual proposals,
+/// the last checkpoint, key ownership and, in partition 0, the partition map. Every replica derives it from the
+/// committed entries alone. It also decides what reaches the state machine: duplicate requests are dropped, and a
+/// prepared entry is delivered at the index of its decision. Pure.
 ///
-/// The results of the state machine arrive later, through `note_result`. A replica may lack some of them.
+/// State machine results arrive later, through `record_result`. A replica may lack some of them.
 ///
-/// It belongs to the state machine's state: to continue after index i, after a restart or a snapshot, a node needs the
-/// `replicated_state` of index i.
+/// It is tied to the application state: to resume after index i, following a restart or a snapshot, a node needs the
+/// `replicated_state` as of index i.
 #pragma once
 
 #include <optional>
@@ -24,28 +24,28 @@
 
 namespace kommander {
 
-/// Answer to a proposer that differs from a plain success.
+/// The response to a proposer, if it is anything but a plain success.
 struct entry_outcome {
   status code = status::success;
   hlc_timestamp ticket;
   log_index index;
   std::string reason;               ///< Explanation for the user; empty on success.
-  std::uint64_t first_sequence = 0; ///< As in `propose_result`.
+  std::uint64_t first_sequence = 0; ///< Sequence number with which a new session can begin.
   /// Set if the proposer gets the state machine's result for `ticket`: its session, or client 0 for a decision.
   std::optional<entry_origin> result_of = {};
 };
 
 class replicated_state {
 public:
-  /// State at `index` without any earlier decision, for an empty log or a log that began with an application's
-  /// snapshot. `birth`: the partition at its creation. Id 0: partition 0.
-  explicit replicated_state(log_index index = {}, const partition_info& birth = {},
+  /// Creates a blank state at `index`, for an empty log or one that began with an application snapshot. `initial`
+  /// describes the partition at its creation; id 0 means partition 0.
+  explicit replicated_state(log_index index = {}, const partition_info& initial = {},
                             const session_table::limits& sessions = {}) noexcept
     : index_{index},
-      machine_version_{birth.initial_machine_version},
-      is_system_{!birth.id},
+      machine_version_{initial.initial_machine_version},
+      is_system_{!initial.id},
       sessions_{sessions},
-      ownership_{birth} {}
+      ownership_{initial} {}
 
   struct effect {
     /// Entry of kind `command`, or a `control` entry with a step for the state machine.
@@ -56,16 +56,17 @@ public:
   /// Applies the next committed entry.
   effect commit(entry next);
 
-  /// Does the same for a command without a client, which is always delivered unchanged. False: the entry needs `commit`.
+  /// Fast path for a command without a session, which is always delivered unchanged. If false, the entry needs
+  /// `commit`.
   bool commit_if_plain(const entry& next) noexcept;
 
-  /// Takes the state machine's result for the next delivered entry with this ticket. Null: it is unknown.
-  void note_result(const hlc_timestamp& ticket, const payload_result* result);
+  /// Records the state machine's result for the next delivered entry with this ticket. Null means unknown.
+  void record_result(const hlc_timestamp& ticket, const payload_result* result);
 
-  /// Adds the state machine's result to the success of a repeated request. `origin`: as `entry_outcome::result_of`.
+  /// Fills in the original result for a duplicate request. `origin` comes from `entry_outcome::result_of`.
   void explain(const entry_origin& origin, propose_result& result) const;
 
-  /// Returns the encoding of an earlier state of this replica, with the results that have arrived since.
+  /// Re-encodes an earlier state of this replica, adding the results that have arrived since.
   [[nodiscard]] bytes with_results(const bytes& earlier) const;
 
   /// Returns the last committed entry.
@@ -73,12 +74,12 @@ public:
     return index_;
   }
 
-  /// Returns the last entry for the state machine. Later ones do not concern it.
+  /// Returns the last entry delivered to the state machine. Later entries do not affect it.
   [[nodiscard]] log_index last_delivered() const noexcept {
     return last_delivered_;
   }
 
-  /// Returns the last entry that concerns a feed: it is for the state machine, or moves keys.
+  /// Returns the last entry that is relevant to feeds: one that was delivered, or that moved keys.
   [[nodiscard]] log_index last_change() const noexcept {
     return std::max(last_delivered_, moves_.last());
   }
@@ -87,28 +88,28 @@ public:
     return moves_;
   }
 
-  /// Appends a replica's `applied_record` to an encoded state. Only the kept state has one, and snapshots do not.
+  /// Appends a replica's `applied_record` to an encoded state. Replica state records have one; snapshots do not.
   static bytes with_record(const bytes& state, const bytes& record);
 
-  /// Removes and returns this record. Empty: there is none.
+  /// Removes and returns that record, which is empty if there is none.
   bytes take_record() noexcept {
     return std::exchange(record_, {});
   }
 
-  /// Returns the last entry that has imported sessions and tickets from another partition. Their own indexes belong to
-  /// the other log. Their effects are in the state machine when it has applied everything up to this entry.
-  [[nodiscard]] log_index taken_over_at() const noexcept {
-    return taken_over_at_;
+  /// Returns the last entry that imported sessions and tickets from another partition. Their own indexes refer to the
+  /// other log; the state machine reflects them once it has applied this entry.
+  [[nodiscard]] log_index last_import_index() const noexcept {
+    return last_import_index_;
   }
 
-  /// Returns the last entry that this replica's state machine lacks, because no member could export it (partition 0
-  /// only). 0: none. Replicas may differ.
-  [[nodiscard]] log_index lacks() const noexcept {
-    return lacks_;
+  /// Returns the last entry missing from this replica's state machine because no member could export it, or 0. Applies
+  /// to partition 0 only, and may differ between replicas.
+  [[nodiscard]] log_index missing_up_to() const noexcept {
+    return missing_up_to_;
   }
 
-  void set_lacks(log_index index) noexcept {
-    lacks_ = index;
+  void set_missing_up_to(log_index index) noexcept {
+    missing_up_to_ = index;
   }
 
   /// Moves the state to the beginning of a restored log, which continues after `index`. The state machine has received
@@ -120,19 +121,19 @@ public:
     return checkpoint_;
   }
 
-  /// Returns the time of the log's latest entry, in milliseconds since 1970. It includes the logs of keys that have moved here.
+  /// Returns the latest entry time, in milliseconds since 1970, including the logs from which keys have moved here.
   [[nodiscard]] std::uint64_t milliseconds() const noexcept {
     return milliseconds_;
   }
 
-  /// Returns the version of the state machine's rules for the entry at `index()`, and for the next ones.
+  /// Returns the state machine version in effect from `index()` on.
   [[nodiscard]] std::uint32_t machine_version() const noexcept {
     return is_system_ ? map_.map().machine_version : machine_version_;
   }
 
-  /// True if a `version_raise` to `version` would have an effect. A fence defers it: the fenced data must not change
-  /// their version while they are copied.
-  [[nodiscard]] bool takes_version(std::uint32_t version) const noexcept {
+  /// True if a `version_raise` to `version` would take effect. A fence defers it, because the fenced data must not
+  /// change version while it is being copied.
+  [[nodiscard]] bool can_raise_version(std::uint32_t version) const noexcept {
     return !is_system_ && version > machine_version_ && !ownership_.fence();
   }
 
@@ -157,8 +158,8 @@ public:
     return ownership_;
   }
 
-  /// Returns the served keys, without those that have arrived after the entry `applied`: a state machine at that entry
-  /// lacks their data. Unset: none.
+  /// Returns the served keys, if any, excluding those that arrived after index `applied`: a state machine at that index
+  /// does not have their data yet.
   [[nodiscard]] std::optional<served_keys> readable(partition_id self, log_index applied) const noexcept;
 
   /// Returns the map in partition 0; in other partitions it is empty.
@@ -166,12 +167,12 @@ public:
     return map_;
   }
 
-  /// Returns the library's part of an export of moving keys.
+  /// Encodes the library state that accompanies moving keys.
   [[nodiscard]] bytes encode_moving(const moving_state& what) const;
 
   [[nodiscard]] bytes encode() const;
 
-  /// Returns the encoding of the part that is equal on all replicas, for comparisons. It lacks the results.
+  /// Encodes the part that is identical on all replicas, for comparison. This excludes the results.
   [[nodiscard]] bytes encode_common() const;
 
   /// Parses a state. Unset if `data` is invalid or of another version.
@@ -181,20 +182,20 @@ public:
 
 private:
   template <class Codec>
-  void content(Codec& codec);
+  void serialize(Codec& codec);
 
-  void note_time(const entry& next) noexcept;
+  void advance_time(const entry& next) noexcept;
   effect commit_kind(entry&& next);
   effect commit_decision(const entry& next);
   effect commit_control(entry&& next);
   effect commit_ownership(entry&& next, const ownership_change& change);
-  log_index take_over(const bytes& library);
+  log_index import_library_state(const bytes& library);
 
   log_index index_;
   log_index last_delivered_;
-  log_index taken_over_at_;
+  log_index last_import_index_;
   log_index checkpoint_;
-  log_index lacks_;
+  log_index missing_up_to_;
   std::uint64_t milliseconds_ = 0;
   std::uint32_t machine_version_;
   bool is_system_;

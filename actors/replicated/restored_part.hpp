@@ -1,6 +1,6 @@
-/// Payload of the `control` entries with which the log of a restored partition begins: the state that the application's
-/// state machine had at the backup, in parts. Every replica delivers them like entries, and its state machine imports
-/// them as it imports a snapshot. So neither a restart nor a new replica needs the backup. Pure.
+/// Payload of the `control` entries at the start of a restored partition's log: the application state from the backup,
+/// split into parts. Every replica delivers them like ordinary entries, and its state machine imports them like a
+/// snapshot, so neither a restart nor a new replica needs the backup. Pure.
 #pragma once
 
 #include <cstdint>
@@ -11,7 +11,7 @@
 namespace kommander {
 
 struct restored_part {
-  log_index index;          ///< Entry of the last part. The imported state includes everything up to it.
+  log_index index;          ///< Index of the last part. The imported state covers everything up to it.
   std::uint64_t offset = 0; ///< Position of `data` in the whole state.
   bytes data;
   bool last = false;
@@ -21,7 +21,7 @@ struct restored_part {
 
 bytes encode(const restored_part& part);
 
-/// True if the payload of a `control` entry is a part. Steps of operations begin with another byte.
+/// True if a `control` payload is a restored part. Operation steps start with a different byte.
 bool is_restored_part(const bytes& payload) noexcept;
 
 /// Parses a part. Unset unless `payload` is exactly the output of `encode`.

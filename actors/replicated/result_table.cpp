@@ -7,19 +7,19 @@ namespace kommander {
 
 namespace {
 
-/// Memory of an answer besides its bytes.
-constexpr std::size_t answer_overhead = 64;
+/// Memory overhead per response, in bytes.
+constexpr std::size_t response_overhead = 64;
 
-/// Maximum bytes of a refusal, which may quote a whole payload.
-constexpr std::size_t refusal_bytes_max = 1024;
+/// Rejections are truncated to this size, because they may quote a whole payload.
+constexpr std::size_t rejection_bytes_max = 1024;
 
-void lose(proposal_record& record) noexcept {
+void mark_lost(proposal_record& record) noexcept {
   record.is_lost = true;
-  record.said.clear();
+  record.results.clear();
 }
 
 bool is_known(const proposal_record& record) noexcept {
-  return !record.is_lost && record.answered == record.entries;
+  return !record.is_lost && record.completed == record.entries;
 }
 
 } // namespace
@@ -27,19 +27,19 @@ bool is_known(const proposal_record& record) noexcept {
 // -- one proposal -----------------------------------------------------------------------------------------------------
 
 void proposal_record::add(const payload_result* result) {
-  auto position = answered++;
+  auto position = completed++;
   if (result == nullptr)
-    return lose(*this);
-  auto text = result->answer.view().substr(0, result->refused ? refusal_bytes_max : std::string_view::npos);
+    return mark_lost(*this);
+  auto text = result->response.view().substr(0, result->rejected ? rejection_bytes_max : std::string_view::npos);
   size += text.size();
   if (size > result_bytes_max)
-    return lose(*this);
-  if (!is_lost && (result->refused || !text.empty())) // a slice would keep the memory of its neighbours
-    said[position] = {result->answer.slice(0, text.size()).compacted(), result->refused};
+    return mark_lost(*this);
+  if (!is_lost && (result->rejected || !text.empty())) // a slice would pin the whole underlying buffer
+    results[position] = {result->response.slice(0, text.size()).compacted(), result->rejected};
 }
 
 std::size_t proposal_record::weight() const noexcept {
-  return is_lost ? 0 : size + said.size() * answer_overhead;
+  return is_lost ? 0 : size + results.size() * response_overhead;
 }
 
 void proposal_record::explain(propose_result& result) const {
@@ -47,48 +47,49 @@ void proposal_record::explain(propose_result& result) const {
     result.code = status::result_lost;
     result.reason =
       size > result_bytes_max
-        ? "the proposal is committed, but the answer of the state machine has " + std::to_string(size)
+        ? "the proposal is committed, but the response of the state machine has " + std::to_string(size)
             + " bytes, and the maximum is " + std::to_string(result_bytes_max) + "; read it with a query"
-        : "the proposal is committed, but its result is no longer known: newer answers have taken its place, "
-          "or the state machine has restarted without durable_state::results; ask it with a query";
+        : "the proposal is committed, but its result is no longer known: newer results have evicted it, "
+          "or the state machine has restarted without durable_state::results; check the state with a query";
     return;
   }
   if (entries > 1) {
     result.results.resize(entries);
-    for (const auto& [position, each] : said)
+    for (const auto& [position, each] : results)
       result.results[position] = each;
   }
-  auto is_refusal = [](const auto& each) { return each.second.refused; };
-  auto first = std::ranges::find_if(said, is_refusal);
-  if (first == said.end()) {
-    if (auto last = said.find(entries - 1); last != said.end())
-      result.answer = last->second.answer;
+  auto is_rejection = [](const auto& each) { return each.second.rejected; };
+  auto first = std::ranges::find_if(results, is_rejection);
+  if (first == results.end()) {
+    if (auto last = results.find(entries - 1); last != results.end())
+      result.response = last->second.response;
     return;
   }
-  result.code = status::refused;
-  result.reason = first->second.answer.view();
+  result.code = status::rejected;
+  result.reason = first->second.response.view();
   if (entries > 1)
-    result.reason += " (payload " + std::to_string(first->first + 1) + " of " + std::to_string(entries)
-                     + "; the state machine has applied "
-                     + std::to_string(entries - static_cast<std::uint64_t>(std::ranges::count_if(said, is_refusal)))
-                     + " of them)";
+    result.reason +=
+      " (payload " + std::to_string(first->first + 1) + " of " + std::to_string(entries)
+      + "; the state machine has applied "
+      + std::to_string(entries - static_cast<std::uint64_t>(std::ranges::count_if(results, is_rejection)))
+      + " of them)";
 }
 
 template <class Codec>
 void fields(Codec& codec, payload_result& result) {
-  codec(result.answer, result.refused);
+  codec(result.response, result.rejected);
   if constexpr (Codec::reads)
-    result.answer = result.answer.compacted();
+    result.response = result.response.compacted();
 }
 
 template <class Codec>
 void fields(Codec& codec, proposal_record& record) {
   codec(record.origin.client, record.origin.sequence);
   codec.number(record.entries, proposal_bytes_max / entry{}.weight());
-  codec(record.answered, record.size, record.is_lost);
-  codec.list(record.said);
-  codec.require(record.answered <= record.entries && (record.is_lost || record.size <= result_bytes_max));
-  codec.require(record.said.empty() || record.said.rbegin()->first < record.answered);
+  codec(record.completed, record.size, record.is_lost);
+  codec.list(record.results);
+  codec.require(record.completed <= record.entries && (record.is_lost || record.size <= result_bytes_max));
+  codec.require(record.results.empty() || record.results.rbegin()->first < record.completed);
 }
 
 // -- the table --------------------------------------------------------------------------------------------------------
@@ -100,9 +101,9 @@ void result_table::expect(const hlc_timestamp& ticket, const entry_origin& origi
   ++records_.try_emplace(records_.end(), ticket, proposal_record{origin})->second.entries;
 }
 
-void result_table::note(const hlc_timestamp& ticket, const payload_result* result) {
+void result_table::record_result(const hlc_timestamp& ticket, const payload_result* result) {
   auto found = records_.find(ticket);
-  if (found == records_.end() || found->second.answered == found->second.entries)
+  if (found == records_.end() || found->second.completed == found->second.entries)
     return;
   auto& record = found->second;
   bytes_ -= record.weight();
@@ -117,34 +118,34 @@ const proposal_record* result_table::find(const hlc_timestamp& ticket) const {
   return found != records_.end() ? &found->second : nullptr;
 }
 
-void result_table::trim(const is_needed& needed, std::size_t most) {
+void result_table::trim(const is_needed& needed, std::size_t max_bytes) {
   std::erase_if(records_, [&](const auto& each) { return !needed(each.first, each.second.origin); });
-  weigh();
-  for (auto next = records_.begin(); bytes_ > most; ++next)
+  recompute_weight();
+  for (auto next = records_.begin(); bytes_ > max_bytes; ++next)
     if (auto weight = next->second.weight(); weight > 0) {
       bytes_ -= weight;
-      lose(next->second);
+      mark_lost(next->second);
     }
-  crowded_at_ = 2 * records_.size() + crowd_min;
+  trim_threshold_ = 2 * records_.size() + trim_threshold_min;
 }
 
-void result_table::complete_from(const result_table& other, const is_needed& needed_there) {
+void result_table::complete_from(const result_table& other, const is_needed& needed_by_other) {
   for (auto next = records_.begin(); next != records_.end();) {
     auto& [ticket, record] = *next;
     const auto* theirs = is_known(record) ? &record : other.find(ticket);
-    if (theirs != nullptr && theirs != &record && theirs->answered == theirs->entries)
+    if (theirs != nullptr && theirs != &record && theirs->completed == theirs->entries)
       record = *theirs;
-    next = theirs == nullptr && needed_there(ticket, record.origin) ? records_.erase(next) : std::next(next);
+    next = theirs == nullptr && needed_by_other(ticket, record.origin) ? records_.erase(next) : std::next(next);
   }
-  weigh();
+  recompute_weight();
 }
 
 void result_table::add(const result_table& other) {
   records_.insert(other.records_.begin(), other.records_.end());
-  weigh();
+  recompute_weight();
 }
 
-void result_table::weigh() noexcept {
+void result_table::recompute_weight() noexcept {
   bytes_ = 0;
   for (const auto& [ticket, record] : records_)
     bytes_ += record.weight();
@@ -156,7 +157,7 @@ void fields(byte_writer& out, result_table& table) {
 
 void fields(byte_reader& in, result_table& table) {
   in.list(table.records_);
-  table.weigh();
+  table.recompute_weight();
 }
 
 } // namespace kommander

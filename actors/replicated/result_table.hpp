@@ -1,8 +1,8 @@
-/// Results of the state machine for the proposals that may be repeated: those in a session, and the decided ones. Pure.
+/// Caches state machine results for proposals that may be retried: those in a session, and decided manual ones. Pure.
 ///
-/// The log's state is ahead of the state machine, so a record begins when its entry is committed, and is complete when
-/// the state machine has answered. A record that never becomes complete, or loses its answers, stands for a lost result.
-/// One entry with an empty answer, the usual case, leaves no record.
+/// The library state runs ahead of the state machine, so a record is created when its entry commits, and completed when
+/// the state machine responds. A record that is never completed, or whose responses are evicted, represents a lost
+/// result. The common case, a single entry with an empty response, leaves no record.
 #pragma once
 
 #include <cstddef>
@@ -17,25 +17,25 @@ namespace kommander {
 
 /// Results of the entries of one proposal.
 struct proposal_record {
-  entry_origin origin = {};                          ///< Session that needs the record. Client 0: a decision needs it.
-  std::uint64_t entries = 0;                         ///< Committed entries.
-  std::uint64_t answered = 0;                        ///< Entries with a result.
-  std::uint64_t size = 0;                            ///< Bytes of all answers, also of dropped ones.
-  bool is_lost = false;                              ///< True if a result is unknown or dropped.
-  std::map<std::uint64_t, payload_result> said = {}; ///< Answers and refusals, by position in the proposal.
+  entry_origin origin = {};    ///< Session that needs the record. Client 0: a decision needs it.
+  std::uint64_t entries = 0;   ///< Committed entries.
+  std::uint64_t completed = 0; ///< Entries with a result.
+  std::uint64_t size = 0;      ///< Total response bytes, including dropped ones.
+  bool is_lost = false;        ///< True if a result is unknown or dropped.
+  std::map<std::uint64_t, payload_result> results = {}; ///< Responses and rejections, by position in the proposal.
 
-  /// Adds the result of the next entry. Null: it is unknown.
+  /// Adds the next entry's result. Null means unknown.
   void add(const payload_result* result);
 
-  /// True for one entry with an empty answer.
+  /// True for one entry with an empty response.
   [[nodiscard]] bool is_plain() const noexcept {
-    return entries == 1 && answered == 1 && !is_lost && said.empty();
+    return entries == 1 && completed == 1 && !is_lost && results.empty();
   }
 
-  /// Returns the memory of the answers, in bytes.
+  /// Returns the memory used by the responses, in bytes.
   [[nodiscard]] std::size_t weight() const noexcept;
 
-  /// Sets status, reason and answers of a committed proposal.
+  /// Fills in the status, reason and responses of a committed proposal.
   void explain(propose_result& result) const;
 
   friend bool operator==(const proposal_record&, const proposal_record&) = default;
@@ -43,36 +43,36 @@ struct proposal_record {
 
 class result_table {
 public:
-  /// Maximum weight of all answers. Above it, the oldest ones are lost.
+  /// Limit on the total weight of all responses. Beyond it, the oldest are evicted.
   static constexpr std::size_t bytes_max = std::size_t{4} << 20;
 
-  /// The same in a split or merge, where they share one part with the sessions.
+  /// The limit during a split or merge, where the results share one part with the sessions.
   static constexpr std::size_t moved_bytes_max = std::size_t{1} << 20;
 
-  /// True if a session or a decision still has this ticket.
+  /// True if a session or a decision still refers to this ticket.
   using is_needed = std::function<bool(const hlc_timestamp&, const entry_origin&)>;
 
-  /// Notes a committed entry for the state machine.
+  /// Registers a committed entry that will be delivered to the state machine.
   void expect(const hlc_timestamp& ticket, const entry_origin& origin);
 
-  /// Adds the result of the next entry with this ticket, if it is expected. Null: it is unknown.
-  void note(const hlc_timestamp& ticket, const payload_result* result);
+  /// Records the result of the next entry with this ticket, if one is expected. Null means unknown.
+  void record_result(const hlc_timestamp& ticket, const payload_result* result);
 
   /// Returns null if the ticket has no record.
   [[nodiscard]] const proposal_record* find(const hlc_timestamp& ticket) const;
 
   /// True if `trim` is due.
-  [[nodiscard]] bool is_crowded() const noexcept {
-    return bytes_ > bytes_max || records_.size() > crowded_at_;
+  [[nodiscard]] bool needs_trim() const noexcept {
+    return bytes_ > bytes_max || records_.size() > trim_threshold_;
   }
 
-  /// Removes the needless records, and drops the oldest answers above `most` bytes.
-  void trim(const is_needed& needed, std::size_t most);
+  /// Removes unreferenced records, then evicts the oldest responses down to `max_bytes`.
+  void trim(const is_needed& needed, std::size_t max_bytes);
 
-  /// Takes the results that are unknown here from another table, which serves the tickets of `needed_there`.
-  void complete_from(const result_table& other, const is_needed& needed_there);
+  /// Fills in unknown results from another table, which covers the tickets selected by `needed_by_other`.
+  void complete_from(const result_table& other, const is_needed& needed_by_other);
 
-  /// Adds the records of a partition with keys that move here.
+  /// Merges in the records of a partition whose keys are moving here.
   void add(const result_table& other);
 
   [[nodiscard]] std::size_t size() const noexcept {
@@ -91,15 +91,14 @@ public:
   }
 
 private:
-  static constexpr std::size_t crowd_min = 256;
+  static constexpr std::size_t trim_threshold_min = 256;
 
-  void weigh() noexcept;
+  void recompute_weight() noexcept;
 
   std::map<hlc_timestamp, proposal_record> records_;
   hlc_timestamp newest_; ///< Ticket of the last expected entry. Further entries may follow, so its record stays.
   std::size_t bytes_ = 0;
-  std::size_t crowded_at_ =
-    crowd_min; ///< Twice the records after the last `trim`, so that its cost per record is constant.
+  std::size_t trim_threshold_ = trim_threshold_min; ///< Twice the size after the last `trim`, which amortizes its cost.
 };
 
 } // namespace kommander

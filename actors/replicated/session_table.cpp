@@ -8,63 +8,66 @@ namespace kommander {
 
 // -- requests -------------------------------------------------------------------------------------------------------
 
-/// Returns null if the session is unknown or has expired. A dated one is valid until it raises the floor.
+/// Returns null if the session is unknown or expired. A time-based session stays valid until it is evicted.
 const session_table::session* session_table::find(client_id client) const {
   auto found = sessions_.find(client);
-  auto is_valid =
-    found != sessions_.end() && (found->second.is_dated() || !is_idle_too_long(found->second.seen, steady_time_));
+  auto is_valid = found != sessions_.end()
+                  && (found->second.is_time_based() || !is_idle_too_long(found->second.last_active, steady_time_));
   return is_valid ? &found->second : nullptr;
 }
 
-session_table::answer session_table::look_up(const entry_origin& x, std::uint64_t milliseconds) const {
-  const auto* known = find(x.client);
+session_table::lookup_result session_table::look_up(const entry_origin& origin, std::uint64_t milliseconds) const {
+  const auto* known = find(origin.client);
   if (known == nullptr)
-    return {admission(x.sequence, milliseconds), {}};
-  if (auto done = known->results.find(x.sequence); done != known->results.end())
-    return {knowledge::done, done->second};
-  // Without room for its result, only the first entry of the proposal would be applied.
-  auto is_too_old = x.sequence <= known->forgotten
-                    || (known->results.size() == results_max && x.sequence < known->results.begin()->first);
-  auto fits = (x.sequence >= dated_sequence_min) == known->is_dated() && x.sequence <= sequence_max(milliseconds);
-  return {fits && !is_too_old ? knowledge::fresh : knowledge::expired, {}};
+    return {check_new_session(origin.sequence, milliseconds), {}};
+  if (auto done = known->results.find(origin.sequence); done != known->results.end())
+    return {request_state::done, done->second};
+  // If its result could not be stored, only the first entry of the proposal would be applied.
+  auto is_too_old = origin.sequence <= known->evicted_up_to
+                    || (known->results.size() == results_max && origin.sequence < known->results.begin()->first);
+  auto fits = (origin.sequence >= time_based_sequence_min) == known->is_time_based()
+              && origin.sequence <= sequence_max(milliseconds);
+  return {fits && !is_too_old ? request_state::fresh : request_state::expired, {}};
 }
 
-/// Decides on a request of an unknown session.
-session_table::knowledge session_table::admission(std::uint64_t sequence, std::uint64_t milliseconds) const {
-  if (sequence >= dated_sequence_min)
-    return sequence > floor_ && sequence <= sequence_max(milliseconds) ? knowledge::fresh : knowledge::expired;
+/// Decides whether a request may open a new session.
+session_table::request_state session_table::check_new_session(std::uint64_t sequence,
+                                                              std::uint64_t milliseconds) const {
+  if (sequence >= time_based_sequence_min)
+    return sequence > floor_ && sequence <= sequence_max(milliseconds) ? request_state::fresh : request_state::expired;
   if (sequence != 1)
-    return knowledge::expired; // an expired session may have applied it
-  auto has_room = counted_.size() < limits_.counted || counted(steady_time_) < limits_.counted;
-  return has_room ? knowledge::fresh : knowledge::no_room;
+    return request_state::expired; // an expired session may have applied it
+  auto has_capacity =
+    counter_based_.size() < limits_.counter_based || counter_based(steady_time_) < limits_.counter_based;
+  return has_capacity ? request_state::fresh : request_state::table_full;
 }
 
-session_table::answer session_table::commit(const entry& x, std::uint64_t milliseconds) {
-  const auto& [client, sequence] = x.origin;
-  advance(x.steady_time);
-  auto known = look_up(x.origin, milliseconds);
-  auto goes_on = known.what == knowledge::done && known.first.ticket == x.time;
-  if (known.what != knowledge::fresh && !goes_on) {
-    if (known.what == knowledge::done)
+session_table::lookup_result session_table::commit(const entry& committed, std::uint64_t milliseconds) {
+  const auto& [client, sequence] = committed.origin;
+  advance(committed.steady_time);
+  auto known = look_up(committed.origin, milliseconds);
+  auto is_same_proposal = known.what == request_state::done && known.first.ticket == committed.time;
+  if (known.what != request_state::fresh && !is_same_proposal) {
+    if (known.what == request_state::done)
       touch(client, sessions_[client]);
     return known;
   }
   if (find(client) == nullptr) {
-    auto floor = sequence >= dated_sequence_min ? floor_ : 0;
+    auto floor = sequence >= time_based_sequence_min ? floor_ : 0;
     remove_expired();
-    sessions_[client].forgotten = floor; // the session may have been here before
+    sessions_[client].evicted_up_to = floor; // the session may have been evicted earlier
   }
   auto& mine = sessions_[client];
-  auto needs_room = mine.results.empty();
+  auto is_first_result = mine.results.empty();
   touch(client, mine);
   mine.last = std::max(mine.last, sequence);
-  top_ = std::max(top_, sequence);
-  if (mine.results.size() == results_max && !goes_on)
-    mine.forget_oldest(); // first, so that the array does not grow
-  mine.results[sequence] = {x.time, x.index};
-  if (needs_room) {
+  highest_ = std::max(highest_, sequence);
+  if (mine.results.size() == results_max && !is_same_proposal)
+    mine.evict_oldest(); // first, so that the array does not grow
+  mine.results[sequence] = {committed.time, committed.index};
+  if (is_first_result) {
     add_to_indexes(client, mine);
-    make_room(limits_.with_results, client);
+    evict(limits_.with_results, client);
   }
   return {};
 }
@@ -79,63 +82,63 @@ bool session_table::remembers(const entry_origin& origin, const hlc_timestamp& t
 
 void session_table::close(client_id client) {
   if (auto found = sessions_.find(client); found != sessions_.end()) {
-    found->second.forget_all();
-    with_results_.erase({found->second.seen, client});
+    found->second.evict_all();
+    with_results_.erase({found->second.last_active, client});
   }
 }
 
 std::uint64_t session_table::first_sequence(std::uint64_t milliseconds) const noexcept {
-  return std::max({top_ + 1, milliseconds * 1000, dated_sequence_min});
+  return std::max({highest_ + 1, milliseconds * 1000, time_based_sequence_min});
 }
 
 std::uint64_t session_table::sequence_max(std::uint64_t milliseconds) const noexcept {
-  return first_sequence(milliseconds) + leap_max;
+  return first_sequence(milliseconds) + sequence_gap_max;
 }
 
 std::size_t session_table::size() const noexcept {
   return with_results_.size();
 }
 
-std::size_t session_table::counted(time_span steady_time) const noexcept {
+std::size_t session_table::counter_based(time_span steady_time) const noexcept {
   auto live =
-    std::ranges::find_if(counted_, [=](const auto& each) { return !is_idle_too_long(each.first, steady_time); });
-  return counted_.size() - static_cast<std::size_t>(std::distance(counted_.begin(), live));
+    std::ranges::find_if(counter_based_, [=](const auto& each) { return !is_idle_too_long(each.first, steady_time); });
+  return counter_based_.size() - static_cast<std::size_t>(std::distance(counter_based_.begin(), live));
 }
 
-// -- making room ----------------------------------------------------------------------------------------------------
+// -- eviction --- ----------------------------------------------------------------------------------------------------
 
-void session_table::session::forget_oldest() {
-  forgotten = std::max(forgotten, results.begin()->first);
+void session_table::session::evict_oldest() {
+  evicted_up_to = std::max(evicted_up_to, results.begin()->first);
   results.erase(results.begin());
 }
 
-void session_table::session::forget_all() {
-  forgotten = std::max(forgotten, last);
+void session_table::session::evict_all() {
+  evicted_up_to = std::max(evicted_up_to, last);
   results = {};
 }
 
 /// This is the only way in which a session leaves the table.
 void session_table::remove(client_id client) {
-  auto gone = sessions_.extract(client);
-  if (gone.mapped().is_dated())
-    floor_ = std::max(floor_, gone.mapped().last);
-  for (auto* index : {&dated_, &counted_, &with_results_})
-    index->erase({gone.mapped().seen, client});
+  auto removed = sessions_.extract(client);
+  if (removed.mapped().is_time_based())
+    floor_ = std::max(floor_, removed.mapped().last);
+  for (auto* index : {&time_based_, &counter_based_, &with_results_})
+    index->erase({removed.mapped().last_active, client});
 }
 
 void session_table::remove_expired() {
-  for (auto* index : {&dated_, &counted_})
+  for (auto* index : {&time_based_, &counter_based_})
     while (!index->empty() && is_idle_too_long(index->begin()->first, steady_time_))
       remove(index->begin()->second);
 }
 
-/// Each limit is at least 1, so an index above its limit has a session besides `spared`.
-void session_table::make_room(std::size_t with_results, client_id spared) {
-  auto oldest = [spared](const age_index& index) {
-    return std::next(index.begin(), index.begin()->second == spared ? 1 : 0)->second;
+/// Each limit is at least 1, so an index above its limit has a session besides `exempt`.
+void session_table::evict(std::size_t with_results, client_id exempt) {
+  auto oldest = [exempt](const age_index& index) {
+    return std::next(index.begin(), index.begin()->second == exempt ? 1 : 0)->second;
   };
-  while (dated_.size() > limits_.dated)
-    remove(oldest(dated_));
+  while (time_based_.size() > limits_.time_based)
+    remove(oldest(time_based_));
   while (with_results_.size() > with_results)
     close(oldest(with_results_));
 }
@@ -144,22 +147,22 @@ void session_table::make_room(std::size_t with_results, client_id spared) {
 
 /// Reuses the index nodes, so a request of an open session allocates nothing here.
 void session_table::touch(client_id client, session& known) {
-  auto before = std::exchange(known.seen, moment(steady_time_));
-  for (auto* index : {known.is_dated() ? &dated_ : &counted_, &with_results_})
+  auto before = std::exchange(known.last_active, offset_time(steady_time_));
+  for (auto* index : {known.is_time_based() ? &time_based_ : &counter_based_, &with_results_})
     if (auto node = index->extract({before, client})) {
-      node.value().first = known.seen;
+      node.value().first = known.last_active;
       index->insert(index->end(), std::move(node));
     }
 }
 
 void session_table::add_to_indexes(client_id client, const session& known) {
-  (known.is_dated() ? dated_ : counted_).emplace(known.seen, client);
+  (known.is_time_based() ? time_based_ : counter_based_).emplace(known.last_active, client);
   if (!known.results.empty())
-    with_results_.emplace(known.seen, client);
+    with_results_.emplace(known.last_active, client);
 }
 
 void session_table::rebuild_indexes() {
-  dated_ = counted_ = with_results_ = age_index{};
+  time_based_ = counter_based_ = with_results_ = age_index{};
   for (const auto& [client, each] : sessions_)
     add_to_indexes(client, each);
 }
@@ -167,51 +170,51 @@ void session_table::rebuild_indexes() {
 // -- sessions that come from another partition ----------------------------------------------------------------------
 
 session_table session_table::for_move(std::size_t with_results) const {
-  auto chosen = *this;
-  chosen.make_room(with_results, {});
-  return chosen;
+  auto trimmed = *this;
+  trimmed.evict(with_results, {});
+  return trimmed;
 }
 
-void session_table::distrust_earlier(std::uint64_t milliseconds) {
-  refuse_up_to(sequence_max(milliseconds), session_table{});
+void session_table::reject_earlier_requests(std::uint64_t milliseconds) {
+  reject_up_to(sequence_max(milliseconds), session_table{});
 }
 
-/// Applies the floor of another partition, which may have removed any dated session that it does not have.
-void session_table::refuse_up_to(std::uint64_t floor, const session_table& except) {
+/// Applies another partition's floor: any time-based session that it lacks may have been evicted there.
+void session_table::reject_up_to(std::uint64_t floor, const session_table& except) {
   for (auto& [client, each] : sessions_)
-    if (each.is_dated() && !except.sessions_.contains(client))
-      each.forgotten = std::max(each.forgotten, floor);
+    if (each.is_time_based() && !except.sessions_.contains(client))
+      each.evicted_up_to = std::max(each.evicted_up_to, floor);
   floor_ = std::max(floor_, floor);
-  top_ = std::max(top_, floor);
+  highest_ = std::max(highest_, floor);
 }
 
 void session_table::add(session_table other) {
-  auto here = moment(steady_time_);
-  auto there = moment(other.steady_time_);
+  auto local_now = offset_time(steady_time_);
+  auto source_now = offset_time(other.steady_time_);
   for (auto& [client, each] : other.sessions_)
-    each.seen = here - std::min(here, there - std::min(there, each.seen));
+    each.last_active = local_now - std::min(local_now, source_now - std::min(source_now, each.last_active));
   auto their_floor = other.floor_;
-  other.refuse_up_to(floor_, *this);
-  refuse_up_to(their_floor, other);
-  top_ = std::max(top_, other.top_);
+  other.reject_up_to(floor_, *this);
+  reject_up_to(their_floor, other);
+  highest_ = std::max(highest_, other.highest_);
   for (const auto& [client, theirs] : other.sessions_)
     if (auto [mine, is_new] = sessions_.try_emplace(client, theirs); !is_new)
-      unite(mine->second, theirs);
+      merge(mine->second, theirs);
   rebuild_indexes();
-  make_room(limits_.with_results, {});
+  evict(limits_.with_results, {});
 }
 
-void session_table::unite(session& mine, const session& theirs) {
-  mine.seen = std::max(mine.seen, theirs.seen);
+void session_table::merge(session& mine, const session& theirs) {
+  mine.last_active = std::max(mine.last_active, theirs.last_active);
   mine.last = std::max(mine.last, theirs.last);
-  mine.forgotten = std::max(mine.forgotten, theirs.forgotten);
+  mine.evicted_up_to = std::max(mine.evicted_up_to, theirs.evicted_up_to);
   for (const auto& [sequence, x] : theirs.results)
     if (auto [i, is_new] = mine.results.try_emplace(sequence, x); !is_new && i->second.ticket != x.ticket)
-      mine.forgotten = std::numeric_limits<std::uint64_t>::max();
-  if (mine.forgotten == std::numeric_limits<std::uint64_t>::max())
+      mine.evicted_up_to = std::numeric_limits<std::uint64_t>::max();
+  if (mine.evicted_up_to == std::numeric_limits<std::uint64_t>::max())
     mine.results.clear();
   while (mine.results.size() > results_max)
-    mine.forget_oldest();
+    mine.evict_oldest();
 }
 
 } // namespace kommander

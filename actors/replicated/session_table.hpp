@@ -1,12 +1,13 @@
-/// Applied requests of the clients, which make a retry safe (Raft thesis, section 6.3). Every replica computes them
-/// from the log only, without settings or clocks. Pure.
+/// Client sessions, which deduplicate retried requests (Raft thesis, section 6.3). Every replica derives them from the
+/// log alone, without settings or clocks. Pure.
 ///
-/// The table is bounded, and still never forgets that a request may have been applied. It gives way in two steps:
-///  1. A closed session, or the oldest idle one, loses its results. It keeps its highest number, and refuses all up to it.
-///  2. The oldest *dated* session is removed, and raises the *floor* to its highest number. A request of an unknown
-///     session must be above the floor. Clients take their numbers from a clock only so that they usually are.
+/// The table is bounded, yet never forgets that a request may have been applied. Eviction has two stages:
+///  1. A closed session, or the oldest idle one, loses its results. It still rejects everything up to its highest sequence.
+///  2. The oldest *time-based* session is removed, raising the *floor* to its highest sequence. A request from an unknown
+///     session must be above the floor. Clients derive sequences from a clock only to make that likely.
 ///
-/// A *counted* session begins with 1, so no floor can protect it. It stays for an hour, and their number has a limit.
+/// A *counter-based* session starts at 1, so no floor can protect it. Such sessions last an hour, and their count is
+/// limited.
 #pragma once
 
 #include <algorithm>
@@ -16,7 +17,7 @@
 #include <set>
 #include <utility>
 
-#include "actors/common/dated_sequence.hpp"
+#include "actors/common/time_based_sequence.hpp"
 #include "kommander/detail/encoding.hpp"
 #include "kommander/entry.hpp"
 #include "kommander/proposals.hpp"
@@ -25,35 +26,36 @@ namespace kommander {
 
 class session_table {
 public:
-  // All replicas must use the same values, so these are not settings. Other values require a new format of the log.
-  static constexpr std::size_t results_max = 64; ///< Results per session, and maximum open requests of a client.
-  static constexpr std::uint64_t expiry_milliseconds = 3'600'000; ///< Steady time without a request.
+  // Not settings, because all replicas must agree on them. Changing one requires a new log format.
+  static constexpr std::size_t results_max = 64; ///< Results per session, and limit on a client's pending requests.
+  static constexpr std::uint64_t expiry_milliseconds = 3'600'000; ///< Idle timeout, in steady time.
 
-  /// Maximum sessions with results in a move. With 64 results each, they take less than 2 MiB.
+  /// Limit on sessions that keep their results in a move. With 64 results each, they take less than 2 MiB.
   static constexpr std::size_t moved_with_results_max = 1024;
 
-  /// Maximum distance of a number above all earlier ones and the log's time. So no client can use up the numbers.
-  static constexpr std::uint64_t leap_max = 60'000'000;
+  /// How far a sequence may exceed all earlier ones and the log time. Keeps a client from exhausting the sequence
+  /// space.
+  static constexpr std::uint64_t sequence_gap_max = 60'000'000;
 
-  /// Maximum numbers of sessions, each at least 1. Only tests use others.
+  /// Session limits, each at least 1. Only tests override them.
   struct limits {
     std::uint64_t with_results = 4096;
-    std::uint64_t dated = 16'384;
-    std::uint64_t counted = counted_sessions_max;
+    std::uint64_t time_based = 16'384;
+    std::uint64_t counter_based = counted_sessions_max;
 
     friend bool operator==(const limits&, const limits&) = default;
   };
 
   session_table() = default;
 
-  explicit session_table(const limits& most) noexcept : limits_{most} {}
+  explicit session_table(const limits& capacity) noexcept : limits_{capacity} {}
 
-  /// Knowledge about a request.
-  enum class knowledge : std::uint8_t {
-    fresh,   ///< Not applied yet, and allowed.
-    done,    ///< Already applied by another entry: `result`.
-    expired, ///< Unknown: the session does not exist, or has dropped the result.
-    no_room, ///< Would begin a counted session, but there are too many.
+  /// What the table knows about a request.
+  enum class request_state : std::uint8_t {
+    fresh,      ///< Not applied yet, and allowed.
+    done,       ///< A duplicate: an earlier entry has applied it.
+    expired,    ///< Unknown: the session does not exist, or has dropped the result.
+    table_full, ///< Would open a counter-based session, but the limit is reached.
   };
 
   /// Result of a request's proposal.
@@ -69,12 +71,12 @@ public:
     friend bool operator==(const result&, const result&) = default;
   };
 
-  struct answer {
-    knowledge what = knowledge::fresh;
+  struct lookup_result {
+    request_state what = request_state::fresh;
     result first;
   };
 
-  /// Takes the steady time of a committed entry. Only this time ends sessions.
+  /// Advances to a committed entry's steady time, the only clock that expires sessions.
   void advance(time_span steady_time) noexcept {
     steady_time_ = std::max(steady_time_, steady_time);
   }
@@ -83,13 +85,13 @@ public:
     return steady_time_;
   }
 
-  /// Returns the answer that the request would get if it were committed next. In all functions, `milliseconds` is the time
-  /// of the log's tickets, which limits the numbers of dated sessions.
-  [[nodiscard]] answer look_up(const entry_origin& origin, std::uint64_t milliseconds) const;
+  /// Returns what the request would get if it were committed next. In all functions, `milliseconds` is the log time,
+  /// which bounds the sequences of time-based sessions.
+  [[nodiscard]] lookup_result look_up(const entry_origin& origin, std::uint64_t milliseconds) const;
 
-  /// Records a committed entry with an origin. `fresh`: apply it. All entries of a proposal share its ticket, so they
-  /// get the same answer.
-  answer commit(const entry& committed, std::uint64_t milliseconds);
+  /// Records a committed entry that has an origin. The caller applies it if the result is `fresh`. All entries of a
+  /// proposal share its ticket, so they get the same result.
+  lookup_result commit(const entry& committed, std::uint64_t milliseconds);
 
   /// True if the session has the result of this request, with this ticket.
   [[nodiscard]] bool remembers(const entry_origin& origin, const hlc_timestamp& ticket) const;
@@ -97,35 +99,36 @@ public:
   /// Drops the results of a session. Its requests up to now are `expired`.
   void close(client_id client);
 
-  /// Refuses the dated requests up to now, unless their results are known. For keys that arrive without their sessions.
-  void distrust_earlier(std::uint64_t milliseconds);
+  /// Rejects all time-based requests up to now, unless their results are known. For keys that arrive without sessions.
+  void reject_earlier_requests(std::uint64_t milliseconds);
 
   /// Returns a copy with fewer results, which fits into the first part of a split or merge.
   [[nodiscard]] session_table for_move(std::size_t with_results = moved_with_results_max) const;
 
-  /// Adds the sessions of a partition with keys that move here. All known requests remain known. If a client has used a
-  /// number for different requests in both partitions, the answer is `expired` from then on, because a retry would be
-  /// ambiguous. Each session keeps its age.
+  /// Merges in the sessions of a partition whose keys are moving here. Known requests stay known, and sessions keep
+  /// their age. If a client used the same sequence for different requests in the two partitions, it gets `expired` from
+  /// then on, because a retry would be ambiguous.
   void add(session_table other);
 
-  /// Returns a number with which a dated session can begin.
+  /// Returns a valid first sequence for a time-based session.
   [[nodiscard]] std::uint64_t first_sequence(std::uint64_t milliseconds) const noexcept;
 
   /// Returns the number of sessions with results.
   [[nodiscard]] std::size_t size() const noexcept;
 
-  /// Returns the number of counted sessions that have not expired. These cannot make room.
-  [[nodiscard]] std::size_t counted(time_span steady_time) const noexcept;
+  /// Returns the number of unexpired counter-based sessions. These cannot be evicted.
+  [[nodiscard]] std::size_t counter_based(time_span steady_time) const noexcept;
 
   /// Returns the number of all sessions in memory.
-  [[nodiscard]] std::size_t remembered() const noexcept {
+  [[nodiscard]] std::size_t total_size() const noexcept {
     return sessions_.size();
   }
 
   template <class Codec>
   friend void fields(Codec& codec, session_table& table) {
-    codec(table.limits_.with_results, table.limits_.dated, table.limits_.counted, table.floor_, table.top_);
-    codec.require(table.limits_.with_results > 0 && table.limits_.dated > 0 && table.floor_ <= table.top_);
+    codec(table.limits_.with_results, table.limits_.time_based, table.limits_.counter_based, table.floor_,
+          table.highest_);
+    codec.require(table.limits_.with_results > 0 && table.limits_.time_based > 0 && table.floor_ <= table.highest_);
     codec.list(table.sessions_);
     auto steady = static_cast<std::uint64_t>(table.steady_time_.count());
     codec.number(steady, steady_time_max.count());
@@ -140,31 +143,32 @@ public:
 private:
   static constexpr std::uint64_t expiry = expiry_milliseconds * 1000;
 
-  /// Returns the steady time in microseconds, with an offset. So a new log can express the age of the sessions that move there.
-  static std::uint64_t moment(time_span steady_time) noexcept {
+  /// Returns the steady time in microseconds plus an offset, so that a new log can represent the age of imported
+  /// sessions.
+  static std::uint64_t offset_time(time_span steady_time) noexcept {
     return static_cast<std::uint64_t>(steady_time.count()) + 2 * expiry;
   }
 
-  static bool is_idle_too_long(std::uint64_t seen, time_span steady_time) noexcept {
-    return seen < moment(steady_time) - expiry;
+  static bool is_idle_too_long(std::uint64_t last_active, time_span steady_time) noexcept {
+    return last_active < offset_time(steady_time) - expiry;
   }
 
   struct session {
-    std::uint64_t seen = 0;      ///< The `moment` of the last request.
-    std::uint64_t forgotten = 0; ///< Results up to this sequence were dropped.
-    std::uint64_t last = 0;      ///< Highest applied sequence.
+    std::uint64_t last_active = 0;   ///< The `offset_time` of the last request.
+    std::uint64_t evicted_up_to = 0; ///< Results up to this sequence were dropped.
+    std::uint64_t last = 0;          ///< Highest applied sequence.
     std::map<std::uint64_t, result> results;
 
-    [[nodiscard]] bool is_dated() const noexcept {
-      return last >= dated_sequence_min;
+    [[nodiscard]] bool is_time_based() const noexcept {
+      return last >= time_based_sequence_min;
     }
 
-    void forget_oldest();
-    void forget_all();
+    void evict_oldest();
+    void evict_all();
 
     template <class Codec>
     friend void fields(Codec& codec, session& known) {
-      codec(known.seen, known.forgotten, known.last);
+      codec(known.last_active, known.evicted_up_to, known.last);
       codec.list(known.results);
       codec.require(known.results.size() <= results_max);
     }
@@ -173,11 +177,11 @@ private:
   };
 
   [[nodiscard]] const session* find(client_id client) const;
-  [[nodiscard]] knowledge admission(std::uint64_t sequence, std::uint64_t milliseconds) const;
+  [[nodiscard]] request_state check_new_session(std::uint64_t sequence, std::uint64_t milliseconds) const;
   [[nodiscard]] std::uint64_t sequence_max(std::uint64_t milliseconds) const noexcept;
-  void make_room(std::size_t with_results, client_id spared);
-  void refuse_up_to(std::uint64_t floor, const session_table& except);
-  static void unite(session& mine, const session& theirs);
+  void evict(std::size_t with_results, client_id exempt);
+  void reject_up_to(std::uint64_t floor, const session_table& except);
+  static void merge(session& mine, const session& theirs);
 
   void touch(client_id client, session& known);
   void remove(client_id client);
@@ -185,15 +189,15 @@ private:
   void add_to_indexes(client_id client, const session& known);
   void rebuild_indexes();
 
-  /// Sessions by `seen`, the oldest first. With these indexes, no request walks the table.
+  /// Sessions by `last_active`, oldest first, so that no request has to scan the table.
   using age_index = std::set<std::pair<std::uint64_t, client_id>>;
 
   limits limits_;
-  std::uint64_t floor_ = 0; ///< Highest sequence of the removed dated sessions.
-  std::uint64_t top_ = 0;   ///< Highest sequence of all sessions, and at least the floor.
+  std::uint64_t floor_ = 0;   ///< Highest sequence of any evicted time-based session.
+  std::uint64_t highest_ = 0; ///< Highest sequence of all sessions, and at least the floor.
   std::map<client_id, session> sessions_;
-  age_index dated_;
-  age_index counted_;
+  age_index time_based_;
+  age_index counter_based_;
   age_index with_results_;
   time_span steady_time_{}; ///< Steady time of the latest entry.
 };

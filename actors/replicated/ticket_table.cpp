@@ -10,7 +10,7 @@ std::size_t weight_of(const ticket_table::prepared_entry& x) {
   return entry{}.weight() + x.type.size() + x.payload.size();
 }
 
-/// A flag of the caller, and an owner unless it is 0.
+/// Encodes a caller-defined flag and an optional owner.
 template <class Codec>
 void flag_and_owner(Codec& codec, bool& flag, std::uint64_t& owner) {
   auto has_owner = owner != 0;
@@ -60,13 +60,14 @@ bytes prepare(std::uint64_t decide_before, const bytes& payload, std::uint32_t k
   return bytes{std::move(result)};
 }
 
-std::string why_foreign(const hlc_timestamp& ticket) {
+std::string wrong_owner_error(const hlc_timestamp& ticket) {
   return "proposal " + to_string(ticket)
-         + " does not belong to this credential: decide it with the credential that has proposed it, or with the right "
+         + " does not belong to this credential: decide it with the credential that has proposed it, or with the "
+           "permission "
            "administer";
 }
 
-// -- what is committed ----------------------------------------------------------------------------------------------
+// -- committed entries ----------------------------------------------------------------------------------------------
 
 void ticket_table::commit(const entry& x) {
   byte_reader in{x.payload};
@@ -87,22 +88,22 @@ void ticket_table::commit(const entry& x) {
 }
 
 ticket_table::outcome ticket_table::commit(const entry& x, const ticket_decision& decision) {
-  if (is_foreign(decision.ticket, decision.owner))
-    return {effect::foreign, {}, {}};
+  if (has_other_owner(decision.ticket, decision.owner))
+    return {effect::wrong_owner, {}, {}};
   if (auto found = open_.find(decision.ticket); found != open_.end())
     return close(found, x, decision);
   const auto* known = find_decided(decision.ticket);
   if (known == nullptr)
     return {find_moved(decision.ticket) ? effect::moved : effect::unknown, {}, {}};
-  return {known->what == decision.what ? effect::repeats : effect::contradicts, known->index, {}};
+  return {known->what == decision.what ? effect::duplicate : effect::conflict, known->index, {}};
 }
 
 ticket_table::outcome ticket_table::close(std::map<hlc_timestamp, undecided>::iterator x, const entry& by,
                                           const ticket_decision& decision) {
   auto& ticket = x->second;
-  outcome result{effect::decides, by.index, {}};
+  outcome result{effect::applied, by.index, {}};
   if (decision.what == verdict::commit) {
-    // A leader that did not know the ticket's entries yet has assumed one, which cannot decide several.
+    // A leader that did not know the ticket yet assumed a single entry. That decision cannot commit several.
     if (decision.parts != ticket.entries.size())
       return {effect::unknown, {}, {}};
     if (decision.part == 0)
@@ -142,7 +143,7 @@ const ticket_table::decided* ticket_table::find_decided(const hlc_timestamp& tic
   return found == decided_.end() ? nullptr : &found->second;
 }
 
-bool ticket_table::is_foreign(const hlc_timestamp& ticket, std::uint64_t owner) const {
+bool ticket_table::has_other_owner(const hlc_timestamp& ticket, std::uint64_t owner) const {
   if (owner == 0)
     return false;
   if (const auto* waiting = find_undecided(ticket))
@@ -161,7 +162,7 @@ partition_id ticket_table::find_moved(const hlc_timestamp& ticket) const {
 namespace {
 
 /// True if the ticket moves. Without a key hash, it moves only if everything moves.
-bool takes_along(const moving_state& what, const ticket_table::undecided& x) {
+bool is_moving(const moving_state& what, const ticket_table::undecided& x) {
   return what.all || (what.routed && x.key_hash != any_key && what.range.contains(x.key_hash));
 }
 
@@ -170,7 +171,7 @@ bool takes_along(const moving_state& what, const ticket_table::undecided& x) {
 ticket_table ticket_table::moving(const moving_state& what) const {
   ticket_table result;
   for (const auto& [ticket, x] : open_)
-    if (takes_along(what, x))
+    if (is_moving(what, x))
       result.open_.emplace(ticket, x);
   for (const auto& ticket : decided_order_)
     result.remember(ticket, decided_.at(ticket));
@@ -199,7 +200,7 @@ void ticket_table::add(const ticket_table& other) {
 void ticket_table::drop(const moving_state& what) {
   moved_.clear();
   for (auto i = open_.begin(); i != open_.end();) {
-    if (!takes_along(what, i->second)) {
+    if (!is_moving(what, i->second)) {
       ++i;
       continue;
     }

@@ -1,5 +1,5 @@
-/// Manual proposals without a decision, and earlier decisions. Computed from the log only, so every leader knows the
-/// tickets of earlier leaders. Pure.
+/// Undecided manual proposals and recent decisions. Derived from the log alone, so every leader knows its predecessors'
+/// tickets. Pure.
 #pragma once
 
 #include <cstddef>
@@ -17,27 +17,27 @@ namespace kommander {
 
 enum class verdict : std::uint8_t { commit = 0, rollback = 1 };
 
-/// Content of a `decision` entry. A commit of a ticket with n entries is a proposal of n decisions. Each of them
-/// delivers one entry, so every delivered entry has its own index. One decision is enough for a rollback.
+/// Payload of a `decision` entry. Committing a ticket with n entries takes a proposal of n decisions. Each delivers one
+/// entry, so that every delivered entry has its own index. A rollback takes a single decision.
 struct ticket_decision {
   hlc_timestamp ticket;
   verdict what = verdict::commit;
   std::uint64_t part = 0, parts = 1;
-  /// True if the fields below repeat the prepared entry. Feeds need them, because that entry may be compacted, or in the
-  /// log of another partition.
+  /// True if the fields below hold a copy of the prepared entry. Feeds need it, because the original may be compacted
+  /// or in another partition's log.
   bool has_content = false;
   std::string type = {};
   bytes payload = {};
   entry_origin origin = {};
   std::uint32_t key_hash = any_key;
-  /// If set: the decision has no effect unless the ticket has this owner. A decision with content has none, because its
-  /// leader knew the ticket, and has compared the owners.
+  /// If set, the decision takes effect only if the ticket has this owner. Unset in a decision with content, because its
+  /// leader knew the ticket and has already checked the owner.
   std::uint64_t owner = 0;
 
   friend bool operator==(const ticket_decision&, const ticket_decision&) = default;
 };
 
-/// Maximum size of an encoded decision besides its type and payload, in bytes.
+/// Maximum size of an encoded decision excluding its type and payload, in bytes.
 inline constexpr std::size_t decision_overhead = 64;
 
 bytes encode(const ticket_decision& decision);
@@ -48,10 +48,10 @@ std::optional<ticket_decision> decode_decision(const bytes& data);
 bytes prepare(std::uint64_t decide_before, const bytes& payload, std::uint32_t key_hash = any_key,
               std::uint64_t owner = 0);
 
-/// Returns the reason for the refusal of a decision of another owner.
-std::string why_foreign(const hlc_timestamp& ticket);
+/// Returns the error for deciding someone else's proposal.
+std::string wrong_owner_error(const hlc_timestamp& ticket);
 
-/// A key hash, and an owner unless it is 0. Bit 32 of the first number announces the owner.
+/// Encodes a key hash and an optional owner. Bit 32 of the first number indicates that an owner follows.
 template <class Codec>
 void key_and_owner(Codec& codec, std::uint32_t& key_hash, std::uint64_t& owner) {
   constexpr auto has_owner = std::uint64_t{1} << 32;
@@ -67,7 +67,7 @@ void key_and_owner(Codec& codec, std::uint32_t& key_hash, std::uint64_t& owner) 
 
 class ticket_table {
 public:
-  /// Number of remembered decisions. Older tickets get `proposal_not_found`. All replicas must use the same value.
+  /// Size of the decision history. Older tickets get `proposal_not_found`. All replicas must use the same value.
   static constexpr std::size_t decided_max = 4096;
 
   struct prepared_entry {
@@ -85,11 +85,11 @@ public:
 
   struct undecided {
     log_index index;                  ///< Index of the last entry.
-    std::uint64_t decide_before = 0;  ///< As in `prepare`.
+    std::uint64_t decide_before = 0;  ///< Deadline in microseconds of steady time. 0: none.
     std::uint32_t key_hash = any_key; ///< Key hash of the written key.
     std::vector<prepared_entry> entries;
     hlc_timestamp committed_by; ///< Decision that is delivering it. 0: none.
-    std::uint64_t owner = 0;    ///< As in `propose`.
+    std::uint64_t owner = 0;    ///< See `propose::owner`.
 
     friend bool operator==(const undecided&, const undecided&) = default;
 
@@ -113,34 +113,34 @@ public:
 
   /// Effect of a decision.
   enum class effect : std::uint8_t {
-    decides,     ///< The decision is in effect.
-    repeats,     ///< The ticket has the same decision already, at `index`.
-    contradicts, ///< The ticket has the opposite decision, at `index`.
+    applied,     ///< The decision is in effect.
+    duplicate,   ///< The ticket has the same decision already, at `index`.
+    conflict,    ///< The ticket has the opposite decision, at `index`.
     unknown,     ///< The ticket is unknown or too old.
     moved,       ///< The ticket has moved to another partition; see `find_moved`.
-    foreign,     ///< The ticket has another owner.
+    wrong_owner, ///< The ticket has another owner.
   };
 
   struct outcome {
-    effect what = effect::decides;
+    effect what = effect::applied;
     log_index index;
     std::optional<prepared_entry> deliver;
   };
 
-  /// Adds a committed `prepared` entry. Ignores an entry that cannot be read.
+  /// Adds a committed `prepared` entry. Ignores a malformed one.
   void commit(const entry& prepared);
 
   /// Applies a committed `decision` entry with this content.
   outcome commit(const entry& by, const ticket_decision& decision);
 
-  /// Return the open ticket or its decision; null: unknown.
+  /// Both return null if the ticket is unknown.
   [[nodiscard]] const undecided* find_undecided(const hlc_timestamp& ticket) const;
   [[nodiscard]] const decided* find_decided(const hlc_timestamp& ticket) const;
 
-  /// True if `owner` is set, and the ticket is known, open or decided, with another owner.
-  [[nodiscard]] bool is_foreign(const hlc_timestamp& ticket, std::uint64_t owner) const;
+  /// True if `owner` is set and the ticket, open or decided, belongs to someone else.
+  [[nodiscard]] bool has_other_owner(const hlc_timestamp& ticket, std::uint64_t owner) const;
 
-  /// Returns the partition that received the open ticket with its keys, in the last move. 0: the ticket has not moved.
+  /// Returns the partition that the last move took this open ticket to, or 0 if it has not moved.
   [[nodiscard]] partition_id find_moved(const hlc_timestamp& ticket) const;
 
   [[nodiscard]] const std::map<hlc_timestamp, undecided>& open() const noexcept {
@@ -157,7 +157,7 @@ public:
   /// Returns the open tickets that move with `what`, and all known decisions, for the target.
   [[nodiscard]] ticket_table moving(const moving_state& what) const;
 
-  /// Converts the deadlines from the steady time of a source to that of a target. Each keeps its remaining time.
+  /// Rebases the deadlines from the source's steady time to the target's, preserving the remaining time.
   void move_deadlines(time_span source, time_span target);
 
   /// Adds the tickets of a source.
@@ -181,7 +181,7 @@ public:
 
 private:
   outcome close(std::map<hlc_timestamp, undecided>::iterator open, const entry& by, const ticket_decision& decision);
-  void remember(const hlc_timestamp& ticket, decided how);
+  void remember(const hlc_timestamp& ticket, decided decision);
 
   std::map<hlc_timestamp, undecided> open_;
   std::size_t open_bytes_ = 0;

@@ -1,5 +1,5 @@
-/// Payload of the `control` entry that raises the version of the state machine in a partition. The leader appends it when
-/// the map has a higher version. Partition 0 needs none, because the map is its own state. Pure.
+/// Payload of the `control` entry that raises a partition's state machine version. The leader appends it when the map
+/// has a higher version. Partition 0 needs none, because the map is its own state. Pure.
 #pragma once
 
 #include <cstdint>
@@ -11,7 +11,7 @@
 namespace kommander {
 
 struct version_raise {
-  /// First byte of the payload. Other `control` entries begin with the small number of their format, or as a restored part.
+  /// First payload byte. Other `control` entries start with a small format version, or with the restored-part tag.
   static constexpr std::uint8_t mark = 0xf2;
 
   std::uint32_t version = 1;

@@ -24,40 +24,40 @@ namespace {
 
 constexpr std::uint64_t mebibyte = std::uint64_t{1} << 20;
 
-/// Each sync adds a file, and every few files a compaction follows. So the delay grows by this step with each MiB of the files.
+/// Each sync adds a file, and every few files trigger a compaction, so the delay grows by this much per MiB on disk.
 constexpr time_span sync_delay_step = std::chrono::milliseconds{200};
 constexpr time_span sync_delay_max = std::chrono::minutes{1};
 
-/// Without writes, RocksDB starts no compactions. So this many rounds follow a large removal, each after a pause.
+/// RocksDB starts no compactions without writes, so we trigger this many rounds after a large removal.
 constexpr unsigned idle_rounds_max = 16;
-constexpr time_span idle_round_pause = std::chrono::seconds{1};
+constexpr time_span idle_round_interval = std::chrono::seconds{1};
 
-/// Unsynced changes, and garbage on a tight disk, may take the free space divided by this number.
+/// Unsynced changes, and garbage when space is low, may use the free space divided by this number.
 constexpr std::uint64_t free_space_divisor = 32;
 
-/// Length from which a scan records a run of tombstones.
+/// Shortest run of tombstones that a scan caches.
 constexpr std::uint64_t tombstones_min = 64;
 
-constexpr std::string_view format_mark = "kommander.store 1 ";
+constexpr std::string_view format_prefix = "kommander.store 1 ";
 
-bool is_lack(const rocksdb::Status& outcome) {
+bool is_resource_exhausted(const rocksdb::Status& outcome) {
   auto text = outcome.ToString();
   auto names = [&text](int code) { return text.find(std::generic_category().message(code)) != std::string::npos; };
   return outcome.IsNoSpace() || names(ENOSPC) || names(EDQUOT) || names(EMFILE) || names(ENFILE);
 }
 
-/// Replaces RocksDB's file LOG. RocksDB would write it again after an error, and end the process.
-class no_lines final : public rocksdb::Logger {
+/// Replaces RocksDB's LOG file. RocksDB would write to it again after an error, and abort the process.
+class null_logger final : public rocksdb::Logger {
 public:
-  no_lines() : Logger{rocksdb::FATAL_LEVEL} {}
+  null_logger() : Logger{rocksdb::FATAL_LEVEL} {}
 
   using Logger::Logv;
 
   void Logv(const char*, std::va_list) override {}
 };
 
-/// Lets each lack stop the writes, until `sync` resumes them. RocksDB would take a quota or a lack of descriptors for final.
-/// Any other error of a flush or a compaction stops the store.
+/// On resource exhaustion, stops writes until `sync` resumes them; RocksDB would treat an exceeded quota or descriptor
+/// limit as fatal. Any other flush or compaction error stops the store.
 class background_events final : public rocksdb::EventListener {
 public:
   background_events(std::shared_ptr<detail::store_health> health, flush_gate& gate)
@@ -78,7 +78,7 @@ public:
   }
 
   void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* error) override {
-    if (is_lack(*error))
+    if (is_resource_exhausted(*error))
       *error = rocksdb::Status{*error, rocksdb::Status::Severity::kHardError};
     else
       health_->stop(error->ToString());
@@ -92,15 +92,15 @@ public:
     });
   }
 
-  void OnErrorRecoveryBegin(rocksdb::BackgroundErrorReason, rocksdb::Status, bool* by_itself) override {
-    *by_itself = false;
+  void OnErrorRecoveryBegin(rocksdb::BackgroundErrorReason, rocksdb::Status, bool* auto_recovery) override {
+    *auto_recovery = false;
   }
 
 private:
   std::shared_ptr<detail::store_health> health_;
   flush_gate& gate_;
-  static inline thread_local bool is_compacting_ =
-    false; ///< The reason of an error does not tell who has written the manifest.
+  /// An error's reason does not say whether a flush or a compaction wrote the manifest.
+  static inline thread_local bool is_compacting_ = false;
 };
 
 /// By default, a flush would wait for compactions to catch up.
@@ -130,69 +130,71 @@ std::size_t buffer_bytes(const store_options& options) {
 }
 
 /// Four buffers take half of the memory, and the cache three eighths. The rest is for flushes and compactions.
-void bound_memory(rocksdb::Options& all, const store_options& options) {
-  all.write_buffer_size = buffer_bytes(options);
-  all.max_write_buffer_number = 4;
+void limit_memory(rocksdb::Options& db_options, const store_options& options) {
+  db_options.write_buffer_size = buffer_bytes(options);
+  db_options.max_write_buffer_number = 4;
   rocksdb::BlockBasedTableOptions blocks;
-  blocks.block_cache = all.blob_cache = rocksdb::NewLRUCache(options.memory_bytes / 8 * 3, 2);
+  blocks.block_cache = db_options.blob_cache = rocksdb::NewLRUCache(options.memory_bytes / 8 * 3, 2);
   blocks.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
   blocks.cache_index_and_filter_blocks = true;
   blocks.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch; // a miss then reads only a small part
   blocks.partition_filters = true;
-  blocks.pin_l0_filter_and_index_blocks_in_cache = true; // each read asks the filters of all new files
-  all.memtable_prefix_bloom_size_ratio = 0.02;           // and then searches no buffer without its key
-  all.memtable_whole_key_filtering = true;
+  blocks.pin_l0_filter_and_index_blocks_in_cache = true; // every read checks the filters of all L0 files
+  db_options.memtable_prefix_bloom_size_ratio = 0.02;    // lets reads skip memtables that lack the key
+  db_options.memtable_whole_key_filtering = true;
   blocks.checksum = rocksdb::kXXH3;
-  all.table_factory.reset(rocksdb::NewBlockBasedTableFactory(blocks));
+  db_options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(blocks));
   rlimit descriptors{};
   ::getrlimit(RLIMIT_NOFILE, &descriptors);
-  all.max_open_files = static_cast<int>(std::clamp<rlim_t>(descriptors.rlim_cur / 8, 20, 128));
-  all.max_file_opening_threads = 1;
+  db_options.max_open_files = static_cast<int>(std::clamp<rlim_t>(descriptors.rlim_cur / 8, 20, 128));
+  db_options.max_file_opening_threads = 1;
 }
 
-void tune_compactions(rocksdb::Options& all) {
-  all.max_background_jobs = 2; // one flush and one compaction
-  all.level_compaction_dynamic_level_bytes = true;
-  all.max_bytes_for_level_base = 32 * mebibyte; // each compaction of new files writes this level again
-  all.level0_file_num_compaction_trigger = 8;
-  all.level0_slowdown_writes_trigger = 40;
+void tune_compactions(rocksdb::Options& db_options) {
+  db_options.max_background_jobs = 2; // one flush and one compaction
+  db_options.level_compaction_dynamic_level_bytes = true;
+  db_options.max_bytes_for_level_base = 32 * mebibyte; // every L0 compaction rewrites this level
+  db_options.level0_file_num_compaction_trigger = 8;
+  db_options.level0_slowdown_writes_trigger = 40;
   // A backlog throttles writes but never blocks them, because a failing compaction waits for them (`flush_gate`).
-  all.level0_stop_writes_trigger = INT_MAX;
-  all.hard_pending_compaction_bytes_limit = 0;
-  all.compression = rocksdb::kNoCompression; // processor time is scarcer than disk space
-  all.bytes_per_sync = mebibyte;             // a large sync would delay those of the Raft log
-  all.enable_blob_files = true;              // compactions then do not copy large values
-  all.min_blob_size = 4096;
-  all.blob_garbage_collection_force_threshold = 0.25;
-  // A walk passes over deleted records until a compaction.
-  all.table_properties_collector_factories.push_back(rocksdb::NewCompactOnDeletionCollectorFactory(32'768, 30'000));
+  db_options.level0_stop_writes_trigger = INT_MAX;
+  db_options.hard_pending_compaction_bytes_limit = 0;
+  db_options.compression = rocksdb::kNoCompression; // CPU time is scarcer than disk space
+  db_options.bytes_per_sync = mebibyte;             // a large sync would delay those of the Raft log
+  db_options.enable_blob_files = true;              // compactions then do not copy large values
+  db_options.min_blob_size = 4096;
+  db_options.blob_garbage_collection_force_threshold = 0.25;
+  // Iterators must step over tombstones until a compaction drops them.
+  db_options.table_properties_collector_factories.push_back(
+    rocksdb::NewCompactOnDeletionCollectorFactory(32'768, 30'000));
 }
 
-/// A compaction frees its inputs only at its end, so its outputs must fit into the disk reserve: 1 GiB by default, or a tenth of the disk.
-void bound_compactions(rocksdb::Options& all, const std::string& directory) {
+/// A compaction frees its inputs last, so its outputs must fit the disk reserve: by default 1 GiB or a tenth of the
+/// disk.
+void limit_compactions(rocksdb::Options& db_options, const std::string& directory) {
   std::error_code unknown; // the capacity is then the maximum
-  all.max_compaction_bytes =
+  db_options.max_compaction_bytes =
     std::clamp<std::uint64_t>(std::filesystem::space(directory, unknown).capacity / 32, 16 * mebibyte, 512 * mebibyte);
-  all.target_file_size_base = all.max_compaction_bytes / 8;
-  all.blob_file_size = all.max_compaction_bytes / 2;
-  all.max_bytes_for_level_base = std::min(all.max_bytes_for_level_base, all.max_compaction_bytes);
+  db_options.target_file_size_base = db_options.max_compaction_bytes / 8;
+  db_options.blob_file_size = db_options.max_compaction_bytes / 2;
+  db_options.max_bytes_for_level_base = std::min(db_options.max_bytes_for_level_base, db_options.max_compaction_bytes);
 }
 
 rocksdb::Options options_for(rocksdb::Env& env, const store_options& options) {
-  rocksdb::Options all;
-  all.env = &env;
-  all.create_if_missing = true;
-  all.allow_fallocate = false;
-  all.max_bgerror_resume_count = 0;
-  all.file_checksum_gen_factory = rocksdb::GetFileChecksumGenCrc32cFactory(); // for the scrub
-  all.info_log = std::make_shared<no_lines>();
-  all.stats_dump_period_sec = all.stats_persist_period_sec = 0;
-  all.max_manifest_file_size = 16 * mebibyte;
-  all.enable_write_thread_adaptive_yield = false; // a library does not spin
-  bound_memory(all, options);
-  tune_compactions(all);
-  bound_compactions(all, options.folder);
-  return all;
+  rocksdb::Options db_options;
+  db_options.env = &env;
+  db_options.create_if_missing = true;
+  db_options.allow_fallocate = false;
+  db_options.max_bgerror_resume_count = 0;
+  db_options.file_checksum_gen_factory = rocksdb::GetFileChecksumGenCrc32cFactory(); // for the scrub
+  db_options.info_log = std::make_shared<null_logger>();
+  db_options.stats_dump_period_sec = db_options.stats_persist_period_sec = 0;
+  db_options.max_manifest_file_size = 16 * mebibyte;
+  db_options.enable_write_thread_adaptive_yield = false; // a library does not spin
+  limit_memory(db_options, options);
+  tune_compactions(db_options);
+  limit_compactions(db_options, options.directory);
+  return db_options;
 }
 
 } // namespace
@@ -200,12 +202,12 @@ rocksdb::Options options_for(rocksdb::Env& env, const store_options& options) {
 void require_ok(const rocksdb::Status& outcome) {
   if (outcome.ok())
     return;
-  if (is_lack(outcome))
-    throw must_wait{"the store waits for space on its disk, or for file descriptors: " + outcome.ToString()};
+  if (is_resource_exhausted(outcome))
+    throw resource_exhausted{"the store waits for space on its disk, or for file descriptors: " + outcome.ToString()};
   throw store_failure{outcome.ToString()};
 }
 
-void throw_damaged(const std::string& what) {
+void throw_corruption(const std::string& what) {
   throw store_failure{"it has a damaged " + what};
 }
 
@@ -231,7 +233,7 @@ rocksdb::Status flush_gate::admit(const std::function<rocksdb::Status()>& call) 
       if (--gate.callers == 0 && !gate.error.ok())
         gate.changed.notify_all();
     }
-  } until_return{*this};
+  } on_return{*this};
   return call();
 }
 
@@ -243,43 +245,43 @@ bool flush_gate::has_pending_flush() const {
 
 database::database(store_options options, const std::string& rules) : options_{std::move(options)}, rules_{rules} {
   namespace fs = std::filesystem;
-  fs::create_directories(folder());
-  if (std::error_code ignored; fs::is_empty(folder()))
-    fs::permissions(folder(), fs::perms::owner_all, ignored); // another user may own a mount point
+  fs::create_directories(directory());
+  if (std::error_code ignored; fs::is_empty(directory()))
+    fs::permissions(directory(), fs::perms::owner_all, ignored); // another user may own a mount point
   open();
-  if (!directory().failed_databases().empty())
+  if (!disk_layout().failed_databases().empty())
     health->begin_rebuild();
 }
 
-/// RocksDB's own flush at the end does not happen after a full disk; see `sync`.
+/// RocksDB skips its own flush on close after a full disk; see `sync`.
 database::~database() {
   try {
     sync();
-  } catch (const std::exception&) { // the next start gets these entries from the log
+  } catch (const std::exception&) { // the next start replays these entries from the log
   }
   gate_.reset(nullptr);
 }
 
-store_directory database::directory() const {
-  return {*env_, folder()};
+store_directory database::disk_layout() const {
+  return {*env_, directory()};
 }
 
 /// Uses RocksDB directly, because the store is still stopped when it replaces its database.
 void database::open() {
-  auto all = options_for(*env_, options_);
-  auto lock = directory().lock();
-  directory().finish_set_aside();
-  check_files(all);
+  auto db_options = options_for(*env_, options_);
+  auto lock = disk_layout().lock();
+  disk_layout().finish_set_aside();
+  check_files(db_options);
   lock.reset();
-  all.listeners.push_back(std::make_shared<background_events>(health, gate_));
+  db_options.listeners.push_back(std::make_shared<background_events>(health, gate_));
   gate_.reset(nullptr);
   rocksdb::DB* opened = nullptr;
-  auto outcome = rocksdb::DB::Open(all, folder(), &opened);
+  auto outcome = rocksdb::DB::Open(db_options, directory(), &opened);
   db_.reset(opened);
   if (outcome.ok() && operations() == 0) {
-    rocksdb::WriteOptions in_memory;
-    in_memory.disableWAL = true;
-    if (outcome = db_->Put(in_memory, "format", std::string{format_mark} + rules_); outcome.ok())
+    rocksdb::WriteOptions no_wal;
+    no_wal.disableWAL = true;
+    if (outcome = db_->Put(no_wal, "format", std::string{format_prefix} + rules_); outcome.ok())
       outcome = db_->Flush({});
   }
   if (!outcome.ok()) {
@@ -292,94 +294,94 @@ void database::open() {
   reclaim_space();
 }
 
-/// Only reads. A writable open would create missing metadata, and delete each file that the metadata do not name.
-void database::check_files(const rocksdb::Options& all) const {
+/// Read-only, because a writable open would create missing metadata and delete every file not listed in it.
+void database::check_files(const rocksdb::Options& db_options) const {
   const std::string remedy =
     ". No file was changed. If other nodes have the data, move everything out of this directory, keep the log, and "
     "start again: the node then rebuilds its store. Otherwise repair the file, or restore a backup";
-  if (auto damage = detail::damage_in_manifest(folder()); !damage.empty()) // the log files of a store are empty
+  if (auto damage = detail::find_manifest_corruption(directory()); !damage.empty()) // a store's WAL files are empty
     throw std::runtime_error{damage + remedy};
-  if (!std::filesystem::exists(folder() + "/CURRENT"))
+  if (!std::filesystem::exists(directory() + "/CURRENT"))
     return;
   rocksdb::DB* opened = nullptr;
-  auto outcome = rocksdb::DB::OpenForReadOnly(all, folder(), &opened);
-  std::unique_ptr<rocksdb::DB> trial{opened};
+  auto outcome = rocksdb::DB::OpenForReadOnly(db_options, directory(), &opened);
+  std::unique_ptr<rocksdb::DB> read_only{opened};
   std::string found;
   if (outcome.ok())
-    outcome = trial->Get({}, "format", &found);
-  if (trial && outcome.IsNotFound()) {
-    if (trial->GetLatestSequenceNumber() > 0)
-      throw std::runtime_error{"it has another database; choose an empty folder"};
+    outcome = read_only->Get({}, "format", &found);
+  if (read_only && outcome.IsNotFound()) {
+    if (read_only->GetLatestSequenceNumber() > 0)
+      throw std::runtime_error{"it has another database; choose an empty directory"};
     return;
   }
   if (!outcome.ok())
-    throw std::runtime_error{outcome.ToString() + (is_lack(outcome) ? "" : remedy)};
-  if (!found.starts_with(format_mark))
+    throw std::runtime_error{outcome.ToString() + (is_resource_exhausted(outcome) ? "" : remedy)};
+  if (!found.starts_with(format_prefix))
     throw std::runtime_error{"it has the unknown format \"" + found + "\"; start the release that has written it"};
-  if (auto name = found.substr(format_mark.size()); name != rules_)
+  if (auto name = found.substr(format_prefix.size()); name != rules_)
     throw std::runtime_error{"it has the rows of \"" + name + "\", but the rules are \"" + rules_
-                             + "\"; choose another folder"};
+                             + "\"; choose another directory"};
 }
 
-void database::fail(const std::string& why) const {
-  health->stop(why);
-  throw store_failure{why};
+void database::fail(const std::string& reason) const {
+  health->stop(reason);
+  throw store_failure{reason};
 }
 
-void database::require_working() const {
+void database::require_running() const {
   if (health->is_stopped())
     throw store_failure{health->describe().failure};
 }
 
 void database::require_ok(const rocksdb::Status& outcome) const {
-  if (!outcome.ok() && !is_lack(outcome))
+  if (!outcome.ok() && !is_resource_exhausted(outcome))
     fail(outcome.ToString());
   row_storage::require_ok(outcome);
 }
 
 void database::guarded(const std::function<void()>& work) const {
-  std::shared_lock guard{in_use_};
-  require_working();
+  std::shared_lock guard{db_mutex_};
+  require_running();
   try {
     work();
-  } catch (const store_failure& why) {
-    fail(why.cause);
+  } catch (const store_failure& error) {
+    fail(error.cause);
   } catch (...) {
-    require_working();
+    require_running();
     throw;
   }
-  require_working();
+  require_running();
 }
 
 void database::replace() {
-  std::unique_lock guard{in_use_, std::try_to_lock};
+  std::unique_lock guard{db_mutex_, std::try_to_lock};
   if (!guard)
-    return health->note_blocker("a handler of the application still reads it. If that lasts, restart the node");
+    return health->record_blocker("an application handler still reads it. If this persists, restart the node");
   try {
     if (db_) // otherwise an earlier attempt has already counted this rebuild
-      directory().begin_set_aside();
+      disk_layout().begin_set_aside();
     gate_.reset(nullptr);
     db_.reset();
     empty_.clear();
     open();
-    health->note_replaced();
-  } catch (const std::exception& why) {
-    health->note_blocker(why.what());
+    health->record_replacement();
+  } catch (const std::exception& error) {
+    health->record_blocker(error.what());
   }
 }
 
 void database::remove_failed_files() {
   if (auto state = health->describe(); state.failure.empty() && !state.is_rebuilding)
-    for (const auto& each : directory().failed_databases())
-      std::filesystem::remove_all(each);
+    for (const auto& file : disk_layout().failed_databases())
+      std::filesystem::remove_all(file);
 }
 
 time_span database::scrub() {
   auto step = health->describe().failure.empty() ? scrubber_.step(*db_) : std::nullopt;
   if (!step)
     return scrub_pass_delay;
-  if (!step->outcome.ok() && !is_lack(step->outcome))
-    health->note_damage("the scrub has found damage: " + step->outcome.ToString());
+  if (!step->outcome.ok() && !is_resource_exhausted(step->outcome))
+    health->record_corruption("the scrub has found damage: " + step->outcome.ToString());
   return std::chrono::milliseconds{10 + step->bytes * 1000 / scrub_bytes_per_second};
 }
 
@@ -392,26 +394,27 @@ std::optional<std::string> database::get(const std::string& key) const {
   return found;
 }
 
-std::optional<std::string> database::walk(const std::string& first, const std::string& end, const record_visitor& visit,
-                                          rocksdb::ReadOptions options) const {
+std::optional<std::string> database::iterate(const std::string& first, const std::string& end,
+                                             const record_visitor& visit, rocksdb::ReadOptions options) const {
   if (first >= end)
     return std::nullopt;
   rocksdb::Slice bound{end};
-  options.iterate_upper_bound = &bound; // otherwise RocksDB may read many deleted records behind the last one
-  auto each = detail::checked_iterator(*db_, options);
-  each->Seek(first);
-  while (each->Valid() && visit(each->key().ToStringView(), each->value().ToStringView()))
-    each->Next();
-  if (!each->status().IsIncomplete()) {
-    require_ok(each->status());
+  options.iterate_upper_bound = &bound; // otherwise RocksDB may read many tombstones past the last key
+  auto it = detail::checked_iterator(*db_, options);
+  it->Seek(first);
+  while (it->Valid() && visit(it->key().ToStringView(), it->value().ToStringView()))
+    it->Next();
+  if (!it->status().IsIncomplete()) {
+    require_ok(it->status());
     return std::nullopt;
   }
   std::string last_deleted;
-  require_ok(each->GetProperty("rocksdb.iterator.internal-key", &last_deleted));
+  require_ok(it->GetProperty("rocksdb.iterator.internal-key", &last_deleted));
   return last_deleted;
 }
 
-/// One iterator shows one state. An explicit snapshot would take the mutex of RocksDB, and start compactions at its release.
+/// One iterator gives a consistent view. An explicit snapshot would take RocksDB's mutex and trigger compactions on
+/// release.
 std::optional<std::string> database::scan(const std::string& first, const std::string& end, const record_visitor& visit,
                                           std::uint64_t skipped_max) const {
   empty_ranges::reader known{empty_, first, end};
@@ -420,27 +423,27 @@ std::optional<std::string> database::scan(const std::string& first, const std::s
   options.iterate_upper_bound = &bound;
   options.max_skippable_internal_keys = tombstones_min;
   auto oldest = operations();
-  auto each = detail::checked_iterator(*db_, options);
-  auto newest = operations(); // the sequence number of the iterator is between these two
+  auto it = detail::checked_iterator(*db_, options);
+  auto newest = operations(); // the iterator's sequence number lies between these two
   auto unvisited = first;
   std::uint64_t skipped = 0;
   for (auto from = known.skip(first, oldest); from < end;) {
-    for (each->Seek(from); each->Valid(); each->Next(), skipped = 0) {
-      if (!visit(each->key().ToStringView(), each->value().ToStringView()))
+    for (it->Seek(from); it->Valid(); it->Next(), skipped = 0) {
+      if (!visit(it->key().ToStringView(), it->value().ToStringView()))
         break;
-      unvisited.assign(each->key().ToStringView()).push_back('\0');
+      unvisited.assign(it->key().ToStringView()).push_back('\0');
     }
-    if (!each->status().IsIncomplete()) {
-      require_ok(each->status());
+    if (!it->status().IsIncomplete()) {
+      require_ok(it->status());
       break;
     }
     std::string stop;
-    require_ok(each->GetProperty("rocksdb.iterator.internal-key", &stop));
+    require_ok(it->GetProperty("rocksdb.iterator.internal-key", &stop));
     if (stop = std::max(stop, unvisited);
-        stop <= from) // RocksDB seeks past the versions of one key, but does not promise it
-      return walk(from, end, visit);
+        stop <= from) // RocksDB seeks past all versions of a key, but does not guarantee it
+      return iterate(from, end, visit);
     from = known.skip(stop, oldest);
-    known.found_empty(unvisited, stop, newest);
+    known.record_empty(unvisited, stop, newest);
     if (skipped += tombstones_min; skipped_max != 0 && skipped >= skipped_max)
       return stop;
   }
@@ -449,17 +452,17 @@ std::optional<std::string> database::scan(const std::string& first, const std::s
 
 std::uint64_t database::digest_of(const std::string& prefix, const std::vector<std::string>& keys,
                                   const rocksdb::ReadOptions& options) const {
-  constexpr std::size_t batch = 32; // neighbours in a batch share the reads of their blocks
+  constexpr std::size_t batch = 32; // adjacent keys in a batch share block reads
   std::uint64_t sum = 0;
-  std::array<std::string, batch> whole;
+  std::array<std::string, batch> full_keys;
   for (std::size_t first = 0; first < keys.size(); first += batch) {
     auto count = std::min(batch, keys.size() - first);
-    std::array<rocksdb::Slice, batch> wanted;
+    std::array<rocksdb::Slice, batch> slices;
     std::array<rocksdb::PinnableSlice, batch> records;
     std::array<rocksdb::Status, batch> outcomes;
     for (std::size_t i = 0; i < count; ++i)
-      wanted[i] = whole[i].assign(prefix).append(keys[first + i]);
-    db_->MultiGet(options, db_->DefaultColumnFamily(), count, wanted.data(), records.data(), outcomes.data(), true);
+      slices[i] = full_keys[i].assign(prefix).append(keys[first + i]);
+    db_->MultiGet(options, db_->DefaultColumnFamily(), count, slices.data(), records.data(), outcomes.data(), true);
     for (std::size_t i = 0; i < count; ++i)
       if (!outcomes[i].IsNotFound()) {
         require_ok(outcomes[i]);
@@ -471,18 +474,18 @@ std::uint64_t database::digest_of(const std::string& prefix, const std::vector<s
 
 snapshot_ptr database::snapshot() const {
   return {db_->GetSnapshot(), [this, db = db_.get()](const rocksdb::Snapshot* old) {
-            std::lock_guard guard{resuming_};
+            std::lock_guard guard{resume_mutex_};
             db->ReleaseSnapshot(old);
           }};
 }
 
 std::uint64_t database::write(rocksdb::WriteBatch& changes) {
   constexpr std::uint64_t record_overhead_bytes = 32;
-  empty_ranges::writer announced{empty_, changes};
-  rocksdb::WriteOptions in_memory;
-  in_memory.disableWAL = true;
-  require_ok(gate_.admit([&] { return db_->Write(in_memory, &changes); }));
-  auto first_sync = begun_ + 1;
+  empty_ranges::writer registration{empty_, changes};
+  rocksdb::WriteOptions no_wal;
+  no_wal.disableWAL = true;
+  require_ok(gate_.admit([&] { return db_->Write(no_wal, &changes); }));
+  auto first_sync = last_started_sync_ + 1;
   unsynced_bytes_ += changes.GetDataSize() + changes.Count() * record_overhead_bytes;
   return first_sync;
 }
@@ -496,10 +499,10 @@ void database::resume() {
   if (std::lock_guard guard{gate_.mutex}; gate_.error.ok())
     return;
   await_compactions(); // the error is then in effect: RocksDB rejects writes and starts no jobs
-  require_working();
+  require_running();
   // This only seals the write buffer. If `Resume` did that, it would start an already queued flush ahead of its own.
   db_->Flush(immediate_flush()).PermitUncheckedError();
-  std::lock_guard guard{resuming_};
+  std::lock_guard guard{resume_mutex_};
   has_resumed_ = true;
   gate_.reset(db_.get()); // beforehand, because `Resume` ends by starting compactions, which may fail again
   auto outcome = resume_keeping_files(*db_);
@@ -515,30 +518,31 @@ rocksdb::Status database::flush() {
   // After its first full disk, RocksDB 7.8 counts as stopped until it closes, although it takes writes. `Flush` then returns without
   // waiting. A flush that is already running may lack the latest writes, but the one after it has them.
   std::unique_lock guard{gate_.mutex};
-  auto enough = gate_.completed_flushes + 2;
+  auto target = gate_.completed_flushes + 2;
   gate_.changed.wait(
-    guard, [&] { return gate_.flush_has_failed || gate_.completed_flushes >= enough || !gate_.has_pending_flush(); });
+    guard, [&] { return gate_.flush_has_failed || gate_.completed_flushes >= target || !gate_.has_pending_flush(); });
   return gate_.flush_has_failed ? gate_.error : outcome;
 }
 
 void database::sync() {
-  require_working();
-  auto needed = begun_ + 1;
-  std::lock_guard guard{syncing_};
+  require_running();
+  auto needed = last_started_sync_ + 1;
+  std::lock_guard guard{sync_mutex_};
   if (synced_ >= needed)
     return;
-  auto is_idle = unsynced_bytes_.exchange(0) <= (is_tight_ ? mebibyte : 0); // a full disk still gets lease renewals
+  auto is_idle =
+    unsynced_bytes_.exchange(0) <= (is_low_on_space_ ? mebibyte : 0); // a full disk still gets lease renewals
   reclaim_.paused_rounds = std::max(reclaim_.paused_rounds, idle_rounds_.exchange(0));
   logged_bytes_ = 0;
-  is_hasty_ = false;
-  auto number = ++begun_;
+  sync_requested_ = false;
+  auto number = ++last_started_sync_;
   resume();
   require_ok(flush());
   synced_ = number;
   auto rounds = idle_rounds_ = std::exchange(reclaim_.paused_rounds, 0);
   measure_disk();
   reclaim_space();
-  if (!options_.own_threads) { // waits for compactions, so that a test can copy the files
+  if (!options_.dedicated_threads) { // waits for compactions, so that a test can copy the files
     await_compactions();
     idle_rounds_ = 0;
   } else if (is_idle && rounds > 0) {
@@ -548,15 +552,15 @@ void database::sync() {
 
 std::optional<time_span> database::sync_delay() const noexcept {
   if (unsynced_bytes_ == 0)
-    return idle_rounds_ > 0 ? std::optional{idle_round_pause} : std::nullopt;
-  // This comes before RocksDB's own flush of a full buffer, which advances no durable index.
-  if (is_hasty_ || unsynced_bytes_ >= buffer_bytes(options_) / 4 * 3)
+    return idle_rounds_ > 0 ? std::optional{idle_round_interval} : std::nullopt;
+  // Sync before RocksDB flushes a full buffer itself, since that would not advance any durable index.
+  if (sync_requested_ || unsynced_bytes_ >= buffer_bytes(options_) / 4 * 3)
     return time_span{};
   if (std::max<std::uint64_t>(unsynced_bytes_, logged_bytes_)
       >= std::max(free_bytes_ / free_space_divisor, mebibyte / 4))
     return time_span{}; // neither the flush nor the Raft log may use up the reserve
-  auto steps = options_.own_threads ? static_cast<time_span::rep>(file_bytes_ / mebibyte) : 0;
-  return std::min(sync_delay_step * (1 + steps), is_tight_ ? idle_round_pause : sync_delay_max);
+  auto steps = options_.dedicated_threads ? static_cast<time_span::rep>(file_bytes_ / mebibyte) : 0;
+  return std::min(sync_delay_step * (1 + steps), is_low_on_space_ ? idle_round_interval : sync_delay_max);
 }
 
 std::uint64_t database::property(const std::string& name) const {
@@ -566,8 +570,9 @@ std::uint64_t database::property(const std::string& name) const {
 }
 
 void database::set_reserve(std::uint64_t size) {
-  if (options_.own_threads && reserve_bytes_.exchange(size) != size) { // virtual time must not depend on the real disk
-    std::lock_guard guard{syncing_};
+  if (options_.dedicated_threads
+      && reserve_bytes_.exchange(size) != size) { // virtual time must not depend on the real disk
+    std::lock_guard guard{sync_mutex_};
     measure_disk();
   }
 }
@@ -575,32 +580,34 @@ void database::set_reserve(std::uint64_t size) {
 void database::measure_disk() {
   std::error_code failed;
   std::uint64_t free = 0;
-  auto disk = std::filesystem::space(folder(), failed);
+  auto disk = std::filesystem::space(directory(), failed);
   auto* env = options_.env != nullptr ? options_.env : rocksdb::Env::Default();
-  if (reserve_bytes_ == 0 || failed || !env->GetFreeSpace(folder(), &free).ok())
+  if (reserve_bytes_ == 0 || failed || !env->GetFreeSpace(directory(), &free).ok())
     return;
   free_bytes_ = std::min<std::uint64_t>(free, disk.available); // without the blocks reserved for root
-  auto is_tight = free_bytes_ < std::min<std::uint64_t>(reserve_bytes_, disk.capacity / 10) * (is_tight_ ? 3 : 2);
-  if (!is_tight_.exchange(is_tight) && is_tight)
-    idle_rounds_ = idle_rounds_max; // nothing has counted overwritten rows, or removals before the start
+  auto is_low_on_space =
+    free_bytes_ < std::min<std::uint64_t>(reserve_bytes_, disk.capacity / 10) * (is_low_on_space_ ? 3 : 2);
+  if (!is_low_on_space_.exchange(is_low_on_space) && is_low_on_space)
+    idle_rounds_ = idle_rounds_max; // overwrites, and removals before startup, have not been counted
 }
 
-/// RocksDB would copy the oldest blob files in each compaction: also without garbage, and without space for the copies.
-void database::collect_blobs(bool is_wanted) {
-  rocksdb::ColumnFamilyMetaData all;
-  if (is_wanted)
-    db_->GetColumnFamilyMetaData(&all);
+/// Left alone, RocksDB would copy the oldest blob files in every compaction, even with no garbage or no space.
+void database::collect_blobs(bool is_enabled) {
+  rocksdb::ColumnFamilyMetaData metadata;
+  if (is_enabled)
+    db_->GetColumnFamilyMetaData(&metadata);
   double files = 0, share = 0;
   std::uint64_t copied = 0;
-  for (const auto& each : all.blob_files)
-    if (copied += each.total_blob_bytes - each.garbage_blob_bytes; copied <= free_bytes_ / 2)
-      share = std::min((++files + 0.5) / static_cast<double>(all.blob_files.size()), is_tight_ ? 1 : 0.25);
-  std::unordered_map<std::string, std::string> wanted{{"enable_blob_garbage_collection", share > 0 ? "true" : "false"},
-                                                      {"blob_garbage_collection_age_cutoff", std::to_string(share)}};
-  if (share != reclaim_.blob_share && !db_->SetOptions(wanted).ok())
+  for (const auto& file : metadata.blob_files)
+    if (copied += file.total_blob_bytes - file.garbage_blob_bytes; copied <= free_bytes_ / 2)
+      share = std::min((++files + 0.5) / static_cast<double>(metadata.blob_files.size()), is_low_on_space_ ? 1 : 0.25);
+  std::unordered_map<std::string, std::string> settings{
+    {"enable_blob_garbage_collection", share > 0 ? "true" : "false"},
+    {"blob_garbage_collection_age_cutoff", std::to_string(share)}};
+  if (share != reclaim_.blob_gc_cutoff && !db_->SetOptions(settings).ok())
     return;
-  reclaim_.blob_share = share;
-  auto oldest = share > 0 ? all.blob_files.front().blob_file_number : 0;
+  reclaim_.blob_gc_cutoff = share;
+  auto oldest = share > 0 ? metadata.blob_files.front().blob_file_number : 0;
   if (std::exchange(reclaim_.oldest_blob_file, oldest) < oldest) // the rounds continue while they make progress
     idle_rounds_ = idle_rounds_max;
 }
@@ -612,7 +619,7 @@ void database::reclaim_space() {
   file_bytes_ = property(names::kLiveSstFilesSize) + blob_bytes;
   auto tolerated = [this](std::uint64_t share) {
     return std::min<std::uint64_t>(share + buffer_bytes(options_),
-                                   is_tight_ ? free_bytes_ / free_space_divisor : UINT64_MAX);
+                                   is_low_on_space_ ? free_bytes_ / free_space_divisor : UINT64_MAX);
   };
   collect_blobs(property(names::kLiveBlobFileGarbageSize) > tolerated(blob_bytes / 3));
   if (removed_bytes_ > tolerated(file_bytes_ / 4)) {
@@ -622,7 +629,8 @@ void database::reclaim_space() {
   }
 }
 
-/// Rewrites one table file that keeps the oldest blob file alive. No other compaction may ever reach it. False: there is none.
+/// Rewrites a table file that pins the oldest blob file, since no other compaction may reach it. False if there is
+/// none.
 static bool release_oldest_blob_file(rocksdb::DB& db, std::uint64_t number) {
   std::vector<rocksdb::LiveFileMetaData> files;
   db.GetLiveFilesMetaData(&files);
@@ -632,22 +640,22 @@ static bool release_oldest_blob_file(rocksdb::DB& db, std::uint64_t number) {
   return found != files.end() && found->level > 0 && db.CompactFiles(plain, {found->name}, found->level).ok();
 }
 
-/// Moves the deletions down by one level, and empties the oldest blob files. A suggestion leaves out the last level with files, so
-/// a new file with deletions before and after all keys includes that level.
+/// Pushes tombstones down one level and drains the oldest blob files. `SuggestCompactRange` skips the last non-empty
+/// level, so we pull that in by flushing a file with tombstones before and after all keys.
 void database::compact_while_idle() {
   using names = rocksdb::DB::Properties;
   if (property(names::kCompactionPending) > 0 || property(names::kNumRunningCompactions) > 0)
     return;
-  if (!is_tight_ || reclaim_.blob_share == 0 || !release_oldest_blob_file(*db_, reclaim_.oldest_blob_file))
+  if (!is_low_on_space_ || reclaim_.blob_gc_cutoff == 0 || !release_oldest_blob_file(*db_, reclaim_.oldest_blob_file))
     --idle_rounds_;
   std::string new_files;
   db_->GetProperty(names::kNumFilesAtLevelPrefix + "0", &new_files);
-  if ((reclaim_.blob_share > 0 && !is_tight_) || new_files != "0") {
-    rocksdb::WriteOptions in_memory;
-    in_memory.disableWAL = true;
-    auto remove = [&](const char* key) { return gate_.admit([&] { return db_->Delete(in_memory, key); }).ok(); };
+  if ((reclaim_.blob_gc_cutoff > 0 && !is_low_on_space_) || new_files != "0") {
+    rocksdb::WriteOptions no_wal;
+    no_wal.disableWAL = true;
+    auto remove = [&](const char* key) { return gate_.admit([&] { return db_->Delete(no_wal, key); }).ok(); };
     if (remove("a") && remove("q"))
-      flush().PermitUncheckedError(); // the next sync meets the error again
+      flush().PermitUncheckedError(); // the next sync will hit the same error
   }
   db_->SuggestCompactRange(db_->DefaultColumnFamily(), nullptr, nullptr).PermitUncheckedError();
 }

@@ -1,8 +1,8 @@
-/// RocksDB for all partitions of a store, on a disk that may become full or fail. Thread-safe.
+/// The RocksDB instance shared by a store's partitions, on a disk that may fill up or fail. Thread-safe.
 ///
-/// RocksDB keeps no log here, because the Raft log has the entries. A write changes only memory, and a sync flushes that to a
-/// table file. So a crash leaves the state after some write. A full disk rejects writes and serves reads. Any other error
-/// stops both (failures.md).
+/// RocksDB's WAL is off, because the Raft log has the entries. A write changes only memory, and a sync flushes it to a
+/// table file, so a crash leaves some prefix of the writes. A full disk rejects writes but still serves reads. Any
+/// other error stops both (failures.md).
 #pragma once
 
 #include <rocksdb/db.h>
@@ -29,36 +29,36 @@
 
 namespace kommander::row_storage {
 
-/// Thrown while space or file descriptors are lacking. The operation has had no effect, and can follow the next successful sync.
-struct must_wait : std::runtime_error {
+/// Out of disk space or file descriptors. The operation had no effect, and can be retried after a successful sync.
+struct resource_exhausted : std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
-/// Thrown if this node's files or disk are at fault. The store stops when this leaves the database or `database::guarded`.
+/// This node's files or disk are at fault. The store stops when this escapes the database or `database::guarded`.
 struct store_failure : std::runtime_error {
-  explicit store_failure(const std::string& why)
-    : std::runtime_error{"the store of this node has failed, and no entry is at fault: " + why},
-      cause{why} {}
+  explicit store_failure(const std::string& reason)
+    : std::runtime_error{"the store of this node has failed, and no entry is at fault: " + reason},
+      cause{reason} {}
 
   std::string cause;
 };
 
-/// Throws `must_wait` or `store_failure`, unless the operation has succeeded.
+/// Throws `resource_exhausted` or `store_failure` unless the operation succeeded.
 void require_ok(const rocksdb::Status& outcome);
 
-[[noreturn]] void throw_damaged(const std::string& what);
+[[noreturn]] void throw_corruption(const std::string& what);
 
-/// Switches RocksDB's counters off on this thread, for its lifetime. They count each comparison of keys.
-class without_counters {
+/// Disables RocksDB's perf counters on this thread while in scope. They count every key comparison.
+class perf_counters_disabled {
 public:
-  without_counters() {
+  perf_counters_disabled() {
     rocksdb::SetPerfLevel(rocksdb::kDisable);
   }
 
-  without_counters(const without_counters&) = delete;
-  without_counters& operator=(const without_counters&) = delete;
+  perf_counters_disabled(const perf_counters_disabled&) = delete;
+  perf_counters_disabled& operator=(const perf_counters_disabled&) = delete;
 
-  ~without_counters() {
+  ~perf_counters_disabled() {
     rocksdb::SetPerfLevel(before_);
   }
 
@@ -68,14 +68,14 @@ private:
 
 using snapshot_ptr = std::shared_ptr<const rocksdb::Snapshot>;
 
-/// Receives a key and its record, and returns false to end the walk.
+/// Called with each key and record. Returns false to stop iterating.
 using record_visitor = std::function<bool(std::string_view key, std::string_view record)>;
 
-/// Progress of the compactions that return the space of removed rows.
+/// Progress of the compactions that reclaim space from removed rows.
 struct reclaim_state {
-  double blob_share = 0; ///< Share of the blob files, the oldest ones, that compactions empty. 0: none.
+  double blob_gc_cutoff = 0; ///< Fraction of the blob files, oldest first, that compactions rewrite.
   std::uint64_t oldest_blob_file = 0;
-  unsigned paused_rounds = 0; ///< Idle rounds that continue after the next successful sync.
+  unsigned paused_rounds = 0; ///< Idle rounds to resume after the next successful sync.
 };
 
 /// Keeps RocksDB 7.8 from losing a flush. A flush job that starts after a background error, and outside `Resume`, exits but leaves
@@ -99,7 +99,7 @@ struct flush_gate {
     changed.notify_all();
   }
 
-  /// Forgets the error, and watches this database from now on.
+  /// Clears the error and tracks `current` from now on.
   void reset(rocksdb::DB* current);
 
   /// Runs a call that may schedule a flush, or returns `error`.
@@ -116,43 +116,43 @@ public:
   ~database();
 
   /// Stops the store, and throws `store_failure`.
-  [[noreturn]] void fail(const std::string& why) const;
+  [[noreturn]] void fail(const std::string& reason) const;
 
-  /// Runs work that uses the database. If the store has stopped by its end, `store_failure` replaces its outcome: an application
-  /// may have caught the error, and turned it into a result or a rejection.
+  /// Runs work that uses the database. If the store has stopped by the time it ends, throws `store_failure` regardless:
+  /// the application may have caught the error and turned it into a result or a rejection.
   void guarded(const std::function<void()>& work) const;
 
-  /// Sets a stopped database aside, and creates an empty one. An obstacle goes to `health`. No snapshot may be left.
+  /// Sets a stopped database aside and creates an empty one. Reports blockers to `health`. Release all snapshots first.
   void replace();
 
   void remove_failed_files();
 
-  /// Verifies the next file, and returns the time until the next call. Not concurrently with `replace`.
+  /// Verifies the next file and returns the delay until the next call. Must not overlap `replace`.
   time_span scrub();
 
   const std::shared_ptr<detail::store_health> health = std::make_shared<detail::store_health>();
 
   [[nodiscard]] std::optional<std::string> get(const std::string& key) const;
 
-  /// Walks the keys from `first` to before `end`. Returns the key at which `max_skippable_internal_keys` has ended the walk, if any.
-  std::optional<std::string> walk(const std::string& first, const std::string& end, const record_visitor& visit,
-                                  rocksdb::ReadOptions options = {}) const;
+  /// Visits the keys in [`first`, `end`). If `max_skippable_internal_keys` stops it early, returns the key it reached.
+  std::optional<std::string> iterate(const std::string& first, const std::string& end, const record_visitor& visit,
+                                     rocksdb::ReadOptions options = {}) const;
 
-  /// Like `walk`, but seeks past the tombstones that earlier scans have met. It stops at about `skipped_max` other ones in a row, and
-  /// then returns the key at which to continue. 0: no limit.
+  /// Like `iterate`, but seeks past tombstones that earlier scans have seen. Stops after about `skipped_max`
+  /// consecutive new ones (0: no limit), and then returns the key at which to resume.
   std::optional<std::string> scan(const std::string& first, const std::string& end, const record_visitor& visit,
                                   std::uint64_t skipped_max = 0) const;
 
-  /// Returns the sum of `record_digest` over the records with these ascending keys, which follow `prefix`. It uses point lookups.
+  /// Sums `record_digest` over the records at `prefix` + `keys`, using point lookups. The keys must be ascending.
   [[nodiscard]] std::uint64_t digest_of(const std::string& prefix, const std::vector<std::string>& keys,
                                         const rocksdb::ReadOptions& options) const;
 
   [[nodiscard]] snapshot_ptr snapshot() const;
 
-  /// Makes the changes effective together. Returns the number of the first sync that lets them survive a crash.
+  /// Applies the changes atomically. Returns the number of the first sync that makes them durable.
   std::uint64_t write(rocksdb::WriteBatch& changes);
 
-  /// Lets all earlier writes survive a crash. Concurrent calls share one sync. It also continues after a full disk.
+  /// Makes all earlier writes durable, and resumes after a full disk. Concurrent calls share one sync.
   void sync();
 
   /// Returns the number of the last successful sync.
@@ -160,47 +160,47 @@ public:
     return synced_;
   }
 
-  /// Returns the time until the next sync. Unset: no write needs one, and no garbage.
+  /// Returns the delay until the next sync. Unset if neither writes nor garbage call for one.
   [[nodiscard]] std::optional<time_span> sync_delay() const noexcept;
 
-  /// Asks for a sync without delay.
-  void hasten_sync() noexcept {
-    is_hasty_ = true;
+  /// Makes the next sync due at once.
+  void request_sync() noexcept {
+    sync_requested_ = true;
   }
 
-  /// Notes the size of removed rows, so that their space becomes free without further writes.
-  void note_removed(std::uint64_t size) noexcept {
+  /// Records the size of removed rows, so that their space is reclaimed even without further writes.
+  void record_removed(std::uint64_t size) noexcept {
     removed_bytes_ += size;
   }
 
-  /// Notes the size of applied entries, which occupy the Raft log until the next sync.
-  void note_logged(std::uint64_t size) noexcept {
+  /// Records the size of applied entries, which occupy the Raft log until the next sync.
+  void record_logged(std::uint64_t size) noexcept {
     logged_bytes_ += size;
   }
 
-  /// Sets the node's `disk_reserve_bytes`. Near the reserve, syncs and compactions hurry.
+  /// Sets the node's `disk_reserve_bytes`. Syncs and compactions run sooner as free space nears the reserve.
   void set_reserve(std::uint64_t size);
 
-  /// Returns the number of all records that were ever written or deleted.
+  /// Returns the total number of puts and deletes so far.
   [[nodiscard]] std::uint64_t operations() const {
     return db_->GetLatestSequenceNumber();
   }
 
-  [[nodiscard]] const std::string& folder() const noexcept {
-    return options_.folder;
+  [[nodiscard]] const std::string& directory() const noexcept {
+    return options_.directory;
   }
 
 private:
   void open();
-  void check_files(const rocksdb::Options& all) const;
+  void check_files(const rocksdb::Options& db_options) const;
   void resume();
   rocksdb::Status flush();
   void await_compactions();
-  void require_working() const;
+  void require_running() const;
   void require_ok(const rocksdb::Status& outcome) const; ///< Unlike the free function, it also stops the store.
-  [[nodiscard]] store_directory directory() const;
+  [[nodiscard]] store_directory disk_layout() const;
   void measure_disk();
-  void collect_blobs(bool is_wanted);
+  void collect_blobs(bool is_enabled);
   void reclaim_space();
   void compact_while_idle();
   [[nodiscard]] std::uint64_t property(const std::string& name) const;
@@ -210,23 +210,24 @@ private:
   std::unique_ptr<rocksdb::Env> env_ = detail::checked_env(options_.env); ///< Outlives `db_`.
   flush_gate gate_;
   std::unique_ptr<rocksdb::DB> db_;
-  mutable std::shared_mutex in_use_; ///< Exclusive while `db_` is replaced.
+  mutable std::shared_mutex db_mutex_; ///< Exclusive while `db_` is replaced.
   scrubber scrubber_;
-  std::mutex syncing_;
-  mutable std::mutex resuming_; ///< Releasing a snapshot schedules background jobs, so it must not overlap `Resume`.
-  bool has_resumed_ = false;    ///< Protected by `syncing_`.
+  std::mutex sync_mutex_;
+  mutable std::mutex
+    resume_mutex_;           ///< Releasing a snapshot schedules background jobs, so it must not overlap `Resume`.
+  bool has_resumed_ = false; ///< Protected by `sync_mutex_`.
   mutable empty_ranges empty_;
-  reclaim_state reclaim_; ///< Protected by `syncing_`.
+  reclaim_state reclaim_; ///< Protected by `sync_mutex_`.
   std::atomic<std::uint64_t> reserve_bytes_{0};
-  std::atomic<std::uint64_t> free_bytes_{UINT64_MAX}; ///< Of the disk, at the last sync. Maximum: not measured.
-  std::atomic<bool> is_tight_{false};                 ///< True if the free space is near the reserve.
+  std::atomic<std::uint64_t> free_bytes_{UINT64_MAX}; ///< At the last sync; the maximum if not measured.
+  std::atomic<bool> is_low_on_space_{false};          ///< Free space is near the reserve.
   std::atomic<std::uint64_t> logged_bytes_{0};        ///< Since the last sync.
-  std::atomic<std::uint64_t> begun_{0};
+  std::atomic<std::uint64_t> last_started_sync_{0};
   std::atomic<std::uint64_t> synced_{0};
   std::atomic<std::uint64_t> unsynced_bytes_{0};
-  std::atomic<std::uint64_t> removed_bytes_{0}; ///< Since the last compaction for their sake.
+  std::atomic<std::uint64_t> removed_bytes_{0}; ///< Since removals last triggered a compaction.
   std::atomic<std::uint64_t> file_bytes_{0};    ///< At the last sync.
-  std::atomic<bool> is_hasty_{false};
+  std::atomic<bool> sync_requested_{false};
   std::atomic<unsigned> idle_rounds_{0}; ///< Remaining calls of `compact_while_idle`.
 };
 

@@ -1,4 +1,4 @@
-// The worker that proposes `on_deadline` on the leader of one partition. `deadline_watch` makes the decisions.
+// The worker that proposes `on_deadline` on a partition's leader. `deadline_scanner` makes the decisions.
 #include <set>
 
 #include "actors/store/store_actor.hpp"
@@ -9,25 +9,25 @@ namespace kommander::row_storage {
 
 namespace {
 
-using deadline_actor = cafx::typed<void(alarm)>;
+using deadline_actor = cafx::typed<void(wakeup)>;
 
-/// Limits of a sleep. The maximum prevents an overflow in the clock of CAF.
+/// Sleep bounds. The maximum keeps CAF's clock from overflowing.
 constexpr time_span sleep_min = std::chrono::milliseconds{1}, sleep_max = std::chrono::hours{24};
 
-/// Maximum sleep for a date. Its clock may jump ahead at any time, and a pending alarm does not notice that.
+/// Maximum sleep when deadlines are dates. Their clock may jump ahead at any time, which a pending timer would miss.
 constexpr time_span date_sleep_max = std::chrono::minutes{1};
 
-/// Pause after the replica has refused to tell its steady time.
-constexpr time_span refusal_pause = std::chrono::milliseconds{100};
+/// Backoff after a failed steady time query.
+constexpr time_span query_retry_delay = std::chrono::milliseconds{100};
 
-/// Name of each alarm that is not for a deadline.
-constexpr time_span at_once = time_span::min();
+/// Marks a wakeup that is not for a deadline.
+constexpr time_span no_deadline = time_span::min();
 
 class deadline_impl final : public deadline_actor::base {
 public:
-  deadline_impl(caf::actor_config& config, worker_context here, store_actor store, bool has_dates)
+  deadline_impl(caf::actor_config& config, worker_context worker, store_actor store, bool has_dates)
     : deadline_actor::base{config},
-      here_{std::move(here)},
+      worker_{std::move(worker)},
       store_{std::move(store)},
       has_dates_{has_dates} {}
 
@@ -37,111 +37,112 @@ public:
 
   behavior_type make_behavior() override {
     cafx::use_library_handlers(this);
-    look();
-    return {[this](const alarm& due) {
-      alarms_.erase(due.at);
-      look();
+    poll();
+    return {[this](const wakeup& due) {
+      timers_.erase(due.at);
+      poll();
     }};
   }
 
-  /// A pending alarm keeps this object, which must not keep the store open.
+  /// A pending timer keeps this object alive, and it must not keep the store open.
   void on_exit() override {
     store_ = nullptr;
-    here_.log = nullptr;
+    worker_.log = nullptr;
   }
 
 private:
-  void look() {
-    must_look_ = std::exchange(is_busy_, true);
-    if (must_look_)
+  void poll() {
+    must_poll_ = std::exchange(is_busy_, true);
+    if (must_poll_)
       return;
     ask(
-      this, here_.log, query{.payload = steady_time_question(), .policy = read_policy::local, .forward = false},
+      this, worker_.log, query{.payload = steady_time_query(), .policy = read_policy::local, .forward = false},
       [this](const query_result& time) {
-        find(has_dates_ ? std::chrono::milliseconds{time.time.milliseconds()} : decode<time_span>(time.answer).value());
+        find(has_dates_ ? std::chrono::milliseconds{time.time.milliseconds()}
+                        : decode<time_span>(time.response).value());
       },
       [this](const caf::error&) {
         is_busy_ = false;
-        delayed_send(this, refusal_pause, alarm{at_once});
+        delayed_send(this, query_retry_delay, wakeup{no_deadline});
       });
   }
 
   void find(time_span now) {
     auto wake = [worker = address()] {
       if (auto alive = caf::actor_cast<deadline_actor>(worker))
-        caf::anon_send(alive, alarm{at_once});
+        caf::anon_send(alive, wakeup{no_deadline});
     };
-    request(store_, caf::infinite, find_due{here_.partition, id(), here_.keys.value_or(hash_range{}), now, wake})
-      .then([this, now](due_work& work) { carry_out(work, now); }, [this](const caf::error& why) { quit(why); });
+    request(store_, caf::infinite, find_due{worker_.partition, id(), worker_.keys.value_or(hash_range{}), now, wake})
+      .then([this, now](due_work& work) { execute(work, now); }, [this](const caf::error& error) { quit(error); });
   }
 
-  void carry_out(due_work& work, time_span now) {
-    if (!work.thrown.empty())
-      trouble_ = "on_deadline has thrown: " + work.thrown;
+  void execute(due_work& work, time_span now) {
+    if (!work.exception_message.empty())
+      last_error_ = "on_deadline has thrown: " + work.exception_message;
     if (work.is_stuck) // the node logs this, reports a finding, and starts the next worker
-      return quit(error_of({status::errored, "rows of the store stay due: " + trouble_}));
+      return quit(error_of({status::errored, "rows of the store stay due: " + last_error_}));
     if (work.next && *work.next <= now)
-      must_look_ = true;
+      must_poll_ = true;
     else if (work.next)
       sleep_until(std::clamp(*work.next, now + sleep_min, now + (has_dates_ ? date_sleep_max : sleep_max)), now);
-    open_ = work.proposals.size() + 1;
+    pending_ = work.proposals.size() + 1;
     for (auto& each : work.proposals)
-      std::visit([this](auto& next) { this->pass_on(std::move(next)); }, each);
-    end_one();
+      std::visit([this](auto& next) { this->submit(std::move(next)); }, each);
+    on_request_done();
   }
 
-  void pass_on(propose request) {
-    hand_over(here_.log, std::move(request), "a proposal");
+  void submit(propose request) {
+    send_local(worker_.log, std::move(request), "a proposal");
   }
 
-  /// A worker that has not started yet costs only the next review.
-  void pass_on(worker_request request) {
-    request.partition = here_.partition;
-    hand_over(here_.node(), std::move(request), "a request");
+  /// If the worker has not started yet, the next retry pass picks the rows up again.
+  void submit(worker_request request) {
+    request.partition = worker_.partition;
+    send_local(worker_.node(), std::move(request), "a request");
   }
 
   template <class Handle, class Request>
-  void hand_over(const Handle& receiver, Request request, const char* what) {
+  void send_local(const Handle& receiver, Request request, const char* what) {
     request.forward = false;
     ask(
-      this, receiver, std::move(request), [this](const answer_of<Request>&) { end_one(); },
-      [this, what](const caf::error& why) {
-        trouble_ = what + (" of on_deadline has failed: " + failure_of(why).message);
-        end_one();
+      this, receiver, std::move(request), [this](const response_of<Request>&) { on_request_done(); },
+      [this, what](const caf::error& error) {
+        last_error_ = what + (" of on_deadline has failed: " + failure_of(error).message);
+        on_request_done();
       });
   }
 
-  /// An earlier alarm asks again anyway, so alarms do not accumulate.
+  /// An earlier timer polls again anyway, so timers do not pile up.
   void sleep_until(time_span at, time_span now) {
-    if (!alarms_.empty() && *alarms_.begin() <= at)
+    if (!timers_.empty() && *timers_.begin() <= at)
       return;
-    alarms_.insert(at);
-    delayed_send(this, at - now, alarm{at});
+    timers_.insert(at);
+    delayed_send(this, at - now, wakeup{at});
   }
 
-  void end_one() {
-    if (--open_ > 0)
+  void on_request_done() {
+    if (--pending_ > 0)
       return;
     is_busy_ = false;
-    if (must_look_)
-      look();
+    if (must_poll_)
+      poll();
   }
 
-  worker_context here_;
+  worker_context worker_;
   store_actor store_;
-  bool has_dates_;             ///< As `store_rules::deadlines_are_dates`.
-  std::set<time_span> alarms_; ///< Steady times of the pending alarms.
-  bool is_busy_ = false;       ///< True from a question until the results of its proposals.
-  bool must_look_ = false;
-  std::size_t open_ = 0;
-  std::string trouble_ = "the entry of on_deadline neither removes them nor changes their deadlines";
+  bool has_dates_;             ///< Copy of `store_rules::deadlines_are_dates`.
+  std::set<time_span> timers_; ///< Steady times of the pending timers.
+  bool is_busy_ = false;       ///< True from a poll until its proposals have completed.
+  bool must_poll_ = false;
+  std::size_t pending_ = 0;
+  std::string last_error_ = "the entry of on_deadline neither removes them nor changes their deadlines";
 };
 
 } // namespace
 
-any_actor spawn_deadline_worker(caf::actor_system& system, const worker_context& here, store_actor store,
+any_actor spawn_deadline_worker(caf::actor_system& system, const worker_context& worker, store_actor store,
                                 bool has_dates) {
-  return system.spawn<deadline_impl>(here, std::move(store), has_dates);
+  return system.spawn<deadline_impl>(worker, std::move(store), has_dates);
 }
 
 } // namespace kommander::row_storage

@@ -54,7 +54,7 @@ empty_ranges::writer::writer(empty_ranges& cache, const rocksdb::WriteBatch& bat
   for (auto key : keys_)
     cache_.split(key);
   for (auto* each : cache_.readers_)
-    each->notice(*this);
+    each->on_concurrent_write(*this);
   cache_.writers_.push_back(this);
 }
 
@@ -69,7 +69,7 @@ empty_ranges::reader::reader(empty_ranges& cache, std::string first, std::string
     unchanged_end_{std::move(end)} {
   std::lock_guard guard{cache_.mutex_};
   for (const auto* each : cache_.writers_)
-    notice(*each);
+    on_concurrent_write(*each);
   cache_.readers_.push_back(this);
 }
 
@@ -79,7 +79,7 @@ empty_ranges::reader::~reader() {
 }
 
 /// A batch belongs to one partition, so two comparisons rule out most writers.
-void empty_ranges::reader::notice(const writer& concurrent) {
+void empty_ranges::reader::on_concurrent_write(const writer& concurrent) {
   if (concurrent.highest_ < first_ || concurrent.lowest_ >= unchanged_end_)
     return;
   for (auto key : concurrent.keys_)
@@ -93,7 +93,7 @@ std::string empty_ranges::reader::skip(const std::string& key, std::uint64_t seq
   return at != cache_.ranges_.end() && at->second.first <= key && at->second.since <= sequence ? at->first : key;
 }
 
-void empty_ranges::reader::found_empty(std::string first, std::string end, std::uint64_t sequence) {
+void empty_ranges::reader::record_empty(std::string first, std::string end, std::uint64_t sequence) {
   std::lock_guard guard{cache_.mutex_};
   end = std::min(end, unchanged_end_);
   if (first >= end)

@@ -20,7 +20,7 @@ public:
   /// Memory limit. Above it, the cache starts over.
   static constexpr std::size_t bytes_max = std::size_t{4} << 20;
 
-  /// Announces the puts of a batch. It must live until they are visible.
+  /// Registers a batch's puts. Must stay alive until they are visible.
   class writer : private rocksdb::WriteBatch::Handler {
   public:
     writer(empty_ranges& cache, const rocksdb::WriteBatch& batch);
@@ -43,7 +43,7 @@ public:
     std::string_view lowest_, highest_;
   };
 
-  /// One scan from `first` to before `end`. It must exist before its snapshot, to learn of each put that the snapshot lacks.
+  /// One scan of [`first`, `end`). Must be created before its snapshot, so that it sees every put the snapshot misses.
   class reader {
   public:
     reader(empty_ranges& cache, std::string first, std::string end);
@@ -53,17 +53,17 @@ public:
     /// Returns the first key from `key` on that may exist in the snapshot with this sequence number.
     [[nodiscard]] std::string skip(const std::string& key, std::uint64_t sequence) const;
 
-    /// Records that this snapshot has no key from `first` to before `end`.
-    void found_empty(std::string first, std::string end, std::uint64_t sequence);
+    /// Records that this snapshot has no key in [`first`, `end`).
+    void record_empty(std::string first, std::string end, std::uint64_t sequence);
 
   private:
     friend class empty_ranges;
 
-    void notice(const writer& concurrent);
+    void on_concurrent_write(const writer& concurrent);
 
     empty_ranges& cache_;
     std::string first_;
-    std::string unchanged_end_; ///< No concurrent put has a key from `first_` to before this one.
+    std::string unchanged_end_; ///< No concurrent put has a key in [`first_`, `unchanged_end_`).
   };
 
   /// Forgets all ranges, because the database has been replaced.
@@ -82,7 +82,7 @@ private:
   void split(std::string_view key);
 
   std::mutex mutex_;
-  range_map ranges_; ///< Disjoint, by the first key after each.
+  range_map ranges_; ///< Disjoint, keyed by their exclusive end.
   std::size_t bytes_ = 0;
   std::vector<const writer*> writers_;
   std::vector<reader*> readers_;

@@ -6,77 +6,77 @@ namespace kommander::row_storage {
 
 namespace {
 
-/// Maximum wanted size of a part of a range. The library adds its own data, and refuses parts above `answer_bytes_max`.
+/// Cap on a range chunk's target size. The library adds its own data and rejects chunks above `response_bytes_max`.
 constexpr std::size_t part_bytes_max = std::size_t{3} << 19;
 
-/// Memory of a place in the backlog, besides its bytes.
+/// Memory overhead per row key in the backlog.
 constexpr std::size_t backlog_entry_bytes = 80;
 
-constexpr const char* export_has_ended =
+constexpr const char* export_aborted_message =
   "the export has ended, because an import or a removal has replaced its rows; begin a new one";
 
-/// Appends rows to a part, up to a size.
-class share {
+/// Appends rows to a chunk, up to a size limit.
+class chunk_writer {
 public:
-  share(std::string& part, std::size_t most, time_span steady_time)
+  chunk_writer(std::string& part, std::size_t limit, time_span steady_time)
     : part_{part},
       begin_{part.size()},
-      most_{most},
+      limit_{limit},
       steady_time_{steady_time} {}
 
   /// Returns false if the row does not fit. The first one always does.
-  bool add(std::string_view place, std::optional<row_body> body) {
-    auto size = body ? body->size_at(place) : place.size();
-    if (part_.size() > begin_ && part_.size() - begin_ + size > most_)
+  bool add(std::string_view row_key, std::optional<row_body> body) {
+    auto size = body ? body->size_at(row_key) : row_key.size();
+    if (part_.size() > begin_ && part_.size() - begin_ + size > limit_)
       return false;
     if (body && body->deadline)
       *body->deadline -= steady_time_;
     totals.size += size;
-    totals.digest += pack_row(part_, place, body);
+    totals.digest += pack_row(part_, row_key, body);
     return true;
   }
 
-  /// Adds the rows from `first` on, and returns the first place that did not fit, or `end`.
+  /// Adds rows starting at `first`. Returns the first row key that did not fit, or `end`.
   ///
   /// Sizes cannot reveal a stale row of the right size. Point lookups do: they share no iterator with the scan.
-  std::string add_scan(const half& from, std::string_view first, const std::string& end,
+  std::string add_scan(const slot& from, std::string_view first, const std::string& end,
                        const rocksdb::ReadOptions& options) {
     auto next = end;
-    std::vector<std::string> places;
+    std::vector<std::string> row_keys;
     std::uint64_t digest = 0;
-    auto visit = [&](std::string_view place, const row_body& body) {
-      if (!add(place, body)) {
-        next = place;
+    auto visit = [&](std::string_view row_key, const row_body& body) {
+      if (!add(row_key, body)) {
+        next = row_key;
         return false;
       }
-      digest += record_digest(places.emplace_back(place), joined(body.head(), body.value.view()));
+      digest += record_digest(row_keys.emplace_back(row_key), concat_key(body.head(), body.value.view()));
       return true;
     };
-    from.walk_rows(first, end, visit, options);
-    if (digest != from.db.digest_of(joined(from.prefix, table::rows), places, options))
-      throw_damaged("partition (a scan and point lookups return different rows)");
+    from.iterate_rows(first, end, visit, options);
+    if (digest != from.db.digest_of(concat_key(from.prefix, table::rows), row_keys, options))
+      throw_corruption("partition (a scan and point lookups return different rows)");
     return next;
   }
 
-  export_totals totals; ///< Of the added items.
+  export_totals totals; ///< Covers the items added so far.
 
 private:
   std::string& part_;
   std::size_t begin_;
-  std::size_t most_;
+  std::size_t limit_;
   time_span steady_time_;
 };
 
 void require_complete(std::uint64_t scanned, std::uint64_t recorded) {
   if (scanned != recorded)
-    throw_damaged("partition (an export has found " + std::to_string(scanned) + " bytes of rows instead of "
-                  + std::to_string(recorded) + ")");
+    throw_corruption("partition (an export has found " + std::to_string(scanned) + " bytes of rows instead of "
+                     + std::to_string(recorded) + ")");
 }
 
 } // namespace
 
-/// The cursor has the totals so far and the next place, so a retry counts nothing twice.
-state_chunk exports::next(const export_state& request, const half& from, const export_header& header,
+/// The cursor holds the running totals and the next row key, so a retry counts nothing twice.
+state_chunk exports::next(const export_state& request, const slot& from, const export_header& header,
                           std::uint64_t size) {
   std::string data;
   std::uint64_t digest = 0;
@@ -86,84 +86,86 @@ state_chunk exports::next(const export_state& request, const half& from, const e
     snapshots_[request.session] = {from.db.snapshot(), header, size};
     digest = pack_totals(data, {size}, header); // so the reader notices a missing end
   } else if (!snapshots_.contains(request.session)) {
-    throw std::runtime_error{export_has_ended};
+    throw std::runtime_error{export_aborted_message};
   } else {
-    sent = {number_in<std::uint64_t>(first), number_in<std::uint64_t>(first.substr(sizeof sent.size))};
+    sent = {read_big_endian<std::uint64_t>(first), read_big_endian<std::uint64_t>(first.substr(sizeof sent.size))};
     first = first.substr(sizeof sent);
   }
-  const auto& own = snapshots_.at(request.session);
-  auto options = in_bulk();
-  options.snapshot = own.rows.get();
-  const auto end = joined(key_hash_max + 1);
-  share rows{data, request.bytes_max - std::min(request.bytes_max, data.size()), {}};
-  auto next_place = rows.add_scan(from, first, end, options);
+  const auto& state = snapshots_.at(request.session);
+  auto options = bulk_read_options();
+  options.snapshot = state.rows.get();
+  const auto end = concat_key(key_hash_max + 1);
+  chunk_writer rows{data, request.bytes_max - std::min(request.bytes_max, data.size()), {}};
+  auto next_row_key = rows.add_scan(from, first, end, options);
   digest += rows.totals.digest;
   sent = {sent.size + rows.totals.size, sent.digest + digest};
-  if (next_place != end)
-    return {bytes{std::move(data)}, bytes{joined(sent.size, sent.digest, next_place)}, false, digest};
-  require_complete(sent.size, own.size);
-  pack_totals(data, sent, own.header);
+  if (next_row_key != end)
+    return {bytes{std::move(data)}, bytes{concat_key(sent.size, sent.digest, next_row_key)}, false, digest};
+  require_complete(sent.size, state.size);
+  pack_totals(data, sent, state.header);
   return {bytes{std::move(data)}, {}, true, digest};
 }
 
-state_chunk exports::next(const export_range& request, const half& from, const export_header& header,
+state_chunk exports::next(const export_range& request, const slot& from, const export_header& header,
                           std::uint64_t size) {
   if (!request.what.routed)
     throw std::invalid_argument{"the store moves rows only between partitions that own keys"};
   if (request.cursor.empty())
-    ranges_.insert_or_assign(request.session, range_export{request.what.range, size, joined(request.what.range.first)});
+    ranges_.insert_or_assign(request.session,
+                             range_export{request.what.range, size, concat_key(request.what.range.first)});
   auto found = ranges_.find(request.session);
   if (found == ranges_.end())
-    throw std::runtime_error{export_has_ended};
-  auto& own = found->second;
-  if (own.backlog_bytes > backlog_bytes_max)
+    throw std::runtime_error{export_aborted_message};
+  auto& state = found->second;
+  if (state.backlog_bytes > backlog_bytes_max)
     throw std::runtime_error{"the names of the rows that have changed during the export need more than "
                              + std::to_string(backlog_bytes_max) + " bytes; try again with fewer writes"};
-  if (request.cursor == own.given.cursor)
-    advance(own, request, from, header);
-  else if (request.cursor != own.asked)
+  if (request.cursor == state.last_chunk.cursor)
+    advance(state, request, from, header);
+  else if (request.cursor != state.last_cursor)
     throw std::runtime_error{"the cursor is not that of the last two parts; begin a new export"};
-  auto part = own.given;
-  part.last = part.last && (own.was_fenced || !request.fenced); // rows may have changed before the fence
+  auto part = state.last_chunk;
+  part.last = part.last && (state.was_fenced || !request.fenced); // rows may have changed before the fence
   return part;
 }
 
-/// Changes `own` only after all reads, which may throw.
-void exports::advance(range_export& own, const export_range& request, const half& from, const export_header& header) {
+/// Modifies `state` only after all reads, since they may throw.
+void exports::advance(range_export& state, const export_range& request, const slot& from, const export_header& header) {
   std::string data;
-  auto wanted = std::min(request.bytes_max, part_bytes_max);
-  auto unsent = own.backlog.begin();
-  share changed{data, wanted, request.steady_time};
-  while (unsent != own.backlog.end() && changed.add(*unsent, from.body_at(*unsent)))
+  auto budget = std::min(request.bytes_max, part_bytes_max);
+  auto unsent = state.backlog.begin();
+  chunk_writer changed{data, budget, request.steady_time};
+  while (unsent != state.backlog.end() && changed.add(*unsent, from.body_at(*unsent)))
     ++unsent;
-  const auto end = joined(own.keys.last + 1);
-  // The pass advances with each part, so it ends under any load.
-  share fresh{data, wanted - std::min(data.size(), wanted / 4 * 3), request.steady_time};
-  auto next_place = fresh.add_scan(from, own.next, end, in_bulk());
-  if (next_place == end)
-    require_complete(own.passed + fresh.totals.size, own.size);
+  const auto end = concat_key(state.keys.last + 1);
+  // Every chunk advances the scan, so it finishes under any write load.
+  chunk_writer scanned{data, budget - std::min(data.size(), budget / 4 * 3), request.steady_time};
+  auto next_row_key = scanned.add_scan(from, state.next, end, bulk_read_options());
+  if (next_row_key == end)
+    require_complete(state.scanned_bytes + scanned.totals.size, state.size);
   std::string part;
-  pack_totals(part, {own.size, changed.totals.digest + fresh.totals.digest}, header);
+  pack_totals(part, {state.size, changed.totals.digest + scanned.totals.digest}, header);
   part += data;
-  own.passed += fresh.totals.size;
-  for (auto sent = own.backlog.begin(); sent != unsent; sent = own.backlog.erase(sent))
-    own.backlog_bytes -= sent->size() + backlog_entry_bytes;
-  own.next = std::move(next_place);
-  own.asked = request.cursor;
-  own.was_fenced = request.fenced;
-  own.given = {bytes{std::move(part)}, bytes{joined(++own.parts)}, own.next == end && own.backlog.empty()};
+  state.scanned_bytes += scanned.totals.size;
+  for (auto sent = state.backlog.begin(); sent != unsent; sent = state.backlog.erase(sent))
+    state.backlog_bytes -= sent->size() + backlog_entry_bytes;
+  state.next = std::move(next_row_key);
+  state.last_cursor = request.cursor;
+  state.was_fenced = request.fenced;
+  state.last_chunk = {bytes{std::move(part)}, bytes{concat_key(++state.parts)},
+                      state.next == end && state.backlog.empty()};
 }
 
-void exports::note(std::string_view place, std::int64_t growth) {
+void exports::on_row_changed(std::string_view row_key, std::int64_t delta) {
   for (auto& [session, each] : ranges_) {
-    if (!each.keys.contains(hash_in(place)))
+    if (!each.keys.contains(key_hash_of(row_key)))
       continue;
-    each.size += static_cast<std::uint64_t>(growth);
-    each.passed += place < each.next ? static_cast<std::uint64_t>(growth) : 0;
+    each.size += static_cast<std::uint64_t>(delta);
+    each.scanned_bytes += row_key < each.next ? static_cast<std::uint64_t>(delta) : 0;
     if (each.backlog_bytes > backlog_bytes_max)
-      each.backlog.clear(); // the size stays, so the next request fails
-    else if (place < each.next && each.backlog.emplace(place).second)
-      each.backlog_bytes += place.size() + backlog_entry_bytes;
+      each.backlog.clear(); // `backlog_bytes` is kept, so the next request fails
+    else if (row_key < each.next && each.backlog.emplace(row_key).second)
+      each.backlog_bytes += row_key.size() + backlog_entry_bytes;
   }
 }
 

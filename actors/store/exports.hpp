@@ -1,29 +1,30 @@
-/// Running exports of one partition. A snapshot reads a fixed state. A range reads the present rows in one pass, and repeats
-/// those that change behind its cursor. An export whose scan does not match the bucket sizes or point lookups fails the store.
+/// A partition's running exports. A snapshot export reads a fixed state. A range export reads the live rows in one pass
+/// and resends those that change behind its cursor. If a scan disagrees with bucket sizes or point lookups, the store
+/// fails.
 #pragma once
 
 #include <map>
 #include <set>
 
-#include "actors/store/half.hpp"
+#include "actors/store/slot.hpp"
 
 namespace kommander::row_storage {
 
-/// Maximum memory for the names of changed rows, in one export of a range. Above it, the export fails.
+/// Memory limit for the keys of changed rows in one range export. The export fails above it.
 inline constexpr std::size_t backlog_bytes_max = std::size_t{32} << 20;
 
 class exports {
 public:
-  /// `size`: the present size of the rows to export, from the bucket sizes. Only the first request of a session uses it.
-  state_chunk next(const export_state& request, const half& from, const export_header& header, std::uint64_t size);
-  state_chunk next(const export_range& request, const half& from, const export_header& header, std::uint64_t size);
+  /// `size` is the current size of the rows to export, from the bucket sizes. Only a session's first request uses it.
+  state_chunk next(const export_state& request, const slot& from, const export_header& header, std::uint64_t size);
+  state_chunk next(const export_range& request, const slot& from, const export_header& header, std::uint64_t size);
 
-  /// Notes the change or the removal of a row, and by how many bytes it has grown.
-  void note(std::string_view place, std::int64_t growth);
+  /// Called when a row is changed or removed. `delta` is its change in size, in bytes.
+  void on_row_changed(std::string_view row_key, std::int64_t delta);
 
   void end(std::uint64_t session);
 
-  /// Ends the exports of ranges with any of these keys.
+  /// Ends the range exports that overlap `keys`.
   void end_ranges(hash_range keys);
 
 private:
@@ -35,18 +36,18 @@ private:
 
   struct range_export {
     hash_range keys;
-    std::uint64_t size = 0;             ///< Present size of all rows of `keys`.
-    std::string next;                   ///< First place that the pass has not read.
-    std::set<std::string> backlog = {}; ///< Places before `next` that have changed since their part.
+    std::uint64_t size = 0;             ///< Current size of all rows in `keys`.
+    std::string next;                   ///< First row key not yet scanned.
+    std::set<std::string> backlog = {}; ///< Row keys before `next` that changed after they were sent.
     std::size_t backlog_bytes = 0;
-    std::uint64_t passed = 0; ///< Present size of the rows before `next`.
+    std::uint64_t scanned_bytes = 0; ///< Current size of the rows before `next`.
     std::uint64_t parts = 0;
-    bytes asked = {};       ///< Cursor of the last request.
-    state_chunk given = {}; ///< Its answer, for a repetition.
+    bytes last_cursor = {};      ///< Cursor of the last request.
+    state_chunk last_chunk = {}; ///< Its response, kept for a retry.
     bool was_fenced = false;
   };
 
-  static void advance(range_export& own, const export_range& request, const half& from, const export_header& header);
+  static void advance(range_export& state, const export_range& request, const slot& from, const export_header& header);
 
   std::map<std::uint64_t, snapshot_export> snapshots_;
   std::map<std::uint64_t, range_export> ranges_;

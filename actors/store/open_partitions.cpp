@@ -6,7 +6,7 @@ namespace {
 
 class guarded_reader final : public key_rows {
 public:
-  guarded_reader(const half& from, std::uint32_t key_hash, partition_id id, const std::atomic<bool>& is_replaced)
+  guarded_reader(const slot& from, std::uint32_t key_hash, partition_id id, const std::atomic<bool>& is_replaced)
     : rows_{from, key_hash},
       id_{id},
       is_replaced_{is_replaced} {}
@@ -40,43 +40,43 @@ private:
 } // namespace
 
 void open_partitions::open(partition_id id, std::string prefix, row_counts counts) {
-  shown next{std::move(prefix), std::make_shared<std::atomic<bool>>(false), std::move(counts)};
+  published_partition next{std::move(prefix), std::make_shared<std::atomic<bool>>(false), std::move(counts)};
   std::lock_guard guard{mutex_};
-  all_.insert_or_assign(id, std::move(next));
+  partitions_.insert_or_assign(id, std::move(next));
 }
 
 void open_partitions::stop_readers(partition_id id) {
   std::lock_guard guard{mutex_};
-  if (auto own = all_.find(id); own != all_.end())
-    *own->second.is_replaced = true;
+  if (auto it = partitions_.find(id); it != partitions_.end())
+    *it->second.is_replaced = true;
 }
 
 void open_partitions::close(partition_id id) {
   stop_readers(id);
   std::lock_guard guard{mutex_};
-  all_.erase(id);
+  partitions_.erase(id);
 }
 
 void open_partitions::set_counts(partition_id id, row_counts counts) {
   std::lock_guard guard{mutex_};
-  if (auto own = all_.find(id); own != all_.end())
-    own->second.counts.swap(counts);
+  if (auto it = partitions_.find(id); it != partitions_.end())
+    it->second.counts.swap(counts);
 }
 
 row_counts open_partitions::counts(partition_id id) const {
   std::lock_guard guard{mutex_};
-  auto own = all_.find(id);
-  return own != all_.end() ? own->second.counts : row_counts{};
+  auto it = partitions_.find(id);
+  return it != partitions_.end() ? it->second.counts : row_counts{};
 }
 
 void open_partitions::read(const database& db, partition_id id, std::uint32_t key_hash,
                            const std::function<void(const key_rows&)>& reader) const {
   std::unique_lock guard{mutex_};
-  auto own = all_.find(id);
-  if (own == all_.end())
+  auto it = partitions_.find(id);
+  if (it == partitions_.end())
     throw std::runtime_error{"partition " + to_string(id) + " is not open in this store; read on its leader"};
-  half from{db, own->second.prefix};
-  auto is_replaced = own->second.is_replaced;
+  slot from{db, it->second.prefix};
+  auto is_replaced = it->second.is_replaced;
   guard.unlock();
   reader(guarded_reader{from, key_hash, id, *is_replaced});
 }

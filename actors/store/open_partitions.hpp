@@ -1,6 +1,7 @@
-/// The partitions of a store as other threads see them, for `row_store::read` and `row_store::counts`. Thread-safe.
+/// A store's partitions as seen from other threads, for `row_store::read` and `row_store::counts`. Thread-safe.
 ///
-/// A reader holds no lock and no snapshot, so no entry waits for it. It checks after each access that its half is still in use.
+/// A reader holds no lock or snapshot, so it never blocks an entry. After each access it checks that its slot is
+/// active.
 #pragma once
 
 #include <atomic>
@@ -8,16 +9,16 @@
 #include <mutex>
 #include <unordered_map>
 
-#include "actors/store/half.hpp"
+#include "actors/store/slot.hpp"
 
 namespace kommander::row_storage {
 
 class open_partitions {
 public:
-  /// Lets readers use the half with this prefix.
+  /// Publishes the slot with this prefix to readers.
   void open(partition_id id, std::string prefix, row_counts counts);
 
-  /// Lets all present readers throw, and further ones until `open`. It must precede the write that deletes the half.
+  /// Makes current readers throw, and new ones until the next `open`. Must precede the write that deletes the slot.
   void stop_readers(partition_id id);
 
   void close(partition_id id);
@@ -28,14 +29,14 @@ public:
             const std::function<void(const key_rows&)>& reader) const;
 
 private:
-  struct shown {
+  struct published_partition {
     std::string prefix;
     std::shared_ptr<std::atomic<bool>> is_replaced;
     row_counts counts;
   };
 
   mutable std::mutex mutex_;
-  std::unordered_map<partition_id, shown> all_;
+  std::unordered_map<partition_id, published_partition> partitions_;
 };
 
 } // namespace kommander::row_storage

@@ -1,4 +1,4 @@
-/// Keys and records of the store, and their form in an export. README.md shows the bytes.
+/// The store's keys and records, and their export format. README.md documents the bytes.
 #pragma once
 
 #include <optional>
@@ -13,9 +13,9 @@
 
 namespace kommander::row_storage {
 
-/// Joins the parts of a key. Numbers are big-endian, so RocksDB sorts the records by them.
+/// Concatenates key parts. Numbers are big-endian, so RocksDB sorts them numerically.
 template <class... Parts>
-std::string joined(const Parts&... parts) {
+std::string concat_key(const Parts&... parts) {
   std::string result;
   auto add = [&result](const auto& part) {
     if constexpr (std::is_convertible_v<decltype(part), std::string_view>)
@@ -28,37 +28,37 @@ std::string joined(const Parts&... parts) {
   return result;
 }
 
-/// Returns the number at the beginning of such a key.
+/// Reads the number at the start of such a key.
 template <class Number>
-Number number_in(std::string_view key) {
+Number read_big_endian(std::string_view key) {
   std::uint64_t result = 0;
   for (auto next : key.substr(0, sizeof(Number)))
     result = result << 8 | static_cast<unsigned char>(next);
   return static_cast<Number>(result);
 }
 
-/// First byte of the keys in a half. The two indexes are neighbours, so one walk sweeps both.
+/// First key byte within a slot. The two indexes are adjacent, so one pass sweeps both.
 enum class table : char { deadlines = 'd', names = 'n', rows = 'r' };
 
 /// Returns the first key after a table.
 inline std::string end_of(table which) {
-  return joined(static_cast<char>(static_cast<char>(which) + 1));
+  return concat_key(static_cast<char>(static_cast<char>(which) + 1));
 }
 
-// A *place* is the key hash of a row, followed by its name.
+// A *row key* is the row's key hash followed by its name.
 inline constexpr std::size_t hash_bytes = sizeof(std::uint32_t);
 
-inline std::uint32_t hash_in(std::string_view place) {
-  return number_in<std::uint32_t>(place);
+inline std::uint32_t key_hash_of(std::string_view row_key) {
+  return read_big_endian<std::uint32_t>(row_key);
 }
 
-/// Size that a row has besides its name and its value.
+/// Size charged to a row on top of its name and value.
 inline constexpr std::uint64_t row_overhead_bytes = 32;
 
-/// Returns the nearest deadline within 73,000 years. So no conversion overflows.
-time_span bounded(time_span deadline);
+/// Clamps to within 73,000 years, so that no conversion overflows.
+time_span clamp_deadline(time_span deadline);
 
-/// Row without its place.
+/// A row without its row key.
 struct row_body {
   bytes value;
   bool listed = false;
@@ -66,57 +66,57 @@ struct row_body {
 
   /// Returns the bytes before the value in the record.
   [[nodiscard]] std::string head() const;
-  [[nodiscard]] std::uint64_t size_at(std::string_view place) const;
-  [[nodiscard]] row at(std::string_view place) const;
+  [[nodiscard]] std::uint64_t size_at(std::string_view row_key) const;
+  [[nodiscard]] row at(std::string_view row_key) const;
 };
 
-/// Unset: the record is damaged.
+/// Unset if the record is corrupt.
 std::optional<row_body> parse_body(const bytes& record);
 
 // -- indexes --------------------------------------------------------------------------------------------------------
 
-std::string deadline_key(time_span deadline, std::string_view place);
-time_span deadline_in(std::string_view key);
+std::string deadline_key(time_span deadline, std::string_view row_key);
+time_span deadline_of(std::string_view key);
 
-/// Returns a key that is below those of `name`, and above those of all lower names.
+/// Returns an index key below all keys for `name` and above those for lower names.
 std::string name_bound(std::string_view name);
-std::string name_key(std::string_view place);
+std::string name_key(std::string_view row_key);
 
-/// Returns the place of the row to which the key of either index refers.
-std::string place_in(std::string_view key);
+/// Returns the row key that a key in either index refers to.
+std::string row_key_of(std::string_view key);
 
-/// True if the row needs this key of an index.
-bool confirms(const std::optional<row_body>& body, std::string_view key);
+/// True if the row exists and still has this index key.
+bool matches_index_key(const std::optional<row_body>& body, std::string_view key);
 
-/// Returns the first name of a range, and the first one after it. Unset: the range has no end.
+/// Returns the half-open bounds of a name range. The end is unset if the range is unbounded.
 std::pair<std::string, std::optional<std::string>> bounds_of(const name_range& names);
 
 // -- exports --------------------------------------------------------------------------------------------------------
 
 /// Source of `entry_rows::latest_time`.
 struct latest_times {
-  hlc_timestamp own = {};
-  /// The keys that have arrived last have a time of their own. Until they are served, the leader may issue earlier ones.
-  hlc_timestamp arrived = {};
-  std::uint32_t arrived_first = 0;
-  std::uint32_t arrived_last = 0;
+  hlc_timestamp local = {};
+  /// The most recently imported range has its own time, since the leader may issue earlier ones until it serves it.
+  hlc_timestamp imported = {};
+  std::uint32_t imported_first = 0;
+  std::uint32_t imported_last = 0;
 
-  [[nodiscard]] hash_range arrived_keys() const noexcept {
-    return {arrived_first, arrived_last};
+  [[nodiscard]] hash_range imported_keys() const noexcept {
+    return {imported_first, imported_last};
   }
 
   [[nodiscard]] hlc_timestamp of(hash_range keys) const noexcept {
-    return keys.overlaps(arrived_keys()) ? std::max(own, arrived) : own;
+    return keys.overlaps(imported_keys()) ? std::max(local, imported) : local;
   }
 
-  void add_arrival(hash_range keys, hlc_timestamp time) noexcept {
-    *this = keys == arrived_keys() ? latest_times{own, std::max(arrived, time), keys.first, keys.last}
-                                   : latest_times{std::max(own, arrived), time, keys.first, keys.last};
+  void record_import(hash_range keys, hlc_timestamp time) noexcept {
+    *this = keys == imported_keys() ? latest_times{local, std::max(imported, time), keys.first, keys.last}
+                                    : latest_times{std::max(local, imported), time, keys.first, keys.last};
   }
 };
-KOMMANDER_FIELDS(latest_times, own, arrived, arrived_first, arrived_last)
+KOMMANDER_FIELDS(latest_times, local, imported, imported_first, imported_last)
 
-/// Beginning of a snapshot, and of each part of a range.
+/// Starts a snapshot, and each chunk of a range.
 struct export_header {
   std::string rules;
   latest_times times;
@@ -125,39 +125,39 @@ struct export_header {
 /// What an export declares about itself, or what a reader has counted.
 struct export_totals {
   std::uint64_t size = 0;   ///< Sum of `row_body::size_at` over the rows of the partition or range.
-  std::uint64_t digest = 0; ///< Sum of `record_digest` over the other items of a snapshot, or of one part of a range.
+  std::uint64_t digest = 0; ///< Sum of `record_digest` over the other items in a snapshot or in one range chunk.
 
   friend bool operator==(const export_totals&, const export_totals&) = default;
 };
 
 /// These append one item to an export, and return its share of the digest.
 std::uint64_t pack_header(std::string& to, const export_header& header);
-std::uint64_t pack_row(std::string& to, std::string_view place, const std::optional<row_body>& body);
+std::uint64_t pack_row(std::string& to, std::string_view row_key, const std::optional<row_body>& body);
 
-/// Appends the totals and a header, and returns the header's share of the digest, which it also adds to the totals. Release 0.9.0
-/// takes the totals for a header too, and uses only the last one.
+/// Appends the totals and a header. Returns the header's share of the digest, which it also adds to the totals. Release
+/// 0.9.0 reads the totals as a header too, but uses only the last one.
 std::uint64_t pack_totals(std::string& to, export_totals totals, const export_header& header);
 
-/// Progress of a reader through an export.
+/// A reader's running totals for an export.
 struct export_tally {
   export_totals counted;
-  std::optional<export_totals> declared; ///< The latest ones. Unset: release 0.9.0 has made the export.
+  std::optional<export_totals> declared; ///< The latest declared totals. Unset in exports from release 0.9.0.
 
-  /// Returns the reason why a whole export is wrong. Unset: it matches its totals, or has none.
+  /// Describes how a complete export differs from its declared totals. Unset if it matches or has none.
   [[nodiscard]] std::optional<std::string> mismatch() const;
 };
 
-struct unpacked {
+struct unpacked_export {
   std::optional<export_header> header;
-  std::vector<std::pair<std::string, std::optional<row_body>>> rows; ///< By place. Unset: the row is removed.
-  bytes rest;                                                        ///< Beginning of an incomplete item.
+  std::vector<std::pair<std::string, std::optional<row_body>>> rows; ///< By row key. Unset for a removal.
+  bytes rest;                                                        ///< Start of an incomplete item.
   export_tally tally;
 };
 
-/// Unset: the data are damaged. `before`: the tally of the earlier parts of a snapshot.
-std::optional<unpacked> unpack(const bytes& data, const export_tally& before = {});
+/// Unset if the data is corrupt. `before` is the tally of a snapshot's earlier chunks.
+std::optional<unpacked_export> unpack(const bytes& data, const export_tally& before = {});
 
-/// True if the data begin like an export of a store, and not of another state machine.
+/// True if the data starts like a store export, rather than another state machine's.
 bool begins_export(std::string_view data);
 
 } // namespace kommander::row_storage

@@ -1,44 +1,44 @@
-/// Changes of rows that wait for one write, and the view of one entry on them.
+/// Row changes buffered for one write, and one entry's view of them.
 #pragma once
 
 #include <exception>
 #include <map>
 #include <vector>
 
-#include "actors/store/half.hpp"
 #include "actors/store/size_histogram.hpp"
+#include "actors/store/slot.hpp"
 
 namespace kommander::row_storage {
 
-/// Effects of changes on the rest of a partition.
+/// How the changes affect the rest of the partition.
 struct change_summary {
   size_changes sizes;
-  /// Changed rows, each with its growth in bytes. Valid as long as the `row_changes`.
-  std::vector<std::pair<std::string_view, std::int64_t>> places;
-  std::vector<std::string> deadline_keys; ///< New keys in the index of deadlines.
+  /// Changed rows with their size deltas in bytes. Valid for the lifetime of the `row_changes`.
+  std::vector<std::pair<std::string_view, std::int64_t>> row_keys;
+  std::vector<std::string> deadline_keys; ///< New keys in the deadline index.
 };
 
 class row_changes {
 public:
-  explicit row_changes(half base) : base_{std::move(base)} {}
+  explicit row_changes(slot base) : base_{std::move(base)} {}
 
-  /// These two include the changes so far.
-  [[nodiscard]] std::optional<row_body> get(const std::string& place);
-  void walk(const std::string& first, const std::string& end, const body_visitor& visit) const;
+  /// Both see the buffered changes.
+  [[nodiscard]] std::optional<row_body> get(const std::string& row_key);
+  void iterate(const std::string& first, const std::string& end, const body_visitor& visit) const;
 
-  /// Replaces a row. Unset: removes it.
-  void set(const std::string& place, std::optional<row_body> body);
+  /// Replaces a row, or removes it if `body` is unset.
+  void set(const std::string& row_key, std::optional<row_body> body);
 
-  /// Adds a row that certainly does not exist, without a read.
-  void add_new(const std::string& place, row_body body);
+  /// Adds a row that is known not to exist, which saves a read.
+  void add_new(const std::string& row_key, row_body body);
 
-  /// Keep or undo the calls of `set` since the last call of either.
-  void keep() noexcept;
-  void undo();
+  /// These keep or undo every `set` since either was last called.
+  void commit() noexcept;
+  void rollback();
 
-  /// Returns the approximate memory of this object.
-  [[nodiscard]] std::size_t held_bytes() const noexcept {
-    return held_bytes_;
+  /// Approximate, in bytes.
+  [[nodiscard]] std::size_t memory_usage() const noexcept {
+    return memory_usage_;
   }
 
   /// Adds the rows and their indexes to a write.
@@ -46,29 +46,29 @@ public:
 
 private:
   /// The parts of a row on which sizes and indexes depend.
-  struct facts {
+  struct row_metadata {
     std::int64_t size = 0; ///< 0: there is no row.
     bool listed = false;
     std::optional<time_span> deadline = {};
   };
 
   struct change {
-    bool is_made = false;
+    bool is_set = false;
     std::optional<row_body> body = {};
   };
 
-  struct slot {
-    facts stored; ///< From the first read, so a `set` after a `get` reads nothing.
+  struct tracked_row {
+    row_metadata stored; ///< From the first read, so a `set` after a `get` reads nothing.
     change pending = {};
   };
 
-  static facts facts_of(std::string_view place, const std::optional<row_body>& body);
-  slot& note(const std::string& place, const std::optional<row_body>& stored);
+  static row_metadata metadata_of(std::string_view row_key, const std::optional<row_body>& body);
+  tracked_row& track(const std::string& row_key, const std::optional<row_body>& stored);
 
-  half base_;
-  std::map<std::string, slot> slots_; ///< By place.
-  std::vector<std::pair<slot*, change>> undo_;
-  std::size_t held_bytes_ = 0;
+  slot base_;
+  std::map<std::string, tracked_row> rows_; ///< By row key.
+  std::vector<std::pair<tracked_row*, change>> undo_;
+  std::size_t memory_usage_ = 0;
 };
 
 class entry_writer final : public entry_rows {
@@ -92,7 +92,7 @@ public:
     return latest_;
   }
 
-  /// Returns the first error of the disk, also if the rules have caught it. Their result would differ from other replicas.
+  /// Returns the first disk error, even if the rules caught it: their result would then differ from other replicas'.
   [[nodiscard]] const std::exception_ptr& disk_error() const noexcept {
     return disk_error_;
   }
@@ -101,7 +101,7 @@ private:
   void charge(std::size_t size);
 
   template <class Access>
-  auto on_disk(Access access) const;
+  auto track_disk_error(Access access) const;
 
   row_changes& changes_;
   std::uint32_t key_hash_;

@@ -17,18 +17,18 @@ namespace {
 struct live_file {
   std::string name;
   std::uint64_t bytes = 0;
-  std::string checksum; ///< Empty in the files of release 0.9.0.
+  std::string checksum; ///< Empty in files written by release 0.9.0.
 };
 
-/// Returns the table and blob files by their numbers, the newest first.
+/// Returns the table and blob files by number, newest first.
 auto live_files(rocksdb::DB& db) {
-  rocksdb::ColumnFamilyMetaData all;
-  db.GetColumnFamilyMetaData(&all);
+  rocksdb::ColumnFamilyMetaData metadata;
+  db.GetColumnFamilyMetaData(&metadata);
   std::map<std::uint64_t, live_file, std::greater<>> found;
-  for (const auto& level : all.levels)
+  for (const auto& level : metadata.levels)
     for (const auto& file : level.files)
       found[file.file_number] = {file.relative_filename, file.size, file.file_checksum};
-  for (const auto& file : all.blob_files)
+  for (const auto& file : metadata.blob_files)
     found[file.blob_file_number] = {file.blob_file_name, file.blob_file_size, file.checksum_value};
   return found;
 }
@@ -52,7 +52,7 @@ rocksdb::Status verify_checksum(rocksdb::Env& env, const std::string& path, cons
 std::optional<scrubber::progress> scrubber::step(rocksdb::DB& db) {
   auto files = live_files(db);
   auto next = files.upper_bound(below_);
-  // The pass over a large store may outlast each run of its node, and would then never reach the old files.
+  // Start at random: in a large store a pass may outlast the node's uptime, and would never reach the old files.
   if (constexpr std::size_t many = 256; !std::exchange(has_begun_, true) && files.size() > many)
     std::advance(next, std::random_device{}() % files.size());
   if (next == files.end() && next_key_)
@@ -79,12 +79,12 @@ std::optional<scrubber::progress> scrubber::step(rocksdb::DB& db) {
 scrubber::progress scrubber::read_values(rocksdb::DB& db) {
   rocksdb::ReadOptions options;
   options.fill_cache = false;
-  auto each = detail::checked_iterator(db, options);
+  auto it = detail::checked_iterator(db, options);
   std::uint64_t size = 0;
-  for (each->Seek(*next_key_); each->Valid() && size < scrub_bytes_per_second; each->Next())
-    size += each->key().size() + each->value().size();
-  next_key_ = each->Valid() ? std::optional{each->key().ToString()} : std::nullopt;
-  return {each->status(), size};
+  for (it->Seek(*next_key_); it->Valid() && size < scrub_bytes_per_second; it->Next())
+    size += it->key().size() + it->value().size();
+  next_key_ = it->Valid() ? std::optional{it->key().ToString()} : std::nullopt;
+  return {it->status(), size};
 }
 
 } // namespace kommander::row_storage

@@ -1,4 +1,4 @@
-/// Finds damage in files that no request reads, with RocksDB's checksums.
+/// Uses RocksDB's checksums to find corruption in files that no request reads.
 ///
 /// `DB::VerifyFileChecksums` reads a whole database in one call, which can be neither paced nor interrupted. So the scrub
 /// makes the same comparison for one file at a time.
@@ -25,7 +25,7 @@ public:
     std::uint64_t bytes = 0;
   };
 
-  /// Verifies the next file. Unset: the pass has ended, and the next call begins another one.
+  /// Verifies the next file. Unset at the end of a pass; the next call starts another.
   std::optional<progress> step(rocksdb::DB& db);
 
 private:
@@ -33,7 +33,7 @@ private:
 
   bool has_begun_ = false;
   std::uint64_t below_ = UINT64_MAX;    ///< File numbers descend, so that a pass ends under any load.
-  std::optional<std::string> next_key_; ///< Set if this pass has met a blob file without a checksum.
+  std::optional<std::string> next_key_; ///< Set if this pass has seen a blob file without a checksum.
 };
 
 } // namespace kommander::row_storage

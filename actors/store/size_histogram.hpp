@@ -1,4 +1,4 @@
-/// Exact size of a partition's rows, and their number in each group, by buckets of key hashes. Pure.
+/// Exact size and per-group row counts of a partition, bucketed by key hash. Pure.
 #pragma once
 
 #include <cstdint>
@@ -26,26 +26,26 @@ inline hash_range hashes_of(std::uint16_t bucket) {
 
 struct bucket_content {
   std::int64_t size = 0;   ///< In bytes. 0: the bucket has no rows.
-  std::string counts = {}; ///< Encoded `row_counts`, which need less memory so. Empty: no row has a group.
+  std::string counts = {}; ///< `row_counts`, encoded to save memory. Empty if no row has a group.
 };
 KOMMANDER_FIELDS(bucket_content, size, counts)
 
-/// New contents of buckets. If a bucket occurs twice, its last content counts.
+/// New bucket contents. If a bucket appears twice, the last one wins.
 using bucket_list = std::vector<std::pair<std::uint16_t, bucket_content>>;
 
-struct bucket_growth {
+struct bucket_delta {
   std::int64_t size = 0;
   std::map<std::string, std::int64_t> rows = {}; ///< By group.
 
-  /// Notes a row that begins (1) or ends (-1).
+  /// Counts an added (1) or removed (-1) row.
   void count(const store_rules& rules, std::string_view name, bool listed, int change);
 };
 
-using size_changes = std::map<std::uint16_t, bucket_growth>;
+using size_changes = std::map<std::uint16_t, bucket_delta>;
 
 class size_histogram {
 public:
-  /// Returns the buckets with rows.
+  /// Returns the non-empty buckets.
   [[nodiscard]] const std::map<std::uint16_t, bucket_content>& buckets() const noexcept {
     return buckets_;
   }
@@ -64,12 +64,12 @@ public:
   /// Returns the counts after the changes.
   [[nodiscard]] row_counts counts_after(const size_changes& changes) const;
 
-  /// Replaces buckets. Returns true if the counts of any one have changed.
+  /// Replaces buckets. Returns true if any row counts changed.
   bool set(bucket_list changed);
 
-  /// Returns a border of buckets with its exact size below. A search for the best one follows each change of 3 % of the size.
-  /// If all rows are in one bucket, nothing is below.
-  state_middle middle();
+  /// Returns a bucket boundary and the exact size below it. The best boundary is recomputed whenever 3 % of the size
+  /// has changed. If all rows are in one bucket, nothing is below it.
+  state_midpoint middle();
 
 private:
   void find_middle();
@@ -77,7 +77,7 @@ private:
   std::map<std::uint16_t, bucket_content> buckets_;
   row_counts counts_;
   std::int64_t total_ = 0;
-  std::uint16_t border_ = 0; ///< First bucket of the upper part.
+  std::uint16_t boundary_ = 0; ///< First bucket of the upper part.
   std::int64_t below_ = 0;
   std::int64_t drift_ = 0; ///< Size of all changes since the last search.
 };

@@ -1,36 +1,36 @@
-/// The actors of a store: its state machine, and the worker for the deadlines of one partition.
+/// The store's actors: its state machine and the per-partition deadline worker.
 #pragma once
 
-#include "actors/store/deadline_watch.hpp"
+#include "actors/store/deadline_scanner.hpp"
 
 namespace kommander::row_storage {
 
-/// Work of the store that belongs to no partition.
-enum class chore : std::uint8_t { sync, scrub, replace_database, remove_failed_files };
+/// Store-wide work that belongs to no partition.
+enum class maintenance_task : std::uint8_t { sync, scrub, replace_database, remove_failed_files };
 
-/// Ends a pause of its receiver.
-struct alarm {
-  time_span at = {};        ///< Names the pause.
-  chore what = chore::sync; ///< Only for the state machine.
+/// Timer message.
+struct wakeup {
+  time_span at = {};                              ///< Identifies the timer.
+  maintenance_task kind = maintenance_task::sync; ///< Only for the state machine.
 };
 
-using store_actor = cafx::extended<divisible_state_machine, due_work(find_due), void(alarm)>;
+using store_actor = cafx::extended<divisible_state_machine, due_work(find_due), void(wakeup)>;
 
-/// Maximum number of threads for the work of partitions. One more does the syncs.
+/// Maximum number of threads for partition work. One more runs the syncs.
 inline constexpr std::size_t threads_max = 16;
 
-/// Maximum number of messages of one partition behind which a query still waits.
+/// A query fails if its partition already has this many messages queued.
 inline constexpr std::size_t waiting_messages_max = 16'384;
 
-/// Returns the payload of the query for a partition's steady time. The store knows it by its address, so no query of an
-/// application can be mistaken for it.
-const bytes& steady_time_question();
+/// Returns the query payload that requests a partition's steady time. The store recognizes it by address, so no
+/// application query can be mistaken for it.
+const bytes& steady_time_query();
 
-any_actor spawn_deadline_worker(caf::actor_system& system, const worker_context& here, store_actor store,
+any_actor spawn_deadline_worker(caf::actor_system& system, const worker_context& worker, store_actor store,
                                 bool has_dates);
 
 } // namespace kommander::row_storage
 
-KOMMANDER_LOCAL_MESSAGE(20'800, kommander::row_storage::alarm)
+KOMMANDER_LOCAL_MESSAGE(20'800, kommander::row_storage::wakeup)
 KOMMANDER_LOCAL_MESSAGE(20'801, kommander::row_storage::find_due)
 KOMMANDER_LOCAL_MESSAGE(20'802, kommander::row_storage::due_work)

@@ -11,7 +11,7 @@ namespace kommander::row_storage {
 
 namespace {
 
-constexpr std::chrono::seconds closing_time_max{10};
+constexpr std::chrono::seconds close_timeout{10};
 constexpr std::chrono::seconds rebuild_window = std::chrono::hours{24};
 
 std::string failed_path(const std::string& path, std::size_t number) {
@@ -32,13 +32,13 @@ void require_io(const rocksdb::Status& outcome) {
     throw std::runtime_error{outcome.ToString() + ". Repair or replace the disk, or free space on it"};
 }
 
-void sync_names(rocksdb::Env& env, const std::string& path) {
+void sync_directory(rocksdb::Env& env, const std::string& path) {
   std::unique_ptr<rocksdb::Directory> directory;
   require_io(env.NewDirectory(path, &directory));
   require_io(directory->Fsync());
 }
 
-/// The file has the start of each recent rebuild, in seconds since 1970. So a restart does not reset the limit.
+/// The file lists the start of each recent rebuild in seconds since 1970, so a restart does not reset the limit.
 void count_rebuild(rocksdb::Env& env, const std::string& file) {
   std::int64_t now = 0;
   require_io(env.GetCurrentTime(&now));
@@ -47,9 +47,9 @@ void count_rebuild(rocksdb::Env& env, const std::string& file) {
     require_io(rocksdb::ReadFileToString(&env, file, &earlier));
   std::istringstream lines{earlier};
   std::size_t count = 0;
-  for (std::int64_t began = 0; lines >> began;)
-    if (began > now - rebuild_window.count()) {
-      recent += std::to_string(began) + "\n";
+  for (std::int64_t started_at = 0; lines >> started_at;)
+    if (started_at > now - rebuild_window.count()) {
+      recent += std::to_string(started_at) + "\n";
       ++count;
     }
   if (count >= rebuilds_max)
@@ -63,12 +63,13 @@ void count_rebuild(rocksdb::Env& env, const std::string& file) {
 } // namespace
 
 std::shared_ptr<void> store_directory::lock() const {
-  auto limit = std::chrono::steady_clock::now() + closing_time_max;
+  auto limit = std::chrono::steady_clock::now() + close_timeout;
   for (;; std::this_thread::sleep_for(std::chrono::milliseconds{5})) {
     rocksdb::FileLock* held = nullptr;
     auto outcome = env.LockFile(path + "/LOCK", &held);
     if (outcome.ok())
-      return {held, [owner = &env](rocksdb::FileLock* own) { owner->UnlockFile(own).PermitUncheckedError(); }};
+      return {held,
+              [owner = &env](rocksdb::FileLock* file_lock) { owner->UnlockFile(file_lock).PermitUncheckedError(); }};
     auto text = outcome.ToString();
     if (text.find("by current process") == std::string::npos || std::chrono::steady_clock::now() > limit)
       throw std::runtime_error{text + ". Does another node use it?"};
@@ -82,7 +83,7 @@ void store_directory::begin_set_aside() const {
                              + "/failed-* to allow more"};
   count_rebuild(env, path + "/rebuilds");
   require_io(env.CreateDirIfMissing(path + "/moving"));
-  sync_names(env, path);
+  sync_directory(env, path);
 }
 
 void store_directory::finish_set_aside() const {
@@ -94,13 +95,13 @@ void store_directory::finish_set_aside() const {
   for (const auto& name : names)
     if (is_database_file(name))
       require_io(env.RenameFile(path + "/" + name, moving + "/" + name));
-  sync_names(env, moving);
-  sync_names(env, path);
+  sync_directory(env, moving);
+  sync_directory(env, path);
   std::size_t number = 1;
   while (std::filesystem::exists(failed_path(path, number)))
     ++number;
   require_io(env.RenameFile(moving, failed_path(path, number)));
-  sync_names(env, path);
+  sync_directory(env, path);
 }
 
 std::vector<std::string> store_directory::failed_databases() const {

@@ -1,4 +1,4 @@
-/// The directory of a store: its lock, and the failed databases that are set aside in it.
+/// A store's directory: its lock, and the failed databases set aside in it.
 ///
 /// Everything stays inside the directory, which may be a mount point. Each function blocks, and throws after an I/O error.
 #pragma once
@@ -18,13 +18,14 @@ struct store_directory {
   rocksdb::Env& env;
   std::string path;
 
-  /// Holds RocksDB's lock for the lifetime of the result. Waits for a store of this process that is still closing.
+  /// Holds RocksDB's lock for the lifetime of the result. Waits if a store in this process is still closing.
   [[nodiscard]] std::shared_ptr<void> lock() const;
 
-  /// Counts a rebuild, and durably decides to set the database aside. Throws with a remedy above `rebuilds_max`.
+  /// Counts a rebuild and durably records the intent to set the database aside. Throws above `rebuilds_max`, with a
+  /// remedy.
   void begin_set_aside() const;
 
-  /// Moves the files if that was decided, also before a crash. Needs the lock.
+  /// Moves the files if that intent was recorded, even before a crash. Requires the lock.
   void finish_set_aside() const;
 
   /// Returns the paths of the databases that are set aside.

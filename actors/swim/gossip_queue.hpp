@@ -1,4 +1,4 @@
-/// Rumours that this node still spreads, each a bounded number of times (SWIM, section 4.1). Pure.
+/// Updates that this node is still disseminating, each a bounded number of times (SWIM, section 4.1). Pure.
 #pragma once
 
 #include <cstddef>
@@ -11,18 +11,19 @@
 
 namespace kommander {
 
-/// Returns how often one node sends a rumour in a cluster of `members`, so that it reaches all with high probability.
-std::uint32_t times_to_tell(std::size_t members);
+/// Returns how often a node must send an update for it to reach all `members` with high probability.
+std::uint32_t retransmit_limit(std::size_t members);
 
-/// Holds at most one rumour per member.
+/// Holds at most one update per member.
 class gossip_queue {
 public:
-  /// Adds a rumour, and replaces an older one about the same member.
-  void push(const rumour& news);
+  /// Replaces any older update about the same member.
+  void push(const gossip_update& update);
 
-  /// Returns rumours of up to `bytes_max` bytes, the least often sent first, except those about `spared`. Drops a
-  /// rumour after `times_max` times.
-  std::vector<rumour> take(std::size_t bytes_max, std::uint32_t times_max, std::initializer_list<raft_id> spared);
+  /// Returns up to `bytes_max` bytes of updates, least often sent first, except those about `excluded`. Drops an update
+  /// once it has been sent `transmits_max` times.
+  std::vector<gossip_update> take(std::size_t bytes_max, std::uint32_t transmits_max,
+                                  std::initializer_list<raft_id> excluded);
 
   void forget(raft_id subject) {
     items_.erase(subject);
@@ -38,8 +39,8 @@ public:
 
 private:
   struct item {
-    rumour what;
-    std::uint32_t told = 0;
+    gossip_update update;
+    std::uint32_t transmits = 0;
     std::uint64_t arrival = 0;
   };
 

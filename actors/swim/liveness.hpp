@@ -1,6 +1,6 @@
 /// State of the other members, as this node's failure detector sees it. Free of CAF.
 ///
-/// It is advice: when to look for another leader, and which nodes to ask. It never decides which nodes vote.
+/// It is advisory: it suggests when to look for a new leader and which nodes to contact, but never decides who votes.
 #pragma once
 
 #include <cstdint>
@@ -14,7 +14,7 @@ namespace kommander {
 
 enum class liveness : std::uint8_t {
   alive = 0,
-  suspect = 1, ///< Does not answer, neither directly nor through other nodes. It can still refute the suspicion.
+  suspect = 1, ///< Failed both direct and indirect probes, but can still refute the suspicion.
   dead = 2,    ///< Has not refuted the suspicion in time.
 };
 
@@ -23,13 +23,13 @@ std::string_view to_string(liveness state) noexcept;
 struct node_liveness {
   raft_id node;
   liveness state = liveness::alive;
-  std::uint64_t incarnation = 0; ///< Raised by the node itself, when it refutes a rumour or restarts.
-  time_point since{};            ///< Time of this node at which the state began.
+  std::uint64_t incarnation = 0; ///< Incremented by the node itself when it refutes a suspicion or restarts.
+  time_point since{};            ///< Local time of the last state change.
 };
 
-/// Immutable view of all members except this node, ascending by id.
+/// Immutable view of all members except this node, sorted by id.
 struct liveness_view {
-  std::uint64_t version = 0; ///< Raised by each change.
+  std::uint64_t version = 0; ///< Increases with every change.
   std::vector<node_liveness> nodes;
 
   /// Returns null for a node that is not a member.

@@ -13,9 +13,10 @@ inline bool suspects(const liveness_view_ptr& view, raft_id node) noexcept {
   return known != nullptr && known->state != liveness::alive;
 }
 
-/// Returns the nodes that only `now` suspects, and those with a higher incarnation, which may have restarted. Both
-/// views may be null.
-inline std::vector<raft_id> newly_in_doubt(const liveness_view_ptr& before, const liveness_view_ptr& now) {
+/// Returns the nodes that are suspected in `now` but not in `before`, and those whose incarnation has increased, which
+/// may indicate a restart. Either view may be null.
+inline std::vector<raft_id> newly_suspected_or_restarted(const liveness_view_ptr& before,
+                                                         const liveness_view_ptr& now) {
   std::vector<raft_id> result;
   if (!now)
     return result;

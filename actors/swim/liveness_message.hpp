@@ -1,4 +1,4 @@
-/// Message with the result of the failure detector, for the node and its actors.
+/// Publishes the failure detector's view to the node and its actors.
 #pragma once
 
 #include "actors/swim/liveness.hpp"

@@ -12,29 +12,29 @@ namespace {
 template <class Member>
 Member& existing(Member* found) {
   if (found == nullptr)
-    throw std::out_of_range{"the failure detector looked for a node that is no member"};
+    throw std::out_of_range{"the failure detector looked for a node that is not a member"};
   return *found;
 }
 
 } // namespace
 
 std::vector<raft_id> member_list::set(const std::vector<raft_id>& members, time_point now, seeded_random& random) {
-  std::vector<raft_id> wanted{members};
-  std::ranges::sort(wanted);
-  std::vector<raft_id> gone;
+  std::vector<raft_id> sorted{members};
+  std::ranges::sort(sorted);
+  std::vector<raft_id> removed;
   for (const auto& member : members_)
-    if (!std::ranges::binary_search(wanted, member.id))
-      gone.push_back(member.id);
-  std::erase_if(members_, [&](const swim_member& member) { return std::ranges::binary_search(gone, member.id); });
-  for (auto id : gone) {
+    if (!std::ranges::binary_search(sorted, member.id))
+      removed.push_back(member.id);
+  std::erase_if(members_, [&](const swim_member& member) { return std::ranges::binary_search(removed, member.id); });
+  for (auto id : removed) {
     std::erase(suspects_, id);
     auto at = static_cast<std::size_t>(std::ranges::find(round_, id) - round_.begin());
     round_.erase(round_.begin() + static_cast<std::ptrdiff_t>(at));
     next_ -= at < next_ ? 1 : 0;
   }
-  auto changed = !gone.empty();
-  members_.reserve(wanted.size());
-  for (auto id : wanted) {
+  auto changed = !removed.empty();
+  members_.reserve(sorted.size());
+  for (auto id : sorted) {
     if (!id || id == self_ || find(id) != nullptr)
       continue;
     auto& added = *members_.emplace(members_.begin() + static_cast<std::ptrdiff_t>(count_up_to(id)));
@@ -46,7 +46,7 @@ std::vector<raft_id> member_list::set(const std::vector<raft_id>& members, time_
     changed = true;
   }
   version_ += changed ? 1 : 0;
-  return gone;
+  return removed;
 }
 
 swim_member* member_list::find(raft_id id) noexcept {
@@ -62,98 +62,98 @@ std::size_t member_list::count_up_to(raft_id id) const noexcept {
   return static_cast<std::size_t>(std::ranges::upper_bound(members_, id, {}, &swim_member::id) - members_.begin());
 }
 
-// -- beliefs --------------------------------------------------------------------------------------------------------
+// -- updates --------------------------------------------------------------------------------------------------------
 
-merge_outcome member_list::merge(const rumour& news, const suspicion_times& times, const swim_time& now) {
-  auto is_next = after_merged_ < members_.size() && members_[after_merged_].id == news.subject;
-  auto* member = is_next ? &members_[after_merged_] : find(news.subject);
+merge_outcome member_list::merge(const gossip_update& update, const suspicion_times& times, const swim_time& now) {
+  auto is_next = merge_hint_ < members_.size() && members_[merge_hint_].id == update.subject;
+  auto* member = is_next ? &members_[merge_hint_] : find(update.subject);
   if (member == nullptr)
-    return merge_outcome::old;
-  after_merged_ = static_cast<std::size_t>(member - members_.data()) + 1;
-  if (news.incarnation < member->incarnation)
-    return merge_outcome::old;
-  auto is_same = news.incarnation == member->incarnation;
-  if (news.state == liveness::alive)
-    return is_same ? merge_outcome::old : revive(*member, news, now);
-  if (news.state == liveness::dead && member->state == liveness::dead)
-    return is_same ? merge_outcome::old : bury(*member, news.incarnation, now.now);
-  if (news.state == liveness::dead && member->state == liveness::suspect && is_same) {
-    member->doubt->conclude();
-    return merge_outcome::old;
+    return merge_outcome::unchanged;
+  merge_hint_ = static_cast<std::size_t>(member - members_.data()) + 1;
+  if (update.incarnation < member->incarnation)
+    return merge_outcome::unchanged;
+  auto is_same = update.incarnation == member->incarnation;
+  if (update.state == liveness::alive)
+    return is_same ? merge_outcome::unchanged : mark_alive(*member, update, now);
+  if (update.state == liveness::dead && member->state == liveness::dead)
+    return is_same ? merge_outcome::unchanged : mark_dead(*member, update.incarnation, now.now);
+  if (update.state == liveness::dead && member->state == liveness::suspect && is_same) {
+    member->suspicion_timer->expedite();
+    return merge_outcome::unchanged;
   }
-  return suspect(*member, news, times, now);
+  return suspect(*member, update, times, now);
 }
 
-merge_outcome member_list::revive(swim_member& member, const rumour& news, const swim_time& now) {
+merge_outcome member_list::mark_alive(swim_member& member, const gossip_update& update, const swim_time& now) {
   auto is_first = member.incarnation == 0 && member.state == liveness::alive;
-  member.incarnation = news.incarnation;
+  member.incarnation = update.incarnation;
   if (member.state == liveness::suspect)
-    std::erase(suspects_, news.subject);
-  enter(member, liveness::alive, now.now);
-  member.doubt.reset();
+    std::erase(suspects_, update.subject);
+  set_state(member, liveness::alive, now.now);
+  member.suspicion_timer.reset();
   member.accuser = {};
-  return is_first ? merge_outcome::known : merge_outcome::changed;
+  return is_first ? merge_outcome::first_contact : merge_outcome::changed;
 }
 
-/// With the same incarnation, the rumour may confirm a suspicion, but it cannot revive a dead member.
-merge_outcome member_list::suspect(swim_member& member, const rumour& news, const suspicion_times& times,
+/// At the same incarnation, the update may confirm a suspicion, but cannot revive a dead member.
+merge_outcome member_list::suspect(swim_member& member, const gossip_update& update, const suspicion_times& times,
                                    const swim_time& now) {
-  auto is_same = news.incarnation == member.incarnation;
+  auto is_same = update.incarnation == member.incarnation;
   if (is_same && member.state == liveness::dead)
-    return merge_outcome::old;
+    return merge_outcome::unchanged;
   if (is_same && member.state == liveness::suspect)
-    return member.doubt->confirm(news.accuser) ? merge_outcome::changed : merge_outcome::old;
+    return member.suspicion_timer->confirm(update.accuser) ? merge_outcome::changed : merge_outcome::unchanged;
   if (member.state != liveness::suspect)
-    suspects_.push_back(news.subject);
-  member.incarnation = news.incarnation;
-  member.accuser = news.accuser;
-  member.doubt.emplace(now.lived, news.accuser, times);
-  if (news.state == liveness::dead)
-    member.doubt->conclude();
-  enter(member, liveness::suspect, now.now);
+    suspects_.push_back(update.subject);
+  member.incarnation = update.incarnation;
+  member.accuser = update.accuser;
+  member.suspicion_timer.emplace(now.active_time, update.accuser, times);
+  if (update.state == liveness::dead)
+    member.suspicion_timer->expedite();
+  set_state(member, liveness::suspect, now.now);
   return merge_outcome::changed;
 }
 
-merge_outcome member_list::bury(swim_member& member, std::uint64_t incarnation, time_point now) {
+merge_outcome member_list::mark_dead(swim_member& member, std::uint64_t incarnation, time_point now) {
   member.incarnation = incarnation;
-  member.doubt.reset();
-  enter(member, liveness::dead, now);
+  member.suspicion_timer.reset();
+  set_state(member, liveness::dead, now);
   return merge_outcome::changed;
 }
 
-void member_list::enter(swim_member& member, liveness state, time_point now) {
+void member_list::set_state(swim_member& member, liveness state, time_point now) {
   ++version_;
   if (member.state != state)
     member.since = now;
   member.state = state;
 }
 
-std::vector<rumour> member_list::expire(const swim_time& now) {
-  std::vector<rumour> result;
+std::vector<gossip_update> member_list::expire(const swim_time& now) {
+  std::vector<gossip_update> result;
   std::erase_if(suspects_, [&](raft_id id) {
     auto& member = existing(find(id));
-    if (member.doubt->deadline() > now.lived)
+    if (member.suspicion_timer->deadline() > now.active_time)
       return false;
-    bury(member, member.incarnation, now.now);
-    result.push_back(belief(id));
+    mark_dead(member, member.incarnation, now.now);
+    result.push_back(latest_update(id));
     return true;
   });
   return result;
 }
 
-rumour member_list::belief(raft_id id) const {
-  return existing(find(id)).belief();
+gossip_update member_list::latest_update(raft_id id) const {
+  return existing(find(id)).latest_update();
 }
 
 // -- the next members to ping ---------------------------------------------------------------------------------------
 
-raft_id member_list::next_in_round(raft_id spared, seeded_random& random) {
-  for (std::size_t i = 0; i < 3; ++i) { // `spared` may be the last of one round and the first of the next
+raft_id member_list::next_in_round(raft_id excluded, seeded_random& random) {
+  for (std::size_t i = 0; i < 3; ++i) { // `excluded` may be the last of one round and the first of the next
     if (next_ >= round_.size()) {
       random.shuffle(round_);
       next_ = 0;
     }
-    if (!round_.empty() && round_[next_++] != spared)
+    if (!round_.empty() && round_[next_++] != excluded)
       return round_[next_ - 1];
   }
   return {};
@@ -169,10 +169,10 @@ raft_id member_list::watched() const noexcept {
   return found != above ? found->id : raft_id{};
 }
 
-raft_id member_list::next_accused() {
+raft_id member_list::next_own_suspect() {
   for (std::size_t i = 0; i < suspects_.size(); ++i) {
-    auto id = suspects_[++next_accused_ % suspects_.size()];
-    if (existing(find(id)).doubt->is_accuser(self_))
+    auto id = suspects_[++next_suspect_ % suspects_.size()];
+    if (existing(find(id)).suspicion_timer->is_accuser(self_))
       return id;
   }
   return {};

@@ -6,11 +6,11 @@ namespace kommander {
 
 namespace {
 
-/// Lifeguard's beta: factor for the duration of a suspicion without confirmations.
+/// Lifeguard's beta: timeout multiplier for an unconfirmed suspicion.
 constexpr int unconfirmed_factor = 6;
 
 /// Lifeguard's K, less one, because a small cluster has too few other nodes.
-constexpr std::size_t confirmations_wanted = 2;
+constexpr std::size_t expected_confirmations = 2;
 
 time_span scaled(time_span time, double factor) {
   return time_span{static_cast<time_span::rep>(static_cast<double>(time.count()) * factor)};
@@ -21,10 +21,10 @@ time_span scaled(time_span time, double factor) {
 suspicion_times suspicion_times_for(std::chrono::milliseconds suspicion_timeout, std::size_t members) {
   suspicion_times result;
   auto growth = std::max(1.0, std::log10(static_cast<double>(std::max<std::size_t>(members, 1))));
-  result.least = scaled(suspicion_timeout, growth);
+  result.shortest = scaled(suspicion_timeout, growth);
   // The suspect and the first accuser cannot confirm it.
-  result.confirmations = members >= confirmations_wanted + 2 ? confirmations_wanted : 0;
-  result.most = result.confirmations == 0 ? result.least : result.least * unconfirmed_factor;
+  result.confirmations = members >= expected_confirmations + 2 ? expected_confirmations : 0;
+  result.longest = result.confirmations == 0 ? result.shortest : result.shortest * unconfirmed_factor;
   return result;
 }
 
@@ -37,11 +37,11 @@ bool suspicion::confirm(raft_id accuser) {
 
 /// The first confirmations shorten the duration most.
 time_point suspicion::deadline() const {
-  if (times_.confirmations == 0 || times_.most <= times_.least)
-    return began_ + times_.least;
+  if (times_.confirmations == 0 || times_.longest <= times_.shortest)
+    return started_at_ + times_.shortest;
   auto share =
     std::log(static_cast<double>(accusers_.size())) / std::log(static_cast<double>(times_.confirmations + 1));
-  return began_ + std::max(times_.least, times_.most - scaled(times_.most - times_.least, share));
+  return started_at_ + std::max(times_.shortest, times_.longest - scaled(times_.longest - times_.shortest, share));
 }
 
 } // namespace kommander

@@ -1,4 +1,4 @@
-/// Waiting times of the failure detector, by the doubts of other nodes and by the health of this one (Lifeguard,
+/// Adaptive timeouts for the failure detector, based on other nodes' confirmations and on local health (Lifeguard,
 /// section IV). Pure.
 #pragma once
 
@@ -13,29 +13,29 @@
 namespace kommander {
 
 struct suspicion_times {
-  time_span least{0};            ///< Duration with enough confirmations.
-  time_span most{0};             ///< Duration while only one node suspects the member.
-  std::size_t confirmations = 0; ///< Confirmations that reduce the duration to `least`. 0: it is always `least`.
+  time_span shortest{0};         ///< Duration with enough confirmations.
+  time_span longest{0};          ///< Duration while only one node suspects the member.
+  std::size_t confirmations = 0; ///< Needed to reach `shortest`. If 0, the duration is always `shortest`.
 };
 
-/// Returns the times for a cluster of `members` nodes. `least` grows with the logarithm of the size, like the time in
-/// which gossip reaches all nodes. Below four members too few nodes can confirm a suspicion, so `most` equals `least`.
+/// Returns the timeouts for a cluster of `members` nodes. `shortest` grows logarithmically, like the dissemination
+/// time. Below four members, too few nodes can confirm a suspicion, so `longest` equals `shortest`.
 suspicion_times suspicion_times_for(std::chrono::milliseconds suspicion_timeout, std::size_t members);
 
-/// Suspicion against one member. Its times are those in which this node has run.
+/// Suspicion timer for one member. It excludes this node's pauses.
 class suspicion {
 public:
-  suspicion(time_point began, raft_id accuser, const suspicion_times& times)
-    : began_{began},
+  suspicion(time_point started_at, raft_id accuser, const suspicion_times& times)
+    : started_at_{started_at},
       times_{times},
       accusers_{accuser} {}
 
-  /// Adds the suspicion of another node. False if it is known, or if there are enough confirmations.
+  /// Records another node's confirmation. Returns false for a duplicate, or if there are already enough.
   bool confirm(raft_id accuser);
 
   /// Reduces the duration to the minimum, because another node has declared the member dead.
-  void conclude() noexcept {
-    times_.most = times_.least;
+  void expedite() noexcept {
+    times_.longest = times_.shortest;
   }
 
   [[nodiscard]] time_point deadline() const;
@@ -45,17 +45,17 @@ public:
   }
 
 private:
-  time_point began_;
+  time_point started_at_;
   suspicion_times times_;
   std::vector<raft_id> accusers_; ///< At most one more than the needed confirmations.
 };
 
-/// Score of this node. It rises with failures that the node itself may cause. The node then waits longer for others.
+/// Lifeguard's local health multiplier. Failures that may be this node's own fault raise it, which extends timeouts.
 class local_health {
 public:
   explicit local_health(std::uint32_t score_max) noexcept : score_max_{score_max} {}
 
-  void worsen(std::uint32_t by = 1) noexcept {
+  void degrade(std::uint32_t by = 1) noexcept {
     score_ = std::min(score_max_, score_ + std::min(by, score_max_));
   }
 
@@ -63,7 +63,7 @@ public:
     score_ -= score_ > 0 ? 1 : 0;
   }
 
-  /// 0: healthy.
+  /// 0 means healthy.
   [[nodiscard]] std::uint32_t score() const noexcept {
     return score_;
   }

@@ -11,7 +11,7 @@ namespace kommander {
 
 namespace {
 
-/// Minimum time between two log lines on invalid gossip.
+/// Rate limit for warnings about invalid gossip.
 constexpr time_span warning_interval = std::chrono::seconds{10};
 
 class swim_impl final : public swim_actor::base {
@@ -30,19 +30,19 @@ public:
 
   behavior_type make_behavior() override {
     cafx::use_library_handlers(this);
-    carry_out();
+    process_output();
     delayed_send(this, parts_.options.tick_interval(), swim_tick{});
     return {
-      [this](const heard_gossip& gossip) { on_gossip(gossip); },
+      [this](const gossip_received& gossip) { on_gossip(gossip); },
       [this](const swim_members& roster) {
         core_.set_members(roster.members, now());
-        carry_out();
+        process_output();
       },
       [this](swim_roster& roster) { on_roster(roster); },
       [this](const swim_tick&) {
         delayed_send(this, parts_.options.tick_interval(), swim_tick{});
         core_.tick(now());
-        carry_out();
+        process_output();
       },
     };
   }
@@ -52,13 +52,13 @@ public:
   }
 
 private:
-  void on_gossip(const heard_gossip& gossip) {
-    auto unreadable = core_.counters().unreadable;
+  void on_gossip(const gossip_received& gossip) {
+    auto malformed = core_.counters().malformed;
     for (const auto& packet : gossip.packets)
       core_.step(gossip.from, packet, now());
-    if (core_.counters().unreadable != unreadable)
+    if (core_.counters().malformed != malformed)
       log_invalid(gossip.from);
-    carry_out();
+    process_output();
   }
 
   void on_roster(swim_roster& roster) {
@@ -68,13 +68,13 @@ private:
                   parts_.options.roster_bytes_max);
   }
 
-  void carry_out() {
+  void process_output() {
     auto& missed = parts_.counters->missed_pings;
     missed.add(core_.counters().failed_probes - missed.value());
     auto out = core_.take_output();
     for (auto& packet : out.packets)
       if (auto link = parts_.link(packet.to))
-        send<caf::message_priority::high>(link, link_send{{wrapped(std::move(packet))}});
+        send<caf::message_priority::high>(link, link_send{{to_raft_message(std::move(packet))}});
     if (!out.view && !out.roster)
       return;
     auto observer = caf::actor_cast<caf::strong_actor_ptr>(parts_.observer);
@@ -87,7 +87,7 @@ private:
       send<caf::message_priority::high>(owner, liveness_changed{std::move(out.view)});
     }
     if (out.roster)
-      send(owner, roster_heard{out.roster->version, std::move(out.roster->content)});
+      send(owner, roster_received{out.roster->version, std::move(out.roster->content)});
   }
 
   void log_changes(const liveness_view& view) {
@@ -99,14 +99,14 @@ private:
   }
 
   void log_invalid(raft_id from) {
-    if (warned_ && now() - *warned_ < warning_interval)
+    if (last_warning_ && now() - *last_warning_ < warning_interval)
       return;
-    warned_ = now();
+    last_warning_ = now();
     log_->warn("{} has sent invalid gossip ({} invalid packets from all nodes in total)", parts_.name_of(from),
-               core_.counters().unreadable);
+               core_.counters().malformed);
   }
 
-  raft_message wrapped(swim_packet&& packet) const {
+  raft_message to_raft_message(swim_packet&& packet) const {
     return {{}, parts_.options.self, packet.to, {}, node_gossip{std::move(packet.body)}};
   }
 
@@ -123,8 +123,8 @@ private:
   swim_parts parts_;
   std::shared_ptr<spdlog::logger> log_;
   swim_core core_;
-  liveness_view_ptr view_;           ///< Last published view.
-  std::optional<time_point> warned_; ///< Time of the last warning on invalid gossip.
+  liveness_view_ptr view_;                 ///< Last published view.
+  std::optional<time_point> last_warning_; ///< About invalid gossip.
 };
 
 } // namespace

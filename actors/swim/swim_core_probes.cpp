@@ -1,4 +1,4 @@
-// Pings of this node, and those that other nodes request.
+// This node's own probes, and indirect probes on behalf of other nodes.
 #include "actors/swim/swim_core.hpp"
 
 #include <algorithm>
@@ -7,23 +7,22 @@ namespace kommander {
 
 namespace {
 
-/// Part of the remaining time after which a helper sends its nack, so that the nack arrives in time (Lifeguard, section
+/// Share of the remaining time after which a helper sends its nack, so that it arrives in time (Lifeguard, section
 /// IV-A).
-constexpr std::int64_t patience_percent = 60;
+constexpr std::int64_t nack_timeout_percent = 60;
 
 } // namespace
 
 // -- own probes -----------------------------------------------------------------------------------------------------
 
-/// Pings two members per turn, independent of the cluster's size. The round reaches all members, also dead ones. The
-/// watched member is pinged in each turn, so its death is noticed within an interval. One member that this node
-/// suspects is pinged as well.
-void swim_core::start_turn() {
-  next_turn_ = time_.lived + time_span{options_.ping_interval} * health_.factor();
+/// Pings two members per period, regardless of cluster size: the next in the round, which includes dead members, and
+/// the watched member, whose death is thus noticed within one interval. Also pings one member that this node suspects.
+void swim_core::start_protocol_period() {
+  next_period_ = time_.active_time + time_span{options_.ping_interval} * health_.factor();
   auto watched = members_.watched();
   auto next = members_.next_in_round(watched, random_);
-  auto accused = members_.next_accused();
-  for (auto id : {watched, next, accused == next ? raft_id{} : accused})
+  auto own_suspect = members_.next_own_suspect();
+  for (auto id : {watched, next, own_suspect == next ? raft_id{} : own_suspect})
     if (id)
       start_probe(id);
 }
@@ -35,11 +34,11 @@ void swim_core::start_probe(raft_id target) {
   auto& started = probes_.emplace_back();
   started.number = ++last_number_;
   started.target = target;
-  started.began = time_.lived;
+  started.started_at = time_.active_time;
   started.timeout = time_span{options_.ping_timeout} * health_.factor();
-  started.deadline = started.began + time_span{options_.ping_interval} * health_.factor();
+  started.deadline = started.started_at + time_span{options_.ping_interval} * health_.factor();
   if (members_.find(target)->state == liveness::dead)
-    started.deadline = started.began + started.timeout;
+    started.deadline = started.started_at + started.timeout;
   ping(target, started.number);
 }
 
@@ -51,61 +50,61 @@ void swim_core::ping(raft_id target, std::uint64_t number) {
 
 void swim_core::tick_probes() {
   std::vector<probe> failed;
-  std::erase_if(probes_, [&](probe& open) {
-    auto is_over = tick_probe(open);
-    if (is_over)
-      failed.push_back(open);
-    return is_over;
+  std::erase_if(probes_, [&](probe& pending) {
+    auto has_expired = tick_probe(pending);
+    if (has_expired)
+      failed.push_back(pending);
+    return has_expired;
   });
   for (const auto& next : failed)
-    fail(next);
+    on_probe_failed(next);
 }
 
-/// Returns true at the deadline. Repeats a ping, which may be lost, before it asks helpers. A failed ping of a dead
-/// member has no effect, so it is not repeated.
-bool swim_core::tick_probe(probe& open) {
-  if (time_.lived >= open.deadline)
+/// Returns true at the deadline. Retransmits the ping, in case it was lost, before probing indirectly. Pings to dead
+/// members are not retransmitted, because their failure changes nothing.
+bool swim_core::tick_probe(probe& pending) {
+  if (time_.active_time >= pending.deadline)
     return true;
-  if (members_.find(open.target)->state == liveness::dead)
+  if (members_.find(pending.target)->state == liveness::dead)
     return false;
-  if (open.step == probe_step::asked && time_.lived >= open.began + open.timeout / 2) {
-    open.step = probe_step::repeated;
-    ping(open.target, open.number);
+  if (pending.step == probe_step::sent && time_.active_time >= pending.started_at + pending.timeout / 2) {
+    pending.step = probe_step::retransmitted;
+    ping(pending.target, pending.number);
   }
-  if (open.step == probe_step::repeated && time_.lived >= open.began + open.timeout) {
-    open.step = probe_step::indirect;
-    ping(open.target, open.number);
-    ask_helpers(open);
+  if (pending.step == probe_step::retransmitted && time_.active_time >= pending.started_at + pending.timeout) {
+    pending.step = probe_step::indirect;
+    ping(pending.target, pending.number);
+    start_indirect_probe(pending);
   }
   return false;
 }
 
-void swim_core::ask_helpers(probe& open) {
-  open.helpers = members_.choose(options_.indirect_ping_fanout, random_, [&open](const swim_member& member) {
-    return member.id != open.target && member.state == liveness::alive;
+void swim_core::start_indirect_probe(probe& pending) {
+  pending.helpers = members_.choose(options_.indirect_ping_fanout, random_, [&pending](const swim_member& member) {
+    return member.id != pending.target && member.state == liveness::alive;
   });
-  auto left = std::chrono::duration_cast<std::chrono::milliseconds>(open.deadline - time_.lived);
-  for (auto helper : open.helpers) {
-    auto request = message_for(helper, swim_kind::ping_request, members_.belief(open.target));
-    request.probe = open.number;
-    request.subject = open.target;
-    request.patience = left * patience_percent / 100;
+  auto left = std::chrono::duration_cast<std::chrono::milliseconds>(pending.deadline - time_.active_time);
+  for (auto helper : pending.helpers) {
+    auto request = message_for(helper, swim_kind::ping_request, members_.latest_update(pending.target));
+    request.probe = pending.number;
+    request.subject = pending.target;
+    request.timeout = left * nack_timeout_percent / 100;
     send(helper, request);
   }
 }
 
-/// Suspects the target, and tells it first, so that it can refute early. Helpers without any answer indicate that this
-/// node or its network is slow. So does a failure without helpers.
-void swim_core::fail(const probe& failed) {
+/// Suspects the target and notifies it first, so that it can refute early. Silent helpers suggest that this node or its
+/// network is slow, and so does a failure without helpers.
+void swim_core::on_probe_failed(const probe& failed) {
   ++counters_.failed_probes;
   auto* target = members_.find(failed.target);
   if (target->state == liveness::dead)
     return;
-  if (options_.parts.local_health)
-    health_.worsen(members_.all().size() > 1 ? static_cast<std::uint32_t>(failed.helpers.size()) : 1);
-  believe({failed.target, liveness::suspect, target->incarnation, options_.self});
-  if (options_.parts.tells_suspects)
-    send(failed.target, message_for(failed.target, swim_kind::news));
+  if (options_.extensions.local_health)
+    health_.degrade(members_.all().size() > 1 ? static_cast<std::uint32_t>(failed.helpers.size()) : 1);
+  merge_update({failed.target, liveness::suspect, target->incarnation, options_.self});
+  if (options_.extensions.notify_suspects)
+    send(failed.target, message_for(failed.target, swim_kind::gossip));
 }
 
 void swim_core::on_ack(raft_id from, const swim_message& ack) {
@@ -113,48 +112,49 @@ void swim_core::on_ack(raft_id from, const swim_message& ack) {
   auto found = std::ranges::find_if(relays_, [&](const relay& x) { return x.number == ack.probe && x.target == from; });
   if (found == relays_.end())
     return;
-  // Forwards the incarnation of this ack. A higher one would refute a rumour that the target may not know.
-  auto answer = message_for(found->asker, swim_kind::indirect_ack, rumour{from, liveness::alive, ack.incarnation, {}});
-  answer.probe = found->asked_as;
-  answer.subject = from;
-  send(found->asker, answer);
+  // Forward the ack's own incarnation. A higher one would refute a suspicion that the target may not have seen.
+  auto response =
+    message_for(found->requester, swim_kind::indirect_ack, gossip_update{from, liveness::alive, ack.incarnation, {}});
+  response.probe = found->requester_number;
+  response.subject = from;
+  send(found->requester, response);
   relays_.erase(found);
 }
 
 void swim_core::end_probe(std::uint64_t number, raft_id target) {
-  auto is_answered = [&](const probe& x) { return x.number == number && x.target == target; };
-  if (std::erase_if(probes_, is_answered) > 0 && options_.parts.local_health)
+  auto matches = [&](const probe& x) { return x.number == number && x.target == target; };
+  if (std::erase_if(probes_, matches) > 0 && options_.extensions.local_health)
     health_.improve();
 }
 
 void swim_core::on_nack(raft_id from, const swim_message& nack) {
-  for (auto& open : probes_)
-    if (open.number == nack.probe && open.target == nack.subject)
-      std::erase(open.helpers, from);
+  for (auto& pending : probes_)
+    if (pending.number == nack.probe && pending.target == nack.subject)
+      std::erase(pending.helpers, from);
 }
 
 // -- pings for other nodes ------------------------------------------------------------------------------------------
 
-/// If this node cannot help, it sends the nack at once, because the asker needs any answer.
+/// Nacks immediately if this node cannot help, because the requester needs some response.
 void swim_core::on_ping_request(raft_id from, const swim_message& request) {
-  auto is_known = [&](const relay& x) { return x.asker == from && x.asked_as == request.probe; };
+  auto is_known = [&](const relay& x) { return x.requester == from && x.requester_number == request.probe; };
   if (std::ranges::any_of(relays_, is_known))
     return;
   if (members_.find(request.subject) == nullptr || relays_.size() >= options_.relays_max)
     return send_nack(from, request.probe, request.subject);
   relays_.push_back({++last_number_, request.subject, from, request.probe, false,
-                     time_.lived + time_span{std::min(request.patience, options_.ping_interval)},
-                     time_.lived + time_span{options_.ping_interval}});
+                     time_.active_time + time_span{std::min(request.timeout, options_.ping_interval)},
+                     time_.active_time + time_span{options_.ping_interval}});
   ping(request.subject, last_number_);
 }
 
 void swim_core::tick_relays() {
-  std::erase_if(relays_, [this](relay& open) {
-    if (!open.refused && time_.lived >= open.nack_at) {
-      open.refused = true;
-      send_nack(open.asker, open.asked_as, open.target);
+  std::erase_if(relays_, [this](relay& pending) {
+    if (!pending.nack_sent && time_.active_time >= pending.nack_at) {
+      pending.nack_sent = true;
+      send_nack(pending.requester, pending.requester_number, pending.target);
     }
-    return time_.lived >= open.deadline;
+    return time_.active_time >= pending.deadline;
   });
 }
 

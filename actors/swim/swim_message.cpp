@@ -8,8 +8,8 @@ namespace kommander {
 
 namespace {
 
-/// Maximum patience that a request may ask for.
-constexpr std::uint64_t patience_ms_max = 24 * 3600 * 1000;
+/// Longest timeout that a request may specify.
+constexpr std::uint64_t timeout_ms_max = 24 * 3600 * 1000;
 
 bool has_probe(swim_kind kind) {
   return kind <= swim_kind::nack;
@@ -22,13 +22,13 @@ bool has_subject(swim_kind kind) {
 } // namespace
 
 template <class Codec>
-void fields(Codec& codec, rumour& news) {
-  codec.fixed(news.subject);
-  codec.choice(news.state, liveness::dead);
-  codec(news.incarnation);
-  codec.require(news.subject && news.incarnation <= incarnation_max);
-  if (news.state != liveness::alive)
-    codec.fixed(news.accuser);
+void fields(Codec& codec, gossip_update& update) {
+  codec.fixed(update.subject);
+  codec.choice(update.state, liveness::dead);
+  codec(update.incarnation);
+  codec.require(update.subject && update.incarnation <= incarnation_max);
+  if (update.state != liveness::alive)
+    codec.fixed(update.accuser);
 }
 
 template <class Codec>
@@ -36,16 +36,16 @@ void fields(Codec& codec, swim_message& message) {
   codec.choice(message.kind, swim_kind::roster);
   codec(message.incarnation, message.roster_version);
   codec.require(message.incarnation <= incarnation_max);
-  codec.list(message.rumours);
+  codec.list(message.updates);
   if (has_probe(message.kind))
     codec(message.probe);
   if (has_subject(message.kind))
     codec.fixed(message.subject);
   if (message.kind == swim_kind::ping_request) {
-    auto patience = static_cast<std::uint64_t>(std::max<std::int64_t>(message.patience.count(), 0));
-    codec.number(patience, patience_ms_max);
+    auto timeout = static_cast<std::uint64_t>(std::max<std::int64_t>(message.timeout.count(), 0));
+    codec.number(timeout, timeout_ms_max);
     if constexpr (Codec::reads)
-      message.patience = std::chrono::milliseconds{patience};
+      message.timeout = std::chrono::milliseconds{timeout};
   }
   if (message.kind == swim_kind::roster)
     codec(message.roster);
@@ -53,7 +53,7 @@ void fields(Codec& codec, swim_message& message) {
 
 bytes encode(const swim_message& message) {
   std::string body;
-  body.reserve((message.rumours.size() + 1) * rumour_bytes_max);
+  body.reserve((message.updates.size() + 1) * gossip_update_bytes_max);
   byte_writer{body}.formatted(message);
   return bytes{std::move(body)};
 }

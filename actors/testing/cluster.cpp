@@ -20,41 +20,42 @@ struct client_task {
   std::function<void(caf::event_based_actor*)> run;
 };
 
-/// Virtual time between two checks of a condition.
-constexpr auto pause = 50ms;
+/// In virtual time.
+constexpr auto poll_interval = 50ms;
 
-/// Results of one node's state machine, over all its starts.
-struct given_results {
-  struct given {
+/// The results of one node's state machine, across restarts.
+struct result_history {
+  struct recorded_result {
     hlc_timestamp ticket; ///< After a recovery, another entry may have the same index.
     std::string text;
   };
 
-  std::map<partition_id, std::map<log_index, given>> of;
-  std::map<partition_id, std::string> changed; ///< First entry that has got another result after a restart.
+  std::map<partition_id, std::map<log_index, recorded_result>> by_partition;
+  std::map<partition_id, std::string> changed; ///< First entry whose result differed after a restart.
 
   void add(partition_id partition, std::span<const entry> entries, const std::vector<entry_result>& results) {
     std::map<log_index, std::string> texts;
     for (const auto& each : results)
-      if (each.refused || !each.answer.empty())
-        texts.try_emplace(each.index,
-                          (each.refused ? "the refusal \"" : "the answer \"") + std::string{each.answer.view()} + "\"");
+      if (each.rejected || !each.response.empty())
+        texts.try_emplace(each.index, (each.rejected ? "the rejection \"" : "the response \"")
+                                        + std::string{each.response.view()} + "\"");
     for (const auto& each : entries) {
-      given now{each.time, std::move(texts[each.index])};
-      auto& before = of[partition].try_emplace(each.index, now).first->second;
+      recorded_result now{each.time, std::move(texts[each.index])};
+      auto& before = by_partition[partition].try_emplace(each.index, now).first->second;
       if (before.ticket == now.ticket && before.text != now.text)
         changed.try_emplace(partition, "entry " + to_string(each.index) + " of partition " + to_string(partition)
-                                         + " has got " + shown(before) + ", and after a restart " + shown(now));
+                                         + " has got " + format_result(before) + ", and after a restart "
+                                         + format_result(now));
       before = std::move(now);
     }
   }
 
-  static std::string shown(const given& result) {
-    return result.text.empty() ? "an empty answer" : result.text.substr(0, 200);
+  static std::string format_result(const recorded_result& result) {
+    return result.text.empty() ? "an empty response" : result.text.substr(0, 200);
   }
 };
 
-constexpr const char* only_the_entries =
+constexpr const char* determinism_rule =
   "A state machine may depend on nothing but the entries: no clock, no random numbers. New rules need a new version";
 
 } // namespace
@@ -65,48 +66,48 @@ KOMMANDER_LOCAL_MESSAGE(20'440, kommander::testing::client_task)
 
 namespace kommander::testing {
 
-/// Entries that a state machine has applied or refused since the start of its node.
-struct cluster::delivered {
-  struct line {
+/// The entries that a state machine has applied or rejected since its node started.
+struct cluster::apply_history {
+  struct applied_entry {
     log_index index;
     std::string type;
     bytes payload;
 
-    friend bool operator==(const line&, const line&) = default;
+    friend bool operator==(const applied_entry&, const applied_entry&) = default;
   };
 
-  std::map<partition_id, std::vector<line>> lines;
-  std::map<partition_id, log_index> begins; ///< Index of the machine's initial or imported state.
-  std::shared_ptr<given_results> results = std::make_shared<given_results>();
+  std::map<partition_id, std::vector<applied_entry>> log;
+  std::map<partition_id, log_index> base_index; ///< Index of the initial or imported state.
+  std::shared_ptr<result_history> results = std::make_shared<result_history>();
 
   void begin(partition_id partition, log_index after) {
-    begins[partition] = after;
-    lines[partition].clear();
+    base_index[partition] = after;
+    log[partition].clear();
   }
 
   /// Returns the entries after `index`.
-  std::vector<line> after(partition_id partition, log_index index) {
-    auto result = lines[partition];
-    std::erase_if(result, [index](const line& each) { return each.index <= index; });
+  std::vector<applied_entry> after(partition_id partition, log_index index) {
+    auto result = log[partition];
+    std::erase_if(result, [index](const applied_entry& each) { return each.index <= index; });
     return result;
   }
 
   void add(partition_id partition, std::span<const entry> entries) {
     for (const auto& each : entries)
-      lines[partition].push_back({each.index, each.type, each.payload});
+      log[partition].push_back({each.index, each.type, each.payload});
   }
 
   void add_results(partition_id partition, std::span<const entry> entries, const applied& reply) {
-    while (!entries.empty() && entries.front().index <= begins[partition]) // an import has overtaken it
+    while (!entries.empty() && entries.front().index <= base_index[partition]) // superseded by an import
       entries = entries.subspan(1);
     results->add(partition, entries, reply.results);
   }
 
   bool holds(partition_id partition, log_index index, const std::string& payload) {
-    if (index <= begins[partition])
+    if (index <= base_index[partition])
       return true;
-    const auto& all = lines[partition];
-    auto found = std::ranges::lower_bound(all, index, {}, &line::index);
+    const auto& all = log[partition];
+    auto found = std::ranges::lower_bound(all, index, {}, &applied_entry::index);
     return found != all.end() && found->index == index && found->payload.view() == payload;
   }
 };
@@ -114,19 +115,19 @@ struct cluster::delivered {
 struct cluster::slot {
   wal_factory log;
   raft_actor handle;
-  std::shared_ptr<bool> runs = std::make_shared<bool>(false); ///< False also if a request has stopped the node.
-  bool joins = false;                                         ///< True if the node is not one of the initial members.
-  bool read_only = false;                                     ///< True if the node has the setting `read_only`.
-  std::uint32_t disks = 0;                                    ///< Number of earlier disks.
-  bool was_member = false;                                    ///< True if a roster had the node with its present disk.
-  std::shared_ptr<delivered> lines = std::make_shared<delivered>();
-  caf::actor_addr exporter = {}; ///< The state machine, if it is a `full_state_machine`. Does not keep it alive.
-  caf::actor_addr divider = {};  ///< The same for a `divisible_state_machine`.
+  std::shared_ptr<bool> is_running = std::make_shared<bool>(false); ///< Also cleared by a `stop` request.
+  bool joins = false;      ///< True if the node is not one of the initial members.
+  bool read_only = false;  ///< True if the node has the setting `read_only`.
+  std::uint32_t disks = 0; ///< Number of disk replacements.
+  bool was_member = false; ///< True once a roster has listed its current disk.
+  std::shared_ptr<apply_history> history = std::make_shared<apply_history>();
+  caf::actor_addr full_machine = {};      ///< Weak reference, if it is a `full_state_machine`.
+  caf::actor_addr divisible_machine = {}; ///< Weak reference, if it is a `divisible_state_machine`.
 };
 
 namespace {
 
-/// Sends the requests of the tests and receives the answers.
+/// Sends requests on behalf of the test.
 caf::behavior client(caf::event_based_actor* self) {
   return {
     [=](const client_task& task) { task.run(self); },
@@ -136,96 +137,96 @@ caf::behavior client(caf::event_based_actor* self) {
 // -- recorder: stands between a node and the application's state machine, and records the entries ------------------
 
 template <class Message, class Self, class Machine>
-auto passed_to(Self* self, Machine inner) {
+auto delegate_to(Self* self, Machine inner) {
   return [=](const Message& message) { return self->delegate(inner, message); };
 }
 
 template <class Message, class Self, class Machine>
-auto told_to(Self* self, Machine inner) {
+auto forward_to(Self* self, Machine inner) {
   return [=](const Message& message) { self->send(inner, message); };
 }
 
-/// Calls `seen` with each request and its reply, which is null for an error. An exception is not seen.
-template <class Message, class Reply, class Self, class Machine, class Seen>
-auto watched_by(Self* self, Machine inner, Seen seen) {
+/// Calls `observe` with each request and its reply, or null for an error. Exceptions are not reported.
+template <class Message, class Reply, class Self, class Machine, class Observer>
+auto intercept(Self* self, Machine inner, Observer observe) {
   return [=](const Message& message) {
     auto promise = self->template make_response_promise<Reply>();
     self->request(inner, caf::infinite, message)
       .then(
         [=](const Reply& reply) mutable {
-          seen(message, &reply);
+          observe(message, &reply);
           promise.deliver(reply);
         },
-        [=](caf::error& why) mutable {
-          if (!cafx::thrown_text(why))
-            seen(message, nullptr);
-          promise.deliver(std::move(why));
+        [=](caf::error& error) mutable {
+          if (!cafx::exception_message(error))
+            observe(message, nullptr);
+          promise.deliver(std::move(error));
         });
     return promise;
   };
 }
 
-/// The record begins again after the machine's durable state, and after an import.
-template <class Machine, class Lines>
-typename Machine::behavior_type recorder(typename Machine::pointer self, std::shared_ptr<Lines> to,
+/// Recording restarts from the state machine's durable state, and after each import.
+template <class Machine, class History>
+typename Machine::behavior_type recorder(typename Machine::pointer self, std::shared_ptr<History> to,
                                          const Machine& inner) {
   cafx::use_library_handlers(self);
   self->link_to(inner);
-  auto applies = [=](const apply_entries& message, const applied* reply) {
+  auto on_apply = [=](const apply_entries& message, const applied* reply) {
     auto rest = std::min(reply != nullptr && reply->stop ? reply->stop->rest.size() : 0, message.entries.size());
     auto handled = std::span{message.entries}.first(message.entries.size() - rest);
     to->add(message.partition, handled);
     if (reply != nullptr)
       to->add_results(message.partition, handled, *reply);
   };
-  auto starts = [=](const get_durable_index& query, const durable_state* state) {
+  auto on_start = [=](const get_durable_index& query, const durable_state* state) {
     to->begin(query.partition, state != nullptr ? state->index : log_index{});
   };
-  auto imports = [=](const import_state& part, const import_result* result) {
+  auto on_import = [=](const import_state& part, const import_result* result) {
     if (result != nullptr && result->ok && part.last)
       to->begin(part.partition, part.index);
   };
-  auto drops = [=](const drop_partition& message) {
-    to->results->of.erase(message.partition);
+  auto on_drop = [=](const drop_partition& message) {
+    to->results->by_partition.erase(message.partition);
     to->results->changed.erase(message.partition);
     self->send(caf::actor_cast<full_state_machine>(inner), message);
   };
   if constexpr (std::is_same_v<Machine, state_machine>)
-    return {watched_by<apply_entries, applied>(self, inner, applies), passed_to<machine_query>(self, inner)};
+    return {intercept<apply_entries, applied>(self, inner, on_apply), delegate_to<machine_query>(self, inner)};
   else if constexpr (std::is_same_v<Machine, full_state_machine>)
-    return {watched_by<apply_entries, applied>(self, inner, applies),
-            passed_to<machine_query>(self, inner),
-            drops,
-            watched_by<get_durable_index, durable_state>(self, inner, starts),
-            passed_to<export_state>(self, inner),
-            told_to<end_export>(self, inner),
-            watched_by<import_state, import_result>(self, inner, imports),
-            told_to<abort_import>(self, inner)};
+    return {intercept<apply_entries, applied>(self, inner, on_apply),
+            delegate_to<machine_query>(self, inner),
+            on_drop,
+            intercept<get_durable_index, durable_state>(self, inner, on_start),
+            delegate_to<export_state>(self, inner),
+            forward_to<end_export>(self, inner),
+            intercept<import_state, import_result>(self, inner, on_import),
+            forward_to<abort_import>(self, inner)};
   else
-    return {watched_by<apply_entries, applied>(self, inner, applies),
-            passed_to<machine_query>(self, inner),
-            drops,
-            watched_by<get_durable_index, durable_state>(self, inner, starts),
-            passed_to<export_state>(self, inner),
-            told_to<end_export>(self, inner),
-            watched_by<import_state, import_result>(self, inner, imports),
-            told_to<abort_import>(self, inner),
-            passed_to<export_range>(self, inner),
-            passed_to<import_range>(self, inner),
-            passed_to<drop_range>(self, inner)};
+    return {intercept<apply_entries, applied>(self, inner, on_apply),
+            delegate_to<machine_query>(self, inner),
+            on_drop,
+            intercept<get_durable_index, durable_state>(self, inner, on_start),
+            delegate_to<export_state>(self, inner),
+            forward_to<end_export>(self, inner),
+            intercept<import_state, import_result>(self, inner, on_import),
+            forward_to<abort_import>(self, inner),
+            delegate_to<export_range>(self, inner),
+            delegate_to<import_range>(self, inner),
+            delegate_to<drop_range>(self, inner)};
 }
 
-template <class Lines>
-machine_handle record(caf::actor_system& system, std::shared_ptr<Lines> to, const machine_handle& inner) {
+template <class History>
+machine_handle record(caf::actor_system& system, std::shared_ptr<History> to, const machine_handle& inner) {
   machine_handle result;
   if (!inner.plain)
     return result; // `spawn_raft` reports this
   if (inner.divisible)
-    result = system.spawn(recorder<divisible_state_machine, Lines>, std::move(to), inner.divisible);
+    result = system.spawn(recorder<divisible_state_machine, History>, std::move(to), inner.divisible);
   else if (inner.full)
-    result = system.spawn(recorder<full_state_machine, Lines>, std::move(to), inner.full);
+    result = system.spawn(recorder<full_state_machine, History>, std::move(to), inner.full);
   else
-    result = system.spawn(recorder<state_machine, Lines>, std::move(to), inner.plain);
+    result = system.spawn(recorder<state_machine, History>, std::move(to), inner.plain);
   result.version = inner.version;
   result.may_use_reserve = inner.may_use_reserve;
   result.store = inner.store;
@@ -234,24 +235,24 @@ machine_handle record(caf::actor_system& system, std::shared_ptr<Lines> to, cons
 
 // -- exports --------------------------------------------------------------------------------------------------------
 
-/// Session that no node uses. The kit has one export at a time.
+/// An export session that no node uses. One suffices, because the kit runs one export at a time.
 constexpr std::uint64_t kit_session = std::uint64_t{1} << 61;
 
 constexpr std::size_t kit_part_bytes = std::size_t{1} << 20;
 
-struct exported {
+struct exported_state {
   std::string data;
   std::uint64_t digest = 0;
 };
 
-/// Unset: the state machine has ended, refuses the export, or does not answer.
+/// Returns nothing if the state machine has terminated, rejects the export or does not respond.
 template <class Machine, class Request>
-std::optional<exported> export_of(cluster& nodes, const caf::actor_addr& address, partition_id partition,
-                                  Request request) {
+std::optional<exported_state> export_of(cluster& nodes, const caf::actor_addr& address, partition_id partition,
+                                        Request request) {
   auto machine = caf::actor_cast<Machine>(address);
   if (!machine)
     return std::nullopt;
-  std::optional<exported> all{std::in_place};
+  std::optional<exported_state> all{std::in_place};
   for (auto last = false; !last;) {
     auto open = nodes.ask<state_chunk>(machine, request);
     nodes.scheduler.run_until([&] { return open->done(); }, 10s);
@@ -270,8 +271,8 @@ std::optional<exported> export_of(cluster& nodes, const caf::actor_addr& address
   return all;
 }
 
-std::optional<exported> keys_of(cluster& nodes, const caf::actor_addr& machine, partition_id partition,
-                                hash_range keys) {
+std::optional<exported_state> export_keys(cluster& nodes, const caf::actor_addr& machine, partition_id partition,
+                                          hash_range keys) {
   moving_state what{{}, partition, {}, true, keys, false};
   return export_of<divisible_state_machine>(nodes, machine, partition,
                                             export_range{what, kit_session, {}, kit_part_bytes});
@@ -294,7 +295,7 @@ caf::actor_system_config& prepare(caf::actor_system_config& config, const cluste
 
 // -- construction -------------------------------------------------------------------------------------------------
 
-cluster::cluster(machine_maker machines, cluster_options options)
+cluster::cluster(machine_factory machines, cluster_options options)
   : system{std::make_unique<caf::actor_system>(prepare(config_, options))},
     network{in_process_network::make(options.seed)},
     machines_{std::move(machines)},
@@ -316,7 +317,7 @@ void cluster::end() {
     return;
   for (auto& own : slots_) {
     caf::anon_send_exit(std::exchange(own->handle, {}), caf::exit_reason::kill);
-    own->exporter = own->divider = caf::actor_addr{};
+    own->full_machine = own->divisible_machine = caf::actor_addr{};
   }
   caf::anon_send_exit(std::exchange(client_, {}), caf::exit_reason::kill);
   scheduler.settle();
@@ -391,10 +392,10 @@ failure_or<raft_actor> cluster::start(node_number number) {
       "the state machine is a detached actor, but its thread does not follow virtual time: spawn it "
       "without caf::detached");
   }
-  own.lines = std::make_shared<delivered>(delivered{{}, {}, own.lines->results});
-  auto machine = record(*system, own.lines, std::exchange(inner, {}));
-  own.exporter = machine.full.address();
-  own.divider = machine.divisible.address();
+  own.history = std::make_shared<apply_history>(apply_history{{}, {}, own.history->results});
+  auto machine = record(*system, own.history, std::exchange(inner, {}));
+  own.full_machine = machine.full.address();
+  own.divisible_machine = machine.divisible.address();
   auto parts = parts_of(number);
   if (options_.complete)
     options_.complete(parts, number);
@@ -402,9 +403,9 @@ failure_or<raft_actor> cluster::start(node_number number) {
   if (!started)
     return started;
   own.handle = *started;
-  own.runs = std::make_shared<bool>(true);
-  own.handle->attach_functor([runs = own.runs, recording = machine.plain.address()] {
-    *runs = false;
+  own.is_running = std::make_shared<bool>(true);
+  own.handle->attach_functor([is_running = own.is_running, recording = machine.plain.address()] {
+    *is_running = false;
     caf::anon_send_exit(recording, caf::exit_reason::unreachable); // it may wait for a state machine that hangs
   });
   if (options_.started)
@@ -413,7 +414,7 @@ failure_or<raft_actor> cluster::start(node_number number) {
 }
 
 void cluster::start_all() {
-  read_map();
+  refresh_map();
   for (std::size_t i = 1; i <= slots_.size(); ++i) {
     if (is_up(i) || has_left(i))
       continue;
@@ -425,12 +426,12 @@ void cluster::start_all() {
     return await(ask<partition_map>(node(i), get_partition_map{})).version != map_version{}
            && std::ranges::all_of(await(ask<node_status>(node(i), get_status{})).partitions, knows_leader);
   };
-  for (auto waited = 0ms; waited < 30s && !std::ranges::all_of(up(), is_ready); waited += pause)
-    scheduler.run_for(pause);
+  for (auto waited = 0ms; waited < 30s && !std::ranges::all_of(up(), is_ready); waited += poll_interval)
+    scheduler.run_for(poll_interval);
 }
 
 void cluster::wait_until(const std::function<bool()>& condition, const std::string& what, std::chrono::seconds limit) {
-  for (auto end = now() + limit; !condition(); scheduler.run_for(pause))
+  for (auto end = now() + limit; !condition(); scheduler.run_for(poll_interval))
     require(now() < end, what);
 }
 
@@ -455,9 +456,9 @@ std::size_t cluster::join_read_only_node() {
 operation_result cluster::stop(node_number number) {
   if (!is_up(number))
     throw cluster_failure{"node " + std::to_string(number) + " does not run, so it cannot stop"};
-  auto answer = await(ask<operation_result>(node(number), kommander::stop{}));
+  auto response = await(ask<operation_result>(node(number), kommander::stop{}));
   slot_of(number).handle = raft_actor{};
-  return answer;
+  return response;
 }
 
 void cluster::crash(node_number number) {
@@ -466,7 +467,7 @@ void cluster::crash(node_number number) {
 }
 
 bool cluster::is_up(node_number number) const {
-  return slot_of(number).handle && *slot_of(number).runs;
+  return slot_of(number).handle && *slot_of(number).is_running;
 }
 
 std::vector<std::size_t> cluster::up() const {
@@ -492,23 +493,23 @@ void cluster::replace_disk(node_number number, wal_factory log) {
   own.joins = true;
   ++own.disks;
   own.was_member = false;
-  own.lines = std::make_shared<delivered>();
+  own.history = std::make_shared<apply_history>();
 }
 
 // -- requests -----------------------------------------------------------------------------------------------------
 
-void cluster::send_later(caf::strong_actor_ptr receiver, caf::message request,
-                         kommander::cafx::answer_handler answered) {
+void cluster::send_async(caf::strong_actor_ptr receiver, caf::message request,
+                         kommander::cafx::response_handler on_response) {
   caf::anon_send(client_, client_task{[=](caf::event_based_actor* self) {
-                   kommander::detail::send_request(*self, receiver, request, answered);
+                   kommander::detail::send_request(*self, receiver, request, on_response);
                  }});
 }
 
-pending_ptr<propose_result> cluster::propose_later(node_number number, partition_id partition, std::string type,
+pending_ptr<propose_result> cluster::propose_async(node_number number, partition_id partition, std::string type,
                                                    std::string payload,
-                                                   std::function<void(const propose_result&)> answered,
+                                                   std::function<void(const propose_result&)> on_response,
                                                    request_key key) {
-  auto answer = std::make_shared<pending<propose_result>>();
+  auto response = std::make_shared<pending<propose_result>>();
   auto to = slot_of(number).handle;
   propose message;
   message.forward = false;
@@ -516,24 +517,24 @@ pending_ptr<propose_result> cluster::propose_later(node_number number, partition
   message.key = key;
   message.type = std::move(type);
   message.payloads.push_back(bytes::copy(payload));
-  send_later(caf::actor_cast<caf::strong_actor_ptr>(to), caf::make_message(std::move(message)),
-             [=, this](cafx::message_content* received, const caf::error& why) {
+  send_async(caf::actor_cast<caf::strong_actor_ptr>(to), caf::make_message(std::move(message)),
+             [=, this](cafx::message_content* received, const caf::error& error) {
                if (received == nullptr) {
-                 answer->error = why;
+                 response->error = error;
                  return;
                }
                auto result = cafx::take<propose_result>(*received).value();
-               if (result.code == status::success || result.code == status::refused)
+               if (result.code == status::success || result.code == status::rejected)
                  acknowledged_.push_back({partition, result.index, payload});
-               if (answered)
-                 answered(result);
-               answer->value = std::move(result);
+               if (on_response)
+                 on_response(result);
+               response->value = std::move(result);
              });
-  return answer;
+  return response;
 }
 
 std::size_t cluster::leader_of(partition_id partition) {
-  for (auto waited = 0ms; waited < 1min; waited += pause) {
+  for (auto waited = 0ms; waited < 1min; waited += poll_interval) {
     auto majority = replicas_of(partition) / 2 + 1;
     auto hosts = hosts_of(partition);
     std::erase_if(hosts, [this](std::size_t i) { return slot_of(i).read_only; });
@@ -549,7 +550,7 @@ std::size_t cluster::leader_of(partition_id partition) {
       if (static_cast<std::size_t>(std::ranges::count_if(hosts, agrees)) >= majority)
         return i;
     }
-    scheduler.run_for(pause);
+    scheduler.run_for(poll_interval);
   }
   auto problem = "partition " + to_string(partition) + " has had no leader for a minute; ";
   for (auto i : hosts_of(partition))
@@ -567,10 +568,10 @@ void cluster::move_leader(partition_id partition, node_number to) {
     throw cluster_failure{problem + "the node does not run; start it first"};
   if (slot_of(to).read_only)
     throw cluster_failure{problem + "a read-only member never leads; name a voter"};
-  if (std::ranges::count(present_partitions(), partition) == 0)
+  if (std::ranges::count(live_partitions(), partition) == 0)
     throw cluster_failure{problem + "the partition does not exist"};
   std::string cause;
-  for (auto end = now() + 1min;; scheduler.run_for(pause)) {
+  for (auto end = now() + 1min;; scheduler.run_for(poll_interval)) {
     auto leader = leader_of(partition);
     if (leader == to)
       return;
@@ -585,26 +586,26 @@ void cluster::move_leader(partition_id partition, node_number to) {
   }
 }
 
-propose_result cluster::propose_surely(request_key key, const std::string& type, const std::string& payload) {
-  wait_until([&] { return read_map(), map_.route(key.hash()) != nullptr; },
+propose_result cluster::propose_with_retry(request_key key, const std::string& type, const std::string& payload) {
+  wait_until([&] { return refresh_map(), map_.route(key.hash()) != nullptr; },
              "a partition owns the key of \"" + payload + "\"");
-  return propose_surely(map_.route(key.hash())->id, type, payload, key);
+  return propose_with_retry(map_.route(key.hash())->id, type, payload, key);
 }
 
-propose_result cluster::propose_surely(partition_id partition, const std::string& type, const std::string& payload,
-                                       request_key key) {
+propose_result cluster::propose_with_retry(partition_id partition, const std::string& type, const std::string& payload,
+                                           request_key key) {
   constexpr auto tries_max = 1000;
   for (auto tries = 1;; ++tries) {
-    auto answer = await(propose_later(leader_of(partition), partition, type, payload, {}, key));
-    if (answer.code == status::success)
-      return answer;
-    if (answer.code == status::partition_moved && key && (read_map(), map_.route(key.hash()) != nullptr))
+    auto response = await(propose_async(leader_of(partition), partition, type, payload, {}, key));
+    if (response.code == status::success)
+      return response;
+    if (response.code == status::partition_moved && key && (refresh_map(), map_.route(key.hash()) != nullptr))
       partition = map_.route(key.hash())->id;
-    if (tries == tries_max || retry_of(answer.code) == retry::never)
+    if (tries == tries_max || retry_of(response.code) == retry::never)
       throw cluster_failure{"\"" + payload + "\" was not acknowledged in " + std::to_string(tries)
-                            + " tries; the last answer was " + std::string{to_string(answer.code)} + ": "
-                            + answer.reason};
-    scheduler.run_for(pause);
+                            + " tries; the last response was " + std::string{to_string(response.code)} + ": "
+                            + response.reason};
+    scheduler.run_for(poll_interval);
   }
 }
 
@@ -615,8 +616,8 @@ void cluster::require(bool condition, const std::string& what) {
     throw cluster_failure{"requirement not met: " + what};
 }
 
-/// Updates the newest map and roster from the running nodes.
-void cluster::read_map() {
+/// Fetches the newest map and roster from the running nodes.
+void cluster::refresh_map() {
   for (auto i : up()) {
     auto map = await(ask<partition_map>(node(i), get_partition_map{}));
     if (map.roster.version > roster_.version)
@@ -641,8 +642,8 @@ std::string cluster::numbers_up() const {
 }
 
 /// Returns the existing partitions, ascending.
-std::vector<partition_id> cluster::present_partitions() {
-  read_map();
+std::vector<partition_id> cluster::live_partitions() {
+  refresh_map();
   std::vector<partition_id> result{partition_id{}};
   for (const auto& partition : map_.partitions)
     if (partition.state != partition_state::removed)
@@ -654,7 +655,7 @@ std::vector<partition_id> cluster::present_partitions() {
 
 /// Returns the number of voters of a partition.
 std::size_t cluster::replicas_of(partition_id partition) {
-  read_map();
+  refresh_map();
   const auto* known = map_.find(partition);
   if (known != nullptr && known->placement.is_placed())
     return known->placement.replicas.size();
@@ -674,23 +675,23 @@ std::vector<std::size_t> cluster::hosts_of(partition_id partition) const {
 
 /// Returns the first difference between the replicas on the running nodes, or the first missing acknowledged entry.
 std::string cluster::difference() {
-  auto partitions = present_partitions();
+  auto partitions = live_partitions();
   for (const auto& [partition, index, payload] : acknowledged_)
     for (auto i : hosts_of(partition))
-      if (std::ranges::binary_search(partitions, partition) && !slot_of(i).lines->holds(partition, index, payload))
+      if (std::ranges::binary_search(partitions, partition) && !slot_of(i).history->holds(partition, index, payload))
         return "node " + std::to_string(i) + " does not hold \"" + payload + "\", which was acknowledged at index "
                + to_string(index) + " of partition " + to_string(partition);
   for (auto p : partitions)
-    if (auto wrong = entry_difference(p); !wrong.empty())
-      return wrong;
+    if (auto violation = entry_difference(p); !violation.empty())
+      return violation;
   for (auto p : partitions) {
-    auto wrong = result_difference(p);
-    if (wrong.empty())
-      wrong = state_difference(p);
-    if (wrong.empty())
-      wrong = foreign_keys(p);
-    if (!wrong.empty())
-      return wrong;
+    auto violation = result_difference(p);
+    if (violation.empty())
+      violation = state_difference(p);
+    if (violation.empty())
+      violation = foreign_keys(p);
+    if (!violation.empty())
+      return violation;
   }
   return {};
 }
@@ -701,10 +702,10 @@ std::string cluster::entry_difference(partition_id partition) {
     return {};
   auto begin = log_index{}; // the comparison begins after the latest initial or imported state
   for (auto i : running)
-    begin = std::max(begin, slot_of(i).lines->begins[partition]);
-  const auto first = slot_of(running.front()).lines->after(partition, begin);
+    begin = std::max(begin, slot_of(i).history->base_index[partition]);
+  const auto first = slot_of(running.front()).history->after(partition, begin);
   for (auto i : running) {
-    const auto other = slot_of(i).lines->after(partition, begin);
+    const auto other = slot_of(i).history->after(partition, begin);
     if (auto [one, two] = std::ranges::mismatch(first, other); one != first.end() || two != other.end())
       return "nodes " + std::to_string(running.front()) + " and " + std::to_string(i)
              + " received different entries of partition " + to_string(partition) + " from index "
@@ -718,38 +719,38 @@ std::string cluster::entry_difference(partition_id partition) {
 }
 
 std::string cluster::result_difference(partition_id partition) const {
-  std::map<log_index, std::pair<std::size_t, const given_results::given*>> known;
+  std::map<log_index, std::pair<std::size_t, const result_history::recorded_result*>> known;
   for (auto i : hosts_of(partition)) {
-    auto& own = *slot_of(i).lines->results;
+    auto& own = *slot_of(i).history->results;
     if (auto changed = own.changed.find(partition); changed != own.changed.end())
-      return "on node " + std::to_string(i) + ", " + changed->second + ". " + only_the_entries
+      return "on node " + std::to_string(i) + ", " + changed->second + ". " + determinism_rule
              + ". If it skips entries that it has stored, make it a full_state_machine";
-    for (const auto& [index, result] : own.of[partition])
+    for (const auto& [index, result] : own.by_partition[partition])
       if (auto [number, first] = known.try_emplace(index, i, &result).first->second;
           first->ticket == result.ticket && first->text != result.text)
         return "entry " + to_string(index) + " of partition " + to_string(partition) + " has got "
-               + given_results::shown(*first) + " on node " + std::to_string(number) + ", and "
-               + given_results::shown(result) + " on node " + std::to_string(i) + ". " + only_the_entries;
+               + result_history::format_result(*first) + " on node " + std::to_string(number) + ", and "
+               + result_history::format_result(result) + " on node " + std::to_string(i) + ". " + determinism_rule;
   }
   return {};
 }
 
-/// Follows the rule of `kommanderctl check`, and also fails where that tool cannot tell.
+/// Compares states like `kommanderctl check`, but also fails where that is inconclusive.
 std::string cluster::state_difference(partition_id partition) {
-  std::optional<exported> first;
+  std::optional<exported_state> first;
   std::size_t first_node = 0;
   for (auto i : hosts_of(partition)) {
     const auto& own = slot_of(i);
-    if (!own.exporter)
+    if (!own.full_machine)
       continue;
     scheduler.settle();
     auto replica = call(i, get_partition_status{partition});
     if (!replica || !replica->failure.empty())
       continue;
     auto state = export_of<full_state_machine>(
-      *this, own.exporter, partition, export_state{partition, kit_session, replica->applied, {}, kit_part_bytes});
-    if (!state) // a state machine in memory may give no snapshots, but move its keys
-      state = keys_of(*this, own.divider, partition, {});
+      *this, own.full_machine, partition, export_state{partition, kit_session, replica->applied, {}, kit_part_bytes});
+    if (!state) // an in-memory state machine may export ranges but not snapshots
+      state = export_keys(*this, own.divisible_machine, partition, {});
     if (!state)
       continue;
     if (!first) {
@@ -758,7 +759,7 @@ std::string cluster::state_difference(partition_id partition) {
     } else if (first->data != state->data && (first->digest != state->digest || first->digest == 0)) {
       return "nodes " + std::to_string(first_node) + " and " + std::to_string(i)
              + " have different states of partition " + to_string(partition) + " after the same entries. "
-             + only_the_entries
+             + determinism_rule
              + (first->digest == state->digest ? ". If only the order of its export differs, set state_chunk::digest"
                                                : "");
     }
@@ -766,7 +767,7 @@ std::string cluster::state_difference(partition_id partition) {
   return {};
 }
 
-/// An export without keys may have a header. So the size of each foreign range is compared with that of a single hash.
+/// Even an empty export may have a header, so each unowned range is compared in size with a single hash.
 std::string cluster::foreign_keys(partition_id partition) {
   const auto* known = map_.find(partition);
   auto running = hosts_of(partition);
@@ -774,12 +775,12 @@ std::string cluster::foreign_keys(partition_id partition) {
       || std::ranges::any_of(map_.operations, &operation_info::application_moves_data))
     return {};
   auto owned = known->range;
-  const auto& machine = slot_of(running.front()).divider;
+  const auto& machine = slot_of(running.front()).divisible_machine;
   for (auto others : {hash_range{0, owned.first - 1}, hash_range{owned.last + 1, key_hash_max}}) {
-    auto all = others.is_valid() ? keys_of(*this, machine, partition, others) : std::nullopt;
+    auto all = others.is_valid() ? export_keys(*this, machine, partition, others) : std::nullopt;
     if (!all || all->data.empty())
       continue;
-    if (auto none = keys_of(*this, machine, partition, {others.last, others.last});
+    if (auto none = export_keys(*this, machine, partition, {others.last, others.last});
         none && all->data.size() > none->data.size())
       return "partition " + to_string(partition) + " owns the key hashes " + to_string(owned)
              + ", but has data of keys in " + to_string(others)
@@ -791,13 +792,13 @@ std::string cluster::foreign_keys(partition_id partition) {
 
 void cluster::check_replicas() {
   require(!up().empty(), "a node runs");
-  auto wrong = difference();
-  for (auto waited = 0ms; !wrong.empty() && waited < 1min; waited += pause) {
-    scheduler.run_for(pause);
-    wrong = difference();
+  auto violation = difference();
+  for (auto waited = 0ms; !violation.empty() && waited < 1min; waited += poll_interval) {
+    scheduler.run_for(poll_interval);
+    violation = difference();
   }
-  if (!wrong.empty())
-    throw cluster_failure{wrong};
+  if (!violation.empty())
+    throw cluster_failure{violation};
   scheduler.settle(); // lets the state machines finish
 }
 

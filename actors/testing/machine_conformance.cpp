@@ -13,27 +13,27 @@ namespace kommander::testing {
 namespace {
 
 using fixture = machine_conformance_fixture;
-using answers = std::vector<std::string>;
+using responses = std::vector<std::string>;
 
-/// Answers and refusals by index, without empty answers.
+/// Non-empty responses and rejections, by index.
 using results = std::map<log_index, entry_result>;
 
 constexpr partition_id first{1};
 constexpr partition_id second{2};
 
-/// Ends a case with its error.
-struct broken_rule : std::runtime_error {
+/// Thrown to fail a case.
+struct contract_violation : std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
 void expect(bool condition, const std::string& what) {
   if (!condition)
-    throw broken_rule{what};
+    throw contract_violation{what};
 }
 
 void add_results(results& to, const std::vector<entry_result>& more) {
   for (const auto& each : more)
-    if (each.refused || !each.answer.empty())
+    if (each.rejected || !each.response.empty())
       to.insert_or_assign(each.index, each);
 }
 
@@ -43,24 +43,24 @@ results results_in(const results& all, log_index after, log_index last) {
 }
 
 /// The state machine of one node, as its partition actors see it.
-class subject {
+class machine_under_test {
 public:
-  subject(const fixture& with, std::size_t number) : with_{with}, number_{number}, self_{*with.system} {
+  machine_under_test(const fixture& env, std::size_t number) : env_{env}, number_{number}, self_{*env.system} {
     begin();
   }
 
-  ~subject() {
+  ~machine_under_test() {
     end();
   }
 
-  subject(const subject&) = delete;
-  subject& operator=(const subject&) = delete;
+  machine_under_test(const machine_under_test&) = delete;
+  machine_under_test& operator=(const machine_under_test&) = delete;
 
   [[nodiscard]] const machine_handle& machine() const noexcept {
     return machine_;
   }
 
-  /// Starts the machine again, with the data that it has stored.
+  /// Restarts the state machine from its persisted data.
   void restart() {
     end();
     begin();
@@ -71,19 +71,19 @@ public:
   }
 
   [[nodiscard]] entry entry_at(std::uint64_t number) const {
-    auto made = with_.make_entry(number);
-    expect(!machine_.divisible || made.key_hash <= key_hash_max,
+    auto generated = env_.make_entry(number);
+    expect(!machine_.divisible || generated.key_hash <= key_hash_max,
            "entry " + std::to_string(number) + " has no key: set key_hash = route_key(key) in fixture.make_entry");
-    made.index = log_index{number};
-    made.term = raft_term{1};
-    made.time = {number << hlc_timestamp::counter_bits, 1};
-    made.steady_time = std::chrono::milliseconds{number};
-    return made;
+    generated.index = log_index{number};
+    generated.term = raft_term{1};
+    generated.time = {number << hlc_timestamp::counter_bits, 1};
+    generated.steady_time = std::chrono::milliseconds{number};
+    return generated;
   }
 
   /// Delivers the entries [from, to], `batch` at a time, and returns their results.
   results apply(std::uint64_t from, std::uint64_t to, std::uint64_t batch = 7, log_index results_kept = {}) {
-    results given;
+    results all_results;
     for (auto next = from; next <= to;) {
       apply_entries message{first, {}, false, results_kept};
       auto before = log_index{next - 1};
@@ -96,30 +96,30 @@ public:
       for (const auto& each : reply.results)
         expect(each.index > before && each.index < log_index{next}, "a result names an entry of another message");
       durable_ = std::max(durable_, reply.durable_index);
-      add_results(given, reply.results);
+      add_results(all_results, reply.results);
     }
-    return given;
+    return all_results;
   }
 
-  answers state(partition_id partition = first) {
-    answers result;
-    for (const auto& question : with_.questions)
-      result.emplace_back(ask<machine_answer>(machine_.plain, machine_query{partition, question}).payload.view());
+  responses state(partition_id partition = first) {
+    responses result;
+    for (const auto& request : env_.queries)
+      result.emplace_back(ask<machine_response>(machine_.plain, machine_query{partition, request}).payload.view());
     return result;
   }
 
-  template <class Answer, class Handle, class Question>
-  Answer ask(const Handle& to, Question question) {
-    Answer result;
-    self_->request(to, caf::infinite, std::move(question))
-      .receive([&](Answer& answer) { result = std::move(answer); },
-               [&](const caf::error& why) { throw broken_rule{cafx::describe(*with_.system, why)}; });
+  template <class Response, class Handle, class Request>
+  Response ask(const Handle& to, Request request) {
+    Response result;
+    self_->request(to, caf::infinite, std::move(request))
+      .receive([&](Response& response) { result = std::move(response); },
+               [&](const caf::error& error) { throw contract_violation{cafx::describe(*env_.system, error)}; });
     return result;
   }
 
 private:
   void begin() {
-    machine_ = with_.start(*with_.system, number_);
+    machine_ = env_.start(*env_.system, number_);
     expect(static_cast<bool>(machine_), "fixture.start has returned no state machine");
   }
 
@@ -129,15 +129,15 @@ private:
     self_->wait_for(running);
   }
 
-  const fixture& with_;
+  const fixture& env_;
   std::size_t number_;
   caf::scoped_actor self_;
   machine_handle machine_;
   log_index durable_;
 };
 
-/// Copies the state of `from` as of `index`. `meanwhile` runs after the first part. Like a node, it cuts the parts again.
-void copy_state(subject& from, subject& to, log_index index, std::size_t part_bytes,
+/// Copies the state at `index`, re-chunking it as a node would. `meanwhile` runs after the first chunk.
+void copy_state(machine_under_test& from, machine_under_test& to, log_index index, std::size_t part_bytes,
                 const std::function<void()>& meanwhile = {}) {
   bytes cursor;
   std::uint64_t offset = 0;
@@ -147,7 +147,7 @@ void copy_state(subject& from, subject& to, log_index index, std::size_t part_by
     unsent.erase(0, size);
     offset += size;
     auto stored = to.ask<import_result>(to.machine().full, std::move(next));
-    expect(stored.ok, "the import was refused, perhaps because its parts end at other bytes than the exported ones: "
+    expect(stored.ok, "the import was rejected, perhaps because its parts end at other bytes than the exported ones: "
                         + stored.reason);
   };
   for (auto last = false; !last;) {
@@ -167,7 +167,7 @@ void copy_state(subject& from, subject& to, log_index index, std::size_t part_by
 }
 
 /// Copies the moving keys of the first partition to the second one of the same node.
-void move_keys(subject& node, const moving_state& what, std::size_t part_bytes, log_index& index) {
+void move_keys(machine_under_test& node, const moving_state& what, std::size_t part_bytes, log_index& index) {
   bytes cursor;
   std::uint64_t offset = 0;
   for (auto last = false; !last;) {
@@ -175,142 +175,144 @@ void move_keys(subject& node, const moving_state& what, std::size_t part_bytes, 
     last = part.last;
     auto stored =
       node.ask<import_result>(node.machine().divisible, import_range{what, ++index, offset, part.data, last});
-    expect(stored.ok, "a moved part was refused: " + stored.reason);
+    expect(stored.ok, "a moved part was rejected: " + stored.reason);
     offset += part.data.size();
     cursor = part.cursor;
   }
   caf::anon_send(node.machine().full, end_export{what.source, 2});
 }
 
-/// `given`: results of all entries. `needless`: last entry of which the log has the result, or needs none.
-void expect_stored(const durable_state& stored, const results& given, log_index needless) {
-  if (stored.index <= needless)
+/// `covered` is the last entry whose result the log already has or does not need.
+void expect_stored(const durable_state& stored, const results& all_results, log_index covered) {
+  if (stored.index <= covered)
     return;
   expect(stored.results.has_value(), "durable_state::results is unset: store the results with the data, or return "
-                                     "stored_results{} if the state machine never answers or refuses");
-  expect(stored.results->after <= needless, "the stored results begin after entry " + to_string(stored.results->after)
-                                              + ", but the log needs those after " + to_string(needless));
+                                     "stored_results{} if the state machine never responds or rejects");
+  expect(stored.results->after <= covered, "the stored results begin after entry " + to_string(stored.results->after)
+                                             + ", but the log needs those after " + to_string(covered));
   results found;
   add_results(found, stored.results->results);
-  expect(results_in(found, needless, stored.index) == results_in(given, needless, stored.index),
+  expect(results_in(found, covered, stored.index) == results_in(all_results, covered, stored.index),
          "durable_state::results differs from the results that the entries have got");
 }
 
 // -- cases ------------------------------------------------------------------------------------------------------------
 
-void equal_entries_give_equal_states(const fixture& with) {
-  subject one{with, 1};
-  subject other{with, 2};
+void equal_entries_give_equal_states(const fixture& env) {
+  machine_under_test one{env, 1};
+  machine_under_test other{env, 2};
   one.open(first);
   other.open(first);
-  auto given = one.apply(1, with.entries, 1);
-  expect(one.state() != other.state(), "the entries change no answer: add fixture.questions that show their effect");
-  expect(other.apply(1, with.entries, with.entries) == given, "two nodes give different results to the same entries");
-  expect(one.state() == other.state(), "two nodes with the same entries give different answers");
+  auto all_results = one.apply(1, env.entries, 1);
+  expect(one.state() != other.state(), "the entries change no response: add fixture.queries that show their effect");
+  expect(other.apply(1, env.entries, env.entries) == all_results,
+         "two nodes give different results to the same entries");
+  expect(one.state() == other.state(), "two nodes with the same entries give different responses");
 }
 
-void a_restart_continues(const fixture& with) {
-  subject one{with, 1};
+void a_restart_continues(const fixture& env) {
+  machine_under_test one{env, 1};
   one.open(first);
-  auto kept = with.entries / 4;
-  auto given = one.apply(1, kept);
-  given.merge(one.apply(kept + 1, with.entries, 7, log_index{kept}));
+  auto kept = env.entries / 4;
+  auto all_results = one.apply(1, kept);
+  all_results.merge(one.apply(kept + 1, env.entries, 7, log_index{kept}));
   auto before = one.state();
   one.restart();
   auto stored = one.open(first);
-  expect(stored.index <= log_index{with.entries}, "the durable index is above the last entry");
-  expect_stored(stored, given, log_index{kept});
-  expect(one.apply(stored.index.value() + 1, with.entries) == results_in(given, stored.index, log_index{with.entries}),
+  expect(stored.index <= log_index{env.entries}, "the durable index is above the last entry");
+  expect_stored(stored, all_results, log_index{kept});
+  expect(one.apply(stored.index.value() + 1, env.entries)
+           == results_in(all_results, stored.index, log_index{env.entries}),
          "entries that a restart delivers again get other results: a state machine that skips the entries that it has "
          "stored must be a full_state_machine");
-  expect(one.state() == before, "after a restart and the missing entries, the answers differ");
+  expect(one.state() == before, "after a restart and the missing entries, the responses differ");
 }
 
-void a_snapshot_copies_the_state(const fixture& with) {
+void a_snapshot_copies_the_state(const fixture& env) {
   for (auto part_bytes : {std::size_t{1}, std::size_t{1} << 20}) {
-    with.clear();
-    subject one{with, 1};
-    subject other{with, 2};
+    env.clear();
+    machine_under_test one{env, 1};
+    machine_under_test other{env, 2};
     if (!one.machine().full)
       return;
-    auto half = with.entries / 2;
+    auto half = env.entries / 2;
     one.open(first);
     other.open(first);
     one.apply(1, half);
-    auto then = one.state();
-    results given;
-    copy_state(one, other, log_index{half}, part_bytes, [&] { given = one.apply(half + 1, with.entries); });
-    expect(other.state() == then, "the copy has other data than the original when its export began");
+    auto at_export = one.state();
+    results all_results;
+    copy_state(one, other, log_index{half}, part_bytes, [&] { all_results = one.apply(half + 1, env.entries); });
+    expect(other.state() == at_export, "the copy has other data than the original when its export began");
     other.restart();
     expect(other.open(first).index >= log_index{half}, "an imported state has not survived a restart");
-    expect(other.state() == then, "an imported state has changed after a restart");
-    expect(other.apply(half + 1, with.entries) == given, "the copy gives other results than the original");
+    expect(other.state() == at_export, "an imported state has changed after a restart");
+    expect(other.apply(half + 1, env.entries) == all_results, "the copy gives other results than the original");
     expect(other.state() == one.state(), "the copy and the original differ after the same further entries");
     other.restart();
-    expect_stored(other.open(first), given, log_index{half});
+    expect_stored(other.open(first), all_results, log_index{half});
   }
 }
 
-/// A `reseed` replaces a wrong state, which may have the index of the snapshot.
-void an_import_replaces_the_state(const fixture& with) {
-  subject one{with, 1};
-  subject other{with, 2};
+/// A `reseed` replaces a bad state, which may have the same index as the snapshot.
+void an_import_replaces_the_state(const fixture& env) {
+  machine_under_test one{env, 1};
+  machine_under_test other{env, 2};
   if (!one.machine().full)
     return;
   one.open(first);
   other.open(first);
-  one.apply(1, with.entries);
-  other.apply(with.entries / 2, with.entries);
-  copy_state(one, other, log_index{with.entries}, std::size_t{1} << 20);
+  one.apply(1, env.entries);
+  other.apply(env.entries / 2, env.entries);
+  copy_state(one, other, log_index{env.entries}, std::size_t{1} << 20);
   expect(other.state() == one.state(), "an import has not replaced a state with the same index");
 }
 
-void an_aborted_import_has_no_effect(const fixture& with) {
-  subject one{with, 1};
+void an_aborted_import_has_no_effect(const fixture& env) {
+  machine_under_test one{env, 1};
   if (!one.machine().full)
     return;
   one.open(first);
-  one.apply(1, with.entries);
+  one.apply(1, env.entries);
   auto before = one.state();
-  auto part = one.ask<state_chunk>(one.machine().full, export_state{first, 1, log_index{with.entries}, {}, 1});
-  one.ask<import_result>(one.machine().full, import_state{first, 9, log_index{with.entries}, 0, part.data, false});
+  auto part = one.ask<state_chunk>(one.machine().full, export_state{first, 1, log_index{env.entries}, {}, 1});
+  one.ask<import_result>(one.machine().full, import_state{first, 9, log_index{env.entries}, 0, part.data, false});
   caf::anon_send(one.machine().full, abort_import{first, 9});
   expect(one.state() == before, "an unfinished import has changed the state");
 }
 
-void keys_move(const fixture& with) {
-  subject one{with, 1};
+void keys_move(const fixture& env) {
+  machine_under_test one{env, 1};
   if (!one.machine().divisible)
     return;
   one.open(first);
   one.open(second);
   auto empty = one.state(second);
-  one.apply(1, with.entries);
+  one.apply(1, env.entries);
   auto before = one.state();
   moving_state what{operation_id{5}, first, second, true, hash_range{}, false};
   log_index index;
   move_keys(one, what, 64, index);
   move_keys(one, what, std::size_t{1} << 20, index); // a new leader copies everything again
   expect(one.state(second) == before, "the target has other data than the source had");
-  auto dropped = [&](partition_id where, log_index at) {
+  auto drop = [&](partition_id where, log_index at) {
     one.ask<applied>(one.machine().divisible, drop_range{what, where, at});
   };
-  dropped(second, ++index); // the operation was rolled back
+  drop(second, ++index); // the operation was rolled back
   expect(one.state(second) == empty, "the target keeps data of an operation that was rolled back");
   expect(one.state() == before, "the source has lost data before the operation was complete");
   move_keys(one, what, 64, index);
-  dropped(first, log_index{with.entries + 1});
+  drop(first, log_index{env.entries + 1});
   expect(one.state() == empty, "the source keeps data that have moved");
   expect(one.state(second) == before, "the target has lost data when the source deleted them");
 }
 
-/// Entries arrive between the parts, also after the state machine has said that little remains.
-void keys_move_under_writes(const fixture& with) {
-  subject one{with, 1};
+/// Applies entries between chunks, even after the state machine has reported that little remains.
+void keys_move_under_writes(const fixture& env) {
+  machine_under_test one{env, 1};
   if (!one.machine().divisible || !one.open(first).exports_under_writes)
     return;
   one.open(second);
-  auto written = with.entries / 3;
+  auto written = env.entries / 3;
   one.apply(1, written);
   auto write_until = [&](std::uint64_t last) { one.apply(std::exchange(written, last) + 1, last); };
   export_range next{{operation_id{5}, first, second, true, hash_range{}, false}, 2, {}, 64, {}, false};
@@ -321,27 +323,27 @@ void keys_move_under_writes(const fixture& with) {
     expect(part.last || !chunk.cursor.empty(), "a part has an empty cursor, but only the last one under the fence may");
     expect(part.index.value() <= 1'000'000, "the export does not end after the last entry");
     auto stored = one.ask<import_result>(one.machine().divisible, part);
-    expect(stored.ok, "a moved part was refused: " + stored.reason);
+    expect(stored.ok, "a moved part was rejected: " + stored.reason);
     next.cursor = chunk.cursor;
     next.fenced = next.fenced || chunk.last;
-    write_until(next.fenced ? with.entries : std::min(written + 1, with.entries * 2 / 3));
+    write_until(next.fenced ? env.entries : std::min(written + 1, env.entries * 2 / 3));
   }
   caf::anon_send(one.machine().full, end_export{first, 2});
   expect(one.state(second) == one.state(),
          "the target lacks changes or removals that entries have made during the export");
 }
 
-/// The first range has one key hash, which no key of a test is likely to have. The others are the rest, in halves.
-void only_the_keys_of_a_range_move(const fixture& with) {
-  subject one{with, 1};
+/// First moves a single hash that no test key is likely to have, then the rest in two halves.
+void only_the_keys_of_a_range_move(const fixture& env) {
+  machine_under_test one{env, 1};
   if (!one.machine().divisible)
     return;
   one.open(first);
   one.open(second);
   auto empty = one.state(second);
-  one.apply(1, with.entries);
+  one.apply(1, env.entries);
   auto before = one.state();
-  log_index source_index{with.entries};
+  log_index source_index{env.entries};
   log_index target_index;
   operation_id operation;
   auto move = [&](hash_range keys) {
@@ -359,15 +361,15 @@ void only_the_keys_of_a_range_move(const fixture& with) {
   expect(one.state() == empty, "after the keys have moved in two halves, the source still has data");
 }
 
-/// Two partitions share the keys of the entries, as after a split. An export without keys may have a header.
-void entries_change_only_their_keys(const fixture& with) {
-  subject one{with, 1};
+/// Spreads the keys over two partitions, as after a split. Even an empty export may have a header.
+void entries_change_only_their_keys(const fixture& env) {
+  machine_under_test one{env, 1};
   if (!one.machine().divisible)
     return;
   one.open(first);
   one.open(second);
   std::set<std::uint32_t> hashes;
-  for (std::uint64_t number = 1; number <= with.entries; ++number)
+  for (std::uint64_t number = 1; number <= env.entries; ++number)
     hashes.insert(one.entry_at(number).key_hash);
   auto boundary = std::max(*std::next(hashes.begin(), std::ssize(hashes) / 2), 1U);
   auto size_of = [&](partition_id partition, hash_range keys) {
@@ -380,7 +382,7 @@ void entries_change_only_their_keys(const fixture& with) {
     return std::pair{size_of(first, {boundary, key_hash_max}), size_of(second, {0, boundary - 1})};
   };
   auto without_keys = foreign_sizes();
-  for (std::uint64_t number = 1; number <= with.entries; ++number) {
+  for (std::uint64_t number = 1; number <= env.entries; ++number) {
     auto next = one.entry_at(number);
     one.ask<applied>(one.machine().plain, apply_entries{next.key_hash < boundary ? first : second, {next}});
   }
@@ -388,13 +390,13 @@ void entries_change_only_their_keys(const fixture& with) {
          "an entry changes the data of another key than its own, so a split loses them");
 }
 
-void a_dropped_partition_leaves_no_data(const fixture& with) {
-  subject one{with, 1};
+void a_dropped_partition_leaves_no_data(const fixture& env) {
+  machine_under_test one{env, 1};
   if (!one.machine().full)
     return;
   one.open(first);
   auto empty = one.state();
-  one.apply(1, with.entries);
+  one.apply(1, env.entries);
   caf::anon_send(one.machine().full, drop_partition{first});
   expect(!one.open(first).index, "the durable index is not 0 after the partition was dropped");
   expect(one.state() == empty, "the machine keeps data of a dropped partition");
@@ -403,15 +405,15 @@ void a_dropped_partition_leaves_no_data(const fixture& with) {
 }
 
 machine_conformance_case make_case(std::string name, void (*run)(const fixture&)) {
-  return {std::move(name), [run](const fixture& with) -> std::string {
+  return {std::move(name), [run](const fixture& env) -> std::string {
             try {
-              expect(with.system && with.start && with.clear && with.make_entry,
+              expect(env.system && env.start && env.clear && env.make_entry,
                      "the fixture is incomplete: set system, start, clear and make_entry");
-              with.clear();
-              run(with);
+              env.clear();
+              run(env);
               return {};
-            } catch (const std::exception& wrong) {
-              return wrong.what();
+            } catch (const std::exception& error) {
+              return error.what();
             }
           }};
 }

@@ -24,20 +24,21 @@ std::string disk_of(const char* owner, const wal_space& space) {
 
 } // namespace
 
-disk_facts judge_room(const wal_space& log, bool log_waits, std::span<const wal_space> machines,
-                      std::uint64_t reserve_bytes, disk_level before) {
-  disk_facts facts{disk_level::ample, log.disk_bytes, log.free_bytes, {}, false};
+disk_report evaluate_disks(const wal_space& log, bool log_waits, std::span<const wal_space> machines,
+                           std::uint64_t reserve_bytes, disk_level before) {
+  disk_report facts{disk_level::ample, log.disk_bytes, log.free_bytes, {}, false};
   auto is_full = [&](const char* owner, const wal_space& space) {
     auto reserve = std::min(reserve_bytes, space.disk_bytes / 10);
     auto needed = before == disk_level::full ? reserve + reserve / 4 : reserve;
     if (space.disk_bytes != 0)
-      facts.room_bytes = std::min(facts.room_bytes, space.room_bytes - std::min(space.room_bytes, 2 * reserve));
-    if (space.room_bytes < 2 * reserve)
+      facts.available_bytes =
+        std::min(facts.available_bytes, space.available_bytes - std::min(space.available_bytes, 2 * reserve));
+    if (space.available_bytes < 2 * reserve)
       facts.level = std::max(facts.level, disk_level::low);
-    if (space.room_bytes >= needed)
+    if (space.available_bytes >= needed)
       return false;
     facts.level = disk_level::full;
-    facts.shortage = disk_of(owner, space) + " has room for " + rounded_size(space.room_bytes) + ", but needs "
+    facts.shortage = disk_of(owner, space) + " has space for " + rounded_size(space.available_bytes) + ", but needs "
                      + rounded_size(reserve + reserve / 4) + " (disk_reserve_bytes)";
     return true;
   };
@@ -55,35 +56,35 @@ void disk_gauge::measure() {
   std::vector<wal_space> machines;
   for (const auto& directory : state_->directories())
     machines.push_back(measure_disk(directory));
-  std::lock_guard guard{measuring_};
+  std::lock_guard guard{mutex_};
   machines_ = std::move(machines);
-  judge();
-  is_asked_ = false;
+  evaluate();
+  measurement_pending_ = false;
 }
 
-void disk_gauge::judge() {
+void disk_gauge::evaluate() {
   auto log = log_.lock();
   if (!log)
     return;
   written_ = 0;
   auto before = state_->facts().level;
-  auto facts = judge_room(log->space(), log->waits_for_space(), machines_, reserve_bytes_, before);
+  auto facts = evaluate_disks(log->space(), log->waits_for_space(), machines_, reserve_bytes_, before);
   if (facts.level == disk_level::full && before != disk_level::full)
-    component_logger("wal")->warn("this node refuses proposals: {}. Free space, or enlarge the disk", facts.shortage);
+    component_logger("wal")->warn("this node rejects proposals: {}. Free space, or enlarge the disk", facts.shortage);
   else if (facts.level != disk_level::full && before == disk_level::full)
-    component_logger("wal")->info("the disks have room again, and this node accepts proposals");
+    component_logger("wal")->info("the disks have space again, and this node accepts proposals");
   state_->set(std::move(facts));
 }
 
 void disk_gauge::wrote(std::uint64_t bytes) {
   if (written_.fetch_add(bytes, std::memory_order_relaxed) + bytes < measure_after_bytes)
     return;
-  std::lock_guard guard{measuring_};
-  judge();
+  std::lock_guard guard{mutex_};
+  evaluate();
 }
 
-bool disk_gauge::ask(time_point now) noexcept {
-  if (now < due_ || is_asked_.exchange(true))
+bool disk_gauge::claim_measurement(time_point now) noexcept {
+  if (now < due_ || measurement_pending_.exchange(true))
     return false;
   due_ = now + measure_interval;
   return true;

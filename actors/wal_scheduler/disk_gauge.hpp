@@ -1,4 +1,4 @@
-/// Measures the disks of a node, and compares their room with the reserve. Thread-safe. Free of CAF.
+/// Measures a node's disks and compares their free space with the reserve. Thread-safe. Free of CAF.
 #pragma once
 
 #include <atomic>
@@ -13,10 +13,10 @@
 
 namespace kommander {
 
-/// Returns the state of the disks. Each keeps `reserve_bytes` free, but at most a tenth of its size. A `full` level
-/// `before` ends only with a quarter more, so that refusals do not come and go. `log_waits`: a write has found no space.
-disk_facts judge_room(const wal_space& log, bool log_waits, std::span<const wal_space> machines,
-                      std::uint64_t reserve_bytes, disk_level before);
+/// Each disk keeps `reserve_bytes` free, capped at a tenth of its size. If `before` is `full`, recovering takes a
+/// quarter more, so that rejections do not flap. `log_waits`: a write has run out of space.
+disk_report evaluate_disks(const wal_space& log, bool log_waits, std::span<const wal_space> machines,
+                           std::uint64_t reserve_bytes, disk_level before);
 
 class disk_gauge {
 public:
@@ -25,26 +25,26 @@ public:
       state_{std::move(state)},
       reserve_bytes_{reserve_bytes} {}
 
-  /// Updates the state, and logs when refusals begin and end. May block.
+  /// Updates the state, and logs when rejections begin and end. May block.
   void measure();
 
-  /// Counts bytes that go to the log, and measures its disk after each MiB. A fast writer could use up the reserve between two timers.
+  /// Counts log writes and remeasures after each MiB, because a fast writer could exhaust the reserve between timers.
   void wrote(std::uint64_t bytes);
 
-  /// True if the caller must order the next `measure`. False until the last order is carried out. Never blocks.
-  bool ask(time_point now) noexcept;
+  /// True if the caller must schedule the next `measure`. False while one is still pending. Never blocks.
+  bool claim_measurement(time_point now) noexcept;
 
 private:
-  void judge();
+  void evaluate();
 
   std::weak_ptr<reopening_wal> log_; ///< Weak, because the last reader or writer closes the log.
   std::shared_ptr<disk_state> state_;
   std::uint64_t reserve_bytes_;
-  std::mutex measuring_;
-  std::vector<wal_space> machines_;       ///< As of the last `measure`. Protected by `measuring_`.
+  std::mutex mutex_;
+  std::vector<wal_space> machines_;       ///< As of the last `measure`. Protected by `mutex_`.
   std::atomic<std::uint64_t> written_{0}; ///< Bytes since the last measurement.
-  std::atomic<bool> is_asked_{false};
-  time_point due_{}; ///< Earliest time of the next order. Only one thread calls `ask`.
+  std::atomic<bool> measurement_pending_{false};
+  time_point due_{}; ///< Earliest time for the next measurement. Only one thread calls `claim_measurement`.
 };
 
 } // namespace kommander

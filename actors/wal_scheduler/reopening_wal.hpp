@@ -1,11 +1,11 @@
-/// The log of a running node, which continues after a full disk. Thread-safe. Free of CAF.
+/// Wraps a running node's log so that it survives a full disk. Thread-safe. Free of CAF.
 ///
-/// A change that finds no space returns `status::disk_full`, and the caller repeats exactly this change until it has
-/// another result. The disk may have all of the change or nothing, and a failed sync may have discarded its pages. So the
-/// repetition never uses the old log. With space, it opens the log again, which verifies the files and makes their end
-/// durable. It then writes only what the log lacks.
+/// A change that runs out of space returns `status::disk_full`, and the caller retries exactly that change until it
+/// gets another result. The disk may hold all of the change or none, and a failed sync may have discarded its pages, so
+/// a retry never uses the old log instance. Once there is space, it reopens the log, which verifies the files and makes
+/// their tail durable, and then writes only what is missing.
 ///
-/// The replicas therefore see a slow write. They keep their state, and their state machines get no entry twice.
+/// Replicas therefore just see a slow write. They keep their state, and no entry is applied twice.
 #pragma once
 
 #include <atomic>
@@ -22,16 +22,16 @@
 
 namespace kommander {
 
-/// True if `found` has the entries and the boundary that the `writes` of `partition` leave. Equal last entries imply
+/// True if `found` has the entries and boundary that `writes` would leave in `partition`. Equal last entries imply
 /// equal logs (Raft paper, section 5.3).
 bool has_log_after(const recovered_partition& found, partition_id partition, std::span<const partition_write> writes);
 
 class reopening_wal final : public wal {
 public:
-  /// `log` comes from `factory`. `state` gets the reason if the log fails for good.
+  /// `log` comes from `factory`. A permanent failure is reported to `state`.
   reopening_wal(std::unique_ptr<wal> log, wal_factory factory, std::shared_ptr<disk_state> state);
 
-  /// Reads return `status::disk_full` only while the log is closed, because the disk had no space to open it.
+  /// Reads return `status::disk_full` only while the log is closed because there was no space to reopen it.
   failure_or<recovered_partition> recover(partition_id partition) override;
   failure_or<std::vector<entry>> read(partition_id partition, log_index first, log_index last,
                                       std::size_t bytes_max) override;
@@ -43,48 +43,48 @@ public:
   failure_or<done> set_metadata(const std::string& key, const std::string& value) override;
 
   wal_space space() override;
-  [[nodiscard]] lost_end loss() const override;
-  failure_or<done> forget_loss() override;
-  [[nodiscard]] log_place place() const override;
+  [[nodiscard]] tail_loss loss() const override;
+  failure_or<done> clear_loss() override;
+  [[nodiscard]] log_fingerprint fingerprint() const override;
 
-  /// These two never block, and count from the first opening.
+  /// These two never block, and accumulate across reopens.
   [[nodiscard]] std::uint64_t sync_count() const noexcept override;
   [[nodiscard]] time_span sync_time() const noexcept override;
 
-  /// True from a change without space until the log is open again.
+  /// True from the time a change runs out of space until the log is reopened.
   [[nodiscard]] bool waits_for_space() const noexcept {
-    return waits_;
+    return out_of_space_;
   }
 
 private:
   template <class F>
   failure_or<done> change(F apply);
-  failure_or<done> noted(failure_or<done> outcome);
+  failure_or<done> record_failure(failure_or<done> outcome);
   failure_or<done> write_missing(std::span<const partition_write> writes);
-  void reopen_if_room();
+  void reopen_if_space();
   failure_or<done> reopen();
-  [[nodiscard]] wal_space present_space();
+  [[nodiscard]] wal_space current_space();
   [[nodiscard]] failure reason();
 
   wal_factory factory_;
   std::shared_ptr<disk_state> state_;
-  std::atomic<bool> waits_{false};
-  std::atomic<bool> has_doubts_{false}; ///< True if `doubtful_` is not empty.
-  std::atomic<unsigned> pause_{0};      ///< Repetitions between two openings. It grows until a change succeeds.
+  std::atomic<bool> out_of_space_{false};
+  std::atomic<bool> has_uncertain_{false}; ///< True if `uncertain_` is not empty.
+  std::atomic<unsigned> backoff_{0};       ///< Retries to skip between reopens. Grows until a change succeeds.
   mutable std::atomic<std::uint64_t> syncs_{0};
   mutable std::atomic<time_span> sync_time_{};
 
-  mutable std::shared_mutex using_; ///< Each call shares it, and an opening has it alone. Protects the next fields.
-  std::unique_ptr<wal> log_;        ///< Null: it could not be opened again.
-  std::string directory_;           ///< Directory of the closed log.
-  std::uint64_t earlier_syncs_ = 0; ///< Syncs of the closed logs.
+  mutable std::shared_mutex log_mutex_; ///< Shared by calls, exclusive for a reopen. Guards the next fields.
+  std::unique_ptr<wal> log_;            ///< Null: reopening failed.
+  std::string directory_;               ///< Directory of the closed log.
+  std::uint64_t earlier_syncs_ = 0;     ///< Syncs by previous log instances.
   time_span earlier_sync_time_{};
-  unsigned skipped_ = 0; ///< Repetitions with room since the last opening.
+  unsigned skipped_ = 0; ///< Retries skipped despite free space since the last reopen.
 
-  std::mutex mutex_;                          ///< Protects the next fields.
-  failure reason_;                            ///< Last error for lack of space, or of the last opening.
-  std::set<partition_id> doubtful_;           ///< Partitions with a write that the disk may have.
-  std::map<std::string, std::string> values_; ///< Values that the node has stored or read.
+  std::mutex mutex_;                            ///< Protects the next fields.
+  failure reason_;                              ///< Last out-of-space or reopen error.
+  std::set<partition_id> uncertain_;            ///< Partitions with a failed write that may have reached the disk.
+  std::map<std::string, std::string> metadata_; ///< Metadata that the node has written or read.
 };
 
 } // namespace kommander

@@ -1,4 +1,4 @@
-/// Logs slow operations, for example writes to the log or proposals, but at most once per period.
+/// Logs slow operations, such as WAL writes or proposals, at most once per period.
 #pragma once
 
 #include <chrono>
@@ -21,17 +21,17 @@ public:
       limit_{limit},
       period_{period} {}
 
-  /// Calls `operation` and returns its result.
+  /// Times `operation` and returns its result.
   template <class F>
   auto time(F operation) {
-    auto begun = std::chrono::steady_clock::now();
+    auto start = std::chrono::steady_clock::now();
     auto value = operation();
-    note(std::chrono::steady_clock::now() - begun);
+    record(std::chrono::steady_clock::now() - start);
     return value;
   }
 
-  /// Notes an operation of this length.
-  void note(std::chrono::nanoseconds took) {
+  /// Records an operation that the caller has timed.
+  void record(std::chrono::nanoseconds took) {
     if (took < limit_)
       return;
     std::lock_guard guard{mutex_};

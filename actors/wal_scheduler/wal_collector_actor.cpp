@@ -6,7 +6,7 @@ namespace kommander {
 
 namespace {
 
-/// Number of writes that leave even if the mailbox is not empty.
+/// A batch of this size is sent even if the mailbox is not empty.
 constexpr std::size_t collected_writes_max = 256;
 
 class wal_collector_impl final : public wal_writer::base {
@@ -28,38 +28,41 @@ public:
     set_down_handler([this](caf::down_msg& down) { quit(down.reason); });
     monitor(writer_);
     return {
-      [this](wal_write& request) { collect(request); },        [this](wal_writes& request) { pass_on(request); },
-      [this](wal_compact& request) { pass_on(request); },      [this](wal_drop& request) { pass_on(request); },
-      [this](wal_set_metadata& request) { pass_on(request); }, [this](wal_flush& request) { pass_on(request); },
+      [this](wal_write& request) { collect(request); },
+      [this](wal_writes& request) { forward_request(request); },
+      [this](wal_compact& request) { forward_request(request); },
+      [this](wal_drop& request) { forward_request(request); },
+      [this](wal_set_metadata& request) { forward_request(request); },
+      [this](wal_flush& request) { forward_request(request); },
     };
   }
 
-  /// The writer must also end if this actor was killed.
+  /// The writer must terminate even if this actor was killed.
   void on_exit() override {
-    round_.writes.clear();
+    batch_.writes.clear();
     caf::anon_send_exit(std::exchange(writer_, {}), caf::exit_reason::user_shutdown);
   }
 
 private:
   void collect(wal_write& request) {
-    round_.writes.push_back(std::move(request));
-    if (round_.writes.size() >= collected_writes_max || cafx::mailbox_is_empty(this))
+    batch_.writes.push_back(std::move(request));
+    if (batch_.writes.size() >= collected_writes_max || cafx::mailbox_is_empty(this))
       flush();
   }
 
   template <class Request>
-  void pass_on(Request& request) {
+  void forward_request(Request& request) {
     flush();
     caf::anon_send(writer_, std::move(request));
   }
 
   void flush() {
-    if (!round_.writes.empty())
-      caf::anon_send(writer_, std::exchange(round_, {}));
+    if (!batch_.writes.empty())
+      caf::anon_send(writer_, std::exchange(batch_, {}));
   }
 
   wal_writer writer_;
-  wal_writes round_;
+  wal_writes batch_;
 };
 
 } // namespace

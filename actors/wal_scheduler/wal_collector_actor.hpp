@@ -1,7 +1,7 @@
-/// Passes the writes of one round to a writer in one message.
+/// Coalesces the writes of one scheduler round into a single message to the writer.
 ///
-/// A writer has its own thread, so it would wake at the first write of a round and sync a few partitions at a time. The
-/// collector runs like a link, after the partitions that were ready before it. It needs no timer.
+/// A writer has its own thread, so it would wake on the round's first write and sync only a few partitions at a time.
+/// Like a link, the collector is scheduled after the partitions that were runnable before it, so it needs no timer.
 ///
 /// It exists only for speed: without it, 64 busy partitions commit 17 % less (tests/bench/mechanisms.md).
 #pragma once
@@ -10,8 +10,8 @@
 
 namespace kommander {
 
-/// Starts an actor that takes the place of `writer`. All messages reach the writer in their order, also an exit message.
-/// The collector ends after the writer, with the same reason.
+/// Spawns a proxy for `writer`. All messages, including an exit message, reach the writer in order. The collector
+/// terminates after the writer, with the same reason.
 wal_writer spawn_wal_collector(caf::actor_system& system, wal_writer writer);
 
 } // namespace kommander

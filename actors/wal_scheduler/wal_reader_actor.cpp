@@ -11,7 +11,7 @@ namespace kommander {
 
 namespace {
 
-constexpr std::chrono::milliseconds closed_log_pause{250};
+constexpr std::chrono::milliseconds closed_log_retry_delay{250};
 
 class wal_reader_impl final : public wal_reader::base {
 public:
@@ -27,14 +27,14 @@ public:
 
   behavior_type make_behavior() override {
     cafx::use_library_handlers(this);
-    cafx::clean_up_before_monitors(this); // the node may open the log again at once
+    cafx::clean_up_before_monitors(this); // the node may reopen the log immediately
     if (is_detached_)
       defer_log_lines_of_this_thread();
     return {
       [this](const wal_read& x) { add(x); },
       [this](const wal_recover& x) { add(x); },
       [](const wal_measure& x) { x.gauge->measure(); },
-      [this](wal_read_again) { answer_waiting(); },
+      [this](wal_read_retry) { serve_waiting(); },
     };
   }
 
@@ -49,18 +49,18 @@ private:
   void add(any_read request) {
     waiting_.push_back(std::move(request));
     if (waiting_.size() == 1)
-      answer_waiting();
+      serve_waiting();
   }
 
-  void answer_waiting() {
-    while (!waiting_.empty() && std::visit([this](const auto& next) { return answer(next); }, waiting_.front()))
+  void serve_waiting() {
+    while (!waiting_.empty() && std::visit([this](const auto& next) { return respond(next); }, waiting_.front()))
       waiting_.pop_front();
     if (!waiting_.empty())
-      delayed_send(this, closed_log_pause, wal_read_again{});
+      delayed_send(this, closed_log_retry_delay, wal_read_retry{});
   }
 
   /// Returns false if the log is closed until the disk has space.
-  bool answer(const wal_read& request) {
+  bool respond(const wal_read& request) {
     auto found =
       slow_.time([&] { return log_->read(request.partition, request.first, request.last, request.bytes_max); });
     if (!found.ok() && found.error().code == status::disk_full)
@@ -72,7 +72,7 @@ private:
     return true;
   }
 
-  bool answer(const wal_recover& request) {
+  bool respond(const wal_recover& request) {
     auto found = log_->recover(request.partition);
     if (!found.ok() && found.error().code == status::disk_full)
       return false;

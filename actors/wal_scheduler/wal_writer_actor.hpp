@@ -1,5 +1,5 @@
-/// Writes to the log, which blocks. The writes of many partitions that arrive during one sync go into the next one
-/// (group commit). The number of syncs therefore depends on the speed of the disk, not on the number of writes.
+/// Performs blocking log writes. All writes that arrive during one sync, from any partition, go into the next (group
+/// commit). The sync rate therefore depends on disk speed, not on the number of writes.
 #pragma once
 
 #include <atomic>
@@ -23,32 +23,32 @@ class disk_gauge;
 
 // -- messages -----------------------------------------------------------------------------------------------------
 
-/// The answer to the writes of one partition in one group write.
+/// Completes one partition's writes in a group commit.
 struct wal_written {
   partition_id partition;
   /// Success: all writes up to this one are durable. Failure: this write and all later ones are not.
   write_sequence sequence;
-  /// Reason of the failure; empty: success. After a failure, the writer refuses all writes of the partition.
+  /// Empty: success. After a failure, the writer rejects all further writes for the partition.
   std::string failure;
 };
 
-/// Receiver of the answer. The handle of a partition converts to it.
+/// Receives the response. A partition handle converts to it.
 using wal_write_client = cafx::typed<void(wal_written)>;
 
-/// Makes `work` durable. All writes of a partition go to one writer, in ascending sequence. Send the message as an
-/// rvalue, so that the entries are moved. The writer has no limit for waiting writes: the sender must limit its own.
+/// Makes `work` durable. All of a partition's writes go to one writer, in ascending sequence. Send the message as an
+/// rvalue, so that the entries are moved. The writer's queue is unbounded: each sender must limit its own writes.
 struct wal_write {
   partition_write work;
   write_sequence sequence;
   wal_write_client client;
 };
 
-/// Has the same effect as its writes in this order, but wakes the writer only once.
+/// Equivalent to sending the writes in order, but wakes the writer only once.
 struct wal_writes {
   std::vector<wal_write> writes;
 };
 
-/// The answer to a `wal_compact`.
+/// The response to a `wal_compact`.
 struct wal_compacted {
   partition_id partition;
   std::string failure; ///< Empty: success.
@@ -56,17 +56,17 @@ struct wal_compacted {
 
 using wal_compact_client = cafx::typed<void(wal_compacted)>;
 
-/// Writes `kept`, if present. Then removes the entries up to `boundary`, unless its index is 0. Earlier writes of the
-/// partition come first. A partition sends the next `wal_compact` after the answer.
+/// Writes the state record, if present, then removes the entries up to `boundary` unless its index is 0. Runs after the
+/// partition's earlier writes. A partition has at most one `wal_compact` outstanding.
 struct wal_compact {
   partition_id partition;
   std::optional<state_snapshot> kept;
-  log_index commit; ///< Commit index, written together with `kept`.
+  log_index commit; ///< Commit index, written together with the state record.
   log_position boundary;
   wal_compact_client client;
 };
 
-/// The answer to a `wal_drop`.
+/// The response to a `wal_drop`.
 struct wal_dropped {
   partition_id partition;
   std::string failure; ///< Empty: success.
@@ -80,7 +80,7 @@ struct wal_drop {
   wal_drop_client client;
 };
 
-/// The answer to a `wal_set_metadata`.
+/// The response to a `wal_set_metadata`.
 struct wal_metadata_set {
   std::string key;
   std::string failure; ///< Empty: the value is durable.
@@ -88,16 +88,16 @@ struct wal_metadata_set {
 
 using wal_metadata_client = cafx::typed<void(wal_metadata_set)>;
 
-/// Stores a value of the node itself. All values of a key go to the same writer.
+/// Stores node-level metadata. All writes to a key go to the same writer.
 struct wal_set_metadata {
   std::string key;
   std::string value;
   wal_metadata_client client;
 };
 
-/// The writer's message to itself: it writes the waiting group.
+/// Self-message: write the queued group.
 struct wal_flush {
-  bool repeats = false; ///< True if it also repeats the operation that has found no space.
+  bool is_retry = false; ///< True if it also retries the operation that ran out of space.
 };
 
 using wal_writer = cafx::typed<void(wal_write), void(wal_writes), void(wal_compact), void(wal_drop),
@@ -105,14 +105,14 @@ using wal_writer = cafx::typed<void(wal_write), void(wal_writes), void(wal_compa
 
 // -- set-up -------------------------------------------------------------------------------------------------------
 
-/// Counters of all writers of a node, for `node_status` and the metrics.
+/// Shared by all writers on a node, for `node_status` and the metrics.
 struct wal_writer_counters {
-  std::atomic<std::uint64_t> group_writes{0};  ///< Successful writes to the log, each with one sync.
-  std::atomic<std::uint64_t> writes{0};        ///< Writes of partitions in them.
-  std::atomic<std::uint64_t> entries{0};       ///< Entries in them.
-  std::atomic<std::uint64_t> failed_groups{0}; ///< Failed writes to the log.
-  time_histogram times;                        ///< Durations of the writes.
-  recent_durations recent;                     ///< Durations of the last writes.
+  std::atomic<std::uint64_t> group_writes{0};  ///< Successful group commits, each with one sync.
+  std::atomic<std::uint64_t> writes{0};        ///< Partition writes in those groups.
+  std::atomic<std::uint64_t> entries{0};       ///< Entries in those groups.
+  std::atomic<std::uint64_t> failed_groups{0}; ///< Failed group commits.
+  time_histogram times;                        ///< Write latencies.
+  recent_durations recent;                     ///< Latencies of the most recent writes.
 };
 
 struct wal_writer_options : wal_settings {
@@ -120,16 +120,16 @@ struct wal_writer_options : wal_settings {
   std::size_t group_bytes_max = std::size_t{8} << 20;
   /// May be null.
   std::shared_ptr<wal_writer_counters> counters = {};
-  /// Learns the size of each write. May be null.
+  /// Is notified of each write's size. May be null.
   std::shared_ptr<disk_gauge> gauge = {};
 };
 
-/// Starts a writer. It ends with an exit message, and then neither writes nor answers the waiting writes.
+/// Spawns a writer. An exit message stops it; queued writes are then dropped without a response.
 ///
-/// If a group write fails, all its partitions fail. There is one exception: if the log refuses the data before it
+/// If a group write fails, all its partitions fail. There is one exception: if the log rejects the data before it
 /// writes anything (`status::invalid_argument`), the writer tries each partition alone.
 ///
-/// `status::disk_full` is no failure. The writer repeats that operation after a pause, and all later ones wait in order.
+/// `status::disk_full` is not a failure: the writer retries after a delay, and later operations queue behind it.
 wal_writer spawn_wal_writer(caf::actor_system& system, std::shared_ptr<wal> log, wal_writer_options options = {});
 
 } // namespace kommander

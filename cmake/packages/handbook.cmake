@@ -1,10 +1,10 @@
 # Copies the handbook for its installation, with the pages that it refers to, directly or through other pages. A link to
 # source code, or to a page for developers, becomes plain text.
 #
-#   cmake -DSOURCE_DIR=<checkout> -DOUTPUT_DIR=<folder> -P handbook.cmake
+#   cmake -DSOURCE_DIR=<checkout> -DOUTPUT_DIR=<directory> -P handbook.cmake
 cmake_minimum_required(VERSION 3.25)
 
-# Returns the place of a file of the checkout in the output. Empty: the file is not installed.
+# Maps a file in the checkout to its output path. Empty: the file is not installed.
 function(place_of file result)
   set(${result} "" PARENT_SCOPE)
   if(IS_DIRECTORY "${SOURCE_DIR}/${file}" OR file MATCHES "\\.[ch]pp$")
@@ -20,17 +20,17 @@ function(place_of file result)
   endif()
 endfunction()
 
-# Writes a page with links to the new places, and adds their files to `waiting`.
+# Writes a page with its links rewritten, and adds the link targets to `waiting`.
 function(copy_page page place)
   file(READ "${SOURCE_DIR}/${page}" rest)
-  cmake_path(GET page PARENT_PATH folder)
-  get_filename_component(new_folder "${OUTPUT_DIR}/${place}" DIRECTORY)
+  cmake_path(GET page PARENT_PATH directory)
+  get_filename_component(new_directory "${OUTPUT_DIR}/${place}" DIRECTORY)
   set(text "")
   while(rest MATCHES "\\[([^][]*)\\]\\(([^ #()]+)(#[^ ()]*)?\\)")
     set(link "${CMAKE_MATCH_0}")
     set(label "${CMAKE_MATCH_1}")
     set(anchor "${CMAKE_MATCH_3}")
-    cmake_path(APPEND folder "${CMAKE_MATCH_2}" OUTPUT_VARIABLE target)
+    cmake_path(APPEND directory "${CMAKE_MATCH_2}" OUTPUT_VARIABLE target)
     cmake_path(NORMAL_PATH target)
     string(FIND "${rest}" "${link}" begin)
     string(LENGTH "${link}" length)
@@ -39,11 +39,11 @@ function(copy_page page place)
     string(SUBSTRING "${rest}" ${end} -1 rest)
     place_of("${target}" target_place)
     if(EXISTS "${SOURCE_DIR}/${target}" AND target_place)
-      file(RELATIVE_PATH path "${new_folder}" "${OUTPUT_DIR}/${target_place}")
+      file(RELATIVE_PATH path "${new_directory}" "${OUTPUT_DIR}/${target_place}")
       set(link "[${label}](${path}${anchor})")
       list(APPEND waiting "${target}")
     elseif(EXISTS "${SOURCE_DIR}/${target}" OR target MATCHES "^(tests|\\.github)/")
-      set(link "${label}") # the Containerfile builds without these two folders
+      set(link "${label}") # the Containerfile builds without these two directories
     endif()
     string(APPEND text "${before}${link}")
   endwhile()

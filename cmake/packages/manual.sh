@@ -1,5 +1,5 @@
 #!/bin/sh
-# Prints the manual page of a program, made from its own help, so that both always agree.
+# Generates a program's man page from its help output, so that the two always agree.
 #
 #   sh cmake/packages/manual.sh PROGRAM SECTION
 set -eu
@@ -7,7 +7,7 @@ program=$1
 section=$2
 name=$(basename "$program")
 
-# Lines of the help: a heading ends with a colon, an option begins after two blanks, and its text after two more.
+# Help format: a heading ends with a colon, an option is indented by two spaces, and its text follows after two more.
 to_roff='
 function plain(text) {
   gsub(/\\/, "\\e", text)
@@ -34,7 +34,7 @@ printf '.SH NAME\n%s \\- %s\n' "$name" "$(printf '%s' "$description" | sed 's/\.
 printf '.SH SYNOPSIS\n.B %s\n%s\n' "$name" "$usage"
 printf '%s\n' "$help" | sed 1d | awk -v heading=.SH "$to_roff"
 
-# Commands stand before the options. Each gets a part with its own help.
+# Commands come before the options. Each gets a section with its own help.
 commands_in() {
   sed -n '/^Options:$/q; /^Arguments:$/q; s/^  \([a-z][a-z-]*\) .*/\1/p'
 }

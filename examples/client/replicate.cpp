@@ -1,8 +1,8 @@
 /// replicate: a client process that sends the lines of a file to a running cluster.
 ///
-/// Each line becomes one proposal "<number> <text>", and the number is the key that determines the partition. Many
-/// proposals are in flight. `kommander::client_actor` finds partitions and leaders, and repeats unanswered proposals.
-/// Each line is committed once, even if nodes fail.
+/// Each line becomes one proposal "<number> <text>"; the number is the key that selects the partition. Proposals are
+/// pipelined. `kommander::client_actor` finds partitions and leaders, and retries proposals that get no response. Each
+/// line is committed exactly once, even if nodes fail.
 #include <kommander/kommander.hpp>
 
 #include <CLI/CLI.hpp>
@@ -23,7 +23,7 @@ struct options {
   std::vector<named_node> nodes; ///< Names and client addresses.
   std::uint64_t partitions = 1;
   std::size_t in_flight_max = 64; ///< Per partition.
-  std::uint32_t patience_s = 30;
+  std::uint32_t timeout_s = 30;
   std::string acks;
   std::string input;
   std::uint64_t leader_of = 0;
@@ -45,21 +45,21 @@ struct finished {
   double seconds;
 };
 
-struct pulse {};
+struct progress_tick {};
 
-using driver_actor = cafx::typed<void(input_lines), void(pulse)>;
+using driver_actor = cafx::typed<void(input_lines), void(progress_tick)>;
 
 } // namespace
 
 KOMMANDER_LOCAL_MESSAGE(1000, input_lines)
 KOMMANDER_LOCAL_MESSAGE(1001, want_lines)
 KOMMANDER_LOCAL_MESSAGE(1002, finished)
-KOMMANDER_LOCAL_MESSAGE(1003, pulse)
+KOMMANDER_LOCAL_MESSAGE(1003, progress_tick)
 
 namespace {
 
 constexpr milliseconds connect_timeout{1000};
-constexpr milliseconds pulse_interval{100};
+constexpr milliseconds tick_interval{100};
 constexpr std::size_t chunk_lines_max = 64;
 
 // -- the driver -----------------------------------------------------------------------------------------------------
@@ -71,15 +71,15 @@ public:
       options_{std::move(opts)},
       client_{std::move(client)},
       reader_{std::move(reader)},
-      open_lines_max_{open_lines_max(options_)},
+      pending_lines_max_{pending_lines_max(options_)},
       started_{std::chrono::steady_clock::now()},
       last_progress_{started_} {
     if (!options_.acks.empty())
       acks_.open(options_.acks, std::ios::trunc);
   }
 
-  /// Maximum number of unacknowledged lines. Half of them are in flight, and the others wait.
-  static std::size_t open_lines_max(const options& all) {
+  /// Limit on unacknowledged lines: half of them are in flight, the rest are queued.
+  static std::size_t pending_lines_max(const options& all) {
     return 2 * all.in_flight_max * all.partitions;
   }
 
@@ -88,60 +88,60 @@ public:
   }
 
   behavior_type make_behavior() override {
-    delayed_send(this, pulse_interval, pulse{});
-    ask_for_lines();
+    delayed_send(this, tick_interval, progress_tick{});
+    request_lines();
     return {
       [this](const input_lines& input) { on_lines(input); },
-      [this](pulse) { on_pulse(); },
+      [this](progress_tick) { on_tick(); },
     };
   }
 
 private:
-  void ask_for_lines() {
-    if (open_lines_ < open_lines_max_ && !asked_for_lines_ && !input_ended_) {
-      asked_for_lines_ = true;
+  void request_lines() {
+    if (pending_lines_ < pending_lines_max_ && !lines_requested_ && !input_ended_) {
+      lines_requested_ = true;
       caf::anon_send(reader_, want_lines{});
     }
   }
 
   void on_lines(const input_lines& input) {
-    asked_for_lines_ = false;
+    lines_requested_ = false;
     input_ended_ = input.last;
     for (const auto& text : input.lines)
       write(++lines_read_, text);
-    ask_for_lines();
+    request_lines();
     finish_if_done();
   }
 
   void write(std::uint64_t number, const std::string& text) {
     auto key = std::to_string(number);
     client_write line{key, "line", bytes{key + " " + text}};
-    line.timeout = std::chrono::hours{24}; // `patience_s` ends the program when no line makes progress
-    ++open_lines_;
+    line.timeout = std::chrono::hours{24}; // `timeout_s` ends the program when no line makes progress
+    ++pending_lines_;
     request(client_, caf::infinite, std::move(line))
-      .then([this, number](const client_write_result& answer) { on_result(number, answer); },
+      .then([this, number](const client_write_result& response) { on_result(number, response); },
             [this](const caf::error&) { finish("the client has ended"); });
   }
 
-  void on_result(std::uint64_t number, const client_write_result& answer) {
-    if (answer.result.code != status::success)
-      return finish("line " + std::to_string(number) + ": " + answer.result.reason);
-    --open_lines_;
+  void on_result(std::uint64_t number, const client_write_result& response) {
+    if (response.result.code != status::success)
+      return finish("line " + std::to_string(number) + ": " + response.result.reason);
+    --pending_lines_;
     ++acknowledged_;
-    resent_ += answer.attempts - 1;
+    resent_ += response.attempts - 1;
     last_progress_ = std::chrono::steady_clock::now();
-    acknowledge(number, answer);
-    ask_for_lines();
+    acknowledge(number, response);
+    request_lines();
     finish_if_done();
   }
 
-  /// Writes "number partition index node time" to the file of acknowledgements. The time is in nanoseconds since 1970.
-  void acknowledge(std::uint64_t number, const client_write_result& answer) {
+  /// Appends "number partition index node time" to the ack file. The time is in nanoseconds since the Unix epoch.
+  void acknowledge(std::uint64_t number, const client_write_result& response) {
     if (!acks_.is_open())
       return;
     auto now = std::chrono::system_clock::now().time_since_epoch();
-    acks_ << number << ' ' << to_string(answer.partition) << ' ' << to_string(answer.result.index) << ' '
-          << name_of(answer.result.leader.id) << ' ' << std::chrono::nanoseconds{now}.count() << '\n';
+    acks_ << number << ' ' << to_string(response.partition) << ' ' << to_string(response.result.index) << ' '
+          << name_of(response.result.leader.id) << ' ' << std::chrono::nanoseconds{now}.count() << '\n';
   }
 
   std::string name_of(raft_id id) const {
@@ -151,26 +151,26 @@ private:
     return "?";
   }
 
-  void on_pulse() {
+  void on_tick() {
     acks_.flush();
     auto now = std::chrono::steady_clock::now();
-    if (open_lines_ == 0)
+    if (pending_lines_ == 0)
       last_progress_ = now;
-    if (now - last_progress_ > std::chrono::seconds{options_.patience_s})
-      return finish("nothing was acknowledged for " + std::to_string(options_.patience_s) + " s");
-    delayed_send(this, pulse_interval, pulse{});
+    if (now - last_progress_ > std::chrono::seconds{options_.timeout_s})
+      return finish("nothing was acknowledged for " + std::to_string(options_.timeout_s) + " s");
+    delayed_send(this, tick_interval, progress_tick{});
   }
 
   void finish_if_done() {
-    if (input_ended_ && open_lines_ == 0)
+    if (input_ended_ && pending_lines_ == 0)
       finish({});
   }
 
   void finish(const std::string& problem) {
     acks_.flush();
     auto failed = acks_.is_open() && !acks_ ? "cannot write " + options_.acks : problem;
-    std::chrono::duration<double> took = std::chrono::steady_clock::now() - started_;
-    caf::anon_send(reader_, finished{failed, acknowledged_, resent_, took.count()});
+    std::chrono::duration<double> elapsed = std::chrono::steady_clock::now() - started_;
+    caf::anon_send(reader_, finished{failed, acknowledged_, resent_, elapsed.count()});
     caf::anon_send_exit(client_, caf::exit_reason::user_shutdown);
     quit();
   }
@@ -179,10 +179,10 @@ private:
   client_actor client_;
   caf::actor reader_;
   std::ofstream acks_;
-  std::size_t open_lines_max_;
-  std::size_t open_lines_ = 0; ///< Number of lines that were read and not acknowledged.
+  std::size_t pending_lines_max_;
+  std::size_t pending_lines_ = 0; ///< Lines read but not yet acknowledged.
   std::uint64_t lines_read_ = 0;
-  bool asked_for_lines_ = false;
+  bool lines_requested_ = false;
   bool input_ended_ = false;
   std::uint64_t acknowledged_ = 0;
   std::uint64_t resent_ = 0;
@@ -192,8 +192,7 @@ private:
 
 // -- the main thread reads ------------------------------------------------------------------------------------------
 
-/// Returns the next available lines of `in`. Waits for the first one only, so that lines of a slow writer are not
-/// delayed.
+/// Returns the lines available on `in`. Blocks only for the first, so that a slow writer's lines are not delayed.
 input_lines read_lines(std::istream& in) {
   input_lines result{{}, false};
   std::string text;
@@ -218,7 +217,7 @@ int replicate(caf::actor_system& system, const options& opts) {
   for (const auto& member : opts.nodes)
     config.nodes.push_back({member.node.id, member.name, member.node.address, {}});
   config.in_flight_max = std::min<std::size_t>(opts.in_flight_max, 2048);
-  config.open_requests_max = driver_impl::open_lines_max(opts) + chunk_lines_max;
+  config.open_requests_max = driver_impl::pending_lines_max(opts) + chunk_lines_max;
   auto client = spawn_client(system, std::move(config));
   if (!client.ok()) {
     std::cerr << client.error().message << '\n';
@@ -266,17 +265,18 @@ struct system_config : caf::actor_system_config {
 
 int main(int argc, char** argv) {
   CLI::App app{
-    "Sends the lines of a file to a Kommander cluster, each once. A repeated line can land behind later ones."};
+    "Sends the lines of a file to a Kommander cluster, each once. A retried line can land behind later ones."};
   options opts;
   std::vector<std::string> nodes;
   app.add_option("--nodes", nodes, "All nodes with their client ports: name@host:port,...")->required()->delimiter(',');
-  app.add_option("--partitions", opts.partitions, "Number of partitions to keep busy. It only limits the open lines")
+  app
+    .add_option("--partitions", opts.partitions, "Number of partitions to keep busy. It only limits the pending lines")
     ->check(CLI::Range(1, 100'000))
     ->capture_default_str();
-  app.add_option("--in-flight", opts.in_flight_max, "Maximum unanswered lines per partition; lines above 2048 wait")
+  app.add_option("--in-flight", opts.in_flight_max, "Maximum in-flight lines per partition; lines above 2048 wait")
     ->check(CLI::Range(1, 65'536))
     ->capture_default_str();
-  app.add_option("--patience", opts.patience_s, "Seconds without an acknowledgement after which the program ends")
+  app.add_option("--timeout", opts.timeout_s, "Seconds without an acknowledgement before the program gives up")
     ->capture_default_str();
   app.add_option("--acks", opts.acks, "File for a line per acknowledgement: number partition index node nanoseconds");
   app.add_option("--leader-of", opts.leader_of, "Only print the leader of this partition");

@@ -1,7 +1,7 @@
-// Commands for durable actors. They use the HTTP ports, because only the application can show its types.
+// Commands for durable actors. They go through HTTP, because only the application can render its own types.
 #include "commands.hpp"
+#include "http_client.hpp"
 #include "output.hpp"
-#include "web.hpp"
 
 #include <nlohmann/json.hpp>
 #include <spdlog/fmt/chrono.h>
@@ -18,7 +18,7 @@ namespace {
 
 using actor_json = nlohmann::ordered_json;
 
-std::string in_url(const std::string& text) {
+std::string url_encode(const std::string& text) {
   std::string encoded;
   for (auto c : text) {
     auto byte = static_cast<unsigned char>(c);
@@ -27,7 +27,7 @@ std::string in_url(const std::string& text) {
   return encoded;
 }
 
-/// Returns a name or a reason as one line. A text with control characters, or one that is not UTF-8, remains JSON.
+/// Formats a name or reason as one line. Strings with control characters or invalid UTF-8 stay JSON-encoded.
 std::string one_line(const actor_json& text) {
   if (!text.is_string())
     return escaped_json(text.dump());
@@ -35,47 +35,47 @@ std::string one_line(const actor_json& text) {
   return value{plain}.text() == plain ? plain : escaped_json(text.dump());
 }
 
-/// The HTTP ports of a cluster with durable actors.
-class actor_ports {
+/// Client for the durable actor HTTP API. Fails over from member to member.
+class actor_api_client {
 public:
-  explicit actor_ports(const options& line) : line_{line}, cluster_{line.where} {
-    auto seen = cluster_.members();
-    if (auto served = cluster_.read(get_status{}).machine_name; served != "durable")
-      throw ending{exit_status::wrong_usage, "this cluster has no durable actors: it serves the state machine \""
-                                               + served + "\". Name a node that spawn_durable has started"};
-    members_ = seen.roster.members;
-    std::ranges::stable_partition(members_, [&](const member_info& x) { return x.id == seen.self.id; });
+  explicit actor_api_client(const options& opts) : opts_{opts}, cluster_{opts.connection} {
+    auto view = cluster_.members();
+    if (auto machine_name = cluster_.read(get_status{}).machine_name; machine_name != "durable")
+      throw command_exit{exit_status::wrong_usage, "this cluster has no durable actors: it serves the state machine \""
+                                                     + machine_name + "\". Name a node that spawn_durable has started"};
+    members_ = view.roster.members;
+    std::ranges::stable_partition(members_, [&](const member_info& x) { return x.id == view.self.id; });
   }
 
-  /// Returns the content of a successful answer. `what` begins the message of a failure.
+  /// Returns the body of a successful response. `what` prefixes the error message.
   std::string request(const std::string& what, const std::string& method, const std::string& path) {
-    auto changes = method != "GET";
+    auto is_write = method != "GET";
     for (; next_ < members_.size(); node_.reset(), ++next_) {
       if (!connect())
         continue;
-      auto answer = changes ? node_->change(method, path) : node_->get(path);
-      if (answer.ok())
-        return answer.content;
-      auto problem = actor_json::parse(answer.content, nullptr, false);
-      if (changes && (!problem.is_object() || problem.value("outcome", "unknown") == "unknown"))
-        throw ending{exit_status::outcome_unknown,
-                     what + " has an unknown outcome: " + answer.reason + ". It is safe to repeat the command"};
-      if (answer.status >= 400 && (answer.status < 500 || answer.status == 507))
-        throw ending{exit_status::refused, what + " was refused: " + answer.reason};
-      note({exit_status::unreachable, cluster_.name_of(members_[next_].id) + ": " + answer.reason});
+      auto response = is_write ? node_->change(method, path) : node_->get(path);
+      if (response.ok())
+        return response.content;
+      auto problem = actor_json::parse(response.content, nullptr, false);
+      if (is_write && (!problem.is_object() || problem.value("outcome", "unknown") == "unknown"))
+        throw command_exit{exit_status::outcome_unknown,
+                           what + " has an unknown outcome: " + response.reason + ". It is safe to retry the command"};
+      if (response.status >= 400 && (response.status < 500 || response.status == 507))
+        throw command_exit{exit_status::rejected, what + " was rejected: " + response.reason};
+      record_failure({exit_status::unreachable, cluster_.name_of(members_[next_].id) + ": " + response.reason});
     }
-    throw ending{failure_.status, what + " is not possible at any node:" + failure_.message};
+    throw command_exit{failure_.status, what + " is not possible at any node:" + failure_.message};
   }
 
-  /// Calls `each` for the elements of all pages, up to `--count`. Returns their number.
+  /// Calls `on_element` for each element of a paginated list, up to `--count`. Returns the number of elements.
   std::uint64_t read_pages(const std::string& what, const std::string& first, const char* field,
-                           const std::function<void(const actor_json&)>& each) {
+                           const std::function<void(const actor_json&)>& on_element) {
     std::uint64_t count = 0;
     for (actor_json path = first; path.is_string() && std::cout.good();) {
       auto page = actor_json::parse(request(what, "GET", path.get<std::string>()));
       for (const auto& element : page.at(field)) {
-        each(element);
-        if (++count == line_.lines)
+        on_element(element);
+        if (++count == opts_.lines)
           return count;
       }
       path = page.at("next");
@@ -87,36 +87,36 @@ private:
   bool connect() {
     try {
       if (!node_)
-        node_.emplace(cluster_, line_, members_[next_]);
-    } catch (const ending& end) {
-      if (end.status == exit_status::wrong_usage || end.is_denial)
+        node_.emplace(cluster_, opts_, members_[next_]);
+    } catch (const command_exit& error) {
+      if (error.status == exit_status::wrong_usage || error.is_access_denied)
         throw;
-      note(end);
+      record_failure(error);
     }
     return node_.has_value();
   }
 
-  void note(const ending& end) {
-    failure_.status = std::max(failure_.status, end.status);
-    failure_.message += "\n  " + end.message;
+  void record_failure(const command_exit& error) {
+    failure_.status = std::max(failure_.status, error.status);
+    failure_.message += "\n  " + error.message;
   }
 
-  const options& line_;
+  const options& opts_;
   session cluster_;
-  std::vector<member_info> members_; ///< The node that answers comes first.
+  std::vector<member_info> members_; ///< The connected node comes first.
   std::size_t next_ = 0;
-  std::optional<web_node> node_;
-  ending failure_{exit_status::refused, {}};
+  std::optional<http_client> node_;
+  command_exit failure_{exit_status::rejected, {}};
 };
 
 void print_problem(const actor_json& problem) {
-  auto name_in = [&](const char* field) {
+  auto actor_name = [&](const char* field) {
     return one_line(problem.at(field).at("type")) + " " + one_line(problem.at(field).at("name"));
   };
-  // No table: a terminal would cut the id.
-  std::cout << one_line(problem.at("kind")) << ": " << one_line(problem.at("message")) << " of " << name_in("actor");
+  // Not a table, because a terminal would truncate the id.
+  std::cout << one_line(problem.at("kind")) << ": " << one_line(problem.at("message")) << " of " << actor_name("actor");
   if (problem.at("receiver") != problem.at("actor"))
-    std::cout << " to " << name_in("receiver");
+    std::cout << " to " << actor_name("receiver");
   std::cout << "\n  reason:   " << one_line(problem.at("reason"));
   if (!problem.at("content").is_null())
     std::cout << "\n  content:  " << problem.at("content").dump();
@@ -127,18 +127,18 @@ void print_problem(const actor_json& problem) {
   std::cout << "\n  id:       " << one_line(problem.at("id")) << '\n';
 }
 
-/// Stops at the first failure. The lines before it name the problems that are done.
-void mend_problems(const options& line, bool deletes) {
-  actor_ports ports{line};
-  const auto& ids = line.actors.problems;
+/// Stops at the first failure. The output up to that point lists the resolved problems.
+void resolve_problems(const options& opts, bool deletes) {
+  actor_api_client api{opts};
+  const auto& ids = opts.actors.problems;
   if (deletes)
-    confirm(line, "Delete " + counted(ids.size(), "message") + " or effect" + (ids.size() == 1 ? "" : "s")
-                    + " for good, without a delivery?");
+    confirm(opts, "Delete " + pluralize(ids.size(), "message") + " or effect" + (ids.size() == 1 ? "" : "s")
+                    + " permanently, without delivery?");
   for (const auto& id : ids) {
-    auto path = "/v1/actor-problems/" + in_url(id);
-    ports.request((deletes ? "the deletion of " : "the retry of ") + id, deletes ? "DELETE" : "POST",
-                  deletes ? path : path + "/retry");
-    if (line.json)
+    auto path = "/v1/actor-problems/" + url_encode(id);
+    api.request((deletes ? "the deletion of " : "the retry of ") + id, deletes ? "DELETE" : "POST",
+                deletes ? path : path + "/retry");
+    if (opts.json)
       screen{}.write_json({{deletes ? "deleted" : "retried", id}});
     else
       std::cout << (deletes ? "Deleted " : "Retried ") << id << std::endl;
@@ -147,9 +147,9 @@ void mend_problems(const options& line, bool deletes) {
 
 } // namespace
 
-void show_actor_types(const options& line) {
-  auto text = actor_ports{line}.request("the count of the actors", "GET", "/v1/actors");
-  if (line.json) {
+void show_actor_types(const options& opts) {
+  auto text = actor_api_client{opts}.request("counting the actors", "GET", "/v1/actors");
+  if (opts.json) {
     std::cout << escaped_json(text);
     return;
   }
@@ -160,52 +160,52 @@ void show_actor_types(const options& line) {
              {"EFFECTS", "effects", true},
              {"PROBLEMS", "", true}},
             {}};
-  const auto answer = actor_json::parse(text);
-  for (const auto& type : answer.at("types")) {
+  const auto response = actor_json::parse(text);
+  for (const auto& type : response.at("types")) {
     auto count = [&](const char* field) { return type.at(field).get<std::uint64_t>(); };
     value problems{count("dead_letters") + count("failing_effects") + count("waiting_messages")
                    + count("waiting_timers")};
     all.rows.push_back({one_line(type.at("type")), count("actors"), count("outbox"), count("timers"), count("effects"),
-                        problems.shown_as(problems.text(), problems.text() == "0" ? tone::plain : tone::warning)});
+                        problems.displayed_as(problems.text(), problems.text() == "0" ? tone::plain : tone::warning)});
   }
   screen{}.write(all);
 }
 
-void list_actor_names(const options& line) {
-  const auto& wanted = line.actors;
-  actor_ports{line}.read_pages(
-    "the list of the actors", "/v1/actors/" + in_url(wanted.type) + "?limit=1000&after=" + in_url(wanted.name), "names",
+void list_actor_names(const options& opts) {
+  const auto& args = opts.actors;
+  actor_api_client{opts}.read_pages(
+    "listing the actors", "/v1/actors/" + url_encode(args.type) + "?limit=1000&after=" + url_encode(args.name), "names",
     [&](const actor_json& name) {
-      std::cout << (line.json ? R"({"name":)" + escaped_json(name.dump()) + "}" : one_line(name)) << '\n';
+      std::cout << (opts.json ? R"({"name":)" + escaped_json(name.dump()) + "}" : one_line(name)) << '\n';
     });
 }
 
-void show_actor_state(const options& line) {
-  auto text = actor_ports{line}.request("the view of the actor", "GET",
-                                        "/v1/actors/" + in_url(line.actors.type) + "/" + in_url(line.actors.name));
-  // An ordered object would take a quadratic time for a large map.
-  std::cout << escaped_json(line.json ? text : nlohmann::json::parse(text).at("state").dump(2) + "\n");
+void show_actor_state(const options& opts) {
+  auto text = actor_api_client{opts}.request(
+    "reading the actor", "GET", "/v1/actors/" + url_encode(opts.actors.type) + "/" + url_encode(opts.actors.name));
+  // `ordered_json` would take quadratic time for a large map.
+  std::cout << escaped_json(opts.json ? text : nlohmann::json::parse(text).at("state").dump(2) + "\n");
 }
 
-void list_actor_problems(const options& line) {
-  const auto& wanted = line.actors;
-  auto path = "/v1/actor-problems?type=" + in_url(wanted.type) + (wanted.kind.empty() ? "" : "&kind=" + wanted.kind);
-  auto count = actor_ports{line}.read_pages("the list of the problems", path, "problems", [&](const actor_json& x) {
-    if (line.json)
+void list_actor_problems(const options& opts) {
+  const auto& args = opts.actors;
+  auto path = "/v1/actor-problems?type=" + url_encode(args.type) + (args.kind.empty() ? "" : "&kind=" + args.kind);
+  auto count = actor_api_client{opts}.read_pages("listing the problems", path, "problems", [&](const actor_json& x) {
+    if (opts.json)
       std::cout << escaped_json(x.dump()) << '\n';
     else
       print_problem(x);
   });
-  if (count == 0 && !line.json)
+  if (count == 0 && !opts.json)
     std::cout << "There is no such problem.\n";
 }
 
-void retry_actor_problems(const options& line) {
-  mend_problems(line, false);
+void retry_actor_problems(const options& opts) {
+  resolve_problems(opts, false);
 }
 
-void delete_actor_problems(const options& line) {
-  mend_problems(line, true);
+void delete_actor_problems(const options& opts) {
+  resolve_problems(opts, true);
 }
 
 } // namespace ctl

@@ -1,11 +1,11 @@
-// Backups of a running cluster, their check, and the first log of a new cluster: see examples/server/handbook/backup.md.
+// Online backup, restore, and the replica consistency check. See examples/server/handbook/backup.md.
 #include "../server/data_dir.hpp"
+#include "cluster_snapshot.hpp"
 #include "commands.hpp"
 #include "comparison.hpp"
-#include "folder_owner.hpp"
+#include "http_client.hpp"
 #include "output.hpp"
-#include "survey.hpp"
-#include "web.hpp"
+#include "ownership_guard.hpp"
 
 #include <kommander/raft.hpp>
 
@@ -26,31 +26,31 @@ namespace fs = std::filesystem;
 
 namespace {
 
-/// Attempts of a backup while an operator splits or merges partitions.
+/// Limit on backup attempts while an operator splits or merges partitions.
 constexpr int attempts_max = 3;
 
-std::string time_text(std::uint64_t milliseconds) {
+std::string format_time(std::uint64_t milliseconds) {
   return fmt::format("{:%Y-%m-%d %H:%M:%S} UTC", fmt::gmtime(static_cast<std::time_t>(milliseconds / 1000)));
 }
 
-std::string path_of(partition_id id, const std::string& what) {
+std::string partition_url(partition_id id, const std::string& what) {
   return "/v1/partitions/" + to_string(id) + "/" + what;
 }
 
 // -- backup -----------------------------------------------------------------------------------------------------------
 
-/// Holds back automatic splits and merges while it exists. Without a pause, the check of the backup finds each operation.
-class resizing_hold {
+/// Pauses automatic splits and merges while it lives. If pausing fails, backup verification still detects them.
+class resizing_pause_guard {
 public:
-  /// Returns when the operations that have already begun are over, or make no progress.
-  explicit resizing_hold(session& cluster) : cluster_{cluster} {
+  /// Blocks until running operations have finished or stalled.
+  explicit resizing_pause_guard(session& cluster) : cluster_{cluster} {
     auto before = map().paused;
     if (auto paused = pause(); paused.code != status::success)
-      std::cerr << "automatic splits and merges go on during the backup: " << paused.reason << std::endl;
-    else // the node that answers may not have applied the entry yet
+      std::cerr << "automatic splits and merges continue during the backup: " << paused.reason << std::endl;
+    else // the connected node may not have applied the entry yet
       wait_until([&] { return map().paused != before; });
     renewing_ = std::async(std::launch::async, [this, ended = end_.get_future()] {
-      while (ended.wait_for(renewal) == std::future_status::timeout)
+      while (ended.wait_for(renewal_interval) == std::future_status::timeout)
         pause();
     });
     for (const auto& operation : map().operations)
@@ -59,7 +59,7 @@ public:
   }
 
 private:
-  static constexpr std::chrono::seconds renewal = resizing_pause / 4;
+  static constexpr std::chrono::seconds renewal_interval = resizing_pause / 4;
 
   partition_map map() {
     return cluster_.read(get_partition_map{});
@@ -67,52 +67,52 @@ private:
 
   change_result pause() {
     auto request = pause_resizing();
-    request.timeout = patience;
+    request.timeout = rpc_timeout;
     try {
-      return cluster_.read(request, 2 * patience);
-    } catch (const ending& end) {
-      change_result refusal;
-      refusal.reason = end.message;
-      return refusal;
+      return cluster_.read(request, 2 * rpc_timeout);
+    } catch (const command_exit& error) {
+      change_result rejection;
+      rejection.reason = error.message;
+      return rejection;
     }
   }
 
-  /// False if the condition does not hold within some seconds.
+  /// Returns false if the condition does not hold within a few seconds.
   static bool wait_until(const std::function<bool()>& condition) {
-    for (auto i = 0; i < 50; ++i, std::this_thread::sleep_for(renewal / 50.0))
+    for (auto i = 0; i < 50; ++i, std::this_thread::sleep_for(renewal_interval / 50.0))
       if (condition())
         return true;
     return false;
   }
 
   void await(operation_id id) {
-    auto has_ended = [&] {
+    auto has_finished = [&] {
       auto known = map();
       return known.find(id) == nullptr || is_over(known.find(id)->phase);
     };
-    while (!wait_until(has_ended)) {
-      auto judged = diagnose(cluster_);
-      if (std::ranges::count(judged.findings, finding_code::operation_stalled, &finding::code) > 0
-          || !judged.takes_writes())
+    while (!wait_until(has_finished)) {
+      auto report = diagnose(cluster_);
+      if (std::ranges::count(report.findings, finding_code::operation_stalled, &finding::code) > 0
+          || !report.takes_writes())
         return;
       std::cerr << "waiting for the end of operation " << to_string(id) << std::endl;
     }
   }
 
   session& cluster_;
-  std::future<void> renewing_; ///< Its destructor waits for the thread …
-  std::promise<void> end_;     ///< … which the destructor of this promise wakes before.
+  std::future<void> renewing_; ///< Its destructor joins the thread.
+  std::promise<void> end_;     ///< Destroyed first, which wakes that thread.
 };
 
 class backup_run {
 public:
-  backup_run(const options& line, session& cluster) : line_{line}, cluster_{cluster} {}
+  backup_run(const options& opts, session& cluster) : opts_{opts}, cluster_{cluster} {}
 
-  /// Throws `ending` if a partition cannot be copied.
+  /// Throws `command_exit` if a partition cannot be copied.
   failure_or<backup_report> run() {
     copies_.clear();
     holds_.clear();
-    std::optional<resizing_hold> no_splits{std::in_place, cluster_};
+    std::optional<resizing_pause_guard> no_splits{std::in_place, cluster_};
     get_status brief;
     brief.partitions = {system_partition};
     auto machine_name = cluster_.read(brief).machine_name;
@@ -124,18 +124,18 @@ public:
     for (const auto& partition : map.partitions)
       if (partition.state != partition_state::removed)
         copy_state(partition.id, &partition);
-    auto time = present_time();
+    auto time = cluster_time();
     for (std::size_t copied = 0; const auto& [id, from] : copies_) {
       show("logs", copied++);
-      auto path = path_of(id, "log?from=" + std::to_string(from.index + 1) + "&until=" + std::to_string(time) + "&"
-                                + hold(from.node));
-      if (auto answer = node(from.node).download(path, log_file_of(line_.folder, id)); !answer.ok())
-        refuse(id, cluster_.name_of(from.node) + ": " + answer.reason);
+      auto path = partition_url(id, "log?from=" + std::to_string(from.index + 1) + "&until=" + std::to_string(time)
+                                      + "&" + hold(from.node));
+      if (auto response = node(from.node).download(path, log_file_of(opts_.directory, id)); !response.ok())
+        fail(id, cluster_.name_of(from.node) + ": " + response.reason);
     }
     holds_.clear();
     no_splits.reset();
     progress_.show("check");
-    auto report = seal_backup(line_.folder, time, machine_name);
+    auto report = seal_backup(opts_.directory, time, machine_name);
     progress_.end();
     return report;
   }
@@ -147,29 +147,33 @@ private:
   };
 
   void show(const std::string& what, std::size_t copied) {
-    progress_.show(what + " of " + counted(total_, "partition") + ": " + std::to_string(100 * copied / total_) + " %");
+    progress_.show(what + " of " + pluralize(total_, "partition") + ": " + std::to_string(100 * copied / total_)
+                   + " %");
   }
 
-  [[noreturn]] void refuse(partition_id id, const std::string& reasons) {
+  [[noreturn]] void fail(partition_id id, const std::string& reasons) {
     progress_.end();
-    throw ending{exit_status::refused, "no backup: partition " + to_string(id) + " cannot be copied. " + reasons};
+    throw command_exit{exit_status::rejected,
+                       "no backup: partition " + to_string(id) + " cannot be copied. " + reasons};
   }
 
-  web_node& node(raft_id id) {
+  http_client& node(raft_id id) {
     auto found = nodes_.find(id);
     if (found == nodes_.end())
-      found = nodes_.emplace(id, web_node{cluster_, line_, *cluster_.members().roster.find(id), line_.timeout}).first;
+      found =
+        nodes_.emplace(id, http_client{cluster_, opts_, *cluster_.members().roster.find(id), opts_.timeout}).first;
     return found->second;
   }
 
-  /// Returns the parameter with which a node retains the entries after a state, until the backup reads them or ends.
+  /// Returns the query parameter that makes a node retain the entries after a state copy, until read or the backup
+  /// ends.
   const std::string& hold(raft_id id) {
     if (!holds_.contains(id)) {
-      web_node port{cluster_, line_, *cluster_.members().roster.find(id), line_.timeout};
+      http_client port{cluster_, opts_, *cluster_.members().roster.find(id), opts_.timeout};
       try {
         holds_.try_emplace(id, std::move(port));
-      } catch (const ending& end) {
-        throw ending{exit_status::refused, cluster_.name_of(id) + ": " + end.message};
+      } catch (const command_exit& error) {
+        throw command_exit{exit_status::rejected, cluster_.name_of(id) + ": " + error.message};
       }
     }
     return holds_.at(id).parameter();
@@ -180,7 +184,7 @@ private:
     show("states", copies_.size());
     std::string reasons;
     auto roster = cluster_.members().roster;
-    // A read-only member or a new replica may be far behind, and a replica that moves away loses its log.
+    // Try these last: read-only members and new replicas may lag, and a replica that moves away loses its log.
     std::ranges::stable_sort(roster.members, {}, [&](const member_info& x) {
       const auto& placement = partition != nullptr ? partition->placement : partition_placement{};
       auto moves = !placement.former.empty() && !(placement.votes(x.id) && std::ranges::count(placement.former, x.id));
@@ -192,57 +196,58 @@ private:
       try {
         if (copy_state(id, member.id, reasons))
           return;
-      } catch (const ending& end) {
-        reasons += end.message + ". ";
+      } catch (const command_exit& error) {
+        reasons += error.message + ". ";
       }
     }
-    refuse(id, reasons);
+    fail(id, reasons);
   }
 
   bool copy_state(partition_id id, raft_id from, std::string& reasons) {
-    auto file = state_file_of(line_.folder, id);
-    auto answer = node(from).download(path_of(id, "state?" + hold(from)), file);
-    if (answer.ok()) {
-      copies_[id] = {from, answer.index};
-      time_ = std::max(time_, answer.milliseconds);
+    auto file = state_file_of(opts_.directory, id);
+    auto response = node(from).download(partition_url(id, "state?" + hold(from)), file);
+    if (response.ok()) {
+      copies_[id] = {from, response.index};
+      time_ = std::max(time_, response.milliseconds);
       return true;
     }
     fs::remove(file);
-    auto log = answer.status == 409 ? node(from).get(path_of(id, "log?from=1&until=0")) : answer;
+    auto log = response.status == 409 ? node(from).get(partition_url(id, "log?from=1&until=0")) : response;
     if (log.ok())
       copies_[id] = {from, 0};
     else
-      reasons += cluster_.name_of(from) + ": " + answer.reason + (answer.status == 409 ? "; " + log.reason : "") + ". ";
+      reasons +=
+        cluster_.name_of(from) + ": " + response.reason + (response.status == 409 ? "; " + log.reason : "") + ". ";
     return log.ok();
   }
 
-  /// Returns a time that no acknowledged entry of this moment is later than, by the clocks of the nodes.
-  std::uint64_t present_time() {
+  /// Returns an upper bound on the timestamps of all entries acknowledged so far, according to the nodes' clocks.
+  std::uint64_t cluster_time() {
     auto roster = cluster_.members().roster;
     for (const auto& member : roster.members) {
-      get_status what;
-      what.partitions = {system_partition};
-      what.node = member.id;
-      if (auto status = cluster_.ask(cluster_.any_node(), what); status.ok())
+      get_status request;
+      request.partitions = {system_partition};
+      request.node = member.id;
+      if (auto status = cluster_.ask(cluster_.any_node(), request); status.ok())
         time_ = std::max(time_, status->clock.milliseconds());
     }
     return time_;
   }
 
-  const options& line_;
+  const options& opts_;
   session& cluster_;
   progress progress_;
-  std::map<raft_id, web_node> nodes_;
-  std::map<raft_id, web_hold> holds_;
+  std::map<raft_id, http_client> nodes_;
+  std::map<raft_id, log_hold> holds_;
   std::map<partition_id, partition_source> copies_;
   std::size_t total_ = 1; ///< Number of partitions.
   std::uint64_t time_ = 0;
 };
 
-/// Returns the files of a folder, without those that a fresh volume or a refused start has. A missing folder has none.
-std::vector<fs::path> files_in(const std::string& folder, std::error_code& error) {
+/// Lists a directory, ignoring what a fresh volume or a failed start leaves. A missing directory counts as empty.
+std::vector<fs::path> files_in(const std::string& directory, std::error_code& error) {
   std::vector<fs::path> found;
-  for (fs::directory_iterator next{folder, error}, end; !error && next != end; next.increment(error))
+  for (fs::directory_iterator next{directory, error}, end; !error && next != end; next.increment(error))
     if (auto name = next->path().filename(); name != "lost+found" && name != "LOCK")
       found.push_back(next->path());
   if (error == std::errc::no_such_file_or_directory)
@@ -250,23 +255,23 @@ std::vector<fs::path> files_in(const std::string& folder, std::error_code& error
   return found;
 }
 
-/// Throws `ending` unless the folder is new or empty.
-void require_empty(const std::string& what, const std::string& folder) {
+/// Throws `command_exit` unless the directory is new or empty.
+void require_empty(const std::string& what, const std::string& directory) {
   std::error_code error;
-  if (!files_in(folder, error).empty())
-    throw ending{exit_status::wrong_usage, what + " " + folder + " is not empty. Name a new folder"};
+  if (!files_in(directory, error).empty())
+    throw command_exit{exit_status::wrong_usage, what + " " + directory + " is not empty. Name a new directory"};
   if (error)
-    throw ending{exit_status::wrong_usage, what + " " + folder + ": " + error.message()};
+    throw command_exit{exit_status::wrong_usage, what + " " + directory + ": " + error.message()};
 }
 
-/// Keeps the folder itself, which may be a mount point or a symbolic link.
-void remove_files(const std::string& folder) {
+/// Keeps the directory itself, which may be a mount point or a symbolic link.
+void remove_files(const std::string& directory) {
   std::error_code ignored;
-  for (const auto& file : files_in(folder, ignored))
+  for (const auto& file : files_in(directory, ignored))
     fs::remove(file, ignored);
 }
 
-void print_report(const options& line, const backup_report& report, const std::string& title) {
+void print_report(const options& opts, const backup_report& report, const std::string& title) {
   table partitions{{{"PARTITION", "partition", true},
                     {"STATE AT", "state_index", true},
                     {"LAST ENTRY", "last_index", true},
@@ -277,7 +282,7 @@ void print_report(const options& line, const backup_report& report, const std::s
     partitions.rows.push_back({each.partition.value(), each.state.value(), each.last.value(),
                                value::size(each.state_bytes), value::size(each.log_bytes)});
   screen out;
-  if (line.json)
+  if (opts.json)
     return out.write_json({{"time_ms", report.milliseconds},
                            {"partitions", partitions.json()},
                            {"warnings", value::array({report.warnings.begin(), report.warnings.end()})}});
@@ -289,61 +294,61 @@ void print_report(const options& line, const backup_report& report, const std::s
 
 } // namespace
 
-void back_up(const options& line) {
-  ::umask(S_IRWXG | S_IRWXO); // a backup has all payloads
-  require_empty("the folder", line.folder);
+void create_backup(const options& opts) {
+  ::umask(S_IRWXG | S_IRWXO); // a backup contains all payloads
+  require_empty("the directory", opts.directory);
   std::error_code error;
-  if (fs::create_directories(line.folder, error); error)
-    throw ending{exit_status::wrong_usage, "DIR: " + line.folder + ": " + error.message()};
-  session cluster{line.where};
-  cluster.read(get_settings{}); // ends the command if the client lacks the rights
-  backup_run run{line, cluster};
+  if (fs::create_directories(opts.directory, error); error)
+    throw command_exit{exit_status::wrong_usage, "DIR: " + opts.directory + ": " + error.message()};
+  session cluster{opts.connection};
+  cluster.read(get_settings{}); // fail early if the client lacks permission
+  backup_run run{opts, cluster};
   auto report = run.run();
   for (auto attempts = 1; !report && report.error().code == status::errored && attempts < attempts_max; ++attempts) {
     std::cerr << report.error().message << ": trying again" << std::endl;
-    remove_files(line.folder);
+    remove_files(opts.directory);
     report = run.run();
   }
   if (!report)
-    throw ending{exit_status::refused, report.error().message};
-  print_report(line, *report, "Backup of " + time_text(report->milliseconds) + " in " + line.folder + ".");
+    throw command_exit{exit_status::rejected, report.error().message};
+  print_report(opts, *report, "Backup of " + format_time(report->milliseconds) + " in " + opts.directory + ".");
 }
 
-void restore(const options& line) {
-  auto files = server::data_dir::at(line.data_dir);
+void restore(const options& opts) {
+  auto files = server::data_dir::at(opts.data_dir);
   if (auto locked = files ? files->lock() : failure_or<done>{files.error()}; !locked)
-    throw ending{exit_status::refused, locked.error().message};
+    throw command_exit{exit_status::rejected, locked.error().message};
   const auto& path = files->log();
-  folder_owner owner{line.data_dir};
-  folder_owner log_owner{path};
-  folder_owner store_owner{files->store()};
+  ownership_guard owner{opts.data_dir};
+  ownership_guard log_owner{path};
+  ownership_guard store_owner{files->store()};
   require_empty("--data-dir", path);
   require_empty("--data-dir", files->store());
-  auto is_own = false; // another process may have begun a log there during the check of the backup
+  auto created_log = false; // another process may create a log there while the backup is verified
   auto log = [&]() -> failure_or<std::unique_ptr<wal>> {
-    // The empty folder tells the server that no store is lost.
-    for (const auto& made : {files->create(), server::make_private_folder(files->store())})
-      if (!made)
-        return made.error();
+    // The empty directory shows the server that the store was not lost.
+    for (const auto& created : {files->create(), server::make_private_directory(files->store())})
+      if (!created)
+        return created.error();
     auto was_empty = !may_hold_log(path);
-    auto opened = wal_by_name(line.wal_adapter, path)();
-    is_own = was_empty && opened.ok();
+    auto opened = wal_by_name(opts.wal_adapter, path)();
+    created_log = was_empty && opened.ok();
     return opened;
   };
-  auto first = line.members.front().node;
-  first.name = line.members.front().name;
-  auto report = restore_offline(log, {line.folder, first});
+  auto first = opts.members.front().node;
+  first.name = opts.members.front().name;
+  auto report = restore_offline(log, {opts.directory, first});
   if (!report) {
-    if (is_own)
+    if (created_log)
       remove_files(path);
-    throw ending{exit_status::refused, report.error().message};
+    throw command_exit{exit_status::rejected, report.error().message};
   }
-  print_report(line, *report,
-               "The log in " + line.data_dir + " begins a new cluster with the backup of "
-                 + time_text(report->milliseconds) + ".");
+  print_report(opts, *report,
+               "The log in " + opts.data_dir + " begins a new cluster with the backup of "
+                 + format_time(report->milliseconds) + ".");
   auto member = first.name + '@' + to_string(first.address);
   auto machine = report->machine_name == server::ledger_machine ? " --machine ledger" : "";
-  std::cerr << "\nStart " << first.name << " with --data-dir " << line.data_dir << machine << " --node-name "
+  std::cerr << "\nStart " << first.name << " with --data-dir " << opts.data_dir << machine << " --node-name "
             << first.name << " --initial-members " << member << ".\n"
             << "Start the other nodes with empty data directories, their own --port, and --join " << member << ".\n";
 }
@@ -354,45 +359,46 @@ namespace {
 
 struct replica_digest {
   std::string node;
-  web_answer answer;
+  http_result response;
 };
 
-/// Asks all replicas for the digest of their state after the same entry.
-std::vector<replica_digest> digests_of(session& cluster, const options& line, partition_id id,
+/// Fetches the state digest of every replica at the same log index.
+std::vector<replica_digest> digests_of(session& cluster, const options& opts, partition_id id,
                                        const std::vector<member_info>& hosts, std::uint64_t at) {
-  std::vector<std::future<replica_digest>> open;
+  std::vector<std::future<replica_digest>> pending;
   for (const auto& host : hosts)
-    open.push_back(std::async(std::launch::async, [&cluster, &line, id, host, at] {
+    pending.push_back(std::async(std::launch::async, [&cluster, &opts, id, host, at] {
       auto name = cluster.name_of(host.id);
       try {
-        return replica_digest{name, web_node{cluster, line, host}.get(path_of(id, "digest?at=" + std::to_string(at)))};
-      } catch (const ending& end) {
-        return replica_digest{name, {0, end.message, {}, 0, 0}};
+        return replica_digest{
+          name, http_client{cluster, opts, host}.get(partition_url(id, "digest?at=" + std::to_string(at)))};
+      } catch (const command_exit& error) {
+        return replica_digest{name, {0, error.message, {}, 0, 0}};
       }
     }));
   std::vector<replica_digest> found;
-  for (auto& each : open)
+  for (auto& each : pending)
     found.push_back(each.get());
   return found;
 }
 
-/// Result of one partition.
+/// Result for one partition.
 struct comparison {
   std::string text;
   bool differs = false;
-  bool is_done = true;
-  std::vector<std::string> remedies = {}; ///< Commands that make the replicas equal.
+  bool is_compared = true;
+  std::vector<std::string> remedies = {}; ///< Commands that repair the divergent replicas.
 };
 
-comparison describe(partition_id id, const std::string& leader, const state_verdict& verdict,
+comparison describe(partition_id id, const std::string& leader, const digest_comparison& verdict,
                     const std::string& missing) {
   auto name = "partition " + to_string(id);
-  if (verdict.found == likeness::same)
-    return {name + ": the same state on " + listed(verdict.groups.front()) + missing, false, missing.empty()};
+  if (verdict.match == digest_match::same)
+    return {name + ": the same state on " + join_names(verdict.groups.front()) + missing, false, missing.empty()};
   std::string groups;
   for (const auto& names : verdict.groups)
-    groups += (groups.empty() ? "" : " | ") + listed(names);
-  if (verdict.found == likeness::unknown)
+    groups += (groups.empty() ? "" : " | ") + join_names(names);
+  if (verdict.match == digest_match::unknown)
     return {name + ": cannot tell. The exports have different bytes (" + groups
               + "), perhaps only in their order, and the state machine sets no state_chunk::digest" + missing,
             false, false};
@@ -400,46 +406,46 @@ comparison describe(partition_id id, const std::string& leader, const state_verd
   result.remedies = verdict.remedies(to_string(id), leader);
   if (result.remedies.empty())
     result.text +=
-      ". " + verdict.doubt + ": find out which replica is right, transfer the leadership to it, and reseed the others";
+      ". " + verdict.caveat + ": find out which replica is right, transfer the leadership to it, and reseed the others";
   return result;
 }
 
 std::optional<comparison> compare(partition_id id, const std::string& leader, const std::vector<replica_digest>& all) {
   std::vector<state_digests> digests;
   std::string missing;
-  for (const auto& [node, answer] : all) {
-    auto told = nlohmann::json::parse(answer.content, nullptr, false);
-    if (answer.ok() && told.is_object())
+  for (const auto& [node, response] : all) {
+    auto digest = nlohmann::json::parse(response.content, nullptr, false);
+    if (response.ok() && digest.is_object())
       digests.push_back(
-        {node, told.value("library", ""), told.value("bytes", ""), told.value("records", "0"),
-         told["size"].is_number_unsigned() ? std::optional{told["size"].get<std::uint64_t>()} : std::nullopt});
-    else if (answer.status == 409 && answer.reason.find("passed") != std::string::npos)
-      return std::nullopt; // the replica was ahead of the wanted entry
+        {node, digest.value("library", ""), digest.value("bytes", ""), digest.value("records", "0"),
+         digest["size"].is_number_unsigned() ? std::optional{digest["size"].get<std::uint64_t>()} : std::nullopt});
+    else if (response.status == 409 && response.reason.find("passed") != std::string::npos)
+      return std::nullopt; // the replica is already past the requested index
     else
-      missing += "; " + node + " was not compared: " + (answer.ok() ? "its answer is incomplete" : answer.reason);
+      missing += "; " + node + " was not compared: " + (response.ok() ? "its response is incomplete" : response.reason);
   }
   if (digests.empty())
     return comparison{"partition " + to_string(id) + " was not compared" + missing, false, false};
   std::ranges::sort(digests, {}, &state_digests::node);
-  return describe(id, leader, judge(digests, all.size() - digests.size()), missing);
+  return describe(id, leader, compare_digests(digests, all.size() - digests.size()), missing);
 }
 
-comparison compare_replicas(session& cluster, const options& line, partition_id id,
+comparison compare_replicas(session& cluster, const options& opts, partition_id id,
                             const std::vector<member_info>& hosts) {
   constexpr int comparisons_max = 6;
   std::uint64_t margin = 0;
   for (auto i = 0; i < comparisons_max; ++i) {
-    get_status what;
-    what.partitions = {id};
-    what.node = cluster.read(get_leader{id}).leader.id;
-    auto status = cluster.read(what);
+    get_status request;
+    request.partitions = {id};
+    request.node = cluster.read(get_leader{id}).leader.id;
+    auto status = cluster.read(request);
     if (status.partitions.empty())
       break;
     const auto& leader = status.partitions.front();
-    if (auto found =
-          compare(id, cluster.name_of(what.node), digests_of(cluster, line, id, hosts, leader.commit.value() + margin)))
+    if (auto found = compare(id, cluster.name_of(request.node),
+                             digests_of(cluster, opts, id, hosts, leader.commit.value() + margin)))
       return *found;
-    // The replicas have applied further entries in the meantime, so they must stop at a later one.
+    // The replicas have moved on in the meantime, so pick a later index.
     margin = std::max(margin * 2, static_cast<std::uint64_t>(leader.load.operations_per_second) + 1);
   }
   return {"partition " + to_string(id) + " was not compared: it has no leader, or too many writes", false, false};
@@ -447,9 +453,9 @@ comparison compare_replicas(session& cluster, const options& line, partition_id 
 
 } // namespace
 
-void compare_cluster(const options& line) {
-  session cluster{line.where};
-  cluster.read(get_settings{}); // ends the command if the client lacks the rights
+void compare_cluster(const options& opts) {
+  session cluster{opts.connection};
+  cluster.read(get_settings{}); // fail early if the client lacks permission
   auto roster = cluster.members().roster;
   auto map = cluster.read(get_partition_map{});
   screen out;
@@ -460,15 +466,15 @@ void compare_cluster(const options& line) {
     auto hosts = roster.members;
     std::erase_if(hosts,
                   [&](const member_info& x) { return partition != nullptr && !partition->placement.hosts(x.id); });
-    auto found = compare_replicas(cluster, line, id, hosts);
+    auto found = compare_replicas(cluster, opts, id, hosts);
     differs = differs || found.differs;
-    is_complete = is_complete && found.is_done;
+    is_complete = is_complete && found.is_compared;
     lines.push_back(value::object({{"partition", id.value()},
-                                   {"compared", found.is_done},
+                                   {"compared", found.is_compared},
                                    {"differs", found.differs},
                                    {"text", found.text},
                                    {"remedies", value::array({found.remedies.begin(), found.remedies.end()})}}));
-    if (line.json)
+    if (opts.json)
       return;
     out.write(found.text, found.differs ? tone::bad : tone::plain);
     for (const auto& command : found.remedies)
@@ -477,24 +483,24 @@ void compare_cluster(const options& line) {
   for (const auto& partition : map.partitions)
     if (partition.state != partition_state::removed)
       check_one(partition.id, &partition);
-  if (line.json)
+  if (opts.json)
     out.write_json({{"replicas_differ", differs}, {"partitions", value::array(lines)}});
   if (differs)
-    throw ending{
-      exit_status::refused,
+    throw command_exit{
+      exit_status::rejected,
       "a state machine is not deterministic, has new rules without a new version, or has damaged data. Correct it, "
       "then reseed each wrong replica"};
   if (!is_complete)
-    throw ending{exit_status::outcome_unknown,
-                 "not all replicas were compared. A comparison needs a leader, the HTTP port of each node, and a "
-                 "state machine that exports its state; --machine ledger does not"};
+    throw command_exit{exit_status::outcome_unknown,
+                       "not all replicas were compared. A comparison needs a leader, the HTTP port of each node, and a "
+                       "state machine that exports its state; --machine ledger does not"};
 }
 
-void check_saved(const options& line) {
-  auto report = check_backup(line.folder);
+void verify_backup(const options& opts) {
+  auto report = check_backup(opts.directory);
   if (!report)
-    throw ending{exit_status::refused, report.error().message};
-  print_report(line, *report, "The backup of " + time_text(report->milliseconds) + " is complete.");
+    throw command_exit{exit_status::rejected, report.error().message};
+  print_report(opts, *report, "The backup of " + format_time(report->milliseconds) + " is complete.");
 }
 
 } // namespace ctl

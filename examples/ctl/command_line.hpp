@@ -1,4 +1,4 @@
-/// The tree of commands and options, as the parser, the help and the completion share it.
+/// The command and option tree, shared by the parser, the help and shell completion.
 #pragma once
 
 #include "options.hpp"
@@ -9,10 +9,10 @@
 
 namespace ctl {
 
-/// Group of the options that a configuration file may set, besides `timeout`.
+/// Options that a configuration file may set, in addition to `timeout`.
 inline constexpr const char* connection_group = "Connection";
 
-/// Texts of options that need a check after the command line is complete.
+/// Raw option values, validated after the whole command line is parsed.
 struct raw_options {
   std::vector<std::string> nodes;
   std::vector<std::string> members;
@@ -23,8 +23,8 @@ struct raw_options {
 
 struct command_info {
   void (*run)(const options&) = nullptr;
-  /// Least right that suffices. `none`: the command opens no connection, and reads no configuration file.
-  kommander::access_right right = kommander::access_right::none;
+  /// Minimum permission. With `none`, the command neither connects nor reads a configuration file.
+  kommander::access_level permission = kommander::access_level::none;
 };
 
 struct command_line {
@@ -33,35 +33,35 @@ struct command_line {
   command_line(const command_line&) = delete; // the options point into this object
 
   CLI::App app;
-  std::map<const CLI::App*, command_info> commands; ///< Without objects such as `member`, which only have commands.
+  std::map<const CLI::App*, command_info> commands; ///< Leaf commands only, not objects such as `member`.
   raw_options raw;
   options out;
 };
 
 // -- help.cpp ---------------------------------------------------------------------------------------------------------
 
-/// Returns the commands of the program or of an object, without hidden ones.
+/// Returns the visible subcommands of `parent`.
 std::vector<const CLI::App*> commands_of(const CLI::App& parent);
 
-/// Returns the arguments of a command in their order.
+/// Returns a command's positional arguments, in order.
 std::vector<const CLI::Option*> arguments_of(const CLI::App& command);
 
-/// Returns the words that name a command, for example "kommanderctl member list".
-std::string words_of(const CLI::App& command);
+/// Returns the full name of a command, such as "kommanderctl member list".
+std::string command_path(const CLI::App& command);
 
 /// Returns the line that begins with "Usage:".
 std::string usage_of(const CLI::App& command);
 
-/// Returns the help of the program, an object or a command. Its lines have at most 100 characters.
-std::string help_of(const command_line& line, const CLI::App& command);
+/// Returns the help for the program, an object or a command, wrapped at 100 columns.
+std::string help_of(const command_line& cli, const CLI::App& command);
 
-/// Returns a script for bash. It completes commands, their options, and the names of members.
+/// Returns a bash script that completes commands, options and member names.
 std::string bash_completion(const CLI::App& app);
 
 // -- configuration.cpp ------------------------------------------------------------------------------------------------
 
-/// Fills `out.where`. An option that neither the command line nor a variable sets comes from the configuration file.
-/// Throws `ending`.
-void configure_access(command_line& line);
+/// Fills `out.connection`. The command line and environment variables take precedence over the configuration file.
+/// Throws `command_exit`.
+void configure_connection(command_line& cli);
 
 } // namespace ctl

@@ -1,4 +1,4 @@
-/// Commands of kommanderctl. Each one prints its result, and throws `ending` if it fails.
+/// Commands of kommanderctl. Each one prints its result, and throws `command_exit` if it fails.
 #pragma once
 
 #include "options.hpp"
@@ -6,92 +6,93 @@
 namespace ctl {
 
 // The key-value store: store.cpp, lock.cpp
-void put_value(const options& line);
-void get_value(const options& line);
-void delete_value(const options& line);
-void list_values(const options& line);
-void watch_values(const options& line);
-void run_transaction(const options& line);
-void run_with_lock(const options& line);
+void put_value(const options& opts);
+void get_value(const options& opts);
+void delete_value(const options& opts);
+void list_values(const options& opts);
+void watch_values(const options& opts);
+void run_transaction(const options& opts);
+void run_with_lock(const options& opts);
 
 // Durable actors: actors.cpp
-void show_actor_types(const options& line);
-void list_actor_names(const options& line);
-void show_actor_state(const options& line);
-void list_actor_problems(const options& line);
-void retry_actor_problems(const options& line);
-void delete_actor_problems(const options& line);
+void show_actor_types(const options& opts);
+void list_actor_names(const options& opts);
+void show_actor_state(const options& opts);
+void list_actor_problems(const options& opts);
+void retry_actor_problems(const options& opts);
+void delete_actor_problems(const options& opts);
 
-// The state of the cluster: look.cpp, top.cpp
-void show_status(const options& line);
-void show_members(const options& line);
-void show_partitions(const options& line);
-void show_top(const options& line);
-void show_settings(const options& line);
-void show_metrics(const options& line);
-void show_names(const options& line); ///< For the completion of a shell.
+// The state of the cluster: status.cpp, top.cpp
+void show_status(const options& opts);
+void show_members(const options& opts);
+void show_partitions(const options& opts);
+void show_top(const options& opts);
+void show_settings(const options& opts);
+void show_metrics(const options& opts);
+void show_names(const options& opts); ///< For shell completion.
 
-// Answers for scripts: health.cpp
-void show_health(const options& line);
-void can_stop(const options& line);
+// Health checks for scripts: health.cpp
+void show_health(const options& opts);
+void can_stop(const options& opts);
 
-// Leaders and members: nodes.cpp
-void drain(const options& line);
-void maintain(const options& line);
-void prefer(const options& line);
-void transfer(const options& line);
-void reseed_replica(const options& line);
-void remove_node(const options& line);
-void admit_node(const options& line);
+// Leaders and members: members.cpp
+void drain(const options& opts);
+void set_maintenance(const options& opts);
+void set_preferred_leader(const options& opts);
+void transfer(const options& opts);
+void reseed_replica(const options& opts);
+void remove_node(const options& opts);
+void admit_node(const options& opts);
 
-// The partition map: change.cpp
-void create(const options& line);
-void split(const options& line);
-void merge(const options& line);
-void remove(const options& line);
-void replicate(const options& line);
-void cancel(const options& line);
+// The partition map: partitions.cpp
+void create(const options& opts);
+void split(const options& opts);
+void merge(const options& opts);
+void remove(const options& opts);
+void set_replication(const options& opts);
+void cancel(const options& opts);
 
 // The log and the state machines: log.cpp
-void propose_entry(const options& line);
-void commit_entry(const options& line);
-void roll_back_entry(const options& line);
-void ask_machine(const options& line);
+void propose_entry(const options& opts);
+void commit_entry(const options& opts);
+void roll_back_entry(const options& opts);
+void query_state_machine(const options& opts);
 
-// Streams of the HTTP port: streams.cpp
-void show_events(const options& line);
-void show_log(const options& line);
+// HTTP streams: streams.cpp
+void show_events(const options& opts);
+void show_log(const options& opts);
 
 // A stopped node: recover.cpp
-void inspect(const options& line);
-void recover(const options& line);
-void copy_log(const options& line);
+void inspect(const options& opts);
+void recover(const options& opts);
+void copy_log(const options& opts);
 
-// The folder of a cluster: init.cpp, credentials.cpp
-void write_cluster(const options& line);
-void add_credential(const options& line);
-void list_credentials(const options& line);
-void remove_credential(const options& line);
+// The cluster directory: init.cpp, credentials.cpp
+void init_cluster(const options& opts);
+void add_credential(const options& opts);
+void list_credentials(const options& opts);
+void remove_credential(const options& opts);
 
 // Backups: backup.cpp
-void back_up(const options& line);
-void restore(const options& line);
-void check_saved(const options& line);
-void compare_cluster(const options& line);
+void create_backup(const options& opts);
+void restore(const options& opts);
+void verify_backup(const options& opts);
+void compare_cluster(const options& opts);
 
-/// Asks a question before a destructive command. Throws `ending` unless the answer is yes.
-void confirm(const options& line, const std::string& question);
+/// Prompts before a destructive command. Throws `command_exit` unless the user confirms.
+void confirm(const options& opts, const std::string& prompt);
 
-/// Throws `ending` if the request has failed. `what` begins the message, for example "split of partition 1".
-void check(const std::string& what, const kommander::failure& why);
+/// Throws `command_exit` if the request failed. `what` prefixes the message, for example "split of partition 1".
+void check(const std::string& what, const kommander::failure& cause);
 
-/// Runs what follows the acceptance of a change. If it fails, the outcome is unknown, whatever the reason.
+/// Runs the follow-up to an accepted change. Any failure from here on means that the outcome is unknown.
 template <class Function>
 auto after_acceptance(const std::string& what, Function follow) {
   try {
     return follow();
-  } catch (const ending& end) {
-    throw ending{exit_status::outcome_unknown, what + " was accepted, and its end is not known: " + end.message};
+  } catch (const command_exit& error) {
+    throw command_exit{exit_status::outcome_unknown,
+                       what + " was accepted, but its outcome is unknown: " + error.message};
   }
 }
 

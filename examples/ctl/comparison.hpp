@@ -1,4 +1,4 @@
-/// Decides from their digests whether the replicas of a partition have the same state. Free of CAF.
+/// Compares the state digests of a partition's replicas. Does not depend on CAF.
 #pragma once
 
 #include <algorithm>
@@ -10,23 +10,23 @@
 
 namespace ctl {
 
-/// Answer of `GET /v1/partitions/<id>/digest`.
+/// Response of `GET /v1/partitions/<id>/digest`.
 struct state_digests {
   std::string node;
   std::string library;                   ///< Digest of the library's state.
   std::string bytes;                     ///< Digest of the state machine's export.
-  std::string records;                   ///< Sum of the digests that the state machine has told. "0": none.
-  std::optional<std::uint64_t> size = 0; ///< Of the export, in bytes. Unset: the node runs release 0.9.0.
+  std::string records;                   ///< Sum of the digests that the state machine reported, or "0" if none.
+  std::optional<std::uint64_t> size = 0; ///< Export size in bytes. Unset if the node runs release 0.9.0.
 };
 
-enum class likeness { same, different, unknown };
+enum class digest_match { same, different, unknown };
 
-struct state_verdict {
-  likeness found = likeness::same;
+struct digest_comparison {
+  digest_match match = digest_match::same;
   std::vector<std::vector<std::string>> groups; ///< Nodes with equal digests, the largest group first.
-  std::string doubt = {}; ///< Reason why the largest group may be the wrong one. Empty: none is known.
+  std::string caveat = {}; ///< Why the largest group might be the wrong one. Empty if there is no known reason.
 
-  /// Returns the nodes outside a group that has more than half of all nodes. Empty: there is no such group.
+  /// Returns the nodes outside the majority group, or nothing if no group has a majority.
   [[nodiscard]] std::vector<std::string> minority() const {
     std::vector<std::string> others;
     for (std::size_t i = 1; i < groups.size(); ++i)
@@ -34,10 +34,10 @@ struct state_verdict {
     return others.size() < groups.front().size() ? others : std::vector<std::string>{};
   }
 
-  /// Returns the commands that make the replicas equal. A reseed copies the leader's state, so a right replica leads first.
+  /// Returns the repair commands. A reseed copies the leader's state, so a correct replica must lead first.
   [[nodiscard]] std::vector<std::string> remedies(const std::string& partition, const std::string& leader) const {
     std::vector<std::string> commands;
-    if (!doubt.empty())
+    if (!caveat.empty())
       return commands;
     for (const auto& node : minority())
       commands.push_back("kommanderctl partition reseed " + node + " " + partition);
@@ -47,9 +47,9 @@ struct state_verdict {
   }
 };
 
-/// Snapshots copy a loss from one replica to the next, so a majority alone proves nothing. And a reseed cannot be undone.
-inline std::string doubt_about(const std::vector<std::string>& largest, const std::vector<state_digests>& all,
-                               std::size_t missing) {
+/// Snapshots spread data loss between replicas, so a majority alone proves nothing, and a reseed is irreversible.
+inline std::string majority_caveat(const std::vector<std::string>& largest, const std::vector<state_digests>& all,
+                                   std::size_t missing) {
   if (2 * largest.size() <= all.size() + missing)
     return "No state has a majority";
   for (const auto& each : all)
@@ -63,9 +63,9 @@ inline std::string doubt_about(const std::vector<std::string>& largest, const st
   return {};
 }
 
-/// Different bytes alone prove nothing, because the order of an export is free. `all` is not empty. `missing`: the number of
-/// replicas without digests.
-inline state_verdict judge(const std::vector<state_digests>& all, std::size_t missing = 0) {
+/// Different bytes alone prove nothing, because export order is unspecified. `all` must not be empty. `missing` is the
+/// number of replicas that returned no digests.
+inline digest_comparison compare_digests(const std::vector<state_digests>& all, std::size_t missing = 0) {
   auto grouped = [&](auto key_of) {
     std::map<std::string, std::vector<std::string>> nodes;
     for (const auto& each : all)
@@ -78,13 +78,13 @@ inline state_verdict judge(const std::vector<state_digests>& all, std::size_t mi
   };
   auto by_bytes = grouped([](const state_digests& x) { return x.library + ' ' + x.bytes; });
   if (by_bytes.size() == 1)
-    return {likeness::same, by_bytes};
-  // Beside a replica with records, the sum 0 is that of an empty state.
+    return {digest_match::same, by_bytes};
+  // If another replica reports records, a sum of 0 means an empty state.
   auto by_records = grouped([](const state_digests& x) { return x.library + ' ' + x.records; });
   if (by_records.size() > 1)
-    return {likeness::different, by_records, doubt_about(by_records.front(), all, missing)};
-  return all.front().records != "0" ? state_verdict{likeness::same, by_records}
-                                    : state_verdict{likeness::unknown, by_bytes};
+    return {digest_match::different, by_records, majority_caveat(by_records.front(), all, missing)};
+  return all.front().records != "0" ? digest_comparison{digest_match::same, by_records}
+                                    : digest_comparison{digest_match::unknown, by_bytes};
 }
 
 } // namespace ctl

@@ -1,6 +1,6 @@
-// Commands for scripts: their exit status says whether the cluster takes writes, and whether nodes can stop.
+// Health checks for scripts. The exit status says whether the cluster accepts writes, or whether nodes can stop.
+#include "cluster_snapshot.hpp"
 #include "commands.hpp"
-#include "survey.hpp"
 
 #include <thread>
 
@@ -8,53 +8,54 @@ namespace ctl {
 
 using namespace kommander;
 
-void show_health(const options& line) {
-  session cluster{line.where};
-  auto found = diagnose(cluster);
-  std::vector<partition_id> closed;
-  for (const auto& partition : found.partitions)
+void show_health(const options& opts) {
+  session cluster{opts.connection};
+  auto report = diagnose(cluster);
+  std::vector<partition_id> unavailable;
+  for (const auto& partition : report.partitions)
     if (!takes_writes(partition.health))
-      closed.push_back(partition.partition);
+      unavailable.push_back(partition.partition);
   screen out;
-  if (line.json) {
-    out.write_json({{"takes_writes", found.takes_writes()}, {"findings", findings_json(cluster, found.findings)}});
+  if (opts.json) {
+    out.write_json({{"takes_writes", report.takes_writes()}, {"findings", findings_json(cluster, report.findings)}});
   } else {
-    if (found.takes_writes())
+    if (report.takes_writes())
       out.write("All partitions take writes.", tone::good);
     else
-      out.write("No writes in " + (closed.empty() ? "any partition" : partitions_text(closed)) + ".", tone::bad);
-    write_findings(out, found.findings);
+      out.write("No writes in " + (unavailable.empty() ? "any partition" : partitions_text(unavailable)) + ".",
+                tone::bad);
+    write_findings(out, report.findings);
   }
-  if (!found.takes_writes())
-    throw ending{exit_status::refused, {}};
+  if (!report.takes_writes())
+    throw command_exit{exit_status::rejected, {}};
 }
 
-void can_stop(const options& line) {
-  session cluster{line.where};
-  get_diagnosis question;
+void can_stop(const options& opts) {
+  session cluster{opts.connection};
+  get_diagnosis request;
   std::vector<std::string> names;
-  for (const auto& node : line.nodes) {
-    question.without.push_back(cluster.find_member(node).id);
-    names.push_back(cluster.name_of(question.without.back()));
+  for (const auto& node : opts.nodes) {
+    request.without.push_back(cluster.find_member(node).id);
+    names.push_back(cluster.name_of(request.without.back()));
   }
-  progress news;
-  auto verdict = diagnose(cluster, question).without;
-  auto end = std::chrono::steady_clock::now() + line.timeout;
-  while (!verdict.safe && line.waits && std::chrono::steady_clock::now() < end) {
-    news.show("waiting: " + verdict.reason);
+  progress status_line;
+  auto verdict = diagnose(cluster, request).without;
+  auto deadline = std::chrono::steady_clock::now() + opts.timeout;
+  while (!verdict.safe && opts.waits && std::chrono::steady_clock::now() < deadline) {
+    status_line.show("waiting: " + verdict.reason);
     std::this_thread::sleep_for(std::chrono::milliseconds{500});
-    verdict = diagnose(cluster, question).without;
+    verdict = diagnose(cluster, request).without;
   }
-  news.end();
+  status_line.end();
   screen out;
-  if (line.json)
+  if (opts.json)
     out.write_json({{"can_stop", verdict.safe}, {"reason", verdict.reason}});
   else if (verdict.safe)
-    out.write(listed(names) + " can be stopped: each partition keeps a majority that has caught up.", tone::good);
+    out.write(join_names(names) + " can be stopped: each partition keeps a majority that has caught up.", tone::good);
   else
-    out.write("Do not stop " + listed(names) + " yet: " + verdict.reason + ".", tone::bad, "! ");
+    out.write("Do not stop " + join_names(names) + " yet: " + verdict.reason + ".", tone::bad, "! ");
   if (!verdict.safe)
-    throw ending{exit_status::refused, {}};
+    throw command_exit{exit_status::rejected, {}};
 }
 
 } // namespace ctl

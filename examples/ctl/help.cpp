@@ -1,4 +1,4 @@
-// The help and the completion. Both come from the declarations.
+// Help and shell completion, both generated from the command declarations.
 #include "command_line.hpp"
 
 #include <algorithm>
@@ -10,10 +10,10 @@ namespace {
 
 constexpr std::size_t help_width = 100;
 
-/// Columns before the texts of a list.
+/// Maximum width of the name column.
 constexpr std::size_t names_width_max = 30;
 
-/// Returns `line` and the words of `text`. Further lines begin with `indent` blanks, and so does a line of `text`.
+/// Appends `text` to `line` with word wrapping. All following lines are indented by `indent` spaces.
 std::string wrapped(std::string line, const std::string& text, std::size_t indent) {
   std::string result;
   auto finish = [&] { result += std::exchange(line, std::string(indent, ' ')) + '\n'; };
@@ -29,7 +29,7 @@ std::string wrapped(std::string line, const std::string& text, std::size_t inden
   return result;
 }
 
-/// Lists under headings, with the texts in one column.
+/// Lists under headings, with aligned descriptions.
 class help_lists {
 public:
   void add(const std::string& heading, std::string name, std::string text) {
@@ -78,7 +78,7 @@ std::vector<const CLI::Option*> named_options_of(const CLI::App& command) {
   return command.get_options([](const CLI::Option* x) { return x->nonpositional() && !x->get_group().empty(); });
 }
 
-/// Returns the long options of a command, each after a blank.
+/// Returns a command's long options, each preceded by a space.
 std::string option_words(const CLI::App& command) {
   std::string result;
   for (const auto* option : named_options_of(command))
@@ -86,17 +86,17 @@ std::string option_words(const CLI::App& command) {
   return result;
 }
 
-std::string command_words(const CLI::App& parent, const std::string& between) {
+std::string command_words(const CLI::App& parent, const std::string& separator) {
   std::string result;
   for (const auto* command : commands_of(parent))
-    result += (result.empty() ? "" : between) + command->get_name();
+    result += (result.empty() ? "" : separator) + command->get_name();
   return result;
 }
 
-/// Returns the branches of the completion for a command and for those below it.
+/// Returns the completion's `case` branches for a command and its subcommands.
 std::string cases_of(const CLI::App& command, bool is_offline = false) {
   auto takes_member = !is_offline && command.get_option_no_throw("NODE") != nullptr;
-  auto result = "      \"" + words_of(command) + "\") commands=\"" + command_words(command, " ") + "\" options=\""
+  auto result = "      \"" + command_path(command) + "\") commands=\"" + command_words(command, " ") + "\" options=\""
                 + option_words(command) + "\" members=" + (takes_member ? "yes" : "") + " ;;\n";
   for (const auto* inner : commands_of(command))
     result += cases_of(*inner, inner->get_option_no_throw("--data-dir") != nullptr);
@@ -113,12 +113,12 @@ std::vector<const CLI::Option*> arguments_of(const CLI::App& command) {
   return command.get_options([](const CLI::Option* x) { return x->get_positional(); });
 }
 
-std::string words_of(const CLI::App& command) {
-  return (command.get_parent() != nullptr ? words_of(*command.get_parent()) + " " : "") + command.get_name();
+std::string command_path(const CLI::App& command) {
+  return (command.get_parent() != nullptr ? command_path(*command.get_parent()) + " " : "") + command.get_name();
 }
 
 std::string usage_of(const CLI::App& command) {
-  auto text = words_of(command) + (commands_of(command).empty() ? "" : " COMMAND");
+  auto text = command_path(command) + (commands_of(command).empty() ? "" : " COMMAND");
   for (const auto* argument : arguments_of(command)) {
     auto name = argument->get_name(true) + (argument->get_expected_max() > 1 ? "..." : "");
     text += argument->get_required() ? " " + name : " [" + name + "]";
@@ -129,7 +129,7 @@ std::string usage_of(const CLI::App& command) {
   return wrapped("Usage: ", text + " [OPTIONS]", 7);
 }
 
-std::string help_of(const command_line& line, const CLI::App& command) {
+std::string help_of(const command_line& cli, const CLI::App& command) {
   auto is_top = command.get_parent() == nullptr;
   help_lists commands, others;
   for (const auto* inner : commands_of(command))
@@ -145,9 +145,9 @@ std::string help_of(const command_line& line, const CLI::App& command) {
   if (is_top)
     return text;
   text += '\n';
-  if (auto found = line.commands.find(&command);
-      found != line.commands.end() && found->second.right != kommander::access_right::none)
-    text += "The credential needs the right " + std::string{to_string(found->second.right)} + ".\n";
+  if (auto found = cli.commands.find(&command);
+      found != cli.commands.end() && found->second.permission != kommander::access_level::none)
+    text += "The credential needs the permission " + std::string{to_string(found->second.permission)} + ".\n";
   return text + "Options of all commands: kommanderctl --help";
 }
 

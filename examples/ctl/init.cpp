@@ -1,5 +1,5 @@
-/// `init`: the files of a new secure cluster, of further nodes, and new certificates.
-#include "cluster_folder.hpp"
+/// `init`: generates the files for a new secure cluster, adds nodes, and renews certificates.
+#include "cluster_directory.hpp"
 #include "commands.hpp"
 #include "output.hpp"
 
@@ -9,51 +9,52 @@ namespace ctl {
 
 namespace {
 
-constexpr std::uint16_t usual_raft_port = 4000;
+constexpr std::uint16_t default_raft_port = 4000;
 
-/// Reads "name@host" or "name@host:port". Without a port, it is 0.
-planned_node planned_in(const std::string& text) {
+/// Parses "name@host" or "name@host:port". A missing port is 0.
+planned_node parse_node(const std::string& text) {
   auto at = text.find('@');
   if (at == std::string::npos)
-    throw ending{exit_status::wrong_usage, "\"" + text + "\" has no address: write NAME@HOST, such as n1@10.0.0.1"};
+    throw command_exit{exit_status::wrong_usage,
+                       "\"" + text + "\" has no address: write NAME@HOST, such as n1@10.0.0.1"};
   planned_node node{text.substr(0, at), text.substr(at + 1)};
-  check_plain_name("the name of a node", node.name, "-_.", 48);
+  validate_name("the name of a node", node.name, "-_.", 48);
   if (node.name.find_first_not_of("0123456789") == std::string::npos)
-    throw ending{exit_status::wrong_usage, "the name \"" + node.name + "\" is a number: write n" + node.name};
+    throw command_exit{exit_status::wrong_usage, "the name \"" + node.name + "\" is a number: write n" + node.name};
   if (!kommander::is_numeric_address(node.host)) {
     auto has_port = node.host.find(':') != std::string::npos && !node.host.ends_with(']');
-    auto where = kommander::parse_endpoint(has_port ? node.host : node.host + ":1");
-    if (!where)
-      throw ending{exit_status::wrong_usage, text + ": " + where.error().message};
-    node.host = where->host;
-    node.port = has_port ? where->port : 0;
+    auto address = kommander::parse_endpoint(has_port ? node.host : node.host + ":1");
+    if (!address)
+      throw command_exit{exit_status::wrong_usage, text + ": " + address.error().message};
+    node.host = address->host;
+    node.port = has_port ? address->port : 0;
   }
   if (!kommander::is_numeric_address(node.host) || node.host.find('%') != std::string::npos)
-    check_plain_name("the host of " + node.name, node.host, "-.", 253);
+    validate_name("the host of " + node.name, node.host, "-.", 253);
   if (node.host == "0.0.0.0" || node.host == "::")
-    throw ending{exit_status::wrong_usage, text + ": write the address at which the other nodes reach this one"};
+    throw command_exit{exit_status::wrong_usage, text + ": write the address at which the other nodes reach this one"};
   return node;
 }
 
-/// Gives `node` the first ports that no other node of its host has.
-void choose_ports(planned_node& node, const std::vector<planned_node>& others, const folder_options& given) {
+/// Assigns `node` the first ports that no other node on its host uses.
+void choose_ports(planned_node& node, const std::vector<planned_node>& others, const directory_options& args) {
   std::set<std::uint32_t> taken;
   for (const auto& x : others)
     if (x.host == node.host)
       taken.insert({x.port, x.client_port, x.http_port});
   if (taken.contains(node.port))
-    throw ending{exit_status::wrong_usage,
-                 "two nodes have the port " + address_at(node, node.port) + ": give " + node.name + " another one"};
-  auto take = [&](std::uint32_t port) {
+    throw command_exit{exit_status::wrong_usage, "two nodes have the port " + address_at(node, node.port) + ": give "
+                                                   + node.name + " another one"};
+  auto allocate = [&](std::uint32_t port) {
     while (!taken.insert(port).second)
       ++port;
     if (port > UINT16_MAX)
-      throw ending{exit_status::wrong_usage, "no port is left for " + node.name + ": begin with a lower one"};
+      throw command_exit{exit_status::wrong_usage, "no port is left for " + node.name + ": begin with a lower one"};
     return static_cast<std::uint16_t>(port);
   };
-  node.port = take(node.port != 0 ? node.port : usual_raft_port);
-  node.client_port = take(given.client_port);
-  node.http_port = take(given.http_port);
+  node.port = allocate(node.port != 0 ? node.port : default_raft_port);
+  node.client_port = allocate(args.client_port);
+  node.http_port = allocate(args.http_port);
 }
 
 std::string members_text(const std::vector<planned_node>& nodes) {
@@ -63,211 +64,220 @@ std::string members_text(const std::vector<planned_node>& nodes) {
   return text;
 }
 
-/// The package has one service for each machine. Other nodes run in their folders.
-bool is_service(const cluster_folder& folder, const planned_node& node) {
-  return !kommander::is_loopback(node.host) && std::ranges::count(folder.nodes, node.host, &planned_node::host) == 1;
+/// The package installs one service per machine. Other nodes run from their own directories.
+bool is_service(const cluster_directory& directory, const planned_node& node) {
+  return !kommander::is_loopback(node.host) && std::ranges::count(directory.nodes, node.host, &planned_node::host) == 1;
 }
 
-/// `membership`: the line with the first members, or with the members to ask.
-void write_node(cluster_folder& folder, const planned_node& node, const std::string& membership) {
+/// `membership` is the `initial-members` or `join` line.
+void write_node(cluster_directory& directory, const planned_node& node, const std::string& membership) {
   // A machine often resolves its own name to a loopback address.
-  auto place = kommander::is_numeric_address(node.host) || kommander::is_loopback(node.host)
-                 ? setting_line("host", node.host)
-                 : "host = 0.0.0.0\n" + setting_line("advertised-host", node.host);
+  auto host_settings = kommander::is_numeric_address(node.host) || kommander::is_loopback(node.host)
+                         ? setting_line("host", node.host)
+                         : "host = 0.0.0.0\n" + setting_line("advertised-host", node.host);
   auto home = "nodes/" + node.name;
-  folder.write(home + "/server.conf",
-               "# Settings of kommander-server. Its option --long-help lists all others.\n"
-                 + setting_line("cluster-id", folder.cluster) + setting_line("node-name", node.name) + membership + "\n"
-                 + place + setting_line("port", std::to_string(node.port))
-                 + setting_line("client-port", std::to_string(node.client_port))
-                 + setting_line("http-port", std::to_string(node.http_port))
-                 + setting_line("data-dir", is_service(folder, node) ? "/var/lib/kommander" : "data")
-                 + "\nauth-mode = mutual-tls\ncertificate = node.pem\nprivate-key = node.key\n"
-                   "authorities = authority.pem\ncredentials-file = credentials\n");
-  folder.write(home + "/node", folder.signer().for_node(node.name, node.host), readers::group);
-  folder.give_certificate(folder.add(root_of(node), "administer"));
+  directory.write(home + "/server.conf",
+                  "# Settings of kommander-server. Its option --long-help lists all others.\n"
+                    + setting_line("cluster-id", directory.cluster) + setting_line("node-name", node.name) + membership
+                    + "\n" + host_settings + setting_line("port", std::to_string(node.port))
+                    + setting_line("client-port", std::to_string(node.client_port))
+                    + setting_line("http-port", std::to_string(node.http_port))
+                    + setting_line("data-dir", is_service(directory, node) ? "/var/lib/kommander" : "data")
+                    + "\nauth-mode = mutual-tls\ncertificate = node.pem\nprivate-key = node.key\n"
+                      "ca-file = authority.pem\ncredentials-file = credentials\n");
+  directory.write(home + "/node", directory.signer().for_node(node.name, node.host), file_mode::group);
+  directory.issue_certificate(directory.add(root_credential_name(node), "administer"));
 }
 
-/// Appends the nodes of the command line to those of the folder, and returns them.
-std::vector<planned_node> plan_nodes(cluster_folder& folder, const folder_options& given) {
-  if (given.nodes.empty())
-    throw ending{exit_status::wrong_usage, "name the nodes with their addresses, such as: n1@10.0.0.1 n2@10.0.0.2"};
+/// Adds the nodes from the command line to the directory, and returns them.
+std::vector<planned_node> plan_nodes(cluster_directory& directory, const directory_options& args) {
+  if (args.nodes.empty())
+    throw command_exit{exit_status::wrong_usage,
+                       "name the nodes with their addresses, such as: n1@10.0.0.1 n2@10.0.0.2"};
   std::vector<planned_node> added;
-  for (const auto& text : given.nodes) {
-    auto node = planned_in(text);
-    if (std::ranges::count(folder.nodes, node.name, &planned_node::name) > 0
-        || folder.has("nodes/" + node.name + "/server.conf"))
-      throw ending{exit_status::refused, "two nodes have the name " + node.name + ": give each its own"};
-    choose_ports(node, folder.nodes, given);
-    folder.nodes.push_back(added.emplace_back(node));
+  for (const auto& text : args.nodes) {
+    auto node = parse_node(text);
+    if (std::ranges::count(directory.nodes, node.name, &planned_node::name) > 0
+        || directory.has("nodes/" + node.name + "/server.conf"))
+      throw command_exit{exit_status::rejected, "two nodes have the name " + node.name + ": give each its own"};
+    choose_ports(node, directory.nodes, args);
+    directory.nodes.push_back(added.emplace_back(node));
   }
   return added;
 }
 
-std::string start_steps(const cluster_folder& folder, const std::vector<planned_node>& nodes) {
-  std::string copies, starts, by_hand;
+std::string start_steps(const cluster_directory& directory, const std::vector<planned_node>& nodes) {
+  std::string copies, starts, manual_starts;
   for (const auto& node : nodes) {
-    auto home = folder.shown("nodes/" + node.name);
+    auto home = directory.path_of("nodes/" + node.name);
     auto bracketed = node.host.find(':') != std::string::npos ? "[" + node.host + "]" : node.host;
-    if (is_service(folder, node)) {
+    if (is_service(directory, node)) {
       copies += "  scp " + home + "/* root@" + bracketed + ":/etc/kommander/\n";
       starts += "  ssh root@" + node.host + " systemctl enable --now --no-block kommander-server\n";
     } else {
-      by_hand += "  kommander-server --config " + home + "/server.conf &\n";
+      manual_starts += "  kommander-server --config " + home + "/server.conf &\n";
     }
   }
   return (copies.empty() ? ""
                          : "\nCopy the files of each node to its machine:\n" + copies + "Start the nodes:\n" + starts)
-         + (by_hand.empty() ? ""
-                            : "\nStart these nodes on their machine. Their data stays in their folders:\n" + by_hand);
+         + (manual_starts.empty()
+              ? ""
+              : "\nStart these nodes on their machine. Their data stays in their directories:\n" + manual_starts);
 }
 
-std::string scrape_configuration(const cluster_folder& folder) {
-  auto home = "/etc/prometheus/" + folder.cluster;
-  std::string text = "# Configuration of Prometheus. The files of this folder belong into " + home + ".\n";
-  text += "scrape_configs:\n  - job_name: kommander-" + folder.cluster + "\n    scheme: https\n";
+std::string scrape_configuration(const cluster_directory& directory) {
+  auto home = "/etc/prometheus/" + directory.cluster;
+  std::string text = "# Configuration of Prometheus. The files of this directory belong into " + home + ".\n";
+  text += "scrape_configs:\n  - job_name: kommander-" + directory.cluster + "\n    scheme: https\n";
   text += "    tls_config: {ca_file: " + home + "/authority.pem}\n";
   text += "    authorization: {credentials_file: " + home + "/token}\n";
-  text += "    static_configs:\n      - labels: {cluster: \"" + folder.cluster + "\"}\n        targets:\n";
-  for (const auto& node : folder.nodes)
+  text += "    static_configs:\n      - labels: {cluster: \"" + directory.cluster + "\"}\n        targets:\n";
+  for (const auto& node : directory.nodes)
     text += "          - \"" + address_at(node, node.http_port) + "\"\n";
   return text;
 }
 
-std::string begin_cluster(cluster_folder& folder, const folder_options& given) {
-  folder.cluster = std::filesystem::canonical(given.path).filename();
-  check_plain_name("the name of the folder, and so of the cluster,", folder.cluster, "-_.", 64);
-  auto nodes = plan_nodes(folder, given);
-  folder.write("authority", authority::make(folder.cluster, folder.password()), readers::owner);
-  folder.rows = {
-    {{}, "# Credentials of the cluster " + folder.cluster + ". Each node needs a copy. The file has no secret."},
-    {{}, "# name          right       proofs and limits"}};
-  auto& admin = folder.add("admin", "administer");
-  folder.give_certificate(admin);
-  folder.give_token(admin);
-  folder.give_token(folder.add("prometheus", "monitor"));
-  folder.write("clients/prometheus/prometheus.yml", scrape_configuration(folder));
+std::string create_cluster(cluster_directory& directory, const directory_options& args) {
+  directory.cluster = std::filesystem::canonical(args.path).filename();
+  validate_name("the name of the directory, and so of the cluster,", directory.cluster, "-_.", 64);
+  auto nodes = plan_nodes(directory, args);
+  directory.write("authority", certificate_authority::make(directory.cluster, directory.password()), file_mode::owner);
+  directory.rows = {
+    {{}, "# Credentials of the cluster " + directory.cluster + ". Each node needs a copy. The file has no secret."},
+    {{}, "# name          permission  proofs and limits"}};
+  auto& admin = directory.add("admin", "administer");
+  directory.issue_certificate(admin);
+  directory.issue_token(admin);
+  directory.issue_token(directory.add("prometheus", "monitor"));
+  directory.write("clients/prometheus/prometheus.yml", scrape_configuration(directory));
   for (const auto& node : nodes)
-    write_node(folder, node, setting_line("initial-members", members_text(nodes)));
-  return given.path + " has the files of the cluster " + folder.cluster + ", with " + counted(nodes.size(), "node")
-         + ".\nKeep this folder, and keep it off the nodes: authority.key makes valid certificates.\n"
-         + start_steps(folder, nodes) + "\nUse the cluster from this machine:\n  export KOMMANDER_CONFIG="
-         + std::filesystem::absolute(folder.shown("clients/admin/kommanderctl.conf")).string()
+    write_node(directory, node, setting_line("initial-members", members_text(nodes)));
+  return args.path + " has the files of the cluster " + directory.cluster + ", with " + pluralize(nodes.size(), "node")
+         + ".\nKeep this directory, and keep it off the nodes: authority.key makes valid certificates.\n"
+         + start_steps(directory, nodes) + "\nUse the cluster from this machine:\n  export KOMMANDER_CONFIG="
+         + std::filesystem::absolute(directory.path_of("clients/admin/kommanderctl.conf")).string()
          + "\n  kommanderctl status\n\nConsole:      https://" + address_at(nodes[0], nodes[0].http_port)
-         + "/\n  its token:  " + folder.shown("clients/admin/token") + "\n  to import:  "
-         + folder.shown("authority.pem") + "\nPrometheus:   " + folder.shown("clients/prometheus/prometheus.yml")
-         + "\nThe certificates last " + std::to_string(certificate_days)
-         + " days. Before their end, run: kommanderctl init " + given.path + " --renew\n";
+         + "/\n  its token:  " + directory.path_of("clients/admin/token")
+         + "\n  to import:  " + directory.path_of("authority.pem")
+         + "\nPrometheus:   " + directory.path_of("clients/prometheus/prometheus.yml") + "\nThe certificates last "
+         + std::to_string(certificate_validity_days) + " days. Before they expire, run: kommanderctl init " + args.path
+         + " --renew\n";
 }
 
-std::string add_nodes(cluster_folder& folder, const folder_options& given) {
-  if (folder.nodes.empty())
-    throw ending{exit_status::refused, folder.shown("nodes") + " has no member that a new node could ask: restore it"};
-  auto members = setting_line("join", members_text(folder.nodes));
-  auto added = plan_nodes(folder, given);
+std::string add_nodes(cluster_directory& directory, const directory_options& args) {
+  if (directory.nodes.empty())
+    throw command_exit{exit_status::rejected,
+                       directory.path_of("nodes") + " has no member that a new node could ask: restore it"};
+  auto members = setting_line("join", members_text(directory.nodes));
+  auto added = plan_nodes(directory, args);
   std::vector<std::string> targets;
   for (const auto& node : added) {
-    write_node(folder, node, members);
+    write_node(directory, node, members);
     targets.push_back(address_at(node, node.http_port));
   }
-  return folder.credentials_step() + start_steps(folder, added) + "\nAdd " + listed(targets)
+  return directory.credentials_step() + start_steps(directory, added) + "\nAdd " + join_names(targets)
          + " to the targets of Prometheus.\n";
 }
 
-std::string reload_steps(const cluster_folder& folder) {
-  if (folder.is_local())
+std::string reload_steps(const cluster_directory& directory) {
+  if (directory.is_local())
     return "Send SIGHUP to each server, so that it reads the new files.\n";
-  return "Copy the files to each node, and let it read them. No node restarts:\n  scp " + folder.shown("nodes/NAME")
-         + "/*.pem " + folder.shown("nodes/NAME")
+  return "Copy the files to each node, and let it read them. No node restarts:\n  scp "
+         + directory.path_of("nodes/NAME") + "/*.pem " + directory.path_of("nodes/NAME")
          + "/*.key root@HOST:/etc/kommander/\n  ssh root@HOST systemctl reload kommander-server\n";
 }
 
-/// `text`: its name, or its name and a new address.
-std::string renew_node(cluster_folder& folder, const std::string& text) {
+/// `text` is the node's name, optionally with a new address.
+std::string renew_node(cluster_directory& directory, const std::string& text) {
   auto name = text.substr(0, text.find('@'));
-  auto node = std::ranges::find(folder.nodes, name, &planned_node::name);
-  if (node == folder.nodes.end())
-    throw ending{exit_status::refused,
-                 folder.shown("nodes") + " has no node \"" + name + "\": use --add for a new one"};
-  auto wanted = name != text ? planned_in(text) : *node;
-  auto moves = wanted.host != node->host || (wanted.port != 0 && wanted.port != node->port);
-  node->host = wanted.host;
-  node->port = wanted.port != 0 ? wanted.port : node->port;
-  folder.write("nodes/" + name + "/node", folder.signer().for_node(name, node->host), readers::group);
-  if (auto* row = folder.find(root_of(*node)); row != nullptr && row->takes_certificate() && !row->is_revoked())
-    folder.give_certificate(*row);
+  auto node = std::ranges::find(directory.nodes, name, &planned_node::name);
+  if (node == directory.nodes.end())
+    throw command_exit{exit_status::rejected,
+                       directory.path_of("nodes") + " has no node \"" + name + "\": use --add for a new one"};
+  auto requested = name != text ? parse_node(text) : *node;
+  auto moves = requested.host != node->host || (requested.port != 0 && requested.port != node->port);
+  node->host = requested.host;
+  node->port = requested.port != 0 ? requested.port : node->port;
+  directory.write("nodes/" + name + "/node", directory.signer().for_node(name, node->host), file_mode::group);
+  if (auto* row = directory.find(root_credential_name(*node));
+      row != nullptr && row->accepts_certificate() && !row->is_revoked())
+    directory.issue_certificate(*row);
   return moves ? name + " needs a restart, with " + address_at(*node, node->port) + " in its server.conf.\n" : "";
 }
 
-std::string renew_certificates(cluster_folder& folder, const folder_options& given) {
-  auto texts = given.nodes;
+std::string renew_certificates(cluster_directory& directory, const directory_options& args) {
+  auto texts = args.nodes;
   std::vector<std::string> clients;
   if (texts.empty()) {
-    for (const auto& node : folder.nodes)
+    for (const auto& node : directory.nodes)
       texts.push_back(node.name);
-    for (auto& row : folder.rows)
-      if (row.takes_certificate() && !row.is_revoked() && folder.has("clients/" + row.words[0] + "/client.pem")) {
-        folder.give_certificate(row);
+    for (auto& row : directory.rows)
+      if (row.accepts_certificate() && !row.is_revoked() && directory.has("clients/" + row.words[0] + "/client.pem")) {
+        directory.issue_certificate(row);
         clients.push_back(row.words[0]);
       }
   }
   std::string restarts;
   for (const auto& text : texts)
-    restarts += renew_node(folder, text);
-  auto last = certificate_end(folder.shown("authority.pem")).value_or(0);
-  auto is_cut = last < std::time(nullptr) + std::time_t{certificate_days} * 24 * 3600;
-  return counted(texts.size(), "node") + " and " + counted(clients.size(), "client")
-         + " have new certificates. The old ones stay valid until their end.\n" + reload_steps(folder) + restarts
-         + (clients.empty() ? "" : "Give " + listed(clients) + " the new files in " + folder.shown("clients") + ".\n")
-         + (is_cut ? "The authority ends on " + day_of(last) + ", and so do they. Replace it with --add-authority.\n"
-                   : "");
+    restarts += renew_node(directory, text);
+  auto last = certificate_expiry(directory.path_of("authority.pem")).value_or(0);
+  auto ca_expires_first = last < std::time(nullptr) + std::time_t{certificate_validity_days} * 24 * 3600;
+  return pluralize(texts.size(), "node") + " and " + pluralize(clients.size(), "client")
+         + " have new certificates. The old ones stay valid until they expire.\n" + reload_steps(directory) + restarts
+         + (clients.empty()
+              ? ""
+              : "Give " + join_names(clients) + " the new files in " + directory.path_of("clients") + ".\n")
+         + (ca_expires_first
+              ? "The CA expires on " + format_date(last) + ", and so do they. Replace it with --add-ca.\n"
+              : "");
 }
 
-std::string add_authority(cluster_folder& folder, const folder_options& given) {
-  auto made = authority::make(folder.cluster, folder.password());
-  made.certificate += folder.read("authority.pem");
-  folder.write("authority", made, readers::owner);
-  return "authority.pem has a new authority besides the old ones. Give it to each client.\n" + reload_steps(folder)
-         + "When all have it, run: kommanderctl init " + given.path + " --renew\n";
+std::string add_ca(cluster_directory& directory, const directory_options& args) {
+  auto ca = certificate_authority::make(directory.cluster, directory.password());
+  ca.certificate += directory.read("authority.pem");
+  directory.write("authority", ca, file_mode::owner);
+  return "authority.pem has a new CA besides the old ones. Give it to each client.\n" + reload_steps(directory)
+         + "When all have it, run: kommanderctl init " + args.path + " --renew\n";
 }
 
-std::string remove_old_authorities(cluster_folder& folder) {
-  auto signer = folder.signer();
+std::string remove_old_cas(cluster_directory& directory) {
+  auto signer = directory.signer();
   std::vector<std::string> files;
-  for (const auto& node : folder.nodes)
+  for (const auto& node : directory.nodes)
     files.push_back("nodes/" + node.name + "/node.pem");
-  for (const auto& row : folder.rows)
-    if (row.takes_certificate() && !row.is_revoked())
-      files.push_back(folder.home_of(row.words[0]) + "/client.pem");
+  for (const auto& row : directory.rows)
+    if (row.accepts_certificate() && !row.is_revoked())
+      files.push_back(directory.directory_of(row.words[0]) + "/client.pem");
   for (const auto& file : files)
-    if (folder.has(file) && !signer.has_signed(folder.read(file)))
-      throw ending{exit_status::refused,
-                   "an old authority has signed " + folder.shown(file) + ": use --renew first, and copy the files"};
-  folder.write("authority.pem", signer.certificate());
-  return "authority.pem has only the newest authority. Give it to each client.\n" + reload_steps(folder)
+    if (directory.has(file) && !signer.has_signed(directory.read(file)))
+      throw command_exit{exit_status::rejected,
+                         "an old CA has signed " + directory.path_of(file) + ": use --renew first, and copy the files"};
+  directory.write("authority.pem", signer.certificate());
+  return "authority.pem has only the newest CA. Give it to each client.\n" + reload_steps(directory)
          + "After the theft of a key, restart the nodes one by one, because open connections stay open.\n";
 }
 
 } // namespace
 
-void write_cluster(const options& line) {
-  const auto& given = line.setup;
-  auto changes_authority = given.adds_authority || given.removes_old;
-  auto tasks = int{given.adds} + int{given.renews} + int{given.adds_authority} + int{given.removes_old};
-  if (tasks > 1 || (changes_authority && !given.nodes.empty()))
-    throw ending{exit_status::wrong_usage, "give only one of --add, --renew, --add-authority and "
-                                           "--remove-old-authorities. The last two take no nodes"};
-  if (tasks == 0 && given.path.find('@') != std::string::npos && given.path.find('/') == std::string::npos)
-    throw ending{exit_status::wrong_usage, "name the cluster before its nodes: kommanderctl init ledger " + given.path};
-  cluster_folder folder{given, tasks == 0};
-  if (tasks > 0 && folder.cluster.empty())
-    throw ending{exit_status::refused,
-                 folder.shown("cluster.json") + " does not exist: name the folder that init has written"};
-  folder.finish(line, given.adds             ? add_nodes(folder, given)
-                      : given.renews         ? renew_certificates(folder, given)
-                      : given.adds_authority ? add_authority(folder, given)
-                      : given.removes_old    ? remove_old_authorities(folder)
-                                             : begin_cluster(folder, given));
+void init_cluster(const options& opts) {
+  const auto& args = opts.setup;
+  auto changes_ca = args.adds_ca || args.removes_old;
+  auto tasks = int{args.adds} + int{args.renews} + int{args.adds_ca} + int{args.removes_old};
+  if (tasks > 1 || (changes_ca && !args.nodes.empty()))
+    throw command_exit{exit_status::wrong_usage, "give only one of --add, --renew, --add-ca and "
+                                                 "--remove-old-cas. The last two take no nodes"};
+  if (tasks == 0 && args.path.find('@') != std::string::npos && args.path.find('/') == std::string::npos)
+    throw command_exit{exit_status::wrong_usage,
+                       "name the cluster before its nodes: kommanderctl init ledger " + args.path};
+  cluster_directory directory{args, tasks == 0};
+  if (tasks > 0 && directory.cluster.empty())
+    throw command_exit{exit_status::rejected,
+                       directory.path_of("cluster.json") + " does not exist: name the directory that init has written"};
+  directory.finish(opts, args.adds          ? add_nodes(directory, args)
+                         : args.renews      ? renew_certificates(directory, args)
+                         : args.adds_ca     ? add_ca(directory, args)
+                         : args.removes_old ? remove_old_cas(directory)
+                                            : create_cluster(directory, args));
 }
 
 } // namespace ctl

@@ -1,6 +1,6 @@
-// The command `lock`. A lock is a key with a lease, and the revision of the key is the fencing token.
+// The `lock` command. A lock is a key with a lease, and the key's revision is the fencing token.
+#include "command_guard.hpp"
 #include "commands.hpp"
-#include "guard.hpp"
 #include "store.hpp"
 
 #include <unistd.h>
@@ -17,66 +17,67 @@ constexpr std::chrono::seconds default_lock_ttl{15};
 
 struct held_lock {
   kv::committed written;
-  std::chrono::nanoseconds asked; ///< `uptime` before the request. The lease cannot have begun earlier.
+  std::chrono::nanoseconds requested_at; ///< `uptime` before the request; the lease cannot start earlier.
 };
 
-/// Unset: another process has the lock.
+/// Returns nothing if another process holds the lock.
 std::optional<held_lock> try_lock(const kv::store& keys, const std::string& name, std::chrono::milliseconds ttl) {
   char host[256] = {};
   ::gethostname(host, sizeof host - 1);
-  kv::transaction work{.ttl = ttl};
-  work.expect(name, kv::revision{}).put(name, "process " + std::to_string(::getpid()) + " on " + host);
-  auto asked = uptime();
-  auto written = keys.commit(std::move(work));
+  kv::transaction txn{.ttl = ttl};
+  txn.expect(name, kv::revision{}).put(name, "process " + std::to_string(::getpid()) + " on " + host);
+  auto requested_at = uptime();
+  auto written = keys.commit(std::move(txn));
   if (written)
-    return held_lock{*written, asked};
-  if (kv::refusal_of(written.error()) == kv::refusal::changed)
+    return held_lock{*written, requested_at};
+  if (kv::rejection_of(written.error()) == kv::rejection_code::changed)
     return std::nullopt;
-  throw store_ending("the request for the lock " + name, written.error(), true);
+  throw store_error("the request for the lock " + name, written.error(), true);
 }
 
-held_lock await_lock(const kv::store& keys, const options& line, std::chrono::milliseconds ttl) {
-  if (auto held = try_lock(keys, line.key, ttl))
+held_lock await_lock(const kv::store& keys, const options& opts, std::chrono::milliseconds ttl) {
+  if (auto held = try_lock(keys, opts.key, ttl))
     return *held;
-  std::optional<waiting_watch::moment> deadline;
-  if (line.store.wait)
-    deadline = std::chrono::steady_clock::now() + *line.store.wait;
+  std::optional<blocking_watch::time_point> deadline;
+  if (opts.store.wait)
+    deadline = std::chrono::steady_clock::now() + *opts.store.wait;
   for (;;) {
-    // An attempt follows the first news, so the watch reports each release after it.
-    waiting_watch running{keys, {.prefix = line.key, .exact = true}};
+    // Try again after the first update: from then on, the watch reports every release.
+    blocking_watch watch{keys, {.prefix = opts.key, .exact = true}};
     for (auto is_first = true;; is_first = false) {
-      auto next = running.next(deadline);
+      auto next = watch.next(deadline);
       if (!next)
-        throw ending{exit_status::refused,
-                     "another process has the lock, and the command has not run. See: kommanderctl get " + line.key};
+        throw command_exit{exit_status::rejected,
+                           "another process has the lock, and the command has not run. See: kommanderctl get "
+                             + opts.key};
       if (!next->ok() && is_first)
-        throw store_ending("the wait for the lock " + line.key, next->error(), false);
+        throw store_error("the wait for the lock " + opts.key, next->error(), false);
       if (!next->ok())
         break;
       const auto& events = next->value().events;
       if (is_first || (!events.empty() && events.back().removed))
-        if (auto held = try_lock(keys, line.key, ttl))
+        if (auto held = try_lock(keys, opts.key, ttl))
           return *held;
       if (is_first)
-        std::cerr << "Waiting for the lock " << line.key << std::endl;
+        std::cerr << "Waiting for the lock " << opts.key << std::endl;
     }
   }
 }
 
-/// Renews the lease until the command has ended. A slow renewal does not delay the next one.
-command_end hold_lock(const kv::store& keys, const command_guard& guard, const held_lock& held,
-                      std::chrono::milliseconds period) {
-  guard.start(held.written.changed.value(), held.asked);
-  for (auto asked = held.asked;;) {
-    if (auto end = guard.await_end(std::chrono::ceil<std::chrono::milliseconds>(asked + period - uptime())))
-      return *end;
-    if (uptime() < asked + period)
+/// Renews the lease until the command exits. A slow renewal does not delay the next one.
+command_result hold_lock(const kv::store& keys, const command_guard& guard, const held_lock& held,
+                         std::chrono::milliseconds period) {
+  guard.start(held.written.mod_revision.value(), held.requested_at);
+  for (auto requested_at = held.requested_at;;) {
+    if (auto result = guard.await_exit(std::chrono::ceil<std::chrono::milliseconds>(requested_at + period - uptime())))
+      return *result;
+    if (uptime() < requested_at + period)
       continue;
-    asked = uptime();
-    keys.renew(held.written.lease, [&guard, asked](failure_or<kv::lease_info> lease) {
+    requested_at = uptime();
+    keys.renew(held.written.lease, [&guard, requested_at](failure_or<kv::lease_info> lease) {
       if (lease)
-        guard.renewed(asked);
-      else if (kv::refusal_of(lease.error()) == kv::refusal::no_lease) // also after a removal of the key
+        guard.renewed(requested_at);
+      else if (kv::rejection_of(lease.error()) == kv::rejection_code::no_lease) // or the key was deleted
         guard.lost();
     });
   }
@@ -84,29 +85,29 @@ command_end hold_lock(const kv::store& keys, const command_guard& guard, const h
 
 } // namespace
 
-void run_with_lock(const options& line) {
-  std::chrono::milliseconds ttl = line.store.ttl.count() > 0 ? line.store.ttl : default_lock_ttl;
-  command_guard guard{line.store.command, ttl}; // before the first thread, and until after the last one
-  store_session cluster{line};
-  auto held = await_lock(cluster.keys(line.timeout), line, ttl);
-  auto keys = cluster.keys(std::min<std::chrono::milliseconds>(ttl, line.timeout));
+void run_with_lock(const options& opts) {
+  std::chrono::milliseconds ttl = opts.store.ttl.count() > 0 ? opts.store.ttl : default_lock_ttl;
+  command_guard guard{opts.store.command, ttl}; // must precede and outlive all threads
+  store_session cluster{opts};
+  auto held = await_lock(cluster.keys(opts.timeout), opts, ttl);
+  auto keys = cluster.keys(std::min<std::chrono::milliseconds>(ttl, opts.timeout));
   auto period = ttl / 5;
-  if (auto now = uptime(); now > held.asked + period && keys.renew(held.written.lease)) // the request was slow
-    held.asked = now;
-  auto end = hold_lock(keys, guard, held, period);
-  if (end.interrupted)
-    throw ending{
+  if (auto now = uptime(); now > held.requested_at + period && keys.renew(held.written.lease)) // the request was slow
+    held.requested_at = now;
+  auto result = hold_lock(keys, guard, held, period);
+  if (result.interrupted)
+    throw command_exit{
       exit_status::outcome_unknown,
-      "the lock " + line.key
+      "the lock " + opts.key
         + " is lost, or its lease was not renewed in time. The command may have done a part of its work, and "
           "does not run now. See: kommanderctl status"};
   auto released = keys.revoke(held.written.lease);
-  if (!released && kv::refusal_of(released.error()) == kv::refusal::no_lease)
-    std::cerr << "The lock " << line.key << " was removed before its release." << std::endl;
+  if (!released && kv::rejection_of(released.error()) == kv::rejection_code::no_lease)
+    std::cerr << "The lock " << opts.key << " was removed before its release." << std::endl;
   else if (!released)
-    std::cerr << "The lock " << line.key << " stays until its lease ends: " << released.error().message << std::endl;
-  if (end.code != 0)
-    throw ending{static_cast<exit_status>(end.code), ""};
+    std::cerr << "The lock " << opts.key << " stays until its lease ends: " << released.error().message << std::endl;
+  if (result.code != 0)
+    throw command_exit{static_cast<exit_status>(result.code), ""};
 }
 
 } // namespace ctl

@@ -12,93 +12,94 @@ using namespace kommander;
 
 namespace {
 
-/// Returns the text of the command line, or standard input if the text is "-".
+/// Returns the argument itself, or standard input if it is "-".
 std::string content_of(const std::string& text) {
   return text == "-" ? std::string{std::istreambuf_iterator<char>{std::cin}, {}} : text;
 }
 
-/// Returns the request with the partition and the key of the command line.
+/// Sets the request's partition, key and timeout from the command line.
 template <class Request>
-Request addressed(const options& line, Request request) {
-  if (!line.partition && line.key.empty())
-    throw ending{exit_status::wrong_usage, "The partition auto needs a key. Add --key, or name a partition"};
-  if (line.partition)
-    request.partition = partition_id{*line.partition};
-  if (!line.key.empty())
-    request.key = line.key;
-  request.timeout = line.timeout;
+Request with_destination(const options& opts, Request request) {
+  if (!opts.partition && opts.key.empty())
+    throw command_exit{exit_status::wrong_usage, "The partition auto needs a key. Add --key, or name a partition"};
+  if (opts.partition)
+    request.partition = partition_id{*opts.partition};
+  if (!opts.key.empty())
+    request.key = opts.key;
+  request.timeout = opts.timeout;
   return request;
 }
 
-std::string destination_of(const options& line) {
-  return line.partition ? "partition " + std::to_string(*line.partition) : "the partition of \"" + line.key + "\"";
+std::string destination_of(const options& opts) {
+  return opts.partition ? "partition " + std::to_string(*opts.partition) : "the partition of \"" + opts.key + "\"";
 }
 
-/// Sends a proposal or a decision, and prints its result. `done` begins the text for a person.
+/// Sends a proposal or decision and prints the result. `done` prefixes the human-readable output.
 template <class Request>
-void send_to_log(const options& line, const std::string& what, const std::string& done, Request request) {
-  request = addressed(line, std::move(request));
-  session cluster{line.where};
-  auto asked =
-    std::async(std::launch::async, [&] { return cluster.ask(cluster.any_node(), request, line.timeout + patience); });
-  progress news;
-  if (asked.wait_for(patience) != std::future_status::ready)
-    news.show(what + ": waiting up to " + duration_text(line.timeout) + ". kommanderctl status shows the cause");
-  auto answer = asked.get();
-  news.end();
-  if (!answer)
-    check(what, answer.error());
-  if (answer->code == status::refused && !std::ranges::all_of(answer->results, &payload_result::refused))
-    throw ending{exit_status::outcome_unknown, what + " was applied in part: " + answer->reason};
-  check(what, {answer->code, answer->reason});
+void send_to_log(const options& opts, const std::string& what, const std::string& done, Request request) {
+  request = with_destination(opts, std::move(request));
+  session cluster{opts.connection};
+  auto pending = std::async(std::launch::async,
+                            [&] { return cluster.ask(cluster.any_node(), request, opts.timeout + rpc_timeout); });
+  progress status_line;
+  if (pending.wait_for(rpc_timeout) != std::future_status::ready)
+    status_line.show(what + ": waiting up to " + duration_text(opts.timeout) + ". kommanderctl status shows the cause");
+  auto response = pending.get();
+  status_line.end();
+  if (!response)
+    check(what, response.error());
+  if (response->code == status::rejected && !std::ranges::all_of(response->results, &payload_result::rejected))
+    throw command_exit{exit_status::outcome_unknown, what + " was applied in part: " + response->reason};
+  check(what, {response->code, response->reason});
   screen out;
-  if (line.json) {
-    members content{
-      {"index", answer->index.value()}, {"ticket", to_string(answer->ticket)}, {"answer", answer->answer.view()}};
-    if (line.partition)
-      content.emplace(content.begin(), "partition", *line.partition);
+  if (opts.json) {
+    members content{{"index", response->index.value()},
+                    {"ticket", to_string(response->ticket)},
+                    {"response", response->response.view()}};
+    if (opts.partition)
+      content.emplace(content.begin(), "partition", *opts.partition);
     return out.write_json(content);
   }
-  out.write(done + " at index " + to_string(answer->index) + " of " + destination_of(line) + ", with the ticket "
-            + to_string(answer->ticket) + ".");
-  if (!answer->answer.empty())
-    write_data(std::string{answer->answer.view()} + '\n');
+  out.write(done + " at index " + to_string(response->index) + " of " + destination_of(opts) + ", with the ticket "
+            + to_string(response->ticket) + ".");
+  if (!response->response.empty())
+    write_data(std::string{response->response.view()} + '\n');
 }
 
 template <class Decision>
-void decide(const options& line, const std::string& name, const std::string& done) {
-  auto ticket = parse_timestamp(line.text);
+void decide(const options& opts, const std::string& name, const std::string& done) {
+  auto ticket = parse_timestamp(opts.text);
   if (!ticket)
-    throw ending{exit_status::wrong_usage,
-                 "\"" + line.text + "\" is not a ticket. A ticket looks like 1700000000000.0@1"};
-  send_to_log(line, name + " of proposal " + line.text, done, Decision{.ticket = *ticket});
+    throw command_exit{exit_status::wrong_usage,
+                       "\"" + opts.text + "\" is not a ticket. A ticket looks like 1700000000000.0@1"};
+  send_to_log(opts, name + " of proposal " + opts.text, done, Decision{.ticket = *ticket});
 }
 
 } // namespace
 
-void propose_entry(const options& line) {
-  propose request{.type = line.type, .payloads = bytes{content_of(line.text)}, .auto_commit = !line.manual};
-  send_to_log(line, "proposal to " + destination_of(line), line.manual ? "Stored without a decision" : "Committed",
+void propose_entry(const options& opts) {
+  propose request{.type = opts.type, .payloads = bytes{content_of(opts.text)}, .auto_commit = !opts.manual};
+  send_to_log(opts, "proposal to " + destination_of(opts), opts.manual ? "Stored without a decision" : "Committed",
               std::move(request));
 }
 
-void commit_entry(const options& line) {
-  decide<commit_proposal>(line, "commit", "Committed");
+void commit_entry(const options& opts) {
+  decide<commit_proposal>(opts, "commit", "Committed");
 }
 
-void roll_back_entry(const options& line) {
-  decide<rollback_proposal>(line, "rollback", "Rolled back");
+void roll_back_entry(const options& opts) {
+  decide<rollback_proposal>(opts, "rollback", "Rolled back");
 }
 
-void ask_machine(const options& line) {
-  auto request = addressed(line, query{.payload = bytes{content_of(line.text)}, .policy = line.policy});
-  session cluster{line.where};
-  auto answer = cluster.read(request, line.timeout + patience);
-  check("query of " + destination_of(line), {answer.code, answer.reason});
+void query_state_machine(const options& opts) {
+  auto request = with_destination(opts, query{.payload = bytes{content_of(opts.text)}, .policy = opts.policy});
+  session cluster{opts.connection};
+  auto response = cluster.read(request, opts.timeout + rpc_timeout);
+  check("query of " + destination_of(opts), {response.code, response.reason});
   screen out;
-  if (line.json)
-    return out.write_json({{"answer", answer.answer.view()}, {"index", answer.index.value()}});
-  write_data(std::string{answer.answer.view()} + '\n');
+  if (opts.json)
+    return out.write_json({{"response", response.response.view()}, {"index", response.index.value()}});
+  write_data(std::string{response.response.view()} + '\n');
 }
 
 } // namespace ctl

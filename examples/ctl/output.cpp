@@ -19,17 +19,17 @@ namespace ctl {
 
 namespace {
 
-constexpr std::size_t gap = 2;        ///< Blanks between two columns.
-constexpr std::size_t column_min = 8; ///< Minimum width of a column with cut texts.
+constexpr std::size_t gap = 2;        ///< Spaces between columns.
+constexpr std::size_t column_min = 8; ///< Minimum width of a truncated column.
 
-/// Returns the number of characters of a text in UTF-8.
+/// Returns the number of code points in a UTF-8 string.
 std::size_t width_of(std::string_view text) {
   return static_cast<std::size_t>(
     std::ranges::count_if(text, [](char c) { return (static_cast<unsigned char>(c) & 0xc0) != 0x80; }));
 }
 
-/// Returns the text with at most `width` characters. The last one then shows that something is missing.
-std::string cut(const std::string& text, std::size_t width) {
+/// Truncates `text` to `width` characters, ending in an ellipsis.
+std::string truncated(const std::string& text, std::size_t width) {
   if (width_of(text) <= width)
     return text;
   std::string result;
@@ -43,7 +43,7 @@ std::string cut(const std::string& text, std::size_t width) {
   return result + "…";
 }
 
-/// Returns the width of each column. Wide ones shrink until the row fits. Columns without a title have the width 0.
+/// Returns the column widths, shrinking the widest until a row fits. Untitled columns have width 0.
 std::vector<std::size_t> widths_of(const table& content, std::size_t width) {
   std::vector<std::size_t> result;
   std::size_t sum = 0;
@@ -64,7 +64,7 @@ std::vector<std::size_t> widths_of(const table& content, std::size_t width) {
   return result;
 }
 
-/// Buffer of a standard stream. It keeps nothing, so threads may share it. Colours go past it, to the file itself.
+/// Escapes a standard stream. Unbuffered, so threads can share it. Colour codes bypass it and go straight to the file.
 class escaping_buffer final : public std::streambuf {
 public:
   explicit escaping_buffer(std::FILE* file) : file_{file} {
@@ -94,7 +94,7 @@ private:
   std::FILE* file_;
 };
 
-/// Returns the code of a colour for a terminal. Empty: none.
+/// Returns the ANSI colour code, or an empty string for plain text.
 const char* code_of(tone colour) {
   static constexpr const char* codes[] = {"", "32", "33", "31", "2"};
   return codes[static_cast<std::size_t>(colour)];
@@ -102,7 +102,7 @@ const char* code_of(tone colour) {
 
 } // namespace
 
-// -- texts from outside ---------------------------------------------------------------------------------------------
+// -- untrusted strings - ---------------------------------------------------------------------------------------------
 
 void escape_standard_streams() {
   // The streams outlive all static objects, so their buffers are never destroyed.
@@ -142,7 +142,7 @@ value value::size(std::uint64_t bytes) {
   auto shift = 0;
   while (shift < 40 && bytes >> shift >= 10'000)
     shift += 10;
-  return value{bytes}.shown_as(kommander::size_text(bytes >> shift << shift));
+  return value{bytes}.displayed_as(kommander::size_text(bytes >> shift << shift));
 }
 
 value value::real(double x) {
@@ -173,7 +173,7 @@ value value::object(const members& content) {
   return result;
 }
 
-value value::shown_as(std::string text, tone colour) const {
+value value::displayed_as(std::string text, tone colour) const {
   auto result = *this;
   result.text_ = kommander::escaped(text);
   result.colour_ = colour;
@@ -212,21 +212,21 @@ void screen::write_coloured(std::string_view text, const char* code) const {
 }
 
 void screen::write(const table& content) {
-  auto widths = widths_of(content, is_terminal_ ? width_ : std::size_t{1} << 20); // a pipe gets whole texts
+  auto widths = widths_of(content, is_terminal_ ? width_ : std::size_t{1} << 20); // never truncate for a pipe
   auto write_row = [&](auto cell) {
-    std::size_t blanks = 0;
+    std::size_t spaces = 0;
     for (std::size_t i = 0; i < widths.size(); ++i) {
       if (widths[i] == 0)
         continue;
       auto [text, colour] = cell(i);
-      text = cut(text, widths[i]);
+      text = truncated(text, widths[i]);
       auto missing = widths[i] - width_of(text);
       auto before = content.columns[i].is_number ? missing : 0;
       if (!text.empty()) {
-        std::cout << std::string(blanks + before, ' ');
+        std::cout << std::string(spaces + before, ' ');
         write_coloured(text, code_of(colour));
       }
-      blanks = (text.empty() ? blanks + widths[i] : missing - before) + gap;
+      spaces = (text.empty() ? spaces + widths[i] : missing - before) + gap;
     }
     std::cout << '\n';
   };
@@ -235,8 +235,8 @@ void screen::write(const table& content) {
     write_row([&](std::size_t i) { return std::pair{row[i].text(), row[i].colour()}; });
 }
 
-void screen::write(std::string_view given, tone colour, std::string first) {
-  const auto text = kommander::escaped(given);
+void screen::write(std::string_view input, tone colour, std::string first) {
+  const auto text = kommander::escaped(input);
   auto indent = first.size();
   auto line = std::move(first);
   auto finish = [&] {
@@ -292,18 +292,18 @@ void progress::show(const std::string& text) {
 
 // -- words ----------------------------------------------------------------------------------------------------------
 
-bool comes_before(const std::string& one, const std::string& other) {
+bool natural_less(const std::string& one, const std::string& other) {
   return ::strverscmp(one.c_str(), other.c_str()) < 0;
 }
 
-std::string listed(const std::vector<std::string>& names) {
+std::string join_names(const std::vector<std::string>& names) {
   std::string result;
   for (const auto& name : names)
     result += (result.empty() ? "" : &name == &names.back() ? " and " : ", ") + name;
   return result;
 }
 
-std::string counted(std::size_t number, std::string_view noun) {
+std::string pluralize(std::size_t number, std::string_view noun) {
   return std::to_string(number) + " " + std::string{noun} + (number == 1 ? "" : "s");
 }
 

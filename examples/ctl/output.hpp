@@ -15,16 +15,16 @@ namespace ctl {
 
 enum class tone : std::uint8_t { plain, good, warning, bad, faint };
 
-/// Lets `std::cout` and `std::cerr` escape all characters that could control a terminal, except line ends and tabs.
+/// Makes `std::cout` and `std::cerr` escape terminal control characters, except newlines and tabs.
 void escape_standard_streams();
 
-/// Returns valid JSON with the same content, and without characters that could control a terminal.
+/// Returns equivalent JSON with terminal control characters escaped.
 std::string escaped_json(std::string_view json);
 
-/// Writes data of the application to standard output at once. A pipe or file gets the exact bytes. False: an error.
+/// Writes application data to standard output and flushes. Pipes and files get the exact bytes. False on error.
 bool write_data(std::string_view data);
 
-/// Text, number, truth value, array or object. It has an escaped line for tables, and an encoding for JSON.
+/// A string, number, boolean, array or object, rendered as one escaped line in tables or as JSON.
 class value {
 public:
   value(std::string_view text, tone colour = tone::plain); // NOLINT: implicit on purpose
@@ -59,14 +59,14 @@ public:
   static value array(const std::vector<value>& elements);
   static value object(const std::vector<std::pair<std::string, value>>& members);
 
-  /// Returns the same value with another text in tables.
-  [[nodiscard]] value shown_as(std::string text, tone colour = tone::plain) const;
+  /// Returns the same value with a different table representation.
+  [[nodiscard]] value displayed_as(std::string text, tone colour = tone::plain) const;
 
   [[nodiscard]] const std::string& text() const noexcept {
     return text_;
   }
 
-  /// Returns one line. Bytes that are not UTF-8 become U+FFFD, because JSON has no other text.
+  /// Returns single-line JSON. Invalid UTF-8 becomes U+FFFD, because JSON cannot represent it.
   [[nodiscard]] std::string json() const {
     return escaped_json(json_.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
   }
@@ -89,7 +89,7 @@ using members = std::vector<std::pair<std::string, value>>;
 struct column {
   std::string title;      ///< Empty: the column is only in JSON.
   std::string key;        ///< Name in JSON. Empty: the column is only in the table.
-  bool is_number = false; ///< True if the column is aligned to the right.
+  bool is_number = false; ///< True if the column is right-aligned.
 };
 
 /// Rows with the same columns.
@@ -107,15 +107,15 @@ public:
   /// Colours and a width above 80 columns need a terminal. The environment variable NO_COLOR turns colours off.
   screen();
 
-  /// Writes a table. Long texts are cut, so that each row fits into one line.
+  /// Writes a table, truncating long cells so that each row fits on one line.
   void write(const table& content);
 
-  /// Writes a text with line breaks between words. `first` begins the first line, and as many blanks the others.
+  /// Writes word-wrapped text. `first` prefixes the first line; the others are indented to match.
   void write(std::string_view text, tone colour = tone::plain, std::string first = {});
 
   void heading(std::string_view text);
 
-  /// Begins a new page on a terminal.
+  /// Clears the terminal.
   void clear();
 
   /// Writes an object with these members as one line.
@@ -134,7 +134,7 @@ private:
   std::size_t lines_ = 24; ///< Height of the terminal.
 };
 
-/// Line on standard error that shows the progress of an operation. On a terminal, each text replaces the last one.
+/// Progress line on standard error. On a terminal, each update overwrites the previous one.
 class progress {
 public:
   progress();
@@ -154,13 +154,13 @@ private:
   std::string last_;
 };
 
-/// True if `one` comes before `other` in a list: "n2" before "n10".
-bool comes_before(const std::string& one, const std::string& other);
+/// Natural sort order: "n2" comes before "n10".
+bool natural_less(const std::string& one, const std::string& other);
 
 /// Returns "1", "1 and 2", "1, 2 and 3".
-std::string listed(const std::vector<std::string>& names);
+std::string join_names(const std::vector<std::string>& names);
 
 /// Returns "3 nodes" or "1 node".
-std::string counted(std::size_t number, std::string_view noun);
+std::string pluralize(std::size_t number, std::string_view noun);
 
 } // namespace ctl

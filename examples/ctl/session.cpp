@@ -13,49 +13,49 @@ using namespace kommander;
 
 namespace {
 
-/// The first roster lacks the client ports. Each member adds its own, and repeats a lost request within 5 s.
-constexpr std::chrono::seconds port_time_max{10};
+/// The initial roster has no client ports. Each member registers its own, and retries a lost request within 5 s.
+constexpr std::chrono::seconds client_port_timeout{10};
 
-/// Returns the error for a node without a cluster.
-std::string without_cluster(const membership& seen, const node_status& node) {
+/// Returns the error message for a node that has not joined a cluster yet.
+std::string no_cluster_message(const membership& view, const node_status& node) {
   std::vector<std::string> missing;
-  for (const auto& peer : seen.peers)
+  for (const auto& peer : view.peers)
     if (const auto& member = peer.node; std::ranges::count(node.disconnected, member.id) > 0)
       missing.push_back((member.name.empty() ? "node " + to_string(member.id) : member.name) + " at "
                         + to_string(member.address));
-  std::ranges::sort(missing, comes_before);
+  std::ranges::sort(missing, natural_less);
   auto text = "the node with the Raft port " + to_string(node.self.address) + " belongs to no cluster yet. ";
   if (!missing.empty())
-    text += "It has no connection to " + listed(missing) + ". ";
-  if (!node.refusals.empty())
-    text += node.refusals.front() + ". ";
+    text += "It has no connection to " + join_names(missing) + ". ";
+  if (!node.rejections.empty())
+    text += node.rejections.front() + ". ";
   return text
-         + "A new cluster begins when all its first members run and agree; the log of the node has details. If the "
+         + "A new cluster begins when all its initial members run and agree; the log of the node has details. If the "
            "node joins a cluster or has an empty disk, ask another node";
 }
 
-/// Returns the reason why a connection has failed, and its usual remedy.
+/// Appends the usual remedy to a connection error.
 std::string with_hint(const std::string& reason, auth_mode mode) {
-  auto says = [&](const char* words) { return reason.find(words) != std::string::npos; };
-  if (says("no answer within"))
+  auto contains = [&](const char* words) { return reason.find(words) != std::string::npos; };
+  if (contains("no response within"))
     return reason + ". An HTTP port behaves like this: use the client port, usually 7101";
-  if (says("closed the connection") && mode == auth_mode::disabled)
+  if (contains("closed the connection") && mode == auth_mode::disabled)
     return reason + ". A node with authentication needs --certificate or --client-secret-file";
   return reason;
 }
 
 } // namespace
 
-ending denied(const std::string& reason) {
-  return {exit_status::refused,
+command_exit access_denied(const std::string& reason) {
+  return {exit_status::rejected,
           escaped(reason) + "\nTo use another credential: --token-file, --certificate or --config", true};
 }
 
 exit_status exit_status_of(status code) noexcept {
   switch (code) {
     case status::success: return exit_status::done;
-    case status::operation_cancelled: return exit_status::refused; // a change that was rolled back has no effect
-    default: return outcome(code) == proposal_outcome::unknown ? exit_status::outcome_unknown : exit_status::refused;
+    case status::operation_cancelled: return exit_status::rejected; // a change that was rolled back has no effect
+    default: return outcome(code) == proposal_outcome::unknown ? exit_status::outcome_unknown : exit_status::rejected;
   }
 }
 
@@ -64,23 +64,23 @@ session::config::config() {
   setup(*this);
 }
 
-session::session(access where) : access_{std::move(where)}, known_{access_.nodes} {
+session::session(connection_options connection) : options_{std::move(connection)}, known_{options_.nodes} {
   // nop
 }
 
 // -- nodes ----------------------------------------------------------------------------------------------------------
 
-failure_or<raft_actor> session::connect_to(const endpoint& where) {
+failure_or<raft_actor> session::connect_to(const endpoint& address) {
   {
-    std::lock_guard lock{guard_};
-    if (auto found = connections_.find(where); found != connections_.end())
+    std::lock_guard lock{mutex_};
+    if (auto found = connections_.find(address); found != connections_.end())
       return found->second;
   }
-  auto node = connect(system_, where, patience, access_.security);
+  auto node = connect(system_, address, rpc_timeout, options_.security);
   if (!node)
     return node;
-  std::lock_guard lock{guard_};
-  return connections_.emplace(where, *node).first->second;
+  std::lock_guard lock{mutex_};
+  return connections_.emplace(address, *node).first->second;
 }
 
 bool session::has_failed(const raft_actor& node) {
@@ -88,66 +88,67 @@ bool session::has_failed(const raft_actor& node) {
   return replica && replica->code == status::success && replica->role == raft_role::failed;
 }
 
-/// A node that has left or failed keeps its last roster and map. Each node is asked once, and names the ports of the others.
-bool session::is_stale(const endpoint& where, const raft_actor& node) {
+/// A departed or failed node keeps its last roster and map. It is checked once, and still supplies the others' ports.
+bool session::is_stale(const endpoint& address, const raft_actor& node) {
   {
-    std::lock_guard lock{guard_};
-    if (auto found = stale_.find(where); found != stale_.end())
+    std::lock_guard lock{mutex_};
+    if (auto found = stale_.find(address); found != stale_.end())
       return found->second;
   }
-  auto seen = ask(node, get_membership{});
-  const auto* self = seen ? seen->roster.find(seen->self.id) : nullptr;
+  auto view = ask(node, get_membership{});
+  const auto* self = view ? view->roster.find(view->self.id) : nullptr;
   auto stale =
-    seen && seen->roster.version && (self == nullptr || self->role == member_role::leaving || has_failed(node));
+    view && view->roster.version && (self == nullptr || self->role == member_role::leaving || has_failed(node));
   if (stale)
-    learn(*seen);
-  std::lock_guard lock{guard_};
-  if (seen)
-    reached_[seen->self.id] = where;
-  return stale_[where] = stale;
+    update_members(*view);
+  std::lock_guard lock{mutex_};
+  if (view)
+    reached_[view->self.id] = address;
+  return stale_[address] = stale;
 }
 
-std::optional<endpoint> session::next_besides(const std::set<endpoint>& tried) {
-  std::lock_guard lock{guard_};
-  auto found = std::ranges::find_if(known_, [&](const endpoint& where) { return !tried.contains(where); });
+std::optional<endpoint> session::next_untried(const std::set<endpoint>& tried) {
+  std::lock_guard lock{mutex_};
+  auto found = std::ranges::find_if(known_, [&](const endpoint& address) { return !tried.contains(address); });
   return found != known_.end() ? std::optional{*found} : std::nullopt;
 }
 
 raft_actor session::any_node() {
   std::string reasons;
   std::set<endpoint> tried;
-  raft_actor former;
-  while (auto where = next_besides(tried)) {
-    tried.insert(*where);
-    auto node = connect_to(*where);
-    if (node && is_stale(*where, *node)) {
-      former = *node;
+  raft_actor stale_node;
+  while (auto address = next_untried(tried)) {
+    tried.insert(*address);
+    auto node = connect_to(*address);
+    if (node && is_stale(*address, *node)) {
+      stale_node = *node;
       continue;
     }
     if (node) {
-      std::lock_guard lock{guard_};
-      if (auto found = std::ranges::find(known_, *where); found != known_.end())
+      std::lock_guard lock{mutex_};
+      if (auto found = std::ranges::find(known_, *address); found != known_.end())
         std::rotate(known_.begin(), found, found + 1);
       return *node;
     }
-    if (node.error().code == status::invalid_argument) // a file that cannot be read, for example
-      throw ending{exit_status::wrong_usage, node.error().message};
-    reasons += "\n  " + with_hint(escaped(node.error().message), access_.security.security.mode);
+    if (node.error().code == status::invalid_argument) // for example, an unreadable file
+      throw command_exit{exit_status::wrong_usage, node.error().message};
+    reasons += "\n  " + with_hint(escaped(node.error().message), options_.security.security.mode);
   }
-  if (former) {
+  if (stale_node) {
     std::call_once(warned_, [] {
-      std::cerr << "Only a node that has failed, leaves or has left the cluster answers, so its view may be old.\n";
+      std::cerr << "Only a node that has failed, leaves or has left the cluster responds, so its view may be stale.\n";
     });
-    return former;
+    return stale_node;
   }
-  if (!access_.advice.empty())
-    reasons += "\n" + access_.advice;
-  throw ending{exit_status::unreachable,
-               "no node answers. Start a node, or name the client port of a running one: --node host:port" + reasons};
+  if (!options_.advice.empty())
+    reasons += "\n" + options_.advice;
+  throw command_exit{exit_status::unreachable,
+                     "no node responds. Start a node, or name the client port of a running one: --node host:port"
+                       + reasons};
 }
 
 endpoint session::client_port_of(raft_id id) {
-  std::lock_guard lock{guard_};
+  std::lock_guard lock{mutex_};
   if (const auto* member = members_.roster.find(id); member != nullptr && member->client.port != 0)
     return member->client;
   auto found = reached_.find(id);
@@ -156,63 +157,62 @@ endpoint session::client_port_of(raft_id id) {
 
 bool session::awaits_port_of(raft_id id) {
   auto now = std::chrono::steady_clock::now();
-  std::lock_guard lock{guard_};
-  if (!ports_awaited_until_)
-    ports_awaited_until_ = now + port_time_max;
-  return now < *ports_awaited_until_ && members_.roster.find(id) != nullptr
-         && std::ranges::count(members_.dead, id) == 0;
+  std::lock_guard lock{mutex_};
+  if (!port_deadline_)
+    port_deadline_ = now + client_port_timeout;
+  return now < *port_deadline_ && members_.roster.find(id) != nullptr && std::ranges::count(members_.dead, id) == 0;
 }
 
 failure_or<raft_actor> session::node(raft_id id) {
   while (client_port_of(id).port == 0 && awaits_port_of(id)) {
-    std::this_thread::sleep_for(pause_between_tries);
+    std::this_thread::sleep_for(retry_delay);
     members();
   }
   return node_if_known(id);
 }
 
 failure_or<raft_actor> session::node_if_known(raft_id id) {
-  auto where = client_port_of(id);
-  if (where.port == 0)
+  auto address = client_port_of(id);
+  if (address.port == 0)
     return failure{status::errored, "the client port of " + name_of(id) + " is not known. Start it with --client-port"};
-  return connect_to(where);
+  return connect_to(address);
 }
 
 void session::forget(const raft_actor& node) {
-  std::lock_guard lock{guard_};
-  for (const auto& [where, connected] : connections_)
+  std::lock_guard lock{mutex_};
+  for (const auto& [address, connected] : connections_)
     if (connected == node) {
-      if (auto found = std::ranges::find(known_, where); found != known_.end())
-        std::rotate(found, found + 1, known_.end()); // the other nodes are asked first
-      stale_.erase(where);
-      connections_.erase(where);
+      if (auto found = std::ranges::find(known_, address); found != known_.end())
+        std::rotate(found, found + 1, known_.end()); // try the other nodes first
+      stale_.erase(address);
+      connections_.erase(address);
       return;
     }
 }
 
 std::size_t session::attempts_max() {
-  std::lock_guard lock{guard_};
+  std::lock_guard lock{mutex_};
   return known_.size() + 1;
 }
 
 // -- members --------------------------------------------------------------------------------------------------------
 
 membership session::members() {
-  auto seen = read(get_membership{});
-  for (auto others = attempts_max(); !seen.roster.version && others > 1; --others) {
-    forget(any_node()); // it waits for its cluster; another node may belong to one
-    seen = read(get_membership{});
+  auto view = read(get_membership{});
+  for (auto others = attempts_max(); !view.roster.version && others > 1; --others) {
+    forget(any_node()); // it has no cluster yet, but another node may
+    view = read(get_membership{});
   }
-  if (!seen.roster.version)
-    throw ending{exit_status::refused, without_cluster(seen, read(get_status{}))};
-  learn(seen);
-  return seen;
+  if (!view.roster.version)
+    throw command_exit{exit_status::rejected, no_cluster_message(view, read(get_status{}))};
+  update_members(view);
+  return view;
 }
 
-void session::learn(const membership& seen) {
-  std::lock_guard lock{guard_};
-  members_ = seen;
-  for (const auto& member : seen.roster.members)
+void session::update_members(const membership& view) {
+  std::lock_guard lock{mutex_};
+  members_ = view;
+  for (const auto& member : view.roster.members)
     if (member.client.port != 0 && std::ranges::find(known_, member.client) == known_.end())
       known_.push_back(member.client);
 }
@@ -220,8 +220,8 @@ void session::learn(const membership& seen) {
 member_info session::find_member(const std::string& text) {
   auto roster = members().roster;
   if (std::ranges::count(roster.members, text, &member_info::name) > 1)
-    throw ending{exit_status::refused,
-                 "several members are called \"" + text + "\". Use the id from: kommanderctl member list --json"};
+    throw command_exit{exit_status::rejected,
+                       "several members are called \"" + text + "\". Use the id from: kommanderctl member list --json"};
   std::uint64_t number = 0;
   auto end = text.data() + text.size();
   auto is_number = std::from_chars(text.data(), end, number).ptr == end;
@@ -234,11 +234,11 @@ member_info session::find_member(const std::string& text) {
   std::string all;
   for (const auto& name : names)
     all += (all.empty() ? "" : ", ") + name;
-  throw ending{exit_status::refused, "\"" + text + "\" is not a member of the cluster. The members are: " + all};
+  throw command_exit{exit_status::rejected, "\"" + text + "\" is not a member of the cluster. The members are: " + all};
 }
 
 std::string session::name_of(raft_id id) {
-  std::lock_guard lock{guard_};
+  std::lock_guard lock{mutex_};
   const auto* member = members_.roster.find(id);
   return member != nullptr && !member->name.empty() ? member->name : to_string(id);
 }
@@ -246,14 +246,14 @@ std::string session::name_of(raft_id id) {
 // -- keys -----------------------------------------------------------------------------------------------------------
 
 client_actor session::start_client() {
-  client_config settings{.nodes = {}, .security = access_.security, .connect_timeout = patience};
-  std::lock_guard lock{guard_};
-  for (const auto& where : known_)
-    if (std::ranges::count(settings.nodes, where, &client_node::address) == 0)
-      settings.nodes.push_back({.address = where});
+  client_config settings{.nodes = {}, .security = options_.security, .connect_timeout = rpc_timeout};
+  std::lock_guard lock{mutex_};
+  for (const auto& address : known_)
+    if (std::ranges::count(settings.nodes, address, &client_node::address) == 0)
+      settings.nodes.push_back({.address = address});
   auto client = spawn_client(system_, std::move(settings));
   if (!client)
-    throw ending{exit_status::wrong_usage, client.error().message};
+    throw command_exit{exit_status::wrong_usage, client.error().message};
   return *client;
 }
 

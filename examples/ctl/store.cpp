@@ -17,19 +17,20 @@ using namespace kommander;
 
 // -- the connection -----------------------------------------------------------------------------------------------------
 
-store_session::store_session(const options& line) : cluster_{line.where} {
+store_session::store_session(const options& opts) : cluster_{opts.connection} {
   try {
-    cluster_.members(); // the client then knows all client ports
-  } catch (const ending& end) {
-    if (end.is_denial)
+    cluster_.members(); // discovers all client ports for the client
+  } catch (const command_exit& error) {
+    if (error.is_access_denied)
       throw;
     // Exit status 1 would tell a script that the key is absent.
-    throw ending{end.status == exit_status::refused ? exit_status::unreachable : end.status, end.message};
+    throw command_exit{error.status == exit_status::rejected ? exit_status::unreachable : error.status, error.message};
   }
-  if (auto served = cluster_.read(get_status{}).machine_name; served != kv::rules().name)
-    throw ending{exit_status::wrong_usage,
-                 "this cluster has no key-value store: it serves the state machine \"" + served
-                   + "\". Use the commands of \"log\", or name a kommander-server that runs without --machine ledger"};
+  if (auto machine_name = cluster_.read(get_status{}).machine_name; machine_name != kv::rules().name)
+    throw command_exit{
+      exit_status::wrong_usage,
+      "this cluster has no key-value store: it serves the state machine \"" + machine_name
+        + "\". Use the commands of \"log\", or name a kommander-server that runs without --machine ledger"};
   client_ = cluster_.start_client();
 }
 
@@ -41,42 +42,43 @@ kv::store store_session::keys(std::chrono::milliseconds timeout) {
   return {cluster_.actors(), client_, timeout};
 }
 
-waiting_watch::waiting_watch(const kv::store& keys, kv::watch_request what) {
-  running_ = keys.watch(std::move(what), [box = inbox_](failure_or<kv::news> arrived, std::function<void()> more) {
-    std::lock_guard lock{box->guard};
-    box->news.emplace(std::move(arrived)); // if a failure replaces unread news, the reader also lacks their position
-    box->more = std::move(more);
-    box->filled.notify_one();
-  });
+blocking_watch::blocking_watch(const kv::store& keys, kv::watch_request request) {
+  watch_ =
+    keys.watch(std::move(request), [box = inbox_](failure_or<kv::watch_update> received, std::function<void()> more) {
+      std::lock_guard lock{box->mutex};
+      box->update.emplace(std::move(received)); // an error may overwrite an unread update, along with its position
+      box->more = std::move(more);
+      box->filled.notify_one();
+    });
 }
 
-std::optional<failure_or<kv::news>> waiting_watch::next(std::optional<moment> deadline) {
-  std::unique_lock lock{inbox_->guard};
-  auto has_news = [this] { return inbox_->news.has_value(); };
+std::optional<failure_or<kv::watch_update>> blocking_watch::next(std::optional<time_point> deadline) {
+  std::unique_lock lock{inbox_->mutex};
+  auto has_update = [this] { return inbox_->update.has_value(); };
   if (deadline)
-    inbox_->filled.wait_until(lock, *deadline, has_news);
+    inbox_->filled.wait_until(lock, *deadline, has_update);
   else
-    inbox_->filled.wait(lock, has_news);
-  auto arrived = std::exchange(inbox_->news, std::nullopt);
+    inbox_->filled.wait(lock, has_update);
+  auto received = std::exchange(inbox_->update, std::nullopt);
   auto more = std::exchange(inbox_->more, nullptr);
   lock.unlock();
-  if (more && arrived->ok())
+  if (more && received->ok())
     more();
-  return arrived;
+  return received;
 }
 
-ending store_ending(const std::string& what, const failure& why, bool writes) {
-  auto reason = escaped(why.message);
-  switch (why.code) {
-    case status::unauthorized: return denied(what + " was refused: " + reason);
+command_exit store_error(const std::string& what, const failure& cause, bool writes) {
+  auto reason = escaped(cause.message);
+  switch (cause.code) {
+    case status::unauthorized: return access_denied(what + " was rejected: " + reason);
     case status::invalid_argument: return {exit_status::wrong_usage, what + " is not possible: " + reason};
-    case status::refused:
+    case status::rejected:
     case status::payload_too_large:
     case status::snapshot_required:
-    case status::disk_full: return {exit_status::refused, what + " was refused: " + reason};
+    case status::disk_full: return {exit_status::rejected, what + " was rejected: " + reason};
     default: break;
   }
-  if (writes && outcome(why.code) == proposal_outcome::unknown)
+  if (writes && outcome(cause.code) == proposal_outcome::unknown)
     return {exit_status::outcome_unknown, what + " has an unknown outcome: " + reason};
   return {exit_status::unreachable,
           what + " had no effect, because the store is not available: " + reason + ". See: kommanderctl status"};
@@ -99,26 +101,26 @@ std::string read_input(const std::string& path, std::size_t bytes_max) {
     error = errno;
   }
   if (file == nullptr || std::ferror(file) != 0)
-    throw ending{exit_status::wrong_usage, name + " cannot be read: " + std::strerror(error)};
+    throw command_exit{exit_status::wrong_usage, name + " cannot be read: " + std::strerror(error)};
   if (content.size() > bytes_max)
-    throw ending{exit_status::refused,
-                 name + " has more than " + std::to_string(bytes_max) + " bytes, which is the limit. Divide it"};
+    throw command_exit{exit_status::rejected,
+                       name + " has more than " + std::to_string(bytes_max) + " bytes, which is the limit. Divide it"};
   return content;
 }
 
 void require_written(bool is_written) {
   if (!is_written)
-    throw ending{exit_status::outcome_unknown,
-                 errno == EPIPE ? "" : std::string{"the output is incomplete: "} + std::strerror(errno)};
+    throw command_exit{exit_status::outcome_unknown,
+                       errno == EPIPE ? "" : std::string{"the output is incomplete: "} + std::strerror(errno)};
 }
 
-/// Writes at once, also into a pipe.
+/// Writes and flushes, even to a pipe.
 void print_now(const std::string& text) {
   require_written((std::cout << text << std::flush).good());
 }
 
-/// Returns a key or value for one line. `printf %b` gives its bytes back.
-std::string in_one_line(const std::string& content) {
+/// Escapes a key or value to fit on one line. `printf %b` restores the bytes.
+std::string escape_line(const std::string& content) {
   std::string line;
   for (auto c : content)
     line += c == '\\' ? "\\\\" : c == '\n' ? "\\n" : c == '\t' ? "\\t" : std::string{c};
@@ -126,81 +128,81 @@ std::string in_one_line(const std::string& content) {
 }
 
 std::string item_line(const kv::item& found, bool with_value) {
-  return in_one_line(found.key) + (with_value ? '\t' + in_one_line(found.value) : "") + '\n';
+  return escape_line(found.key) + (with_value ? '\t' + escape_line(found.value) : "") + '\n';
 }
 
 std::string json_line(const kv::web::json& content) {
-  return escaped_json(kv::web::line_of(content)) + '\n';
+  return escaped_json(kv::web::to_json_line(content)) + '\n';
 }
 
 // -- writes -------------------------------------------------------------------------------------------------------------
 
-/// `done` begins the text for a person.
-void commit_and_print(const options& line, kv::transaction work, const std::string& what, const std::string& done) {
-  work.idempotency_key = line.store.idempotency_key;
-  store_session cluster{line};
-  auto written = cluster.keys(line.timeout).commit(std::move(work));
+/// `done` prefixes the human-readable output.
+void commit_and_print(const options& opts, kv::transaction txn, const std::string& what, const std::string& done) {
+  txn.idempotency_key = opts.store.idempotency_key;
+  store_session cluster{opts};
+  auto written = cluster.keys(opts.timeout).commit(std::move(txn));
   if (!written)
-    throw store_ending(what, written.error(), true);
-  if (line.json)
+    throw store_error(what, written.error(), true);
+  if (opts.json)
     return print_now(json_line(kv::web::json_of(*written)));
-  print_now(done + " at revision " + std::to_string(written->changed.value())
+  print_now(done + " at revision " + std::to_string(written->mod_revision.value())
             + (written->lease.empty() ? "" : ", with the lease " + written->lease)
-            + (written->repeated ? ", by an earlier request.\n" : ".\n"));
+            + (written->duplicate ? ", by an earlier request.\n" : ".\n"));
 }
 
-/// Removes the keys, with one transaction for each run of keys in one folder.
+/// Removes the keys, with one transaction per run of keys in the same key group.
 void remove_keys(const kv::store& keys, const std::vector<kv::item>& items, std::uint64_t& removed) {
-  auto folder_of = [](const kv::item& x) { return x.key.substr(0, x.key.rfind('/') + 1); };
-  kv::transaction work;
+  auto key_group_of = [](const kv::item& x) { return x.key.substr(0, x.key.rfind('/') + 1); };
+  kv::transaction txn;
   for (auto each = items.begin(); each != items.end(); ++each) {
-    work.remove(each->key);
-    auto count = work.changes.size();
-    if (each + 1 != items.end() && count < kv::transaction_keys_max && folder_of(each[1]) == folder_of(*each))
+    txn.remove(each->key);
+    auto count = txn.changes.size();
+    if (each + 1 != items.end() && count < kv::transaction_keys_max && key_group_of(each[1]) == key_group_of(*each))
       continue;
-    if (auto written = keys.commit(std::exchange(work, {})); !written)
-      throw store_ending("del of " + each->key, written.error(), true);
+    if (auto written = keys.commit(std::exchange(txn, {})); !written)
+      throw store_error("del of " + each->key, written.error(), true);
     removed += count;
   }
 }
 
-void delete_prefix(const options& line) {
-  if (line.key.empty())
-    throw ending{exit_status::wrong_usage,
-                 "the prefix is empty, and would remove all keys. Name a prefix such as users/"};
-  confirm(line, "Remove all keys that begin with " + kv::web::cited(line.key) + "?");
-  store_session cluster{line};
-  auto keys = cluster.keys(line.timeout);
+void delete_prefix(const options& opts) {
+  if (opts.key.empty())
+    throw command_exit{exit_status::wrong_usage,
+                       "the prefix is empty, and would remove all keys. Name a prefix such as users/"};
+  confirm(opts, "Remove all keys that begin with " + kv::web::quote_input(opts.key) + "?");
+  store_session cluster{opts};
+  auto keys = cluster.keys(opts.timeout);
   std::uint64_t removed = 0;
   try {
-    for (kv::list_request what{.prefix = line.key, .keys_only = true};;) {
-      auto found = keys.list(what);
+    for (kv::list_request request{.prefix = opts.key, .keys_only = true};;) {
+      auto found = keys.list(request);
       if (!found)
-        throw store_ending("the list", found.error(), false);
+        throw store_error("the list", found.error(), false);
       remove_keys(keys, found->items, removed);
       if (!found->next)
         break;
-      what.after = *found->next;
+      request.after = *found->next;
     }
-  } catch (const ending& end) {
+  } catch (const command_exit& error) {
     if (removed == 0)
       throw;
-    throw ending{exit_status::outcome_unknown,
-                 end.message + "\nRemoved " + counted(removed, "key") + " before. It is safe to repeat the command"};
+    throw command_exit{exit_status::outcome_unknown, error.message + "\nRemoved " + pluralize(removed, "key")
+                                                       + " before. It is safe to retry the command"};
   }
-  print_now(line.json ? json_line({{"removed", removed}}) : "Removed " + counted(removed, "key") + ".\n");
+  print_now(opts.json ? json_line({{"removed", removed}}) : "Removed " + pluralize(removed, "key") + ".\n");
 }
 
 // -- watches ------------------------------------------------------------------------------------------------------------
 
 /// Prints at most `count` events, and returns their number.
-std::uint64_t print_events(const options& line, const kv::news& next, std::uint64_t count) {
+std::uint64_t print_events(const options& opts, const kv::watch_update& next, std::uint64_t count) {
   count = std::min<std::uint64_t>(count, next.events.size());
   std::string text;
   for (std::size_t i = 0; i < count; ++i) {
     const auto& [now, removed] = next.events[i];
     const std::string name = removed ? "delete" : "put";
-    if (!line.json) {
+    if (!opts.json) {
       text += name + '\t' + item_line(now, !removed);
       continue;
     }
@@ -214,102 +216,102 @@ std::uint64_t print_events(const options& line, const kv::news& next, std::uint6
   return count;
 }
 
-void announce_watch(const options& line, const kv::news& first) {
-  if (line.json)
+void announce_watch(const options& opts, const kv::watch_update& first) {
+  if (opts.json)
     print_now(json_line({{"event", "ready"}, {"position", first.position}}));
   else
-    std::cerr << "Watching " << (line.key.empty() ? "all keys" : line.key) << std::endl;
+    std::cerr << "Watching " << (opts.key.empty() ? "all keys" : opts.key) << std::endl;
 }
 
 } // namespace
 
-void put_value(const options& line) {
-  const auto& given = line.store;
-  if (given.value.has_value() == !given.file.empty())
-    throw ending{exit_status::wrong_usage, "put needs either a VALUE or --file\nSee: kommanderctl put --help"};
-  auto is_literal = given.value && *given.value != "-";
-  kv::transaction work{.ttl = given.ttl};
-  work.put(line.key, is_literal ? *given.value : read_input(given.value.value_or(given.file), kv::value_bytes_max));
-  if (given.expected)
-    work.expect(line.key, kv::revision{*given.expected});
-  commit_and_print(line, std::move(work), "put of " + line.key, "Stored " + line.key);
+void put_value(const options& opts) {
+  const auto& args = opts.store;
+  if (args.value.has_value() == !args.file.empty())
+    throw command_exit{exit_status::wrong_usage, "put needs either a VALUE or --file\nSee: kommanderctl put --help"};
+  auto is_literal = args.value && *args.value != "-";
+  kv::transaction txn{.ttl = args.ttl};
+  txn.put(opts.key, is_literal ? *args.value : read_input(args.value.value_or(args.file), kv::value_bytes_max));
+  if (args.expected)
+    txn.expect(opts.key, kv::revision{*args.expected});
+  commit_and_print(opts, std::move(txn), "put of " + opts.key, "Stored " + opts.key);
 }
 
-void delete_value(const options& line) {
-  if (line.store.is_prefix)
-    return delete_prefix(line);
-  kv::transaction work;
-  work.expect(line.key, line.store.expected ? kv::revision{*line.store.expected} : kv::any_revision).remove(line.key);
-  commit_and_print(line, std::move(work), "del of " + line.key, "Removed " + line.key);
+void delete_value(const options& opts) {
+  if (opts.store.is_prefix)
+    return delete_prefix(opts);
+  kv::transaction txn;
+  txn.expect(opts.key, opts.store.expected ? kv::revision{*opts.store.expected} : kv::any_revision).remove(opts.key);
+  commit_and_print(opts, std::move(txn), "del of " + opts.key, "Removed " + opts.key);
 }
 
-void run_transaction(const options& line) {
-  auto is_literal = !line.text.empty() && line.text != "-";
-  auto text = is_literal ? line.text : read_input("-", kv::web::json_bytes_max);
+void run_transaction(const options& opts) {
+  auto is_literal = !opts.text.empty() && opts.text != "-";
+  auto text = is_literal ? opts.text : read_input("-", kv::web::json_bytes_max);
   try {
-    commit_and_print(line, kv::web::read_transaction(text), "the transaction", "Committed");
-  } catch (const failure& why) {
-    throw store_ending("the transaction", why, false);
+    commit_and_print(opts, kv::web::read_transaction(text), "the transaction", "Committed");
+  } catch (const failure& cause) {
+    throw store_error("the transaction", cause, false);
   }
 }
 
-void get_value(const options& line) {
-  store_session cluster{line};
-  auto found = cluster.keys(line.timeout).get(line.key);
-  if (!found && kv::refusal_of(found.error()) == kv::refusal::missing)
-    throw ending{exit_status::refused, "the key " + kv::web::cited(line.key) + " does not exist"};
+void get_value(const options& opts) {
+  store_session cluster{opts};
+  auto found = cluster.keys(opts.timeout).get(opts.key);
+  if (!found && kv::rejection_of(found.error()) == kv::rejection_code::missing)
+    throw command_exit{exit_status::rejected, "the key " + kv::web::quote_input(opts.key) + " does not exist"};
   if (!found)
-    throw store_ending("get of " + line.key, found.error(), false);
-  if (line.json)
+    throw store_error("get of " + opts.key, found.error(), false);
+  if (opts.json)
     return print_now(json_line(kv::web::json_of(*found)));
   require_written(write_data(found->value));
 }
 
-void list_values(const options& line) {
-  store_session cluster{line};
-  auto keys = cluster.keys(line.timeout);
-  kv::list_request what{.prefix = line.key, .keys_only = line.store.keys_only};
-  for (auto left = line.lines > 0 ? line.lines : UINT64_MAX; left > 0;) {
-    what.limit = std::min<std::uint64_t>(left, kv::page_items_max);
-    auto found = keys.list(what);
+void list_values(const options& opts) {
+  store_session cluster{opts};
+  auto keys = cluster.keys(opts.timeout);
+  kv::list_request request{.prefix = opts.key, .keys_only = opts.store.keys_only};
+  for (auto remaining = opts.lines > 0 ? opts.lines : UINT64_MAX; remaining > 0;) {
+    request.limit = std::min<std::uint64_t>(remaining, kv::page_items_max);
+    auto found = keys.list(request);
     if (!found)
-      throw store_ending("the list", found.error(), false);
+      throw store_error("the list", found.error(), false);
     std::string text;
     for (const auto& each : found->items)
-      text += line.json ? json_line(kv::web::json_of(each, !what.keys_only)) : item_line(each, !what.keys_only);
+      text += opts.json ? json_line(kv::web::json_of(each, !request.keys_only)) : item_line(each, !request.keys_only);
     print_now(text);
     if (!found->next)
       return;
-    left -= found->items.size();
-    what.after = *found->next;
+    remaining -= found->items.size();
+    request.after = *found->next;
   }
 }
 
-void watch_values(const options& line) {
+void watch_values(const options& opts) {
   using clock = std::chrono::steady_clock;
-  store_session cluster{line};
-  auto keys = cluster.keys(line.timeout);
-  kv::watch_request what{line.key, line.store.exact, line.store.position};
-  auto left = line.lines > 0 ? line.lines : UINT64_MAX;
-  for (auto give_up = clock::now();;) { // only a watch that has worked is begun again
-    waiting_watch running{keys, what};
-    auto next = *running.next();
-    auto has_worked = next.ok();
-    if (has_worked)
-      announce_watch(line, *next);
-    for (; next.ok(); next = *running.next()) {
-      what.position = next->position;
-      if ((left -= print_events(line, *next, left)) == 0)
+  store_session cluster{opts};
+  auto keys = cluster.keys(opts.timeout);
+  kv::watch_request request{opts.key, opts.store.exact, opts.store.position};
+  auto remaining = opts.lines > 0 ? opts.lines : UINT64_MAX;
+  for (auto deadline = clock::now();;) { // only retry a watch that was once established
+    blocking_watch watch{keys, request};
+    auto next = *watch.next();
+    auto was_established = next.ok();
+    if (was_established)
+      announce_watch(opts, *next);
+    for (; next.ok(); next = *watch.next()) {
+      request.position = next->position;
+      if ((remaining -= print_events(opts, *next, remaining)) == 0)
         return;
     }
-    if (has_worked)
-      give_up = clock::now() + line.timeout;
-    auto end = store_ending("the watch", next.error(), false);
-    if (end.status == exit_status::unreachable && !what.position.empty())
-      end.message += "\nTo continue it, add: --position=" + what.position;
-    if (end.status != exit_status::unreachable || clock::now() >= give_up)
-      throw end;
-    if (has_worked)
+    if (was_established)
+      deadline = clock::now() + opts.timeout;
+    auto error = store_error("the watch", next.error(), false);
+    if (error.status == exit_status::unreachable && !request.position.empty())
+      error.message += "\nTo continue it, add: --position=" + request.position;
+    if (error.status != exit_status::unreachable || clock::now() >= deadline)
+      throw error;
+    if (was_established)
       std::cerr << "The watch is interrupted, and will continue without a gap: " << next.error().message << std::endl;
     std::this_thread::sleep_for(std::chrono::milliseconds{200});
   }

@@ -1,4 +1,4 @@
-/// The key-value store, as the commands of kommanderctl reach it (store.md).
+/// Key-value store access for the commands of kommanderctl (store.md).
 #pragma once
 
 #include "../kv/kv.hpp"
@@ -11,11 +11,11 @@ namespace ctl {
 /// Client of a cluster that serves the store.
 class store_session {
 public:
-  /// Throws `ending` if no node answers, or if the nodes serve another state machine.
-  explicit store_session(const options& line);
+  /// Throws `command_exit` if no node responds, or if the cluster runs a different state machine.
+  explicit store_session(const options& opts);
   ~store_session();
 
-  /// Returns the store. It answers each operation within `timeout`.
+  /// Returns a store handle whose operations time out after `timeout`.
   kv::store keys(std::chrono::milliseconds timeout);
 
 private:
@@ -23,29 +23,30 @@ private:
   kommander::client_actor client_;
 };
 
-/// Watch for a thread that waits.
-class waiting_watch {
+/// Blocking interface to a watch.
+class blocking_watch {
 public:
-  using moment = std::chrono::steady_clock::time_point;
+  using time_point = std::chrono::steady_clock::time_point;
 
-  waiting_watch(const kv::store& keys, kv::watch_request what);
+  blocking_watch(const kv::store& keys, kv::watch_request request);
 
-  /// Returns the next news, or the end of the watch. Unset: nothing has arrived until `deadline`.
-  std::optional<kommander::failure_or<kv::news>> next(std::optional<moment> deadline = {});
+  /// Returns the next update or the error that ended the watch, or nothing if `deadline` passes first.
+  std::optional<kommander::failure_or<kv::watch_update>> next(std::optional<time_point> deadline = {});
 
 private:
   struct inbox {
-    std::mutex guard;
+    std::mutex mutex;
     std::condition_variable filled;
-    std::optional<kommander::failure_or<kv::news>> news;
+    std::optional<kommander::failure_or<kv::watch_update>> update;
     std::function<void()> more;
   };
 
   std::shared_ptr<inbox> inbox_ = std::make_shared<inbox>();
-  kv::watch_handle running_;
+  kv::watch_handle watch_;
 };
 
-/// Returns the end of a command for a failed operation. `what` begins the message. `writes`: true if it may have had an effect.
-ending store_ending(const std::string& what, const kommander::failure& why, bool writes);
+/// Maps a store error to an exit. `what` prefixes the message. `writes` is true if the operation may have had an
+/// effect.
+command_exit store_error(const std::string& what, const kommander::failure& cause, bool writes);
 
 } // namespace ctl

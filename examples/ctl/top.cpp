@@ -1,7 +1,7 @@
-// kommanderctl top: the load of the cluster, refreshed every few seconds.
+// kommanderctl top: cluster load, refreshed every few seconds.
+#include "cluster_snapshot.hpp"
 #include "commands.hpp"
 #include "output.hpp"
-#include "survey.hpp"
 
 #include <algorithm>
 #include <cstdio>
@@ -18,7 +18,7 @@ namespace {
 
 using std::chrono::steady_clock;
 
-/// Counters of a node, from which the next page computes rates.
+/// A node's counters, from which the next refresh computes rates.
 struct sample {
   steady_clock::time_point at;
   std::uint64_t syncs = 0;
@@ -36,14 +36,14 @@ value time_value(std::chrono::microseconds x) {
   char text[32];
   std::snprintf(text, sizeof text, count < 1000 ? "%.0fus" : "%.1fms",
                 count < 1000 ? static_cast<double>(count) : static_cast<double>(count) / 1000);
-  return value{count}.shown_as(count == 0 ? "" : text);
+  return value{count}.displayed_as(count == 0 ? "" : text);
 }
 
-/// Load of a partition over all nodes.
+/// Load of a partition across all nodes.
 struct partition_row {
   const partition_view* partition = nullptr;
   double rate = 0;
-  partition_load busiest; ///< Load of the replica with the highest rate, which has seen most answers.
+  partition_load busiest; ///< Load of the replica with the highest rate, which has seen the most responses.
   std::uint64_t queued = 0;
   std::uint64_t lag = 0;
 };
@@ -61,36 +61,36 @@ partition_row row_of(const partition_view& x) {
   return row;
 }
 
-class pages {
+class top_view {
 public:
-  /// Lets the first page show rates.
-  void take_counters(const survey& seen) {
-    nodes_table(seen);
+  /// Records the initial counters, so the first refresh can show rates.
+  void record_baseline(const cluster_snapshot& snapshot) {
+    nodes_table(snapshot);
   }
 
-  void show(const survey& seen, screen& out, bool json) {
-    auto nodes = nodes_table(seen);
-    auto rows = rows_of(seen);
+  void show(const cluster_snapshot& snapshot, screen& out, bool json) {
+    auto nodes = nodes_table(snapshot);
+    auto rows = rows_of(snapshot);
     if (json)
-      return out.write_json({{"members", nodes.json()}, {"partitions", partitions_table(seen, rows).json()}});
+      return out.write_json({{"members", nodes.json()}, {"partitions", partitions_table(snapshot, rows).json()}});
     constexpr std::size_t other_lines = 7;
     auto used = nodes.rows.size() + other_lines;
     rows.resize(std::min(rows.size(), std::max<std::size_t>(out.lines(), used + 5) - used));
     out.clear();
-    out.write("Cluster " + seen.cluster_id + ": " + counted(seen.nodes.size(), "member") + ", "
-              + counted(seen.partitions.size(), "partition") + ", " + rounded(rate_).text() + " entries/s");
+    out.write("Cluster " + snapshot.cluster_id + ": " + pluralize(snapshot.nodes.size(), "member") + ", "
+              + pluralize(snapshot.partitions.size(), "partition") + ", " + rounded(rate_).text() + " entries/s");
     out.heading("Members");
     out.write(nodes);
     out.heading("Busiest partitions");
-    out.write(partitions_table(seen, rows));
+    out.write(partitions_table(snapshot, rows));
     std::cout << std::flush;
   }
 
 private:
-  std::vector<partition_row> rows_of(const survey& seen) {
+  std::vector<partition_row> rows_of(const cluster_snapshot& snapshot) {
     std::vector<partition_row> rows;
     rate_ = 0;
-    for (const auto& partition : seen.partitions) {
+    for (const auto& partition : snapshot.partitions) {
       rows.push_back(row_of(partition));
       rate_ += rows.back().rate;
     }
@@ -98,8 +98,8 @@ private:
     return rows;
   }
 
-  /// The rates of the disk need two surveys.
-  table nodes_table(const survey& seen) {
+  /// Disk rates need two snapshots.
+  table nodes_table(const cluster_snapshot& snapshot) {
     table result{{{"MEMBER", "name"},
                   {"STATE", "state"},
                   {"ENTRIES/S", "entries_per_second", true},
@@ -108,25 +108,25 @@ private:
                   {"QUEUED", "queued_entries", true},
                   {"TO DISK", "wal_queue_entries", true}},
                  {}};
-    for (const auto& node : seen.nodes) {
+    for (const auto& node : snapshot.nodes) {
       const auto& status = node.status;
       double rate = 0;
       for (const auto& partition : status.partitions)
         rate += partition.load.operations_per_second;
       sample now{steady_clock::now(), status.syncs, status.writes, status.group_writes};
       auto before = std::exchange(last_[node.member.id], now);
-      std::chrono::duration<double> passed = now.at - before.at;
-      auto is_known = before.syncs > 0 && now.syncs >= before.syncs; // a restart sets the counters to 0
-      auto syncs = is_known ? static_cast<double>(now.syncs - before.syncs) / passed.count() : 0;
+      std::chrono::duration<double> elapsed = now.at - before.at;
+      auto is_known = before.syncs > 0 && now.syncs >= before.syncs; // a restart resets the counters
+      auto syncs = is_known ? static_cast<double>(now.syncs - before.syncs) / elapsed.count() : 0;
       auto groups = is_known ? now.groups - before.groups : 0;
       auto writes = groups > 0 ? static_cast<double>(now.writes - before.writes) / static_cast<double>(groups) : 0;
-      result.rows.push_back({seen.name_of(node.member.id), to_string(node.state), rounded(rate), rounded(syncs),
+      result.rows.push_back({snapshot.name_of(node.member.id), to_string(node.state), rounded(rate), rounded(syncs),
                              rounded(writes), status.queued_entries, status.wal_queue_entries});
     }
     return result;
   }
 
-  static table partitions_table(const survey& seen, const std::vector<partition_row>& rows) {
+  static table partitions_table(const cluster_snapshot& snapshot, const std::vector<partition_row>& rows) {
     table result{{{"PARTITION", "partition", true},
                   {"LEADER", "leader"},
                   {"ENTRIES/S", "entries_per_second", true},
@@ -137,9 +137,9 @@ private:
                  {}};
     for (const auto& row : rows) {
       auto leader = row.partition->leader;
-      result.rows.push_back({row.partition->partition.value(), leader ? seen.name_of(leader) : "", rounded(row.rate),
-                             time_value(row.busiest.commit_wait_p50), time_value(row.busiest.commit_wait_p99),
-                             row.queued, row.lag});
+      result.rows.push_back({row.partition->partition.value(), leader ? snapshot.name_of(leader) : "",
+                             rounded(row.rate), time_value(row.busiest.commit_wait_p50),
+                             time_value(row.busiest.commit_wait_p99), row.queued, row.lag});
     }
     return result;
   }
@@ -150,18 +150,18 @@ private:
 
 } // namespace
 
-void show_top(const options& line) {
-  session cluster{line.where};
+void show_top(const options& opts) {
+  session cluster{opts.connection};
   screen out;
-  pages content;
-  auto count = line.pages != 0 || isatty(STDOUT_FILENO) == 1 ? line.pages : 1;
-  content.take_counters(look_at(cluster));
-  std::this_thread::sleep_for(std::min(line.interval, std::chrono::milliseconds{1000}));
+  top_view content;
+  auto count = opts.pages != 0 || isatty(STDOUT_FILENO) == 1 ? opts.pages : 1;
+  content.record_baseline(take_snapshot(cluster));
+  std::this_thread::sleep_for(std::min(opts.interval, std::chrono::milliseconds{1000}));
   for (std::uint64_t page = 1;; ++page) {
-    content.show(look_at(cluster), out, line.json);
+    content.show(take_snapshot(cluster), out, opts.json);
     if (page == count)
       return;
-    std::this_thread::sleep_for(line.interval);
+    std::this_thread::sleep_for(opts.interval);
   }
 }
 

@@ -1,4 +1,4 @@
-/// bank: a node with the accounts of bank.hpp. With `--load`, a client that moves money, and checks its sum.
+/// bank: a node that hosts the accounts in bank.hpp. With `--load`, a client that moves money and checks the total.
 #include "bank.hpp"
 
 #include <kommander/kommander.hpp>
@@ -20,7 +20,7 @@ constexpr unsigned accounts = 50, load_threads = 8;
 
 struct bank_config : kommander::application_config {
   bank_config() {
-    opt_group{custom_options_, "global"}.add(ports, "load", "be a client of these client ports: host:port,...");
+    opt_group{custom_options_, "global"}.add(ports, "load", "generate load against these client ports: host:port,...");
   }
 
   std::string ports;
@@ -35,12 +35,12 @@ void await_stop_signal() {
 }
 
 /// Writes the line in one piece, because several threads print.
-void say(const std::string& line) {
+void print_line(const std::string& line) {
   std::cout << line + "\n" << std::flush;
 }
 
 template <class T>
-T must(kommander::failure_or<T> found) {
+T unwrap(kommander::failure_or<T> found) {
   if (!found)
     throw std::runtime_error{found.error().message};
   return std::move(found).value();
@@ -49,24 +49,25 @@ T must(kommander::failure_or<T> found) {
 void serve(caf::actor_system& system, const kommander::raft_config& config) {
   kommander::durable_options options;
   options.offer_http<account, deposit, transfer, reserve, capture, get_funds>();
-  options.on_effect<mail>([](const mail& news, const kommander::effect_info& about) {
-    say("mail " + about.id + " to " + about.actor.name + ": " + std::to_string(news.cents) + " cents have arrived");
+  options.on_effect<mail>([](const mail& message, const kommander::effect_info& info) {
+    print_line("mail " + info.id + " to " + info.actor.name + ": " + std::to_string(message.cents)
+               + " cents have arrived");
   });
-  auto bank = must(kommander::spawn_durable<account>(system, config, options));
-  say("the bank is up");
+  auto bank = unwrap(kommander::spawn_durable<account>(system, config, options));
+  print_line("the bank is up");
   await_stop_signal();
-  must(call(bank.node(), kommander::stop{}));
+  unwrap(call(bank.node(), kommander::stop{}));
 }
 
 std::string name_of(std::uint64_t number) {
   return "customer-" + std::to_string(number % accounts);
 }
 
-std::int64_t add_up(const kommander::durable_client& bank) {
+std::int64_t total_balance(const kommander::durable_client& bank) {
   std::int64_t sum = 0;
   for (unsigned i = 0; i < accounts; ++i) {
-    auto own = must(call(bank.actor<account>(name_of(i)), get_funds{}));
-    sum += own.available + own.reserved;
+    auto balance = unwrap(call(bank.actor<account>(name_of(i)), get_funds{}));
+    sum += balance.available + balance.reserved;
   }
   return sum;
 }
@@ -77,9 +78,9 @@ void transfer_until_signal(const kommander::durable_client& bank) {
     for (std::mt19937_64 random{seed}; !end.stop_requested();) {
       transfer order{name_of(random()), static_cast<std::int64_t>(1 + random() % 100)};
       if (auto sent = call(bank.actor<account>(name_of(random())), order); !sent)
-        say("a transfer has failed: " + sent.error().message); // with any outcome, the sum stays
+        print_line("a transfer has failed: " + sent.error().message); // the total holds whatever the outcome
       else if (auto count = ++transfers; count % 500 == 0)
-        say(std::to_string(count) + " transfers");
+        print_line(std::to_string(count) + " transfers");
     }
   };
   std::vector<std::jthread> threads;
@@ -88,21 +89,21 @@ void transfer_until_signal(const kommander::durable_client& bank) {
   await_stop_signal();
 }
 
-void make_load(caf::actor_system& system, const std::string& addresses) {
+void generate_load(caf::actor_system& system, const std::string& addresses) {
   kommander::client_config config;
   std::istringstream list{addresses};
   for (std::string each; std::getline(list, each, ',');)
-    config.nodes.push_back({.address = must(kommander::parse_endpoint(each))});
-  auto bank = must(kommander::connect_durable(system, config));
+    config.nodes.push_back({.address = unwrap(kommander::parse_endpoint(each))});
+  auto bank = unwrap(kommander::connect_durable(system, config));
   for (unsigned i = 0; i < accounts; ++i)
-    must(call(bank.actor<account>(name_of(i)), deposit{100'000}));
-  auto before = add_up(bank);
-  say("before: " + std::to_string(before) + " cents in " + std::to_string(accounts) + " accounts");
+    unwrap(call(bank.actor<account>(name_of(i)), deposit{100'000}));
+  auto before = total_balance(bank);
+  print_line("before: " + std::to_string(before) + " cents in " + std::to_string(accounts) + " accounts");
   transfer_until_signal(bank);
-  auto after = add_up(bank);
-  for (auto tries = 0; after < before && tries < 600; ++tries, after = add_up(bank))
-    std::this_thread::sleep_for(100ms); // a credit on its way is in no account
-  say("after: " + std::to_string(after) + " cents in " + std::to_string(accounts) + " accounts");
+  auto after = total_balance(bank);
+  for (auto tries = 0; after < before && tries < 600; ++tries, after = total_balance(bank))
+    std::this_thread::sleep_for(100ms); // a credit in flight is in neither account
+  print_line("after: " + std::to_string(after) + " cents in " + std::to_string(accounts) + " accounts");
   if (after != before)
     throw std::runtime_error{"the sum of money has changed"};
 }
@@ -111,9 +112,9 @@ void run(caf::actor_system& system, const bank_config& config) try {
   if (config.ports.empty())
     serve(system, config.raft);
   else
-    make_load(system, config.ports);
-} catch (const std::exception& why) {
-  std::cerr << why.what() << std::endl;
+    generate_load(system, config.ports);
+} catch (const std::exception& error) {
+  std::cerr << error.what() << std::endl;
   exit_status = EXIT_FAILURE;
 }
 

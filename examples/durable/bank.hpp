@@ -13,11 +13,11 @@ namespace example::bank {
 // clang-format off
 struct deposit { std::int64_t cents = 0; };                              KOMMANDER_FIELDS(deposit, cents)
 struct transfer { std::string to; std::int64_t cents = 0; };             KOMMANDER_FIELDS(transfer, to, cents)
-/// Second half of a transfer, from one account to the other.
+/// The receiving side of a transfer.
 struct credit { std::int64_t cents = 0; };                               KOMMANDER_FIELDS(credit, cents)
 struct reserve { std::string id; std::int64_t cents = 0; std::chrono::milliseconds lasts{60'000}; };
 KOMMANDER_FIELDS(reserve, id, cents, lasts)
-/// Transfers the money of a reservation.
+/// Transfers the reserved money.
 struct capture { std::string id; std::string to; };                      KOMMANDER_FIELDS(capture, id, to)
 struct expire { std::string id; };                                       KOMMANDER_FIELDS(expire, id)
 struct get_funds {};                                                     KOMMANDER_FIELDS(get_funds)
@@ -26,24 +26,24 @@ struct funds { std::int64_t available = 0; std::int64_t reserved = 0; }; KOMMAND
 struct mail { std::int64_t cents = 0; };                                 KOMMANDER_FIELDS(mail, cents)
 // clang-format on
 
-inline std::int64_t valid(std::int64_t cents) {
+inline std::int64_t checked_amount(std::int64_t cents) {
   if (cents < 1 || cents > 1'000'000'000)
-    throw kommander::refused{"the amount is " + std::to_string(cents) + " cents, but must be 1 to 1000000000"};
+    throw kommander::rejection{"the amount is " + std::to_string(cents) + " cents, but must be 1 to 1000000000"};
   return cents;
 }
 
 struct account {
-  std::int64_t balance = 0; ///< Cents without the reserved ones.
+  std::int64_t balance = 0; ///< In cents, excluding reservations.
   std::map<std::string, std::int64_t> reservations = {};
 
   std::int64_t on(const deposit& order, kommander::context& here) {
-    here.emit(mail{order.cents}); // it leaves only if the deposit is committed
-    return balance += valid(order.cents);
+    here.emit(mail{order.cents}); // sent only if the deposit commits
+    return balance += checked_amount(order.cents);
   }
 
   std::int64_t on(const transfer& order, kommander::context& here) {
     here.send<account>(order.to, credit{order.cents}); // exactly once, in any partition
-    return withdraw(order.cents);                      // a refusal also takes back the message
+    return withdraw(order.cents);                      // a rejection also cancels the message
   }
 
   void on(const credit& order) {
@@ -52,7 +52,7 @@ struct account {
 
   std::int64_t on(const reserve& order, kommander::context& here) {
     if (!reservations.emplace(order.id, order.cents).second)
-      throw kommander::refused{"the reservation " + order.id + " exists"};
+      throw kommander::rejection{"the reservation " + order.id + " exists"};
     here.send_after(order.id, order.lasts, expire{order.id});
     return withdraw(order.cents);
   }
@@ -75,15 +75,15 @@ struct account {
 
 private:
   std::int64_t withdraw(std::int64_t cents) {
-    if (valid(cents) > balance)
-      throw kommander::refused{"not enough money"};
+    if (checked_amount(cents) > balance)
+      throw kommander::rejection{"not enough money"};
     return balance -= cents;
   }
 
   std::int64_t end_reservation(const std::string& id) {
     auto found = reservations.extract(id);
     if (!found)
-      throw kommander::refused{"the reservation " + id + " does not exist, or has ended"};
+      throw kommander::rejection{"the reservation " + id + " does not exist, or has ended"};
     return found.mapped();
   }
 };

@@ -1,4 +1,5 @@
-/// An order takes goods, a place in a van, and money. If a step fails, it undoes the earlier ones in reverse: a saga.
+/// A saga: an order reserves goods, books a van and charges a wallet. If a step fails, the earlier ones are
+/// compensated.
 #pragma once
 
 #include <kommander/durable.hpp>
@@ -18,7 +19,7 @@ struct confirmed {};                           KOMMANDER_FIELDS(confirmed)
 struct get_amount {};                          KOMMANDER_FIELDS(get_amount)
 // clang-format on
 
-/// The pieces of an article, the places in a van, or the cents in a wallet.
+/// A countable resource: items in stock, slots in a van, or cents in a wallet.
 struct supply {
   std::uint64_t amount = 0;
 
@@ -28,7 +29,7 @@ struct supply {
 
   void on(const take& message, kommander::context& here) {
     if (message.amount > amount)
-      throw kommander::refused{here.name() + " has too little"}; // the sender gets `rejected<take>`
+      throw kommander::rejection{here.name() + " has too little"}; // the sender gets `rejected<take>`
     amount -= message.amount;
     here.reply(confirmed{});
   }
@@ -48,8 +49,8 @@ KOMMANDER_DURABLE(supply, fill, take, put_back, get_amount)
 using source = kommander::ref<supply>;
 
 // clang-format off
-enum class phase : std::uint8_t { empty, taking_goods, booking_van, unpaid, charging, paid, // the way forward
-                                  freeing_van, returning_goods, cancelled };                // the way back
+enum class phase : std::uint8_t { empty, taking_goods, booking_van, unpaid, charging, paid, // happy path
+                                  freeing_van, returning_goods, cancelled };                // compensation
 struct place { source article, van; std::uint32_t pieces = 0, cents = 0; std::uint16_t seconds_to_pay = 900; };
 KOMMANDER_FIELDS(place, article, van, pieces, cents, seconds_to_pay)
 struct pay { source wallet; }; KOMMANDER_FIELDS(pay, wallet)
@@ -66,16 +67,16 @@ struct order {
 
   void on(const place& message, kommander::context& here) {
     if (state.now != phase::empty)
-      throw kommander::refused{"the order exists"};
+      throw kommander::rejection{"the order exists"};
     if (!message.van.is_valid()) // a later step would throw, and leave the order half done
-      throw kommander::refused{"the van has no valid name"};
+      throw kommander::rejection{"the van has no valid name"};
     wanted = message;
     begin(phase::taking_goods, wanted.article, take{wanted.pieces}, here);
   }
 
   void on(const pay& message, kommander::context& here) {
     if (state.now != phase::unpaid)
-      throw kommander::refused{"the order does not wait for a payment"};
+      throw kommander::rejection{"the order does not wait for a payment"};
     here.cancel("payment");
     begin(phase::charging, message.wallet, take{wanted.cents}, here);
   }
@@ -89,7 +90,7 @@ struct order {
       case phase::charging: state.now = phase::paid; return;
       case phase::freeing_van: return begin(phase::returning_goods, wanted.article, put_back{wanted.pieces}, here);
       case phase::returning_goods: state.now = phase::cancelled; return;
-      default: throw kommander::refused{"the order waits for no confirmation"};
+      default: throw kommander::rejection{"the order waits for no confirmation"};
     }
   }
 

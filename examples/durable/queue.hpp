@@ -1,4 +1,4 @@
-/// A work queue with leases and retries. Its jobs are rows of tables, so it can hold millions of them.
+/// A work queue with leases and retries. Jobs are table rows, so it can hold millions of them.
 #pragma once
 
 #include <kommander/durable.hpp>
@@ -16,9 +16,9 @@ inline constexpr std::uint32_t attempts_max = 3;
 // clang-format off
 struct job { std::uint64_t id = 0; std::string work; std::uint32_t attempt = 0; };
 KOMMANDER_FIELDS(job, id, work, attempt)
-/// Answer: the id.
+/// Returns the job id.
 struct add { std::string work; };                                    KOMMANDER_FIELDS(add, work)
-/// Answer: the oldest ready job, if there is one.
+/// Returns the oldest ready job, if any.
 struct take { std::chrono::milliseconds lease{30'000}; };            KOMMANDER_FIELDS(take, lease)
 struct finish { std::uint64_t id = 0; std::uint32_t attempt = 0; };  KOMMANDER_FIELDS(finish, id, attempt)
 /// From the worker, or from the lease's timer.
@@ -27,24 +27,24 @@ struct retry { std::uint64_t id = 0; };                              KOMMANDER_F
 struct get_counts {};                                                KOMMANDER_FIELDS(get_counts)
 struct counts { std::uint64_t ready = 0, leased = 0, paused = 0, failed = 0, finished = 0; };
 KOMMANDER_FIELDS(counts, ready, leased, paused, failed, finished)
-/// Answer: up to 100 jobs, from this id on.
+/// Returns up to 100 jobs, starting at this id.
 struct list_failed { std::uint64_t from = 0; };                      KOMMANDER_FIELDS(list_failed, from)
 // clang-format on
 
-/// Each job is in one table. A leased or paused job also has a timer, which is named by its id.
+/// Each job is in exactly one table. A leased or paused job also has a timer, named after its id.
 struct queue {
   std::uint64_t last_id = 0, finished = 0;
   kommander::table<std::uint64_t, job> ready, leased, paused, failed;
 
-  std::uint64_t on(const add& order) {
-    if (order.work.size() > 4096) // so that the answer to `list_failed` fits into a message
-      throw kommander::refused{"the work has more than 4096 bytes"};
+  std::uint64_t on(const add& request) {
+    if (request.work.size() > 4096) // so that the response to `list_failed` fits into a message
+      throw kommander::rejection{"the work has more than 4096 bytes"};
     ++last_id;
-    ready.put(last_id, {last_id, order.work});
+    ready.put(last_id, {last_id, request.work});
     return last_id;
   }
 
-  std::optional<job> on(const take& order, kommander::context& here) {
+  std::optional<job> on(const take& request, kommander::context& here) {
     auto oldest = ready.first();
     if (!oldest)
       return std::nullopt;
@@ -52,21 +52,21 @@ struct queue {
     ++next.attempt;
     ready.erase(id);
     leased.put(id, next);
-    here.send_after(std::to_string(id), order.lease, give_up{id, next.attempt});
+    here.send_after(std::to_string(id), request.lease, give_up{id, next.attempt});
     return next;
   }
 
-  void on(const finish& order, kommander::context& here) {
-    end_lease(order.id, order.attempt, here);
+  void on(const finish& request, kommander::context& here) {
+    end_lease(request.id, request.attempt, here);
     ++finished;
   }
 
-  void on(const give_up& order, kommander::context& here) {
-    auto ended = end_lease(order.id, order.attempt, here);
-    if (ended.attempt == attempts_max)
-      return failed.put(ended.id, ended);
-    paused.put(ended.id, ended);
-    here.send_after(std::to_string(ended.id), std::chrono::seconds{1 << ended.attempt}, retry{ended.id});
+  void on(const give_up& request, kommander::context& here) {
+    auto released = end_lease(request.id, request.attempt, here);
+    if (released.attempt == attempts_max)
+      return failed.put(released.id, released);
+    paused.put(released.id, released);
+    here.send_after(std::to_string(released.id), std::chrono::seconds{1 << released.attempt}, retry{released.id});
   }
 
   void on(const retry& timer) {
@@ -78,19 +78,19 @@ struct queue {
     return {ready.size(), leased.size(), paused.size(), failed.size(), finished};
   }
 
-  std::vector<job> on(const list_failed& question) const {
+  std::vector<job> on(const list_failed& request) const {
     std::vector<job> found;
-    for (const auto& [id, each] : failed.list(100, question.from))
+    for (const auto& [id, each] : failed.list(100, request.from))
       found.push_back(each);
     return found;
   }
 
 private:
-  /// The number of the attempt stops a slow worker after the job has gone to another one.
+  /// The attempt number fences off a slow worker once the job has gone to another.
   job end_lease(std::uint64_t id, std::uint32_t attempt, kommander::context& here) {
     auto found = leased.get(id);
     if (!found || found->attempt != attempt)
-      throw kommander::refused{"the lease of job " + std::to_string(id) + " has ended"};
+      throw kommander::rejection{"the lease of job " + std::to_string(id) + " has ended"};
     leased.erase(id);
     here.cancel(std::to_string(id));
     return *found;

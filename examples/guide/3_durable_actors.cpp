@@ -1,4 +1,4 @@
-/// Chapter 3: a concert that sells each seat once. It shows refusals, reads, a table and idempotency keys.
+/// Chapter 3: a concert that sells each seat once. It shows rejections, reads, a table and idempotency keys.
 #include <kommander/kommander.hpp>
 
 #include <iostream>
@@ -17,9 +17,9 @@ struct concert {
   /// Returns the number of free seats.
   int on(const buy& order) {
     if (order.seat < 1 || order.seat > seats)
-      throw kommander::refused{"the seats have the numbers 1 to " + std::to_string(seats)};
+      throw kommander::rejection{"the seats have the numbers 1 to " + std::to_string(seats)};
     if (owners.contains(order.seat))
-      throw kommander::refused{"the seat is taken"};
+      throw kommander::rejection{"the seat is taken"};
     owners.put(order.seat, order.customer);
     return seats - static_cast<int>(owners.size());
   }
@@ -52,7 +52,7 @@ void caf_main(caf::actor_system& system, const kommander::application_config& co
   sell(*shop, "order 1", buy{7, "ann"});
   sell(*shop, "order 2", buy{7, "bob"});
   sell(*shop, "order 3", buy{8, "bob"});
-  sell(*shop, "order 1", buy{7, "ann"}); // as if the first answer was lost
+  sell(*shop, "order 1", buy{7, "ann"}); // as if the first response was lost
   for (const auto* name : {"jazz", "opera"}) {
     auto owner = kommander::call(shop->actor<concert>(name), get_owner{7});
     std::cout << name << ", seat 7: " << (owner ? owner->value_or("free") : owner.error().message) << std::endl;

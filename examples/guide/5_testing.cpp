@@ -13,7 +13,7 @@ namespace testing = kommander::testing;
 constexpr auto check = testing::cluster::require; // throws its text unless the condition holds
 
 void a_reservation_expires() {
-  testing::lone_actor<concert> jazz{"jazz"};
+  testing::standalone_actor<concert> jazz{"jazz"};
   check(jazz.call(reserve{7, "ann"}).ok(), "ann reserves the seat");
   jazz.run_for(9min);
   check(!jazz.call(reserve{7, "bob"}), "the seat is taken after 9 minutes");
@@ -34,12 +34,12 @@ void a_sale_survives_a_crash(std::uint64_t seed) {
   shop.call<concert>("jazz", reserve{7, "ann"});
 
   auto leader = shop.leader_of<concert>("jazz");
-  auto payment = shop.call_later<concert>("jazz", pay{7});
+  auto payment = shop.call_async<concert>("jazz", pay{7});
   shop.run_for(seed * 10ms); // each seed crashes at another moment of the sale
   shop.crash(leader);
   check(shop.await(payment).ok(), "the payment is accepted");
   shop.start_all();
-  shop.wait_until_quiet();
+  shop.wait_until_idle();
 
   check(*shop.call<concert>("jazz", get_seat{7}) == "sold: ann", "ann has the seat");
   check(*shop.call<wallet>("ann", get_balance{}) == 500, "ann has paid once");

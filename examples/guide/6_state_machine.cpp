@@ -14,16 +14,16 @@ state_machine::behavior_type box_office() {
     std::string order{next.payload.view()};
     auto blank = order.find(' ');
     if (next.type != "buy" || blank == std::string::npos)
-      throw refused{"an entry has the type buy, and a payload like \"jazz/7 ann\""};
+      throw rejection{"an entry has the type buy, and a payload like \"jazz/7 ann\""};
     if (!owners->emplace(order.substr(0, blank), order.substr(blank + 1)).second)
-      throw refused{"the seat is taken"};
+      throw rejection{"the seat is taken"};
     return std::string{"sold"};
   };
   return {
     [apply](const apply_entries& committed) { return apply_each(committed, apply); },
     [owners](const machine_query& question) {
       auto found = owners->find(std::string{question.payload.view()});
-      return machine_answer{bytes{found != owners->end() ? found->second : "free"}};
+      return machine_response{bytes{found != owners->end() ? found->second : "free"}};
     },
   };
 }
@@ -31,14 +31,14 @@ state_machine::behavior_type box_office() {
 void buy_and_look(const raft_actor& node, const std::string& seat, const std::string& customer) {
   auto sold = call(node, propose{.type = "buy", .payloads = seat + " " + customer, .key = seat});
   auto owner = call(node, query{.payload = bytes{seat}, .policy = read_policy::follower, .key = seat});
-  std::cout << "order: " + (sold ? std::string{sold->answer.view()} : sold.error().message) + "\n"
-            << "owner: " + (owner ? std::string{owner->answer.view()} : owner.error().message) + "\n"
+  std::cout << "order: " + (sold ? std::string{sold->response.view()} : sold.error().message) + "\n"
+            << "owner: " + (owner ? std::string{owner->response.view()} : owner.error().message) + "\n"
             << std::flush;
 }
 
 void caf_main(caf::actor_system& system, const application_config& config) {
   machine_handle machine{system.spawn(box_office)};
-  machine.name = "box office"; // the log then refuses each other state machine
+  machine.name = "box office"; // the log then rejects each other state machine
   auto node = spawn_raft(system, config.raft, machine);
   if (!node) {
     std::cerr << node.error().message << std::endl;

@@ -42,9 +42,9 @@ KOMMANDER_DURABLE(wallet, deposit, charge, get_balance, get_points)
 
 } // namespace second
 
-/// Prints the answer or the status, and throws unless it is the expected one.
-void expect(const std::string& step, const auto& answer, const std::string& expected) {
-  auto found = answer ? std::to_string(*answer) : std::string{to_string(answer.error().code)};
+/// Prints the response or the status, and throws unless it is the expected one.
+void expect(const std::string& step, const auto& response, const std::string& expected) {
+  auto found = response ? std::to_string(*response) : std::string{to_string(response.error().code)};
   std::cout << step << ": " << found << std::endl;
   testing::cluster::require(found == expected, "expected " + expected);
 }
@@ -65,7 +65,7 @@ int main() try {
   expect("new leader, old wallet", ann(second::get_points{}), "10");
   shop.call<concert>("jazz", reserve{7, "ann"});
   shop.call<concert>("jazz", pay{7});
-  shop.wait_until_quiet();
+  shop.wait_until_idle();
   lead(2);
   expect("old leader, new wallet", ann(deposit{1}), "unknown_fields");
 

@@ -14,7 +14,7 @@ using namespace tickets;
 
 struct service_config : kommander::application_config {
   service_config() {
-    opt_group{custom_options_, "global"}.add(mail_dir, "mail-dir", "folder from which the mail server takes mails");
+    opt_group{custom_options_, "global"}.add(mail_dir, "mail-dir", "directory from which the mail server takes mails");
   }
 
   std::string mail_dir = "mails";
@@ -29,15 +29,16 @@ void sync_to_disk(const std::filesystem::path& path) {
 }
 
 /// The mail is on the disk before the handler returns. After an exception, the library repeats the call.
-void write_ticket(const std::filesystem::path& folder, const mail& ticket, const kommander::effect_info& about) {
-  auto draft = folder / ("." + about.id);
+void write_ticket(const std::filesystem::path& directory, const mail& ticket, const kommander::effect_info& about) {
+  auto draft = directory / ("." + about.id);
   std::ofstream file{draft};
   file << "To " << ticket.customer << ": " << about.actor.name << ", seat " << ticket.seat << "\n";
   if (!file.flush())
-    throw std::runtime_error{"cannot write into " + folder.string() + ": create this folder, or change --mail-dir"};
+    throw std::runtime_error{"cannot write into " + directory.string()
+                             + ": create this directory, or change --mail-dir"};
   sync_to_disk(draft);
-  std::filesystem::rename(draft, folder / about.id);
-  sync_to_disk(folder);
+  std::filesystem::rename(draft, directory / about.id);
+  sync_to_disk(directory);
 }
 
 int exit_status = EXIT_SUCCESS; // CAF 0.17 ignores the result of `serve`

@@ -31,7 +31,7 @@ struct booking { std::string customer; std::string state; };  KOMMANDER_FIELDS(b
 
 inline void require(bool holds, const char* reason) {
   if (!holds)
-    throw kommander::refused{reason};
+    throw kommander::rejection{reason};
 }
 
 struct wallet {

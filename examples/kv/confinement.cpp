@@ -4,7 +4,7 @@
 
 namespace kv {
 
-namespace confining {
+namespace confinement_detail {
 
 using namespace wire;
 using kommander::bytes;
@@ -13,35 +13,35 @@ using kommander::encode;
 using kommander::failure;
 using kommander::failure_or;
 
-/// The reason has only what the caller has sent, and its own prefixes.
-failure outside(const caller& sender, const std::string& what) {
+/// The message reveals only what the caller sent, and its own prefixes.
+failure scope_error(const caller& sender, const std::string& what) {
   constexpr std::size_t listed_bytes_max = 300;
   if (sender.prefixes.empty())
-    return {kommander::status::unauthorized, "the credential " + shown(sender.name)
+    return {kommander::status::unauthorized, "the credential " + quote_bytes(sender.name)
                                                + " is limited to durable actors, so it cannot use " + what
                                                + ": give it a key prefix"};
-  std::string own;
+  std::string allowed;
   auto next = sender.prefixes.begin();
-  for (; next != sender.prefixes.end() && own.size() < listed_bytes_max; ++next)
-    own += (own.empty() ? "" : ", ") + shown(*next);
-  return {kommander::status::unauthorized, "the credential " + shown(sender.name)
-                                             + " is limited to the store's keys below " + own
+  for (; next != sender.prefixes.end() && allowed.size() < listed_bytes_max; ++next)
+    allowed += (allowed.empty() ? "" : ", ") + quote_bytes(*next);
+  return {kommander::status::unauthorized, "the credential " + quote_bytes(sender.name)
+                                             + " is limited to the store's keys below " + allowed
                                              + (next != sender.prefixes.end() ? ", ..." : "") + ", so it cannot use "
                                              + what + ": use such keys, or another credential"};
 }
 
-failure not_of_store(const std::string& what) {
+failure admin_only_error(const std::string& what) {
   return {kommander::status::unauthorized,
           "this node serves the key-value store, so " + what
             + " needs the permission administer: use the store's requests, or an administrator's credential"};
 }
 
-failure foreign_key(const caller& sender, const std::string& key) {
-  return outside(sender, "the key " + shown(key));
+failure forbidden_key_error(const caller& sender, const std::string& key) {
+  return scope_error(sender, "the key " + quote_bytes(key));
 }
 
-/// Returns the keys that have both this prefix and one of the caller, as `read_part::within`. Refuses an empty set.
-failure_or<prefixes> shared_with(const caller& sender, const std::string& prefix) {
+/// Intersects `prefix` with the caller's prefixes, for `list_query::within`. Fails if the result is empty.
+failure_or<prefixes> intersect_prefixes(const caller& sender, const std::string& prefix) {
   if (sender.may_use(prefix))
     return prefixes{prefix};
   auto all = sender.prefixes;
@@ -51,79 +51,79 @@ failure_or<prefixes> shared_with(const caller& sender, const std::string& prefix
     if (each.starts_with(prefix) && (found.empty() || !each.starts_with(found.back())))
       found.push_back(std::move(each));
   if (found.empty())
-    return outside(sender, "the prefix " + shown(prefix));
+    return scope_error(sender, "the prefix " + quote_bytes(prefix));
   return found;
 }
 
-/// Returns the first key that the caller must not use, or null. An expectation counts, because its refusal tells a revision.
-const std::string* first_foreign(const caller& sender, const transaction& work) {
-  for (const auto& each : work.expected)
+/// Returns the first key that the caller may not use, or null. Expectations count, as a rejection reveals the revision.
+const std::string* first_forbidden_key(const caller& sender, const transaction& txn) {
+  for (const auto& each : txn.expected)
     if (!sender.may_use(each.key))
       return &each.key;
-  for (const auto& each : work.changes)
+  for (const auto& each : txn.changes)
     if (!sender.may_use(each.key))
       return &each.key;
   return nullptr;
 }
 
-const std::string* first_foreign(const caller& sender, const end_lease& ended) {
-  auto found = std::ranges::find_if(ended.keys, [&](const std::string& key) { return !sender.may_use(key); });
-  return found != ended.keys.end() ? &*found : nullptr;
+const std::string* first_forbidden_key(const caller& sender, const delete_lease& deletion) {
+  auto found = std::ranges::find_if(deletion.keys, [&](const std::string& key) { return !sender.may_use(key); });
+  return found != deletion.keys.end() ? &*found : nullptr;
 }
 
-/// Returns the payload that continues. Each command and question needs a function here, or the visit does not compile.
-struct request_check {
+/// Returns the payload to pass on. Every command and query needs an overload here, or the visit does not compile.
+struct request_authorizer {
   const caller& sender;
   const bytes& payload;
 
-  /// The rules take only a lease and an idempotency key of the keys' own folder.
-  failure_or<bytes> operator()(transaction& work) const {
-    const auto* key = first_foreign(sender, work);
-    return key != nullptr ? failure_or<bytes>{foreign_key(sender, *key)} : payload;
+  /// The rules accept a lease or an idempotency key only from the transaction's own key group.
+  failure_or<bytes> operator()(transaction& txn) const {
+    const auto* key = first_forbidden_key(sender, txn);
+    return key != nullptr ? failure_or<bytes>{forbidden_key_error(sender, *key)} : payload;
   }
 
-  failure_or<bytes> operator()(grant_lease& wanted) const {
-    return with_key(wanted.key);
+  failure_or<bytes> operator()(grant_lease& request) const {
+    return authorize_key(request.key);
   }
 
-  failure_or<bytes> operator()(renew_lease& wanted) const {
-    return encode(command{renew_lease{std::move(wanted.lease), sender.prefixes}});
+  failure_or<bytes> operator()(renew_lease& request) const {
+    return encode(command{renew_lease{std::move(request.lease), sender.prefixes}});
   }
 
-  failure_or<bytes> operator()(close_lease& wanted) const {
-    return encode(command{close_lease{std::move(wanted.lease), sender.prefixes}});
+  failure_or<bytes> operator()(close_lease& request) const {
+    return encode(command{close_lease{std::move(request.lease), sender.prefixes}});
   }
 
-  /// Other credentials of the folder see an entry with keys, so it does not name the caller's further prefixes.
-  failure_or<bytes> operator()(end_lease& wanted) const {
-    if (const auto* key = first_foreign(sender, wanted))
-      return foreign_key(sender, *key);
-    wanted.within = wanted.keys.empty() ? sender.prefixes : prefixes{std::string{folder_of(wanted.keys.front())}};
-    return encode(command{std::move(wanted)});
+  /// Other credentials for the key group can see an entry with keys, so it must not reveal the caller's other prefixes.
+  failure_or<bytes> operator()(delete_lease& request) const {
+    if (const auto* key = first_forbidden_key(sender, request))
+      return forbidden_key_error(sender, *key);
+    request.within = request.keys.empty() ? sender.prefixes : prefixes{std::string{key_group_of(request.keys.front())}};
+    return encode(command{std::move(request)});
   }
 
-  failure_or<bytes> operator()(forget_requests&) const {
-    return not_of_store("a command of the leader");
+  failure_or<bytes> operator()(expire_idempotency_keys&) const {
+    return admin_only_error("a leader-only command");
   }
 
-  failure_or<bytes> operator()(read_key& wanted) const {
-    return with_key(wanted.key);
+  failure_or<bytes> operator()(read_key& request) const {
+    return authorize_key(request.key);
   }
 
-  failure_or<bytes> operator()(read_lease& wanted) const {
-    return encode(question{read_lease{std::move(wanted.lease), sender.prefixes}});
+  failure_or<bytes> operator()(read_lease& request) const {
+    return encode(read_query{read_lease{std::move(request.lease), sender.prefixes}});
   }
 
-  failure_or<bytes> operator()(read_part& wanted) const {
-    auto within = shared_with(sender, wanted.prefix);
+  failure_or<bytes> operator()(list_query& request) const {
+    auto within = intersect_prefixes(sender, request.prefix);
     if (!within)
       return within.error();
-    wanted.within = std::move(within).value();
-    return encode(question{std::move(wanted)});
+    request.within = std::move(within).value();
+    return encode(read_query{std::move(request)});
   }
 
-  [[nodiscard]] failure_or<bytes> with_key(const std::string& key) const {
-    return sender.may_use(key) ? failure_or<bytes>{payload} : foreign_key(sender, key);
+  [[nodiscard]] failure_or<bytes> authorize_key(const std::string& key) const {
+    return sender.may_use(key) ? failure_or<bytes>{payload} : forbidden_key_error(sender, key);
   }
 };
 
@@ -131,50 +131,50 @@ template <class Request>
 failure_or<bytes> check_request(const caller& sender, const bytes& payload) {
   auto found = kommander::decode<Request>(payload);
   if (!found)
-    return not_of_store("a payload that is no request of the store");
-  auto wanted = std::move(found).value();
-  auto allowed = std::visit(request_check{sender, payload}, wanted);
+    return admin_only_error("a payload that is not a store request");
+  auto request = std::move(found).value();
+  auto allowed = std::visit(request_authorizer{sender, payload}, request);
   return allowed && !sender.is_limited() ? payload : allowed;
 }
 
-/// True if an applied entry concerns keys of the caller. Its keys are in one folder, so they are all foreign or none is.
+/// True if an applied entry touches the caller's keys. They share a key group, so either all are allowed or none.
 bool is_visible(const caller& sender, const bytes& payload) {
   auto found = kommander::decode<command>(payload);
-  if (const auto* work = found ? std::get_if<transaction>(&*found) : nullptr)
-    return first_foreign(sender, *work) == nullptr;
-  const auto* ended = found ? std::get_if<end_lease>(&*found) : nullptr;
-  return ended != nullptr && !ended->keys.empty() && first_foreign(sender, *ended) == nullptr;
+  if (const auto* txn = found ? std::get_if<transaction>(&*found) : nullptr)
+    return first_forbidden_key(sender, *txn) == nullptr;
+  const auto* deletion = found ? std::get_if<delete_lease>(&*found) : nullptr;
+  return deletion != nullptr && !deletion->keys.empty() && first_forbidden_key(sender, *deletion) == nullptr;
 }
 
-} // namespace confining
+} // namespace confinement_detail
 
 kommander::failure_or<kommander::bytes> confine(const kommander::caller& sender,
                                                 const kommander::confined_request& request) {
   using use = kommander::confined_request::use;
   if (sender.is_limited() && sender.prefixes.empty()) // an empty `within` would stand for all keys
-    return confining::outside(sender, "the store");
+    return confinement_detail::scope_error(sender, "the store");
   auto is_command = request.type == wire::entry_type;
   switch (request.kind) {
     case use::proposal:
       if (is_command)
-        return confining::check_request<wire::command>(sender, request.payload);
-      return confining::not_of_store("an entry of the type " + wire::shown(request.type));
-    case use::query: return confining::check_request<wire::question>(sender, request.payload);
+        return confinement_detail::check_request<wire::command>(sender, request.payload);
+      return confinement_detail::admin_only_error("an entry of the type " + wire::quote_bytes(request.type));
+    case use::query: return confinement_detail::check_request<wire::read_query>(sender, request.payload);
     case use::entry:
-      if (is_command && confining::is_visible(sender, request.payload))
+      if (is_command && confinement_detail::is_visible(sender, request.payload))
         return request.payload;
       return kommander::failure{kommander::status::unauthorized, {}};
     case use::feed:
     case use::session_end: return request.payload;
     case use::worker: break;
   }
-  return confining::not_of_store("a request to a worker");
+  return confinement_detail::admin_only_error("a request to a worker");
 }
 
-kommander::failure_or<kommander::done> check_watch(const kommander::caller& sender, const watch_request& what) {
-  if (what.exact && !sender.may_use(what.prefix))
-    return confining::foreign_key(sender, what.prefix);
-  if (auto within = confining::shared_with(sender, what.prefix); !within)
+kommander::failure_or<kommander::done> check_watch(const kommander::caller& sender, const watch_request& request) {
+  if (request.exact && !sender.may_use(request.prefix))
+    return confinement_detail::forbidden_key_error(sender, request.prefix);
+  if (auto within = confinement_detail::intersect_prefixes(sender, request.prefix); !within)
     return within.error();
   return kommander::done{};
 }

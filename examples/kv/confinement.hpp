@@ -1,4 +1,4 @@
-/// Holds a credential to the store's requests and to its prefixes. The client port and the HTTP routes both use these functions; rights.md has the rules.
+/// Restricts a credential to store requests within its key prefixes, on both the client port and HTTP (permissions.md).
 #pragma once
 
 #include "messages.hpp"
@@ -9,7 +9,7 @@ namespace kv {
 kommander::failure_or<kommander::bytes> confine(const kommander::caller& sender,
                                                 const kommander::confined_request& request);
 
-/// Returns `unauthorized` if a watch has no key of `sender`.
-kommander::failure_or<kommander::done> check_watch(const kommander::caller& sender, const watch_request& what);
+/// Returns `unauthorized` if the watch covers no key that `sender` may use.
+kommander::failure_or<kommander::done> check_watch(const kommander::caller& sender, const watch_request& request);
 
 } // namespace kv

@@ -33,18 +33,19 @@ std::string from_base64(const std::string& text) {
                               reinterpret_cast<const unsigned char*>(text.data()), static_cast<int>(text.size()));
   auto padding = text.ends_with("==") ? 2 : text.ends_with('=') ? 1 : 0;
   data.resize(static_cast<std::size_t>(std::max(size - padding, 0)));
-  if (to_base64(data) != text) // OpenSSL tolerates blanks, and padding in the middle
-    reject("\"value_base64\" is " + cited(text) + ", but must be base64 with its padding, and without blanks");
+  if (to_base64(data) != text) // OpenSSL tolerates whitespace, and padding in the middle
+    reject("\"value_base64\" is " + quote_input(text)
+           + ", but must be base64 with its padding, and without whitespace");
   return data;
 }
 
-/// Also refuses a repeated field: the parser would keep only the last one, and a transaction could lose an expectation.
+/// Also rejects duplicate fields: the parser would keep only the last, and a transaction could lose an expectation.
 json parse_strictly(std::string_view text) {
   std::size_t parts = 0;
   std::vector<std::set<std::string>> fields;
   auto check = [&](int depth, json::parse_event_t step, json& part) {
     if (depth > json_depth_max)
-      reject("the JSON is nested too deeply: a value must be a text, so send other JSON as a string");
+      reject("the JSON is nested too deeply: a value must be a string, so send other JSON as a string");
     if (++parts > json_parts_max)
       throw kommander::failure{kommander::status::payload_too_large,
                                "the JSON has too many parts: a transaction has at most "
@@ -54,7 +55,7 @@ json parse_strictly(std::string_view text) {
     else if (step == json::parse_event_t::object_end)
       fields.pop_back();
     else if (step == json::parse_event_t::key && !fields.back().insert(part.get<std::string>()).second)
-      reject("the field " + cited(part.get<std::string>()) + " occurs twice in one object: keep one");
+      reject("the field " + quote_input(part.get<std::string>()) + " occurs twice in one object: keep one");
     return true;
   };
   try {
@@ -64,7 +65,7 @@ json parse_strictly(std::string_view text) {
   }
 }
 
-/// JSON object with known fields. `name` says in errors what it is.
+/// A JSON object with a fixed set of fields. `name` identifies it in errors.
 class json_object {
 public:
   json_object(const json& content, std::string name, std::initializer_list<std::string_view> known)
@@ -77,17 +78,17 @@ public:
       reject(name_ + " must be a JSON object. Its fields are: " + all);
     for (auto i = content.begin(); i != content.end(); ++i)
       if (std::ranges::find(known, std::string_view{i.key()}) == known.end())
-        reject(name_ + " has the unknown field " + cited(i.key()) + ". Use these: " + all);
+        reject(name_ + " has the unknown field " + quote_input(i.key()) + ". Use these: " + all);
   }
 
   [[nodiscard]] bool has(const char* field) const {
     return content_.contains(field);
   }
 
-  /// Returns true for the first field, and false for the second one.
+  /// Requires exactly one of the two fields. Returns true if it is the first.
   [[nodiscard]] bool either(const char* one, const char* other) const {
     if (has(one) == has(other))
-      reject(name_ + " needs exactly one of the fields " + cited(one) + " and " + cited(other));
+      reject(name_ + " needs exactly one of the fields " + quote_input(one) + " and " + quote_input(other));
     return has(one);
   }
 
@@ -112,7 +113,7 @@ public:
 private:
   const json& get(const char* field, bool (json::*fits)() const, const char* kind) const {
     if (!has(field) || !(content_.at(field).*fits)())
-      reject(name_ + " needs the field " + cited(field) + " as " + kind);
+      reject(name_ + " needs the field " + quote_input(field) + " as " + kind);
     return content_.at(field);
   }
 
@@ -126,8 +127,8 @@ expectation read_expectation(const json& content) {
     return {in.text("key"), in.flag("exists") ? any_revision : revision{}};
   auto expected = revision_of(in.text("revision"));
   if (!expected)
-    reject(cited(in.text("revision"))
-           + " is no revision. Use that of an earlier answer, or \"exists\": false for an absent key");
+    reject(quote_input(in.text("revision"))
+           + " is not a revision. Use one from an earlier response, or \"exists\": false for an absent key");
   return {in.text("key"), *expected};
 }
 
@@ -136,7 +137,7 @@ change read_put(const json& content) {
   change next{in.text("key")};
   next.value = in.either("value", "value_base64") ? in.text("value") : from_base64(in.text("value_base64"));
   if (in.has("lease") && (next.lease = in.text("lease")).empty())
-    reject("the \"lease\" of " + cited(next.key) + " is empty. Name a lease, or leave the field out");
+    reject("the \"lease\" of " + quote_input(next.key) + " is empty. Name a lease, or leave the field out");
   return next;
 }
 
@@ -187,18 +188,18 @@ json json_of(const item& found, bool with_value) {
     out["value"] = found.value;
   else if (with_value)
     out["value_base64"] = to_base64(found.value);
-  out["revision"] = std::to_string(found.changed.value()); // JavaScript would round the number
+  out["revision"] = std::to_string(found.mod_revision.value()); // JavaScript would round the number
   if (!found.lease.empty())
     out["lease"] = found.lease;
   return out;
 }
 
 json json_of(const committed& written) {
-  json out{{"revision", std::to_string(written.changed.value())}};
+  json out{{"revision", std::to_string(written.mod_revision.value())}};
   if (!written.lease.empty())
     out["lease"] = written.lease;
-  if (written.repeated)
-    out["repeated"] = true;
+  if (written.duplicate)
+    out["duplicate"] = true;
   return out;
 }
 
@@ -211,7 +212,7 @@ json json_of(const lease_info& lease, bool with_keys) {
   return content;
 }
 
-std::string line_of(const json& content) {
+std::string to_json_line(const json& content) {
   std::string line;
   append_json(line, content);
   return line;
@@ -229,41 +230,41 @@ std::chrono::milliseconds read_ttl(std::string_view seconds) {
   double number = 0;
   const auto* end = seconds.data() + seconds.size();
   if (std::from_chars(seconds.data(), end, number).ptr != end || !(number >= 0.001 && number <= 1e9))
-    reject("the ttl " + cited(seconds) + " is no length of a lease. Give seconds above 0, such as 10 or 2.5");
+    reject("the ttl " + quote_input(seconds) + " is not a valid duration. Give seconds above 0, such as 10 or 2.5");
   return std::chrono::milliseconds{std::llround(number * 1000)};
 }
 
 transaction read_transaction(std::string_view text) {
   auto content = parse_strictly(text);
   json_object in{content, "a transaction", {"expect", "put", "delete", "ttl"}};
-  transaction work;
+  transaction txn;
   for (const auto& each : in.list("expect"))
-    work.expected.push_back(read_expectation(each));
+    txn.expected.push_back(read_expectation(each));
   for (const auto& each : in.list("put"))
-    work.changes.push_back(read_put(each));
+    txn.changes.push_back(read_put(each));
   for (const auto& each : in.list("delete")) {
     if (!each.is_string())
       reject("\"delete\" must be a list of keys, such as [\"users/ann\"]");
-    work.remove(each.get<std::string>());
+    txn.remove(each.get<std::string>());
   }
   std::set<std::string_view> changed;
-  for (const auto& each : work.changes)
+  for (const auto& each : txn.changes)
     if (!changed.insert(each.key).second)
-      reject("the transaction changes the key " + cited(each.key) + " twice: keep one change");
+      reject("the transaction changes the key " + quote_input(each.key) + " twice: keep one change");
   if (in.has("ttl"))
-    work.ttl = in.ttl();
-  return work;
+    txn.ttl = in.ttl();
+  return txn;
 }
 
 std::pair<std::string, std::chrono::milliseconds> read_grant(std::string_view text) {
   auto content = parse_strictly(text);
-  json_object in{content, "the request for a lease", {"key", "ttl"}};
+  json_object in{content, "a lease request", {"key", "ttl"}};
   return {in.text("key"), in.ttl()};
 }
 
-std::string cited(std::string_view input) {
-  constexpr std::size_t shown = 100;
-  return '"' + std::string{input.substr(0, shown)} + (input.size() > shown ? "…\"" : "\"");
+std::string quote_input(std::string_view input) {
+  constexpr std::size_t quoted_bytes_max = 100;
+  return '"' + std::string{input.substr(0, quoted_bytes_max)} + (input.size() > quoted_bytes_max ? "…\"" : "\"");
 }
 
 } // namespace kv::web

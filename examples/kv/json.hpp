@@ -21,23 +21,23 @@ json json_of(const item& found, bool with_value = true);
 json json_of(const committed& written);
 json json_of(const lease_info& lease, bool with_keys);
 
-/// Returns the JSON in one line, without a line end.
-std::string line_of(const json& content);
+/// Serializes to a single line, without a trailing newline.
+std::string to_json_line(const json& content);
 
-/// Returns the revision with exactly these digits. Unset: no key can have such a revision.
+/// Parses a revision in canonical decimal form. Unset if no key can have it.
 std::optional<revision> revision_of(std::string_view digits);
 
-// The following functions read the input of a user. They throw a `kommander::failure` that names the remedy.
+// The following functions parse user input. They throw a `kommander::failure` that names the remedy.
 
-/// Reads the length of a lease in seconds, such as "10" or "0.5".
+/// Parses a lease TTL in seconds, such as "10" or "0.5".
 std::chrono::milliseconds read_ttl(std::string_view seconds);
 
 transaction read_transaction(std::string_view text);
 
-/// Reads the request for a lease: a key of its folder, and its length.
+/// Parses a lease grant request: any key in the lease's key group, and the TTL.
 std::pair<std::string, std::chrono::milliseconds> read_grant(std::string_view text);
 
-/// Returns the input in quotes for an error. A long input is cut.
-std::string cited(std::string_view input);
+/// Quotes input for an error message, truncating it if it is long.
+std::string quote_input(std::string_view input);
 
 } // namespace kv::web

@@ -15,8 +15,8 @@ using kommander::status;
 
 namespace {
 
-/// In the order of `refusal`.
-constexpr std::array<std::string_view, 7> code_words{
+/// Indexed by `rejection_code`.
+constexpr std::array<std::string_view, 7> rejection_prefixes{
   "none: ", "missing: ", "changed: ", "no_lease: ", "lease_full: ", "key_reused: ", "invalid: "};
 
 constexpr std::string_view hex_digits = "0123456789abcdef";
@@ -29,7 +29,7 @@ std::string hex_of(std::uint64_t number, std::size_t digits) {
   return text;
 }
 
-/// Returns the length of the first character in UTF-8 (RFC 3629, section 4). 0: it is damaged, or a control character.
+/// Returns the length of the first UTF-8 character (RFC 3629, section 4), or 0 if it is invalid or a control character.
 std::size_t character_bytes(std::string_view text) {
   auto lead = static_cast<unsigned char>(text.front());
   if (lead < 0x80)
@@ -47,15 +47,16 @@ std::size_t character_bytes(std::string_view text) {
   return code >= lowest[length] && code <= 0x10ffff && (code < 0xd800 || code > 0xdfff) ? length : 0;
 }
 
-std::string above(const std::string& what, std::size_t size, const char* unit, std::size_t most, const char* remedy) {
-  return what + " has " + std::to_string(size) + " " + unit + ", but the maximum is " + std::to_string(most) + ": "
+std::string limit_message(const std::string& what, std::size_t size, const char* unit, std::size_t limit,
+                          const char* remedy) {
+  return what + " has " + std::to_string(size) + " " + unit + ", but the maximum is " + std::to_string(limit) + ": "
          + remedy;
 }
 
-failure_or<done> check_text(const char* what, std::string_view text, std::size_t bytes_max) {
-  auto named = [&] { return what + (" " + shown(text)); };
+failure_or<done> check_utf8(const char* what, std::string_view text, std::size_t bytes_max) {
+  auto named = [&] { return what + (" " + quote_bytes(text)); };
   if (text.size() > bytes_max)
-    return invalid_argument(above(named(), text.size(), "bytes", bytes_max, "use a shorter one"));
+    return invalid_argument(limit_message(named(), text.size(), "bytes", bytes_max, "use a shorter one"));
   for (std::size_t at = 0, length = 0; at < text.size(); at += length)
     if (length = character_bytes(text.substr(at)); length == 0)
       return invalid_argument(named() + " must be UTF-8 without control characters: replace byte "
@@ -66,79 +67,82 @@ failure_or<done> check_text(const char* what, std::string_view text, std::size_t
 failure_or<done> check_ttl(std::chrono::milliseconds ttl) {
   if (ttl.count() < 1 || ttl > ttl_max)
     return invalid_argument("the ttl is " + std::to_string(ttl.count()) + " ms, but must be from 1 to "
-                            + std::to_string(ttl_max.count()) + " ms; a key that stays needs no lease");
+                            + std::to_string(ttl_max.count()) + " ms; a permanent key needs no lease");
   return done{};
 }
 
-failure_or<done> check_keys(const transaction& work) {
-  if (work.expected.empty() && work.changes.empty())
+failure_or<done> check_keys(const transaction& txn) {
+  if (txn.expected.empty() && txn.changes.empty())
     return invalid_argument("the transaction is empty: add a change or an expectation");
-  if (auto most = std::max(work.expected.size(), work.changes.size()); most > transaction_keys_max)
-    return invalid_argument(above("the transaction", most, most == work.changes.size() ? "changes" : "expectations",
-                                  transaction_keys_max, "divide it"));
-  auto check_one = [&first = first_key(work)](const std::string& key) -> failure_or<done> {
-    if (auto valid = check_key(key); !valid || folder_of(key) == folder_of(first))
+  if (auto limit = std::max(txn.expected.size(), txn.changes.size()); limit > transaction_keys_max)
+    return invalid_argument(limit_message("the transaction", limit,
+                                          limit == txn.changes.size() ? "changes" : "expectations",
+                                          transaction_keys_max, "divide it"));
+  auto check_one = [&first = first_key(txn)](const std::string& key) -> failure_or<done> {
+    if (auto valid = check_key(key); !valid || key_group_of(key) == key_group_of(first))
       return valid;
-    return invalid_argument("the keys " + shown(first) + " and " + shown(key)
-                            + " are in different folders: a transaction needs the same part through the last '/'");
+    return invalid_argument("the keys " + quote_bytes(first) + " and " + quote_bytes(key)
+                            + " are in different key groups: a transaction needs the same prefix through the last '/'");
   };
-  for (const auto& each : work.expected)
+  for (const auto& each : txn.expected)
     if (auto valid = check_one(each.key); !valid)
       return valid;
-  for (const auto& each : work.changes)
+  for (const auto& each : txn.changes)
     if (auto valid = check_one(each.key); !valid)
       return valid;
   return done{};
 }
 
-failure_or<done> check_changes(const transaction& work) {
+failure_or<done> check_changes(const transaction& txn) {
   std::size_t total = 0;
-  for (const auto& each : work.expected)
+  for (const auto& each : txn.expected)
     total += each.key.size();
-  for (const auto& each : work.changes) {
+  for (const auto& each : txn.changes) {
     auto size = each.value ? each.value->size() : 0;
     if (size > value_bytes_max)
-      return failure{status::payload_too_large,
-                     above("the value of " + shown(each.key), size, "bytes", value_bytes_max, "divide it")};
+      return failure{status::payload_too_large, limit_message("the value of " + quote_bytes(each.key), size, "bytes",
+                                                              value_bytes_max, "divide it")};
     if (!each.lease.empty() && !each.value)
-      return invalid_argument("the removal of " + shown(each.key) + " names a lease, but only a value can have one");
-    if (!each.lease.empty() && !hash_in(each.lease))
-      return invalid_argument(shown(each.lease) + " is no id of a lease: use the id that its beginning has returned");
+      return invalid_argument("the removal of " + quote_bytes(each.key)
+                              + " names a lease, but only a value can have one");
+    if (!each.lease.empty() && !lease_key_hash(each.lease))
+      return invalid_argument(quote_bytes(each.lease)
+                              + " is not a lease id: use the id returned when the lease was created");
     total += each.key.size() + size;
   }
   if (total > transaction_bytes_max)
     return failure{status::payload_too_large,
-                   above("the transaction", total, "bytes", transaction_bytes_max, "divide it")};
+                   limit_message("the transaction", total, "bytes", transaction_bytes_max, "divide it")};
   return done{};
 }
 
 } // namespace
 
-std::string reason_for(refusal why, const std::string& text) {
-  return std::string{code_words.at(static_cast<std::size_t>(why))} + text;
+std::string rejection_reason(rejection_code code, const std::string& text) {
+  return std::string{rejection_prefixes.at(static_cast<std::size_t>(code))} + text;
 }
 
-const std::string& first_key(const transaction& work) {
-  return work.expected.empty() ? work.changes.front().key : work.expected.front().key;
+const std::string& first_key(const transaction& txn) {
+  return txn.expected.empty() ? txn.changes.front().key : txn.expected.front().key;
 }
 
-std::vector<const change*> last_changes(const transaction& work) {
-  if (work.changes.size() == 1)
-    return {&work.changes.front()};
-  std::vector<const change*> counted;
+std::vector<const change*> last_changes(const transaction& txn) {
+  if (txn.changes.size() == 1)
+    return {&txn.changes.front()};
+  std::vector<const change*> effective;
   std::set<std::string_view> seen;
-  for (auto each = work.changes.rbegin(); each != work.changes.rend(); ++each)
+  for (auto each = txn.changes.rbegin(); each != txn.changes.rend(); ++each)
     if (seen.insert(each->key).second)
-      counted.push_back(&*each);
-  std::ranges::reverse(counted);
-  return counted;
+      effective.push_back(&*each);
+  std::ranges::reverse(effective);
+  return effective;
 }
 
-lease_id lease_begun_by(const kommander::entry& next) {
+lease_id lease_granted_by(const kommander::entry& next) {
   return hex_of(next.key_hash, hash_digits) + hex_of(next.time.time, time_digits);
 }
 
-std::optional<std::uint32_t> hash_in(std::string_view lease) {
+std::optional<std::uint32_t> lease_key_hash(std::string_view lease) {
   if (lease.size() != hash_digits + time_digits || lease.find_first_not_of(hex_digits) != std::string_view::npos)
     return std::nullopt;
   std::uint32_t hash = 0;
@@ -146,10 +150,10 @@ std::optional<std::uint32_t> hash_in(std::string_view lease) {
   return hash <= kommander::key_hash_max ? std::optional{hash} : std::nullopt;
 }
 
-std::string shown(std::string_view text) {
-  constexpr std::size_t shown_bytes_max = 200; // callers get 1,024 bytes of a reason
+std::string quote_bytes(std::string_view text) {
+  constexpr std::size_t quoted_bytes_max = 200; // callers get 1,024 bytes of a reason
   std::string out = "\"";
-  while (!text.empty() && out.size() <= shown_bytes_max) {
+  while (!text.empty() && out.size() <= quoted_bytes_max) {
     auto length = character_bytes(text);
     out += length != 0 ? std::string{text.substr(0, length)} : "\\x" + hex_of(static_cast<unsigned char>(text[0]), 2);
     text.remove_prefix(std::max<std::size_t>(length, 1));
@@ -158,50 +162,51 @@ std::string shown(std::string_view text) {
 }
 
 failure no_such_lease(std::string_view lease) {
-  return {status::refused, reason_for(refusal::no_lease,
-                                      "the lease " + shown(lease)
-                                        + " has ended, never existed, or belongs to another folder: begin a new one")};
+  return {status::rejected,
+          rejection_reason(rejection_code::no_lease,
+                           "the lease " + quote_bytes(lease)
+                             + " has ended, never existed, or belongs to another key group: create a new one")};
 }
 
 failure_or<done> check_key(std::string_view key) {
   if (key.empty())
     return invalid_argument("the key is empty, but needs at least one character, for example \"users/ann\"");
-  return check_text("the key", key, key_bytes_max);
+  return check_utf8("the key", key, key_bytes_max);
 }
 
-failure_or<done> check(const transaction& work) {
-  if (auto valid = check_keys(work); !valid)
+failure_or<done> check(const transaction& txn) {
+  if (auto valid = check_keys(txn); !valid)
     return valid;
-  if (auto valid = check_changes(work); !valid)
+  if (auto valid = check_changes(txn); !valid)
     return valid;
-  if (auto valid = check_text("the idempotency key", work.idempotency_key, idempotency_key_bytes_max);
-      !valid || work.ttl.count() == 0)
+  if (auto valid = check_utf8("the idempotency key", txn.idempotency_key, idempotency_key_bytes_max);
+      !valid || txn.ttl.count() == 0)
     return valid;
-  if (std::ranges::none_of(last_changes(work), [](const change* each) { return each->value && each->lease.empty(); }))
+  if (std::ranges::none_of(last_changes(txn), [](const change* each) { return each->value && each->lease.empty(); }))
     return invalid_argument("the transaction has a ttl, but writes no key without a lease: leave the ttl out");
-  return check_ttl(work.ttl);
+  return check_ttl(txn.ttl);
 }
 
-failure_or<done> check(const grant_lease& wanted) {
-  auto valid = check_key(wanted.key);
-  return valid ? check_ttl(wanted.ttl) : valid;
+failure_or<done> check(const grant_lease& request) {
+  auto valid = check_key(request.key);
+  return valid ? check_ttl(request.ttl) : valid;
 }
 
-failure_or<done> check(const list_request& wanted) {
-  if (wanted.limit < 1 || wanted.limit > page_items_max)
-    return invalid_argument("the limit is " + std::to_string(wanted.limit) + ", but must be from 1 to "
+failure_or<done> check(const list_request& request) {
+  if (request.limit < 1 || request.limit > page_items_max)
+    return invalid_argument("the limit is " + std::to_string(request.limit) + ", but must be from 1 to "
                             + std::to_string(page_items_max) + ": read further pages for more items");
-  auto valid = check_text("the prefix", wanted.prefix, key_bytes_max);
-  return valid ? check_text("the key before the page", wanted.after, key_bytes_max) : valid;
+  auto valid = check_utf8("the prefix", request.prefix, key_bytes_max);
+  return valid ? check_utf8("the key before the page", request.after, key_bytes_max) : valid;
 }
 
 } // namespace kv::wire
 
-kv::refusal kv::refusal_of(const kommander::failure& why) {
-  if (why.code != kommander::status::refused)
-    return refusal::none;
-  for (std::size_t i = 1; i < wire::code_words.size(); ++i)
-    if (why.message.starts_with(wire::code_words[i]))
-      return static_cast<refusal>(i);
-  return refusal::invalid;
+kv::rejection_code kv::rejection_of(const kommander::failure& error) {
+  if (error.code != kommander::status::rejected)
+    return rejection_code::none;
+  for (std::size_t i = 1; i < wire::rejection_prefixes.size(); ++i)
+    if (error.message.starts_with(wire::rejection_prefixes[i]))
+      return static_cast<rejection_code>(i);
+  return rejection_code::invalid;
 }

@@ -1,4 +1,4 @@
-/// The entries and queries of the store, and the limits that both the client and the rules check.
+/// The store's commands and queries, and the validation shared by the client and the rules.
 #pragma once
 
 #include "kv.hpp"
@@ -9,15 +9,15 @@ namespace kv::wire {
 
 // -- entries ----------------------------------------------------------------------------------------------------------
 
-/// Type of all entries of the store. Their payload is a `command`.
+/// Entry type of all store entries. The payload is a `command`.
 inline constexpr const char* entry_type = "kv";
 
-/// Prefixes of a credential, which the entered node writes into a request (confinement.cpp). The rules treat each key and
-/// lease outside them as absent. Empty: all keys.
+/// A credential's key prefixes, which the receiving node writes into the request (confinement.cpp). The rules treat
+/// keys and leases outside them as absent. Empty allows all keys.
 using prefixes = std::vector<std::string>;
 
 struct grant_lease {
-  std::string key; ///< Any key of the folder.
+  std::string key; ///< Any key in the key group.
   std::chrono::milliseconds ttl{0};
 };
 KOMMANDER_FIELDS(grant_lease, key, ttl)
@@ -28,83 +28,82 @@ struct renew_lease {
 };
 KOMMANDER_FIELDS(renew_lease, lease, within)
 
-/// Makes a lease overdue, so that it takes no further keys.
+/// Expires a lease now, so that no more keys can be attached.
 struct close_lease {
   lease_id lease;
   prefixes within = {};
 };
 KOMMANDER_FIELDS(close_lease, lease, within)
 
-/// Removes an overdue lease and its keys. A watch reads the removals from the entry, so the list must be exact.
-struct end_lease {
+/// Removes an expired lease and its keys. Watches read the removals from the entry, so the list must be exact.
+struct delete_lease {
   lease_id lease;
   std::vector<std::string> keys = {}; ///< Ascending.
   prefixes within = {};
 };
-KOMMANDER_FIELDS(end_lease, lease, keys, within)
+KOMMANDER_FIELDS(delete_lease, lease, keys, within)
 
-/// Removes the rows of idempotency keys, if they are due.
-struct forget_requests {
+/// Removes idempotency key rows that are due.
+struct expire_idempotency_keys {
   std::vector<std::string> rows;
 };
-KOMMANDER_FIELDS(forget_requests, rows)
+KOMMANDER_FIELDS(expire_idempotency_keys, rows)
 
-/// The answer to a transaction is a `receipt`. That to `grant_lease` and `renew_lease` is a `lease_info`.
-using command = std::variant<transaction, grant_lease, renew_lease, close_lease, end_lease, forget_requests>;
+/// A transaction returns a `receipt`; `grant_lease` and `renew_lease` return a `lease_info`.
+using command = std::variant<transaction, grant_lease, renew_lease, close_lease, delete_lease, expire_idempotency_keys>;
 
 struct receipt {
-  revision changed;
+  revision mod_revision;
   lease_id lease = {};
 };
-KOMMANDER_FIELDS(receipt, changed, lease)
+KOMMANDER_FIELDS(receipt, mod_revision, lease)
 
-// The reason of a refusal begins with a code word. These words are for the client alone; `refusal` has the others.
-inline constexpr std::string_view repeated_word =
-  "repeated: "; ///< Precedes the revision and the lease of the first success.
-inline constexpr std::string_view old_time_word = "old_time: "; ///< Precedes a time for `not_before`.
-inline constexpr std::string_view old_list_word = "old_list: "; ///< An `end_lease` does not name the present keys.
+// Each rejection reason starts with a prefix. These are internal to the client; `rejection_code` has the others.
+inline constexpr std::string_view duplicate_prefix = "repeated: ";  ///< Then the original revision and lease.
+inline constexpr std::string_view stale_time_prefix = "old_time: "; ///< Then a time for `not_before`.
+inline constexpr std::string_view stale_keys_prefix = "old_list: "; ///< A `delete_lease` has an outdated key list.
 
-/// Returns a reason with the code word of `why`.
-std::string reason_for(refusal why, const std::string& text);
+/// Prepends the prefix for `code` to `text`.
+std::string rejection_reason(rejection_code code, const std::string& text);
 
 // -- queries ----------------------------------------------------------------------------------------------------------
 
-/// The answer is an `std::optional<item>`.
+/// The response is an `std::optional<item>`.
 struct read_key {
   std::string key;
 };
 KOMMANDER_FIELDS(read_key, key)
 
-/// The answer is an `std::optional<lease_info>`.
+/// The response is an `std::optional<lease_info>`.
 struct read_lease {
   lease_id lease;
   prefixes within = {};
 };
 KOMMANDER_FIELDS(read_lease, lease, within)
 
-/// Asks the owner of `first_hash` for its keys in a range of hashes. The answer is a `part`.
-struct read_part {
+/// Asks the owner of `first_hash` for its keys in a hash range. The response is a `list_response`.
+struct list_query {
   std::string prefix = {};
   std::string first = {}; ///< Lowest key.
-  std::string end = {};   ///< Key after the highest one. Empty: no end.
+  std::string end = {};   ///< Exclusive upper bound, or empty for none.
   std::uint32_t first_hash = 0;
   std::uint32_t last_hash = kommander::key_hash_max;
   std::size_t limit = page_items_max;
   bool keys_only = false;
   bool shallow = false;
-  prefixes within = {}; ///< If set, they replace `prefix`. They ascend, and none begins with another one.
+  prefixes within = {}; ///< If set, these replace `prefix`. Ascending, and none is a prefix of another.
 };
-KOMMANDER_FIELDS(read_part, prefix, first, end, first_hash, last_hash, limit, keys_only, shallow, within)
+KOMMANDER_FIELDS(list_query, prefix, first, end, first_hash, last_hash, limit, keys_only, shallow, within)
 
-struct part {
-  std::uint32_t last_hash = 0;          ///< The answer covers the hashes from `read_part::first_hash` to this one.
-  std::vector<item> items = {};         ///< Ascending. An item without a revision is a folder of a shallow list.
-  std::optional<std::string> rest = {}; ///< The answer has all keys below this one. Unset: it has all keys.
-  bool is_full = false;                 ///< True if the items fill a page, and `rest` is a further key.
+struct list_response {
+  std::uint32_t last_hash = 0;          ///< Covers the hashes from `list_query::first_hash` through this one.
+  std::vector<item> items = {};         ///< Ascending. An item without a revision is a shallow list's common prefix.
+  std::optional<std::string> rest = {}; ///< Key at which to resume. Unset if the response is complete.
+  bool is_full = false;                 ///< True if the items fill a page and `rest` is a key that did not fit.
 };
-KOMMANDER_FIELDS(part, last_hash, items, rest, is_full)
+KOMMANDER_FIELDS(list_response, last_hash, items, rest, is_full)
 
-using question = std::variant<read_key, read_lease, read_part>;
+using read_query = std::variant<read_key, read_lease, list_query>;
 
 /// Returns the size that counts against `page_bytes_max`.
 inline std::size_t size_in_page(const item& x) {
@@ -113,45 +112,45 @@ inline std::size_t size_in_page(const item& x) {
 
 // -- names and limits -------------------------------------------------------------------------------------------------
 
-/// Returns the key through its last '/', or the whole key without one. So "shop" is not in the folder of "shop/1", and a prefix
-/// of a credential has all keys of a folder or none.
-inline std::string_view folder_of(std::string_view key) {
+/// Returns the key through its last '/', or the whole key if it has none. So "shop" is not in the key group of
+/// "shop/1", and a credential's prefix covers either all keys in a group or none.
+inline std::string_view key_group_of(std::string_view key) {
   return key.substr(0, kommander::before_last(key, "/").size() + 1);
 }
 
-/// Returns the folder that stands for a key in a shallow list. Empty: the key stands for itself.
-inline std::string_view folder_below(std::string_view prefix, std::string_view key) {
+/// Returns the common prefix that represents a key in a shallow list, or empty if the key is listed itself.
+inline std::string_view common_prefix_of(std::string_view prefix, std::string_view key) {
   auto slash = key.starts_with(prefix) ? key.find('/', prefix.size()) : std::string_view::npos;
   return key.substr(0, slash == std::string_view::npos ? 0 : slash + 1);
 }
 
-/// Returns the lowest text above all keys that begin with this folder.
-inline std::string after_folder(std::string_view folder) {
-  return std::string{folder.substr(0, folder.size() - 1)} + static_cast<char>('/' + 1);
+/// Returns the lowest string above all keys with this prefix, which must end in '/'.
+inline std::string prefix_end(std::string_view prefix) {
+  return std::string{prefix.substr(0, prefix.size() - 1)} + static_cast<char>('/' + 1);
 }
 
 /// Returns the first key of a transaction that has passed `check`.
-const std::string& first_key(const transaction& work);
+const std::string& first_key(const transaction& txn);
 
-/// Returns the changes that count, in their order: the last one of each key.
-std::vector<const change*> last_changes(const transaction& work);
+/// Returns the effective changes in order: the last one for each key.
+std::vector<const change*> last_changes(const transaction& txn);
 
-/// Returns the id of the lease that an entry begins.
-lease_id lease_begun_by(const kommander::entry& next);
+/// Returns the id of the lease that an entry creates.
+lease_id lease_granted_by(const kommander::entry& next);
 
-/// Returns the key hash of a lease's folder. Unset: the text is no id of a lease.
-std::optional<std::uint32_t> hash_in(std::string_view lease);
+/// Returns the hash of a lease's key group. Unset if the string is not a lease id.
+std::optional<std::uint32_t> lease_key_hash(std::string_view lease);
 
-/// Returns any bytes as a short text in quotes, for errors.
-std::string shown(std::string_view text);
+/// Quotes, escapes and truncates arbitrary bytes for an error message.
+std::string quote_bytes(std::string_view text);
 
-/// Returns the refusal `no_lease`.
+/// Returns the rejection `no_lease`.
 kommander::failure no_such_lease(std::string_view lease);
 
 // These return `invalid_argument` or `payload_too_large`.
 kommander::failure_or<kommander::done> check_key(std::string_view key);
-kommander::failure_or<kommander::done> check(const transaction& work);
-kommander::failure_or<kommander::done> check(const grant_lease& wanted);
-kommander::failure_or<kommander::done> check(const list_request& wanted);
+kommander::failure_or<kommander::done> check(const transaction& txn);
+kommander::failure_or<kommander::done> check(const grant_lease& request);
+kommander::failure_or<kommander::done> check(const list_request& request);
 
 } // namespace kv::wire

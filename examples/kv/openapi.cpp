@@ -6,35 +6,35 @@ namespace kv::web {
 
 namespace {
 
-/// A text "$name" stands for the part with this name. A text as a response stands for an error with this description.
+/// A string "$name" expands to the part with that name. A string in place of a response is an error's description.
 constexpr const char* shared_parts = R"json({
   "text": {"type": "string"},
   "flag": {"type": "boolean"},
   "texts": {"type": "array", "items": "$text"},
-  "revision": {"type": "string", "pattern": "^[0-9]+$", "description": "Rises with each change of a key"},
+  "revision": {"type": "string", "pattern": "^[0-9]+$", "description": "Increases with each change to a key"},
   "seconds": {"type": "number", "minimum": 0},
-  "base64": {"type": "string", "format": "byte", "description": "Instead of value, for bytes that are no text"},
+  "base64": {"type": "string", "format": "byte", "description": "Instead of value, for bytes that are not text"},
   "item": {"type": "object", "required": ["key", "revision"], "additionalProperties": false, "properties": {
     "key": "$text", "value": "$text", "value_base64": "$base64", "revision": "$revision", "lease": "$text",
-    "size": {"type": "integer", "description": "Of a preview: bytes of the whole value"},
-    "cut": {"type": "boolean", "description": "Of a preview: true if the value is longer"}}},
+    "size": {"type": "integer", "description": "In a preview: size of the whole value in bytes"},
+    "truncated": {"type": "boolean", "description": "In a preview: true if the value is longer"}}},
   "bytes": {"schema": {"type": "string", "format": "binary"}},
   "etag": {"ETag": {"description": "The revision, in quotes", "schema": "$text"}},
   "committed": {"description": "The changes have taken effect", "headers": "$etag", "content": {"application/json": {
     "schema": {"type": "object", "required": ["revision"], "additionalProperties": false, "properties": {
-      "revision": "$revision", "lease": {"type": "string", "description": "The lease that ttl has begun"},
-      "repeated": {"type": "boolean", "description": "An earlier request with this Idempotency-Key has made the changes"}}}}}},
+      "revision": "$revision", "lease": {"type": "string", "description": "The lease created by ttl"},
+      "duplicate": {"type": "boolean", "description": "An earlier request with this Idempotency-Key has made the changes"}}}}}},
   "lease": {"description": "The lease", "content": {"application/json": {
     "schema": {"type": "object", "required": ["lease", "ttl", "remaining"], "additionalProperties": false,
       "properties": {"lease": "$text", "ttl": "$seconds", "remaining": "$seconds", "keys": "$texts"}}}}},
   "key in path": {"name": "key", "in": "path", "required": true, "schema": "$text",
     "description": "The rest of the path, with its slashes"},
   "lease in path": {"name": "lease", "in": "path", "required": true, "schema": "$text"},
-  "prefix": {"name": "prefix", "in": "query", "schema": "$text", "description": "Beginning of the keys. Default: all keys"},
+  "prefix": {"name": "prefix", "in": "query", "schema": "$text", "description": "Key prefix. Default: all keys"},
   "if match": {"name": "If-Match", "in": "header", "schema": "$text",
     "description": "The key must have one of these ETags. *: the key must exist"},
   "idempotency": {"name": "Idempotency-Key", "in": "header", "schema": "$text",
-    "description": "A repetition within 24 hours changes nothing, and gets the first success"},
+    "description": "A retry within 24 hours changes nothing and gets the original success"},
   "no lease": "The lease has ended, never existed, or is outside the prefixes of the credential",
   "too large": "A value or the transaction is above its limit",
   "full": "The disks are full. Nothing has changed"
@@ -50,14 +50,14 @@ constexpr const char* store_operations = R"json({
     "responses": {
       "200": {"description": "The key, or its plain value", "headers": "$etag",
         "content": {"application/json": {"schema": "$item"}, "application/octet-stream": "$bytes"}},
-      "304": {"description": "The key has a revision of If-None-Match", "headers": "$etag"},
-      "404": "The key does not exist", "412": "The key has no revision of If-Match"}},
+      "304": {"description": "The key matches If-None-Match", "headers": "$etag"},
+      "404": "The key does not exist", "412": "The key does not match If-Match"}},
   "putKey": {"summary": "Writes a key",
     "parameters": ["$key in path", "$if match", "$idempotency",
       {"name": "If-None-Match", "in": "header", "schema": {"type": "string", "enum": ["*"]},
         "description": "The key must not exist"},
-      {"name": "lease", "in": "query", "schema": "$text", "description": "The key ends with this lease"},
-      {"name": "ttl", "in": "query", "schema": "$seconds", "description": "The key ends with a new lease of this length"}],
+      {"name": "lease", "in": "query", "schema": "$text", "description": "Attaches the key to this lease"},
+      {"name": "ttl", "in": "query", "schema": "$seconds", "description": "Attaches the key to a new lease with this TTL"}],
     "requestBody": {"description": "The value, with any Content-Type", "content": {"*/*": "$bytes"}},
     "responses": {"200": "$committed", "409": "The lease has ended or is full, or another request has the Idempotency-Key",
       "412": "If-Match or If-None-Match does not hold", "413": "$too large", "507": "$full"}},
@@ -66,15 +66,15 @@ constexpr const char* store_operations = R"json({
       "412": "If-Match does not hold", "507": "$full"}},
   "listKeys": {"summary": "Returns a page of keys, in their order",
     "parameters": ["$prefix",
-      {"name": "after", "in": "query", "schema": "$text", "description": "The field next of the page before"},
+      {"name": "after", "in": "query", "schema": "$text", "description": "The next field of the previous page"},
       {"name": "limit", "in": "query", "schema": {"type": "integer", "minimum": 1, "maximum": 1000, "default": 1000}},
       {"name": "keys_only", "in": "query", "allowEmptyValue": true, "schema": "$flag"},
       {"name": "shallow", "in": "query", "allowEmptyValue": true, "schema": "$flag",
-        "description": "Keys with a slash after the prefix appear only as folders"}],
+        "description": "Keys with a slash after the prefix appear only as common prefixes"}],
     "responses": {"200": {"description": "A page. The last one has no field next", "content": {"application/json": {
       "schema": {"type": "object", "required": ["items"], "additionalProperties": false,
-        "properties": {"items": {"type": "array", "items": "$item"}, "folders": "$texts", "next": "$text"}}}}}}},
-  "commitTransaction": {"summary": "Changes keys of one folder together, if all expectations hold",
+        "properties": {"items": {"type": "array", "items": "$item"}, "prefixes": "$texts", "next": "$text"}}}}}}},
+  "commitTransaction": {"summary": "Atomically changes keys in one key group if all expectations hold",
     "parameters": ["$idempotency"],
     "requestBody": {"required": true, "content": {"application/json": {"schema": {
       "type": "object", "additionalProperties": false, "properties": {
@@ -86,13 +86,13 @@ constexpr const char* store_operations = R"json({
     "responses": {"200": "$committed",
       "409": "An expectation fails, a lease has ended or is full, or another request has the Idempotency-Key",
       "413": "$too large", "507": "$full"}},
-  "grantLease": {"summary": "Begins a lease for the folder of a key",
+  "grantLease": {"summary": "Creates a lease for a key's key group",
     "requestBody": {"required": true, "content": {"application/json": {"schema": {"type": "object",
       "required": ["key", "ttl"], "additionalProperties": false, "properties": {"key": "$text", "ttl": "$seconds"}}}}},
     "responses": {"200": "$lease", "507": "$full"}},
   "getLease": {"summary": "Reads a lease", "parameters": ["$lease in path"],
     "responses": {"200": "$lease", "404": "$no lease"}},
-  "renewLease": {"summary": "Begins the time of a lease again", "parameters": ["$lease in path"],
+  "renewLease": {"summary": "Restarts a lease's TTL", "parameters": ["$lease in path"],
     "responses": {"200": "$lease", "404": "$no lease", "507": "$full"}},
   "revokeLease": {"summary": "Ends a lease, and removes its keys", "parameters": ["$lease in path"],
     "responses": {"200": {"description": "The lease has ended", "content": {"application/json": {
@@ -122,12 +122,12 @@ std::string operation_named(const char* id) {
   insert_parts(operation, json::parse(shared_parts));
   operation["operationId"] = id;
   operation["tags"] = json::array({"store"});
-  auto& answers = operation["responses"];
-  answers["400"] = "The request is wrong. Nothing has changed";
-  answers["403"] = "The credential lacks the right, or a key is outside its prefixes. Nothing has changed";
-  answers["503"] = "The store is not available. Nothing has changed: repeat the request";
-  answers["504"] = "No answer in time. A write may take effect, now or later";
-  for (auto& each : answers)
+  auto& responses = operation["responses"];
+  responses["400"] = "The request is invalid. Nothing has changed";
+  responses["403"] = "The credential lacks the permission, or a key is outside its prefixes. Nothing has changed";
+  responses["503"] = "The store is not available. Nothing has changed: retry the request";
+  responses["504"] = "No response in time. A write may take effect, now or later";
+  for (auto& each : responses)
     if (each.is_string()) {
       json error{{"description", each}};
       error["content"]["application/problem+json"]["schema"]["$ref"] = "#/components/schemas/Problem";

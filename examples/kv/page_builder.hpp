@@ -1,7 +1,7 @@
-/// Builds one page of a list from the parts that the partitions answer. Pure.
+/// Merges the partitions' responses into one list page. Pure.
 ///
-/// Each answer tells which key hashes it covers, and the next question begins after them. So each hash is read once,
-/// whatever splits and merges happen in between.
+/// Each response says which key hashes it covers, and the next query starts after them. Each hash is thus read once,
+/// despite concurrent splits and merges.
 #pragma once
 
 #include "messages.hpp"
@@ -14,25 +14,27 @@ namespace kv {
 
 class page_builder {
 public:
-  /// The map only divides the work, so it may be old or empty.
-  page_builder(const list_request& wanted, const kommander::partition_map& map) : limit_{wanted.limit} {
-    std::vector<std::uint32_t> firsts{0};
+  /// The map only divides the work, so it may be stale or empty.
+  page_builder(const list_request& request, const kommander::partition_map& map) : limit_{request.limit} {
+    std::vector<std::uint32_t> starts{0};
     for (const auto& each : map.partitions)
       if (each.routed && each.state != kommander::partition_state::removed)
-        firsts.push_back(each.range.first);
-    std::ranges::sort(firsts);
-    firsts.erase(std::unique(firsts.begin(), firsts.end()), firsts.end());
-    auto first = wanted.after.empty() ? std::string{} : wanted.after + '\0';
-    if (auto folder = wire::folder_below(wanted.prefix, wanted.after); wanted.shallow && !folder.empty())
-      first = wire::after_folder(folder);
-    for (std::size_t i = 0; i < firsts.size(); ++i) {
-      auto last = i + 1 < firsts.size() ? firsts[i + 1] - 1 : kommander::key_hash_max;
-      waiting_.push_back({wanted.prefix, first, {}, firsts[i], last, wanted.limit, wanted.keys_only, wanted.shallow});
+        starts.push_back(each.range.first);
+    std::ranges::sort(starts);
+    starts.erase(std::unique(starts.begin(), starts.end()), starts.end());
+    auto first = request.after.empty() ? std::string{} : request.after + '\0';
+    if (auto common_prefix = wire::common_prefix_of(request.prefix, request.after);
+        request.shallow && !common_prefix.empty())
+      first = wire::prefix_end(common_prefix);
+    for (std::size_t i = 0; i < starts.size(); ++i) {
+      auto last = i + 1 < starts.size() ? starts[i + 1] - 1 : kommander::key_hash_max;
+      waiting_.push_back(
+        {request.prefix, first, {}, starts[i], last, request.limit, request.keys_only, request.shallow});
     }
   }
 
-  /// Returns a question, which may be open beside others. Unset: only an answer can bring further ones.
-  std::optional<wire::read_part> next_question() {
+  /// Returns the next query; several may be in flight. Unset if there are no more until a response arrives.
+  std::optional<wire::list_query> next_query() {
     while (!waiting_.empty()) {
       auto next = std::move(waiting_.front());
       waiting_.pop_front();
@@ -43,40 +45,40 @@ public:
     return std::nullopt;
   }
 
-  void take(const wire::read_part& asked, wire::part answer) {
-    if (answer.last_hash < asked.last_hash)
-      waiting_.emplace_back(asked).first_hash = answer.last_hash + 1;
-    if (answer.rest && !answer.is_full) {
-      auto& rest = waiting_.emplace_back(asked);
-      rest.first = *answer.rest;
-      rest.last_hash = answer.last_hash;
+  void on_response(const wire::list_query& sent, wire::list_response response) {
+    if (response.last_hash < sent.last_hash)
+      waiting_.emplace_back(sent).first_hash = response.last_hash + 1;
+    if (response.rest && !response.is_full) {
+      auto& rest = waiting_.emplace_back(sent);
+      rest.first = *response.rest;
+      rest.last_hash = response.last_hash;
     }
-    if (answer.rest && answer.is_full && (end_.empty() || *answer.rest < end_))
-      end_ = *answer.rest;
-    for (auto& each : answer.items) {
+    if (response.rest && response.is_full && (end_.empty() || *response.rest < end_))
+      end_ = *response.rest;
+    for (auto& each : response.items) {
       auto key = each.key;
-      // Several partitions have keys below one folder of a shallow list.
+      // In a shallow list, several partitions may return the same common prefix.
       if (auto [at, is_new] = items_.emplace(std::move(key), std::move(each)); is_new)
         bytes_ += wire::size_in_page(at->second);
     }
-    drop_surplus();
+    trim_to_limit();
   }
 
-  /// Requires the answers to all questions.
+  /// Call once every query has its response.
   page finish() {
-    page whole;
+    page result;
     for (auto& [key, each] : items_)
-      if (each.changed)
-        whole.items.push_back(std::move(each));
+      if (each.mod_revision)
+        result.items.push_back(std::move(each));
       else
-        whole.folders.push_back(key);
+        result.prefixes.push_back(key);
     if (!end_.empty() && !items_.empty())
-      whole.next = items_.rbegin()->first;
-    return whole;
+      result.next = items_.rbegin()->first;
+    return result;
   }
 
 private:
-  void drop_surplus() {
+  void trim_to_limit() {
     while (!items_.empty()) {
       auto last = std::prev(items_.end());
       auto others = bytes_ - wire::size_in_page(last->second);
@@ -91,10 +93,10 @@ private:
   }
 
   std::size_t limit_;
-  std::deque<wire::read_part> waiting_;
+  std::deque<wire::list_query> waiting_;
   std::map<std::string, item> items_; ///< Lowest keys so far.
   std::size_t bytes_ = 0;
-  std::string end_; ///< Lowest known key that has no room in the page. Empty: none.
+  std::string end_; ///< Lowest known key that does not fit in the page, or empty.
 };
 
 } // namespace kv

@@ -1,94 +1,95 @@
-/// The rules of the store: the effect of each entry on the rows, and the answers to queries. README.md lists the rows.
+/// The store's rules: how each entry changes the rows, and how queries are served. README.md lists the rows.
 #include "messages.hpp"
 
 #include <algorithm>
 
 namespace kv {
 
-namespace ruling {
+namespace rules_detail {
 
 using namespace wire;
 using kommander::bytes;
 using kommander::encode;
 using kommander::entry;
 using kommander::key_rows;
-using kommander::refused;
+using kommander::rejection;
 using kommander::row;
 
 // -- rows -------------------------------------------------------------------------------------------------------------
-// The row of a key has the key as its name. All other names begin with a control character, which no key has.
+// A key's row is named after the key. All other row names start with a control character, which keys cannot contain.
 
 struct key_row {
-  revision changed;
+  revision mod_revision;
   lease_id lease;
   std::string value;
 };
-KOMMANDER_FIELDS(key_row, changed, lease, value)
+KOMMANDER_FIELDS(key_row, mod_revision, lease, value)
 
-/// Its deadline is the end of the lease. Each key of the lease has a further row, so no write grows with the lease.
+/// The row's deadline is the lease's expiry. Each attached key has a separate row, so writes do not grow with the
+/// lease.
 struct lease_row {
-  std::string folder;
+  std::string key_group;
   std::chrono::milliseconds ttl{0};
-  bool needs_keys = false; ///< True if the lease ends when its last key leaves.
+  bool ends_when_empty = false; ///< The lease ends when its last key is detached.
   std::uint64_t keys = 0;
-  revision latest = {}; ///< Last write of one of its keys.
+  revision latest = {}; ///< Last write to any of its keys.
 };
-KOMMANDER_FIELDS(lease_row, folder, ttl, needs_keys, keys, latest)
+KOMMANDER_FIELDS(lease_row, key_group, ttl, ends_when_empty, keys, latest)
 
-/// First success of an idempotency key.
-struct request_row {
+/// The original result for an idempotency key.
+struct idempotency_row {
   std::uint64_t digest = 0;
   receipt first;
 };
-KOMMANDER_FIELDS(request_row, digest, first)
+KOMMANDER_FIELDS(idempotency_row, digest, first)
 
-constexpr char lease_mark = '\1', held_mark = '\2', request_mark = '\3';
+constexpr char lease_tag = '\1', lease_key_tag = '\2', idempotency_tag = '\3';
 
 std::string lease_name(const lease_id& id) {
-  return lease_mark + id;
+  return lease_tag + id;
 }
 
-std::string held_name(const lease_id& id, const std::string& key = {}) {
-  return held_mark + id + key;
+std::string lease_key_name(const lease_id& id, const std::string& key = {}) {
+  return lease_key_tag + id + key;
 }
 
-std::string request_name(const transaction& work) {
-  return request_mark + std::string{folder_of(first_key(work))} + request_mark + work.idempotency_key;
+std::string idempotency_name(const transaction& txn) {
+  return idempotency_tag + std::string{key_group_of(first_key(txn))} + idempotency_tag + txn.idempotency_key;
 }
 
 /// A damaged row stops the partition on this node.
 template <class Content>
-Content content_of(const row& stored) {
+Content decode_row(const row& stored) {
   auto found = kommander::decode<Content>(stored.value);
   if (!found)
-    throw std::runtime_error{"the row " + shown(stored.name) + " is damaged: " + found.error().message};
+    throw std::runtime_error{"the row " + quote_bytes(stored.name) + " is damaged: " + found.error().message};
   return std::move(found).value();
 }
 
 std::optional<key_row> find_key(const key_rows& rows, const std::string& key) {
   auto stored = rows.get(key);
-  return stored ? std::optional{content_of<key_row>(*stored)} : std::nullopt;
+  return stored ? std::optional{decode_row<key_row>(*stored)} : std::nullopt;
 }
 
 struct stored_lease {
   lease_id id;
-  lease_row is;
+  lease_row data;
   kommander::time_span deadline{};
 };
 
-/// An id has only a hash of its folder, and hashes collide. So only the row tells whether a lease is `within`.
+/// A lease id holds only a hash of its key group. Hashes collide, so only the row shows whether the lease is `within`.
 std::optional<stored_lease> find_lease(const key_rows& rows, const lease_id& id, const prefixes& within = {}) {
-  auto stored = hash_in(id) ? rows.get(lease_name(id)) : std::nullopt;
+  auto stored = lease_key_hash(id) ? rows.get(lease_name(id)) : std::nullopt;
   if (!stored)
     return std::nullopt;
-  stored_lease lease{id, content_of<lease_row>(*stored), stored->deadline.value()};
-  auto has_lease = [&](const std::string& prefix) { return lease.is.folder.starts_with(prefix); };
+  stored_lease lease{id, decode_row<lease_row>(*stored), stored->deadline.value()};
+  auto has_lease = [&](const std::string& prefix) { return lease.data.key_group.starts_with(prefix); };
   return within.empty() || std::ranges::any_of(within, has_lease) ? std::optional{std::move(lease)} : std::nullopt;
 }
 
 std::vector<std::string> keys_of(const key_rows& rows, const lease_id& id) {
   std::vector<std::string> keys;
-  auto prefix = held_name(id);
+  auto prefix = lease_key_name(id);
   rows.scan({prefix}, [&](const row& each) {
     keys.push_back(each.name.substr(prefix.size()));
     return true;
@@ -96,96 +97,98 @@ std::vector<std::string> keys_of(const key_rows& rows, const lease_id& id) {
   return keys;
 }
 
-/// Returns the lease that holds a written key.
-lease_id holder_of(const change& written, const transaction& work, const entry& next) {
-  return written.value && written.lease.empty() && work.ttl.count() != 0 ? lease_begun_by(next) : written.lease;
+/// Returns the lease that a written key is attached to.
+lease_id lease_for(const change& written, const transaction& txn, const entry& next) {
+  return written.value && written.lease.empty() && txn.ttl.count() != 0 ? lease_granted_by(next) : written.lease;
 }
 
 // -- entries ----------------------------------------------------------------------------------------------------------
 
-[[noreturn]] void refuse(refusal why, const std::string& text) {
-  throw refused{reason_for(why, text)};
+[[noreturn]] void reject(rejection_code code, const std::string& text) {
+  throw rejection{rejection_reason(code, text)};
 }
 
 void require(const kommander::failure_or<kommander::done>& valid) {
   if (!valid)
-    refuse(refusal::invalid, valid.error().message);
+    reject(rejection_code::invalid, valid.error().message);
 }
 
-/// Applies the command of one entry, and returns the answer.
-class step {
+/// Applies one entry's command and returns the response.
+class command_applier {
 public:
-  step(const entry& next, kommander::entry_rows& rows) : next_{next}, rows_{rows}, now_{next.time.time} {}
+  command_applier(const entry& next, kommander::entry_rows& rows) : next_{next}, rows_{rows}, now_{next.time.time} {}
 
-  bytes operator()(const transaction& work) {
-    require(check(work));
-    require_folder(first_key(work));
-    if (!work.idempotency_key.empty())
-      require_new(work);
-    for (const auto& each : work.expected)
+  bytes operator()(const transaction& txn) {
+    require(check(txn));
+    require_key_group(first_key(txn));
+    if (!txn.idempotency_key.empty())
+      reject_duplicate(txn);
+    for (const auto& each : txn.expected)
       require_revision(each);
     require_later_than(rows_.latest_time().time);
-    receipt made{now_};
-    if (work.ttl.count() != 0)
-      made.lease = begin_lease(first_key(work), work.ttl, true);
-    auto changes = last_changes(work);
-    std::vector<lease_id> left;
+    receipt result{now_};
+    if (txn.ttl.count() != 0)
+      result.lease = create_lease(first_key(txn), txn.ttl, true);
+    auto changes = last_changes(txn);
+    std::vector<lease_id> detached_from;
     for (const auto* each : changes)
-      write(*each, holder_of(*each, work, next_), left);
+      write(*each, lease_for(*each, txn, next_), detached_from);
     for (const auto* each : changes)
       if (!each->lease.empty())
-        require_room(each->lease);
-    for (const auto& id : left)
-      if (auto lease = find_lease(rows_, id); lease && lease->is.needs_keys && lease->is.keys == 0)
+        require_lease_capacity(each->lease);
+    for (const auto& id : detached_from)
+      if (auto lease = find_lease(rows_, id); lease && lease->data.ends_when_empty && lease->data.keys == 0)
         rows_.erase(lease_name(id));
-    if (!work.idempotency_key.empty())
-      rows_.put({request_name(work), encode(request_row{digest(), made}), false, next_.steady_time + idempotency_time});
-    return encode(made);
+    if (!txn.idempotency_key.empty())
+      rows_.put({idempotency_name(txn), encode(idempotency_row{digest(), result}), false,
+                 next_.steady_time + idempotency_key_ttl});
+    return encode(result);
   }
 
-  bytes operator()(const grant_lease& wanted) {
-    require(check(wanted));
-    require_folder(wanted.key);
-    require_later_than(rows_.latest_time().time); // so the id is new
-    return encode(lease_info{begin_lease(wanted.key, wanted.ttl, false), wanted.ttl, wanted.ttl});
+  bytes operator()(const grant_lease& request) {
+    require(check(request));
+    require_key_group(request.key);
+    require_later_than(rows_.latest_time().time); // keeps the id unique
+    return encode(lease_info{create_lease(request.key, request.ttl, false), request.ttl, request.ttl});
   }
 
-  bytes operator()(const renew_lease& wanted) {
-    auto lease = running(wanted.lease, wanted.within);
-    lease.deadline = next_.steady_time + lease.is.ttl;
-    keep(lease);
-    return encode(lease_info{lease.id, lease.is.ttl, lease.is.ttl});
+  bytes operator()(const renew_lease& request) {
+    auto lease = active_lease(request.lease, request.within);
+    lease.deadline = next_.steady_time + lease.data.ttl;
+    save_lease(lease);
+    return encode(lease_info{lease.id, lease.data.ttl, lease.data.ttl});
   }
 
-  bytes operator()(const close_lease& wanted) {
-    auto lease = existing(wanted.lease, wanted.within);
+  bytes operator()(const close_lease& request) {
+    auto lease = existing_lease(request.lease, request.within);
     lease.deadline = std::min(lease.deadline, next_.steady_time);
-    keep(lease);
+    save_lease(lease);
     return {};
   }
 
-  /// An overdue lease only loses keys. So at most `lease_keys_max` lists are out of date.
-  bytes operator()(const end_lease& wanted) {
-    auto lease = existing(wanted.lease, wanted.within);
+  /// An expired lease can only lose keys, so the key list can go stale at most `lease_keys_max` times.
+  bytes operator()(const delete_lease& request) {
+    auto lease = existing_lease(request.lease, request.within);
     if (next_.steady_time < lease.deadline)
-      refuse(refusal::invalid, "the lease " + lease.id + " is not over");
-    if (wanted.keys != keys_of(rows_, lease.id))
-      throw refused{std::string{old_list_word} + "the lease " + lease.id + " has other keys than its end names"};
-    require_later_than(lease.is.latest.value()); // the ends of several leases share one proposal, and its time
-    for (const auto& key : wanted.keys) {
+      reject(rejection_code::invalid, "the lease " + lease.id + " has not expired");
+    if (request.keys != keys_of(rows_, lease.id))
+      throw rejection{std::string{stale_keys_prefix} + "the lease " + lease.id
+                      + " has different keys than the entry lists"};
+    require_later_than(lease.data.latest.value()); // several lease deletions share one proposal and its timestamp
+    for (const auto& key : request.keys) {
       rows_.erase(key);
-      rows_.erase(held_name(lease.id, key));
+      rows_.erase(lease_key_name(lease.id, key));
     }
     rows_.erase(lease_name(lease.id));
     return {};
   }
 
-  bytes operator()(const forget_requests& wanted) {
-    if (wanted.rows.size() > transaction_keys_max)
-      refuse(refusal::invalid, "the entry names " + std::to_string(wanted.rows.size()) + " rows, but the maximum is "
-                                 + std::to_string(transaction_keys_max));
-    for (const auto& name : wanted.rows)
-      if (name.starts_with(request_mark) && name.size() <= kommander::row_name_bytes_max)
+  bytes operator()(const expire_idempotency_keys& request) {
+    if (request.rows.size() > transaction_keys_max)
+      reject(rejection_code::invalid, "the entry names " + std::to_string(request.rows.size())
+                                        + " rows, but the maximum is " + std::to_string(transaction_keys_max));
+    for (const auto& name : request.rows)
+      if (name.starts_with(idempotency_tag) && name.size() <= kommander::row_name_bytes_max)
         if (auto stored = rows_.get(name); stored && stored->deadline.value() <= next_.steady_time)
           rows_.erase(name);
     return {};
@@ -196,101 +199,104 @@ private:
     return kommander::hash64(next_.payload.view());
   }
 
-  void require_folder(const std::string& key) const {
+  void require_key_group(const std::string& key) const {
     if (kommander::route_key(key) != next_.key_hash)
-      refuse(refusal::invalid, "the proposal needs the key " + shown(key) + ", or another one of its folder");
+      reject(rejection_code::invalid,
+             "the proposal needs the key " + quote_bytes(key) + ", or another one in its key group");
   }
 
-  /// A revision is the time of its entry, so an entry with an old time would let it fall.
+  /// A revision is its entry's timestamp, so an entry with an old one would move revisions backwards.
   void require_later_than(std::uint64_t time) const {
     if (now_.value() <= time)
-      throw refused{
-        std::string{old_time_word} + std::to_string(time)
+      throw rejection{
+        std::string{stale_time_prefix} + std::to_string(time)
         + " is the last revision, and this entry is not later: propose one payload, without a manual commit"};
   }
 
-  /// An applied entry is an event of each watch, so a repetition must be refused.
-  void require_new(const transaction& work) const {
-    auto stored = rows_.get(request_name(work));
+  /// Watches see every applied entry as an event, so a duplicate must be rejected.
+  void reject_duplicate(const transaction& txn) const {
+    auto stored = rows_.get(idempotency_name(txn));
     if (!stored)
       return;
-    auto known = content_of<request_row>(*stored);
+    auto known = decode_row<idempotency_row>(*stored);
     if (known.digest != digest())
-      refuse(refusal::key_reused,
-             "the idempotency key " + shown(work.idempotency_key) + " belongs to another request: use a new one");
-    throw refused{std::string{repeated_word} + to_string(known.first.changed) + " " + known.first.lease};
+      reject(rejection_code::key_reused,
+             "the idempotency key " + quote_bytes(txn.idempotency_key) + " belongs to another request: use a new one");
+    throw rejection{std::string{duplicate_prefix} + to_string(known.first.mod_revision) + " " + known.first.lease};
   }
 
-  void require_revision(const expectation& wanted) const {
-    auto found = find_key(rows_, wanted.key);
-    if (!found && wanted.changed)
-      refuse(refusal::missing, "the key " + shown(wanted.key) + " does not exist");
-    if (found && wanted.changed != any_revision && wanted.changed != found->changed)
-      refuse(refusal::changed, "the key " + shown(wanted.key) + " has revision " + to_string(found->changed)
-                                 + ", but the request expects "
-                                 + (wanted.changed ? to_string(wanted.changed) : "that it does not exist"));
+  void require_revision(const expectation& expected) const {
+    auto found = find_key(rows_, expected.key);
+    if (!found && expected.mod_revision)
+      reject(rejection_code::missing, "the key " + quote_bytes(expected.key) + " does not exist");
+    if (found && expected.mod_revision != any_revision && expected.mod_revision != found->mod_revision)
+      reject(rejection_code::changed,
+             "the key " + quote_bytes(expected.key) + " has revision " + to_string(found->mod_revision)
+               + ", but the request expects "
+               + (expected.mod_revision ? to_string(expected.mod_revision) : "that it does not exist"));
   }
 
-  void require_room(const lease_id& id) const {
-    if (existing(id).is.keys > lease_keys_max)
-      refuse(refusal::lease_full, "the lease " + id + " would have more than " + std::to_string(lease_keys_max)
-                                    + " keys: begin another one");
+  void require_lease_capacity(const lease_id& id) const {
+    if (existing_lease(id).data.keys > lease_keys_max)
+      reject(rejection_code::lease_full, "the lease " + id + " would have more than " + std::to_string(lease_keys_max)
+                                           + " keys: create another one");
   }
 
-  /// Adds the former lease of the key to `left`.
-  void write(const change& wanted, const lease_id& holder, std::vector<lease_id>& left) {
-    auto before = find_key(rows_, wanted.key);
-    auto former = before ? before->lease : lease_id{};
-    if (!former.empty() && former != holder) {
-      auto lease = existing(former);
-      --lease.is.keys;
-      keep(lease);
-      rows_.erase(held_name(former, wanted.key));
-      left.push_back(former);
+  /// Appends the key's previous lease to `detached_from`.
+  void write(const change& request, const lease_id& new_lease, std::vector<lease_id>& detached_from) {
+    auto before = find_key(rows_, request.key);
+    auto old_lease = before ? before->lease : lease_id{};
+    if (!old_lease.empty() && old_lease != new_lease) {
+      auto lease = existing_lease(old_lease);
+      --lease.data.keys;
+      save_lease(lease);
+      rows_.erase(lease_key_name(old_lease, request.key));
+      detached_from.push_back(old_lease);
     }
-    if (!holder.empty())
-      hold(wanted.key, running(holder), former != holder);
-    if (wanted.value)
-      rows_.put({wanted.key, encode(key_row{now_, holder, *wanted.value}), true});
+    if (!new_lease.empty())
+      attach_key(request.key, active_lease(new_lease), old_lease != new_lease);
+    if (request.value)
+      rows_.put({request.key, encode(key_row{now_, new_lease, *request.value}), true});
     else if (before)
-      rows_.erase(wanted.key);
+      rows_.erase(request.key);
   }
 
-  void hold(const std::string& key, stored_lease lease, bool is_new) {
-    if (lease.is.folder != folder_of(key)) // the same words, so that they do not tell of a foreign lease
-      throw refused{no_such_lease(lease.id).message};
+  void attach_key(const std::string& key, stored_lease lease, bool is_new) {
+    if (lease.data.key_group != key_group_of(key)) // same message as for an unknown lease, to leak nothing
+      throw rejection{no_such_lease(lease.id).message};
     if (is_new) {
-      ++lease.is.keys;
-      rows_.put({held_name(lease.id, key)});
+      ++lease.data.keys;
+      rows_.put({lease_key_name(lease.id, key)});
     }
-    lease.is.latest = now_;
-    keep(lease);
+    lease.data.latest = now_;
+    save_lease(lease);
   }
 
-  lease_id begin_lease(const std::string& key, std::chrono::milliseconds ttl, bool needs_keys) {
-    stored_lease lease{lease_begun_by(next_), {std::string{folder_of(key)}, ttl, needs_keys}, next_.steady_time + ttl};
-    keep(lease);
+  lease_id create_lease(const std::string& key, std::chrono::milliseconds ttl, bool ends_when_empty) {
+    stored_lease lease{
+      lease_granted_by(next_), {std::string{key_group_of(key)}, ttl, ends_when_empty}, next_.steady_time + ttl};
+    save_lease(lease);
     return lease.id;
   }
 
-  [[nodiscard]] stored_lease existing(const lease_id& id, const prefixes& within = {}) const {
+  [[nodiscard]] stored_lease existing_lease(const lease_id& id, const prefixes& within = {}) const {
     auto lease = find_lease(rows_, id, within);
-    if (!lease && hash_in(id).value_or(next_.key_hash) != next_.key_hash)
-      refuse(refusal::no_lease, "the lease " + id + " belongs to another folder: begin one for this folder");
+    if (!lease && lease_key_hash(id).value_or(next_.key_hash) != next_.key_hash)
+      reject(rejection_code::no_lease, "the lease " + id + " belongs to another key group: create one for this group");
     if (!lease)
-      throw refused{no_such_lease(id).message};
+      throw rejection{no_such_lease(id).message};
     return std::move(*lease);
   }
 
-  [[nodiscard]] stored_lease running(const lease_id& id, const prefixes& within = {}) const {
-    auto lease = existing(id, within);
+  [[nodiscard]] stored_lease active_lease(const lease_id& id, const prefixes& within = {}) const {
+    auto lease = existing_lease(id, within);
     if (lease.deadline <= next_.steady_time)
-      throw refused{no_such_lease(id).message};
+      throw rejection{no_such_lease(id).message};
     return lease;
   }
 
-  void keep(const stored_lease& lease) {
-    rows_.put({lease_name(lease.id), encode(lease.is), false, lease.deadline});
+  void save_lease(const stored_lease& lease) {
+    rows_.put({lease_name(lease.id), encode(lease.data), false, lease.deadline});
   }
 
   const entry& next_;
@@ -298,8 +304,8 @@ private:
   revision now_;
 };
 
-/// Any bytes may look like the fields of a newer release, so these are refused too. New commands need a new version.
-std::optional<command> command_in(const entry& next) {
+/// Arbitrary bytes can look like a newer release's fields, so those are rejected too. New commands need a new version.
+std::optional<command> decode_command(const entry& next) {
   if (next.type != entry_type)
     return std::nullopt;
   auto found = kommander::decode<command>(next.payload);
@@ -307,182 +313,183 @@ std::optional<command> command_in(const entry& next) {
 }
 
 bytes apply_entry(const entry& next, kommander::entry_rows& rows) {
-  auto wanted = command_in(next);
-  if (!wanted || next.key_hash == kommander::any_key)
-    refuse(refusal::invalid,
+  auto request = decode_command(next);
+  if (!request || next.key_hash == kommander::any_key)
+    reject(rejection_code::invalid,
            "this cluster serves the key-value store, and the entry is none of its commands: write with "
            "PUT /v1/kv/KEY, or with kommanderctl put KEY VALUE");
-  return std::visit(step{next, rows}, *wanted);
+  return std::visit(command_applier{next, rows}, *request);
 }
 
-/// Each lease has a payload of its own, so a list that is out of date delays no other lease.
-kommander::propose end_due_rows(const std::vector<row>& due, const key_rows& rows) {
+/// Each lease gets its own payload, so a stale key list delays no other lease.
+kommander::propose expire_due_rows(const std::vector<row>& due, const key_rows& rows) {
   constexpr std::size_t proposal_bytes = std::size_t{256} << 10;
   kommander::payload_list payloads;
-  forget_requests old;
+  expire_idempotency_keys expired;
   std::size_t size = 0;
   for (auto each = due.begin(); each != due.end() && size < proposal_bytes; ++each) {
-    if (each->name.starts_with(lease_mark)) {
+    if (each->name.starts_with(lease_tag)) {
       auto id = each->name.substr(1);
-      size += payloads.emplace_back(encode(command{end_lease{id, keys_of(rows, id)}})).size();
+      size += payloads.emplace_back(encode(command{delete_lease{id, keys_of(rows, id)}})).size();
     } else {
-      size += old.rows.emplace_back(each->name).size();
+      size += expired.rows.emplace_back(each->name).size();
     }
   }
-  if (!old.rows.empty())
-    payloads.push_back(encode(command{std::move(old)}));
+  if (!expired.rows.empty())
+    payloads.push_back(encode(command{std::move(expired)}));
   return {.type = entry_type, .payloads = std::move(payloads)};
 }
 
 /// An idempotency key adds a row, so the transaction must then be certain to remove one.
-bool only_removes(const transaction& work) {
+bool only_removes(const transaction& txn) {
   auto is_removed = [&](const expectation& each) {
-    return each.changed && std::ranges::count(work.changes, each.key, &change::key) > 0;
+    return each.mod_revision && std::ranges::count(txn.changes, each.key, &change::key) > 0;
   };
-  return check(work) && !work.changes.empty()
-         && std::ranges::none_of(work.changes, [](const change& each) { return each.value.has_value(); })
-         && (work.idempotency_key.empty() || std::ranges::any_of(work.expected, is_removed));
+  return check(txn) && !txn.changes.empty()
+         && std::ranges::none_of(txn.changes, [](const change& each) { return each.value.has_value(); })
+         && (txn.idempotency_key.empty() || std::ranges::any_of(txn.expected, is_removed));
 }
 
 /// Renewals qualify too: leases expire on a full disk, so their holders would otherwise lose their keys.
 bool may_use_reserve(std::string_view type, const bytes& payload) {
-  auto wanted = kommander::decode<command>(payload);
-  if (type != entry_type || !wanted)
+  auto request = kommander::decode<command>(payload);
+  if (type != entry_type || !request)
     return false;
-  const auto* work = std::get_if<transaction>(&*wanted);
-  return work != nullptr ? only_removes(*work) : !std::holds_alternative<grant_lease>(*wanted);
+  const auto* txn = std::get_if<transaction>(&*request);
+  return txn != nullptr ? only_removes(*txn) : !std::holds_alternative<grant_lease>(*request);
 }
 
 // -- queries ----------------------------------------------------------------------------------------------------------
 
 item item_of(std::string key, key_row stored) {
-  return {std::move(key), std::move(stored.value), stored.changed, std::move(stored.lease)};
+  return {std::move(key), std::move(stored.value), stored.mod_revision, std::move(stored.lease)};
 }
 
-/// Answers one `read_part`. It pauses after limited work, so that writes do not wait for a list.
-class part_reader {
+/// Serves one `list_query`. It stops after a bounded amount of work, so that lists do not delay writes.
+class list_reader {
 public:
-  part_reader(const read_part& wanted, const kommander::partition_rows& rows, std::uint32_t last_hash)
-    : wanted_{wanted},
+  list_reader(const list_query& request, const kommander::partition_rows& rows, std::uint32_t last_hash)
+    : request_{request},
       rows_{rows},
-      first_{wanted.first},
+      first_{request.first},
       found_{last_hash} {}
 
-  part read() && {
-    if (wanted_.within.empty())
-      walk(wanted_.prefix);
-    for (const auto& prefix : wanted_.within)
-      walk(prefix);
+  list_response read() && {
+    if (request_.within.empty())
+      scan(request_.prefix);
+    for (const auto& prefix : request_.within)
+      scan(prefix);
     return std::move(found_);
   }
 
 private:
-  static constexpr std::size_t passed_bytes_max = 4 * page_bytes_max; ///< A list without values still reads them.
-  static constexpr std::size_t seeks_max = 32; ///< Each prefix, and each folder of a shallow list, takes one seek.
+  static constexpr std::size_t scanned_bytes_max = 4 * page_bytes_max; ///< A keys-only list still reads the values.
+  static constexpr std::size_t seeks_max = 32; ///< One per prefix, and per common prefix in a shallow list.
 
-  /// The place where `list` pauses is the name of a row, so its range must never be wider than a prefix of the caller.
-  void walk(const std::string& prefix) {
+  /// The resume point of `list` reveals a row name, so its range must never exceed one of the caller's prefixes.
+  void scan(const std::string& prefix) {
     for (skips_ = true; skips_ && !found_.rest && (first_ < prefix || first_.starts_with(prefix));) {
       if (++seeks_ > seeks_max) {
         found_.rest = std::max(first_, prefix);
         return;
       }
       skips_ = false;
-      auto rest = rows_.list({prefix, first_, wanted_.end}, {wanted_.first_hash, found_.last_hash},
-                             [this](const row& each) { return take(each); });
+      auto rest = rows_.list({prefix, first_, request_.end}, {request_.first_hash, found_.last_hash},
+                             [this](const row& each) { return on_row(each); });
       if (!found_.rest)
         found_.rest = std::move(rest);
     }
   }
 
-  bool take(const row& each) {
-    std::string folder{wanted_.shallow ? folder_below(wanted_.prefix, each.name) : std::string_view{}};
-    skips_ = !folder.empty();
+  bool on_row(const row& each) {
+    std::string common_prefix{request_.shallow ? common_prefix_of(request_.prefix, each.name) : std::string_view{}};
+    skips_ = !common_prefix.empty();
     found_.is_full =
-      found_.items.size() >= std::clamp<std::size_t>(wanted_.limit, 1, page_items_max) || size_ >= page_bytes_max;
+      found_.items.size() >= std::clamp<std::size_t>(request_.limit, 1, page_items_max) || size_ >= page_bytes_max;
     if (found_.is_full) {
-      found_.rest = skips_ ? folder : each.name;
+      found_.rest = skips_ ? common_prefix : each.name;
       return false;
     }
-    auto next = skips_ ? item{folder} : item_of(each.name, content_of<key_row>(each));
-    if (wanted_.keys_only)
+    auto next = skips_ ? item{common_prefix} : item_of(each.name, decode_row<key_row>(each));
+    if (request_.keys_only)
       std::string{}.swap(next.value); // releases the memory
     size_ += size_in_page(found_.items.emplace_back(std::move(next)));
     if (skips_)
-      first_ = after_folder(folder);
-    if (passed_ += each.value.size(); passed_ >= passed_bytes_max)
+      first_ = prefix_end(common_prefix);
+    if (scanned_ += each.value.size(); scanned_ >= scanned_bytes_max)
       found_.rest = skips_ ? first_ : each.name + '\0';
     return !found_.rest && !skips_;
   }
 
-  const read_part& wanted_;
+  const list_query& request_;
   const kommander::partition_rows& rows_;
   std::string first_; ///< Lowest key of the next seek.
-  part found_;
-  bool skips_ = false; ///< True if the walk continues after a folder.
-  std::size_t size_ = 0, passed_ = 0, seeks_ = 0;
+  list_response found_;
+  bool skips_ = false; ///< The scan must seek past a common prefix.
+  std::size_t size_ = 0, scanned_ = 0, seeks_ = 0;
 };
 
-struct reading {
-  const kommander::machine_query& asked;
+struct query_handler {
+  const kommander::machine_query& context;
   const kommander::partition_rows& rows;
 
-  bytes operator()(const read_key& wanted) const {
-    require(check_key(wanted.key));
-    auto found = find_key(rows.of(wanted.key), wanted.key);
-    return encode(found ? std::optional{item_of(wanted.key, std::move(*found))} : std::nullopt);
+  bytes operator()(const read_key& request) const {
+    require(check_key(request.key));
+    auto found = find_key(rows.of(request.key), request.key);
+    return encode(found ? std::optional{item_of(request.key, std::move(*found))} : std::nullopt);
   }
 
-  bytes operator()(const read_lease& wanted) const {
-    auto hash = hash_in(wanted.lease);
+  bytes operator()(const read_lease& request) const {
+    auto hash = lease_key_hash(request.lease);
     if (!hash)
       return encode(std::optional<lease_info>{});
-    const auto& own = rows.of(kommander::request_key::of_hash(*hash));
-    auto lease = find_lease(own, wanted.lease, wanted.within);
+    const auto& group_rows = rows.of(kommander::request_key::of_hash(*hash));
+    auto lease = find_lease(group_rows, request.lease, request.within);
     if (!lease)
       return encode(std::optional<lease_info>{});
-    auto rest = std::chrono::floor<std::chrono::milliseconds>(lease->deadline - asked.steady_time);
-    rest = std::clamp(rest, std::chrono::milliseconds{0}, lease->is.ttl);
-    return encode(std::optional{lease_info{lease->id, lease->is.ttl, rest, keys_of(own, lease->id)}});
+    auto rest = std::chrono::floor<std::chrono::milliseconds>(lease->deadline - context.steady_time);
+    rest = std::clamp(rest, std::chrono::milliseconds{0}, lease->data.ttl);
+    return encode(std::optional{lease_info{lease->id, lease->data.ttl, rest, keys_of(group_rows, lease->id)}});
   }
 
-  bytes operator()(const read_part& wanted) const {
-    if (!asked.keys || !asked.keys->contains(wanted.first_hash) || wanted.last_hash < wanted.first_hash)
-      refuse(refusal::invalid, "a list needs the owner of the key hash " + std::to_string(wanted.first_hash));
-    return encode(part_reader{wanted, rows, std::min(wanted.last_hash, asked.keys->last)}.read());
+  bytes operator()(const list_query& request) const {
+    if (!context.keys || !context.keys->contains(request.first_hash) || request.last_hash < request.first_hash)
+      reject(rejection_code::invalid, "a list needs the owner of the key hash " + std::to_string(request.first_hash));
+    return encode(list_reader{request, rows, std::min(request.last_hash, context.keys->last)}.read());
   }
 };
 
-bytes answer_query(const kommander::machine_query& asked, const kommander::partition_rows& rows) {
-  auto wanted = kommander::decode<question>(asked.payload);
-  if (!wanted)
-    refuse(refusal::invalid, "this cluster serves the key-value store, and the query is none of its questions: read "
-                             "with GET /v1/kv/KEY, or with kommanderctl get KEY");
-  return std::visit(reading{asked, rows}, *wanted);
+bytes serve_query(const kommander::machine_query& context, const kommander::partition_rows& rows) {
+  auto request = kommander::decode<read_query>(context.payload);
+  if (!request)
+    reject(rejection_code::invalid,
+           "this cluster serves the key-value store, and the payload is not one of its queries: read "
+           "with GET /v1/kv/KEY, or with kommanderctl get KEY");
+  return std::visit(query_handler{context, rows}, *request);
 }
 
-} // namespace ruling
+} // namespace rules_detail
 
 kommander::store_rules rules() {
   return {.name = "kv",
-          .apply = ruling::apply_entry,
-          .query = ruling::answer_query,
-          .on_deadline = ruling::end_due_rows,
-          .may_use_reserve = ruling::may_use_reserve};
+          .apply = rules_detail::apply_entry,
+          .query = rules_detail::serve_query,
+          .on_deadline = rules_detail::expire_due_rows,
+          .may_use_reserve = rules_detail::may_use_reserve};
 }
 
 std::vector<event> events_of(const kommander::entry& applied) {
   std::vector<event> events;
-  auto wanted = ruling::command_in(applied);
-  if (!wanted)
+  auto request = rules_detail::decode_command(applied);
+  if (!request)
     return events;
   revision changed{applied.time.time};
-  if (const auto* work = std::get_if<transaction>(&*wanted))
-    for (const auto* each : wire::last_changes(*work))
+  if (const auto* txn = std::get_if<transaction>(&*request))
+    for (const auto* each : wire::last_changes(*txn))
       events.push_back(
-        {{each->key, each->value.value_or(""), changed, ruling::holder_of(*each, *work, applied)}, !each->value});
-  if (const auto* ended = std::get_if<wire::end_lease>(&*wanted))
-    for (const auto& key : ended->keys)
+        {{each->key, each->value.value_or(""), changed, rules_detail::lease_for(*each, *txn, applied)}, !each->value});
+  if (const auto* deletion = std::get_if<wire::delete_lease>(&*request))
+    for (const auto& key : deletion->keys)
       events.push_back({{key, {}, changed}, true});
   return events;
 }

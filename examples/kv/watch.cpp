@@ -1,8 +1,8 @@
-// One actor, the hub, serves all watches of a store. It keeps the recent messages of each feed, decoded once. A watch is a place
-// in these messages, so it has no queue of its own.
+// One actor, the hub, serves all of a store's watches. It buffers each feed's recent messages, decoded once. A watch is
+// just a cursor into that buffer, so it has no queue of its own.
 //
-// A live feed begins at the present and waits for no listener. A watch that is behind its messages joins a queue. One feed from
-// the past then serves the whole queue: it begins at the earliest position, and each watch passes over what it has seen.
+// A live feed starts at the present and never waits for listeners. A watch that falls behind the buffer is queued. One
+// catch-up feed then serves the whole queue from the earliest position, and each watch skips what it has already seen.
 #include "watch.hpp"
 
 #include "confinement.hpp"
@@ -43,68 +43,67 @@ using kommander::status;
 using hub_actor = kommander::cafx::extended<kommander::entry_listener, void(hub_task)>;
 using watch_id = std::uint64_t;
 
-constexpr std::size_t past_feeds_max = 4; ///< Feeds for watches that are behind.
-constexpr std::size_t key_feeds_max =
-  4; ///< Live feeds of single keys. They spare a small client the entries of all others.
-constexpr std::uint64_t recent_bytes_max = std::uint64_t{8} << 20;  ///< Messages that the hub keeps of one feed.
-constexpr std::size_t news_bytes = std::size_t{64} << 10;           ///< News end after this size.
-constexpr std::size_t small_news_bytes = std::size_t{16} << 10;     ///< News up to this size never wait for room.
-constexpr std::size_t large_news_bytes_max = std::size_t{64} << 20; ///< All larger news at their listeners.
-constexpr std::uint64_t idle_bytes = std::uint64_t{1}
-                                     << 20; ///< Changes of other keys after which a watch gets a position.
+constexpr std::size_t catch_up_feeds_max = 4; ///< Feeds for lagging watches.
+constexpr std::size_t key_feeds_max = 4;      ///< Single-key live feeds, which spare a small client all other entries.
+constexpr std::uint64_t recent_bytes_max = std::uint64_t{8} << 20;    ///< Buffer size per feed.
+constexpr std::size_t update_bytes = std::size_t{64} << 10;           ///< Target size of an update.
+constexpr std::size_t small_update_bytes = std::size_t{16} << 10;     ///< Smaller updates bypass the budget.
+constexpr std::size_t large_update_bytes_max = std::size_t{64} << 20; ///< Budget for updates held by listeners.
+/// A watch gets a position-only update after this many bytes of changes to other keys.
+constexpr std::uint64_t progress_bytes = std::uint64_t{1} << 20;
 
 // Times, in ticks of one second.
-constexpr std::uint64_t idle_ticks = 10; ///< The same for few changes.
-constexpr std::uint64_t hold_ticks = 10; ///< Time for which a listener may keep large news while others wait for room.
-constexpr std::uint64_t proof_ticks = 3; ///< A feed reports a lost position within this time.
+constexpr std::uint64_t progress_ticks = 10; ///< With fewer changes, it gets one after this time.
+constexpr std::uint64_t hold_ticks = 10;     ///< How long a listener may hold a large update while others wait.
+constexpr std::uint64_t confirm_ticks = 3;   ///< A feed reports a lost position within this time.
 
-// -- positions as text --------------------------------------------------------------------------------------------------
+// -- position encoding --------------------------------------------------------------------------------------------------
 
-constexpr std::string_view position_letters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-constexpr std::size_t seal_bytes = 6;
+constexpr std::string_view base64url_alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+constexpr std::size_t checksum_bytes = 6;
 
-/// Returns the position and a checksum, which also covers the keys of the watch.
-std::string position_text(std::string_view position, const watch_request& what) {
+/// Encodes the position with a checksum that also covers the watched keys.
+std::string encode_position(std::string_view position, const watch_request& request) {
   std::string data{position}, text;
-  auto seal = kommander::record_digest((what.exact ? "=" : "*") + what.prefix, position);
-  for (std::size_t i = 0; i < seal_bytes; ++i)
-    data.push_back(static_cast<char>(seal >> (8 * i)));
+  auto checksum = kommander::record_digest((request.exact ? "=" : "*") + request.prefix, position);
+  for (std::size_t i = 0; i < checksum_bytes; ++i)
+    data.push_back(static_cast<char>(checksum >> (8 * i)));
   unsigned bits = 0, count = 0;
   for (auto each : data) {
     bits = bits << 8 | static_cast<unsigned char>(each);
     for (count += 8; count >= 6; count -= 6)
-      text.push_back(position_letters[bits >> (count - 6) & 63]);
+      text.push_back(base64url_alphabet[bits >> (count - 6) & 63]);
   }
   if (count > 0)
-    text.push_back(position_letters[bits << (6 - count) & 63]);
+    text.push_back(base64url_alphabet[bits << (6 - count) & 63]);
   return text;
 }
 
-failure_or<feed_position> position_of(const watch_request& what) {
+failure_or<feed_position> decode_position(const watch_request& request) {
   std::string data;
   unsigned bits = 0, count = 0;
-  for (auto each : what.position) {
-    bits = bits << 6 | static_cast<unsigned>(position_letters.find(each) & 63);
+  for (auto each : request.position) {
+    bits = bits << 6 | static_cast<unsigned>(base64url_alphabet.find(each) & 63);
     if (count += 6; count >= 8)
       data.push_back(static_cast<char>(bits >> (count -= 8)));
   }
-  data.resize(data.size() - std::min(data.size(), seal_bytes));
-  if (position_text(data, what) != what.position)
+  data.resize(data.size() - std::min(data.size(), checksum_bytes));
+  if (encode_position(data, request) != request.position)
     return kommander::invalid_argument(
       "the position is damaged, or belongs to a watch of other keys: pass the position "
-      "of earlier news unchanged, with the same prefix");
+      "from an earlier update unchanged, with the same prefix");
   return feed_position::parse(bytes{std::move(data)});
 }
 
 // -- feeds and watches --------------------------------------------------------------------------------------------------
 
 struct logged_event {
-  event what;
+  event data;
   kommander::log_index index;
   std::uint32_t key_hash;
 
   [[nodiscard]] std::size_t weight() const noexcept {
-    return sizeof(logged_event) + what.now.key.size() + what.now.value.size() + what.now.lease.size();
+    return sizeof(logged_event) + data.current.key.size() + data.current.value.size() + data.current.lease.size();
   }
 };
 
@@ -115,19 +114,19 @@ struct feed_message {
   std::uint64_t weight_before; ///< Weight of all earlier messages of the feed.
 };
 
-/// A feed and its recent messages. Their numbers count from the beginning of the feed.
+/// A feed and its recent messages, which are numbered from the start of the feed.
 struct shared_feed {
   kommander::log_feed handle;
-  std::optional<hash_range> live_keys; ///< Unset: the feed reads the past.
+  std::optional<hash_range> live_keys; ///< Unset for a catch-up feed.
   std::uint64_t started = 0;           ///< Tick.
-  bool is_proven = false;              ///< True if the replicas have the entries at its beginning.
-  bytes base = {};                     ///< Position before `recent`. Empty: the feed has not begun.
+  bool is_confirmed = false;           ///< The replicas have the entries at its start.
+  bytes base = {};                     ///< Position before `recent`. Empty until the feed starts.
   std::deque<feed_message> recent = {};
-  std::uint64_t first = 0;                                   ///< Number of the first message in `recent`.
-  std::uint64_t weight = 0;                                  ///< Weight of all messages.
-  std::set<std::pair<std::uint64_t, watch_id>> reading = {}; ///< Watches by their next message, unless they are parked.
-  std::set<std::pair<std::string_view, watch_id>> parked = {}; ///< Watches that wait for a change, by their prefix.
-  std::map<std::size_t, std::size_t> parked_lengths = {};      ///< Number of these prefixes with each length.
+  std::uint64_t first = 0;                                     ///< Number of the first message in `recent`.
+  std::uint64_t weight = 0;                                    ///< Weight of all messages.
+  std::set<std::pair<std::uint64_t, watch_id>> readers = {};   ///< Unparked watches, by next message.
+  std::set<std::pair<std::string_view, watch_id>> parked = {}; ///< Watches waiting for a change, by prefix.
+  std::map<std::size_t, std::size_t> parked_lengths = {};      ///< Number of parked prefixes of each length.
   std::optional<caf::typed_response_promise<kommander::entries_seen>> paused = {};
 
   [[nodiscard]] std::uint64_t end() const noexcept {
@@ -138,7 +137,7 @@ struct shared_feed {
     return number == first ? base : recent[number - first - 1].position;
   }
 
-  [[nodiscard]] feed_position place_before(std::uint64_t number) const {
+  [[nodiscard]] feed_position parsed_position_before(std::uint64_t number) const {
     return feed_position::parse(position_before(number)).value();
   }
 
@@ -148,97 +147,98 @@ struct shared_feed {
 
   /// True if even the fastest watch is far behind.
   [[nodiscard]] bool is_ahead_of_all() const {
-    return parked.empty() && !reading.empty() && weight_from(reading.rbegin()->first) > recent_bytes_max / 2;
+    return parked.empty() && !readers.empty() && weight_from(readers.rbegin()->first) > recent_bytes_max / 2;
   }
 };
 
 struct running_watch {
   watch_id id;
-  watch_request what;
+  watch_request request;
   watch_listener listener;
-  std::shared_ptr<std::atomic<bool>> is_dropped;
+  std::shared_ptr<std::atomic<bool>> is_cancelled;
   std::shared_ptr<const kommander::caller> sender; ///< Null: it may see all keys.
-  /// Its place while it has no feed, or is ahead of that feed. Unset without a feed: it begins at the present.
-  std::optional<feed_position> own = {};
+  /// Its position while it has no feed or is ahead of its feed. With neither, it starts at the present.
+  std::optional<feed_position> resume_from = {};
   hash_range keys = {};
-  shared_feed* home = nullptr;   ///< Live feed of its keys.
-  shared_feed* feed = nullptr;   ///< Feed that it reads.
-  std::uint64_t next = 0;        ///< Next message of `feed`.
-  bool is_parked = false;        ///< True if it has passed all messages, whatever `next` says.
-  bool is_busy = false;          ///< True if the listener has not called `more` yet.
-  bool is_due = false;           ///< True if the listener gets news even without events.
-  std::uint64_t told = 0;        ///< Number of news.
-  std::uint64_t told_at = 0;     ///< Tick of the last ones.
-  std::uint64_t told_weight = 0; ///< Weight of the messages of `feed` before them.
-  std::size_t charge = 0;        ///< Size of large news at the listener.
+  shared_feed* live_feed = nullptr; ///< The live feed for its keys.
+  shared_feed* feed = nullptr;      ///< The feed it currently reads.
+  std::uint64_t next = 0;           ///< Next message of `feed`.
+  bool is_parked = false;           ///< It has consumed all messages, whatever `next` says.
+  bool is_busy = false;             ///< The listener has not called `more` yet.
+  bool is_due = false;              ///< Send an update even without events.
+  std::uint64_t updates_sent = 0;
+  std::uint64_t last_update_tick = 0;
+  std::uint64_t last_update_weight = 0; ///< Weight of the messages in `feed` up to the last update.
+  std::size_t charge = 0;               ///< Size of the large update that the listener holds.
 
-  [[nodiscard]] bool selects(std::string_view key) const noexcept {
-    return (what.exact ? key == what.prefix : key.starts_with(what.prefix)) && (!sender || sender->may_use(key));
+  [[nodiscard]] bool matches(std::string_view key) const noexcept {
+    return (request.exact ? key == request.prefix : key.starts_with(request.prefix))
+           && (!sender || sender->may_use(key));
   }
 
-  [[nodiscard]] feed_position place() const {
+  [[nodiscard]] feed_position current_position() const {
     if (feed == nullptr)
-      return *own;
-    auto found = feed->place_before(is_parked ? feed->end() : next);
-    if (own)
-      found = found.latest(*own);
-    return what.exact ? found.around(keys.first) : found;
+      return *resume_from;
+    auto found = feed->parsed_position_before(is_parked ? feed->end() : next);
+    if (resume_from)
+      found = found.latest(*resume_from);
+    return request.exact ? found.around(keys.first) : found;
   }
 
-  void enter(shared_feed& source, std::uint64_t number) {
+  void attach(shared_feed& source, std::uint64_t number) {
     feed = &source;
     next = number;
-    told_weight = source.weight - source.weight_from(number);
-    source.reading.emplace(next, id);
+    last_update_weight = source.weight - source.weight_from(number);
+    source.readers.emplace(next, id);
   }
 
   void move_to(std::uint64_t number) {
-    unlist();
-    feed->reading.emplace(next = number, id);
+    unregister();
+    feed->readers.emplace(next = number, id);
   }
 
   void park() {
-    unlist();
+    unregister();
     is_parked = true;
-    feed->parked.emplace(what.prefix, id);
-    ++feed->parked_lengths[what.prefix.size()];
+    feed->parked.emplace(request.prefix, id);
+    ++feed->parked_lengths[request.prefix.size()];
   }
 
-  void leave() {
+  void detach() {
     if (feed == nullptr)
       return;
-    own = place();
-    unlist();
+    resume_from = current_position();
+    unregister();
     feed = nullptr;
   }
 
-  void unlist() {
+  void unregister() {
     if (!std::exchange(is_parked, false))
-      return void(feed->reading.erase({next, id}));
-    feed->parked.erase({what.prefix, id});
-    if (--feed->parked_lengths[what.prefix.size()] == 0)
-      feed->parked_lengths.erase(what.prefix.size());
+      return void(feed->readers.erase({next, id}));
+    feed->parked.erase({request.prefix, id});
+    if (--feed->parked_lengths[request.prefix.size()] == 0)
+      feed->parked_lengths.erase(request.prefix.size());
   }
 };
 
 /// Lets a new watch find the hub, or learn that it has ended.
-struct hub_access {
+struct hub_registry {
   std::mutex mutex;
   caf::weak_actor_ptr hub;
   watch_id last = 0; ///< Last watch that was sent to a hub.
 };
 
-void run_in(const caf::weak_actor_ptr& hub, std::function<void(watch_hub&)> work) {
+void post_to_hub(const caf::weak_actor_ptr& hub, std::function<void(watch_hub&)> function) {
   if (auto found = caf::actor_cast<caf::strong_actor_ptr>(hub))
-    caf::anon_send(caf::actor_cast<hub_actor>(found), hub_task{std::move(work)});
+    caf::anon_send(caf::actor_cast<hub_actor>(found), hub_task{std::move(function)});
 }
 
 class watch_hub final : public hub_actor::base {
 public:
-  watch_hub(caf::actor_config& config, caf::weak_actor_ptr client, std::shared_ptr<hub_access> access)
+  watch_hub(caf::actor_config& config, caf::weak_actor_ptr client, std::shared_ptr<hub_registry> registry)
     : hub_actor::base{config},
       client_{std::move(client)},
-      access_{std::move(access)} {}
+      registry_{std::move(registry)} {}
 
   const char* name() const override {
     return "kv.watches";
@@ -246,7 +246,7 @@ public:
 
   behavior_type make_behavior() override {
     kommander::cafx::use_library_handlers(this);
-    tick_later();
+    schedule_tick();
     return {
       [this](const kommander::followed_entries& next) -> caf::result<kommander::entries_seen> {
         auto* feed = sending_feed();
@@ -254,20 +254,20 @@ public:
           return kommander::entries_seen{};
         feed->paused = make_response_promise<caf::typed_response_promise<kommander::entries_seen>>();
         if (feed_position::parse(next.position))
-          take(*feed, next);
-        else // the hub can compare only the places of keys
-          lose(*feed, {status::snapshot_required, "a split has made a partition without keys", {}});
-        go_on();
+          on_entries(*feed, next);
+        else // the hub can only compare positions by key range
+          on_feed_lost(*feed, {status::snapshot_required, "a split has made a partition without keys", {}});
+        advance();
         return caf::delegated<kommander::entries_seen>{};
       },
-      [this](const kommander::follow_ended& why) {
+      [this](const kommander::follow_ended& error) {
         if (auto* feed = sending_feed())
-          lose(*feed, why);
-        go_on();
+          on_feed_lost(*feed, error);
+        advance();
       },
       [this](const hub_task& task) {
         task.run(*this);
-        go_on();
+        advance();
       },
     };
   }
@@ -278,22 +278,22 @@ public:
     if (watches_.size() > watches_max)
       return fail(added, {status::proposal_queue_full, "this store has " + std::to_string(watches_max)
                                                          + " watches, the maximum; end some, or use another node"});
-    if (added.what.prefix.size() > key_bytes_max)
+    if (added.request.prefix.size() > key_bytes_max)
       return fail(added,
-                  kommander::invalid_argument("the prefix has " + std::to_string(added.what.prefix.size())
+                  kommander::invalid_argument("the prefix has " + std::to_string(added.request.prefix.size())
                                               + " bytes, but a key has at most " + std::to_string(key_bytes_max)));
-    if (added.what.exact && added.what.prefix.empty())
+    if (added.request.exact && added.request.prefix.empty())
       return fail(added, kommander::invalid_argument("the key is empty, so it never changes: name a key, or a prefix"));
-    if (auto allowed = added.sender ? check_watch(*added.sender, added.what) : kommander::done{}; !allowed)
+    if (auto allowed = added.sender ? check_watch(*added.sender, added.request) : kommander::done{}; !allowed)
       return fail(added, allowed.error());
-    if (added.what.exact)
-      added.keys.first = added.keys.last = kommander::route_key(added.what.prefix);
-    if (!added.what.position.empty()) {
-      auto place = position_of(added.what);
-      if (!place)
-        return fail(added, place.error());
-      added.own = *std::move(place);
-      added.what.position = std::string{};
+    if (added.request.exact)
+      added.keys.first = added.keys.last = kommander::route_key(added.request.prefix);
+    if (!added.request.position.empty()) {
+      auto position = decode_position(added.request);
+      if (!position)
+        return fail(added, position.error());
+      added.resume_from = *std::move(position);
+      added.request.position = std::string{};
     }
     ready_.push_back(last_);
   }
@@ -303,9 +303,9 @@ public:
     if (found == watches_.end())
       return;
     if (found->second.feed != nullptr)
-      found->second.unlist();
+      found->second.unregister();
     charged_ -= found->second.charge;
-    behind_.erase(id);
+    lagging_.erase(id);
     watches_.erase(found);
   }
 
@@ -321,7 +321,7 @@ private:
   failure_or<shared_feed*> open(const kommander::follow_options& from) {
     auto client = caf::actor_cast<caf::strong_actor_ptr>(client_);
     if (!client)
-      return failure{status::stopping, "the client of the store has ended; watch again from the last position"};
+      return failure{status::stopping, "the store's client has ended; watch again from the last position"};
     auto handle = kommander::follow_log(caf::actor_cast<kommander::feed_source>(client), from,
                                         caf::actor_cast<kommander::entry_listener>(this));
     if (!handle)
@@ -331,15 +331,15 @@ private:
     return &feeds_.back();
   }
 
-  /// The watches of the feed keep their places.
+  /// The feed's watches keep their positions.
   void close(shared_feed& feed) {
     for (auto& [id, watch] : watches_) {
       if (watch.feed == &feed) {
-        watch.leave();
+        watch.detach();
         ready_.push_back(id);
       }
-      if (watch.home == &feed)
-        watch.home = nullptr;
+      if (watch.live_feed == &feed)
+        watch.live_feed = nullptr;
     }
     caf::anon_send(feed.handle, kommander::stop_following{});
     if (feed.paused)
@@ -347,23 +347,25 @@ private:
     feeds_.remove_if([&](const shared_feed& each) { return &each == &feed; });
   }
 
-  /// A watch with a position that is too old does not end the others of its feed.
-  void lose(shared_feed& feed, const kommander::follow_ended& why) {
-    auto needed = feed_position::parse(why.needed);
+  /// One watch's expired position does not fail the other watches on its feed.
+  void on_feed_lost(shared_feed& feed, const kommander::follow_ended& error) {
+    auto needed = feed_position::parse(error.needed);
     for (auto next = watches_.begin(); next != watches_.end();) {
       auto& watch = next++->second;
-      auto is_lost = feed.base.empty() ? watch.home == &feed && watch.feed == nullptr
-                                       : watch.feed == &feed && !(needed && watch.place().covers(*needed, watch.keys));
-      if (is_lost && why.code == status::snapshot_required)
-        fail(watch, {why.code, "the position is too old; watch from now on, and list the keys again. Its feed reports: "
-                                 + why.reason.substr(0, why.reason.find(';'))});
-      else if (is_lost || why.code == status::stopping)
-        fail(watch, {why.code, why.reason});
+      auto is_lost = feed.base.empty()
+                       ? watch.live_feed == &feed && watch.feed == nullptr
+                       : watch.feed == &feed && !(needed && watch.current_position().covers(*needed, watch.keys));
+      if (is_lost && error.code == status::snapshot_required)
+        fail(watch,
+             {error.code, "the position is too old; watch from now on, and list the keys again. Its feed reports: "
+                            + error.reason.substr(0, error.reason.find(';'))});
+      else if (is_lost || error.code == status::stopping)
+        fail(watch, {error.code, error.reason});
     }
     close(feed);
   }
 
-  void take(shared_feed& feed, const kommander::followed_entries& next) {
+  void on_entries(shared_feed& feed, const kommander::followed_entries& next) {
     if (feed.base.empty()) {
       feed.base = next.position;
       return wake_all();
@@ -374,22 +376,23 @@ private:
       for (auto& found : events_of(each))
         feed.weight += message.events.emplace_back(logged_event{std::move(found), each.index, each.key_hash}).weight();
     for (const auto& each : message.events)
-      wake_for(feed, each.what.now.key);
+      wake_for(feed, each.data.current.key);
     feed.recent.push_back(std::move(message));
     for (; feed.recent.size() > 1 && feed.weight_from(feed.first) > recent_bytes_max; ++feed.first) {
-      while (!feed.reading.empty() && feed.reading.begin()->first == feed.first) {
-        ready_.push_back(feed.reading.begin()->second);
-        watches_.at(ready_.back()).leave();
+      while (!feed.readers.empty() && feed.readers.begin()->first == feed.first) {
+        ready_.push_back(feed.readers.begin()->second);
+        watches_.at(ready_.back()).detach();
       }
       feed.base = std::move(feed.recent.front().position);
       feed.recent.pop_front();
     }
     auto is_reached = [&](const shared_feed& each) {
       return !each.live_keys
-             || (!each.base.empty() && feed.place_before(feed.end()).covers(each.place_before(each.first)));
+             || (!each.base.empty()
+                 && feed.parsed_position_before(feed.end()).covers(each.parsed_position_before(each.first)));
     };
-    if (!feed.is_proven && std::ranges::all_of(feeds_, is_reached))
-      prove(feed);
+    if (!feed.is_confirmed && std::ranges::all_of(feeds_, is_reached))
+      confirm(feed);
   }
 
   void wake_for(shared_feed& feed, std::string_view key) {
@@ -413,23 +416,23 @@ private:
         ready_.push_back(id);
   }
 
-  void prove(shared_feed& feed) {
-    feed.is_proven = true;
+  void confirm(shared_feed& feed) {
+    feed.is_confirmed = true;
     wake_all();
   }
 
-  [[nodiscard]] std::size_t past_feeds() const {
+  [[nodiscard]] std::size_t catch_up_feeds() const {
     return static_cast<std::size_t>(std::ranges::count_if(feeds_, [](const auto& each) { return !each.live_keys; }));
   }
 
-  void read_past() {
-    auto from = *watches_.at(*behind_.begin()).own;
-    for (auto id : behind_)
-      from = from.earliest(*watches_.at(id).own);
+  void start_catch_up() {
+    auto from = *watches_.at(*lagging_.begin()).resume_from;
+    for (auto id : lagging_)
+      from = from.earliest(*watches_.at(id).resume_from);
     auto feed = open({.position = from.encoded()});
-    for (auto id : std::exchange(behind_, {})) {
+    for (auto id : std::exchange(lagging_, {})) {
       ready_.push_back(id);
-      feed ? watches_.at(id).enter(**feed, 0) : fail(watches_.at(id), feed.error());
+      feed ? watches_.at(id).attach(**feed, 0) : fail(watches_.at(id), feed.error());
     }
   }
 
@@ -439,109 +442,112 @@ private:
     for (auto keys : {hash_range{}, watch.keys})
       if (auto found = std::ranges::find(feeds_, std::optional{keys}, &shared_feed::live_keys); found != feeds_.end())
         return &*found;
-    return open({.keys = feeds_.size() - past_feeds() < key_feeds_max ? watch.keys : hash_range{}});
+    return open({.keys = feeds_.size() - catch_up_feeds() < key_feeds_max ? watch.keys : hash_range{}});
   }
 
-  /// False if the watch has no begun live feed. It may then have ended.
-  bool find_home(running_watch& watch) {
-    if (watch.home == nullptr) {
+  /// Returns false unless the watch has a live feed that has started. The watch may then have been removed.
+  bool assign_live_feed(running_watch& watch) {
+    if (watch.live_feed == nullptr) {
       auto found = live_feed_of(watch);
       if (!found)
         return fail(watch, found.error()), false;
-      watch.home = *found;
+      watch.live_feed = *found;
     }
-    return !watch.home->base.empty();
+    return !watch.live_feed->base.empty();
   }
 
-  /// Gives a watch without a feed its live one, or a place in the queue. False if it must wait, or has ended.
-  bool find_feed(running_watch& watch) {
-    if (behind_.contains(watch.id) || !find_home(watch))
+  /// Attaches a watch to its live feed, or queues it for catch-up. Returns false if it must wait or was removed.
+  bool assign_feed(running_watch& watch) {
+    if (lagging_.contains(watch.id) || !assign_live_feed(watch))
       return false;
-    auto& live = *watch.home;
-    auto low = watch.own ? live.first : live.end();
-    if (watch.own && !watch.own->is_comparable(live.place_before(low))) {
+    auto& live = *watch.live_feed;
+    auto low = watch.resume_from ? live.first : live.end();
+    if (watch.resume_from && !watch.resume_from->is_comparable(live.parsed_position_before(low))) {
       fail(watch,
            {status::snapshot_required, "the position belongs to another cluster, or to this one before a restore; "
                                        "watch from now on, and list the keys again"});
       return false;
     }
-    if (watch.own && !watch.own->covers(live.place_before(low), watch.keys))
-      return behind_.insert(watch.id), false;
+    if (watch.resume_from && !watch.resume_from->covers(live.parsed_position_before(low), watch.keys))
+      return lagging_.insert(watch.id), false;
     for (auto high = live.end(); low < high;)
-      if (auto middle = high - (high - low) / 2; watch.own->covers(live.place_before(middle), watch.keys))
+      if (auto middle = high - (high - low) / 2;
+          watch.resume_from->covers(live.parsed_position_before(middle), watch.keys))
         low = middle;
       else
         high = middle - 1;
-    watch.enter(live, low);
+    watch.attach(live, low);
     return true;
   }
 
   void serve(running_watch& watch) {
-    if (watch.is_busy || watch.is_parked || (watch.feed == nullptr && !find_feed(watch)))
+    if (watch.is_busy || watch.is_parked || (watch.feed == nullptr && !assign_feed(watch)))
       return;
     const auto& feed = *watch.feed;
-    if (watch.told == 0)
-      return feed.is_proven ? tell(watch, {}) : void();
+    if (watch.updates_sent == 0)
+      return feed.is_confirmed ? notify(watch, {}) : void();
     std::vector<const event*> found;
     std::size_t size = 0;
     auto next = watch.next;
-    for (; next < feed.end() && size < news_bytes; ++next) {
+    for (; next < feed.end() && size < update_bytes; ++next) {
       const auto& message = feed.recent[next - feed.first];
       std::optional<feed_position> after;
       for (const auto& each : message.events) {
-        if (!watch.selects(each.what.now.key))
+        if (!watch.matches(each.data.current.key))
           continue;
-        if (watch.own && !after)
-          after = feed.place_before(next + 1);
-        if (watch.own && watch.own->is_after(message.partition, each.index, each.key_hash, *after))
+        if (watch.resume_from && !after)
+          after = feed.parsed_position_before(next + 1);
+        if (watch.resume_from && watch.resume_from->is_after(message.partition, each.index, each.key_hash, *after))
           continue;
-        found.push_back(&each.what);
+        found.push_back(&each.data);
         size += each.weight();
       }
     }
-    if (size > small_news_bytes && charged_ >= large_news_bytes_max)
-      return wait_for_room(watch.id);
+    if (size > small_update_bytes && charged_ >= large_update_bytes_max)
+      return wait_for_budget(watch.id);
     watch.move_to(next);
-    charged_ += watch.charge = size > small_news_bytes ? size : 0;
-    !found.empty() || watch.is_due ? tell(watch, found) : watch.park();
+    charged_ += watch.charge = size > small_update_bytes ? size : 0;
+    !found.empty() || watch.is_due ? notify(watch, found) : watch.park();
   }
 
-  void wait_for_room(watch_id id) {
-    if (std::ranges::find(without_room_, id) == without_room_.end())
-      without_room_.push_back(id);
+  void wait_for_budget(watch_id id) {
+    if (std::ranges::find(awaiting_budget_, id) == awaiting_budget_.end())
+      awaiting_budget_.push_back(id);
   }
 
-  void tell(running_watch& watch, const std::vector<const event*>& events) {
+  void notify(running_watch& watch, const std::vector<const event*>& events) {
     const auto& feed = *watch.feed;
-    if (watch.own && feed.place_before(watch.next).covers(*watch.own, watch.keys))
-      watch.own.reset();
-    auto position = watch.own || watch.what.exact ? watch.place().encoded() : feed.position_before(watch.next);
-    news next{{}, position_text(position.view(), watch.what)};
+    if (watch.resume_from && feed.parsed_position_before(watch.next).covers(*watch.resume_from, watch.keys))
+      watch.resume_from.reset();
+    auto position =
+      watch.resume_from || watch.request.exact ? watch.current_position().encoded() : feed.position_before(watch.next);
+    watch_update next{{}, encode_position(position.view(), watch.request)};
     for (const auto* each : events)
       next.events.push_back(*each);
     watch.is_busy = true;
     watch.is_due = false;
-    watch.told_at = ticks_;
-    watch.told_weight = feed.weight - feed.weight_from(watch.next);
-    auto more = [hub = caf::weak_actor_ptr{ctrl()}, id = watch.id, told = ++watch.told] {
-      run_in(hub, [id, told](watch_hub& self) { self.on_more(id, told); });
+    watch.last_update_tick = ticks_;
+    watch.last_update_weight = feed.weight - feed.weight_from(watch.next);
+    auto more = [hub = caf::weak_actor_ptr{ctrl()}, id = watch.id, updates_sent = ++watch.updates_sent] {
+      post_to_hub(hub, [id, updates_sent](watch_hub& self) { self.on_more(id, updates_sent); });
     };
     if (!call_listener(watch, std::move(next), std::move(more)))
-      fail(watch, {status::errored, "the listener of the watch has thrown; correct it, and watch again"});
+      fail(watch, {status::errored, "the watch listener has thrown; correct it, and watch again"});
   }
 
-  void on_more(watch_id id, std::uint64_t told) {
+  void on_more(watch_id id, std::uint64_t updates_sent) {
     auto found = watches_.find(id);
-    if (found == watches_.end() || found->second.told != told)
+    if (found == watches_.end() || found->second.updates_sent != updates_sent)
       return;
     found->second.is_busy = false;
     charged_ -= std::exchange(found->second.charge, 0);
     ready_.push_back(id);
   }
 
-  static bool call_listener(const running_watch& watch, failure_or<news> next, std::function<void()> more) noexcept {
+  static bool call_listener(const running_watch& watch, failure_or<watch_update> next,
+                            std::function<void()> more) noexcept {
     try {
-      if (!*watch.is_dropped)
+      if (!*watch.is_cancelled)
         watch.listener(std::move(next), std::move(more));
       return true;
     } catch (...) {
@@ -549,17 +555,17 @@ private:
     }
   }
 
-  void fail(running_watch& watch, failure why) {
-    call_listener(watch, std::move(why), [] {});
+  void fail(running_watch& watch, failure error) {
+    call_listener(watch, std::move(error), [] {});
     remove(watch.id);
   }
 
   // -- after each message -----------------------------------------------------------------------------------------------
 
-  /// Watches that have waited for room come first.
+  /// Watches that were waiting for budget go first.
   void serve_all() {
     for (;;) {
-      auto& queue = !without_room_.empty() && charged_ < large_news_bytes_max ? without_room_ : ready_;
+      auto& queue = !awaiting_budget_.empty() && charged_ < large_update_bytes_max ? awaiting_budget_ : ready_;
       if (queue.empty())
         return;
       auto found = watches_.find(queue.front());
@@ -569,65 +575,68 @@ private:
     }
   }
 
-  void go_on() {
+  void advance() {
     serve_all();
     for (auto next = feeds_.begin(); next != feeds_.end();) {
       auto& feed = *next++;
-      if (watches_.empty() || (!feed.live_keys && feed.reading.empty() && feed.parked.empty()))
+      if (watches_.empty() || (!feed.live_keys && feed.readers.empty() && feed.parked.empty()))
         close(feed);
       else if (feed.paused && (feed.live_keys || !feed.is_ahead_of_all()))
         std::exchange(feed.paused, std::nullopt)->deliver(kommander::entries_seen{});
     }
-    if (!behind_.empty() && past_feeds() < past_feeds_max) {
-      read_past();
-      return go_on();
+    if (!lagging_.empty() && catch_up_feeds() < catch_up_feeds_max) {
+      start_catch_up();
+      return advance();
     }
     if (!watches_.empty())
       return;
-    std::lock_guard lock{access_->mutex};
-    if (access_->last != last_)
-      return; // a further watch is on its way
-    access_->hub = caf::weak_actor_ptr{};
+    std::lock_guard lock{registry_->mutex};
+    if (registry_->last != last_)
+      return; // another watch is about to arrive
+    registry_->hub = caf::weak_actor_ptr{};
     quit();
   }
 
-  void tick_later() {
+  void schedule_tick() {
     delayed_send(this, std::chrono::seconds{1}, hub_task{[](watch_hub& self) { self.on_tick(); }});
   }
 
   void on_tick() {
     ++ticks_;
-    tick_later();
+    schedule_tick();
     for (auto next = watches_.begin(); next != watches_.end();)
-      look_after(next++->second);
+      tick_watch(next++->second);
     for (auto next = feeds_.begin(); next != feeds_.end();) {
       auto& feed = *next++;
-      auto is_needed = [&](const auto& each) { return each.second.home == &feed; };
-      if (!feed.is_proven && ticks_ - feed.started >= proof_ticks)
-        prove(feed);
+      auto is_needed = [&](const auto& each) { return each.second.live_feed == &feed; };
+      if (!feed.is_confirmed && ticks_ - feed.started >= confirm_ticks)
+        confirm(feed);
       else if (feed.live_keys ? std::ranges::none_of(watches_, is_needed)
-                              : feed.is_proven && feed.paused && !behind_.empty())
-        close(feed); // slow listeners keep no feed from the queue
+                              : feed.is_confirmed && feed.paused && !lagging_.empty())
+        close(feed); // slow listeners must not hog a feed that queued watches need
     }
   }
 
-  void look_after(running_watch& watch) {
-    if (watch.charge > 0 && !without_room_.empty() && ticks_ - watch.told_at > hold_ticks)
-      return fail(watch, {status::proposal_timeout, "the listener has kept large news for " + std::to_string(hold_ticks)
-                                                      + " s while others wait; watch again from the last position"});
-    if (watch.feed == nullptr || !find_home(watch))
+  void tick_watch(running_watch& watch) {
+    if (watch.charge > 0 && !awaiting_budget_.empty() && ticks_ - watch.last_update_tick > hold_ticks)
+      return fail(watch,
+                  {status::proposal_timeout, "the listener has held a large update for " + std::to_string(hold_ticks)
+                                               + " s while others wait; watch again from the last position"});
+    if (watch.feed == nullptr || !assign_live_feed(watch))
       return;
-    const auto& live = *watch.home;
-    // At the oldest message of the live feed, the watch would soon be behind again.
+    const auto& live = *watch.live_feed;
+    // If it rejoined at the live feed's oldest message, the watch would soon lag again.
     if (watch.feed != &live
-        && watch.place().covers(live.place_before(live.first + live.recent.size() / 2), watch.keys)) {
-      watch.leave();
+        && watch.current_position().covers(live.parsed_position_before(live.first + live.recent.size() / 2),
+                                           watch.keys)) {
+      watch.detach();
       watch.is_due = true;
       ready_.push_back(watch.id);
-      return void(find_feed(watch)); // it may end the watch
+      return void(assign_feed(watch)); // may remove the watch
     }
-    auto passed = watch.feed->weight - watch.told_weight;
-    if (watch.is_parked && (passed >= idle_bytes || (passed > 0 && ticks_ - watch.told_at >= idle_ticks))) {
+    auto skipped = watch.feed->weight - watch.last_update_weight;
+    if (watch.is_parked
+        && (skipped >= progress_bytes || (skipped > 0 && ticks_ - watch.last_update_tick >= progress_ticks))) {
       watch.move_to(watch.feed->end());
       watch.is_due = true;
       ready_.push_back(watch.id);
@@ -635,13 +644,13 @@ private:
   }
 
   caf::weak_actor_ptr client_; ///< Weak, because a client ends with its last handle.
-  std::shared_ptr<hub_access> access_;
+  std::shared_ptr<hub_registry> registry_;
   std::list<shared_feed> feeds_;
   std::map<watch_id, running_watch> watches_;
-  std::deque<watch_id> ready_;        ///< Watches that may have news.
-  std::set<watch_id> behind_;         ///< Watches that wait for a feed from the past.
-  std::deque<watch_id> without_room_; ///< Watches that wait with large news.
-  std::size_t charged_ = 0;           ///< Size of all large news at their listeners.
+  std::deque<watch_id> ready_;           ///< Watches that may have an update.
+  std::set<watch_id> lagging_;           ///< Watches waiting for a catch-up feed.
+  std::deque<watch_id> awaiting_budget_; ///< Watches with a large update to send.
+  std::size_t charged_ = 0;              ///< Total size of the large updates that listeners hold.
   watch_id last_ = 0;
   std::uint64_t ticks_ = 0;
 };
@@ -651,30 +660,31 @@ private:
 struct watches::shared {
   caf::actor_system& system;
   kommander::client_actor client;
-  std::shared_ptr<hub_access> access = std::make_shared<hub_access>();
+  std::shared_ptr<hub_registry> registry = std::make_shared<hub_registry>();
 };
 
 watches::watches(caf::actor_system& system, kommander::client_actor client)
   : shared_{std::make_shared<shared>(shared{system, std::move(client)})} {}
 
-watch_handle watches::watch(watch_request what, watch_listener listener,
+watch_handle watches::watch(watch_request request, watch_listener listener,
                             std::shared_ptr<const kommander::caller> sender) const {
-  auto& access = *shared_->access;
-  auto is_dropped = std::make_shared<std::atomic<bool>>(false);
-  std::lock_guard lock{access.mutex};
-  auto hub = caf::actor_cast<caf::strong_actor_ptr>(access.hub);
+  auto& registry = *shared_->registry;
+  auto is_cancelled = std::make_shared<std::atomic<bool>>(false);
+  std::lock_guard lock{registry.mutex};
+  auto hub = caf::actor_cast<caf::strong_actor_ptr>(registry.hub);
   if (!hub) {
     auto client = caf::actor_cast<caf::strong_actor_ptr>(shared_->client);
     hub = caf::actor_cast<caf::strong_actor_ptr>(
-      shared_->system.spawn<watch_hub>(caf::weak_actor_ptr{client.get()}, shared_->access));
-    access.hub = caf::weak_actor_ptr{hub.get()};
+      shared_->system.spawn<watch_hub>(caf::weak_actor_ptr{client.get()}, shared_->registry));
+    registry.hub = caf::weak_actor_ptr{hub.get()};
   }
-  auto id = ++access.last;
-  run_in(access.hub, [added = running_watch{id, std::move(what), std::move(listener), is_dropped, std::move(sender)}](
-                       watch_hub& self) mutable { self.add(std::move(added)); });
-  return {is_dropped.get(), [is_dropped, id, weak = access.hub](void*) {
-            *is_dropped = true;
-            run_in(weak, [id](watch_hub& self) { self.remove(id); });
+  auto id = ++registry.last;
+  post_to_hub(registry.hub,
+              [added = running_watch{id, std::move(request), std::move(listener), is_cancelled, std::move(sender)}](
+                watch_hub& self) mutable { self.add(std::move(added)); });
+  return {is_cancelled.get(), [is_cancelled, id, weak = registry.hub](void*) {
+            *is_cancelled = true;
+            post_to_hub(weak, [id](watch_hub& self) { self.remove(id); });
           }};
 }
 

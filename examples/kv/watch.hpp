@@ -1,20 +1,20 @@
-/// The watches of a store. watches.md explains them.
+/// Watches on a store; see watches.md.
 #pragma once
 
 #include "kv.hpp"
 
 namespace kv {
 
-/// Maximum number of watches of one store and its copies. A further one gets `proposal_queue_full`.
-inline constexpr std::size_t watches_max = 8192; ///< Above the default limit for streams, so no credential takes all.
+/// Limit on watches per store, including its copies. Further ones fail with `proposal_queue_full`.
+inline constexpr std::size_t watches_max = 8192; ///< Above the default stream limit, so no credential can take all.
 
-/// Starts watches, which share the feeds of the library. Any thread may use it. Without watches it has no actor and no feed.
+/// Starts watches, which share log feeds. Thread-safe. While there are no watches, it has no actor and no feed.
 class watches {
 public:
   watches(caf::actor_system& system, kommander::client_actor client);
 
-  /// See `store::watch`. The watch may outlive this object, and ends with the client. `sender` null: all keys.
-  [[nodiscard]] watch_handle watch(watch_request what, watch_listener listener,
+  /// See `store::watch`. The watch may outlive this object, and ends with the client. A null `sender` allows all keys.
+  [[nodiscard]] watch_handle watch(watch_request request, watch_listener listener,
                                    std::shared_ptr<const kommander::caller> sender) const;
 
 private:

@@ -1,9 +1,9 @@
-# Alarms for Prometheus. handbook/alarms.md names the remedy for each.
-# The name of each job begins with "kommander". The labels job and cluster keep several clusters apart.
+# Prometheus alerting rules. handbook/alerts.md gives the remedy for each.
+# Job names must start with "kommander". The job and cluster labels keep several clusters apart.
 groups:
   - name: kommander
     rules:
-      # Nodes that are all down report no findings. A discovery of targets then also drops their `up`.
+      # If all nodes are down, none reports a finding, and service discovery also drops their `up` series.
       - alert: KommanderClusterDown
         expr: >-
           count by (job, cluster) (max_over_time(up{job=~"kommander.*"}[1d]))
@@ -17,25 +17,25 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "no job with a name that begins with kommander has a target"
+          summary: "no job whose name starts with kommander has a target"
       - alert: KommanderCritical
         expr: max by (job, cluster, code) (kommander_findings{severity="critical"}) > 0
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "finding {{ $labels.code }} in {{ $labels.cluster }}: kommanderctl health names the cause and the remedy"
+          summary: "finding {{ $labels.code }} in {{ $labels.cluster }}: kommanderctl health shows the cause and the remedy"
       - alert: KommanderWarning
         expr: max by (job, cluster, code) (kommander_findings{severity="warning"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "finding {{ $labels.code }} in {{ $labels.cluster }}: kommanderctl health names the cause and the remedy"
-      - alert: KommanderNoticeLasts
+          summary: "finding {{ $labels.code }} in {{ $labels.cluster }}: kommanderctl health shows the cause and the remedy"
+      - alert: KommanderPersistentNotice
         expr: max by (job, cluster, code) (kommander_findings{severity="notice"}) > 0
         for: 12h
         labels: {severity: warning}
         annotations:
-          summary: "finding {{ $labels.code }} in {{ $labels.cluster }} has lasted for half a day"
+          summary: "finding {{ $labels.code }} in {{ $labels.cluster }} has persisted for 12 hours"
       - alert: KommanderMemberLost
         expr: >-
           max by (job, cluster) (quantile_over_time(0.9, kommander_members{state="all"}[1d]))
@@ -55,22 +55,22 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "writes to the log on {{ $labels.instance }} take {{ $value | humanizeDuration }}"
+          summary: "WAL writes on {{ $labels.instance }} take {{ $value | humanizeDuration }}"
       - alert: KommanderManyElections
         expr: rate(kommander_elections_total[10m]) * 600 > 10
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has campaigned {{ $value | humanize }} times in ten minutes"
-      - alert: KommanderProposalsRefused
+      - alert: KommanderProposalsNotApplied
         expr: rate(kommander_proposals_total{outcome="not_applied"}[5m]) > 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} refuses {{ $value | humanize }} entries per second"
-      - alert: KommanderAccessRefused
-        expr: rate(kommander_access_refusals_total[5m]) * 60 > 1
+          summary: "{{ $labels.instance }} rejects {{ $value | humanize }} entries per second"
+      - alert: KommanderAccessDenied
+        expr: rate(kommander_access_rejections_total[5m]) * 60 > 1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} refuses {{ $value | humanize }} requests per minute: the audit lines name the callers"
+          summary: "{{ $labels.instance }} rejects {{ $value | humanize }} requests per minute: the audit lines identify the callers"

@@ -1,4 +1,4 @@
-/// The data directory of a server, with the folders `log` and `store`. kommanderctl uses it for a stopped node.
+/// A server's data directory, which holds `log` and `store`. kommanderctl also uses it on a stopped node.
 #pragma once
 
 #include <kommander/wal.hpp>
@@ -20,27 +20,28 @@ namespace server {
 inline constexpr const char* store_machine = "kv";
 inline constexpr const char* ledger_machine = "ledger";
 
-/// Creates a folder for its owner only, unless it exists.
-inline kommander::failure_or<kommander::done> make_private_folder(const std::string& folder) {
+/// Creates a directory that only its owner can access, unless it already exists.
+inline kommander::failure_or<kommander::done> make_private_directory(const std::string& directory) {
   std::error_code error;
-  auto own = std::filesystem::absolute(folder, error);
+  auto absolute_path = std::filesystem::absolute(directory, error);
   if (!error)
-    std::filesystem::create_directories((own.has_filename() ? own : own.parent_path()).parent_path(), error);
-  if (!error && ::mkdir(folder.c_str(), S_IRWXU) != 0 && errno != EEXIST)
+    std::filesystem::create_directories(
+      (absolute_path.has_filename() ? absolute_path : absolute_path.parent_path()).parent_path(), error);
+  if (!error && ::mkdir(directory.c_str(), S_IRWXU) != 0 && errno != EEXIST)
     error.assign(errno, std::generic_category());
-  if (!error && !std::filesystem::is_directory(folder, error) && !error)
+  if (!error && !std::filesystem::is_directory(directory, error) && !error)
     error = std::make_error_code(std::errc::not_a_directory);
   if (error)
     return kommander::failure{kommander::status::storage_failed,
-                              "the folder '" + folder + "' cannot be created: " + error.message()};
+                              "the directory '" + directory + "' cannot be created: " + error.message()};
   return kommander::done{};
 }
 
 class data_dir {
 public:
-  /// Checks the layout, and changes nothing. The directory need not exist.
+  /// Validates the layout without modifying it. The directory need not exist.
   static kommander::failure_or<data_dir> at(const std::string& path) {
-    auto log = kommander::log_folder_of(path);
+    auto log = kommander::log_directory_of(path);
     if (!log)
       return log.error();
     return data_dir{path, *std::move(log)};
@@ -65,17 +66,17 @@ public:
   }
 
   /// Returns an error about this directory.
-  [[nodiscard]] kommander::failure unusable(const std::string& why) const {
-    return {kommander::status::storage_failed, "the data directory '" + path_ + "' cannot be used: " + why};
+  [[nodiscard]] kommander::failure unusable(const std::string& reason) const {
+    return {kommander::status::storage_failed, "the data directory '" + path_ + "' cannot be used: " + reason};
   }
 
-  /// Keeps other processes out until the end of this object. A missing directory has no users.
+  /// Locks out other processes for the lifetime of this object. A missing directory needs no lock.
   kommander::failure_or<kommander::done> lock() {
     if (lock_ < 0)
       lock_ = ::open(path_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (lock_ < 0 && errno != ENOENT)
       return unusable(std::strerror(errno));
-    // A file system that cannot lock a directory still has the locks of the log and the store.
+    // If the file system cannot lock directories, the log and the store still have their own locks.
     if (lock_ >= 0 && ::flock(lock_, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
       return unusable("it is locked by another process. Stop that one first, or give each node its own --data-dir");
     return kommander::done{};
@@ -83,8 +84,8 @@ public:
 
   /// Creates the directory if it is missing, and locks it.
   kommander::failure_or<kommander::done> create() {
-    auto made = make_private_folder(path_);
-    return made ? lock() : made;
+    auto created = make_private_directory(path_);
+    return created ? lock() : created;
   }
 
 private:

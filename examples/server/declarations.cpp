@@ -18,14 +18,14 @@ using std::chrono::milliseconds;
 
 // -- declarations -----------------------------------------------------------------------------------------------------
 
-std::string must_be(const std::string& given, const std::string& rule) {
-  return "is \"" + given + "\", but must be " + rule;
+std::string must_be(const std::string& input, const std::string& rule) {
+  return "is \"" + input + "\", but must be " + rule;
 }
 
 declared_option text_option(std::string name, std::string value, std::string& to, std::string text) {
-  auto kind = value == "FILE" || value == "FOLDER" ? value_kind::path : value_kind::single;
-  auto assign = [&to](const std::string& given) {
-    to = given;
+  auto kind = value == "FILE" || value == "DIRECTORY" ? value_kind::path : value_kind::single;
+  auto assign = [&to](const std::string& input) {
+    to = input;
     return std::string{};
   };
   return {std::move(name), std::move(value), std::move(text), to, assign, kind};
@@ -33,18 +33,18 @@ declared_option text_option(std::string name, std::string value, std::string& to
 
 declared_option choice_option(std::string name, std::vector<std::string> all, std::string& to,
                               const std::string& text) {
-  std::string listed;
+  std::string choices;
   for (const auto& x : all)
-    listed += (listed.empty() ? "" : &x == &all.back() ? " or " : ", ") + x;
-  auto assign = [&to, all, listed](const std::string& given) {
-    to = given;
-    return std::ranges::count(all, given) > 0 ? std::string{} : must_be(given, listed);
+    choices += (choices.empty() ? "" : &x == &all.back() ? " or " : ", ") + x;
+  auto assign = [&to, all, choices](const std::string& input) {
+    to = input;
+    return std::ranges::count(all, input) > 0 ? std::string{} : must_be(input, choices);
   };
-  return {std::move(name), "NAME", text + " Values: " + listed + ".", to, assign};
+  return {std::move(name), "NAME", text + " Values: " + choices + ".", to, assign};
 }
 
-/// Returns the word for the value of a setting in the help.
-std::string word_for(const kommander::setting_info& setting, const kommander::setting_pointer& member) {
+/// Returns the placeholder that the help shows for a setting's value.
+std::string placeholder_for(const kommander::setting_info& setting, const kommander::setting_pointer& member) {
   auto name = setting.name;
   if (std::holds_alternative<bool*>(member))
     return "";
@@ -55,7 +55,7 @@ std::string word_for(const kommander::setting_info& setting, const kommander::se
   if (std::holds_alternative<std::vector<std::string>*>(member))
     return "HASH,...";
   if (setting.is_path())
-    return name.ends_with("_dir") ? "FOLDER" : "FILE";
+    return name.ends_with("_dir") ? "DIRECTORY" : "FILE";
   if (name == "initial_members" || name == "join")
     return "MEMBER,...";
   if (std::holds_alternative<std::string*>(member) || !setting.limits.names.empty())
@@ -64,7 +64,7 @@ std::string word_for(const kommander::setting_info& setting, const kommander::se
 }
 
 declared_option setting_option(const kommander::setting_info& setting, kommander::raft_config& raft) {
-  auto word = word_for(setting, setting.member(raft));
+  auto word = placeholder_for(setting, setting.member(raft));
   auto text = std::string{setting.text};
   if (!setting.limits.names.empty() || word == "SIZE" || word == "NUMBER")
     if (setting.limits.high != 0 || !setting.limits.names.empty())
@@ -73,22 +73,22 @@ declared_option setting_option(const kommander::setting_info& setting, kommander
               : word.ends_with(",...") ? value_kind::list
               : setting.is_path()      ? value_kind::path
                                        : value_kind::single;
-  auto usual = kind == value_kind::list || word == "true|false" ? "" : setting.value(raft);
-  std::erase(usual, '"');
-  auto assign = [&setting, &raft](const std::string& given) {
-    auto valid = setting.assign(raft, given);
-    return valid ? std::string{} : with_options(valid.error().message);
+  auto default_value = kind == value_kind::list || word == "true|false" ? "" : setting.value(raft);
+  std::erase(default_value, '"');
+  auto assign = [&setting, &raft](const std::string& input) {
+    auto valid = setting.assign(raft, input);
+    return valid ? std::string{} : with_option_names(valid.error().message);
   };
-  return {setting.option(), word, with_options(text), usual, assign, kind};
+  return {setting.option(), word, with_option_names(text), default_value, assign, kind};
 }
 
 declared_options data_options(options& out) {
-  constexpr std::uint64_t least = std::uint64_t{8} << 20, most = std::uint64_t{1} << 40;
-  auto sizes = size_text(least) + " to " + size_text(most);
-  auto set_memory = [&out, sizes](const std::string& given) {
-    auto size = kommander::parse_size(given);
-    if (!size || *size < least || *size > most)
-      return must_be(given, sizes);
+  constexpr std::uint64_t size_min = std::uint64_t{8} << 20, size_max = std::uint64_t{1} << 40;
+  auto sizes = size_text(size_min) + " to " + size_text(size_max);
+  auto set_memory = [&out, sizes](const std::string& input) {
+    auto size = kommander::parse_size(input);
+    if (!size || *size < size_min || *size > size_max)
+      return must_be(input, sizes);
     out.store_memory_bytes = *size;
     return std::string{};
   };
@@ -100,25 +100,26 @@ declared_options data_options(options& out) {
      "Memory of the key-value store for its caches and unwritten changes. Values: " + sizes + ".",
      size_text(out.store_memory_bytes), set_memory},
     choice_option("wal-adapter", {"auto", "segment", "rocksdb", "sqlite", "memory"}, out.wal_adapter,
-                  "Storage of the log. auto: segment files, or what the folder has already."),
+                  "Storage of the log. auto: segment files, or what the directory has already."),
     text_option("log-file", "FILE", out.log_file, "File for log lines, reopened on SIGHUP. Empty: standard output."),
-    text_option("apply-log", "FOLDER", out.apply_log,
-                "With --machine ledger: folder for one file per partition with the entries applied since the start."),
+    text_option(
+      "apply-log", "DIRECTORY", out.apply_log,
+      "With --machine ledger: directory for one file per partition with the entries applied since the start."),
     text_option("digest-file", "FILE", out.digest_file,
                 "With --machine ledger: file for a hash of each partition, written on SIGUSR1 and at the end."),
   };
 }
 
 declared_options discovery_options(command_line& line, options& out) {
-  auto set_port = [&line](const std::string& given) {
-    auto [end, error] = std::from_chars(given.data(), given.data() + given.size(), line.discovery_port);
-    auto is_port = error == std::errc{} && end == given.data() + given.size() && line.discovery_port != 0;
-    return is_port ? std::string{} : must_be(given, "1 to 65535");
+  auto set_port = [&line](const std::string& input) {
+    auto [end, error] = std::from_chars(input.data(), input.data() + input.size(), line.discovery_port);
+    auto is_port = error == std::errc{} && end == input.data() + input.size() && line.discovery_port != 0;
+    return is_port ? std::string{} : must_be(input, "1 to 65535");
   };
-  auto set_interval = [&out](const std::string& given) {
-    auto time = kommander::parse_duration(given);
+  auto set_interval = [&out](const std::string& input) {
+    auto time = kommander::parse_duration(input);
     if (!time || *time < milliseconds{50} || *time > std::chrono::hours{1})
-      return must_be(given, "50ms to 1h");
+      return must_be(input, "50ms to 1h");
     out.dns.refresh = out.multicast.interval = *time;
     return std::string{};
   };
@@ -145,8 +146,8 @@ declared_options discovery_options(command_line& line, options& out) {
 
 // -- the help and the configuration file ------------------------------------------------------------------------------
 
-/// Options of --help: those of a first cluster.
-const std::set<std::string> first_options{"node-name",
+/// The options that --help lists: enough to set up a first cluster.
+const std::set<std::string> basic_options{"node-name",
                                           "host",
                                           "port",
                                           "client-port",
@@ -165,15 +166,15 @@ const std::set<std::string> first_options{"node-name",
                                           "certificate",
                                           "private-key",
 
-                                          "authorities",
+                                          "ca-file",
                                           "store-memory-bytes",
                                           "log-file"};
 
-/// Lines of the file without # in front. The service of the Debian package needs them.
+/// Settings that server.conf leaves uncommented, because the Debian service needs them.
 const std::map<std::string, std::string> service_values{{"data-dir", "/var/lib/kommander"}, {"client-port", "7101"}};
 
-/// Returns lines of at most 100 columns. The first begins with `line`, and the others with `indent`.
-std::string wrapped(std::string line, const std::string& indent, const std::string& text) {
+/// Wraps `text` at 100 columns. The first line starts with `line`, the others with `indent`.
+std::string wrap_text(std::string line, const std::string& indent, const std::string& text) {
   std::istringstream words{text};
   std::string result;
   auto is_first = true;
@@ -189,29 +190,30 @@ std::string help_line(const std::string& option, const std::string& text) {
   const std::string indent(32, ' ');
   auto head = "  " + option;
   if (head.size() + 2 > indent.size())
-    return head + "\n" + wrapped(indent, indent, text);
-  return wrapped(head + indent.substr(head.size()), indent, text);
+    return head + "\n" + wrap_text(indent, indent, text);
+  return wrap_text(head + indent.substr(head.size()), indent, text);
 }
 
 std::string help_line(const declared_option& x) {
-  auto usual = x.usual.empty() || x.usual == "false" ? "" : " Default: " + x.usual + ".";
+  auto default_value =
+    x.default_value.empty() || x.default_value == "false" ? "" : " Default: " + x.default_value + ".";
   return help_line("--" + x.name
-                     + (x.usual == "true" ? "=false"
-                        : x.value.empty() ? ""
-                                          : " " + x.value),
-                   x.text + usual);
+                     + (x.default_value == "true" ? "=false"
+                        : x.value.empty()         ? ""
+                                                  : " " + x.value),
+                   x.text + default_value);
 }
 
 bool is_advanced(const declared_option& x) {
   return kommander::setting_group{x.group, {}}.is_advanced();
 }
 
-bool is_in_name(char c) {
+bool is_name_char(char c) {
   return std::isalnum(static_cast<unsigned char>(c)) != 0 || c == '_' || c == '-' || c == '/';
 }
 
-/// Returns the option or value for a word in a text of the library. Empty: the word stays. `is_name`: true if a plain
-/// word like "port" means the setting.
+/// Maps a word in a library message to its command-line spelling. Empty: keep the word. `is_name`: even a plain word
+/// like "port" refers to the setting.
 std::string option_for(std::string word, bool is_name) {
   if (word == "mutual_tls" || word == "shared_secret") // the library's errors call the setting security.shared_secret
     return word.replace(word.find('_'), 1, "-");
@@ -226,13 +228,13 @@ std::string option_for(std::string word, bool is_name) {
 
 } // namespace
 
-std::string with_options(const std::string& text) {
+std::string with_option_names(const std::string& text) {
   std::string result;
   for (std::size_t at = 0, end = 0; at < text.size(); at = end) {
     auto is_quote = text[at] == '"' || (text[at] == '\'' && (at == 0 || text[at - 1] == ' '));
     end = is_quote ? std::min(text.find(text[at], at + 1), text.size() - 1) + 1 : at + 1;
-    while (is_in_name(text[at]) && end < text.size()
-           && (is_in_name(text[end]) || (text[end] == '.' && is_in_name(text[end + 1]))))
+    while (is_name_char(text[at]) && end < text.size()
+           && (is_name_char(text[end]) || (text[end] == '.' && is_name_char(text[end + 1]))))
       ++end;
     auto word = text.substr(at, end - at);
     auto is_name = (at == 0 && text.compare(end, 4, " is ") == 0) || (word == "port" && result.ends_with(" from "))
@@ -261,12 +263,12 @@ declared_options declare_all(command_line& line, options& out) {
 std::string help_text(bool is_long) {
   std::string text = "A node of a replicated key-value store.\n\nUsage: kommander-server [OPTIONS]\n\n";
   text +=
-    wrapped("", "",
-            "Without options, it is a single node at 127.0.0.1, with port 7101 for kommanderctl and port 7201 for "
-            "HTTP. For a secure cluster, \"kommanderctl init\" writes the configuration file of each node. "
-            "Durations and sizes have units, like 5s and 256MiB.");
+    wrap_text("", "",
+              "Without options, it is a single node at 127.0.0.1, with port 7101 for kommanderctl and port 7201 for "
+              "HTTP. For a secure cluster, \"kommanderctl init\" writes the configuration file of each node. "
+              "Durations and sizes have units, like 5s and 256MiB.");
   text += "\nOptions:\n"
-          + help_line("--config FILE", "File with options, a line each: node-name = n1. The command line wins over it.")
+          + help_line("--config FILE", "File with one option per line: node-name = n1. The command line overrides it.")
           + help_line("--check", "Check the settings and the data directory of the stopped node, and exit.")
           + help_line("-h, --help", "Print the options of a first cluster, and exit.")
           + help_line("--long-help", "Print all options, and exit.")
@@ -275,7 +277,7 @@ std::string help_text(bool is_long) {
   options out;
   std::string group;
   for (const auto& x : declare_all(line, out))
-    if (is_long || first_options.contains(x.name))
+    if (is_long || basic_options.contains(x.name))
       text += (std::exchange(group, x.group) != x.group ? "\n" + x.group + ":\n" : "") + help_line(x);
   if (is_long)
     text += "\nEnvironment:\n"
@@ -289,7 +291,7 @@ std::string settings_file() {
   std::string text =
     "# Settings of kommander-server, for its option --config. Each line is an option of the command line\n"
     "# without its dashes. A line with # in front shows the default. Changes need a restart.\n"
-    "# Durations and sizes have units, like 5s and 256MiB. Relative paths count from this file's folder.\n"
+    "# Durations and sizes have units, like 5s and 256MiB. Relative paths count from this file's directory.\n"
     "# The advanced settings come last. kommander-server --long-help explains them.\n";
   command_line line;
   options out;
@@ -298,10 +300,11 @@ std::string settings_file() {
     if (std::exchange(group, x.group) != x.group)
       text += "\n\n# ---- " + group + " ----\n";
     if (!is_advanced(x))
-      text += "\n" + wrapped("# ", "# ", x.text);
+      text += "\n" + wrap_text("# ", "# ", x.text);
     auto needed = service_values.find(x.name);
-    text += needed != service_values.end() ? x.name + " = " + needed->second + "\n"
-                                           : "#" + x.name + " =" + (x.usual.empty() ? "" : " " + x.usual) + "\n";
+    text += needed != service_values.end()
+              ? x.name + " = " + needed->second + "\n"
+              : "#" + x.name + " =" + (x.default_value.empty() ? "" : " " + x.default_value) + "\n";
   }
   return text;
 }

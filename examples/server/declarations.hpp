@@ -7,10 +7,10 @@
 
 namespace server {
 
-/// Environment variable with the secret, used if no option names one.
+/// Environment variable that holds the shared secret if no option provides one.
 constexpr const char* secret_variable = "KOMMANDER_NODE_SHARED_SECRET";
 
-/// Values that `options` has in another form.
+/// Raw values that must be converted before they go into `options`.
 struct command_line {
   std::string discovery = "static";
   std::string discovery_key_file;
@@ -21,10 +21,10 @@ enum class value_kind { single, flag, list, path };
 
 struct declared_option {
   std::string name;  ///< Without its dashes.
-  std::string value; ///< Word for the value in the help, for example "FILE".
+  std::string value; ///< Placeholder in the help, for example "FILE".
   std::string text;
-  std::string usual; ///< Default. Empty: none.
-  /// Stores a value. Returns the end of a sentence that begins with the option if the value is wrong, otherwise nothing.
+  std::string default_value; ///< Empty: none.
+  /// Stores a value. Returns an empty string, or an error message that is to follow the option's name.
   std::function<std::string(const std::string&)> assign;
   value_kind kind = value_kind::single;
   std::string group = {};
@@ -32,7 +32,7 @@ struct declared_option {
 
 using declared_options = std::vector<declared_option>;
 
-/// Returns all options that a configuration file may have, group by group. They write into `line` and `out`.
+/// Returns all options allowed in a configuration file, ordered by group. They write into `line` and `out`.
 declared_options declare_all(command_line& line, options& out);
 
 /// Returns the text of --long-help, or that of --help.

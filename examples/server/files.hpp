@@ -1,4 +1,4 @@
-/// Checks and prepares the data directory before a start. handbook/data-directory.md has its rules.
+/// Checks and prepares the data directory at startup. See handbook/data-directory.md for the rules.
 #pragma once
 
 #include "data_dir.hpp"
@@ -6,13 +6,13 @@
 
 namespace server {
 
-/// Returns the locked data directory, with a log in it, and a folder for the store if the node serves it.
-kommander::failure_or<data_dir> prepare_files(const options& line);
+/// Locks the data directory, and makes sure it has a log and, if the node serves the store, a store directory.
+kommander::failure_or<data_dir> prepare_files(const options& opts);
 
-/// Reads the log without changing its content. Returns a sentence for the user.
-kommander::failure_or<std::string> check_files(const options& line);
+/// Reads the log without modifying it. Returns a one-sentence summary for the user.
+kommander::failure_or<std::string> check_files(const options& opts);
 
-/// Returns the log of the command line.
-kommander::wal_factory log_of(const options& line, const data_dir& files);
+/// Returns the log factory that the options select.
+kommander::wal_factory log_of(const options& opts, const data_dir& files);
 
 } // namespace server

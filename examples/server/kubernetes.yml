@@ -64,7 +64,7 @@ spec:
             - --auth-mode=mutual-tls
             - --certificate=/etc/kommander/certificates/$(HOSTNAME).pem
             - --private-key=/etc/kommander/certificates/$(HOSTNAME).key
-            - --authorities=/etc/kommander/certificates/authority.pem
+            - --ca-file=/etc/kommander/certificates/authority.pem
             - --credentials-file=/etc/kommander/certificates/credentials
           env:
             - name: HOSTNAME

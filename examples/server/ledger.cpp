@@ -66,21 +66,21 @@ private:
   std::unique_ptr<XXH3_state_t, deleter> state_{XXH3_createState()};
 };
 
-constexpr std::chrono::milliseconds pause_before_next_try{200};
+constexpr std::chrono::milliseconds write_retry_delay{200};
 
 /// Digest of one partition, and its unwritten lines.
-struct account {
+struct partition_ledger {
   running_hash hash;
   kommander::log_index last;
   std::uint64_t entries = 0;
   bool has_file = false; ///< True if this process has created the file.
   std::string lines;     ///< Unwritten lines.
-  caf::typed_response_promise<applied> answer;
+  caf::typed_response_promise<applied> response;
 };
 
-/// Appends all `lines` to the file or none. `begins`: removes the old content first. Returns 0 or `errno`.
-int append(const std::string& path, bool begins, std::string_view lines) {
-  auto file = ::open(path.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC | (begins ? O_TRUNC : 0), 0644);
+/// Appends all of `lines` or nothing. `truncates`: discard the old content first. Returns 0 or `errno`.
+int append(const std::string& path, bool truncates, std::string_view lines) {
+  auto file = ::open(path.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC | (truncates ? O_TRUNC : 0), 0644);
   if (file < 0)
     return errno;
   auto end = ::lseek(file, 0, SEEK_END);
@@ -103,8 +103,8 @@ public:
   ledger_actor::pointer self = nullptr;
   std::string apply_log;
 
-  caf::typed_response_promise<applied> take(partition_id partition, const std::vector<entry>& entries) {
-    auto& to = accounts_[partition];
+  caf::typed_response_promise<applied> on_entries(partition_id partition, const std::vector<entry>& entries) {
+    auto& to = partitions_[partition];
     for (const auto& next : entries) {
       to.hash.add(next);
       to.last = next.index;
@@ -112,32 +112,32 @@ public:
       if (!apply_log.empty())
         to.lines.append(to_string(next.index)).append(" ").append(kommander::escaped(next.payload.view())).append("\n");
     }
-    auto answer = self->make_response_promise<applied>();
-    to.answer = answer;
+    auto response = self->make_response_promise<applied>();
+    to.response = response;
     if (!write(partition, to))
-      try_again_later();
-    return answer;
+      schedule_retry();
+    return response;
   }
 
   void write_all() {
-    tries_again_ = false;
-    for (auto& [partition, from] : accounts_)
+    retry_scheduled_ = false;
+    for (auto& [partition, from] : partitions_)
       if (!from.lines.empty() && !write(partition, from))
-        try_again_later();
+        schedule_retry();
   }
 
   [[nodiscard]] digests describe() const {
     digests result;
-    for (const auto& [partition, from] : accounts_)
+    for (const auto& [partition, from] : partitions_)
       result.push_back({partition, from.last, from.entries, from.hash.value()});
     return result;
   }
 
-  [[nodiscard]] kommander::machine_answer answer(const kommander::machine_query& question) const {
-    if (question.payload.view() != "digest")
-      throw std::invalid_argument{"the ledger only answers the question \"digest\""};
-    auto found = accounts_.find(question.partition);
-    if (found == accounts_.end())
+  [[nodiscard]] kommander::machine_response on_query(const kommander::machine_query& request) const {
+    if (request.payload.view() != "digest")
+      throw std::invalid_argument{"the ledger only serves the query \"digest\""};
+    auto found = partitions_.find(request.partition);
+    if (found == partitions_.end())
       return {kommander::bytes{std::string{"no entries"}}};
     const auto& from = found->second;
     std::ostringstream text;
@@ -147,31 +147,31 @@ public:
   }
 
 private:
-  void try_again_later() {
-    if (!std::exchange(tries_again_, true))
-      self->delayed_send(self, pause_before_next_try, write_again{});
+  void schedule_retry() {
+    if (!std::exchange(retry_scheduled_, true))
+      self->delayed_send(self, write_retry_delay, retry_writes{});
   }
 
-  /// Writes the unwritten lines and answers the request. Returns false if the lines must wait.
-  bool write(partition_id partition, account& from) {
+  /// Writes the buffered lines and responds to the apply request. Returns false if the write must be retried.
+  bool write(partition_id partition, partition_ledger& from) {
     auto path = std::filesystem::path{apply_log} / ("partition-" + to_string(partition) + ".log");
     if (auto error = from.lines.empty() ? 0 : append(path, !from.has_file, from.lines); error != 0) {
-      if (held_up_.insert(partition).second && held_up_.size() == 1)
+      if (stalled_.insert(partition).second && stalled_.size() == 1)
         spdlog::error("{} cannot be written: {}. Entries wait until the files can be written", path.string(),
                       std::strerror(error));
       return false;
     }
-    if (held_up_.erase(partition) > 0 && held_up_.empty())
+    if (stalled_.erase(partition) > 0 && stalled_.empty())
       spdlog::info("{} can be written again", path.string());
     from.has_file = from.has_file || !from.lines.empty();
     from.lines.clear();
-    from.answer.deliver(applied{});
+    from.response.deliver(applied{});
     return true;
   }
 
-  std::map<partition_id, account> accounts_;
-  std::set<partition_id> held_up_; ///< Partitions with a failed write. The log names the first and the last one.
-  bool tries_again_ = false;       ///< True while a `write_again` is in flight.
+  std::map<partition_id, partition_ledger> partitions_;
+  std::set<partition_id> stalled_; ///< Partitions with a failed write. Only the first and the last are logged.
+  bool retry_scheduled_ = false;   ///< True while a `retry_writes` is in flight.
 };
 
 ledger_actor::behavior_type ledger(ledger_actor::stateful_pointer<ledger_state> self, std::string apply_log) {
@@ -179,11 +179,11 @@ ledger_actor::behavior_type ledger(ledger_actor::stateful_pointer<ledger_state> 
   kommander::cafx::state(self).apply_log = std::move(apply_log);
   return {
     [self](const kommander::apply_entries& next) {
-      return kommander::cafx::state(self).take(next.partition, next.entries);
+      return kommander::cafx::state(self).on_entries(next.partition, next.entries);
     },
-    [self](const kommander::machine_query& question) { return kommander::cafx::state(self).answer(question); },
+    [self](const kommander::machine_query& request) { return kommander::cafx::state(self).on_query(request); },
     [self](const get_digests&) { return kommander::cafx::state(self).describe(); },
-    [self](const write_again&) { kommander::cafx::state(self).write_all(); },
+    [self](const retry_writes&) { kommander::cafx::state(self).write_all(); },
   };
 }
 

@@ -11,7 +11,7 @@ namespace server {
 /// Request for the digests of all partitions.
 struct get_digests {};
 
-/// Content of one partition. Nodes that have applied the same entries in the same order have equal digests.
+/// Summary of one partition. Nodes that applied the same entries in the same order have equal digests.
 struct digest {
   kommander::partition_id partition;
   kommander::log_index last; ///< Last applied entry.
@@ -21,20 +21,20 @@ struct digest {
 
 using digests = std::vector<digest>;
 
-/// Message of the ledger to itself: retry the failed writes.
-struct write_again {};
+/// Timer message that the ledger sends to itself after a failed write.
+struct retry_writes {};
 
-/// Answers the question "digest" about a partition, for example "last 17, entries 12, hash 9a3f". Otherwise an error.
-using ledger_actor = kommander::cafx::extended<kommander::state_machine, digests(get_digests), void(write_again)>;
+/// Serves the query "digest" for a partition, for example "last 17, entries 12, hash 9a3f". Other queries fail.
+using ledger_actor = kommander::cafx::extended<kommander::state_machine, digests(get_digests), void(retry_writes)>;
 
-/// `apply_log`: folder with a file per partition, which has a line "index payload" per applied entry. Each start
-/// creates new files. Empty: no files. No file stays open. While a file cannot be written, its partition waits, and no
-/// entry is lost.
+/// `apply_log`: directory for one file per partition, with one line "index payload" per applied entry. Empty: no files.
+/// The files are recreated on each start and never kept open. While a file cannot be written, its partition stalls, so
+/// no entry is lost.
 ledger_actor spawn_ledger(caf::actor_system& system, const std::string& apply_log);
 
 } // namespace server
 
 KOMMANDER_LOCAL_MESSAGE(1010, server::get_digests)
-KOMMANDER_LOCAL_MESSAGE(1011, server::write_again)
+KOMMANDER_LOCAL_MESSAGE(1011, server::retry_writes)
 KOMMANDER_LOCAL_MESSAGE(1012, server::digest)
 KOMMANDER_LOCAL_MESSAGE(1013, server::digests)

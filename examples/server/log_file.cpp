@@ -15,10 +15,10 @@ namespace server {
 
 namespace {
 
-/// Maximum number of unwritten lines, with about 400 bytes each.
-constexpr std::size_t waiting_lines_max = 1024;
+/// Queue capacity. Each line takes about 400 bytes.
+constexpr std::size_t queued_lines_max = 1024;
 
-/// Passes lines on, and reports those that the queue has dropped. Only the thread of `queue` calls it.
+/// Forwards lines, and reports how many the queue has dropped. Called only on the queue's thread.
 class loss_reporter final : public spdlog::sinks::dist_sink_mt {
 public:
   loss_reporter(std::vector<spdlog::sink_ptr> outputs, spdlog::details::thread_pool& queue)
@@ -72,14 +72,14 @@ void log_file::sink_it_(const spdlog::details::log_msg& line) {
   lost_ = append({text.data(), text.size()}) ? 0 : 1;
 }
 
-/// Returns true if all of `text` was written. If the disk is full, the file may have a part of it.
+/// Returns true if all of `text` was written. A full disk may leave a partial line.
 bool log_file::append(std::string_view text) {
   auto written = ::write(descriptor_, text.data(), text.size());
   return written == static_cast<ssize_t>(text.size());
 }
 
 void write_log_to(const log_file_ptr& file) {
-  spdlog::init_thread_pool(waiting_lines_max, 1);
+  spdlog::init_thread_pool(queued_lines_max, 1);
   auto sinks = file ? std::vector<spdlog::sink_ptr>{file} : spdlog::default_logger()->sinks();
   auto output = std::make_shared<loss_reporter>(std::move(sinks), *spdlog::thread_pool());
   spdlog::set_default_logger(std::make_shared<spdlog::async_logger>("", std::move(output), spdlog::thread_pool(),

@@ -1,4 +1,4 @@
-/// Log file of the server.
+/// The server's log file.
 #pragma once
 
 #include <memory>
@@ -10,7 +10,8 @@
 
 namespace server {
 
-/// Appends log lines to a file. A full disk does not delay the node: it loses lines, and the file counts them later.
+/// Appends log lines to a file. A full disk does not stall the node: lines are dropped, and their count is logged
+/// later.
 class log_file final : public spdlog::sinks::base_sink<std::mutex> {
 public:
   explicit log_file(std::string path) : path_{std::move(path)} {
@@ -19,7 +20,7 @@ public:
 
   ~log_file() override;
 
-  /// Opens the file again, for log rotation. If this fails, the previous file stays in use.
+  /// Opens the file, or reopens it for log rotation. On failure, the previous file stays in use.
   kommander::failure_or<kommander::done> open();
 
 protected:
@@ -34,13 +35,13 @@ private:
 
   std::string path_;
   int descriptor_ = -1;
-  std::uint64_t lost_ = 0; ///< Number of lost lines since the last written one.
+  std::uint64_t lost_ = 0; ///< Lines dropped since the last successful write.
 };
 
 using log_file_ptr = std::shared_ptr<log_file>;
 
-/// Sends all log lines of the process to `file`. Null: standard output. A separate thread writes them. If a full pipe
-/// or a slow disk blocks this thread, the oldest waiting lines are lost, and a warning counts them.
+/// Sends all log lines of the process to `file` (null: standard output) through a background thread. If a full pipe or
+/// a slow disk blocks that thread, the oldest queued lines are dropped, and a warning reports how many.
 void write_log_to(const log_file_ptr& file);
 
 } // namespace server

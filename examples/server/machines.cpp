@@ -14,11 +14,11 @@ using namespace kommander;
 
 namespace {
 
-/// Maximum open requests of the HTTP port. It is below the port's 7,168 connections with credentials, so that overload
-/// causes refusals before it closes connections.
+/// Limit on pending HTTP requests. It is below the port's 7,168 authenticated connections, so that overload rejects
+/// requests before it closes connections.
 constexpr std::size_t open_requests_max = 6144;
 
-/// The HTTP port opens before the node's client exists, and its threads may outlive the machine.
+/// The HTTP port opens before the node's client exists, and its threads may outlive the state machine.
 class client_slot {
 public:
   [[nodiscard]] std::shared_ptr<const kv::store> get() const {
@@ -38,10 +38,10 @@ private:
 
 class served_store : public served_machine {
 public:
-  served_store(caf::actor_system& system, const options& line, const data_dir& files)
+  served_store(caf::actor_system& system, const options& opts, const data_dir& files)
     : system_{system},
-      line_{line},
-      folder_{files.store()} {}
+      options_{opts},
+      directory_{files.store()} {}
 
   ~served_store() override {
     slot_->set(nullptr);
@@ -50,13 +50,14 @@ public:
   }
 
   failure_or<raft_actor> start(raft_parts parts) override {
-    auto rows = open_store(system_, {.folder = folder_, .memory_bytes = line_.store_memory_bytes}, kv::rules());
+    auto rows =
+      open_store(system_, {.directory = directory_, .memory_bytes = options_.store_memory_bytes}, kv::rules());
     if (!rows)
       return rows.error();
     parts.confine = kv::confinement();
-    if (line_.raft.http_port != 0)
+    if (options_.raft.http_port != 0)
       parts.http_routes = kv::http_routes([slot = slot_] { return slot->get(); });
-    auto node = spawn_raft(system_, line_.raft, std::move(parts), machine_handle(*rows));
+    auto node = spawn_raft(system_, options_.raft, std::move(parts), machine_handle(*rows));
     if (!node)
       return node;
     if (auto served = serve(*rows, *node); !served) {
@@ -71,41 +72,40 @@ private:
     if (auto deadlines = rows.serve_deadlines(node); !deadlines)
       return deadlines.error();
     client_config config;
-    config.nodes = {{.id = line_.raft.effective_node_id(), .local = node}};
+    config.nodes = {{.id = options_.raft.effective_node_id(), .local = node}};
     config.open_requests_max = open_requests_max;
     auto client = spawn_client(system_, std::move(config));
     if (!client)
       return client.error();
     client_ = *client;
-    slot_->set(std::make_shared<const kv::store>(system_, client_, line_.raft.proposal_timeout));
+    slot_->set(std::make_shared<const kv::store>(system_, client_, options_.raft.proposal_timeout));
     return done{};
   }
 
   caf::actor_system& system_;
-  const options& line_;
-  std::string folder_;
+  const options& options_;
+  std::string directory_;
   std::shared_ptr<client_slot> slot_ = std::make_shared<client_slot>();
   client_actor client_;
 };
 
-/// Writes a line "partition last entries hash" per partition. The file appears complete, because it is renamed at the
-/// end.
+/// Writes one line "partition last entries hash" per partition. The final rename makes the file appear atomically.
 bool write_digests(const digests& all, const std::string& path) {
-  auto fresh = path + ".new";
-  std::ofstream out{fresh, std::ios::trunc};
+  auto temporary = path + ".new";
+  std::ofstream out{temporary, std::ios::trunc};
   for (const auto& next : all)
     out << to_string(next.partition) << ' ' << to_string(next.last) << ' ' << next.entries << ' ' << std::hex
         << next.hash << std::dec << '\n';
   out.close();
-  return out.good() && std::rename(fresh.c_str(), path.c_str()) == 0;
+  return out.good() && std::rename(temporary.c_str(), path.c_str()) == 0;
 }
 
 class served_ledger : public served_machine {
 public:
-  served_ledger(caf::actor_system& system, const options& line)
+  served_ledger(caf::actor_system& system, const options& opts)
     : system_{system},
-      line_{line},
-      ledger_{spawn_ledger(system, line.apply_log)} {}
+      options_{opts},
+      ledger_{spawn_ledger(system, opts.apply_log)} {}
 
   ~served_ledger() override {
     caf::anon_send_exit(ledger_, caf::exit_reason::user_shutdown); // the ledger may wait for a disk
@@ -114,11 +114,11 @@ public:
   failure_or<raft_actor> start(raft_parts parts) override {
     machine_handle machine{ledger_};
     machine.name = ledger_machine;
-    return spawn_raft(system_, line_.raft, std::move(parts), std::move(machine));
+    return spawn_raft(system_, options_.raft, std::move(parts), std::move(machine));
   }
 
   void report_digests() override {
-    const auto& path = line_.digest_file;
+    const auto& path = options_.digest_file;
     if (path.empty())
       return;
     auto written = false;
@@ -131,16 +131,17 @@ public:
 
 private:
   caf::actor_system& system_;
-  const options& line_;
+  const options& options_;
   ledger_actor ledger_;
 };
 
 } // namespace
 
-std::unique_ptr<served_machine> machine_of(caf::actor_system& system, const options& line, const data_dir& files) {
-  if (line.machine == ledger_machine)
-    return std::make_unique<served_ledger>(system, line);
-  return std::make_unique<served_store>(system, line, files);
+std::unique_ptr<served_machine> make_served_machine(caf::actor_system& system, const options& opts,
+                                                    const data_dir& files) {
+  if (opts.machine == ledger_machine)
+    return std::make_unique<served_ledger>(system, opts);
+  return std::make_unique<served_store>(system, opts, files);
 }
 
 } // namespace server

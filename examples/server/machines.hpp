@@ -1,4 +1,4 @@
-/// The state machine that the server serves, and the actors that belong to it.
+/// The server's state machine and its actors.
 #pragma once
 
 #include "data_dir.hpp"
@@ -10,17 +10,18 @@ namespace server {
 
 class served_machine {
 public:
-  /// Ends the machine's actors. The node must have stopped.
+  /// Terminates the state machine's actors. The node must have stopped.
   virtual ~served_machine() = default;
 
-  /// Starts the node with this machine, and then everything that needs the node.
+  /// Starts the node with this state machine, then everything that depends on the node.
   virtual kommander::failure_or<kommander::raft_actor> start(kommander::raft_parts parts) = 0;
 
-  /// Writes the file of `--digest-file`, if there is one.
+  /// Writes the `--digest-file`, if one is configured.
   virtual void report_digests() {}
 };
 
-/// Returns the machine of `--machine`. The arguments must outlive it.
-std::unique_ptr<served_machine> machine_of(caf::actor_system& system, const options& line, const data_dir& files);
+/// Creates the state machine that `--machine` selects. The arguments must outlive it.
+std::unique_ptr<served_machine> make_served_machine(caf::actor_system& system, const options& opts,
+                                                    const data_dir& files);
 
 } // namespace server

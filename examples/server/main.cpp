@@ -1,4 +1,4 @@
-/// kommander-server: a node from the command line. handbook/signals.md lists its signals.
+/// kommander-server: runs one node. handbook/signals.md lists the signals that it handles.
 #include "files.hpp"
 #include "log_file.hpp"
 #include "machines.hpp"
@@ -23,7 +23,7 @@ using namespace kommander;
 
 namespace {
 
-/// Maximum duration of the node's stop, and then of the store's last flush, in seconds. The library waits for at most four.
+/// Time limit in seconds for stopping the node, and again for the store's last flush. The library waits at most four.
 constexpr unsigned stop_seconds_max = 5;
 
 struct server_config : caf::actor_system_config {
@@ -43,9 +43,9 @@ sigset_t block_signals() {
   return set;
 }
 
-/// Lets the process continue without a reader of its output, and at the limit of a file's size. Opens /dev/null for closed
-/// standard streams. Otherwise the next file would get their number, and the output.
-void outlive_readers() {
+/// Keeps the process alive on a broken pipe and at the file size limit. Reopens closed standard streams on /dev/null;
+/// otherwise the next file opened would inherit their descriptor and receive their output.
+void protect_standard_streams() {
   std::signal(SIGPIPE, SIG_IGN);
   std::signal(SIGXFSZ, SIG_IGN); // the write fails, and the log names the file
   for (auto stream : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO})
@@ -53,18 +53,18 @@ void outlive_readers() {
       return;
 }
 
-/// Raises the limit of open files as far as allowed. The library reserves none for the table files of the store.
-void allow_open_files() {
-  constexpr rlim_t wanted = 65'536;
+/// Raises the open-file limit as far as allowed. The library reserves no descriptors for the store's table files.
+void raise_open_file_limit() {
+  constexpr rlim_t target = 65'536;
   rlimit limit{};
   if (::getrlimit(RLIMIT_NOFILE, &limit) != 0)
     return;
-  limit.rlim_cur = std::max(limit.rlim_cur, std::min(limit.rlim_max, wanted));
+  limit.rlim_cur = std::max(limit.rlim_cur, std::min(limit.rlim_max, target));
   ::setrlimit(RLIMIT_NOFILE, &limit); // the node warns of a limit that is too low
 }
 
-/// Creates the folders that the options name. Prints an error and returns false if this fails.
-bool prepare_folders(const server::options& options) {
+/// Creates the directories that the options name. Prints an error and returns false if this fails.
+bool prepare_directories(const server::options& options) {
   std::error_code error;
   if (!options.apply_log.empty())
     std::filesystem::create_directories(options.apply_log, error);
@@ -79,7 +79,7 @@ int check(const server::options& options) {
   if (found)
     std::cout << "The settings are valid. " << *found << '\n';
   else
-    std::cerr << server::with_options(found.error().message) << '\n';
+    std::cerr << server::with_option_names(found.error().message) << '\n';
   return found ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
@@ -92,7 +92,7 @@ bool leave(const raft_actor& node) {
 }
 
 /// Handles SIGHUP. If a file cannot be read, the previous one stays in use.
-void read_files_again(const server::log_file_ptr& log) {
+void reload_files(const server::log_file_ptr& log) {
   auto opened = log ? log->open() : failure_or<done>{done{}};
   if (!opened)
     spdlog::error("SIGHUP: {}", opened.error().message);
@@ -111,37 +111,37 @@ int serve(caf::actor_system& system, const server::options& options, const serve
   parts.wal = server::log_of(options, files);
   parts.transport = middleman_transport();
   parts.bootstrap = {options.members, options.join, options.names};
-  parts.discovery = server::finder_of(options, parts.transport);
-  auto machine = server::machine_of(system, options, files);
+  parts.discovery = server::select_discovery(options, parts.transport);
+  auto machine = server::make_served_machine(system, options, files);
   auto node = machine->start(std::move(parts));
   if (!node) {
-    std::cerr << server::with_options(node.error().message) << '\n';
+    std::cerr << server::with_option_names(node.error().message) << '\n';
     return EXIT_FAILURE;
   }
-  // In a thread, because a full pipe must not delay the signals. As one piece, because the log uses the same stream.
-  std::jthread greeting{[line = options.raft.effective_node_name() + " is up (process " + std::to_string(getpid())
-                                + ")\n"] { std::cout << line << std::flush; }};
+  // Print on a thread, so a full pipe cannot delay signal handling, and in one write, as the logger shares the stream.
+  std::jthread banner{[line = options.raft.effective_node_name() + " is up (process " + std::to_string(getpid())
+                              + ")\n"] { std::cout << line << std::flush; }};
   server::report_readiness(system, *node);
   auto watchdog = server::feed_watchdog(*node);
-  auto is_over = false;
-  for (auto signal = 0; !is_over && sigwait(&signals, &signal) == 0;) {
+  auto should_stop = false;
+  for (auto signal = 0; !should_stop && sigwait(&signals, &signal) == 0;) {
     if (signal == SIGHUP)
-      read_files_again(log);
+      reload_files(log);
     else if (signal == SIGUSR1)
       machine->report_digests();
     else
-      is_over = signal != SIGUSR2 || leave(*node);
+      should_stop = signal != SIGUSR2 || leave(*node);
   }
   watchdog.request_stop();
   server::report_stop();
-  // The alarm ends the process if the stop blocks. The log is valid at any time.
+  // SIGALRM kills the process if the shutdown hangs. That is safe: the log is always consistent.
   alarm(stop_seconds_max);
   if (auto stopped = call(*node, stop{}); !stopped)
     std::cerr << escaped(stopped.error().message) << '\n';
   machine->report_digests();
   alarm(stop_seconds_max);
   machine.reset();
-  greeting.join();
+  banner.join();
   std::cout << options.raft.effective_node_name() << " has stopped" << std::endl;
   return EXIT_SUCCESS;
 }
@@ -149,28 +149,28 @@ int serve(caf::actor_system& system, const server::options& options, const serve
 } // namespace
 
 int main(int argc, char** argv) {
-  outlive_readers();
-  allow_open_files();
+  protect_standard_streams();
+  raise_open_file_limit();
   auto signals = block_signals();
   auto parsed = server::parse(argc, argv);
-  if (auto* end = std::get_if<server::early_end>(&parsed)) {
+  if (auto* end = std::get_if<server::early_exit>(&parsed)) {
     (end->status == 0 ? std::cout : std::cerr) << end->message << '\n';
     return end->status;
   }
   const auto& options = std::get<server::options>(parsed);
-  if (options.only_checks)
+  if (options.check_only)
     return check(options);
-  if (!prepare_folders(options))
+  if (!prepare_directories(options))
     return server::bad_usage;
   auto log = options.log_file.empty() ? nullptr : std::make_shared<server::log_file>(options.log_file);
   if (auto opened = log ? log->open() : failure_or<done>{done{}}; !opened) {
     std::cerr << "--log-file: " << opened.error().message << '\n';
     return server::bad_usage;
   }
-  server::write_log_to(log); // before there are loggers of the library
+  server::write_log_to(log); // before the library creates its loggers
   auto files = server::prepare_files(options);
   if (!files) {
-    std::cerr << server::with_options(files.error().message) << '\n';
+    std::cerr << server::with_option_names(files.error().message) << '\n';
     return EXIT_FAILURE;
   }
   server_config config;

@@ -13,12 +13,12 @@ using namespace kommander;
 
 namespace {
 
-/// Time between two looks at the node until it is ready.
-constexpr std::chrono::milliseconds look_interval{200};
+/// How often the node is polled until it is ready.
+constexpr std::chrono::milliseconds poll_interval{200};
 
 using notify_function = int (*)(int unsets_environment, const char* state);
 
-/// Returns `sd_notify`, or null. Only a service loads libsystemd, because it takes memory with the libraries that it needs.
+/// Returns `sd_notify`, or null. libsystemd and its dependencies cost memory, so only a service loads them.
 notify_function load_notify() {
   if (std::getenv("NOTIFY_SOCKET") == nullptr)
     return nullptr;
@@ -29,7 +29,7 @@ notify_function load_notify() {
   return reinterpret_cast<notify_function>(found);
 }
 
-/// Returns false if this process is no service.
+/// Returns false if this process does not run as a service.
 bool notify(const std::string& state) {
   static const auto send = load_notify();
   if (send != nullptr)
@@ -38,32 +38,32 @@ bool notify(const std::string& state) {
 }
 
 /// Returns why the node is not ready.
-std::string obstacle_in(const diagnosis& found) {
+std::string blocker_in(const diagnosis& found) {
   for (const auto& partition : found.partitions)
-    if (found.obstacle.empty() && !partition.obstacle.empty())
-      return "partition " + to_string(partition.partition) + " " + partition.obstacle;
-  return found.obstacle;
+    if (found.blocker.empty() && !partition.blocker.empty())
+      return "partition " + to_string(partition.partition) + " " + partition.blocker;
+  return found.blocker;
 }
 
-/// The statuses only set the pace. The node is held weakly, so that it can end.
+/// Status updates only trigger the check. The weak reference lets the node terminate.
 status_listener::behavior_type await_readiness(status_listener::pointer self, caf::weak_actor_ptr node) {
   return {[=](const status_changed&) {
     auto seen = self->make_response_promise<status_seen>();
-    auto judged = [=](const diagnosis& found) mutable {
+    auto on_diagnosis = [=](const diagnosis& found) mutable {
       seen.deliver(status_seen{});
       if (!found.is_ready())
-        return void(notify("STATUS=Not ready: " + escaped(obstacle_in(found))));
+        return void(notify("STATUS=Not ready: " + escaped(blocker_in(found))));
       notify("READY=1\nSTATUS=The node has joined, and its replicas have caught up");
       self->quit();
     };
-    ask(self, caf::actor_cast<raft_actor>(caf::actor_cast<caf::strong_actor_ptr>(node)), get_diagnosis{}, judged,
+    ask(self, caf::actor_cast<raft_actor>(caf::actor_cast<caf::strong_actor_ptr>(node)), get_diagnosis{}, on_diagnosis,
         [=](const caf::error&) mutable { seen.deliver(status_seen{}); });
     return seen;
   }};
 }
 
-/// Returns the time after which systemd ends this process without a sign of life. 0: never.
-std::chrono::milliseconds watchdog_time() {
+/// Returns how long systemd waits for a keepalive before it kills this process. 0: no watchdog.
+std::chrono::milliseconds watchdog_timeout() {
   const auto* time = std::getenv("WATCHDOG_USEC");
   const auto* process = std::getenv("WATCHDOG_PID");
   if (time == nullptr || (process != nullptr && process != std::to_string(::getpid())))
@@ -74,22 +74,22 @@ std::chrono::milliseconds watchdog_time() {
 } // namespace
 
 std::jthread feed_watchdog(const raft_actor& node) {
-  auto interval = watchdog_time() / 4;
+  auto interval = watchdog_timeout() / 4;
   if (interval.count() <= 0)
     return {};
   return std::jthread{[node, interval](const std::stop_token& stopping) {
     std::mutex mutex;
     std::unique_lock lock{mutex};
-    std::condition_variable_any pause;
+    std::condition_variable_any wakeup;
     for (auto was_silent = false; !stopping.stop_requested();) {
       auto due = std::chrono::steady_clock::now() + interval;
-      auto answer = call(node, get_membership{}, interval);
-      if (answer)
-        notify(was_silent ? "WATCHDOG=1\nSTATUS=The node answers again" : "WATCHDOG=1");
+      auto response = call(node, get_membership{}, interval);
+      if (response)
+        notify(was_silent ? "WATCHDOG=1\nSTATUS=The node responds again" : "WATCHDOG=1");
       else if (!stopping.stop_requested())
-        notify("STATUS=The node does not answer: " + escaped(answer.error().message));
-      was_silent = !answer;
-      pause.wait_until(lock, stopping, due, [] { return false; });
+        notify("STATUS=The node does not respond: " + escaped(response.error().message));
+      was_silent = !response;
+      wakeup.wait_until(lock, stopping, due, [] { return false; });
     }
   }};
 }
@@ -97,11 +97,11 @@ std::jthread feed_watchdog(const raft_actor& node) {
 void report_readiness(caf::actor_system& system, const raft_actor& node) {
   if (notify("STATUS=The node starts"))
     caf::anon_send(
-      node, subscribe_status{system.spawn(await_readiness, caf::actor_cast<caf::weak_actor_ptr>(node)), look_interval});
+      node, subscribe_status{system.spawn(await_readiness, caf::actor_cast<caf::weak_actor_ptr>(node)), poll_interval});
 }
 
 void report_stop() {
-  notify("STOPPING=1\nSTATUS=The node hands over its leaderships");
+  notify("STOPPING=1\nSTATUS=The node is transferring leadership");
 }
 
 } // namespace server

@@ -1,4 +1,4 @@
-/// Messages to systemd, which may have started this process as a service with `Type=notify`.
+/// Notifications to systemd, for a process that runs as a `Type=notify` service.
 #pragma once
 
 #include <kommander/kommander.hpp>
@@ -7,15 +7,15 @@
 
 namespace server {
 
-/// Tells systemd when this node has joined and its replicas have caught up, as `/readyz` does.
-/// Without systemd, this does nothing.
+/// Notifies systemd once this node has joined and its replicas have caught up, the same condition as `/readyz`. Does
+/// nothing without systemd.
 void report_readiness(caf::actor_system& system, const kommander::raft_actor& node);
 
-/// Returns a thread that feeds the watchdog of systemd after each answer of the node, four times in `WatchdogSec`. The node
-/// answers by itself: also without a majority, and while its state machine restores. Without a watchdog, there is no thread.
+/// Starts a thread that polls the node four times per `WatchdogSec` and feeds the systemd watchdog on each response.
+/// The node responds even without a majority or while its state machine restores. No watchdog, no thread.
 [[nodiscard]] std::jthread feed_watchdog(const kommander::raft_actor& node);
 
-/// Tells systemd that the node hands over its leaderships and stops.
+/// Notifies systemd that the node is transferring leadership and stopping.
 void report_stop();
 
 } // namespace server

@@ -1,4 +1,4 @@
-/// Settings of a node. Free of CAF; `kommander::setup` makes them options of CAF's configuration.
+/// Node settings. Free of CAF; `kommander::setup` exposes them as CAF configuration options.
 #pragma once
 
 #include <chrono>
@@ -15,26 +15,26 @@
 
 namespace kommander {
 
-/// Proof that each connection to the cluster must give.
+/// How connections to the cluster are authenticated.
 enum class auth_mode : std::uint8_t {
-  disabled,      ///< None.
+  disabled,      ///< No authentication.
   shared_secret, ///< Both sides prove that they know a secret, and sign all messages.
-  mutual_tls,    ///< Both sides present a certificate with the id of the node.
+  mutual_tls,    ///< Both sides present a certificate that contains their node id.
 };
 
-/// Right of a credential. Each right includes those before it. See net/rights.md.
-enum class access_right : std::uint8_t {
-  none,       ///< Probes, and the files of the console, which have no data.
+/// What a credential may do. Each level includes the ones before it. See net/permissions.md.
+enum class access_level : std::uint8_t {
+  none,       ///< Probes and the console's static files.
   monitor,    ///< Status, metrics, findings and events.
-  read,       ///< Queries, and the entries of the log.
-  write,      ///< Proposals, decisions on own tickets, and requests to workers.
-  administer, ///< Changes of leaders, partitions and members, settings, backups, and the audit lines.
+  read,       ///< Queries and log entries.
+  write,      ///< Proposals, decisions on the caller's own tickets, and worker requests.
+  administer, ///< Leader, partition and membership changes, settings, backups and the audit log.
 };
 
-/// Returns the name of the value, as in the file of credentials.
-std::string_view to_string(access_right x) noexcept;
+/// Returns the level's name as spelled in the credentials file.
+std::string_view to_string(access_level x) noexcept;
 
-/// Protection of a node's ports. net/security.md explains the guarantees and the set-up of each mode.
+/// Security settings for a node's ports. net/security.md explains what each mode guarantees and how to set it up.
 struct security_config {
   auth_mode mode = auth_mode::disabled;
   bool allow_unauthenticated_cluster = false;
@@ -44,22 +44,22 @@ struct security_config {
   std::string client_secret, client_secret_file;
   std::string accepted_client_secret, accepted_client_secret_file;
   std::optional<bool> require_tls;
-  std::string certificate_file, private_key_file, authorities_file;
+  std::string certificate_file, private_key_file, ca_file;
   std::vector<std::string> pinned_certificates;
   bool allow_insecure_certificate_validation = false;
   std::string private_key_password, private_key_password_file;
 };
 
-// `raft_config` inherits the following structs, and each part of a node takes its own. So a default exists only here.
+// `raft_config` inherits these structs and each component takes its own slice, so every default is defined only once.
 
-/// Settings of the snapshot transfers of one replica.
+/// Snapshot transfer settings.
 struct snapshot_settings {
   std::size_t snapshot_sessions_max = 8;
   std::size_t snapshot_chunk_bytes = std::size_t{256} << 10;
   std::chrono::milliseconds snapshot_step_timeout{120'000};
 };
 
-/// Settings of the Raft protocol.
+/// Raft protocol settings.
 struct protocol_settings : snapshot_settings {
   std::chrono::milliseconds heartbeat_interval{500};
   std::chrono::milliseconds start_election_timeout{2000};
@@ -81,7 +81,7 @@ struct protocol_settings : snapshot_settings {
   bool read_only = false;
 };
 
-/// Settings of the compaction of logs.
+/// Log compaction settings.
 struct compaction_settings {
   std::uint64_t compact_every_operations = 10'000;
   std::uint64_t compact_every_bytes = std::uint64_t{64} << 20;
@@ -93,7 +93,7 @@ struct compaction_settings {
   std::uint64_t node_history_bytes_max = std::uint64_t{1} << 30;
 };
 
-/// Settings of a partition's actor.
+/// Partition actor settings.
 struct partition_settings : compaction_settings {
   std::size_t payload_bytes_max = std::size_t{4} << 20;
   std::size_t undecided_proposals_max = 1024;
@@ -102,7 +102,7 @@ struct partition_settings : compaction_settings {
   std::chrono::milliseconds machine_stall_timeout{5000};
 };
 
-/// Settings of the failure detector.
+/// Failure detector settings.
 struct swim_settings {
   std::chrono::milliseconds ping_interval{1000};
   std::chrono::milliseconds ping_timeout{500};
@@ -112,7 +112,7 @@ struct swim_settings {
   std::uint32_t gossip_fanout = 2;
 };
 
-/// Settings for changes of partitions, members, leaders and replicas.
+/// Settings for partition and membership changes, and for leader and replica balancing.
 struct coordinator_settings {
   std::uint32_t initial_partitions = 1;
   std::uint32_t replication_factor = 0;
@@ -131,14 +131,14 @@ struct coordinator_settings {
   std::uint32_t replica_moves_max = 4;
 };
 
-/// Settings of the actors that write and read the log.
+/// Settings of the WAL writer and reader actors.
 struct wal_settings {
   std::uint32_t wal_writers = 1;
   std::uint32_t wal_readers = 2;
   std::uint32_t wal_group_partitions_max = 64;
   std::chrono::milliseconds wal_group_linger{0};
   std::chrono::milliseconds slow_wal_log{25};
-  bool detached_wal_actors = true; ///< No setting. False only in tests: these actors then block CAF's scheduler.
+  bool detached_wal_actors = true; ///< Not a setting. Tests clear it to run WAL I/O on CAF's scheduler.
 };
 
 /// Limits that all partitions of a node share.
@@ -153,8 +153,8 @@ struct node_limits {
   std::uint64_t snapshot_bytes_per_second = std::uint64_t{64} << 20;
 };
 
-/// Settings of a node. include/reference/settings.md and advanced-settings.md explain each of them. The table in
-/// actors/common/config.cpp is the source of these pages, of the limits in `validate`, and of all options.
+/// All settings of a node, documented in include/reference/settings.md and advanced-settings.md. Those pages, the
+/// limits in `validate` and the options all come from the table in actors/common/config.cpp.
 struct raft_config : protocol_settings,
                      partition_settings,
                      swim_settings,
@@ -172,7 +172,7 @@ struct raft_config : protocol_settings,
   std::string cluster_id = "default";
   std::string data_dir = "kommander-data";
   std::string initial_members, join;
-  security_config security; ///< Protection of the node's ports. Default: none.
+  security_config security; ///< Authentication and TLS. Off by default.
   std::string log_level = "info";
   std::chrono::milliseconds check_leader_interval{250};
   std::uint64_t election_seed = 0;
@@ -181,14 +181,14 @@ struct raft_config : protocol_settings,
   bool trust_moved_log = false;
   std::chrono::milliseconds slow_operation_log{50};
 
-  // Members that are no settings
-  /// Only for tests: number of the disk in the id of a node with a new log. The members in `bootstrap` then begin the
-  /// cluster at once, with the same number. Unset: random.
+  // The remaining members are not settings.
+  /// For tests only: the disk number of a node with a new log, random if unset. If set, the members in `bootstrap` all
+  /// use this number and form the cluster immediately.
   std::optional<std::uint32_t> disk_number;
-  std::string refused_setting; ///< First error in CAF's configuration, set by `kommander::setup` for `validate`.
+  std::string config_error; ///< First error in CAF's configuration. `kommander::setup` stores it for `validate`.
 
-  /// Returns settings for tests: elections after 200 to 400 ms, and failure detection to match. On a busy machine they
-  /// cause elections without need.
+  /// Returns settings for tests: election timeouts of 200 to 400 ms, and failure detection to match. They cause
+  /// spurious elections on a busy machine.
   static raft_config quick();
 
   /// Checks all settings. An error names the setting, its value and the rule.
@@ -197,7 +197,7 @@ struct raft_config : protocol_settings,
   /// Returns `node_id`, or the id derived from the name if `node_id` is 0.
   [[nodiscard]] raft_id effective_node_id() const;
 
-  /// Returns `node_name`, or the name of the host if `node_name` is empty.
+  /// Returns `node_name`, or the host name if it is empty.
   [[nodiscard]] std::string effective_node_name() const;
 };
 
@@ -207,14 +207,14 @@ inline constexpr std::size_t actor_patterns_max = 64;
 /// Checks the number and the syntax of `caller::actors` patterns. An error names the pattern and the rule.
 failure_or<done> check_actor_patterns(const std::vector<std::string>& patterns);
 
-/// Sender of a request at the client port or the HTTP port.
+/// The sender of a request on the client port or HTTP port.
 struct caller {
-  /// Name in the file of credentials. An unlisted caller has a description that begins with '*', which no name does.
+  /// Name in the credentials file. An unlisted caller gets a description that starts with '*', which no name can.
   std::string name;
-  std::string address;                     ///< Numeric address of the connection, without the port.
-  access_right right = access_right::none; ///< Right of its credential.
-  std::vector<std::string> prefixes = {};  ///< If set: only keys that begin with one of them. Each ends with '/'.
-  /// If set: only durable actors that match one of these patterns: `TYPE`, `TYPE/NAME` or `TYPE/PREFIX*`.
+  std::string address;                          ///< The caller's IP address, without the port.
+  access_level permission = access_level::none; ///< Access level of the credential.
+  std::vector<std::string> prefixes = {};       ///< If set, the allowed key prefixes. Each ends with '/'.
+  /// If set, patterns for the allowed durable actors: `TYPE`, `TYPE/NAME` or `TYPE/PREFIX*`.
   std::vector<std::string> actors = {};
 
   /// True if the credential has `prefixes` or `actors`. It may then use only the keys and actors that they name.
@@ -225,7 +225,7 @@ struct caller {
   /// True if the caller may use the durable actor with this type and name.
   [[nodiscard]] bool may_use_actor(std::string_view type, std::string_view actor_name) const;
 
-  /// True if the caller may use this key, or all keys with this beginning.
+  /// True if the caller may use this key, or all keys with this prefix.
   [[nodiscard]] bool may_use(std::string_view key) const noexcept;
 };
 
@@ -233,46 +233,46 @@ struct caller {
 using setting_pointer = std::variant<bool*, std::optional<bool>*, std::uint16_t*, std::uint32_t*, std::uint64_t*,
                                      std::chrono::milliseconds*, std::string*, std::vector<std::string>*, auth_mode*>;
 
-/// Limits of a number, of the milliseconds of a duration, or of the bytes of a text.
+/// Bounds on a number, a duration in milliseconds, or a string's length in bytes.
 struct setting_limits {
   std::uint64_t low = 0;                     ///< Lowest accepted value.
-  std::uint64_t high = 0;                    ///< 0: unlimited.
-  std::span<const std::string_view> names{}; ///< All values of an enumeration, in its order, or of a text.
+  std::uint64_t high = 0;                    ///< Highest accepted value, or 0 for no limit.
+  std::span<const std::string_view> names{}; ///< Accepted strings, or an enum's names in declaration order.
 };
 
 /// Description of a setting.
 struct setting_info {
   std::string_view name;                   ///< Name in `raft_config`, for example `port` or `security.mode`.
-  setting_pointer (*member)(raft_config&); ///< Returns the setting's member of a configuration.
-  setting_limits limits;                   ///< Range of the accepted values.
-  std::string_view text;                   ///< Meaning, as in the reference.
+  setting_pointer (*member)(raft_config&); ///< Locates the setting in a configuration.
+  setting_limits limits;                   ///< Accepted range.
+  std::string_view text;                   ///< Description for the help and the reference.
 
   /// Returns the name in configuration files and on command lines, for example "payload-bytes-max" or "auth-mode".
   [[nodiscard]] std::string option() const;
 
-  /// True if the value is the path of a file or folder.
+  /// True if the value is the path of a file or directory.
   [[nodiscard]] bool is_path() const;
 
-  /// True if the value is a secret, which no output may show.
+  /// True if the value is a secret that must never be printed.
   [[nodiscard]] bool is_secret() const;
 
-  /// Sets the member from its text in a file or on a command line. Commas separate the items of a list. An error has
-  /// the value and the rule, and follows the name: `is "7x", but must be 0 to 65535`.
-  [[nodiscard]] failure_or<done> assign(raft_config& config, std::string_view given) const;
+  /// Parses `input` into the member. List items are separated by commas. The error message is meant to follow the
+  /// setting's name: `is "7x", but must be 0 to 65535`.
+  [[nodiscard]] failure_or<done> assign(raft_config& config, std::string_view input) const;
 
   /// Returns the accepted values, for example "1 to 64".
   [[nodiscard]] std::string accepted() const;
 
-  /// Returns the value in a configuration, for example "500ms". Includes secrets.
+  /// Formats the configured value, for example "500ms". Does not redact secrets.
   [[nodiscard]] std::string value(const raft_config& config) const;
 };
 
-/// Settings with a common subject.
+/// A group of related settings.
 struct setting_group {
   std::string_view title;                 ///< Heading in the help and in the reference.
   std::span<const setting_info> settings; ///< Settings of the group.
 
-  /// True if the defaults suit most clusters. A short help leaves these settings out.
+  /// True if the defaults suit most clusters. The short help omits such groups.
   [[nodiscard]] bool is_advanced() const {
     return title.starts_with("Advanced");
   }
@@ -284,48 +284,48 @@ std::span<const setting_group> setting_groups();
 /// Returns the settings of all groups.
 std::span<const setting_info> all_settings();
 
-/// Returns the setting of an option, or null. It also knows the members' names, and those of the original's server.
+/// Looks up a setting by option name, member name or the original server's option name. Returns null if unknown.
 const setting_info* find_setting(std::string_view option);
 
-/// Returns the number of a node without a configured one: half of the xxHash64 of its name, never 0.
+/// Derives the default node number from a name: 32 bits of its xxHash64, never 0.
 raft_id derive_node_id(const std::string& node_name);
 
 // -- configuration files and units: include/reference/configuration-files.md ------------------------------------------
 
-/// Parses a duration like "250ms", "1.5s", "2min", "2m", "1h" or "7d". A number without a unit counts milliseconds.
-/// An error quotes the text and gives examples. Range: whole milliseconds from 0 to 100 years.
+/// Parses a duration like "250ms", "1.5s", "2min", "2m", "1h" or "7d". A bare number means milliseconds. Accepts whole
+/// milliseconds from 0 to 100 years. The error quotes the input and gives examples.
 failure_or<std::chrono::milliseconds> parse_duration(std::string_view text);
 
-/// Parses a size like "64KiB", "1.5GiB" or "100MB". A number without a unit counts bytes. KiB, MiB, GiB and TiB are
-/// powers of 1024; kB, MB, GB and TB are powers of 1000. An error quotes the text and gives examples.
+/// Parses a size like "64KiB", "1.5GiB" or "100MB". A bare number means bytes. KiB, MiB, GiB and TiB are powers of
+/// 1024; kB, MB, GB and TB are powers of 1000. The error quotes the input and gives examples.
 failure_or<std::uint64_t> parse_size(std::string_view text);
 
-/// Returns the exact duration in the largest possible unit, for example "1500ms" or "2min". `parse_duration` reads it.
+/// Formats a duration in the largest exact unit, such as "1500ms" or "2min". The inverse of `parse_duration`.
 std::string duration_text(std::chrono::milliseconds x);
 
-/// Returns the exact size in the largest possible unit, for example "256MiB" or "100B". `parse_size` reads it.
+/// Formats a size in the largest exact unit, such as "256MiB" or "100B". The inverse of `parse_size`.
 std::string size_text(std::uint64_t bytes);
 
-/// Line `name = value` of a configuration file.
+/// A `name = value` line in a configuration file.
 struct config_line {
-  std::string name;       ///< With '-' for each '_'.
-  std::string value;      ///< Without quotes and comment. Never empty.
+  std::string name;       ///< The name, with '_' replaced by '-'.
+  std::string value;      ///< The value, without quotes or comment. Never empty.
   std::string file;       ///< Path of the file.
-  std::size_t number = 0; ///< The first line has 1.
+  std::size_t number = 0; ///< Line number, starting at 1.
 
-  /// Returns the value as a path. A relative path counts from the folder of the file.
+  /// Returns the value as a path, resolved relative to the file's directory.
   [[nodiscard]] std::string path() const;
 
-  /// Returns the error "FILE:NUMBER: NAME `why`".
-  [[nodiscard]] failure refusal(const std::string& why) const;
+  /// Returns the error "FILE:NUMBER: NAME `reason`".
+  [[nodiscard]] failure rejection(const std::string& reason) const;
 };
 
-/// Reads a configuration file of at most 1 MiB. Fails for a line without a value, a section, or a name that occurs
-/// twice. An error names the file and the line. The caller checks the names, and the meaning of the values.
+/// Reads a configuration file of up to 1 MiB. Fails on a missing value, a section header or a duplicate name, and
+/// reports the file and line. The caller validates the names and values.
 failure_or<std::vector<config_line>> read_config_file(const std::string& path);
 
-/// Returns the one of `names` that a mistyped name most likely means. Empty: none is close.
-std::string similar_name(std::string_view given, std::span<const std::string> names);
+/// Returns the closest match for a mistyped name, or an empty string if none is close.
+std::string similar_name(std::string_view input, std::span<const std::string> names);
 
 // -- addresses in settings and on command lines -----------------------------------------------------------------------
 
@@ -335,26 +335,26 @@ bool is_loopback(const std::string& host);
 /// True if `host` is a numeric IPv4 or IPv6 address without brackets.
 bool is_numeric_address(const std::string& host);
 
-/// True if `host` is 0.0.0.0 or ::, which means all addresses of a machine. Other nodes cannot connect there.
-bool is_every_address(const std::string& host);
+/// True if `host` is the wildcard address 0.0.0.0 or ::, which other nodes cannot connect to.
+bool is_wildcard_address(const std::string& host);
 
-/// Returns the address of this machine from which packets to the numeric address `destination` leave. Sends nothing.
-/// Empty: there is no route, or `destination` is a name.
-std::string address_towards(const std::string& destination);
+/// Returns the local address that packets to the IP address `destination` would be sent from, without sending any.
+/// Returns an empty string if there is no route or `destination` is a host name.
+std::string source_address_for(const std::string& destination);
 
 /// True if `host` is a numeric address or a valid host name: 1 to 253 letters, digits, '-', '_' and '.'.
 bool is_host(const std::string& host);
 
-/// Parses an address like "10.0.0.3:4000", "n3.example.org:4000", "[::1]:4000" or "::1:4000". Port: 1 to 65535.
+/// Parses an address like "10.0.0.3:4000", "n3.example.org:4000", "[::1]:4000" or "::1:4000", with a port of 1 to 65535.
 failure_or<endpoint> parse_endpoint(std::string_view text);
 
-/// Node with its name and address.
+/// A parsed member address.
 struct named_node {
   std::string name; ///< Text before the '@'.
   node_info node;   ///< Id and address.
 };
 
-/// Parses a member like "n3@10.0.0.3:4000". The name has no blanks. A name that is a number is also the node's id.
+/// Parses a member like "n3@10.0.0.3:4000". The name must not contain spaces. A numeric name is also the node id.
 failure_or<named_node> parse_member(std::string_view text);
 
 } // namespace kommander

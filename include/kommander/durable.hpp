@@ -1,4 +1,4 @@
-/// Durable actors: objects with a name that cannot lose their state (include/reference/durable-actors.md).
+/// Durable actors: named objects that cannot lose their state (include/reference/durable-actors.md).
 ///
 ///   struct deposit { std::int64_t cents = 0; };
 ///   KOMMANDER_FIELDS(deposit, cents)
@@ -36,14 +36,14 @@
 #include "kommander/encoding.hpp"
 #include "kommander/raft.hpp"
 
-/// Makes a struct with `KOMMANDER_FIELDS` a durable actor, and lists its messages, also those of its timers. Write it after
-/// the struct, in the same namespace. The names in `KOMMANDER_FIELDS` are the lasting names of the actor's type and of its messages.
+/// Declares a struct with `KOMMANDER_FIELDS` as a durable actor and lists its messages, including timer messages. Place
+/// it after the struct, in the same namespace. The type names in `KOMMANDER_FIELDS` are stored, so keep them stable.
 ///
-/// Each message needs a public `on(const Message&)` or `on(const Message&, kommander::context&)`. Its result is the answer. A
-/// `const` handler without a context, or with a `const` one, is a *read*, and appends no entry. A handler refuses its message
-/// with `throw refused{reason}`. After each exception, the actor is as before.
+/// Each message needs a public `on(const Message&)` or `on(const Message&, kommander::context&)`, which returns the
+/// response. A `const` handler with no context or a `const` one is a *read* and appends no entry. To reject a message,
+/// `throw rejection{reason}`. Any exception rolls the actor back.
 ///
-/// A handler can run more than once for a message, and only one run counts. So it must not act on the outside: see `context::emit`.
+/// A handler may run several times for a message, and only one run commits. Use `context::emit` for side effects.
 #define KOMMANDER_DURABLE(type, ...)                                                                                   \
   [[maybe_unused]] inline ::kommander::detail::message_list<__VA_ARGS__> kommander_durable_messages(                   \
     ::kommander::detail::fields_of<type>) noexcept {                                                                   \
@@ -53,34 +53,34 @@
 
 namespace kommander {
 
-// All nodes must use the same values, so these are not settings. Above them, the message fails, and the error names the size.
-/// Maximum length of the name of an actor or a timer, of an idempotency key, and of the key in a table.
+// Not settings, because all nodes must agree on them. A message that exceeds one fails with the size in its error.
+/// Maximum length of an actor name, timer name, idempotency key or table key.
 inline constexpr std::size_t durable_name_bytes_max = 512;
-/// Maximum length of the lasting name of an actor's type, a message or an effect.
+/// Maximum length of the type name of an actor, message or effect.
 inline constexpr std::size_t durable_type_name_bytes_max = 128;
-/// Maximum number of the unanswered requests of one `durable_client`. Further ones get `proposal_queue_full`.
+/// Limit on pending requests per `durable_client`. Further ones fail with `proposal_queue_full`.
 inline constexpr std::size_t durable_requests_max = 65'536;
-/// Maximum bytes of these requests.
+/// Limit on the total size of those requests.
 inline constexpr std::size_t durable_request_bytes_max = std::size_t{64} << 20;
-/// Maximum encoded size of a message, an answer, an effect, and a value in a table.
+/// Maximum encoded size of a message, response, effect or table value.
 inline constexpr std::size_t durable_message_bytes_max = std::size_t{512} << 10;
-/// Maximum encoded size of an actor, without the rows of its tables.
+/// Maximum encoded size of an actor, excluding its table rows.
 inline constexpr std::size_t durable_state_bytes_max = std::size_t{1} << 20;
 /// Maximum size of all rows, messages, timers and effects that one handler writes.
 inline constexpr std::size_t durable_outcome_bytes_max = std::size_t{3} << 19;
-/// Number of an actor's undelivered messages from which it refuses changing requests with `proposal_queue_full`.
+/// Once an actor has this many undelivered messages, its mutating requests fail with `proposal_queue_full`.
 inline constexpr std::size_t outbox_messages_max = 10'000;
-/// The same limit in bytes.
+/// The corresponding limit on the total size of an actor's undelivered messages.
 inline constexpr std::size_t outbox_bytes_max = std::size_t{64} << 20;
 
 // -- within a handler -------------------------------------------------------------------------------------------------
 
-/// Name of a durable actor of type `T`, for states and messages.
+/// A reference to a durable actor of type `T`, for use in state and messages.
 template <class T>
 struct ref {
   std::string name; ///< Name of the actor; see `is_valid`.
 
-  /// True if an actor can have this name: 1 to `durable_name_bytes_max` bytes, and no zero byte. Otherwise `send` throws.
+  /// True if the name has 1 to `durable_name_bytes_max` bytes and no NUL. `send` throws for an invalid name.
   [[nodiscard]] bool is_valid() const noexcept {
     return !name.empty() && name.size() <= durable_name_bytes_max && name.find('\0') == std::string::npos;
   }
@@ -97,48 +97,48 @@ struct ref {
   }
 };
 
-/// A message of this actor that its receiver has refused, or that has thrown there. `context::sender` names that receiver.
-/// A handler `on(const rejected<Message>&)` needs no place in `KOMMANDER_DURABLE`. Without one, the message becomes a dead letter.
+/// Returned to the sender when the receiver (`context::sender`) rejects a message or throws. Handle it with `on(const
+/// rejected<Message>&)`, which `KOMMANDER_DURABLE` need not list. If unhandled, it becomes a dead letter.
 template <class Message>
 struct rejected {
-  Message message;    ///< Message as this actor has sent it.
-  std::string reason; ///< Text of the exception, up to 1,024 bytes.
+  Message message;    ///< The original message.
+  std::string reason; ///< The exception's message, up to 1,024 bytes.
 };
 
-/// All that a handler can do besides changing its object. It takes effect together with these changes, or not at all. A wrong
-/// argument throws. The context is valid until the handler returns.
+/// Everything a handler can do besides changing its object. These actions commit atomically with the state change.
+/// Invalid arguments throw. The context is valid until the handler returns.
 class context {
 public:
-  /// Only the library makes a context.
-  explicit context(detail::turn& now) noexcept : turn_{now} {}
+  /// For library use only.
+  explicit context(detail::invocation& current) noexcept : invocation_{current} {}
 
   context(const context&) = delete;
   context& operator=(const context&) = delete;
 
   /// Returns the name of this actor.
   [[nodiscard]] const std::string& name() const noexcept {
-    return turn_.self().name;
+    return invocation_.self().name;
   }
 
-  /// Returns the time of the log, since 1970. It is never before the time of a cause of this message.
+  /// Returns the log clock, as time since 1970. It is never earlier than anything that caused this message.
   [[nodiscard]] std::chrono::milliseconds now() const {
-    return turn_.now();
+    return invocation_.now();
   }
 
-  /// Returns the durable actor that has sent this message. Unset: it is a request from outside, or a timer.
+  /// Returns the durable actor that sent this message, or nothing for an external request or a timer.
   [[nodiscard]] const std::optional<durable_id>& sender() const noexcept {
-    return turn_.sender();
+    return invocation_.sender();
   }
 
-  /// Sends a message to an actor in any partition. It arrives exactly once, and after this actor's earlier messages to that
-  /// one. The answer is dropped, so the receiver uses `reply`. `T` must be among the types of `spawn_durable`.
+  /// Sends a message to an actor in any partition. Delivery is exactly once, and in order per sender and receiver. The
+  /// handler's result is discarded, so the receiver must use `reply`. `T` must be listed in `spawn_durable`.
   template <class T, class Message>
   void send(std::string_view name, const Message& message) {
     if constexpr (detail::check_message<T, Message>())
-      turn_.send({detail::name_of<T>(), std::string{name}}, detail::pack(message));
+      invocation_.send({detail::name_of<T>(), std::string{name}}, detail::pack(message));
   }
 
-  /// Sends a message to the actor that `to` names, as the other `send` does.
+  /// Sends a message to the referenced actor, exactly once and in order.
   template <class T, class Message>
   void send(const ref<T>& to, const Message& message) {
     send<T>(to.name, message);
@@ -147,51 +147,51 @@ public:
   /// Sends a message to `sender()`. Throws if there is none, or if its type has no handler for the message.
   template <class Message>
   void reply(const Message& message) {
-    turn_.reply(detail::pack(message));
+    invocation_.reply(detail::pack(message));
   }
 
-  /// Sets a timer: this actor receives `message` exactly once, and not before `delay` has passed. It replaces a timer with
-  /// the same name. The message must be in the actor's `KOMMANDER_DURABLE`. Each duration converts to `delay` without an overflow;
-  /// one above 10,000 years counts as that.
+  /// Sets a timer, replacing any with the same name. This actor receives `message` exactly once, after at least
+  /// `delay`. The message must be listed in its `KOMMANDER_DURABLE`. Any duration converts to `delay` without overflow,
+  /// and is capped at 10,000 years.
   template <class Message>
   void send_after(std::string_view timer, std::chrono::duration<double, std::milli> delay, const Message& message) {
-    turn_.set_timer(timer, detail::bounded_delay(delay), detail::pack(message));
+    invocation_.set_timer(timer, detail::bounded_delay(delay), detail::pack(message));
   }
 
-  /// Removes a timer, if it exists. Its message then never arrives, even if it is due.
+  /// Cancels a timer, if it exists. Its message will not arrive, even if it is already due.
   void cancel(std::string_view timer) {
-    turn_.cancel_timer(timer);
+    invocation_.cancel_timer(timer);
   }
 
-  /// Orders an action on the outside, such as a mail. Its handler in `durable_options::on_effect` gets it at least once, after
-  /// the commit. Throws if this node has no such handler.
+  /// Schedules an external side effect, such as an email. After the commit, the handler registered with
+  /// `durable_options::on_effect` receives it at least once. Throws if this node has no such handler.
   template <class Effect>
   void emit(const Effect& effect) {
-    turn_.emit(detail::pack(effect));
+    invocation_.emit(detail::pack(effect));
   }
 
-  /// Removes the state, the tables and the timers when the handler returns. The next message finds a default object. Sent
-  /// messages, effects and idempotency keys remain.
+  /// Deletes the state, tables and timers when the handler returns. The next message finds a default-constructed
+  /// object. Sent messages, effects and idempotency keys are kept.
   void destroy() {
-    turn_.destroy();
+    invocation_.destroy();
   }
 
 private:
-  detail::turn& turn_;
+  detail::invocation& invocation_;
 };
 
-/// Ordered map for state that is large: it is stored and loaded row by row. It must be a direct member of a durable actor, and
-/// works only within a handler. `Key`: an integer, enumeration, duration, `std::string`, or a `std::pair` of these. `Value`:
-/// each type with an encoding. Functions return copies, so `put` a changed value.
+/// An ordered map for large state, stored and loaded row by row. It must be a direct member of a durable actor and
+/// works only inside a handler. `Key` is an integer, enum, duration, `std::string` or a `std::pair` of these. `Value`
+/// is any encodable type. Accessors return copies, so `put` a value back after changing it.
 ///
-/// `size()` returns the number of elements, `empty()` is true without any, and `clear()` removes all. Each takes constant time.
+/// `size()`, `empty()` and `clear()` work as in the standard containers and take constant time.
 template <class Key, class Value>
 class table : public detail::table_base {
 public:
   /// Key and value of one row.
   using element = std::pair<Key, Value>;
 
-  /// Returns the value of a key. Unset: the table has no such element.
+  /// Returns the value for a key, if present.
   [[nodiscard]] std::optional<Value> get(const Key& key) const {
     auto found = get_row(detail::ordered(key));
     return found ? std::optional<Value>{detail::unpack<Value>(*found, in())} : std::nullopt;
@@ -212,13 +212,13 @@ public:
     return erase_row(detail::ordered(key));
   }
 
-  /// Returns the element with the lowest key. Unset: the table is empty.
+  /// Returns the element with the lowest key, or nothing if the table is empty.
   [[nodiscard]] std::optional<element> first() const {
     auto found = list(1);
     return found.empty() ? std::nullopt : std::optional<element>{std::move(found.front())};
   }
 
-  /// Returns up to `limit` elements in the order of their keys, beginning at the first one or at `from`.
+  /// Returns up to `limit` elements in key order, starting at `from` if it is set.
   [[nodiscard]] std::vector<element> list(std::size_t limit, const std::optional<Key>& from = {}) const {
     std::vector<element> found;
     for (const auto& [key, value] : list_rows(from ? detail::ordered(*from) : std::string{}, limit))
@@ -233,120 +233,120 @@ public:
 
 // -- inspection -------------------------------------------------------------------------------------------------------
 
-/// Maximum `limit` of a list. A page also ends after about 1 MiB, and only `next` tells whether another one follows.
+/// Maximum page size of a listing. Pages also end after about 1 MiB, so check `next` to see whether more follow.
 inline constexpr std::size_t inspection_page_max = 1000;
 
-/// Lists the actors of a type that have a state, in the order of their names' bytes. The pages show each actor once that
-/// exists all the time. `invalid_argument`: no leader knows the type.
+/// Lists the actors of a type that have state, sorted bytewise by name. An actor that exists throughout the listing
+/// appears exactly once. Fails with `invalid_argument` if no leader knows the type.
 struct list_actors {
-  std::string type;        ///< Name of the actors' struct in its `KOMMANDER_FIELDS`.
-  std::string after = {};  ///< `next` of the previous page, or any name. Empty: from the first actor.
-  std::size_t limit = 100; ///< 1 to `inspection_page_max`.
+  std::string type;        ///< The actor type's name in `KOMMANDER_FIELDS`.
+  std::string after = {};  ///< The previous page's `next`, or any name. Empty starts at the first actor.
+  std::size_t limit = 100; ///< Page size, 1 to `inspection_page_max`.
 };
 
-/// Answer to `list_actors`.
+/// Response to `list_actors`.
 struct actor_page {
-  std::vector<std::string> names;       ///< Names of the actors, ascending by their bytes.
-  std::optional<std::string> next = {}; ///< Value of `after` for the next page. Unset: this is the last one.
+  std::vector<std::string> names;       ///< Actor names, sorted bytewise.
+  std::optional<std::string> next = {}; ///< Pass as `after` to get the next page. Unset on the last page.
 };
 
-/// Shows an actor with all its acknowledged changes, and runs no handler. `not_found`: it has no state. `invalid_argument`: its
-/// leader does not know the type. `unknown_fields`: a newer release has written the state.
+/// Returns an actor's latest acknowledged state without running a handler. Fails with `not_found` if it has no state,
+/// `invalid_argument` if its leader does not know the type, and `unknown_fields` if a newer release wrote it.
 struct show_actor {
   durable_id actor; ///< Type and name of the actor.
 };
 
-/// Answer to `show_actor`.
+/// Response to `show_actor`.
 struct actor_details {
-  std::string state;             ///< As JSON. A table shows no rows.
-  std::uint64_t state_bytes = 0; ///< Encoded size, for `durable_state_bytes_max`.
-  std::uint64_t outbox = 0;      ///< Messages that the actor has sent, and that no receiver has acknowledged yet.
-  std::uint64_t timers = 0;      ///< Timers that are set. The count stops at `inspection_page_max`, or after 8 MiB.
+  std::string state;             ///< The state as JSON, without table rows.
+  std::uint64_t state_bytes = 0; ///< Encoded size, which counts against `durable_state_bytes_max`.
+  std::uint64_t outbox = 0;      ///< Sent messages that are not acknowledged yet.
+  std::uint64_t timers = 0;      ///< Pending timers. Counting stops at `inspection_page_max` or after 8 MiB.
 };
 
 /// Kind of an `actor_problem`.
 enum class problem_kind : std::uint8_t {
-  dead_letter,    ///< A message or timer has failed for good. It stays until `retry_problem` or `delete_problem`.
-  failing_effect, ///< The handler of an effect throws, or is missing. The leader repeats it.
-  waiting_message, ///< The receiver cannot take its next message of this sender. The later ones of the pair wait behind it.
-  waiting_timer, ///< A timer is due, and the leader does not know its message or its actor.
+  dead_letter,     ///< A message or timer failed permanently. Kept until `retry_problem` or `delete_problem`.
+  failing_effect,  ///< An effect's handler throws or is missing. The leader keeps retrying.
+  waiting_message, ///< The receiver cannot process this sender's next message, which blocks the later ones.
+  waiting_timer,   ///< A timer is due, but the leader does not know its message or actor type.
 };
 
-/// Returns the name of the value, or "invalid" for an unknown number.
+/// Returns the enumerator's name, or "invalid" for an unknown number.
 std::string_view to_string(problem_kind x) noexcept;
 
-/// Lists problems in the order of their kinds, types and actors.
+/// Lists problems, sorted by kind, type and actor.
 struct list_problems {
-  std::string type = {};                 ///< Type of `actor_problem::actor`. Empty: all types.
-  std::optional<problem_kind> kind = {}; ///< Unset: all kinds.
-  std::string after = {};                ///< `next` of the previous page. Empty: from the first problem.
-  std::size_t limit = 100;               ///< 1 to `inspection_page_max`.
+  std::string type = {};                 ///< Filter on the type of `actor_problem::actor`. Empty matches all.
+  std::optional<problem_kind> kind = {}; ///< Filter on the kind. Unset matches all.
+  std::string after = {};                ///< The previous page's `next`. Empty starts at the first problem.
+  std::size_t limit = 100;               ///< Page size, 1 to `inspection_page_max`.
 };
 
-/// Message, timer or effect that has failed, or that cannot continue.
+/// A message, timer or effect that has failed or is stuck.
 struct actor_problem {
-  std::string id; ///< Hexadecimal digits. It stays the same while the problem lasts, and names no later message.
-  problem_kind kind = problem_kind::dead_letter; ///< Kind of the problem.
+  std::string id; ///< Hexadecimal id. Stable while the problem lasts, and never reused for a later message.
+  problem_kind kind = problem_kind::dead_letter; ///< The kind of problem.
   durable_id actor;                              ///< Sender of the message, or owner of the timer or the effect.
-  durable_id receiver;                           ///< Receiver of the message. For a timer or an effect: `actor`.
-  std::string message;                           ///< Lasting name of the message or the effect.
-  /// The message or effect as JSON. Empty: the leader cannot read it, or the JSON has more than 64 KiB.
+  durable_id receiver;                           ///< Receiver of the message. Equals `actor` for a timer or effect.
+  std::string message;                           ///< Type name of the message or effect.
+  /// The message or effect as JSON. Empty if the leader cannot decode it or the JSON exceeds 64 KiB.
   std::string content;
-  std::string reason;         ///< Text of the last failure.
-  std::uint64_t attempts = 0; ///< Failures of an effect, or repetitions of a message or timer. 0 for a dead letter.
-  /// Time of the log since 1970 at which the message has failed, the effect was emitted, or the timer was due. 0: a waiting message.
+  std::string reason;         ///< The last error message.
+  std::uint64_t attempts = 0; ///< Failures of an effect, or retries of a message or timer. 0 for a dead letter.
+  /// Log time since 1970 when the message failed, the effect was emitted or the timer was due. 0 for a waiting message.
   std::chrono::milliseconds time{0};
 };
 
-/// Answer to `list_problems`.
+/// Response to `list_problems`.
 struct problem_page {
-  std::vector<actor_problem> problems;  ///< In the order of their kinds, types and actors.
-  std::optional<std::string> next = {}; ///< Value of `after` for the next page. Unset: this is the last one.
+  std::vector<actor_problem> problems;  ///< Sorted by kind, type and actor.
+  std::optional<std::string> next = {}; ///< Pass as `after` to get the next page. Unset on the last page.
 };
 
-/// Sends a dead letter to its receiver again, or repeats an effect, message or timer now. `not_found`: the problem has ended.
-/// So the request can be repeated after any error.
+/// Redelivers a dead letter, or retries an effect, message or timer immediately. Fails with `not_found` once the
+/// problem is gone, so the request is safe to retry after any error.
 struct retry_problem {
-  std::string id; ///< `actor_problem::id`.
+  std::string id; ///< The `actor_problem::id` from a listing.
 };
 
-/// Removes the dead letter, effect, message or timer for good. Errors: as for `retry_problem`.
+/// Permanently deletes a dead letter, effect, message or timer. Fails with `not_found` if the problem is gone.
 struct delete_problem {
-  std::string id; ///< `actor_problem::id`.
+  std::string id; ///< The `actor_problem::id` from a listing.
 };
 
-/// Counts in the whole cluster. It asks each partition once, and takes no longer with more actors. During a split or a merge,
-/// actors that move may count twice.
+/// Returns cluster-wide counts. Costs one request per partition, regardless of the number of actors. Actors that are
+/// moving in a split or merge may be counted twice.
 struct count_actors {};
 
-/// Figures of one type of durable actors in the whole cluster.
+/// Cluster-wide statistics for one actor type.
 struct type_counts {
-  std::string type;                   ///< Name of the struct in its `KOMMANDER_FIELDS`.
-  std::uint64_t actors = 0;           ///< Actors that have a state.
-  std::uint64_t outbox = 0;           ///< Messages of these actors that no receiver has acknowledged yet.
+  std::string type;                   ///< The type's name in `KOMMANDER_FIELDS`.
+  std::uint64_t actors = 0;           ///< Actors that have state.
+  std::uint64_t outbox = 0;           ///< Sent messages that are not acknowledged yet.
   std::uint64_t waiting_messages = 0; ///< Problems of the kind `waiting_message`: at most one for each pair of actors.
-  std::uint64_t timers = 0;           ///< Timers that are set, with the waiting ones.
+  std::uint64_t timers = 0;           ///< Pending timers, including waiting ones.
   std::uint64_t waiting_timers = 0;   ///< Problems of the kind `waiting_timer`.
-  std::uint64_t effects = 0;          ///< Effects without a confirmation, with the failing ones.
+  std::uint64_t effects = 0;          ///< Unconfirmed effects, including failing ones.
   std::uint64_t failing_effects = 0;  ///< Problems of the kind `failing_effect`.
   std::uint64_t dead_letters = 0;     ///< Problems of the kind `dead_letter`.
 };
 
-/// Answer to `count_actors`.
+/// Response to `count_actors`.
 struct actor_counts {
-  std::vector<type_counts> types; ///< Each type that a leader knows or stores, ascending.
+  std::vector<type_counts> types; ///< Every type that some leader knows or stores, sorted.
 };
 
 // For `call` and `ask`; see kommander/call.hpp.
-actor_page answer_to(const list_actors&);
-actor_details answer_to(const show_actor&);
-problem_page answer_to(const list_problems&);
-operation_result answer_to(const retry_problem&);
-operation_result answer_to(const delete_problem&);
-actor_counts answer_to(const count_actors&);
+actor_page response_to(const list_actors&);
+actor_details response_to(const show_actor&);
+problem_page response_to(const list_problems&);
+operation_result response_to(const retry_problem&);
+operation_result response_to(const delete_problem&);
+actor_counts response_to(const count_actors&);
 
-/// Local actor that asks the leaders of all partitions (include/reference/durable-operations.md). It answers each failure with an
-/// error, and ends with its last reference.
+/// A local actor that queries all partition leaders (include/reference/durable-operations.md). It reports failures as
+/// CAF errors, and terminates when its last handle is dropped.
 ///
 ///   auto accounts = kommander::call(bank->inspector(), kommander::list_actors{"account"});
 using durable_inspector =
@@ -355,10 +355,10 @@ using durable_inspector =
 
 // -- nodes and clients ------------------------------------------------------------------------------------------------
 
-/// Circumstances of an effect at its handler.
+/// Metadata passed to an effect handler.
 struct effect_info {
-  std::string id;   ///< Lasting id, 32 hexadecimal digits. Give it to the other service, which can then drop a repeat.
-  durable_id actor; ///< Actor that has emitted the effect.
+  std::string id;             ///< Stable id of 32 hex digits. Pass it to the external service for deduplication.
+  durable_id actor;           ///< The actor that emitted the effect.
   std::uint64_t failures = 0; ///< Number of recorded failures so far.
 };
 
@@ -366,26 +366,26 @@ namespace detail {
 using effect_view = failure_or<std::string> (*)(const bytes&);
 } // namespace detail
 
-/// Options of `spawn_durable` besides the settings of the node.
+/// Options of `spawn_durable`, in addition to the node settings.
 struct durable_options {
-  /// Memory for all caches and unwritten changes, whatever the number of actors. At least 8 MiB.
+  /// Memory budget for caches and unflushed changes, independent of the number of actors. At least 8 MiB.
   std::size_t memory_bytes = std::size_t{256} << 20;
-  /// Minimum time for which an actor remembers an idempotency key; 1 s to 10 years. It is steady time, so no clock
-  /// shortens it, and downtime does not count.
+  /// How long an actor remembers an idempotency key at least, 1 s to 10 years. Measured in steady time, so clock
+  /// changes cannot shorten it and downtime does not count.
   std::chrono::milliseconds key_retention = std::chrono::hours{24};
-  std::chrono::milliseconds timeout{
-    30'000}; ///< Time after which a request through a handle ends in any case; 10 ms to 1 h.
-  std::vector<http_route> http_routes = {};   ///< Routes of the application, as in `raft_parts`.
-  std::vector<event_listener> listeners = {}; ///< As in `raft_parts`.
-  /// By the name of the effect. Use `on_effect`.
+  /// Overall timeout of a request through a handle, 10 ms to 1 h.
+  std::chrono::milliseconds timeout{30'000};
+  std::vector<http_route> http_routes = {};   ///< Application routes for the HTTP port.
+  std::vector<event_listener> listeners = {}; ///< Subscribed before the node starts, so they miss no event.
+  /// Effect handlers by type name. Set through `on_effect`.
   std::map<std::string, std::function<void(const bytes&, const effect_info&)>, std::less<>> effects = {};
-  std::vector<detail::http_offer> offers = {}; ///< Use `offer` or `offer_http`.
-  /// Shows an effect as JSON. Use `on_effect`.
+  std::vector<detail::http_offer> offers = {}; ///< Messages open to clients. Set through `offer` or `offer_http`.
+  /// JSON formatters by effect type name. Set through `on_effect`.
   std::map<std::string, detail::effect_view, std::less<>> effect_views = {};
-  std::function<application_report()> report = {}; ///< As in `raft_parts`. Its result follows that of the library.
+  std::function<application_report()> report = {}; ///< Extends the library's report; see `raft_parts::report`.
 
-  /// Sets the handler of an effect: `on_effect<mail>([](const mail&, const effect_info&) { … })`. Its return confirms the effect. After an
-  /// exception it runs again, with pauses from 0.5 s to 5 min. It may block, and runs on up to 8 threads at a time.
+  /// Registers an effect handler: `on_effect<mail>([](const mail&, const effect_info&) { … })`. Returning confirms the
+  /// effect; throwing retries it with a backoff of 0.5 s to 5 min. It may block, and runs on up to 8 threads at once.
   template <class Effect, class Handler>
   durable_options& on_effect(Handler handler) {
     constexpr bool fits = std::is_invocable_v<const Handler&, const Effect&, const effect_info&>;
@@ -393,17 +393,17 @@ struct durable_options {
                   "the handler of an effect takes (const Effect&, const kommander::effect_info&), and is not mutable");
     if constexpr (fits) {
       static_assert(std::is_void_v<std::invoke_result_t<const Handler&, const Effect&, const effect_info&>>,
-                    "the handler of an effect returns nothing: it reports a failure by an exception");
+                    "the handler of an effect returns nothing: it reports a failure by throwing");
       effect_views[detail::name_of<Effect>()] = detail::json_of_encoded<Effect>;
-      effects[detail::name_of<Effect>()] = [handler](const bytes& payload, const effect_info& about) {
-        handler(detail::value_or_throw(decode<Effect>(payload)), about);
+      effects[detail::name_of<Effect>()] = [handler](const bytes& payload, const effect_info& info) {
+        handler(detail::value_or_throw(decode<Effect>(payload)), info);
       };
     }
     return *this;
   }
 
-  /// Offers these messages of `T` to client processes. A `const` handler then needs the permission `read`, and any other
-  /// one `write`. A message that is not offered gets `unauthorized`, unless an administrator or a node sends it.
+  /// Lets client processes send these messages to `T`. A `const` handler requires the `read` permission, any other
+  /// `write`. Messages that are not offered fail with `unauthorized`, except for administrators and nodes.
   template <class T, class... Messages>
   durable_options& offer() {
     static_assert(sizeof...(Messages) > 0, "name each message that callers may send: offer<account, deposit>()");
@@ -412,7 +412,7 @@ struct durable_options {
     return *this;
   }
 
-  /// Offers these messages of `T` as `offer` does, and also at the HTTP port, as JSON: `POST /v1/actors/<type>/<name>/<message>`.
+  /// Like `offer`, but also accepts the messages as JSON over HTTP: `POST /v1/actors/<type>/<name>/<message>`.
   template <class T, class... Messages>
   durable_options& offer_http() {
     static_assert(sizeof...(Messages) > 0, "name each message that callers may send: offer_http<account, deposit>()");
@@ -421,63 +421,63 @@ struct durable_options {
   }
 };
 
-/// Typed CAF handle of a durable actor: it takes each message of `T`, and answers with the handler's result. Use `request`, `send`,
-/// `ask` or `call`. Messages of one sender are handled in their order. For an error, `outcome` tells whether the message has taken effect.
-/// The handle is local to its process, and ends with its last reference or its node. Later requests get `stopping`. The error of a
-/// one-way `send` becomes a line in the log. See include/reference/durable-handles.md.
+/// A typed CAF handle that accepts each message of `T` and responds with the handler's result. Use it with `request`,
+/// `send`, `ask` or `call`. Each sender's messages are handled in order. After an error, `outcome` tells whether the
+/// message took effect; a failed one-way `send` is only logged. The handle is process-local and terminates with its
+/// last reference or its node; later requests fail with `stopping`. See include/reference/durable-handles.md.
 template <class T>
 using durable_handle = typename detail::handle_of<T>::type;
 
-/// Lets the application repeat a request, from any process: the actor handles it once, and each repetition gets the first
-/// answer. The key belongs to one actor. Its use with another message gets `invalid_argument`.
+/// Makes a request safe to retry from any process: the actor handles it once, and duplicates get the first response.
+/// Keys are scoped to one actor. Reusing a key with a different message fails with `invalid_argument`.
 struct idempotency_key {
-  std::string text; ///< 1 to `durable_name_bytes_max` bytes.
+  std::string text; ///< The key, 1 to `durable_name_bytes_max` bytes.
 };
 
-/// Way to the durable actors of a cluster. Copies share it, and any thread may use it. They keep their node or client alive, and
-/// handles do not.
+/// Thread-safe client for a cluster's durable actors. Copies share their state. Unlike actor handles, they keep the
+/// underlying node or client alive.
 class durable_client {
 public:
-  /// `to`: a `raft_actor` of this process, or a `client_actor`. Null throws `std::invalid_argument`. `timeout`: as in
-  /// `durable_options`; it is moved into that range. `seed`: as in `client_config`.
+  /// `to` is a local `raft_actor` or a `client_actor`; null throws `std::invalid_argument`. The request `timeout` is
+  /// clamped to between 10 ms and 1 h. `seed` must be unique among all clients; 0 picks a random one.
   durable_client(const feed_source& to, std::chrono::milliseconds timeout, std::uint64_t seed = 0);
 
-  /// Returns a handle, without a message to the cluster. The first message to a name finds a default object. A name has 1 to
-  /// `durable_name_bytes_max` bytes, and no zero byte; with another one, each request gets `invalid_argument`.
+  /// Returns a handle without contacting the cluster. The first message to a name finds a default-constructed object.
+  /// Requests fail with `invalid_argument` unless the name has 1 to `durable_name_bytes_max` bytes and no NUL.
   template <class T>
   [[nodiscard]] durable_handle<T> actor(std::string_view name, std::optional<idempotency_key> key = {}) const {
-    return detail::handle_of<T>::spawn(gateway_, name, key ? std::optional{std::move(key->text)} : std::nullopt);
+    return detail::handle_of<T>::spawn(batcher_, name, key ? std::optional{std::move(key->text)} : std::nullopt);
   }
 
-  /// Returns the handle of the actor that `to` names.
+  /// Returns a handle for the referenced actor.
   template <class T>
   [[nodiscard]] durable_handle<T> actor(const ref<T>& to, std::optional<idempotency_key> key = {}) const {
     return actor<T>(to.name, std::move(key));
   }
 
-  /// Returns the receiver of `list_actors`, `list_problems` and the other requests of operators. Each ends within the timeout.
+  /// Returns the actor that serves `list_actors`, `list_problems` and other admin requests, each within the timeout.
   [[nodiscard]] durable_inspector inspector() const;
 
 protected:
-  detail::gateway_ptr gateway_; ///< Sends the requests of all handles.
+  detail::batcher_ptr batcher_; ///< Sends the requests of all handles.
 
 private:
   feed_source source_;
   std::chrono::milliseconds timeout_;
 };
 
-/// Node with durable actors. It stops as a node of `spawn_raft` does; copies of this object count as its handles.
+/// A node that hosts durable actors. It stops like one from `spawn_raft`; copies of this object count as handles.
 class durable_node : public durable_client {
 public:
-  /// Combines a node with the way to its actors. `spawn_durable` calls it.
+  /// Bundles a node with its client. Called by `spawn_durable`.
   durable_node(raft_actor node, durable_client client) : durable_client{std::move(client)}, node_{std::move(node)} {}
 
-  /// Returns the raft actor, for `stop`, the status, splits and members.
+  /// Returns the raft actor, for `stop`, status requests, splits and membership changes.
   [[nodiscard]] const raft_actor& node() const noexcept {
     return node_;
   }
 
-  /// Blocks until SIGTERM or SIGINT, and then stops the node in order: see `kommander::serve_until_signal`.
+  /// Blocks until SIGTERM or SIGINT and then stops the node gracefully; see `kommander::serve_until_signal`.
   call_result<done> serve_until_signal() const;
 
 private:
@@ -486,14 +486,14 @@ private:
 
 namespace detail {
 
-/// Replacements for the test kit, and for tests of disks and transports.
+/// Overrides for the test kit and for disk and transport tests.
 struct durable_setup {
-  std::string folder = {}; ///< Folder of the store.
-  bool own_threads = true; ///< As in `store_options`; also for handlers and effects.
-  std::uint64_t seed = 0;  ///< Seed of all random ids; must be unique among all starts. 0: from the operating system.
+  std::string directory = {};    ///< Directory of the store.
+  bool dedicated_threads = true; ///< If false, the store, handlers and effects run on CAF's scheduler.
+  std::uint64_t seed = 0;        ///< Seed for all random ids; must be unique per start. 0 picks a random one.
 };
 
-/// Parts of a node with durable actors, between the opening of the store and the start of the raft actor.
+/// The components of a durable node after its store has opened and before its raft actor starts.
 class durable_parts {
 public:
   virtual ~durable_parts() = default;
@@ -503,7 +503,7 @@ public:
   /// Adds routes, listeners and reports.
   virtual void complete(raft_parts& parts) const = 0;
 
-  /// Starts the hosts of `node`, which has got `machine()`. Release this object afterwards, because it keeps the store open.
+  /// Starts the hosts on `node`, which must use `machine()`. Release this object afterwards: it keeps the store open.
   virtual failure_or<durable_node> serve(const raft_actor& node) = 0;
 };
 
@@ -515,16 +515,16 @@ failure_or<durable_node> spawn_durable(caf::actor_system& system, raft_config co
 
 } // namespace detail
 
-/// `failure_or` of a start. It explains a missing `->`.
+/// A `failure_or` that gives a clear compiler error for a forgotten `->`.
 template <class Client>
 class [[nodiscard]] durable_result : public failure_or<Client> {
 public:
   using failure_or<Client>::failure_or;
 
-  /// Takes the client or the error.
+  /// Wraps a client or an error.
   durable_result(failure_or<Client> from) : failure_or<Client>{std::move(from)} {} // NOLINT: implicit on purpose
 
-  /// Gives one compiler error, which names the remedy.
+  /// Never compiles; the error message explains the fix.
   template <class T, class... Arguments>
   durable_handle<T> actor(const Arguments&...) const {
     static_assert(sizeof(T) == 0, "this is a failure_or: check it, and write bank->actor<...>(name)");
@@ -532,16 +532,17 @@ public:
   }
 };
 
-/// Starts a node that hosts durable actors of these types, with its log and its store in `config.data_dir`. Give all nodes the same
-/// types, except during an upgrade. `split_bytes` 0 becomes 256 MiB, and `payload_bytes_max` must be at least 4 MiB. It blocks, and an error names the setting, folder or port.
+/// Starts a node that hosts these actor types, with its log and store in `config.data_dir`. All nodes need the same
+/// types, except during an upgrade. A `split_bytes` of 0 becomes 256 MiB, and `payload_bytes_max` must be at least 4
+/// MiB. Blocks. An error names the offending setting, directory or port.
 template <class... Types>
 KOMMANDER_NEEDS_ROCKSDB durable_result<durable_node> spawn_durable(caf::actor_system& system, raft_config config,
                                                                    durable_options options = {}) {
   return detail::spawn_durable(system, std::move(config), detail::describe_all<Types...>(), std::move(options));
 }
 
-/// Returns the way to the durable actors for a process without a node, through the client ports. `timeout`: as in `durable_options`.
-/// An error names the invalid setting.
+/// Connects a process without a node to the cluster's durable actors through the client ports. `timeout` applies to
+/// each request, 10 ms to 1 h. Fails if a setting is invalid.
 KOMMANDER_NEEDS_ROCKSDB
 durable_result<durable_client> connect_durable(caf::actor_system& system, client_config config,
                                                std::chrono::milliseconds timeout = std::chrono::seconds{30});

@@ -1,5 +1,5 @@
-/// Encoding of an application's types, for payloads, answers and stored data. It depends on no compiler, processor or
-/// generation of CAF. include/reference/encoding.md has the types, their bytes, and the rules for changes. Free of CAF.
+/// Serializes application types for payloads, responses and stored data, independent of compiler, CPU and CAF version.
+/// include/reference/encoding.md lists the supported types, the format and the evolution rules. Free of CAF.
 ///
 ///   struct transfer { std::string to; std::int64_t cents = 0; };
 ///   KOMMANDER_FIELDS(transfer, to, cents)
@@ -16,9 +16,9 @@
 #include "kommander/status.hpp"
 #include "kommander/types.hpp"
 
-/// Gives a struct its encoding. Write it after the struct, in the same namespace, and name each member: a missing one is a
-/// compiler error. The order of the names is the order of the bytes, so add new ones at the end. The struct needs a
-/// default constructor, and has up to 64 members, all public.
+/// Makes a struct encodable. Place it after the struct, in the same namespace, and list every member; omitting one is a
+/// compiler error. Fields are encoded in the listed order, so append new ones. The struct must be default-constructible
+/// and have at most 64 members, all public.
 #define KOMMANDER_FIELDS(type, ...)                                                                                    \
   [[maybe_unused]] constexpr const char* kommander_type_name(::kommander::detail::fields_of<type>) noexcept {          \
     return #type;                                                                                                      \
@@ -35,11 +35,11 @@
 
 namespace kommander {
 
-/// Maximum number of structs within each other, in a value of a recursive type.
+/// Maximum struct nesting depth in a value of a recursive type.
 inline constexpr std::size_t encoding_depth_max = detail::depth_max;
 
-/// Returns the bytes of `value`. Equal values have equal bytes, except for 0.0 and -0.0. Throws `std::length_error` if
-/// `decode` would refuse the bytes: above `encoding_depth_max`, or for very many large elements that are empty.
+/// Encodes `value`. Equal values give equal bytes, except for 0.0 and -0.0. Throws `std::length_error` if `decode`
+/// would reject the result: for nesting beyond `encoding_depth_max`, or for very many large but empty elements.
 template <detail::has_encoding T>
 bytes encode(const T& value) {
   detail::value_writer out;
@@ -47,16 +47,16 @@ bytes encode(const T& value) {
   return out.finish();
 }
 
-/// Gives one compiler error for any other type.
+/// Produces a single, clear compiler error for any other type.
 template <class = void>
 bytes encode(detail::without_encoding) {
   return {};
 }
 
-/// Returns the value that `data` encode. It shares no memory with them. Any bytes are safe as input. Fields that older
-/// data lack keep their defaults. An error names the field and the position:
-///  - `unknown_fields`: a newer release of the application has written the data.
-///  - `invalid_argument`: the data are damaged, or of another type.
+/// Decodes a value that shares no memory with `data`. Safe on untrusted input. Fields missing from older data keep
+/// their defaults. Errors name the field and the offset:
+///  - `unknown_fields`: a newer release of the application wrote the data.
+///  - `invalid_argument`: the data is corrupt or of a different type.
 template <class T>
 failure_or<T> decode(std::string_view data) {
   detail::value_reader in{data};
@@ -67,14 +67,14 @@ failure_or<T> decode(std::string_view data) {
   return value;
 }
 
-/// Returns the value that `data` encode, with the errors of the other `decode`.
+/// Decodes a payload. Fails with `unknown_fields` or `invalid_argument`, like the overload above.
 template <class T>
 failure_or<T> decode(const bytes& data) {
   return decode<T>(data.view());
 }
 
-/// Calls `visit(name, member)` for each member of a struct with `KOMMANDER_FIELDS`, in the order of that line. `name` is a
-/// string literal. For views of the application's own, such as JSON.
+/// Calls `visit(name, member)` for each member, in `KOMMANDER_FIELDS` order. `name` is a string literal. Useful for
+/// custom representations such as JSON.
 template <class T, class Visit>
 requires detail::has_fields<std::remove_const_t<T>>
 void for_each_field(T& value, Visit visit) {
@@ -82,7 +82,7 @@ void for_each_field(T& value, Visit visit) {
 }
 
 // A state machine stores these with its data.
-KOMMANDER_FIELDS(entry_result, index, answer, refused)
+KOMMANDER_FIELDS(entry_result, index, response, rejected)
 KOMMANDER_FIELDS(stored_results, after, results)
 
 } // namespace kommander

@@ -1,5 +1,5 @@
-/// Routes of the application at the HTTP port of a node (include/reference/http.md). Pass them in `raft_parts::http_routes`.
-/// The port checks rights, origins and sizes before a handler runs, and lists the routes in `/openapi.json`.
+/// Application routes for a node's HTTP port (include/reference/http.md), passed in `raft_parts::http_routes`. The
+/// server checks permissions, origins and sizes before a handler runs, and lists the routes in `/openapi.json`.
 #pragma once
 
 #include <cstddef>
@@ -16,73 +16,74 @@
 
 namespace kommander {
 
-/// Request at a route of the application.
+/// A request to an application route.
 struct http_request {
   std::string method;            ///< In upper case, for example "GET".
   std::vector<std::string> path; ///< Values of the route's placeholders, decoded.
-  std::map<std::string, std::string>
-    query; ///< Parameters after the '?', decoded. Values of an array are joined by ','.
-  std::map<std::string, std::string> headers; ///< By their names in lower case. Repeated ones are joined by ", ".
+  /// Decoded query parameters. Array values are joined by ','.
+  std::map<std::string, std::string> query;
+  std::map<std::string, std::string> headers; ///< Keyed by lower-case name. Repeated headers are joined by ", ".
   std::string body;                           ///< Up to `http_route::body_bytes_max` bytes.
-  caller sender = {};                         ///< It has the right of the route.
+  caller sender = {};                         ///< The caller, who has at least the route's permission.
 };
 
-/// Answer to an `http_request`.
+/// Response to an `http_request`.
 struct http_response {
-  int status = 200;                                              ///< Status code of HTTP. An invalid one gives 500.
-  std::string body = {};                                         ///< Content, or the first piece of a stream.
-  std::string type = "application/json";                         ///< Value of the header `Content-Type`.
-  std::vector<std::pair<std::string, std::string>> headers = {}; ///< Further headers, as names and values.
+  int status = 200;                                              ///< HTTP status code. An invalid one becomes 500.
+  std::string body = {};                                         ///< The body, or the first chunk of a stream.
+  std::string type = "application/json";                         ///< The `Content-Type` header.
+  std::vector<std::pair<std::string, std::string>> headers = {}; ///< Additional headers, as name and value.
 };
 
-/// Returns an error as `application/problem+json` (RFC 9457). `status` 0: the one that fits `why.code`. One below
-/// 400 becomes 500.
-http_response http_error(const failure& why, int status = 0);
+/// Formats an error as `application/problem+json` (RFC 9457). A `status` of 0 is derived from `error.code`; any other
+/// value below 400 becomes 500.
+http_response http_error(const failure& error, int status = 0);
 
-/// Way to the visitor of one request, for any thread. No function blocks. If the last reference ends without an answer, the
-/// visitor gets 500. A stream ends with the last reference.
+/// Sends the response to one request. Thread-safe and non-blocking. Dropping the last reference ends a stream, or sends
+/// 500 if nothing has been sent yet.
 class http_reply {
 public:
   virtual ~http_reply() = default;
 
-  /// Sends the answer. Later calls have no effect. A stream breaks off instead, and the visitor sees that it is incomplete.
-  /// An invalid status or header gives 500.
-  virtual void send(http_response answer) = 0;
+  /// Sends the response; later calls are ignored. If a stream has begun, aborts it so that the client sees it is
+  /// incomplete. An invalid status or header results in 500.
+  virtual void send(http_response response) = 0;
 
-  /// Sends the head of an answer without an end, such as `text/event-stream`, with `head.body` as its first piece. The port keeps an
-  /// idle event stream open by comments between its pieces. With too many streams, the visitor gets 503 instead, and the stream counts as closed.
+  /// Starts a streaming response, such as `text/event-stream`, with `head.body` as the first chunk. Idle event streams
+  /// get keep-alive comments. If there are too many streams, the client gets 503 and the stream counts as closed.
   virtual void begin_stream(http_response head) = 0;
 
-  /// Adds a piece to the stream. `sent` runs when the piece has left, on a thread of the port, and never after the stream has closed.
-  /// The port closes a stream with more than 8 MiB of unsent pieces, so wait for `sent`.
-  virtual void write(std::string piece, std::function<void()> sent = {}) = 0;
+  /// Appends a chunk. `on_sent` runs on a server thread once it is sent, but never after the stream has closed. Wait
+  /// for it before writing more: the server closes a stream with over 8 MiB of unsent data.
+  virtual void write(std::string chunk, std::function<void()> on_sent = {}) = 0;
 
-  /// Ends the stream after its pieces.
+  /// Ends the stream once all chunks are sent.
   virtual void end_stream() = 0;
 
-  /// Runs `closed` once, on a thread of the port, when the request or stream has ended for any cause, also if it already has. The
-  /// port then releases all functions that it has got through this object. After the end of the port, the caller runs `closed`.
-  virtual void on_close(std::function<void()> closed) = 0;
+  /// Runs `callback` once on a server thread when the request or stream ends for any reason, even if it already has.
+  /// The server then releases all callbacks passed to this object. After server shutdown, it runs on the caller's
+  /// thread.
+  virtual void on_close(std::function<void()> callback) = 0;
 };
 
-/// Method and path at the HTTP port, with their right and their handler.
+/// An HTTP method and path, with the required permission and the handler.
 struct http_route {
   std::string method; ///< "GET", which includes "HEAD", or "POST", "PUT", "PATCH" or "DELETE".
-  std::string path;   ///< `{name}` stands for one part. `{name...}`, at the end, stands for the rest, with its slashes.
-  /// Right that a request needs. Above `none`, a method other than GET needs at least `read`.
-  access_right right = access_right::administer;
-  /// Operation Object of OpenAPI 3.0, in JSON. The port refuses query parameters that it does not list, and adds its own errors.
+  std::string path;   ///< Pattern in which `{name}` matches one segment and a final `{name...}` matches the rest.
+  /// Required access level. Unless it is `none`, methods other than GET need at least `read`.
+  access_level permission = access_level::administer;
+  /// OpenAPI 3.0 Operation Object, as JSON. The server rejects unlisted query parameters and adds its own errors.
   std::string openapi;
-  /// Must not block: one thread of the port runs all handlers, and all their callbacks. An exception becomes the answer 500.
+  /// The handler. It must not block, because one thread runs all handlers and callbacks. An exception results in 500.
   std::function<void(http_request request, std::shared_ptr<http_reply> reply)> handle;
-  std::size_t body_bytes_max = std::size_t{64} << 10; ///< Maximum size of the body. A larger one gets 413.
-  /// True if the handler checks each key with `sender.may_use`. Otherwise a route that needs `read` or more refuses
-  /// credentials with prefixes. The port counts and logs each answer 403 of a handler as a refusal.
+  std::size_t body_bytes_max = std::size_t{64} << 10; ///< Body size limit. Larger requests get 413.
+  /// Set this if the handler checks every key with `sender.may_use`. Otherwise a route that needs `read` or more
+  /// rejects prefix-limited credentials. Each 403 from a handler is counted and logged as a rejection.
   bool checks_keys = false;
-  bool is_audited =
-    false; ///< True if each request gets an audit line, as all changes and downloads with `administer` do.
-  /// True if the handler checks each durable actor with `sender.may_use_actor`. Otherwise a route that needs `read` or
-  /// more responds with 403 to credentials that are limited to actors.
+  /// Whether to audit every request. Changes and downloads that need `administer` are always audited.
+  bool is_audited = false;
+  /// Set this if the handler checks every durable actor with `sender.may_use_actor`. Otherwise a route that needs
+  /// `read` or more responds with 403 to actor-limited credentials.
   bool checks_actors = false;
 };
 

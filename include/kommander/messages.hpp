@@ -1,7 +1,7 @@
-/// Requests to the raft actor, their answers, and its events.
+/// Requests to the raft actor, their responses, and its events.
 ///
-/// Send requests with `caf::infinite`: each one ends with a status in bounded time, and CAF keeps every finite timeout
-/// in memory until it expires.
+/// Send requests with `caf::infinite`. Each completes with a status in bounded time anyway, and CAF keeps every finite
+/// timeout in memory until it expires.
 #pragma once
 
 #include <chrono>
@@ -16,100 +16,101 @@
 #include "kommander/status.hpp"
 #include "kommander/types.hpp"
 
-// Last, because it compares statuses. After `using namespace caf`, CAF 1.x must first know them as error codes.
+// Included last because it compares statuses, which CAF 1.x must already know as error codes under `using namespace
+// caf`.
 #include "kommander/detail/applied_reads.hpp"
 
 namespace kommander {
 
 // -- leaders and reads ------------------------------------------------------------------------------------------------
 
-/// Maximum number of requests of one kind that wait at a node. Further ones get `proposal_queue_full`.
+/// Limit on waiting requests of each kind per node. Further ones fail with `proposal_queue_full`.
 inline constexpr std::size_t waiting_requests_max = 16'384;
 
-/// Waits until one leader has led `partition` for `stable_for` and has committed in its term. After `timeout` the
-/// answer is `proposal_timeout`, or `transfer_in_progress` if this node is handing over. A wait ends with its caller,
-/// and after 24 h at the latest.
+/// Waits until the same node has led `partition` for `stable_for` and has committed an entry in its term. On timeout,
+/// fails with `proposal_timeout`, or with `transfer_in_progress` if this node is transferring leadership. The wait also
+/// ends if the caller terminates.
 struct wait_for_leader {
-  partition_id partition;                   ///< Partition that needs a leader.
+  partition_id partition;                   ///< Partition to wait for.
   std::chrono::milliseconds stable_for{0};  ///< Minimum time with the same leader.
-  std::chrono::milliseconds timeout{10000}; ///< Time after which the request ends.
+  std::chrono::milliseconds timeout{10000}; ///< How long to wait; capped at 24 h.
 };
 
-/// Returns the leader that this node knows. `transfer_in_progress`, without a leader: this node is handing over.
+/// Returns the leader known to this node, or `transfer_in_progress` and no leader while it transfers leadership.
 struct get_leader {
-  partition_id partition; ///< Partition in question.
+  partition_id partition; ///< Partition to look up.
 };
 
-/// Asks whether this node leads the partition.
-/// `success`: this node leads and accepts proposals. `transfer_in_progress`: it leads, but hands over. Otherwise
-/// `node_is_not_leader`.
+/// Checks whether this node leads the partition. Returns `success` if it leads and accepts proposals,
+/// `transfer_in_progress` if it is transferring leadership, and `node_is_not_leader` otherwise.
 struct is_leader {
-  partition_id partition; ///< Partition in question.
+  partition_id partition; ///< Partition to check.
 };
 
-/// Answer to `wait_for_leader`, `get_leader` and `is_leader`.
+/// Response to `wait_for_leader`, `get_leader` and `is_leader`.
 struct leader_result {
-  status code = status::errored; ///< Result; each request names its statuses.
-  node_info leader;              ///< Id 0: unknown.
+  status code = status::errored; ///< See the request for the possible statuses.
+  node_info leader;              ///< The leader; its id is 0 if unknown.
   raft_term term;                ///< Term of that leader.
-  std::string reason = {};       ///< Explanation for the user; empty on success.
+  std::string reason = {};       ///< Error message; empty on success.
 };
 
-/// Asks for permission to read this node's state machine. With policy `leader` or `follower`, a read after `success`
-/// sees every write that was acknowledged before this request (linearizable). The request appends no entry. Without
-/// `success`, repeat it on this or another node. A node without a replica answers `not_hosted`: use `query` there.
+/// Waits until this node's state machine is safe to read, without appending an entry. With policy `leader` or
+/// `follower`, a read after `success` is linearizable: it sees every write acknowledged before the request. On failure,
+/// retry on any node. Fails with `not_hosted` on a node without a replica; use `query` there.
 struct read_barrier {
-  std::optional<partition_id> partition = {}; ///< Unset: the owner of `key`.
-  read_policy policy = read_policy::leader;   ///< Replicas that may answer.
-  generation expected_generation = {};        ///< As in `propose`.
-  request_key key = {};                       ///< As in `propose`: a former owner of the key refuses the read.
-  bool forward = true;                        ///< True if a follower asks its leader, also with policy `leader`.
-  std::chrono::milliseconds timeout{0};       ///< Maximum time until the answer. 0, and at most: `proposal_timeout`.
-  raft_term expected_term = {};               ///< As in `query`.
+  std::optional<partition_id> partition = {}; ///< Target partition. Defaults to the owner of `key`.
+  read_policy policy = read_policy::leader;   ///< Which replicas may serve the read.
+  generation expected_generation = {};        ///< If set and not current, fails with `partition_moved`.
+  request_key key = {};                       ///< The key to read. The read fails on a former owner of the key.
+  bool forward = true;                        ///< Whether a follower may ask its leader, even with policy `leader`.
+  std::chrono::milliseconds timeout{0};       ///< Capped at the `proposal_timeout` setting, which 0 selects.
+  raft_term expected_term = {};               ///< If set, fails with `term_changed` in any other term.
 };
 
-/// Answer to `read_barrier`.
-/// `node_is_not_leader`, `transfer_in_progress`: this node does not lead, with policy `leader` and without `forward`.
-/// `proposal_timeout`: no leader was confirmed in time. `proposal_queue_full`: too many reads wait.
+/// Response to `read_barrier`. With policy `leader` and no `forward`, a non-leader returns `node_is_not_leader` or
+/// `transfer_in_progress`. `proposal_timeout` means that no leader was confirmed in time, and `proposal_queue_full`
+/// that too many reads are waiting.
 struct read_result {
-  status code = status::errored; ///< `success`: the caller may read now.
-  log_index index;               ///< Last applied index on this node. 0 without success.
-  node_info leader;              ///< Leader, if known. Id 0: unknown.
-  std::string reason;            ///< Explanation for the user; empty on success.
-  /// Version of the state machine in effect. Later proposals to this partition or key get at least this one. 0 without success.
+  status code = status::errored; ///< `success` if the caller may read now.
+  log_index index;               ///< This node's applied index; 0 on failure.
+  node_info leader;              ///< The leader; its id is 0 if unknown.
+  std::string reason;            ///< Error message; empty on success.
+  /// State machine version in effect; 0 on failure. Later proposals to this partition or key get at least this one.
   std::uint32_t machine_version = 0;
-  std::chrono::milliseconds retry_after{0}; ///< As in `failure`.
+  std::chrono::milliseconds retry_after{0}; ///< With `proposal_queue_full`, the minimum backoff; 0 if unknown.
 };
 
-/// Transfers the leadership to `target`. Any node passes the request on to the leader. Target 0: the most complete peer,
-/// and only the leader accepts the request.
+/// Transfers leadership to `target`. Any node forwards the request to the leader, but a request without a target must
+/// be sent to the leader itself.
 struct transfer_leadership {
-  partition_id partition;               ///< Partition that changes its leader.
-  raft_id target = {};                  ///< New leader. 0: the most complete peer.
-  std::chrono::milliseconds timeout{0}; ///< Maximum time until the answer; the transfer may continue. 0: until its end.
+  partition_id partition;               ///< Partition whose leadership moves.
+  raft_id target = {};                  ///< New leader, or 0 for the most up-to-date peer.
+  std::chrono::milliseconds timeout{0}; ///< How long to wait; the transfer may outlast it. 0 waits until it ends.
 };
 
-/// Gives up the leadership without a successor. Only for the leader.
+/// Gives up leadership without choosing a successor. Must be sent to the leader.
 struct step_down {
   partition_id partition; ///< Partition that this node leads.
 };
 
-/// Replaces the state of the receiving node's replica by the leader's state, also if the replica has stopped. A leader hands
-/// over first. The replica keeps its old state until the new one is complete, and goes on to vote and to store entries.
+/// Replaces this node's replica state with the leader's, even if the replica has stopped. A leader transfers leadership
+/// first. The replica keeps its old state until the new one is complete, and continues to vote and store entries.
 ///
-/// `success`: the new state is durable. `pending`: the reseed continues after `timeout`, and a further request waits for it.
-/// `insufficient_voters`: no other healthy replica leads. `snapshot_required`: a state machine does not export or import.
+/// Returns `success` once the new state is durable, or `pending` after `timeout`; send the request again to keep
+/// waiting. Fails with `insufficient_voters` if no other healthy replica leads, and with `snapshot_required` if a state
+/// machine cannot export or import.
 struct reseed {
   partition_id partition;                    ///< Partition of the replica.
-  std::chrono::milliseconds timeout{60'000}; ///< Maximum time until the answer, 0 or more.
+  std::chrono::milliseconds timeout{60'000}; ///< How long to wait; must not be negative.
 };
 
-/// Handle of any actor. Handles of all types convert to it.
+/// A type-erased actor handle. Every handle type converts to it.
 class any_actor {
 public:
   any_actor() = default;
 
-  /// Takes a typed or an untyped handle, or the pointer `self` of an actor.
+  /// Accepts a typed or untyped handle, or an actor's `self` pointer.
   template <class Handle>
   requires requires(const Handle& x) {
     x.address();
@@ -118,27 +119,27 @@ public:
   }
   any_actor(const Handle& x) : pointer{caf::actor_cast<caf::strong_actor_ptr>(x)} {} // NOLINT: implicit on purpose
 
-  caf::strong_actor_ptr pointer; ///< The actor, which this object keeps alive. Null: none.
+  caf::strong_actor_ptr pointer; ///< Strong reference to the actor; may be null.
 };
 
-/// Keeps the entries from `index` on in the log of this node, for `follow_log`. 0: from the first entry. Replaces the earlier hold
-/// of `owner`. A hold ends with `release`, with its owner or with the node; it is not stored. Forgotten holds fill the
-/// disk. `snapshot_required`: some of these entries are already compacted.
+/// Protects this node's entries from `index` on against compaction, for `follow_log`. Replaces the owner's previous
+/// hold. Holds are not persisted: they last until `release`, or until the owner or node terminates. A forgotten hold
+/// fills the disk. Fails with `snapshot_required` if some of the entries are already compacted.
 struct retain {
   partition_id partition; ///< Partition of the log.
-  log_index index;        ///< First entry to keep. 0: the first entry of the log.
+  log_index index;        ///< First entry to keep, or 0 for the whole log.
   any_actor owner;        ///< Actor that owns the hold.
 };
 
-/// Ends the hold of `owner` in a partition of this node. Succeeds also without a hold.
+/// Releases a hold taken with `retain`. Succeeds even if there is none.
 struct release {
-  partition_id partition; ///< As in `retain`.
-  any_actor owner;        ///< As in `retain`.
+  partition_id partition; ///< Partition that the hold applies to.
+  any_actor owner;        ///< Actor that owns the hold.
 };
 
 // -- the partition map ----------------------------------------------------------------------------------------------
 
-/// Returns the partition map that this node knows.
+/// Returns this node's copy of the partition map.
 struct get_partition_map {};
 
 /// Kind of a `change_partitions`.
@@ -154,56 +155,56 @@ enum class map_change : std::uint8_t {
   pause,     ///< See `pause_resizing`.
 };
 
-/// Changes the partition map, through any node. The requests and functions below convert to this general form.
-/// The answer follows when the change is complete,
-/// refused or rolled back. After `timeout` it is `pending`, and the change continues: `await_operation` waits for its
-/// end. If the outcome is unknown, repeat the request: a completed change is not made twice. Name the id of a new
-/// partition for that.
+/// Changes the partition map; any node accepts it. The requests and functions below convert to this general form.
+///
+/// The response arrives when the change has completed, failed or rolled back. After `timeout` it is `pending` and the
+/// change continues; use `await_operation` to keep waiting. After an unknown outcome, retry: a completed change is not
+/// made twice, provided that you choose the id of any new partition yourself.
 struct change_partitions {
-  map_change what = map_change::await;       ///< Kind of the change.
-  partition_id partition;                    ///< Create: its id, 0: the next free one. Merge: the survivor.
-  partition_id other;                        ///< Split: the target (0: the next free id). Merge: the source.
+  map_change what = map_change::await;       ///< The kind of change.
+  partition_id partition;                    ///< Create: the new id, or 0 for the next free one. Merge: the survivor.
+  partition_id other;                        ///< Split: the target, or 0 for the next free id. Merge: the source.
   bool routed = false;                       ///< Create: it owns `range`. Split: the target gets a range of keys.
   hash_range range;                          ///< Create: range of the new partition.
   std::uint32_t boundary = any_key;          ///< Split: first key hash that moves. Default: the middle.
-  bool application_moves_data = false;       ///< Split, merge: true if only the owner changes, and no data are copied.
-  bool allow_unowned_range = false;          ///< Remove: true if the keys may remain without an owner.
-  bool force = false;                        ///< Remove: true if the replicas need not agree; see `remove_lost`.
+  bool application_moves_data = false;       ///< Split, merge: change only ownership and copy no data.
+  bool allow_unowned_range = false;          ///< Remove: allow the keys to be left without an owner.
+  bool force = false;                        ///< Remove: skip the replicas' agreement; see `remove_lost`.
   operation_id operation;                    ///< Cancel and await: the operation.
   std::uint32_t replication_factor = 0;      ///< Create and replicate; see `set_replication_factor`.
-  std::chrono::milliseconds timeout{60'000}; ///< Time after which the answer is the current state.
-  bool wait = true; ///< False: the answer follows as soon as partition 0 has accepted or refused the change.
-  leader_preference preferred = {}; ///< Prefer: the new preference. Not set: none.
+  std::chrono::milliseconds timeout{60'000}; ///< How long to wait before returning the current state.
+  bool wait = true;                 ///< If false, responds as soon as partition 0 has accepted or rejected the change.
+  leader_preference preferred = {}; ///< Prefer: the new preference. An empty one clears it.
 };
 
 /// Creates a partition.
 struct create_partition {
-  /// The partition owns no keys.
+  /// Requests an unrouted partition with the next free id.
   create_partition() = default;
 
-  /// The partition has this id, and owns no keys.
+  /// Requests an unrouted partition with this id.
   explicit create_partition(partition_id id) : partition{id} {}
 
-  /// The partition owns `keys`, which must have no owner.
+  /// Requests a partition for `keys`, which must be unowned.
   explicit create_partition(const hash_range& keys, partition_id id = {}) : partition{id}, routed{true}, range{keys} {}
 
-  partition_id partition;                    ///< Id of the new partition. 0: the next free one.
+  partition_id partition;                    ///< Id of the new partition, or 0 for the next free one.
   bool routed = false;                       ///< True if it owns `range`.
   hash_range range;                          ///< Key hashes of the partition, if it is `routed`.
-  std::uint32_t replication_factor = 0;      ///< Number of its replicas. 0: as in the rest of the cluster.
-  std::chrono::milliseconds timeout{60'000}; ///< Time after which the answer is `pending`.
+  std::uint32_t replication_factor = 0;      ///< Number of replicas, or 0 for the cluster default.
+  std::chrono::milliseconds timeout{60'000}; ///< How long to wait before returning `pending`.
 
-  /// Returns the general form of this request.
+  /// Converts to the general request.
   operator change_partitions() const; // NOLINT: implicit on purpose
 };
 
 /// Deletes a partition and its data on all nodes.
 struct remove_partition {
   partition_id partition = {};               ///< Partition to delete.
-  bool allow_unowned_range = false;          ///< True if its keys may remain without an owner.
-  std::chrono::milliseconds timeout{60'000}; ///< Time after which the answer is `pending`.
+  bool allow_unowned_range = false;          ///< Allows its keys to be left without an owner.
+  std::chrono::milliseconds timeout{60'000}; ///< How long to wait before returning `pending`.
 
-  /// Returns the general form of this request.
+  /// Converts to the general request.
   operator change_partitions() const; // NOLINT: implicit on purpose
 };
 
@@ -211,92 +212,90 @@ struct remove_partition {
 struct split_partition {
   partition_id source = {};                  ///< Partition that keeps the lower key hashes.
   std::uint32_t boundary = any_key;          ///< First key hash that moves. Default: the middle.
-  partition_id target = {};                  ///< Id of the new partition. 0: the next free one.
-  bool application_moves_data = false;       ///< True if only the owner changes, and no data are copied.
-  std::chrono::milliseconds timeout{60'000}; ///< Time after which the answer is `pending`.
+  partition_id target = {};                  ///< Id of the new partition, or 0 for the next free one.
+  bool application_moves_data = false;       ///< If true, only ownership changes and no data is copied.
+  std::chrono::milliseconds timeout{60'000}; ///< How long to wait before returning `pending`.
 
-  /// Returns the general form of this request.
+  /// Converts to the general request.
   operator change_partitions() const; // NOLINT: implicit on purpose
 };
 
-/// Moves all data of `source` to `survivor` and removes `source`. Their ranges are neighbours, or both own no keys.
+/// Moves all data from `source` to `survivor` and removes `source`. They must be adjacent or both unrouted.
 struct merge_partitions {
   partition_id survivor = {};                ///< Partition that receives the data.
-  partition_id source = {};                  ///< Partition that ends.
-  bool application_moves_data = false;       ///< True if only the owner changes, and no data are copied.
-  std::chrono::milliseconds timeout{60'000}; ///< Time after which the answer is `pending`.
+  partition_id source = {};                  ///< Partition that is removed.
+  bool application_moves_data = false;       ///< If true, only ownership changes and no data is copied.
+  std::chrono::milliseconds timeout{60'000}; ///< How long to wait before returning `pending`.
 
-  /// Returns the general form of this request.
+  /// Converts to the general request.
   operator change_partitions() const; // NOLINT: implicit on purpose
 };
 
-/// Holds back automatic splits and merges for `resizing_pause`, for example during a backup. Repeat it for a longer pause. An
-/// operation that has begun continues.
+/// Suspends automatic splits and merges for `resizing_pause`, for example during a backup. Send it again to extend the
+/// pause. Running operations continue.
 change_partitions pause_resizing();
 
-/// Deletes a partition that has lost a majority of its disks for good, so that it cannot agree to its removal. Its last
-/// writes may be acknowledged and deleted at the same time, so use `remove_partition` while it has a leader. Operations
-/// in progress at the partition are rolled back.
+/// Force-deletes a partition that has permanently lost a majority of its disks and so cannot agree to its removal.
+/// Rolls back its running operations. Writes may still be acknowledged while it is being deleted, so use
+/// `remove_partition` as long as it has a leader.
 change_partitions remove_lost(partition_id id, bool allow_unowned_range = false);
 
-/// Moves the data that the state machine selects to a new partition that owns no keys.
+/// Moves data chosen by the state machine to a new unrouted partition.
 change_partitions split_unrouted(partition_id source, partition_id target = {});
 
 /// Rolls an operation back, unless it has reached `operation_phase::committed`.
 change_partitions cancel_operation(operation_id id);
 
-/// Sets the number of replicas of a partition. 0: as in the rest of the cluster. Partition 0 stands for all partitions
-/// without their own number; there 0 means one replica on every voter. `success` means accepted: the replicas then move
-/// one partition after another (`partition_info::placement`). With fewer voters, each voter has a replica.
+/// Sets a partition's replica count; a factor of 0 selects the cluster default. Partition 0 sets that default, where 0
+/// means a replica on every voter. `success` only means accepted: replicas then move one partition after another (see
+/// `partition_info::placement`). If there are fewer voters than `factor`, each gets a replica.
 change_partitions set_replication_factor(std::uint32_t factor, partition_id id = {});
 
-/// Sets the preferred leader of a partition: a node, or any node of a zone. Partition 0 stands for all partitions without
-/// their own preference. `success` means stored: the balancer then moves the leaders, if it is enabled. It skips a
-/// preferred node that is down, in maintenance or behind, and returns to it later. `get_partition_map` lists all
-/// preferences.
+/// Sets a partition's preferred leader; partition 0 sets the cluster default. `success` only means stored: the
+/// balancer, if enabled, then moves leaders. It skips the preferred node while that is down, in maintenance or lagging.
+/// `get_partition_map` lists all preferences.
 change_partitions prefer_leader(raft_id node, partition_id id = {});
 
-/// As `prefer_leader`, with any node of a zone.
+/// Like `prefer_leader`, but prefers any node in a zone.
 change_partitions prefer_zone(std::string zone, partition_id id = {});
 
-/// Removes the preference of a partition, or with partition 0 that of the cluster.
+/// Clears a partition's leader preference; partition 0 clears the cluster default.
 change_partitions clear_preference(partition_id id = {});
 
-/// Waits for the end of an operation.
+/// Waits for an operation to finish, or returns `pending` after `timeout`.
 change_partitions await_operation(operation_id id, std::chrono::milliseconds timeout = std::chrono::seconds{60});
 
-/// Answer to a change of the partition map.
-/// `success`: complete; without `wait`: accepted. `operation_cancelled`, `errored`: rolled back; see `reason`.
-/// `pending`: not completed in time. `snapshot_required`: the state machine does not move data; see
-/// `application_moves_data`.
+/// Response to a partition map change. `success` means complete, or accepted if `wait` was false. `pending` means still
+/// running. `operation_cancelled` and `errored` mean rolled back; see `reason`. `snapshot_required` means that the
+/// state machine cannot move data; see `application_moves_data`.
 struct change_result {
   status code = status::errored;                 ///< Result of the change.
-  operation_id operation;                        ///< Id of the operation. 0: none.
-  partition_id partition;                        ///< Created partition, or the target of the keys.
+  operation_id operation;                        ///< Operation id, or 0 if there is none.
+  partition_id partition;                        ///< The new partition, or the one that received the keys.
   generation current;                            ///< Generation of that partition.
-  operation_phase phase = operation_phase::done; ///< Phase of the operation at the time of the answer.
-  std::string reason;                            ///< Explanation for the user; empty on success.
+  operation_phase phase = operation_phase::done; ///< Phase of the operation at the time of the response.
+  std::string reason;                            ///< Error message; empty on success.
 };
 
 // -- members --------------------------------------------------------------------------------------------------------
 
-/// Returns the members that this node knows. Each change is also an event, `partition_map_changed`.
+/// Returns this node's view of the membership. Changes are also published as `partition_map_changed`.
 struct get_membership {};
 
 /// Another member, as this node sees it.
 struct peer_contact {
   node_info node;                          ///< Id, address and name of the member.
-  bool suspected = false;                  ///< True if it does not answer, or is declared dead.
-  bool heard = false;                      ///< True if it has sent a message since the start of this node.
+  bool suspected = false;                  ///< True if it does not respond, or is declared dead.
+  bool heard = false;                      ///< True if this node has received a message from it since startup.
   std::chrono::milliseconds silent_for{0}; ///< Time since its last message of any kind. 0 unless `heard`.
-  bool other_disk = false;                 ///< True if that message came from a disk that the roster lacks.
+  bool other_disk = false;                 ///< True if that message came from a disk not in the roster.
 };
 
-/// Answer to `get_membership`.
+/// Response to `get_membership`.
 struct membership {
   node_info self;                       ///< This node.
-  cluster_roster roster;                ///< Version 0: not known yet.
-  std::vector<raft_id> suspects;        ///< Members that do not answer, as this node sees it.
+  cluster_roster roster;                ///< The members. Its version is 0 until they are known.
+  std::vector<raft_id> suspects;        ///< Members that do not respond, as this node sees it.
   std::vector<raft_id> dead;            ///< Members declared dead, as this node sees it.
   std::vector<peer_contact> peers = {}; ///< All other members, with their names.
 
@@ -305,8 +304,8 @@ struct membership {
     return static_cast<bool>(roster.version);
   }
 
-  /// True if the roster has this node as a voter or a read-only member. False while the node catches up as a learner, and
-  /// once it leaves. The request `wait_for_join` waits for this, and also for the votes and leaders of the node's partitions.
+  /// True if the roster lists this node as a voter or read-only member; false for a learner or a leaving node.
+  /// `wait_for_join` additionally waits until the node votes in its partitions and they have leaders.
   [[nodiscard]] bool has_joined() const noexcept {
     const auto* own = roster.find(self.id);
     return own != nullptr && (own->role == member_role::voter || own->role == member_role::read_only);
@@ -317,77 +316,77 @@ struct membership {
 enum class membership_change : std::uint8_t {
   leave = 0,             ///< See `leave_cluster`.
   remove = 1,            ///< See `remove_member`.
-  stay = 2,              ///< Withdraws a `leave` that is not complete.
+  stay = 2,              ///< Cancels an unfinished `leave`.
   begin_maintenance = 3, ///< See the function of this name.
   end_maintenance = 4,   ///< See the function of this name.
   admit = 5,             ///< See `admit_member`.
 };
 
-/// Changes the members of the cluster. Any node removes another one, and only the node itself leaves. Use the functions
-/// below. A node joins when it starts with
-/// `static_discovery::join` or `raft_parts::discovery`. A node that has left joins again only with an empty log.
+/// Changes the cluster membership; build it with the functions below. Any node can remove another, but a leave must be
+/// sent to the leaving node. There is no join request: start the node with `static_discovery::join` or
+/// `raft_parts::discovery`. A node that has left can rejoin only with an empty log.
 struct change_membership {
-  membership_change what = membership_change::leave; ///< Kind of the change.
-  raft_id node;                                      ///< 0: the node that receives the request.
-  roster_version expected;                           ///< If set: `stale_membership` unless it is the current one.
-  /// Time after which the request ends. For a leave or a removal, only the time without progress counts.
+  membership_change what = membership_change::leave; ///< The kind of change.
+  raft_id node;                                      ///< The affected node, or 0 for the receiver.
+  roster_version expected;                           ///< If set and not current, fails with `stale_membership`.
+  /// How long to wait. For a leave or removal, only time without progress counts.
   std::chrono::milliseconds timeout{60'000};
 };
 
-/// Transfers the node's leaderships, removes it from all partitions, and then from the cluster. The node keeps running
-/// and can be stopped after the answer. After `timeout` without progress it remains a member. `insufficient_voters`: a
-/// partition would lose its majority of voters that are up to date, or the node is the last voter; to end a cluster,
-/// stop its nodes. The last voter with the application's data of partition 0 gets `snapshot_required`.
+/// Transfers the node's leaderships and removes it from all partitions and then from the cluster. The node keeps
+/// running; stop it after the response. It stays a member if there is no progress for `timeout`. Fails with
+/// `insufficient_voters` if a partition would lose its up-to-date majority or this is the last voter (to shut a cluster
+/// down, stop its nodes), and with `snapshot_required` for the last voter that has partition 0's application data.
 change_membership leave_cluster(std::chrono::milliseconds timeout = std::chrono::seconds{60});
 
-/// Removes any node, which may be dead, or may have left or be evicted already. The cluster then refuses its join with any
-/// disk, until `admit_member`. The refusals are those of `leave_cluster`, and `errored` beyond `former_members_max` removed
-/// nodes. Removals at the same time are checked one after the other.
+/// Removes a node, even one that is dead, has left or was evicted. It cannot rejoin with any disk until `admit_member`.
+/// Fails like `leave_cluster`, or with `errored` once `former_members_max` nodes are removed. Concurrent removals are
+/// checked one at a time.
 change_membership remove_member(raft_id node, std::chrono::milliseconds timeout = std::chrono::seconds{60});
 
-/// Lets a removed node join again, also with its former certificate. Succeeds without effect for any other node.
+/// Allows a removed node to rejoin, even with its old certificate. A no-op for any other node.
 change_membership admit_member(raft_id node, std::chrono::milliseconds timeout = std::chrono::seconds{60});
 
-/// Begins the maintenance of a node: it transfers its leaderships and takes none, but stays a voter. It can then be
-/// stopped without an election, and is not evicted while it is down. All nodes remember this until `end_maintenance`.
-/// The answer follows when the node leads no partition, or is dead. After a timeout, the maintenance remains.
-/// `insufficient_voters`: a partition would have no node that may lead it.
+/// Puts a node into maintenance until `end_maintenance`: it remains a voter but gives up and avoids leadership. It can
+/// then be stopped without causing an election, and is not evicted while down. The response arrives once the node leads
+/// no partition or is dead; a timeout does not undo the change. Fails with `insufficient_voters` if a partition would
+/// have no eligible leader.
 change_membership begin_maintenance(raft_id node, std::chrono::milliseconds timeout = std::chrono::seconds{60});
 
-/// Ends the maintenance of a node. The balancer then returns leaderships to it.
+/// Takes a node out of maintenance. The balancer then moves leaders back to it.
 change_membership end_maintenance(raft_id node, std::chrono::milliseconds timeout = std::chrono::seconds{60});
 
-/// Answer to `change_membership`.
-/// `success`: the change is complete. `insufficient_voters` (no majority would remain), `snapshot_required` (data of
-/// partition 0 would be lost), `member_not_found`, `stale_membership`, `concurrent_membership_change`: nothing has
-/// changed. `proposal_timeout`: the change may still happen, unless `reason` says that it was withdrawn.
+/// Response to `change_membership`. Nothing has changed after `insufficient_voters` (no majority would remain),
+/// `snapshot_required` (partition 0's data would be lost), `member_not_found`, `stale_membership` or
+/// `concurrent_membership_change`. After `proposal_timeout`, the change may still happen unless `reason` says that it
+/// was withdrawn.
 struct membership_result {
-  status code = status::errored; ///< Result of the change.
-  roster_version version;        ///< Current version that this node knows.
-  std::string reason;            ///< Explanation for the user; empty on success.
+  status code = status::errored; ///< `success` if the change is complete.
+  roster_version version;        ///< Latest roster version known to this node.
+  std::string reason;            ///< Error message; empty on success.
 };
 
 /// Waits until this node votes in all its partitions, or has caught up as a read-only member. Each partition is then
-/// restored and has a leader. One that this node leads accepts proposals. After `join_timeout` without progress, `reason` names the cause.
-/// `snapshot_required`: no state machine exports data that this node needs. See also `join_progress`.
+/// restored and has a leader, and those led here accept proposals. Fails with the cause after `join_timeout` without
+/// progress, or with `snapshot_required` if no state machine can export the data it needs. See also `join_progress`.
 struct wait_for_join {};
 
-/// Stops all partitions, answers open requests, closes the log and the transport, and then answers.
+/// Stops all partitions, completes pending requests, closes the log and the transport, and then responds.
 struct stop {};
 
-/// Answer to a request that returns only a status.
+/// Response to a request that returns only a status.
 struct operation_result {
-  status code = status::errored; ///< Result; each request names its statuses.
-  std::string reason;            ///< Explanation for the user; empty on success.
+  status code = status::errored; ///< See the request for the possible statuses.
+  std::string reason;            ///< Error message; empty on success.
 };
 
-/// Returns the state of a node, with these partitions, or with all of them if the list is empty.
+/// Returns a `node_status` for this node or another member.
 struct get_status {
-  std::vector<partition_id> partitions = {}; ///< Partitions to describe. Empty: all.
-  raft_id node = {};                         ///< Member to describe. 0: the node that receives the request.
-  bool brief = false; ///< True if quiescent replicas without a problem appear only in `node_status::resting`.
-  bool with_audit =
-    false; ///< True to fill `node_status::audit`. At the client port, this needs the right `administer`.
+  std::vector<partition_id> partitions = {}; ///< Partitions to include; empty for all.
+  raft_id node = {};                         ///< Member to describe, or 0 for the receiver.
+  bool brief = false; ///< If true, healthy quiesced replicas appear only in `node_status::quiesced`.
+  /// Whether to fill `node_status::audit`. On the client port, this requires the `administer` permission.
+  bool with_audit = false;
 };
 
 /// Returns the state of one partition on this node, as a `partition_status`.
@@ -405,26 +404,26 @@ failure_or<done> follow_peer_clock(const hybrid_clock& clock, const hlc_timestam
 
 } // namespace detail
 
-/// Hybrid clock of a node, from which its tickets come. Any thread may use it, while the actor system exists. No function
-/// blocks or sends a message. See include/reference/time.md.
+/// The hybrid logical clock that issues a node's tickets. Thread-safe, and valid as long as the actor system exists. It
+/// never blocks or sends a message. See include/reference/time.md.
 class hybrid_clock {
 public:
-  hybrid_clock() = default; ///< No clock: `now` returns 0, and `advance` fails.
+  hybrid_clock() = default; ///< A null clock: `now` returns 0 and `advance` fails.
 
-  /// Only the node makes a working clock: see `get_clock`.
+  /// For library use only; obtain a clock with `get_clock`.
   hybrid_clock(std::shared_ptr<node_clock> shared, const caf::actor_clock& steady) noexcept
     : shared_{std::move(shared)},
       steady_{&steady} {}
 
-  /// Returns a unique timestamp. It is later than all earlier ones of this clock, and than the entries that the node has applied.
+  /// Returns a unique timestamp, later than any this clock has issued and than any entry the node has applied.
   [[nodiscard]] hlc_timestamp now() const noexcept;
 
-  /// Makes all further timestamps and tickets of the node later than `seen`. This also brings timers forward, so pass a
-  /// client's timestamp as `propose::not_before` instead. `invalid_argument`: the call would exceed `clock_lead_max`, and
-  /// the clock has not changed.
+  /// Ensures that the node's future timestamps and tickets are later than `seen`. This also makes timers fire earlier,
+  /// so pass client timestamps as `propose::not_before` instead. Fails with `invalid_argument` and leaves the clock
+  /// unchanged if it would exceed `clock_lead_max`.
   failure_or<done> advance(const hlc_timestamp& seen) const;
 
-  /// Returns how far the clock may be behind the real time. 0, unless the wall clocks of the reachable voters disagree.
+  /// Returns how far the clock may lag real time. This is 0 unless the reachable voters' wall clocks disagree.
   [[nodiscard]] std::chrono::milliseconds uncertainty() const noexcept;
 
 private:
@@ -434,71 +433,71 @@ private:
   const caf::actor_clock* steady_ = nullptr;
 };
 
-/// Returns the `hybrid_clock` of a node in this process. Ask once after each start of the node.
+/// Returns the `hybrid_clock` of a node in this process. Request it again after each node restart.
 struct get_clock {};
 
-/// Returns the settings with which this node runs.
+/// Returns this node's effective settings.
 struct get_settings {};
 
 /// One setting in `node_settings`.
 struct setting_value {
-  std::string name;  ///< As in the configuration, for example `heartbeat_interval`.
+  std::string name;  ///< Name in `raft_config`, for example `heartbeat_interval`.
   std::string value; ///< For example "500ms". Secrets show only whether they are set.
 };
 
-/// Answer to `get_settings`.
+/// Response to `get_settings`.
 struct node_settings {
-  std::vector<setting_value> settings; ///< All settings, also those with their default.
+  std::vector<setting_value> settings; ///< All settings, including those left at their defaults.
 };
 
-/// Returns the metrics of this node. `http_port` serves them as well.
+/// Returns this node's metrics, which the HTTP port also serves.
 struct get_metrics {};
 
-/// Answer to `get_metrics`.
+/// Response to `get_metrics`.
 struct node_metrics {
-  std::string text; ///< In the text format of Prometheus. include/reference/metrics.md explains each of them.
+  std::string text; ///< In the Prometheus text format; see include/reference/metrics.md.
 };
 
 // -- events -------------------------------------------------------------------------------------------------------
 
-/// A replica has started, and delivers its committed entries to the state machine again.
+/// A replica has started and is replaying its committed entries to the state machine.
 struct restore_started {
   partition_id partition; ///< Partition of the replica.
-  log_index index;        ///< Delivery begins after this entry.
+  log_index index;        ///< Replay begins after this entry.
 };
 
-/// A replica has delivered all entries that it knew as committed at its start.
+/// A replica has replayed all entries that it knew to be committed at startup.
 struct restore_finished {
   partition_id partition; ///< Partition of the replica.
   log_index index;        ///< Last delivered entry.
 };
 
-/// The state machine has refused the entry, or has thrown and receives no further entries of this partition on this
-/// node, or has not answered for `machine_stall_timeout`. In the last case, `index` is the first waiting entry.
+/// The state machine rejected an entry, threw, or has not responded for `machine_stall_timeout`. After throwing, it
+/// receives no more entries of this partition on this node.
 struct replication_error {
   partition_id partition; ///< Partition of the entry.
-  log_index index;        ///< Refused or waiting entry.
-  std::string reason;     ///< Explanation for the user.
+  log_index index;        ///< The failed entry or, after a stall, the first waiting one.
+  std::string reason;     ///< Human-readable error message.
 };
 
-/// The partition has another leader, or none. The new leader publishes it when it accepts proposals.
+/// A partition has a new leader or has lost it. The new leader publishes this once it accepts proposals.
 struct leader_changed {
-  partition_id partition; ///< Partition with the change.
-  node_info leader;       ///< Id 0: unknown.
+  partition_id partition; ///< The affected partition.
+  node_info leader;       ///< The leader; its id is 0 if unknown.
   raft_term term;         ///< Term of that leader.
 };
 
-/// The partition has stopped on this node: broken invariant, damaged log, failed write or throwing state machine.
+/// A partition stopped on this node after a broken invariant, log corruption, failed write or state machine exception.
 struct partition_failed {
   partition_id partition; ///< Partition that has stopped.
-  std::string reason;     ///< Explanation for the user.
+  std::string reason;     ///< Human-readable error message.
 };
 
-/// Writes of a partition have become too slow. A leader hands over, and the node does not lead again until its writes
-/// are fast. Sent once per occurrence.
+/// A partition's disk writes have become too slow. The node transfers leadership and avoids it until writes are fast
+/// again. Sent once per stall.
 struct disk_stalled {
   partition_id partition;                ///< Partition with the slow write.
-  std::chrono::milliseconds duration{0}; ///< Duration of the slow write until now.
+  std::chrono::milliseconds duration{0}; ///< How long the write has taken so far.
 };
 
 /// New version of the partition map. Every node publishes all versions in order. The listener may keep the map.
@@ -511,56 +510,56 @@ using event_listener =
   cafx::typed<void(restore_started), void(restore_finished), void(replication_error), void(leader_changed),
               void(partition_failed), void(disk_stalled), void(partition_map_changed), void(join_progress)>;
 
-/// Sends all further events to `listener`, until it ends or unsubscribes. The first events are the current map, the
-/// leaders and, on a joining node, its progress.
+/// Sends events to `listener` until it terminates or unsubscribes. It first receives the current map, the leaders and,
+/// on a joining node, the join progress.
 struct subscribe {
   event_listener listener; ///< Receiver of the events.
 };
 
-/// Ends the subscription of a listener to the events.
+/// Cancels an event subscription.
 struct unsubscribe {
-  event_listener listener; ///< As in `subscribe`.
+  event_listener listener; ///< The listener passed to `subscribe`.
 };
 
-/// Current state of a node, for dashboards.
+/// A periodic status update, for dashboards.
 struct status_changed {
-  node_status status; ///< As the answer to `get_status`.
+  node_status status; ///< What `get_status` would return.
 };
 
-/// Answer to `status_changed`.
+/// Acknowledges `status_changed`.
 struct status_seen {};
 
-/// Actor that receives the state of a node. The next message, with the latest state, follows its answer.
+/// An actor that receives status updates. The node waits for each acknowledgement, then sends the latest status.
 using status_listener = cafx::typed<status_seen(status_changed)>;
 
-/// Sends the state to `listener` now and in each `interval` (10 ms to 24 h), until it ends or unsubscribes. A slow
-/// listener misses intermediate states and delays nothing.
+/// Sends the node status to `listener` now and periodically, until it terminates or unsubscribes. A slow listener skips
+/// updates and never delays the node.
 struct subscribe_status {
-  status_listener listener;                 ///< Receiver of the states.
-  std::chrono::milliseconds interval{1000}; ///< Time between two messages.
+  status_listener listener;                 ///< Receiver of the updates.
+  std::chrono::milliseconds interval{1000}; ///< Update interval, 10 ms to 24 h.
 };
 
-/// Ends the subscription of a listener to the state.
+/// Cancels a status subscription.
 struct unsubscribe_status {
-  status_listener listener; ///< As in `subscribe_status`.
+  status_listener listener; ///< The listener passed to `subscribe_status`.
 };
 
 // -- the handle ---------------------------------------------------------------------------------------------------
 
-/// Proposals, queries and requests to workers. A `raft_actor` converts to this handle and to the next two, so a part of an application can
-/// get just what it needs.
+/// Interface for proposals, queries and worker requests. A `raft_actor` converts to this handle and the next two, so
+/// each component of an application can be given only what it needs.
 using log_actor = cafx::typed<propose_result(propose), propose_batch_result(propose_batch),
                               propose_result(commit_proposal), propose_result(rollback_proposal),
                               propose_result(checkpoint), query_result(query), worker_result(worker_request)>;
 
-/// Changes of leaders, partitions and members.
+/// Interface for leader, partition and membership changes.
 using administration_actor =
   cafx::typed<operation_result(transfer_leadership), operation_result(step_down), operation_result(wait_for_join),
               operation_result(stop), change_result(change_partitions), change_result(create_partition),
               change_result(remove_partition), change_result(split_partition), change_result(merge_partitions),
               membership_result(change_membership), operation_result(reseed)>;
 
-/// State of the node and of the cluster, and events.
+/// Interface for node status, cluster status and events.
 using status_actor =
   cafx::typed<pending_tickets(get_pending_tickets), leader_result(wait_for_leader), leader_result(get_leader),
               leader_result(is_leader), node_status(get_status), partition_status(get_partition_status),
@@ -571,7 +570,7 @@ using status_actor =
 /// Node or client from which `follow_log` reads (kommander/client.hpp).
 using feed_source = cafx::typed<applied_page(read_applied)>;
 
-/// Node of the cluster: the application's handle for everything.
+/// The complete interface of a node.
 using raft_actor =
   log_actor::extend_with<administration_actor>::extend_with<status_actor>::extend_with<feed_source>::extend_with<
     cafx::typed<read_result(read_barrier), operation_result(retain), operation_result(release)>>;

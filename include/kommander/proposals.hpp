@@ -1,14 +1,14 @@
-/// Requests for the log and the state machine of one partition: proposals, decisions, checkpoints and queries.
+/// Requests to a partition's log and state machine: proposals, decisions, checkpoints and queries.
 ///
-/// Any node takes these requests. It passes a proposal, a decision, a checkpoint or a query on to the leader of the
-/// partition, and repeats it where that has no second effect. The fields `forward` and `timeout` change this:
-///  - `forward`: false if only the node that receives the request may answer. If it does not lead: `node_is_not_leader`.
-///  - `timeout`: maximum time until the answer. 0: `proposal_timeout`, which also limits each single attempt.
+/// Any node accepts these requests, forwards them to the partition's leader, and retries when that cannot duplicate an
+/// effect. Two fields control this:
+///  - `forward`: if false, only the receiving node may respond, and a non-leader returns `node_is_not_leader`.
+///  - `timeout`: the overall timeout. 0 selects the `proposal_timeout` setting, which also limits each attempt.
 ///
-/// A request names its `key`, or its `partition`, or both:
-///  - Only the key: the node finds the partition that owns it. While the key moves, a forwarded request waits for it.
-///  - Both: a partition that owns keys answers `partition_moved` unless it owns this one. Partition 0: `invalid_argument`.
-///  - Only the partition: if it owns keys and has a `divisible_state_machine`, a proposal gets `invalid_argument`.
+/// A request specifies its `key`, its `partition`, or both:
+///  - Only the key: the node routes it to the owning partition. A forwarded request waits while the key is moving.
+///  - Both: a routed partition returns `partition_moved` unless it owns the key. Partition 0 returns `invalid_argument`.
+///  - Only the partition: if it is routed and has a `divisible_state_machine`, proposals fail with `invalid_argument`.
 ///  - Neither: `invalid_argument`.
 #pragma once
 
@@ -27,25 +27,25 @@
 
 namespace kommander {
 
-/// Key of a request. Every text converts to it, for example `.key = "orders/17"`. Only its hash travels with the request.
+/// A request's routing key. Any string converts to it, as in `.key = "orders/17"`. Only its hash is transmitted.
 class request_key {
 public:
   request_key() = default; ///< No key.
 
-  /// Keeps the `route_key` of a text.
+  /// Hashes a string with `route_key`.
   template <class Text>
   requires std::convertible_to<const Text&, std::string_view> request_key(
     const Text& key) // NOLINT: implicit on purpose
     : hash_{route_key(key)} {}
 
-  /// Returns the key with this hash, up to `key_hash_max`, for applications with a hash of their own. `any_key`: no key.
+  /// Wraps a custom hash of at most `key_hash_max`. `any_key` means no key.
   static constexpr request_key of_hash(std::uint32_t hash) noexcept {
     request_key key;
     key.hash_ = hash;
     return key;
   }
 
-  /// Returns the position in the key space; `any_key` without a key.
+  /// Returns the key hash, or `any_key` if there is no key.
   [[nodiscard]] constexpr std::uint32_t hash() const noexcept {
     return hash_;
   }
@@ -66,15 +66,15 @@ private:
   std::uint32_t hash_ = any_key;
 };
 
-/// Payloads of a proposal. Text and a single payload convert to a list with one element.
+/// The payloads of a proposal. A string or a single payload converts to a one-element list.
 class payload_list : public std::vector<bytes> {
 public:
   payload_list() = default;
 
-  /// Takes the payloads in their order.
+  /// Takes several payloads, in order.
   payload_list(std::vector<bytes> many) : std::vector<bytes>{std::move(many)} {} // NOLINT: implicit on purpose
 
-  /// Takes the payloads in their order.
+  /// Takes several payloads, in order.
   payload_list(std::initializer_list<bytes> many) : std::vector<bytes>{many} {}
 
   /// Takes a single payload.
@@ -82,7 +82,7 @@ public:
     push_back(std::move(one));
   }
 
-  /// Copies a text as the single payload.
+  /// Copies a string as the only payload.
   template <class Text>
   requires std::convertible_to<const Text&, std::string_view> payload_list(
     const Text& one) { // NOLINT: implicit on purpose
@@ -90,240 +90,240 @@ public:
   }
 };
 
-/// Appends entries to a partition's log. Several payloads are one proposal: the log has all of them, at consecutive
-/// indexes, or none. The state machine applies or refuses each of them by itself, so an atomic change is one payload.
+/// Appends entries to a partition's log. Multiple payloads are appended atomically, at consecutive indexes. However,
+/// the state machine applies or rejects each separately, so put an atomic change into a single payload.
 ///
-/// With `client` and `sequence`, a proposal may be repeated at any leader. It is applied once, and every attempt
-/// returns the position and the result of the first one. Each new proposal has a higher `sequence`. The log remembers the last 64
-/// answers. If the answer is no longer known, the result is `session_expired`. The first number selects the kind of
-/// the session (include/reference/sessions.md):
-///  - The present time in microseconds since 1970: a *dated* session. A partition takes any number of them, and never
-///    applies a request twice. A wrong clock only causes `session_expired`, with a good number in `first_sequence`.
-///  - 1: a *counted* session. It ends when the client proposes nothing for an hour of steady time. A repetition of request
-///    1 after that hour is applied again. Beyond `counted_sessions_max`, new ones get `proposal_queue_full`.
+/// Set `client` and `sequence` for deduplication. The proposal can then be retried on any leader: it is applied once,
+/// and every attempt returns the original position and result. Each new proposal needs a higher `sequence`. The last 64
+/// responses are cached; older retries fail with `session_expired`. The first sequence number selects the kind of
+/// session (include/reference/sessions.md):
+///  - The current time in microseconds since 1970 starts a *time-based* session. These are unlimited in number and never
+///    apply a request twice. A wrong clock only causes `session_expired`, with a usable number in `first_sequence`.
+///  - 1 starts a *counter-based* session, which expires after an idle hour of steady time. A retry of request
+///    1 after that hour is applied again. Beyond `counted_sessions_max`, new ones fail with `proposal_queue_full`.
 ///
-/// A pair of `client` and `sequence` names one proposal in the whole cluster, because sessions move with their keys. So
-/// use another `client` in each partition, and continue the numbers after a split or merge.
+/// Sessions move with their keys, so each pair of `client` and `sequence` must be unique across the cluster. Use a
+/// different `client` per partition, and keep counting after a split or merge.
 struct propose {
-  std::optional<partition_id> partition = {}; ///< Partition that receives the entries. Unset: the owner of `key`.
-  std::string type = {};                      ///< Name that the application gives to the entries; 0 to 255 bytes.
-  payload_list payloads;                      ///< At least one payload, each with up to `payload_bytes_max` bytes.
-  /// False: the entries wait for `commit_proposal` or `rollback_proposal` with the ticket of the result, also after a
-  /// change of leaders. Only committed ones reach a state machine. Later proposals do not wait for them.
+  std::optional<partition_id> partition = {}; ///< Target partition. Defaults to the owner of `key`.
+  std::string type = {};                      ///< Application-defined entry type, 0 to 255 bytes.
+  payload_list payloads;                      ///< One or more payloads of up to `payload_bytes_max` bytes each.
+  /// False makes this a manual proposal: it reaches the state machine only after a `commit_proposal` with its ticket,
+  /// and `rollback_proposal` discards it. It survives leader changes and does not block later proposals.
   bool auto_commit = true;
-  generation expected_generation = {};        ///< If set: `partition_moved` unless it is the current one.
-  request_key key = {};                       ///< Key that the entries change.
-  client_id client = {};                      ///< Id of the client's session. 0: a retry may be applied twice.
-  std::uint64_t sequence = 0;                 ///< Number of the proposal in the session, at least 1.
-  std::chrono::milliseconds decide_within{0}; ///< Manual proposal: time until its rollback without a decision. 0: none.
-  bool forward = true;                        ///< False: only this node may answer.
-  std::chrono::milliseconds timeout{0};       ///< Time until the answer. 0: `proposal_timeout`.
-  /// If set: `term_changed` unless the leader has this term. So a former leader cannot propose what it has decided.
-  /// It needs `partition`, because each partition has its own terms.
+  generation expected_generation = {}; ///< If set and not current, fails with `partition_moved`.
+  request_key key = {};                ///< Key that the entries change.
+  client_id client = {};               ///< Session id. With 0, a retry may be applied twice.
+  std::uint64_t sequence = 0;          ///< Sequence number within the session, at least 1.
+  /// Rolls back an undecided manual proposal after this time; 0 never does.
+  std::chrono::milliseconds decide_within{0};
+  bool forward = true;                  ///< If false, only this node may respond.
+  std::chrono::milliseconds timeout{0}; ///< Overall timeout. 0 selects the `proposal_timeout` setting.
+  /// If set, fails with `term_changed` unless the leader is in this term. This fences off decisions made by a deposed
+  /// leader. Requires `partition`, because terms are per partition.
   raft_term expected_term = {};
-  /// If set: the ticket is later than this time. It never moves a clock: the proposal waits for the leader's, and later
-  /// proposals may overtake it. A time that is ahead by more than `not_before_wait_max` gets `invalid_argument`.
+  /// If set, the ticket will be later than this. It never moves a clock: the proposal waits for the leader's clock, and
+  /// others may overtake it. Fails with `invalid_argument` if it is more than `not_before_wait_max` ahead.
   hlc_timestamp not_before = {};
-  /// Number of the credential that may decide a manual proposal. The client port and the HTTP port overwrite it. 0: only
-  /// administrators and the nodes' own processes may decide. See include/reference/owners.md.
+  /// Number of the credential that may decide a manual proposal; the client and HTTP ports overwrite it. With 0, only
+  /// administrators and the node processes may decide. See include/reference/owners.md.
   std::uint64_t owner = 0;
 };
 
-/// Result of the state machine for one payload.
+/// The state machine's result for one payload.
 struct payload_result {
-  bytes answer = {};    ///< Its answer, or the reason of its refusal.
-  bool refused = false; ///< True if the payload has changed nothing.
+  bytes response = {};   ///< The response, or the rejection reason.
+  bool rejected = false; ///< True if the payload was rejected and changed nothing.
 
   friend bool operator==(const payload_result&, const payload_result&) = default;
 };
 
-/// Answer to a proposal, a decision or a checkpoint.
-/// `refused`: the state machine has refused a payload; `call_unchecked` then shows the `results` of all.
+/// Response to a proposal, a decision or a checkpoint.
+/// `rejected` means that the state machine rejected a payload; use `call_unchecked` to see all `results`.
 struct propose_result {
-  status code = status::errored; ///< Result; `outcome(code)` tells whether the entries are applied.
-  hlc_timestamp ticket;          ///< Ticket of the proposal. 0: not appended.
-  log_index index;               ///< Index of the last entry. 0: not appended.
-  node_info leader;              ///< Leader, if known. Id 0: unknown.
-  std::string reason; ///< Explanation for the user; empty on success. With `refused`: the reason of the state machine.
-  std::uint64_t first_sequence = 0; ///< With `session_expired`: number with which a new dated session can begin.
-  bytes answer = {};                ///< With `success`: answer of the state machine to the last payload.
-  std::vector<payload_result> results =
-    {}; ///< With several payloads, and `success` or `refused`: one for each of them.
-  std::chrono::milliseconds retry_after{0}; ///< As in `failure`.
+  status code = status::errored;    ///< The status; `outcome(code)` tells whether the entries were applied.
+  hlc_timestamp ticket;             ///< The proposal's ticket, or 0 if it was not appended.
+  log_index index;                  ///< Index of its last entry, or 0 if it was not appended.
+  node_info leader;                 ///< The leader; its id is 0 if unknown.
+  std::string reason;               ///< Error message; empty on success. With `rejected`, the state machine's reason.
+  std::uint64_t first_sequence = 0; ///< With `session_expired`, a valid start for a new time-based session.
+  bytes response = {};              ///< With `success`, the state machine's response to the last payload.
+  /// Per-payload results, if there are several payloads and the status is `success` or `rejected`.
+  std::vector<payload_result> results = {};
+  std::chrono::milliseconds retry_after{0}; ///< With `proposal_queue_full`, the minimum backoff; 0 if unknown.
 };
 
-/// Maximum number of counted sessions that a partition has seen within an hour.
+/// Limit on a partition's counter-based sessions that were active within the last hour.
 inline constexpr std::size_t counted_sessions_max = 16'384;
 
-/// Maximum size of a proposal with any settings, in bytes. Each node can therefore receive each entry.
+/// Hard limit on a proposal's size in bytes. It is independent of settings, so every node can receive every entry.
 inline constexpr std::size_t proposal_bytes_max = std::size_t{64} << 20;
 
-/// Type of the proposal from `close_session`.
+/// The entry type used by `close_session`.
 inline constexpr std::string_view close_session_type = "kommander.close_session";
 
-/// Returns the proposal that closes a session: the partition drops its answers, and its earlier requests get
-/// `session_expired`. `sequence`: the next unused number. No state machine receives the proposal.
+/// Builds a proposal that closes a session; pass the next unused `sequence`. The partition drops the cached responses,
+/// and retries of earlier requests fail with `session_expired`. The state machine never sees this proposal.
 inline propose close_session(partition_id partition, client_id client, std::uint64_t sequence) {
   return {partition, std::string{close_session_type}, {}, true, {}, {}, client, sequence};
 }
 
-/// Maximum size of the answers and reasons in the result of a batch, in bytes.
-inline constexpr std::size_t batch_answers_bytes_max = std::size_t{4} << 20;
+/// Limit on the total size of the responses and reasons in a batch result, in bytes.
+inline constexpr std::size_t batch_responses_bytes_max = std::size_t{4} << 20;
 
-/// Entry of a `propose_batch`. Each is a separate proposal, with the fields of `propose`.
+/// One proposal in a `propose_batch`.
 struct batch_entry {
-  std::string type;                    ///< As in `propose`.
-  bytes payload;                       ///< The only payload, with up to `payload_bytes_max` bytes.
-  bool auto_commit = true;             ///< As in `propose`.
-  generation expected_generation = {}; ///< As in `propose`.
-  request_key key = {};                ///< As in `propose`.
+  std::string type;                    ///< Application-defined entry type, 0 to 255 bytes.
+  bytes payload;                       ///< The payload, up to `payload_bytes_max` bytes.
+  bool auto_commit = true;             ///< False makes it a manual proposal; see `propose::auto_commit`.
+  generation expected_generation = {}; ///< If set and not current, fails with `partition_moved`.
+  request_key key = {};                ///< Key that the entry changes.
 };
 
-/// Several proposals in one request. They are appended in this order, each with its own ticket, index and result. If
-/// one is refused, the others continue. `call` is then false, and `call_unchecked` returns the result of each.
+/// Several independent proposals in one request, each with its own ticket, index and result. If one fails, the others
+/// still proceed; `call` then returns an error, while `call_unchecked` returns every result.
 struct propose_batch {
-  /// Unset: each entry needs a key. The owner of the first key gets the batch, and refuses the keys of other partitions.
+  /// If unset, all entries need keys. The batch goes to the first key's owner, where other partitions' keys fail.
   std::optional<partition_id> partition = {};
-  std::vector<batch_entry> entries; ///< Proposals, in the order in which they are appended.
-  client_id client = {};            ///< As in `propose`.
-  std::uint64_t sequence = 0;       ///< With a client: sequence of the first of up to 64 entries. The others follow.
-  std::chrono::milliseconds decide_within{0}; ///< As in `propose`.
-  bool forward = true;                        ///< False: only this node may answer.
-  std::chrono::milliseconds timeout{0};       ///< Time until the answer. 0: `proposal_timeout`.
-  raft_term expected_term = {};               ///< As in `propose`.
-  hlc_timestamp not_before = {};              ///< As in `propose`.
-  std::uint64_t owner = 0;                    ///< As in `propose`.
+  std::vector<batch_entry> entries;           ///< The proposals, in append order.
+  client_id client = {};                      ///< Session id. With 0, a retry may be applied twice.
+  std::uint64_t sequence = 0;                 ///< First of up to 64 consecutive sequence numbers, if `client` is set.
+  std::chrono::milliseconds decide_within{0}; ///< Rolls back undecided manual proposals after this time; 0 never does.
+  bool forward = true;                        ///< If false, only this node may respond.
+  std::chrono::milliseconds timeout{0};       ///< Overall timeout. 0 selects the `proposal_timeout` setting.
+  raft_term expected_term = {};               ///< If set, fails with `term_changed` in any other term.
+  hlc_timestamp not_before = {};              ///< If set, the tickets will be later; see `propose::not_before`.
+  std::uint64_t owner = 0;                    ///< Credential that may decide them; see `propose::owner`.
 };
 
-/// Answer to `propose_batch`.
-/// The answers of a batch have at most `batch_answers_bytes_max` together. Later entries get `result_lost`.
+/// Response to `propose_batch`.
+/// Once the responses total `batch_responses_bytes_max`, the remaining entries get `result_lost`.
 struct propose_batch_result {
   std::vector<propose_result> results; ///< One result per entry, in the same order.
 };
 
-/// Commits a manual proposal: its entries reach the state machine at the position of this decision in the log, and
-/// the result has their answers. A repeated decision gets the index and the result of the first one. The opposite decision gets `errored`. An unknown ticket,
-/// or one decided more than 4,096 decisions ago, gets `proposal_not_found`.
+/// Commits a manual proposal. Its entries are applied at this decision's log position, and the result carries their
+/// responses. A duplicate decision returns the original index and result; a conflicting one fails with `errored`. Fails
+/// with `proposal_not_found` if the ticket is unknown or was decided more than 4,096 decisions ago.
 struct commit_proposal {
-  std::optional<partition_id> partition = {}; ///< Unset: the owner of `key`.
+  std::optional<partition_id> partition = {}; ///< Target partition. Defaults to the owner of `key`.
   hlc_timestamp ticket;                       ///< `propose_result::ticket` of the proposal.
-  bool forward = true;                        ///< False: only this node may answer.
-  std::chrono::milliseconds timeout{0};       ///< Time until the answer. 0: `proposal_timeout`.
-  request_key key = {};                       ///< As in the proposal. Only needed without `partition`.
-  raft_term expected_term = {};               ///< As in `propose`.
-  /// If set: `unauthorized` unless the proposal has this `owner`. The ports overwrite it, with 0 for an administrator.
+  bool forward = true;                        ///< If false, only this node may respond.
+  std::chrono::milliseconds timeout{0};       ///< Overall timeout. 0 selects the `proposal_timeout` setting.
+  request_key key = {};                       ///< The proposal's key. Only needed without `partition`.
+  raft_term expected_term = {};               ///< If set, fails with `term_changed` in any other term.
+  /// If set and not the proposal's `owner`, fails with `unauthorized`. The ports overwrite it (0 for administrators).
   std::uint64_t owner = 0;
 };
 
-/// Rolls a manual proposal back: its entries never reach a state machine. It also removes the committed entry at which
-/// the leader's state machine has thrown. No state machine then receives it, on any node, also after restarts.
+/// Rolls back a manual proposal, so its entries never reach a state machine. Can also remove a committed entry that
+/// made the leader's state machine throw: all nodes then skip that entry, even after restarts.
 struct rollback_proposal {
-  std::optional<partition_id> partition = {}; ///< Unset: the owner of `key`.
+  std::optional<partition_id> partition = {}; ///< Target partition. Defaults to the owner of `key`.
   hlc_timestamp ticket;                       ///< `propose_result::ticket` of the proposal.
-  bool forward = true;                        ///< False: only this node may answer.
-  std::chrono::milliseconds timeout{0};       ///< Time until the answer. 0: `proposal_timeout`.
-  request_key key = {};                       ///< As in the proposal. Only needed without `partition`.
-  raft_term expected_term = {};               ///< As in `propose`.
-  std::uint64_t owner = 0; ///< As in `commit_proposal`. Only a request with 0 removes a committed entry.
+  bool forward = true;                        ///< If false, only this node may respond.
+  std::chrono::milliseconds timeout{0};       ///< Overall timeout. 0 selects the `proposal_timeout` setting.
+  request_key key = {};                       ///< The proposal's key. Only needed without `partition`.
+  raft_term expected_term = {};               ///< If set, fails with `term_changed` in any other term.
+  std::uint64_t owner = 0; ///< If set, must match the proposal's `owner`. Must be 0 to remove a committed entry.
 };
 
-/// Declares that the application no longer needs earlier entries. Every node may compact them, and delivery after a
-/// restart begins after the checkpoint. `active_proposal`: earlier proposals are not committed yet.
+/// Declares that the application no longer needs earlier entries. Nodes may compact them, and replay after a restart
+/// begins after the checkpoint. Fails with `active_proposal` while earlier proposals are uncommitted. Client processes
+/// need the `administer` permission.
 ///
-/// A state machine that reports its durable index needs no checkpoint: that index alone decides. A client process needs
-/// the right of administration.
+/// A state machine that reports its durable index needs no checkpoints, because that index alone governs compaction.
 struct checkpoint {
   partition_id partition;               ///< Partition that receives the checkpoint.
-  bool forward = true;                  ///< False: only this node may answer.
-  std::chrono::milliseconds timeout{0}; ///< Time until the answer. 0: `proposal_timeout`.
+  bool forward = true;                  ///< If false, only this node may respond.
+  std::chrono::milliseconds timeout{0}; ///< Overall timeout. 0 selects the `proposal_timeout` setting.
 };
 
-/// Asks the state machine of a partition, with a `machine_query`. With policy `leader` or `follower`,
-/// the answer includes every write that was acknowledged before the request (linearizable). The request appends no
-/// entry, so it can always be repeated.
+/// Reads from a partition's state machine, which receives a `machine_query`. With policy `leader` or `follower`, the
+/// read is linearizable: it reflects every write acknowledged before the request. A query appends no entry and is
+/// always safe to retry.
 struct query {
-  std::optional<partition_id> partition = {}; ///< Unset: the owner of `key`.
-  bytes payload = {};                         ///< Question, in a format of the application.
-  read_policy policy = read_policy::leader;   ///< Replicas that may answer.
-  generation expected_generation = {};        ///< As in `propose`.
-  request_key key = {};                       ///< As in `propose`.
-  bool forward = true;                        ///< False: only this node may answer.
-  std::chrono::milliseconds timeout{0};       ///< Time until the answer. 0: `proposal_timeout`.
-  raft_term expected_term = {}; ///< If set: `term_changed` unless the replica has this term when the read is confirmed.
+  std::optional<partition_id> partition = {}; ///< Target partition. Defaults to the owner of `key`.
+  bytes payload = {};                         ///< The query, in an application-defined format.
+  read_policy policy = read_policy::leader;   ///< Which replicas may serve the query.
+  generation expected_generation = {};        ///< If set and not current, fails with `partition_moved`.
+  request_key key = {};                       ///< Key that the query reads.
+  bool forward = true;                        ///< If false, only this node may respond.
+  std::chrono::milliseconds timeout{0};       ///< Overall timeout. 0 selects the `proposal_timeout` setting.
+  raft_term expected_term = {}; ///< If set, fails with `term_changed` if the read is confirmed in another term.
 };
 
-/// Maximum size of the answer to a query, in bytes. Above it, the query gets `payload_too_large`.
-inline constexpr std::size_t answer_bytes_max = std::size_t{5} << 20;
+/// Size limit of a query response, in bytes. Beyond it, the query fails with `payload_too_large`.
+inline constexpr std::size_t response_bytes_max = std::size_t{5} << 20;
 
-/// `query_result::age` of a replica that has not been complete since its start.
+/// The `query_result::age` of a replica that has not caught up since it started.
 inline constexpr std::chrono::milliseconds unknown_age = std::chrono::years{1};
 
-/// Answer to `query`.
+/// Response to `query`.
 struct query_result {
-  status code = status::errored; ///< `success`: the state machine has answered.
-  bytes answer;                  ///< Answer of the state machine.
-  log_index index;               ///< The answer includes at least the entries up to this one.
-  /// Policy `local`: time since this replica was last known to be complete, or `unknown_age`. Only newer writes may be
-  /// missing, apart from delays of the network. A former leader may miss its successor's writes for an election timeout.
-  /// In an idle partition, the age grows although nothing is missing.
+  status code = status::errored; ///< `success` if the state machine responded.
+  bytes response;                ///< Response of the state machine.
+  log_index index;               ///< The response reflects at least the entries up to this index.
+  /// Staleness under policy `local`: the time since this replica was last known to be caught up, or `unknown_age`. Only
+  /// newer writes can be missing, network delays aside. A deposed leader may miss its successor's writes for an
+  /// election timeout. In an idle partition, the age grows even though nothing is missing.
   std::chrono::milliseconds age{0};
-  node_info leader;   ///< Leader, if known. Id 0: unknown.
-  std::string reason; ///< Explanation for the user; empty on success.
-  hlc_timestamp time =
-    {}; ///< Later than each entry that the answer includes. For `not_before` of the proposals that it causes.
-  std::chrono::milliseconds retry_after{0}; ///< As in `failure`.
+  node_info leader;   ///< The leader; its id is 0 if unknown.
+  std::string reason; ///< Error message; empty on success.
+  /// Later than every entry that the response reflects. Pass it as `not_before` in dependent proposals.
+  hlc_timestamp time = {};
+  std::chrono::milliseconds retry_after{0}; ///< With `proposal_queue_full`, the minimum backoff; 0 if unknown.
 };
 
 /// Maximum length of a worker's name, in bytes.
 inline constexpr std::size_t worker_name_bytes_max = 255;
 
-/// Asks the worker with this name on the leader of a partition; see `spawn_on_leader`. The worker receives the request
-/// at most once: a node or a client repeats it only while it certainly has not arrived. Concurrent requests may arrive
-/// in any order. The worker has at most `proposal_timeout` for its answer.
+/// A request to a named worker on a partition's leader; see `spawn_on_leader`. Delivery is at most once: nodes and
+/// clients retry only if the request has certainly not arrived. Concurrent requests may arrive in any order. The worker
+/// must respond within `proposal_timeout`.
 struct worker_request {
-  std::optional<partition_id> partition = {}; ///< Unset: the owner of `key`.
+  std::optional<partition_id> partition = {}; ///< Target partition. Defaults to the owner of `key`.
   std::string name = {};                      ///< Name of the worker, 1 to `worker_name_bytes_max` bytes.
-  bytes payload = {};                         ///< Content, in a format of the application; up to `payload_bytes_max`.
-  request_key key = {};                       ///< If set: only a worker that serves this key receives the request.
-  bool forward = true;                        ///< False: only this node may answer. A client ignores it.
-  std::chrono::milliseconds timeout{0};       ///< Time until the answer. 0: `proposal_timeout`; at a client 10 s.
+  bytes payload = {};                         ///< Application-defined content, up to `payload_bytes_max` bytes.
+  request_key key = {};                       ///< If set, only the worker that serves this key receives the request.
+  bool forward = true;                        ///< If false, only this node may respond. Clients ignore it.
+  std::chrono::milliseconds timeout{0};       ///< Overall timeout. 0 selects `proposal_timeout`, or 10 s in a client.
 };
 
-/// Answer to `worker_request`.
-/// `outcome(code)` tells what the worker has done. `applied`: it has answered. `refused`: it has refused the request.
-/// `not_applied`: it has not received the request, and never will. `unknown`: it may receive it, or may have done so.
+/// Response to `worker_request`. `outcome(code)` is `applied` if the worker responded, `rejected` if it rejected the
+/// request, `not_applied` if it has not received it and never will, and `unknown` if it may have or still may.
 struct worker_result {
-  status code = status::errored; ///< `success`: the worker has answered.
-  bytes answer = {}; ///< With `success`: answer of the worker. Above `answer_bytes_max`, the status is `result_lost`.
-  node_info leader = {};   ///< Leader, if known. Id 0: unknown.
-  std::string reason = {}; ///< Explanation for the user; empty on success. With `refused`: the reason of the worker.
-  std::chrono::milliseconds retry_after{0}; ///< As in `failure`.
+  status code = status::errored; ///< `success` if the worker responded.
+  bytes response = {};           ///< The worker's response. Beyond `response_bytes_max`, the status is `result_lost`.
+  node_info leader = {};         ///< The leader; its id is 0 if unknown.
+  std::string reason = {};       ///< Error message; empty on success. With `rejected`, the worker's reason.
+  std::chrono::milliseconds retry_after{0}; ///< With `proposal_queue_full`, the minimum backoff; 0 if unknown.
 };
 
-/// Maximum number of tickets in one answer.
+/// Maximum number of tickets in one response.
 inline constexpr std::size_t listed_tickets_max = 16'384;
 
-/// Returns the manual proposals without a decision, as applied on this node. Of more than `listed_tickets_max`, the
-/// answer has the oldest ones, and `reason` names the total.
+/// Lists the undecided manual proposals, as applied on this node. If there are more than `listed_tickets_max`, returns
+/// the oldest and gives the total in `reason`.
 struct get_pending_tickets {
   partition_id partition; ///< Partition of the proposals.
 };
 
-/// Manual proposal that waits for its decision.
+/// A manual proposal awaiting its decision.
 struct pending_ticket {
   hlc_timestamp ticket;      ///< Ticket of the proposal.
   log_index index;           ///< Index of the last entry.
   std::uint64_t entries = 0; ///< Number of entries.
   std::uint64_t bytes = 0;   ///< Size in memory.
-  std::uint64_t decide_before =
-    0; ///< Expected deadline in milliseconds since 1970, by this node's hybrid clock. 0: none.
+  /// Expected deadline in milliseconds since 1970 on this node's hybrid clock, or 0 if there is none.
+  std::uint64_t decide_before = 0;
 };
 
-/// Answer to `get_pending_tickets`.
+/// Response to `get_pending_tickets`.
 struct pending_tickets {
-  status code = status::errored;       ///< `success`: `tickets` is valid.
+  status code = status::errored;       ///< `success` if `tickets` is valid.
   std::vector<pending_ticket> tickets; ///< In ascending order.
-  std::string reason = {};             ///< Explanation for the user; empty on success.
+  std::string reason = {};             ///< Error message; empty on success.
 };
 
 } // namespace kommander

@@ -21,334 +21,332 @@
 
 namespace kommander {
 
-/// Committed entries, in index order, each once per start. Local to the process.
+/// Committed entries in index order, each delivered once per node start. Process-local.
 struct apply_entries {
   partition_id partition;     ///< Partition of the entries.
-  std::vector<entry> entries; ///< Ascending. The entries of the library leave gaps between their indexes.
-  /// True for entries that were applied before an orderly stop. After a crash, the last applied entries may arrive with
-  /// `false` again. Every replica applies every entry, so effects such as mails belong into a worker on the leader.
+  std::vector<entry> entries; ///< In index order, with gaps where the library's own entries are.
+  /// True when replaying entries that were applied before a clean shutdown. After a crash, the latest ones may be
+  /// redelivered with `false`. Every replica applies every entry, so side effects belong in a worker on the leader.
   bool restored = false;
-  log_index results_kept = {}; ///< The log has stored the results up to this entry; see `stored_results`.
-  /// Version of the rules for all these entries, the same on each replica. It never falls, and is at most
-  /// `machine_handle::version`. include/reference/versions.md shows its use.
+  log_index results_kept = {}; ///< The log has persisted the results up to this index; see `stored_results`.
+  /// The state machine version to apply these entries with, identical on all replicas. It never decreases and never
+  /// exceeds `machine_handle::version`. See include/reference/versions.md.
   std::uint32_t version = 1;
 };
 
-/// Thrown within `apply_each` or by `store_rules::apply` to refuse an entry, before it has changed anything. The caller of
-/// the proposal gets `status::refused` with this text, and every other node refuses the entry as well.
-struct refused : std::runtime_error {
+/// Throw this inside `apply_each` or `store_rules::apply` to reject an entry before it has changed anything. The
+/// proposer gets `status::rejected` with this message. Every other node rejects the entry as well.
+struct rejection : std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
-/// Place at which an exception has stopped the state machine.
+/// Where an exception stopped the state machine.
 struct apply_stop {
-  std::vector<entry> rest;   ///< The entry that has thrown, and all later ones of the message.
+  std::vector<entry> rest;   ///< The entry that threw, followed by the rest of the message.
   std::exception_ptr thrown; ///< The exception.
 };
 
-/// Answer to entries. Each refusal also becomes a `replication_error` event, and delivery continues.
+/// Response to `apply_entries`. Each rejection also raises a `replication_error` event, and delivery continues.
 struct applied {
-  /// The state up to this entry survives a crash, so the log may be compacted up to here. 0: no news. A state machine
-  /// that reports this index must do so from its first answer on.
+  /// The state up to this entry survives a crash, so the log may be compacted up to here. 0 means unchanged. A state
+  /// machine that reports this index must do so from its first response on.
   log_index durable_index;
-  /// Answers and refusals, which every replica must give alike. An entry without a result is applied, with an empty answer.
+  /// Responses and rejections, which must be identical on all replicas. Omitted entries succeed with an empty response.
   std::vector<entry_result> results = {};
-  std::optional<apply_stop> stop = {}; ///< Set by `apply_each`. Unset: the machine has handled all entries.
-  /// Size of the partition's state, for the status, automatic splits and placement; may be an estimate. 0: no news, so
-  /// an empty state reports 1.
+  std::optional<apply_stop> stop = {}; ///< Set by `apply_each` after an exception. Unset if all entries were handled.
+  /// Approximate size of the partition's state, for status, automatic splits and placement. 0 means unchanged, so
+  /// report 1 for an empty state.
   std::uint64_t state_bytes = 0;
-  state_middle middle = {}; ///< Only with `state_bytes`. Not told: an automatic split halves the range of key hashes.
+  state_midpoint middle = {}; ///< Used only with `state_bytes`. If unreported, automatic splits halve the hash range.
 };
 
-/// Calls `apply(entry)` for each entry, and returns the results without a `durable_index`. `apply` returns the answer
-/// to the proposer: `bytes`, a `std::string`, or nothing. It refuses the entry with `refused`.
+/// Calls `apply(entry)` for each entry and collects the results, leaving `durable_index` unset. `apply` returns the
+/// response as `bytes` or `std::string`, or returns nothing. It throws `rejection` to reject the entry.
 ///
-/// Any other exception stops the partition on this node, and the error names this entry. The entries before it count
-/// as applied and are not delivered again, so keep their effects. The entry that throws must leave no effect.
+/// Any other exception stops the partition on this node, with an error that names the entry. Earlier entries count as
+/// applied and are not redelivered, so keep their effects. The entry that throws must leave no effect.
 template <class Apply>
 applied apply_each(const apply_entries& committed, Apply apply) {
-  applied answer;
-  for (auto next = committed.entries.begin(); next != committed.entries.end() && !answer.stop; ++next) {
+  applied response;
+  for (auto next = committed.entries.begin(); next != committed.entries.end() && !response.stop; ++next) {
     try {
       if constexpr (std::is_void_v<decltype(apply(*next))>)
         apply(*next);
-      else if (bytes said{apply(*next)}; !said.empty())
-        answer.results.push_back({next->index, std::move(said)});
-    } catch (const refused& why) {
-      answer.results.push_back({next->index, bytes{why.what()}, true});
+      else if (bytes output{apply(*next)}; !output.empty())
+        response.results.push_back({next->index, std::move(output)});
+    } catch (const rejection& error) {
+      response.results.push_back({next->index, bytes{error.what()}, true});
     } catch (...) {
-      answer.stop = apply_stop{{next, committed.entries.end()}, std::current_exception()};
+      response.stop = apply_stop{{next, committed.entries.end()}, std::current_exception()};
     }
   }
-  return answer;
+  return response;
 }
 
-/// Question of a `query`. The machine has applied at least all entries that the answer must include.
+/// A `query` as the state machine receives it, after all entries that the response must reflect have been applied.
 struct machine_query {
-  partition_id partition;    ///< Partition that is asked.
-  bytes payload;             ///< As in `query`.
-  std::uint32_t version = 1; ///< Version in effect. The last entry that the machine has received may have a lower one.
-  /// This replica's estimate of the present `entry::steady_time`. It tells whether a deadline is due. Only an entry may act on that.
+  partition_id partition;    ///< The queried partition.
+  bytes payload;             ///< The query, in an application-defined format.
+  std::uint32_t version = 1; ///< Version in effect, which may be higher than that of the last delivered entry.
+  /// Estimate of the current `entry::steady_time`. It shows whether a deadline is due, but only an entry may act on it.
   time_span steady_time = {};
-  /// Key hashes for which this answer is valid; they include the key of the query. The machine may also hold data of other keys,
-  /// which move, so a question about many keys must leave those out. Unset: the partition owns no range of keys.
+  /// Key hashes that the response is valid for, including the query's key. The state machine may also hold other keys
+  /// that are moving, so multi-key queries must filter by this range. Unset for an unrouted partition.
   std::optional<hash_range> keys = {};
 };
 
-/// Answer to a question. An `error` or an exception in its place: the caller gets `errored` with its text.
-struct machine_answer {
-  bytes payload; ///< As in `query_result`.
+/// Response to `machine_query`. If the handler throws or returns an error, the caller gets `errored` with its message.
+struct machine_response {
+  bytes payload; ///< Returned to the caller as `query_result::response`; up to `response_bytes_max` bytes.
 };
 
-/// Handler for a state machine that answers no queries: `return {apply, no_queries};`. A `query` gets `errored`.
-inline constexpr auto no_queries = [](const machine_query&) -> machine_answer {
-  throw std::logic_error{"it answers no queries: replace no_queries by a handler for machine_query"};
+/// Handler for a state machine without queries: `return {apply, no_queries};`. Every `query` fails with `errored`.
+inline constexpr auto no_queries = [](const machine_query&) -> machine_response {
+  throw std::logic_error{"it serves no queries: replace no_queries with a handler for machine_query"};
 };
 
-/// Actor of the application. It receives the next message of a partition after its answer to the last one. One actor
-/// may serve all partitions. An `error` as the answer to entries counts as an exception, see below. Only entries of kind
-/// `command` are delivered.
+/// The application's state machine actor. One actor may serve all partitions. It gets a partition's next message only
+/// after responding to the previous one, and sees only entries of kind `command`.
 ///
-/// A start delivers entries again, and they must get the same results as before. A state machine that stores its data
-/// would have to skip such entries, so it is a `full_state_machine`.
+/// Entries are replayed at startup and must produce the same results as before. A state machine that persists its data
+/// would have to skip them, so it must be a `full_state_machine`.
 ///
-/// A handler that throws stops only its partition on this node, at that entry; the actor continues. With `apply_each`,
-/// the error names the entry at once, otherwise after a restart of the node. Restart the node with a corrected state
-/// machine, or remove the entry with `rollback_proposal`. Partition 0 itself continues: only the application's entries
-/// in it wait.
-using state_machine = cafx::typed<applied(apply_entries), machine_answer(machine_query)>;
+/// If a handler throws, or responds to entries with an `error`, that partition stops at that entry on this node, while
+/// the actor keeps running. The error names the entry immediately with `apply_each`, and otherwise after a restart. To
+/// recover, restart the node with a fixed state machine or remove the entry with `rollback_proposal`. Partition 0
+/// itself keeps running; only its application entries wait.
+using state_machine = cafx::typed<applied(apply_entries), machine_response(machine_query)>;
 
 // -- durability, export and import --------------------------------------------------------------------------------
 
-/// Asks for the durable state of the machine. Sent once per start, before any entry.
+/// Asks what the state machine has persisted. Sent once per start, before any entry.
 struct get_durable_index {
-  partition_id partition;    ///< Partition that starts on this node.
-  std::uint64_t cluster = 0; ///< Random id of the cluster. 0: not known yet.
-  /// The node's `disk_reserve_bytes`, of which at most a tenth of a disk applies. A machine that frees deleted data lazily should
-  /// hurry as its free space approaches the reserve. 0: no reserve.
+  partition_id partition;    ///< The partition that is starting on this node.
+  std::uint64_t cluster = 0; ///< Random cluster id, or 0 if not known yet.
+  /// The node's disk reserve, or 0 for none; it is capped at a tenth of the disk. A state machine that reclaims space
+  /// lazily should speed up as its free space approaches the reserve.
   std::uint64_t disk_reserve_bytes = 0;
 };
 
-/// Durable state of the machine.
+/// Response to `get_durable_index`.
 struct durable_state {
-  /// Entries up to here are not delivered again. 0: no state. The index must not be below any reported or imported one:
-  /// the log may lack the entries in between, and the partition then does not start on this node.
+  /// Entries up to here are not replayed; 0 means no state. Must not be below any index reported or imported earlier.
+  /// Otherwise the log may lack the entries in between, and the partition will not start on this node.
   log_index index;
-  /// `get_durable_index::cluster` at the time when this state was empty; the machine stores it with the state. The
-  /// partition does not start with the data of another cluster. 0: not checked.
+  /// The `get_durable_index::cluster` received while the state was empty, persisted with the state. It keeps the
+  /// partition from starting with another cluster's data. 0 disables the check.
   std::uint64_t cluster = 0;
-  std::uint64_t state_bytes = 0; ///< As in `applied`.
-  /// Directory of the machine's files. The node refuses proposals before its disk is full. Empty: no disk is watched.
+  std::uint64_t state_bytes = 0; ///< Approximate state size, or 0 if unreported. Report 1 for an empty state.
+  /// Directory of the state machine's files, if any. The node stops accepting proposals before that disk fills up.
   std::string directory = {};
-  /// Results of the entries up to `index`, stored atomically with them. After an import, the list begins after its index. A
-  /// state machine that never answers or refuses returns `stored_results{}`. Unset: a proposal that is repeated after a
-  /// restart may get `result_lost`.
+  /// Results of the entries up to `index`, persisted atomically with them. After an import, the list starts after the
+  /// imported index. Return `stored_results{}` if the state machine never responds or rejects. If unset, a proposal
+  /// retried after a restart may get `result_lost`.
   std::optional<stored_results> results = {};
-  state_middle middle = {}; ///< As in `applied`.
-  /// True if `export_range` works while the keys still change; see `export_range::fenced`. False: writes to the moving keys wait
-  /// for the whole copy. Also report `state_bytes`, which limits the size of a copy without a fence.
+  state_midpoint middle = {}; ///< Where an automatic split should divide the state. Used only with `state_bytes`.
+  /// True if `export_range` supports concurrent writes; see `export_range::fenced`. Otherwise writes to the moving keys
+  /// wait for the whole copy. Also report `state_bytes`, which bounds the size of an unfenced copy.
   bool exports_under_writes = false;
 };
 
-/// Requests a part of the state after exactly the entries that the machine received before this message, up to `index`.
-/// An empty cursor starts an export: the machine fixes its state, and later parts come from this fixed state, even
-/// while it applies further entries. Use shared or versioned data to avoid a slow copy. Several exports may run at the
-/// same time, each with its own session.
+/// Requests a chunk of a snapshot that reflects exactly the entries received so far, up to `index`. An empty cursor
+/// starts the export: the state machine takes a point-in-time view and serves all chunks from it while it keeps
+/// applying entries. Use shared or versioned data to avoid a slow copy. Several exports may run concurrently, each with
+/// its own session.
 struct export_state {
   partition_id partition;    ///< Partition of the state.
-  std::uint64_t session = 0; ///< Number of the export, the same for all its parts.
+  std::uint64_t session = 0; ///< Identifies the export; the same for all its chunks.
   log_index index;           ///< Last entry that the state includes.
-  bytes cursor;              ///< Cursor of the previous part. Empty: start.
-  std::size_t bytes_max = 0; ///< Wanted size of the part.
+  bytes cursor;              ///< The previous chunk's cursor, or empty to start.
+  std::size_t bytes_max = 0; ///< Target chunk size.
 };
 
-/// Part of an exported state. An `error` in its place ends the session; the library tries again later.
+/// A chunk of exported state. Responding with an `error` instead ends the session, and the library retries later.
 struct state_chunk {
-  bytes data;   ///< At most about `bytes_max` bytes. Only the last part may be empty.
-  bytes cursor; ///< Position of the next part, in a format of the machine. Only the last part may have an empty one.
-  bool last = false; ///< True if this is the last part.
-  /// Sum of `record_digest` over the records of this part, to compare replicas that export in different orders or parts. 0:
-  /// not told; replicas with different bytes can then not be compared. `export_range` needs none.
+  bytes data;        ///< Roughly `bytes_max` bytes at most. Only the last chunk may be empty.
+  bytes cursor;      ///< Opaque position of the next chunk. May be empty only in the last one.
+  bool last = false; ///< True if this is the last chunk.
+  /// Sum of `record_digest` over this chunk's records, so replicas can be compared regardless of export order and
+  /// chunking. If 0, only byte-identical exports can be compared. Not needed for `export_range`.
   std::uint64_t digest = 0;
 };
 
-/// Ends an export. The machine releases the fixed state of the session.
+/// Ends an export, so the state machine can release its point-in-time view.
 struct end_export {
   partition_id partition;    ///< Partition of the state.
-  std::uint64_t session = 0; ///< As in `export_state` or `export_range`.
+  std::uint64_t session = 0; ///< The session of the `export_state` or `export_range`.
 };
 
-/// Part of a state that another node has exported. Each part follows the answer to the previous one. The machine stores
-/// the parts separately. With the last part it replaces its state atomically and durably, and `index` becomes its
-/// durable index. Offset 0 starts a new import and discards an unfinished one.
+/// A chunk of another node's snapshot, sent once the previous chunk is acknowledged. Stage the chunks apart from the
+/// live state. On the last one, replace the state atomically and durably; `index` becomes the durable index. Offset 0
+/// starts a new import and discards any unfinished one.
 ///
-/// In a `reseed`, the machine may hold the entry `index` already, and imports the state nevertheless.
+/// During a `reseed`, import the snapshot even if entry `index` is already applied.
 ///
-/// The state is one stream of bytes. A part may end at any byte of it, also within an exported part.
+/// The snapshot is a byte stream: chunk boundaries need not match those of the export.
 struct import_state {
   partition_id partition;    ///< Partition of the state.
-  std::uint64_t session = 0; ///< Number of the import, the same for all its parts.
+  std::uint64_t session = 0; ///< Identifies the import; the same for all its chunks.
   log_index index;           ///< Last entry that the state includes.
-  std::uint64_t offset = 0;  ///< Position of `data` in the whole state.
+  std::uint64_t offset = 0;  ///< Byte offset of `data` in the snapshot.
   bytes data;                ///< Next bytes of the state.
-  bool last = false;         ///< True if this is the last part.
+  bool last = false;         ///< True if this is the last chunk.
 };
 
-/// Answer to `import_state` and `import_range`.
-/// `ok`: the part is stored; with the last part, the new state is in use and durable. Otherwise, or with an `error`,
-/// the import ends and the machine keeps its old state.
+/// Response to `import_state` and `import_range`.
+/// `ok` means that the chunk is stored and, after the last one, that the new state is live and durable. Otherwise, or
+/// on an `error`, the import is aborted and the state machine keeps its old state.
 struct import_result {
-  bool ok = false;               ///< True if the part was accepted.
-  std::string reason;            ///< Explanation for the user.
-  log_index durable_index = {};  ///< After `import_range`: as in `applied`.
-  std::uint64_t state_bytes = 0; ///< As in `applied`.
-  state_middle middle = {};      ///< As in `applied`.
+  bool ok = false;               ///< True if the chunk was accepted.
+  std::string reason;            ///< Human-readable error message.
+  log_index durable_index = {};  ///< After `import_range`, the last entry that survives a crash; 0 if unchanged.
+  std::uint64_t state_bytes = 0; ///< Approximate state size, or 0 if unchanged.
+  state_midpoint middle = {};    ///< Where an automatic split should divide the state. Needs `state_bytes`.
 };
 
-/// Cancels an import. The machine discards the stored parts.
+/// Cancels an import. The state machine discards the staged chunks.
 struct abort_import {
   partition_id partition;    ///< Partition of the state.
-  std::uint64_t session = 0; ///< As in `import_state`.
+  std::uint64_t session = 0; ///< The session of the `import_state`.
 };
 
-/// The partition has left this node, or the cluster: the machine deletes its data. No other message for the partition
-/// follows until the next `get_durable_index`. A crash may prevent this message.
+/// The partition was removed from this node or from the cluster, so delete its data. Nothing more arrives for it until
+/// the next `get_durable_index`. This message can be lost in a crash.
 struct drop_partition {
   partition_id partition; ///< Partition of the data.
 };
 
-/// State machine that reports its durable state and exports it to other nodes. A node that needs compacted entries
-/// receives this state instead. Without an export, the node stays behind (`snapshot_required`).
+/// A state machine that reports its durable state and supports snapshots. A node that needs compacted entries receives
+/// a snapshot instead; without snapshot support, it cannot catch up (`snapshot_required`).
 using full_state_machine =
   cafx::extended<state_machine, durable_state(get_durable_index), state_chunk(export_state), void(end_export),
                  import_result(import_state), void(abort_import), void(drop_partition)>;
 
-// -- keys that move -------------------------------------------------------------------------------------------------
+// -- moving keys --- -------------------------------------------------------------------------------------------------
 
-/// Like `export_state`, but only for the keys that move. Once `fenced`, the partition refuses writes to them, so their data do
-/// not change. `end_export` to the source ends the session. Session numbers are unique within a partition.
+/// Like `export_state`, but only for the moving keys. Once `fenced`, the partition accepts no writes to them. An
+/// `end_export` for the source ends the session.
 struct export_range {
-  moving_state what;          ///< Operation, its partitions, and the keys that move.
-  std::uint64_t session = 0;  ///< As in `export_state`.
-  bytes cursor;               ///< As in `export_state`.
-  std::size_t bytes_max = 0;  ///< As in `export_state`.
-  time_span steady_time = {}; ///< Steady time of the source. Export each deadline as its distance from this time.
-  /// False, only with `durable_state::exports_under_writes`: entries still change these keys. Later parts of the session must then
-  /// also carry each change and removal of data that earlier parts had. Each part has a cursor, and `last` only means that little
-  /// remains. The library then fences the keys, and continues the session until the next `last` with `fenced`. The fence
-  /// may also come earlier or later. Keep parts with changes within `bytes_max`, too.
+  moving_state what;          ///< The operation, its partitions and the moving keys.
+  std::uint64_t session = 0;  ///< Identifies the export; unique within the partition.
+  bytes cursor;               ///< The previous chunk's cursor, or empty to start.
+  std::size_t bytes_max = 0;  ///< Target chunk size.
+  time_span steady_time = {}; ///< The source's steady time. Export deadlines relative to it.
+  /// False while entries still modify these keys, which requires `durable_state::exports_under_writes`. Later chunks
+  /// must then also carry updates and deletions of data already exported, still within `bytes_max`. Every chunk needs a
+  /// cursor, and `last` only means that little remains. The library then fences the keys, though it may do so earlier
+  /// or later, and continues the session until a fenced request returns `last`.
   bool fenced = true;
 };
 
-/// Part of an exported range, delivered in order through the log of `what.target` to each of its replicas, like an
-/// entry: once per start, and again after a restart. Each part adds data to the machine. Offset 0 starts a new copy,
-/// which replaces the earlier parts of the same operation. Parts may be applied at once, because nothing reads or
-/// writes these keys before the last part. The machine must remember which keys came with the latest operation, also in
-/// `export_state`, because a `drop_range` may remove them. Unlike in `import_state`, each part is exactly one
-/// exported part.
+/// Exactly one exported chunk of a range. It reaches each replica of `what.target` through the log, like an entry: in
+/// order, once per start, and again after a restart. Offset 0 starts a new copy that replaces earlier chunks of the
+/// same operation. Chunks can go straight into the live state, because nothing accesses these keys before the last one.
+/// Remember which keys the latest operation brought, and include that in `export_state`, because a `drop_range` may
+/// remove them.
 ///
-/// A machine that answers an `error` or `ok == false` must not count `index` as applied. It then receives no further
-/// entries of the target. If it is the leader's machine, the operation is rolled back, and all machines continue.
-/// Otherwise the operation may succeed without this replica; a restart of its node delivers the part again.
+/// After responding with an `error` or `ok == false`, the state machine must not count `index` as applied, and receives
+/// no more entries of the target. On the leader, this rolls the operation back and all state machines continue. On a
+/// follower, the operation may succeed without this replica; restarting its node redelivers the chunk.
 struct import_range {
-  moving_state what;          ///< Operation, its partitions, and the keys that move.
-  log_index index;            ///< Entry of this part in the log of the target.
-  std::uint64_t offset = 0;   ///< Position of `data` in the whole copy, in bytes.
-  bytes data;                 ///< `state_chunk::data` of one exported part.
-  bool last = false;          ///< True if this is the last part.
-  std::uint32_t version = 1;  ///< As in `apply_entries`. At least the version of the source.
-  time_span steady_time = {}; ///< Steady time of the target at `index`. Add it to each exported distance.
+  moving_state what;          ///< The operation, its partitions and the moving keys.
+  log_index index;            ///< This chunk's index in the target's log.
+  std::uint64_t offset = 0;   ///< Byte offset of `data` in the whole copy.
+  bytes data;                 ///< The `state_chunk::data` of one exported chunk.
+  bool last = false;          ///< True if this is the last chunk.
+  std::uint32_t version = 1;  ///< State machine version in effect; at least the source's version.
+  time_span steady_time = {}; ///< The target's steady time at `index`. Add it to each relative deadline.
 };
 
-/// Delivered through the log, like an entry: the machine deletes data that the partition no longer owns. In the source
-/// of a split (`partition` is `what.source`): the moved data. In the target of a failed merge: the copied data. An
-/// exception stops the partition on this node, as with `apply_entries`.
+/// Deletes data that the partition no longer owns: the moved keys in the source of a split (`partition` is
+/// `what.source`), or the copy in the target of a failed merge. It is delivered through the log like an entry, and an
+/// exception likewise stops the partition on this node.
 struct drop_range {
   moving_state what;      ///< Operation, its partitions, and the keys to delete.
   partition_id partition; ///< Partition that deletes the data.
-  log_index index;        ///< Entry of this message in the log of `partition`.
+  log_index index;        ///< This message's index in the log of `partition`.
 };
 
-/// State machine that can divide its state, so that partitions split and merge with their data.
+/// A state machine that can move key ranges, so that data follows splits and merges.
 using divisible_state_machine =
   cafx::extended<full_state_machine, state_chunk(export_range), import_result(import_range), applied(drop_range)>;
 
-/// Returns true if an entry may use the disk reserve, because it removes data or at least adds none. While disks are full, the leader
-/// accepts only such proposals. Judge by what the entry will do, never by a label that a caller can put on any write. The function
-/// runs on the leader's thread for several partitions at a time, and must not block. An exception counts as false.
+/// Returns true if an entry may use the disk reserve because it frees data or at least adds none. While disks are full,
+/// the leader accepts only such proposals. Decide by what the entry does, never by a label that callers control. Runs
+/// on the leader's thread, concurrently for several partitions, and must not block. An exception counts as false.
 using reserve_filter = std::function<bool(std::string_view type, const bytes& payload)>;
 
 namespace detail {
 class store_health;
 } // namespace detail
 
-/// Handle of any state machine. It detects the interface from the type of the actor handle, which may have further
-/// messages of the application. A handle with only a part of an interface does not compile.
+/// A handle to any kind of state machine. The interface is deduced from the actor's type, which may include additional
+/// application messages. An incomplete interface is a compiler error.
 struct machine_handle {
   machine_handle() = default;
 
-  /// Gives a machine its `version`: `machine_handle{system.spawn(bank), 2}`.
+  /// Sets the state machine's `version`: `machine_handle{system.spawn(bank), 2}`.
   machine_handle(machine_handle machine, std::uint32_t newest) : machine_handle{std::move(machine)} {
     version = newest;
   }
 
-  /// Takes a typed actor. By value: a moved-in handle leaves no reference that would keep the actor alive.
+  /// Wraps a typed actor. Takes it by value, so a moved-in handle leaves no reference that keeps the actor alive.
   template <class... Signatures>
   machine_handle(caf::typed_actor<Signatures...> x) { // NOLINT: implicit on purpose
-    using given = caf::typed_actor<Signatures...>;
-    if constexpr (takes_any<given, export_range, import_range, drop_range>)
-      static_assert(cafx::understands<divisible_state_machine, given>,
-                    "this actor has only a part of divisible_state_machine: declare it with that type, or with "
+    using handle_type = caf::typed_actor<Signatures...>;
+    if constexpr (takes_any<handle_type, export_range, import_range, drop_range>)
+      static_assert(cafx::understands<divisible_state_machine, handle_type>,
+                    "this actor implements only part of divisible_state_machine: declare it with that type, or with "
                     "cafx::extended<divisible_state_machine, ...>");
-    else if constexpr (takes_any<given, get_durable_index, export_state, end_export, import_state, abort_import,
+    else if constexpr (takes_any<handle_type, get_durable_index, export_state, end_export, import_state, abort_import,
                                  drop_partition>)
-      static_assert(cafx::understands<full_state_machine, given>,
-                    "this actor has only a part of full_state_machine: declare it with that type, or with "
+      static_assert(cafx::understands<full_state_machine, handle_type>,
+                    "this actor implements only part of full_state_machine: declare it with that type, or with "
                     "cafx::extended<full_state_machine, ...>");
     else
-      static_assert(cafx::understands<state_machine, given>,
-                    "this actor is no state_machine: declare it with that type, and handle apply_entries and "
+      static_assert(cafx::understands<state_machine, handle_type>,
+                    "this actor is not a state_machine: declare it with that type, and handle apply_entries and "
                     "machine_query (or use no_queries)");
-    if constexpr (cafx::understands<state_machine, given>)
+    if constexpr (cafx::understands<state_machine, handle_type>)
       plain = state_machine{x};
-    if constexpr (cafx::understands<full_state_machine, given>)
+    if constexpr (cafx::understands<full_state_machine, handle_type>)
       full = full_state_machine{x};
-    if constexpr (cafx::understands<divisible_state_machine, given>)
+    if constexpr (cafx::understands<divisible_state_machine, handle_type>)
       divisible = divisible_state_machine{x};
   }
 
-  /// Gives one compiler error for an actor without a type.
+  /// Produces a single, clear compiler error for an untyped actor.
   template <std::same_as<caf::actor> Untyped>
   machine_handle(Untyped) { // NOLINT: implicit, so that the compiler prints this text
     static_assert(sizeof(Untyped) == 0,
-                  "this actor has no type: let its function return state_machine::behavior_type, not caf::behavior");
+                  "this actor is untyped: make its function return state_machine::behavior_type, not caf::behavior");
   }
 
-  /// True if the handle has an actor.
+  /// True if the handle refers to an actor.
   explicit operator bool() const noexcept {
     return static_cast<bool>(plain);
   }
 
-  state_machine plain;               ///< The machine with its smallest interface. Invalid: no machine.
-  full_state_machine full;           ///< Invalid if the machine does not support it.
-  divisible_state_machine divisible; ///< Invalid if the machine does not support it.
-  /// Newest version of the rules that this machine can apply, at least 1. All machines of a node have the same one. The
-  /// cluster uses a version when all members have it, and then refuses older nodes.
+  state_machine plain;               ///< The basic interface. Null if there is no state machine.
+  full_state_machine full;           ///< The snapshot interface, or null if unsupported.
+  divisible_state_machine divisible; ///< The split and merge interface, or null if unsupported.
+  /// Newest version of the application logic that this state machine supports; at least 1, and the same throughout a
+  /// node. The cluster switches to a version once all members have it, and then rejects older nodes.
   std::uint32_t version = 1;
-  /// Name of the application's rules, up to 64 bytes; the same for all machines of a node. Nodes with different names refuse
-  /// each other. A log and its backups stay with their first name, also if that is empty.
+  /// Identifies the application; up to 64 bytes, and the same throughout a node. Nodes with different names reject each
+  /// other. A log and its backups stay bound to their first name, even an empty one.
   std::string name = {};
-  /// Lets the node notice that a `row_store` has failed, and rebuild it. A machine that wraps a store copies it. Null: no store.
+  /// Lets the node detect and rebuild a failed `row_store`. Copy it when wrapping a store. Null without one.
   std::shared_ptr<detail::store_health> store = {};
-  reserve_filter may_use_reserve = {}; ///< Selects the entries that a full disk still accepts. Empty: none.
+  reserve_filter may_use_reserve = {}; ///< Selects the entries accepted on a full disk. By default, none are.
 
 private:
   template <class Handle, class... Requests>
   static constexpr bool takes_any = (cafx::accepts<Handle, Requests> || ...);
 };
 
-/// Returns the state machine of a partition. Called when the partition starts on this node, also in the `reseed` of a
-/// replica that has failed.
+/// Creates a partition's state machine. Called when the partition starts on this node, including when a `reseed`
+/// restarts a failed replica.
 using state_machine_factory = std::function<machine_handle(partition_id)>;
 
 } // namespace kommander
@@ -383,7 +381,7 @@ inline constexpr bool survives_exceptions<drop_partition> = true;
 } // namespace kommander::cafx
 
 KOMMANDER_LOCAL_MESSAGE(20'240, kommander::machine_query)
-KOMMANDER_LOCAL_MESSAGE(20'241, kommander::machine_answer)
+KOMMANDER_LOCAL_MESSAGE(20'241, kommander::machine_response)
 KOMMANDER_LOCAL_MESSAGE(20'242, kommander::apply_entries)
 KOMMANDER_LOCAL_MESSAGE(20'243, kommander::applied)
 KOMMANDER_LOCAL_MESSAGE(20'244, kommander::get_durable_index)

@@ -1,4 +1,4 @@
-/// Status that ends every request, its meaning for the proposed entry, and `failure_or`: a value or an error. Free of CAF.
+/// Status codes, what they mean for a proposal, and the `failure_or` result type. Free of CAF.
 #pragma once
 
 #include <chrono>
@@ -10,25 +10,26 @@
 
 namespace kommander {
 
-/// Result of a request; include/reference/statuses.md has the outcome and the retry of each. Values below 32 are compatible with the original. The values are part of the wire format.
+/// The result of a request; include/reference/statuses.md gives the outcome and retry policy of each. The values are
+/// part of the wire format, and those below 32 match the original's.
 enum class status : std::uint8_t {
   success = 0,            ///< The request is complete. A proposal is durable on a majority, and applied on the leader.
-  errored = 1,            ///< The reason names the cause.
+  errored = 1,            ///< A generic failure; see the reason.
   node_is_not_leader = 2, ///< This node does not lead the partition. Send the request to the leader.
   leader_in_old_term = 3, ///< The replica has an earlier term than `expected_term`, so another node may lead.
   leader_already_elected = 4,   ///< Never sent; only the original uses it.
   logs_from_another_leader = 5, ///< Never sent; only the original uses it.
   active_proposal = 6,          ///< An earlier proposal, leadership transfer or operation is still in progress.
   proposal_not_found = 7,       ///< The ticket is unknown, or its decision is more than 4,096 decisions old.
-  proposal_timeout = 8,         ///< The request has not ended in time. Its outcome is unknown.
-  replication_failed = 9,       ///< The node has lost the leadership. The outcome is unknown.
-  pending = 10, ///< An operation is in progress, or the leader's state machine has thrown at the committed entry.
-  proposal_queue_full = 11,          ///< A queue is full or overloaded. Repeat the request after `retry_after`.
-  restore_in_progress = 12,          ///< The partition still starts, or the asked member does not know this node yet.
-  partition_moved = 13,              ///< The key moves or has moved to another partition.
+  proposal_timeout = 8,         ///< The request timed out. Its outcome is unknown.
+  replication_failed = 9,       ///< The node lost leadership. The outcome is unknown.
+  pending = 10, ///< An operation is still running, or the committed entry made the leader's state machine throw.
+  proposal_queue_full = 11,          ///< A queue is full or overloaded. Retry after `retry_after`.
+  restore_in_progress = 12,          ///< The partition is still starting, or the member does not know this node yet.
+  partition_moved = 13,              ///< The key is moving or has moved to another partition.
   stale_membership = 14,             ///< The roster has changed since the expected version.
-  concurrent_membership_change = 15, ///< Another change of the members is in progress.
-  insufficient_voters = 16,          ///< No voter would remain, or no majority of the remaining voters runs.
+  concurrent_membership_change = 15, ///< Another membership change is in progress.
+  insufficient_voters = 16,          ///< No voter would remain, or the remaining ones have no live majority.
   log_mismatch = 17,                 ///< Never sent; only the original uses it.
   snapshot_required = 18,            ///< The state machine does not export its state, or the entries are compacted.
   operation_cancelled = 19,          ///< An operation was rolled back.
@@ -36,78 +37,77 @@ enum class status : std::uint8_t {
   member_not_found = 21,             ///< The node is not a member.
   drain_in_progress = 22,            ///< The node is leaving.
   not_hosted = 32,                   ///< This node has no replica of the partition.
-  payload_too_large = 33,            ///< The request is above `payload_bytes_max`, or larger than a queue.
+  payload_too_large = 33,            ///< The request exceeds `payload_bytes_max` or a queue's capacity.
   unknown_partition = 34,            ///< The partition does not exist.
-  stopping = 35,                     ///< The node stops.
+  stopping = 35,                     ///< The node is shutting down.
   storage_failed = 36,               ///< The node could not write its log. The outcome is unknown.
-  invalid_argument = 37,             ///< The reason names the value and the rule.
-  unauthorized = 38,                 ///< The credential lacks the right, or does not own the ticket.
+  invalid_argument = 37,             ///< An argument is invalid. The reason names the value and the rule.
+  unauthorized = 38,                 ///< The credential lacks the permission or does not own the ticket.
   session_expired = 39,              ///< The session is no longer known, so the outcome of the request is unknown.
-  /// The partition's leader hands over to another node. Repeat the request soon at the same node: it accepts requests
-  /// again if the transfer fails, and otherwise names the new leader.
+  /// The leader is transferring leadership. Retry shortly on the same node: it either accepts requests again, if the
+  /// transfer failed, or names the new leader.
   transfer_in_progress = 40,
-  /// The disk of the leader, or those of a majority, have less free space than `disk_reserve_bytes`. Nothing is appended.
-  /// Repeat the request when the disks have space. Reads, checkpoints and administration continue.
+  /// The leader, or a majority, has less free disk space than `disk_reserve_bytes`. Nothing was appended; retry once
+  /// there is space. Reads, checkpoints and administration still work.
   disk_full = 45,
-  /// The proposal is committed, and the state machine has refused it, or at least one of its payloads.
-  refused = 46,
-  /// The proposal is committed, and the state machine has applied or refused it. Its result is too large, or no longer
-  /// known. Ask the state machine with a query.
+  /// The proposal is committed, but the state machine rejected at least one of its payloads.
+  rejected = 46,
+  /// The proposal is committed and was applied or rejected, but its result is too large or no longer known. Query the
+  /// state machine to find out.
   result_lost = 47,
-  /// The partition's leader has another term than `expected_term`. Nothing is appended.
+  /// The leader's term differs from `expected_term`. Nothing was appended.
   term_changed = 48,
-  /// The leader has no running worker with this name. No worker has received the request.
+  /// The leader has no running worker with this name. The request was not delivered.
   no_worker = 50,
-  /// The worker has received the request, and has thrown or answered with an error. It may have done a part of the work.
+  /// The worker threw or responded with an error. It may have done part of the work.
   worker_failed = 51,
-  /// Only from `call` and `ask`: some entries of a batch are committed, and others are not appended.
+  /// Some entries of a batch were committed and others were not appended. Only `call` and `ask` return this.
   partly_applied = 49,
-  /// `decode` has found a field or an alternative that this release of the application does not know. Keep the data.
+  /// `decode` found a field or variant alternative that this application release does not know. Keep the data.
   unknown_fields = 57,
-  /// The durable actor, or the problem of one, does not exist. Nothing has changed.
+  /// The durable actor or problem does not exist. Nothing has changed.
   not_found = 58,
 };
 
-/// Outcome for the proposed entry.
+/// What happened to a proposed entry.
 enum class proposal_outcome : std::uint8_t {
   applied,     ///< Durable on a majority, permanent, and applied on the leader.
   not_applied, ///< Certainly not appended. A retry cannot apply the entry twice.
   unknown,     ///< Possibly committed, now or later. Retry only entries that may be applied twice.
-  refused,     ///< Committed, and refused by the state machine. With several payloads, it may have applied the others.
+  rejected,    ///< Committed, and rejected by the state machine. With several payloads, it may have applied the others.
 };
 
-/// How a request can still succeed after a status. The last two values mean that its outcome is unknown.
+/// The retry policy for a status. The last two values imply an unknown outcome.
 enum class retry : std::uint8_t {
-  never,             ///< The request is committed, or it is wrong.
-  same_node,         ///< Repeat it at once, at the same node.
-  after_pause,       ///< Repeat it when the load has fallen, and not before `retry_after`.
-  other_node,        ///< Repeat it at the leader, or at any other node.
-  after_new_map,     ///< Repeat it at the partition that owns the key in a newer map.
-  after_change,      ///< Repeat it when the state of the cluster has changed, for example after another operation.
-  see_reason,        ///< The reason tells whether the request is wrong, or the node has failed.
-  only_with_session, ///< A repetition may apply the entry twice, unless it has the same session and sequence.
-  new_session,       ///< The session is lost. A repetition in a new one may apply the entry twice.
+  never,             ///< The request is committed or invalid.
+  same_node,         ///< Retry immediately on the same node.
+  after_backoff,     ///< Retry once the load has dropped, and no sooner than `retry_after`.
+  other_node,        ///< Retry on the leader or any other node.
+  after_new_map,     ///< Refresh the partition map and retry on the key's new owner.
+  after_change,      ///< Retry once the cluster state has changed, for example after another operation.
+  see_reason,        ///< The reason tells whether the request is invalid or the node has failed.
+  only_with_session, ///< A retry may apply the entry twice unless it has the same session and sequence.
+  new_session,       ///< The session is lost. A retry in a new one may apply the entry twice.
 };
 
-/// Returns how a request that has ended with `x` can be repeated. An unknown number gives `only_with_session`.
+/// Returns the retry policy for a status. Unknown values give `only_with_session`.
 retry retry_of(status x) noexcept;
 
-/// Returns the outcome for the entry that `x` answers.
+/// Returns what a status means for the proposed entry.
 proposal_outcome outcome(status x) noexcept;
 
-/// Returns the name of the value, or "invalid" for an unknown number.
+/// Returns the enumerator's name, or "invalid" for an unknown number.
 std::string_view to_string(status x) noexcept;
 
-/// True if `x` is a value of the enumeration. Check each status that comes from the network.
+/// True if `x` is a known status. Check every status received from the network.
 bool is_valid(status x) noexcept;
 
-/// Error with a status for the program and a message for the user. The message names the wrong value, the rule and the
-/// remedy.
+/// An error: a status for programs, and a message for people that names the offending value, the rule and the remedy.
 struct failure {
-  status code = status::errored; ///< Kind of the error; never `success`.
-  std::string message;           ///< Explanation for the user.
-  /// With `proposal_queue_full`: minimum time until a repetition; see include/reference/overload.md. 0: not known. A
-  /// `caf::error` does not carry it.
+  status code = status::errored; ///< The kind of error; never `success`.
+  std::string message;           ///< Human-readable error message.
+  /// With `proposal_queue_full`, the minimum backoff before a retry, or 0 if unknown; see
+  /// include/reference/overload.md. It is lost when converting to a `caf::error`.
   std::chrono::milliseconds retry_after{0};
 };
 
@@ -126,7 +126,7 @@ public:
   }
 
   /// Holds an error.
-  failure_or(failure why) : content_{std::in_place_index<1>, std::move(why)} { // NOLINT: implicit on purpose
+  failure_or(failure reason) : content_{std::in_place_index<1>, std::move(reason)} { // NOLINT: implicit on purpose
     // nop
   }
 
@@ -145,32 +145,32 @@ public:
     return std::get<0>(content_);
   }
 
-  /// As `value()`.
+  /// Returns the value. Throws `std::bad_variant_access` if there is none.
   const T& value() const& {
     return std::get<0>(content_);
   }
 
-  /// As `value()`; the caller may move the value out.
+  /// Returns the value for moving. Throws `std::bad_variant_access` if there is none.
   T&& value() && {
     return std::get<0>(std::move(content_));
   }
 
-  /// As `value()`.
+  /// Returns the value, or throws like `value()`.
   T& operator*() & {
     return value();
   }
 
-  /// As `value()`.
+  /// Returns the value, or throws like `value()`.
   const T& operator*() const& {
     return value();
   }
 
-  /// Returns the address of `value()`.
+  /// Accesses the value, or throws like `value()`.
   T* operator->() {
     return &value();
   }
 
-  /// Returns the address of `value()`.
+  /// Accesses the value, or throws like `value()`.
   const T* operator->() const {
     return &value();
   }
@@ -184,7 +184,7 @@ private:
   std::variant<T, failure> content_;
 };
 
-/// Value of a successful operation without a result.
+/// The value of a successful operation that returns nothing.
 struct done {};
 
 } // namespace kommander

@@ -1,7 +1,7 @@
-/// Rows on RocksDB as a state machine (include/reference/store.md). The application writes only its rules, as reads and writes
-/// of rows. The store does the syncs, snapshots, splits and merges, and waits on a full disk.
+/// A state machine that stores rows in RocksDB (include/reference/store.md). The application supplies only its rules,
+/// as row reads and writes. The store handles syncs, snapshots, splits, merges and full disks.
 ///
-/// Each row belongs to one key hash, and an entry touches only the rows of its own. So a split never tears them apart.
+/// Each row belongs to one key hash, and an entry touches only the rows of its own hash, so splits never separate them.
 #pragma once
 
 #include <cstddef>
@@ -25,161 +25,161 @@ class Env;
 
 namespace kommander {
 
-// All nodes must use the same values, so these are not settings. Above them, the entry is refused.
+// Not settings, because all nodes must agree on them. An entry that exceeds one is rejected.
 inline constexpr std::size_t row_name_bytes_max = 4096;                  ///< Maximum length of a row's name.
 inline constexpr std::size_t row_value_bytes_max = std::size_t{2} << 20; ///< Maximum size of a row's value.
-inline constexpr std::size_t entry_rows_bytes_max = std::size_t{16}
-                                                    << 20; ///< Maximum size of all changes of one entry.
+/// Maximum total size of one entry's changes.
+inline constexpr std::size_t entry_rows_bytes_max = std::size_t{16} << 20;
 
 /// Named value that belongs to one key hash.
 struct row {
-  std::string name;    ///< Any bytes; unique among the rows of one key hash.
-  bytes value = {};    ///< Any bytes.
-  bool listed = false; ///< True if `partition_rows::list` finds the row. That costs one more write at its creation.
-  /// Time at which the row is due, by the `entry::steady_time` of its partition. It keeps its distance when the row moves.
-  /// With `store_rules::deadlines_are_dates`, it is a date instead.
+  std::string name;    ///< Arbitrary bytes; unique within the key hash.
+  bytes value = {};    ///< Arbitrary bytes, up to `row_value_bytes_max`.
+  bool listed = false; ///< Whether `partition_rows::list` finds the row. Costs an extra write on creation.
+  /// When the row is due, in its partition's `entry::steady_time`. The remaining time is preserved when the row moves.
+  /// With `store_rules::deadlines_are_dates`, it is an absolute date instead.
   std::optional<time_span> deadline = {};
-  std::uint32_t key_hash = any_key; ///< Owner of the row. The store sets it.
+  std::uint32_t key_hash = any_key; ///< The key hash that owns the row. Set by the store.
 
   friend bool operator==(const row&, const row&) = default;
 };
 
-/// Names that begin with `prefix`, and are not below `first` and below `end`. Names compare as unsigned bytes.
+/// The names in [`first`, `end`) that start with `prefix`. Names compare as unsigned bytes.
 struct name_range {
-  std::string prefix = {}; ///< Beginning of all names. Empty: any.
-  std::string first = {};  ///< Lowest name. Empty: from the first row.
-  std::string end = {};    ///< Empty: no end.
+  std::string prefix = {}; ///< Required prefix; empty matches all names.
+  std::string first = {};  ///< Inclusive lower bound; empty for none.
+  std::string end = {};    ///< Exclusive upper bound; empty for none.
 };
 
-/// Receives rows one by one, and returns false to end the walk. It must not change rows.
+/// Called for each row; returns false to stop the scan. It must not modify rows.
 using row_visitor = std::function<bool(const row&)>;
 
-/// Rows of one key hash, valid during one call of the rules. After an error of the disk, each function throws; let it pass.
+/// The rows of one key hash, valid during one call of the rules. Disk errors throw; let them propagate.
 class key_rows {
 public:
-  /// Returns the row with this name. Unset: there is none.
+  /// Returns the row with this name, if it exists.
   [[nodiscard]] virtual std::optional<row> get(std::string_view name) const = 0;
 
-  /// Walks the rows in the order of their names.
+  /// Visits the rows in name order.
   virtual void scan(const name_range& names, const row_visitor& visit) const = 0;
 
 protected:
   ~key_rows() = default;
 };
 
-/// Rows of an entry's key hash. Reads include the changes so far. All changes of an entry take effect together, or none.
+/// The rows of an entry's key hash. Reads see the entry's own writes, and all its changes commit atomically.
 class entry_rows : public key_rows {
 public:
-  /// Creates or replaces a row. Throws `refused` above a limit.
+  /// Creates or replaces a row. Throws `rejection` if a limit is exceeded.
   virtual void put(row next) = 0;
 
   /// Removes a row, if it exists.
   virtual void erase(std::string_view name) = 0;
 
-  /// Returns `apply_entries::version`.
+  /// Returns the state machine version to apply this entry with; see `apply_entries::version`.
   [[nodiscard]] virtual std::uint32_t version() const noexcept = 0;
 
-  /// Returns a time that is at least the `entry::time` of each earlier entry that has changed these rows, also in another
-  /// partition. Refused entries do not count. A manual proposal, or a further payload of one proposal, may have no later time than that.
+  /// Returns an upper bound on the `entry::time` of all earlier entries that changed these rows, in any partition.
+  /// Rejected entries do not count. A manual proposal, or a later payload of the same proposal, need not be newer.
   [[nodiscard]] virtual hlc_timestamp latest_time() const noexcept = 0;
 
 protected:
   ~entry_rows() = default;
 };
 
-/// Maximum number of groups that a partition counts. The rows of other groups count under the
-/// empty name. Only the sum is exact then, and no entry fails.
+/// Maximum number of groups counted per partition. Rows of further groups are counted under the empty name, so no entry
+/// fails, but only the total stays exact.
 inline constexpr std::size_t row_groups_max = 1024;
-/// Maximum length of a group's name, in bytes. A group with a longer name counts under the empty name.
+/// Maximum length of a group name, in bytes. Longer names are counted under the empty name.
 inline constexpr std::size_t row_group_bytes_max = 255;
 
 /// Number of rows by group; see `store_rules::group_of`. A group without rows is absent.
 using row_counts = std::map<std::string, std::uint64_t>;
 
-/// Rows of `machine_query::keys` at one moment, valid during one query.
+/// A point-in-time view of the rows in `machine_query::keys`, valid during one query.
 class partition_rows {
 public:
   /// Returns the rows of a key. Throws `std::out_of_range` if its hash is not among `machine_query::keys`.
   [[nodiscard]] virtual const key_rows& of(const request_key& key) const = 0;
 
-  /// Walks the `listed` rows with a hash in `keys`, in the order of their names. One call passes over a limited number of other
-  /// rows. After these it returns the name at which another call continues. Unset: the walk has ended.
+  /// Visits the `listed` rows with a hash in `keys`, in name order. One call skips only a limited number of other rows,
+  /// and then returns the name to resume from. Returns nothing once the scan is finished.
   virtual std::optional<std::string> list(const name_range& names, hash_range keys, const row_visitor& visit) const = 0;
 
-  /// As `row_store::counts`, but only with the rows of `machine_query::keys`.
+  /// Returns the row count per group, restricted to `machine_query::keys`.
   [[nodiscard]] virtual row_counts counts() const = 0;
 
 protected:
   ~partition_rows() = default;
 };
 
-/// Rules of an application. They run on the store's threads, for several partitions at a time, and keep no state of their own.
+/// The application's logic. It runs on the store's threads, concurrently for several partitions, and must be stateless.
 struct store_rules {
-  std::string name;          ///< As in `machine_handle`. The store refuses a folder with the rows of other rules.
-  std::uint32_t version = 1; ///< As in `machine_handle`.
-  /// Applies an entry, the same on each replica, and returns the answer. After `throw refused{…}`, the entry has changed nothing.
-  /// Any other exception stops the partition on this node, as in `apply_each`.
+  std::string name;          ///< Application name, up to 64 bytes. The store rejects data written under another.
+  std::uint32_t version = 1; ///< Newest supported version, at least 1; see `machine_handle::version`.
+  /// Applies an entry deterministically and returns the response. `throw rejection{…}` discards the entry's changes.
+  /// Any other exception stops the partition on this node.
   std::function<bytes(const entry& next, entry_rows& rows)> apply = {};
-  /// Answers a query. Empty: each query gets `errored`.
-  std::function<bytes(const machine_query& asked, const partition_rows& rows)> query = {};
-  /// Returns the proposal for rows of one key hash that are due; see `serve_deadlines`. The store sets its key. The entry must
-  /// check `row::deadline` against its own steady time, and remove the rows or change their deadlines. `due` has at most 256 rows.
-  /// A `worker_request` in its place leaves the entry to a worker on this leader, which answers after it.
+  /// Serves a query. If empty, every query fails with `errored`.
+  std::function<bytes(const machine_query& request, const partition_rows& rows)> query = {};
+  /// Builds the proposal for up to 256 due rows of one key hash; see `serve_deadlines`. The store sets its key. The
+  /// entry must recheck `row::deadline` against its own steady time, then delete or reschedule the rows. Return a
+  /// `worker_request` instead to have a worker on this leader propose the entry and then respond.
   std::function<std::variant<propose, worker_request>(const std::vector<row>& due, const key_rows& rows)> on_deadline =
     {};
-  /// Returns the group of a row for `row_store::counts`, and always the same one. Empty: the row is not counted.
+  /// Maps a row to its group for `row_store::counts`, deterministically. Rows with an empty group are not counted.
   std::function<std::string(std::string_view name, bool listed)> group_of = {};
-  /// True if each `row::deadline` is a date: the time since 1970 by the clock of `entry::time`. That clock also counts the time
-  /// without a running node, but it may jump ahead. False suits leases, which must never end early.
+  /// If true, each `row::deadline` is a time since 1970 on the log clock (`entry::time`). That clock includes downtime
+  /// but may jump ahead. Leave it false for leases, which must never expire early.
   bool deadlines_are_dates = false;
-  /// Selects the entries that a full disk still accepts. Include those of `on_deadline`, or due rows stay. Empty: none.
+  /// Selects the entries accepted on a full disk; by default none. Include those of `on_deadline`, or due rows stay.
   reserve_filter may_use_reserve = {};
 };
 
 /// Options of `open_store`.
 struct store_options {
-  std::string folder; ///< Folder of the database. The store creates it, for its owner only.
-  /// Memory for all caches, indexes and unwritten changes, whatever the size of the data. At least 8 MiB.
+  std::string directory; ///< Database directory. The store creates it with owner-only access.
+  /// Memory budget for caches, indexes and unflushed changes, independent of the data size. At least 8 MiB.
   std::size_t memory_bytes = std::size_t{256} << 20;
-  /// False only for the test kit: the store then blocks CAF's scheduler, and follows its time.
-  bool own_threads = true;
-  rocksdb::Env* env = nullptr; ///< Access to the files, for tests of disks. Null: the default.
+  /// Only the test kit clears this, to run the store on CAF's scheduler and clock.
+  bool dedicated_threads = true;
+  rocksdb::Env* env = nullptr; ///< File access for disk tests, or null for the default.
 };
 
-/// State machine of all partitions of one node: pass it to `spawn_raft`.
+/// The state machine for all partitions of a node. Pass it to `spawn_raft`.
 class row_store {
 public:
   class implementation;
 
-  /// Only `open_store` makes a store.
+  /// For library use only; call `open_store`.
   explicit row_store(std::shared_ptr<implementation> shared) : shared_{std::move(shared)} {}
 
   /// Returns the state machine for `spawn_raft`.
   operator machine_handle() const; // NOLINT: implicit on purpose
 
-  /// Lets the leader of each partition propose `store_rules::on_deadline` when rows are due. Call it on each node, after each start.
-  /// A partition without due rows stays quiescent. Errors: as in `spawn_on_leader`, and `invalid_argument` without `on_deadline`.
+  /// Has each partition's leader run `store_rules::on_deadline` for due rows; other partitions stay quiesced. Call it
+  /// on every node after every start. Fails like `spawn_on_leader`, or with `invalid_argument` without `on_deadline`.
   [[nodiscard]] failure_or<worker_registration> serve_deadlines(const raft_actor& node) const;
 
-  /// Calls `reader` with this replica's rows of one key, on the caller's thread, and blocks for the disk. No entry waits for it. Each
-  /// function of `rows` sees all applied entries, also those that arrive meanwhile. The rows are only valid while the partition owns the
-  /// key, and a former leader may see anything. So a worker shows its result only after a proposal or a read barrier through its fence.
-  /// Throws if the partition is not open, if a snapshot replaces it meanwhile, or from a failure of the store until the
-  /// partition is rebuilt, even if `reader` catches the error. A full disk is no error.
+  /// Calls `reader` on the caller's thread with this replica's rows for one key. Blocks on disk I/O but never delays
+  /// entries. This is not a snapshot: each access sees all entries applied by then. The rows are valid only while the
+  /// partition owns the key, and a deposed leader may see anything, so a worker must confirm its result with a fenced
+  /// proposal or read barrier. Throws, even if `reader` catches the error, if the partition is not open, is replaced by
+  /// a snapshot meanwhile, or has not been rebuilt since a store failure. A full disk is not an error.
   void read(partition_id partition, const request_key& key,
             const std::function<void(const key_rows& rows)>& reader) const;
 
-  /// Returns the number of this replica's rows in each group of `store_rules::group_of`. It does not block or wake the partition.
-  /// Rows that move in a split or a merge count in both partitions for a while. Empty if the partition is not open.
+  /// Returns this replica's row count per `store_rules::group_of` group, without blocking or waking the partition.
+  /// During a split or merge, moving rows count in both partitions for a while. Empty if the partition is not open.
   [[nodiscard]] row_counts counts(partition_id partition) const;
 
 private:
   std::shared_ptr<implementation> shared_;
 };
 
-/// Opens or creates a store. It closes after its last handle and its node. An error names the directory and the cause.
-/// If the store is damaged or belongs to other rules, the error leaves its files unchanged.
-/// It blocks. If a store of this process still has the folder, it waits up to 10 s for that one to close.
+/// Opens or creates a store, which stays open until its last handle and its node are gone. Blocks, and waits up to 10 s
+/// if another store in this process still holds the directory. An error names the directory and the cause. A store that
+/// is corrupt or belongs to other rules is left untouched.
 KOMMANDER_NEEDS_ROCKSDB
 failure_or<row_store> open_store(caf::actor_system& system, const store_options& options, store_rules rules);
 

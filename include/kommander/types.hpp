@@ -1,5 +1,5 @@
-/// Payloads, identifiers, positions, timestamps and hashes of keys. Each has its own type, so that the compiler detects a term in place of an
-/// index. Free of CAF, because the cores include this header.
+/// Payloads, ids, log positions, timestamps and key hashes. Each has a distinct type, so the compiler catches a term
+/// passed as an index. Free of CAF, because the cores include this header.
 #pragma once
 
 #include <algorithm>
@@ -17,8 +17,8 @@
 
 namespace kommander {
 
-/// Immutable sequence of bytes. A copy costs one atomic increment, whatever the size. A slice shares the memory of its
-/// owner. Safe to read from any thread.
+/// An immutable, reference-counted byte string. Copying costs one atomic increment, and slices share the underlying
+/// buffer. Safe to read from any thread.
 class bytes {
 public:
   bytes() noexcept = default;
@@ -46,17 +46,17 @@ public:
     return result;
   }
 
-  /// Returns a copy with its own memory, so that a small slice does not keep a large owner alive.
+  /// Returns a copy with its own buffer, so that a small slice does not keep a large buffer alive.
   [[nodiscard]] bytes compacted() const {
     return owner_ && owner_->size() != view_.size() ? copy(view_) : *this;
   }
 
-  /// Returns the memory that this object shares. The pointer expires with the last copy or slice.
+  /// Returns the shared buffer. The pointer expires with the last copy or slice.
   [[nodiscard]] std::weak_ptr<const std::string> owner() const noexcept {
     return owner_;
   }
 
-  /// Returns the first byte. No zero byte follows the last one.
+  /// Returns a pointer to the first byte. The data is not NUL-terminated.
   [[nodiscard]] const char* data() const noexcept {
     return view_.data();
   }
@@ -71,7 +71,7 @@ public:
     return view_.empty();
   }
 
-  /// Returns the bytes as a view, which is valid as long as this object or a copy.
+  /// Returns a view that stays valid as long as this object or a copy exists.
   [[nodiscard]] std::string_view view() const noexcept {
     return view_;
   }
@@ -85,21 +85,21 @@ private:
   std::string_view view_;
 };
 
-/// Unsigned 64-bit number that only compares with numbers of the same kind. `Tag` names the kind.
+/// A strongly typed 64-bit unsigned integer, comparable only to numbers with the same `Tag`.
 template <class Tag>
 class tagged_number {
 public:
-  /// Type of the plain number.
+  /// The underlying integer type.
   using value_type = std::uint64_t;
 
   constexpr tagged_number() noexcept = default;
 
-  /// Gives a plain number its kind.
+  /// Wraps a raw integer.
   constexpr explicit tagged_number(value_type value) noexcept : value_{value} {
     // nop
   }
 
-  /// Returns the plain number, for encoding and printing.
+  /// Returns the raw integer, for encoding and printing.
   [[nodiscard]] constexpr value_type value() const noexcept {
     return value_;
   }
@@ -149,29 +149,29 @@ constexpr std::uint64_t distance(tagged_number<Tag> from, tagged_number<Tag> to)
   return to.value() > from.value() ? to.value() - from.value() : 0;
 }
 
-/// Raft term (Raft paper, section 5.1). 0: before the first election.
+/// A Raft term (Raft paper, section 5.1); 0 before the first election.
 using raft_term = tagged_number<struct raft_term_tag>;
 
-/// Position of an entry in a partition's log, from 1 without gaps. 0: before the first entry.
+/// An entry's position in a partition's log. Indexes are contiguous from 1; 0 is before the first entry.
 using log_index = tagged_number<struct log_index_tag>;
 
-/// Id of a partition, which is one Raft group. 0: the system partition.
+/// Identifies a partition, which is one Raft group. 0 is the system partition.
 using partition_id = tagged_number<struct partition_id_tag>;
 
-/// Partition that stores the partition map and the roster of members.
+/// The partition that stores the partition map and the roster.
 inline constexpr partition_id system_partition{0};
 
-/// Id of a node in its cluster. 0: no node. It has no relation to `caf::node_id`, which names a process.
+/// Identifies a node in its cluster; 0 means none. Unrelated to `caf::node_id`, which identifies a process.
 ///
-/// The lower half is the node's number, which follows from its name. The upper half is the number of its disk, random
-/// for each new disk. A node with a wiped disk is therefore another member, which has never voted. Applications see ids
-/// without the disk, and may use them in requests.
+/// The low 32 bits are the node number, derived from its name. The high 32 bits are the disk number, chosen at random
+/// for each new disk. A node with a wiped disk is therefore a new member that has never voted. Applications see ids
+/// without the disk number and may use them in requests.
 using raft_id = tagged_number<struct raft_id_tag>;
 
-/// Highest number of a node.
+/// The highest node number.
 inline constexpr std::uint64_t node_number_max = 0xffffffff;
 
-/// Returns the id without the number of the disk.
+/// Strips the disk number from an id.
 [[nodiscard]] constexpr raft_id without_disk(raft_id id) noexcept {
   return raft_id{id.value() & node_number_max};
 }
@@ -181,47 +181,47 @@ inline constexpr std::uint64_t node_number_max = 0xffffffff;
   return without_disk(one) == without_disk(other);
 }
 
-/// Version of the partition map. Each change raises it by one. 0: no map yet.
+/// Partition map version, incremented by each change. 0 means no map yet.
 using map_version = tagged_number<struct map_version_tag>;
 
-/// Version of the roster. Each change raises it by one. 0: no roster yet.
+/// Roster version, incremented by each change. 0 means no roster yet.
 using roster_version = tagged_number<struct roster_version_tag>;
 
-/// Id of a change of the partition map: the index of its first entry in the log of partition 0.
+/// Identifies a partition map operation by the index of its first entry in partition 0.
 using operation_id = tagged_number<struct operation_id_tag>;
 
-/// Version of a partition's ownership of keys. Each change of ownership raises it. 0 in a request: no check.
+/// A partition's key ownership epoch, raised by each ownership change. In a request, 0 skips the check.
 using generation = tagged_number<struct generation_tag>;
 
-/// Id that a client chooses for its session. It must be unique among all clients with a session. 0: no session.
+/// A client-chosen session id, which must be unique among all clients. 0 means no session.
 using client_id = tagged_number<struct client_id_tag>;
 
-/// Number of a write of one core to its log. Writes become durable in this order.
+/// Sequence number of a core's log writes, which become durable in this order.
 using write_sequence = tagged_number<struct write_sequence_tag>;
 
-/// Last key hash.
+/// The highest key hash.
 inline constexpr std::uint32_t key_hash_max = 0x7fffffff;
 
-/// Stands for "no key hash specified".
+/// Sentinel for "no key hash".
 inline constexpr std::uint32_t any_key = 0xffffffff;
 
-/// Length of time, in microseconds.
+/// A duration in microseconds.
 using time_span = std::chrono::microseconds;
 
-/// Time of a node's monotonic clock, since an arbitrary epoch. Times of different nodes cannot be compared.
+/// A reading of a node's monotonic clock. The epoch is arbitrary, so readings from different nodes are not comparable.
 using time_point = std::chrono::time_point<struct node_clock_tag, time_span>;
 
-/// Replicas that may answer a read, and the guarantee of the answer.
+/// Which replicas may serve a read, and with what consistency.
 enum class read_policy : std::uint8_t {
   leader,   ///< The leader, after it has confirmed its leadership: linearizable.
   follower, ///< Any replica, after its leader has confirmed its leadership: linearizable.
-  local,    ///< Any replica, without delay: its applied state, which may be old.
+  local,    ///< Any replica, immediately, from its applied state: may be stale.
 };
 
 /// Address where a node listens: a numeric IP address or host name, and a TCP port.
 struct endpoint {
   std::string host;       ///< Host name, or an IPv4 or IPv6 address without brackets.
-  std::uint16_t port = 0; ///< TCP port. 0: none; for a listener, any free port.
+  std::uint16_t port = 0; ///< TCP port. 0 means none or, when listening, any free port.
 
   auto operator<=>(const endpoint&) const = default;
 
@@ -234,15 +234,15 @@ struct endpoint {
 /// Returns "host:port", with brackets around an IPv6 address.
 std::string to_string(const endpoint& x);
 
-/// Returns a text from outside for logs and terminals: control characters, marks of direction and invalid UTF-8 become `\xNN`.
-/// The result is one line, and a second call does not change it.
+/// Sanitizes untrusted text for logs and terminals: control characters, bidi marks and invalid UTF-8 become `\xNN`. The
+/// result is a single line. Idempotent.
 std::string escaped(std::string_view text);
 
 /// Node with its address.
 struct node_info {
-  raft_id id;            ///< Id of the node. 0: unknown.
+  raft_id id;            ///< Node id, or 0 if unknown.
   endpoint address;      ///< Address of its Raft port.
-  std::string name = {}; ///< Name of the node. Empty: not known. Comparisons ignore it.
+  std::string name = {}; ///< Node name, or empty if unknown. Ignored in comparisons.
 
   friend bool operator==(const node_info& x, const node_info& y) noexcept {
     return x.id == y.id && x.address == y.address;
@@ -262,14 +262,14 @@ struct node_info {
 // -- hybrid logical clocks (Kulkarni et al., "Logical Physical Clocks", 2014) ------------------------------------------
 
 /// Hybrid timestamp: 42 bits of milliseconds since 1970 and 22 bits of counter. The node id makes timestamps of
-/// different nodes unique, and orders equal times.
+/// different nodes unique, and breaks ties.
 struct hlc_timestamp {
   std::uint64_t time = 0; ///< (milliseconds << 22) | counter
   std::uint64_t node = 0; ///< Id of the node that issued the timestamp.
 
-  static constexpr unsigned counter_bits = 22; ///< Number of the lower bits of `time` that hold the counter.
+  static constexpr unsigned counter_bits = 22; ///< Number of low bits of `time` that hold the counter.
 
-  /// Last valid millisecond, in the year 2107. The two years after it are reserved for timestamps issued from then on.
+  /// Last valid millisecond, in the year 2107. The following two years are headroom for timestamps issued after it.
   static constexpr std::uint64_t milliseconds_max = (std::uint64_t{1} << 42) - (std::uint64_t{1} << 36);
 
   /// Returns the milliseconds since 1970.
@@ -277,7 +277,7 @@ struct hlc_timestamp {
     return time >> counter_bits;
   }
 
-  /// Returns the counter, which orders the timestamps of one millisecond.
+  /// Returns the logical counter, which orders timestamps within a millisecond.
   [[nodiscard]] constexpr std::uint64_t counter() const noexcept {
     return time & ((std::uint64_t{1} << counter_bits) - 1);
   }
@@ -293,19 +293,19 @@ struct hlc_timestamp {
 /// Returns "milliseconds.counter@node".
 std::string to_string(const hlc_timestamp& x);
 
-/// Parses the output of `to_string`; unset if the text is invalid.
+/// Parses the output of `to_string`. Returns nothing for invalid input.
 std::optional<hlc_timestamp> parse_timestamp(std::string_view text);
 
-/// Limit on how far all calls of `hybrid_clock::advance` together move a node's clock ahead, in one run of the node.
+/// Limit on how far `hybrid_clock::advance` can move a node's clock ahead in total, per run of the node.
 inline constexpr std::chrono::milliseconds clock_lead_max = std::chrono::hours{1};
 
 /// Maximum time that a proposal waits for the leader's clock to pass its `not_before`.
 inline constexpr std::chrono::milliseconds not_before_wait_max = std::chrono::seconds{2};
 
-// -- hashes of keys --------------------------------------------------------------------------------------------------
+// -- key hashes ---- --------------------------------------------------------------------------------------------------
 //
-// Hashes that distribute keys over buckets and partitions. They are defined for all inputs and independent of the
-// machine, so that clients in every language compute the same values. They hash the UTF-8 bytes of a key.
+// These distribute keys over buckets and partitions. They hash a key's UTF-8 bytes, accept any input and are
+// platform-independent, so clients in any language can compute the same values.
 
 /// Returns the xxHash64 with seed 0.
 std::uint64_t hash64(std::string_view key) noexcept;
@@ -313,7 +313,7 @@ std::uint64_t hash64(std::string_view key) noexcept;
 /// Returns the xxHash32 with seed 0.
 std::uint32_t hash32(std::string_view key) noexcept;
 
-/// Returns the share of one record in `state_chunk::digest`. Leave out what may differ between healthy replicas.
+/// Returns one record's contribution to `state_chunk::digest`. Omit anything that may differ between healthy replicas.
 std::uint64_t record_digest(std::string_view key, std::string_view value) noexcept;
 
 /// Returns `hash64` modulo `buckets`. The distribution is even, but almost all keys move when `buckets` changes. 0
@@ -323,25 +323,25 @@ std::uint32_t static_hash(std::string_view key, std::uint32_t buckets) noexcept;
 /// Returns a number in [low, high], derived from `hash64`. Returns `low` if the range is empty.
 std::uint64_t hash_in_range(std::string_view key, std::uint64_t low, std::uint64_t high) noexcept;
 
-/// Returns a bucket in [0, buckets) by jump consistent hashing (Lamping and Veach, 2014). One additional bucket moves
-/// only one of `buckets + 1` keys, into the new bucket. 0 buckets count as 1.
+/// Returns a bucket in [0, buckets) by jump consistent hashing (Lamping and Veach, 2014). Adding a bucket moves only
+/// one in `buckets + 1` keys, all into the new bucket. 0 buckets count as 1.
 std::uint32_t jump_hash(std::uint64_t key, std::uint32_t buckets) noexcept;
 
-/// Returns `jump_hash` of a text. Its upper half is xxHash32 with seed 0xAAAAAAAA, its lower half with 0x55555555.
+/// Applies `jump_hash` to a string's xxHash32 with seeds 0xAAAAAAAA (high half) and 0x55555555 (low half).
 std::uint32_t consistent_hash(std::string_view key, std::uint32_t buckets) noexcept;
 
 /// Returns the part of `key` before the first `separator`, so that keys with the same prefix stay together.
 /// Returns the whole key if it does not contain the separator, or if the separator is empty.
 std::string_view before_first(std::string_view key, std::string_view separator) noexcept;
 
-/// As `before_first`, with the last `separator`.
+/// Returns the part of `key` before the last `separator`, or the whole key if the separator is absent or empty.
 std::string_view before_last(std::string_view key, std::string_view separator) noexcept;
 
-/// Returns the position of a key in the key space [0, 2^31 - 1], shared by the partitions. It is the absolute value of
-/// the lower half of `hash64` as a signed number; -2^31 becomes 2^31 - 1.
+/// Maps a key into the partitioned key space [0, 2^31 - 1]: the absolute value of the low 32 bits of `hash64`, read as
+/// a signed integer. -2^31 becomes 2^31 - 1.
 std::uint32_t routing_value(std::string_view key) noexcept;
 
-/// Returns the position of a key with this `hash64`.
+/// Returns the `routing_value` of a key with this `hash64`.
 std::uint32_t routing_value_of_hash(std::uint64_t hash) noexcept;
 
 /// Returns the key hash: `routing_value` of the part before the last '/'. So "orders/17" and "orders/18" stay together.
@@ -352,7 +352,7 @@ std::uint32_t route_prefix(std::string_view prefix) noexcept;
 
 } // namespace kommander
 
-/// Makes ids and positions keys of unordered containers.
+/// Allows tagged numbers as keys in unordered containers.
 template <class Tag>
 struct std::hash<kommander::tagged_number<Tag>> {
   std::size_t operator()(kommander::tagged_number<Tag> x) const noexcept {

@@ -1,7 +1,7 @@
-/// Workers: actors of the application that run only on the leader of a partition (include/reference/workers.md).
+/// Workers are application actors that run only on a partition's leader (include/reference/workers.md).
 ///
 ///   auto mailers = kommander::spawn_on_leader(node, kommander::all_partitions,
-///     [](caf::actor_system& system, const kommander::worker_context& here) { return system.spawn(mailer, here); });
+///     [](caf::actor_system& system, const kommander::worker_context& ctx) { return system.spawn(mailer, ctx); });
 #pragma once
 
 #include <cstddef>
@@ -16,71 +16,71 @@
 
 namespace kommander {
 
-/// Log of one partition for its worker. It sets `partition`, `expected_term` and `expected_generation` in each request
-/// that has the field. So the requests of a former worker end with `term_changed` or `partition_moved`. A request that
-/// names another partition gets the error `invalid_argument`, and each one gets `stopping` after the end of the node.
+/// A worker's fenced access to its partition. It fills in `partition`, `expected_term` and `expected_generation`, so a
+/// stale worker's requests fail with `term_changed` or `partition_moved`. Requests for another partition fail with
+/// `invalid_argument`, and all fail with `stopping` once the node has stopped.
 using fenced_log =
   cafx::typed<propose_result(propose), propose_batch_result(propose_batch), propose_result(commit_proposal),
               propose_result(rollback_proposal), query_result(query), read_result(read_barrier)>;
 
-/// Place of a worker, according to the partition's own log. It stays the same for the life of the worker, and does not
+/// A worker's assignment, according to the partition's own log. It is constant for the worker's lifetime and does not
 /// keep the node alive.
 struct worker_context {
   partition_id partition; ///< Partition that the node leads.
-  raft_term term;         ///< Term of the leadership.
+  raft_term term;         ///< The term in which it leads.
   generation current;     ///< Generation of the partition.
-  /// Key hashes that the partition serves, without those that a split moves. Unset: the partition owns no range of keys.
+  /// Key hashes that the partition serves, excluding those moving out in a split. Unset if it is unrouted.
   std::optional<hash_range> keys;
   fenced_log log;               ///< Receiver of the worker's proposals and reads.
-  caf::weak_actor_ptr own_node; ///< Use `node()`.
+  caf::weak_actor_ptr own_node; ///< Weak reference to the node; use `node()`.
 
-  /// True if `key` is among `keys`, or if the partition owns no range of keys.
+  /// True if `key` is in `keys` or the partition is unrouted.
   [[nodiscard]] bool serves(const request_key& key) const noexcept {
     return !keys || keys->contains(key.hash());
   }
 
-  /// Returns the node, for requests without a fence. Null: it has ended. A stored handle keeps the node alive.
+  /// Returns the node for unfenced requests, or null if it has stopped. Storing the handle keeps the node alive.
   [[nodiscard]] raft_actor node() const {
     return caf::actor_cast<raft_actor>(caf::actor_cast<caf::strong_actor_ptr>(own_node));
   }
 };
 
-/// A `worker_request` at its worker. If it has a key, the worker serves that key.
+/// A `worker_request` as the worker receives it.
 struct worker_task {
-  request_key key; ///< As in `worker_request`.
-  bytes payload;   ///< As in `worker_request`.
+  request_key key; ///< The request's key, if any. It is always one that this worker serves.
+  bytes payload;   ///< Application-defined content, up to `payload_bytes_max` bytes.
 };
 
-/// Answer to a task, at once or through a promise. A worker refuses a task with `throw refused{reason}`, or with
-/// `error_of({status::refused, reason})`. After any other exception or error, the caller gets `worker_failed`. The
-/// worker continues in each case.
-struct worker_answer {
-  bytes payload; ///< As in `worker_result`.
+/// Response to a task, returned directly or through a promise. To reject a task, `throw rejection{reason}` or return
+/// `error_of({status::rejected, reason})`. Any other exception or error gives the caller `worker_failed`. The worker
+/// keeps running either way.
+struct worker_response {
+  bytes payload; ///< Returned to the caller as `worker_result::response`; up to `response_bytes_max` bytes.
 };
 
-/// Interface of a typed worker with a name. A worker may also have more messages, or no type.
-using worker_actor = cafx::typed<worker_answer(worker_task)>;
+/// Interface of a named worker. A worker may also accept more messages, or be untyped.
+using worker_actor = cafx::typed<worker_response(worker_task)>;
 
-/// Maximum number of unanswered tasks of one worker.
+/// Limit on pending tasks per worker.
 inline constexpr std::size_t worker_tasks_max = 1024;
 
-/// Maximum bytes of the unanswered tasks of one worker. A single task may be larger.
+/// Limit on the total size of a worker's pending tasks. A single task may exceed it.
 inline constexpr std::size_t worker_task_bytes_max = std::size_t{16} << 20;
 
-/// Spawns a worker. The calls of one registration run one after the other, on a thread of their own, so they may block.
-/// An exception or an empty handle counts as a crash of the worker.
-using worker_factory = std::function<any_actor(caf::actor_system& system, const worker_context& here)>;
+/// Spawns a worker. Calls for one registration are serialized on a dedicated thread, so they may block. An exception or
+/// a null handle counts as a worker crash.
+using worker_factory = std::function<any_actor(caf::actor_system& system, const worker_context& ctx)>;
 
-/// Stands for all present and later partitions, without partition 0.
+/// Selects all current and future partitions except partition 0.
 inline constexpr std::nullopt_t all_partitions = std::nullopt;
 
-/// Result of `spawn_on_leader`. The registration lasts until `end` or the end of its node, also without this value.
+/// Result of `spawn_on_leader`. The registration lasts until `end` or node shutdown, even if this object is dropped.
 class worker_registration {
 public:
-  /// Only `spawn_on_leader` makes a registration.
+  /// For library use only; call `spawn_on_leader`.
   worker_registration(caf::weak_actor_ptr node, std::uint64_t number) : node_{std::move(node)}, number_{number} {}
 
-  /// Ends the workers of this registration on its node, and releases the factory. Does not wait. For any thread.
+  /// Stops this registration's workers and releases the factory. Thread-safe and non-blocking.
   void end() const;
 
 private:
@@ -88,19 +88,19 @@ private:
   std::uint64_t number_;
 };
 
-/// Runs a worker for `partition`, or for each of `all_partitions`, while `node` leads it. Call it on each node, after
-/// each start of the node. It does not wait, so any thread or actor may call it.
+/// Runs a worker for `partition`, or one for each of `all_partitions`, while `node` is its leader. Call it on every
+/// node after every start. It does not block, so any thread or actor may call it.
 ///
-/// The worker starts when the state machine has applied all earlier entries. It gets an exit message when the leadership
-/// ends, the generation changes, the state machine halts or the node stops. After 2 s, or at the end of the node, it is
-/// killed. A worker that ends with an error starts again, after pauses from 100 ms to 30 s. A worker that ends normally
-/// starts again only in the next term or generation.
+/// A worker starts once the state machine has applied all earlier entries. It gets an exit message when leadership is
+/// lost, the generation changes, the state machine halts or the node stops, and is killed 2 s later or when the node
+/// terminates. A worker that exits with an error is restarted with a backoff of 100 ms to 30 s. One that exits normally
+/// is restarted only in the next term or generation.
 ///
-/// Only a worker with a `name`, of up to 255 bytes, receives each `worker_request` with this name. If two registrations
-/// of a node have the same name and partition, the later one fails like a crash.
+/// To receive `worker_request` messages, a worker needs a `name` of up to 255 bytes. If two registrations on a node
+/// share a name and partition, the later one fails as if it had crashed.
 ///
-/// `invalid_argument`: partition 0, no factory, a name that is too long, or a node that is not in this process. A factory
-/// or a worker that stores a handle of `node` keeps it alive until `stop`.
+/// Fails with `invalid_argument` for partition 0, an empty factory, an overlong name or a remote node. A factory or
+/// worker that stores a handle to `node` keeps it alive until `stop`.
 failure_or<worker_registration> spawn_on_leader(const raft_actor& node, std::optional<partition_id> partition,
                                                 worker_factory factory, std::string name = {});
 
@@ -114,4 +114,4 @@ inline constexpr bool survives_exceptions<worker_task> = true;
 } // namespace kommander::cafx
 
 KOMMANDER_LOCAL_MESSAGE(20'720, kommander::worker_task)
-KOMMANDER_LOCAL_MESSAGE(20'721, kommander::worker_answer)
+KOMMANDER_LOCAL_MESSAGE(20'721, kommander::worker_response)

@@ -1,4 +1,4 @@
-// Finds nodes that accept connections, for tools that must not run at the same time.
+// Detects running nodes by connecting to them, for tools that must only run while nodes are stopped.
 #include <algorithm>
 #include <chrono>
 
@@ -16,7 +16,7 @@ namespace {
 
 using std::chrono::steady_clock;
 
-/// Maximum number of nodes that are tried at once.
+/// Maximum number of nodes probed concurrently.
 constexpr std::size_t sockets_max = 64;
 
 /// A connection attempt. The destructor closes its socket.
@@ -24,7 +24,7 @@ struct attempt {
   node_info node;
   int socket = -1;
 
-  attempt(node_info tried, int descriptor) : node{std::move(tried)}, socket{descriptor} {
+  attempt(node_info target, int descriptor) : node{std::move(target)}, socket{descriptor} {
     // nop
   }
 
@@ -44,22 +44,22 @@ struct attempt {
   }
 };
 
-/// True if an attempt with a known result was successful.
+/// True if a completed connection attempt succeeded.
 bool has_connected(int socket) {
   auto error = -1;
   socklen_t size = sizeof error;
   return getsockopt(socket, SOL_SOCKET, SO_ERROR, &error, &size) == 0 && error == 0;
 }
 
-/// Connects to all addresses of `node`. Returns false if this is impossible, so that the result is unknown.
-bool begin_to_ask(const node_info& node, std::vector<attempt>& pending) {
+/// Starts connecting to every address of `node`. Returns false if it cannot, which leaves the result unknown.
+bool start_probe(const node_info& node, std::vector<attempt>& pending) {
   const auto& [host, port] = node.address;
-  auto hosts = net::needs_look_up(host) ? net::resolve(host).hosts : std::vector{host};
+  auto hosts = net::needs_lookup(host) ? net::resolve(host).hosts : std::vector{host};
   for (const auto& address : hosts) {
     auto socket = net::start_connect({address, port}, {});
     if (socket)
       pending.emplace_back(node, *socket);
-    else if (socket.error().code == status::invalid_argument || is_lack_of_descriptors(socket.error().message))
+    else if (socket.error().code == status::invalid_argument || is_out_of_descriptors(socket.error().message))
       return false;
   }
   return !hosts.empty();
@@ -71,8 +71,8 @@ void await_all(std::vector<attempt> pending, steady_clock::time_point end, std::
     if (left < 0)
       return;
     std::vector<pollfd> all;
-    for (const auto& tried : pending)
-      all.push_back({tried.socket, POLLOUT, 0});
+    for (const auto& target : pending)
+      all.push_back({target.socket, POLLOUT, 0});
     if (::poll(all.data(), all.size(), static_cast<int>(std::min<long>(left, 60'000))) < 0)
       continue;
     std::vector<attempt> rest;
@@ -93,7 +93,7 @@ std::vector<node_info> find_listening(const std::vector<node_info>& nodes, std::
   for (std::size_t first = 0; first < nodes.size(); first += sockets_max) {
     std::vector<attempt> pending;
     for (auto i = first; i < std::min(first + sockets_max, nodes.size()); ++i)
-      if (!begin_to_ask(nodes[i], pending))
+      if (!start_probe(nodes[i], pending))
         found.push_back(nodes[i]);
     await_all(std::move(pending), steady_clock::now() + timeout, found);
   }

@@ -7,12 +7,12 @@ namespace kommander {
 
 namespace {
 
-/// Rules for the connections of one context, which owns this object.
+/// Verification rules for the connections of one SSL context, which owns this object.
 struct https_peer {
   net::tls_rules rules;
   raft_id node;
   std::mutex mutex;
-  std::string refusal; ///< Protected by `mutex`.
+  std::string rejection; ///< Protected by `mutex`.
 };
 
 using https_peer_ptr = std::shared_ptr<https_peer>;
@@ -21,14 +21,14 @@ void release_https_peer(void*, void* peer, CRYPTO_EX_DATA*, int, long, void*) {
   delete static_cast<https_peer_ptr*>(peer);
 }
 
-int verify_https_peer(X509_STORE_CTX* shown, void* argument) {
+int verify_https_peer(X509_STORE_CTX* presented, void* argument) {
   auto& peer = *static_cast<https_peer*>(argument);
   net::tls_verifier verifier{peer.rules, net::channel_side::dialing, peer.node};
-  auto good = verifier.judge(*shown);
+  auto good = verifier.verify(*presented);
   try {
     std::lock_guard guard{peer.mutex};
-    peer.refusal = verifier.refusal();
-  } catch (...) { // no memory; OpenSSL does not support exceptions
+    peer.rejection = verifier.rejection();
+  } catch (...) { // out of memory; exceptions must not pass through OpenSSL
     good = false;
   }
   return good ? 1 : 0;
@@ -46,13 +46,14 @@ failure_or<std::function<std::string()>> secure_https_client(ssl_ctx_st& context
   auto files = net::read_tls_files(settings);
   if (!files)
     return files.error();
-  auto made = net::tls_context::make(settings, settings.mode == auth_mode::mutual_tls, true, *files, false, &context);
-  if (!made)
-    return made.error();
-  if (auto good = net::expect_host((*made)->rules(), *SSL_CTX_get0_param(&context), host); !good)
+  auto created =
+    net::tls_context::make(settings, settings.mode == auth_mode::mutual_tls, true, *files, false, &context);
+  if (!created)
+    return created.error();
+  if (auto good = net::expect_host((*created)->rules(), *SSL_CTX_get0_param(&context), host); !good)
     return good.error();
   auto peer = std::make_shared<https_peer>();
-  peer->rules = (*made)->rules();
+  peer->rules = (*created)->rules();
   peer->node = security.node;
   auto owner = std::make_unique<https_peer_ptr>(peer);
   if (SSL_CTX_set_ex_data(&context, slot, owner.get()) != 1)
@@ -60,7 +61,7 @@ failure_or<std::function<std::string()>> secure_https_client(ssl_ctx_st& context
   SSL_CTX_set_cert_verify_callback(&context, verify_https_peer, owner.release()->get());
   return std::function<std::string()>{[peer] {
     std::lock_guard guard{peer->mutex};
-    return peer->refusal;
+    return peer->rejection;
   }};
 }
 

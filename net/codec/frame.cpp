@@ -15,16 +15,16 @@ namespace kommander::net {
 
 template <class Codec>
 void fields(Codec& codec, introduction& content) {
-  auto& [address, card, name] = content;
-  codec(address.host, address.port, card.node);
-  codec.fixed(card.cluster);
-  codec(card.start);
-  codec.list(card.start_values);
-  codec.list(card.renewals);
-  codec(card.format, card.machine_version);
-  codec.list(card.known);
-  codec(card.machine_name);
-  codec.require(card.machine_name.size() <= machine_name_bytes_max);
+  auto& [address, identity, name] = content;
+  codec(address.host, address.port, identity.node);
+  codec.fixed(identity.cluster);
+  codec(identity.start);
+  codec.list(identity.start_values);
+  codec.list(identity.renewals);
+  codec(identity.format, identity.machine_version);
+  codec.list(identity.known);
+  codec(identity.machine_name);
+  codec.require(identity.machine_name.size() <= machine_name_bytes_max);
   codec.require(!address.host.empty() && address.host.size() <= host_bytes_max && address.port != 0);
 }
 
@@ -32,7 +32,7 @@ std::string_view to_string(frame_kind kind) noexcept {
   switch (kind) {
     case frame_kind::hello: return "hello";
     case frame_kind::welcome: return "welcome";
-    case frame_kind::refusal: return "refusal";
+    case frame_kind::rejection: return "rejection";
     case frame_kind::data: return "data";
     case frame_kind::fragment: return "fragment";
     case frame_kind::ack: return "ack";
@@ -40,10 +40,10 @@ std::string_view to_string(frame_kind kind) noexcept {
   return "invalid";
 }
 
-std::string encode_introduction(const endpoint& address, const node_card& card, const std::string& name) {
+std::string encode_introduction(const endpoint& address, const peer_identity& identity, const std::string& name) {
   std::string out;
   byte_writer writer{out};
-  introduction content{address, card};
+  introduction content{address, identity};
   writer(content);
   if (!name.empty())
     writer(name);
@@ -60,17 +60,17 @@ std::optional<introduction> decode_introduction(const bytes& body) {
   return result;
 }
 
-frame refusal_for(const frame& refused, const transport_context& node, std::string why) {
-  frame answer;
-  answer.cluster = node.cluster_id;
-  answer.sender = node.self.id;
-  answer.receiver =
-    refused.sender && refused.sender != answer.sender ? refused.sender : raft_id{answer.sender.value() + 1};
-  answer.epoch = refused.epoch;
-  answer.kind = frame_kind::refusal;
-  why.resize(std::min(why.size(), refusal_bytes_max));
-  answer.body = bytes{std::move(why)};
-  return answer;
+frame rejection_for(const frame& rejected, const transport_context& node, std::string reason) {
+  frame response;
+  response.cluster = node.cluster_id;
+  response.sender = node.self.id;
+  response.receiver =
+    rejected.sender && rejected.sender != response.sender ? rejected.sender : raft_id{response.sender.value() + 1};
+  response.epoch = rejected.epoch;
+  response.kind = frame_kind::rejection;
+  reason.resize(std::min(reason.size(), rejection_bytes_max));
+  response.body = bytes{std::move(reason)};
+  return response;
 }
 
 caf::error check_frame(const frame& content) {
@@ -81,13 +81,13 @@ caf::error check_frame(const frame& content) {
     return bad("frame: unknown kind");
   if (!content.sender || !content.receiver || content.sender == content.receiver)
     return bad("frame: sender and receiver must be two different nodes");
-  auto greets = content.kind == frame_kind::hello || content.kind == frame_kind::welcome;
-  if (greets && !decode_introduction(content.body))
+  auto is_greeting = content.kind == frame_kind::hello || content.kind == frame_kind::welcome;
+  if (is_greeting && !decode_introduction(content.body))
     return bad("frame: a hello or welcome must contain its sender's address");
-  if (content.kind == frame_kind::refusal && content.body.size() > refusal_bytes_max)
-    return bad("frame: the reason of a refusal must have at most 512 bytes");
-  auto has_body = greets || content.kind == frame_kind::data || content.kind == frame_kind::fragment;
-  if (content.kind != frame_kind::refusal && has_body == content.body.empty())
+  if (content.kind == frame_kind::rejection && content.body.size() > rejection_bytes_max)
+    return bad("frame: the reason of a rejection must have at most 512 bytes");
+  auto has_body = is_greeting || content.kind == frame_kind::data || content.kind == frame_kind::fragment;
+  if (content.kind != frame_kind::rejection && has_body == content.body.empty())
     return bad("frame: a body is missing, or not allowed for this kind");
   if (content.kind != frame_kind::fragment)
     return content.fragment_offset == 0 && content.fragment_total == 0
@@ -99,10 +99,10 @@ caf::error check_frame(const frame& content) {
   return caf::none;
 }
 
-std::optional<raft_id> sender_of_frame(std::span<const char> saved) {
+std::optional<raft_id> sender_of_frame(std::span<const char> serialized) {
   frame head;
-  auto is_read = cafx::load(nullptr, saved, head.version, head.cluster, head.sender);
-  return is_read && head.version == protocol_version ? std::optional{head.sender} : std::nullopt;
+  auto loaded_head = cafx::load(nullptr, serialized, head.version, head.cluster, head.sender);
+  return loaded_head && head.version == protocol_version ? std::optional{head.sender} : std::nullopt;
 }
 
 template <class Inspector>

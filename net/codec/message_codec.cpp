@@ -4,12 +4,12 @@
 
 namespace kommander {
 
-// The number of a kind is its position in the variant, and part of the wire format.
+// A message's kind is its index in the variant, so the order is part of the wire format.
 static_assert(
   std::is_same_v<raft_message_body,
                  std::variant<vote_request, vote_reply, append_request, append_reply, heartbeat, heartbeat_reply,
                               timeout_now, catch_up_request, catch_up_reply, read_index_request, read_index_reply,
-                              snapshot_chunk, snapshot_reply, node_call, node_answer, node_gossip>>);
+                              snapshot_chunk, snapshot_reply, node_call, node_response, node_gossip>>);
 
 template <class Codec>
 void fields(Codec& codec, log_position& position) {
@@ -56,7 +56,7 @@ void fields(Codec& codec, heartbeat& beat) {
 template <class Codec>
 void fields(Codec& codec, heartbeat_reply& reply) {
   codec.flags(reply.quiesced, reply.saturated, reply.quarantined, reply.machine_hangs, reply.disk_full,
-              reply.wants_state);
+              reply.wants_snapshot);
   codec(reply.round);
 }
 
@@ -94,7 +94,7 @@ void fields(Codec& codec, snapshot_chunk& chunk) {
 
 template <class Codec>
 void fields(Codec& codec, snapshot_reply& reply) {
-  codec.choice(reply.answer, snapshot_answer::refused);
+  codec.choice(reply.response, snapshot_response::rejected);
   codec(reply.session, reply.offset, reply.index);
 }
 
@@ -104,8 +104,8 @@ void fields(Codec& codec, node_call& call) {
 }
 
 template <class Codec>
-void fields(Codec& codec, node_answer& answer) {
-  codec(answer.id, answer.body);
+void fields(Codec& codec, node_response& response) {
+  codec(response.id, response.body);
 }
 
 template <class Codec>
@@ -122,10 +122,10 @@ namespace {
 /// Bodies up to this size are never worth a copy.
 constexpr std::size_t small_body_bytes = 1024;
 
-/// Maximum number of messages that get their memory before they are decoded.
+/// Maximum number of messages to preallocate before decoding.
 constexpr std::size_t reserved_messages_max = 128;
 
-/// Moves the payloads of `x`, which have `sum` bytes, into a block of their own.
+/// Copies the payloads of `x`, `sum` bytes in total, into a separate buffer.
 void copy_payloads(append_request& x, std::size_t sum) {
   std::string block;
   block.reserve(sum);
@@ -140,7 +140,7 @@ void copy_payloads(append_request& x, std::size_t sum) {
   }
 }
 
-/// Copies the payloads of the messages that are a small part of `body`, unless the budget takes the body.
+/// Copies payloads that are only a small part of `body`, unless the budget allows pinning it.
 void release_body(std::vector<raft_message>& messages, const bytes& body, body_budget* budget) {
   for (auto& message : messages) {
     auto* append = std::get_if<append_request>(&message.body);
@@ -151,7 +151,7 @@ void release_body(std::vector<raft_message>& messages, const bytes& body, body_b
       sum += next.payload.size();
     if (sum == 0 || sum >= body.size() / 4)
       continue;
-    if (budget != nullptr && std::exchange(budget, nullptr)->try_take(body)) // one try for each body
+    if (budget != nullptr && std::exchange(budget, nullptr)->try_pin(body)) // try once per body
       return;
     copy_payloads(*append, sum);
   }

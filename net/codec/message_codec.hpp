@@ -1,7 +1,7 @@
-/// Wire encoding of Raft messages: packed, versioned, free of CAF.
+/// Wire encoding of Raft messages: packed, versioned and independent of CAF.
 ///
-/// A body is the number of its format (kommander/detail/formats.hpp), followed by messages: kind, partition, term, and the fields of the kind, in the encoding
-/// of `kommander/detail/encoding.hpp`. Sender and receiver are those of the link, so a body cannot forge them.
+/// A body is a format number (kommander/detail/formats.hpp) followed by messages, each with kind, partition, term and
+/// its own fields (kommander/detail/encoding.hpp). Sender and receiver come from the link, so a body cannot forge them.
 #pragma once
 
 #include <cstdint>
@@ -16,15 +16,15 @@
 
 namespace kommander::net {
 
-/// Maximum messages in a body. The shortest one has three bytes, but takes much more memory.
+/// Limit on messages per body. The shortest message is three bytes on the wire, but much larger once decoded.
 inline constexpr std::size_t messages_per_body_max = 16384;
 
-/// Appends a message to a body: at most `message.weight()` bytes, and the format if `body` is empty. Fields that the
-/// format lacks are left out.
+/// Appends a message of at most `message.weight()` bytes, preceded by the format number if `body` is empty. Omits
+/// fields that the format does not support.
 void encode_message(std::string& body, const raft_message& message, std::uint8_t format = format_max());
 
-/// Decodes a complete body. An error names the position of the first invalid byte. Payloads are slices of `body`. If they
-/// are a small part of it and `budget` has no room, they are copies. So a cached entry does not keep a large body in memory.
+/// Decodes a complete body; an error gives the offset of the first invalid byte. Payloads are slices of `body`, but are
+/// copied if they are a small part of it and `budget` is exhausted, so that a cached entry cannot pin a large body.
 failure_or<std::vector<raft_message>> decode_messages(const bytes& body, raft_id from, raft_id to,
                                                       body_budget* budget = nullptr);
 

@@ -19,7 +19,7 @@ constexpr std::chrono::hours refresh_max{24};
 constexpr std::chrono::milliseconds first_retry{1000};
 constexpr std::size_t name_bytes_max = 253; ///< RFC 1035.
 
-/// Contacts for the addresses of a name, with their ids if they are known. Thread-safe.
+/// The addresses that a DNS name resolves to, with their node ids where known. Thread-safe.
 class dns_contacts {
 public:
   explicit dns_contacts(contact_feed& feed) : feed_{feed} {
@@ -38,7 +38,7 @@ public:
         unknown.push_back(address);
     }
     ids_ = std::move(next);
-    offer();
+    publish();
     return unknown;
   }
 
@@ -48,32 +48,32 @@ public:
     if (!id || known == ids_.end())
       return;
     known->second = id;
-    offer();
+    publish();
   }
 
 private:
-  void offer() {
+  void publish() {
     std::vector<contact> all;
     for (const auto& [where, id] : ids_)
       all.push_back({id, where});
-    feed_.offer(std::move(all));
+    feed_.publish(std::move(all));
   }
 
   contact_feed& feed_;
-  std::mutex mutex_; ///< Also held while contacts are offered, so that the latest ones are offered last.
+  std::mutex mutex_; ///< Also held while publishing, so that the newest list is published last.
   std::map<endpoint, raft_id> ids_;
 };
 
-/// State that the worker's thread, the answers of nodes, and the discovery share.
+/// Shared by the worker thread, the id probe callbacks and the discovery object.
 struct dns_state {
   contact_feed feed;
   dns_contacts contacts{feed};
   std::atomic<std::uint64_t> failures{0};
 };
 
-class dns_work final : public discovery_work {
+class dns_task final : public discovery_task {
 public:
-  dns_work(dns_options options, endpoint self, resolver look_up, identifier identify, std::shared_ptr<dns_state> state)
+  dns_task(dns_options options, endpoint self, resolver look_up, id_prober identify, std::shared_ptr<dns_state> state)
     : options_{std::move(options)},
       self_{std::move(self)},
       look_up_{std::move(look_up)},
@@ -91,22 +91,22 @@ private:
   /// Returns the time until the next look-up.
   std::chrono::milliseconds look_up_once() {
     auto found = look_up_(options_.name);
-    if (found.answered && found.hosts.size() > contacts_max)
+    if (found.responded && found.hosts.size() > contacts_max)
       found.problem = "'" + options_.name + "' has " + std::to_string(found.hosts.size())
                       + " addresses, but only the first " + std::to_string(contacts_max) + " are used";
     if (!found.problem.empty() && found.problem != logged_problem_)
       network_log()->warn("discovery: {}", found.problem);
     logged_problem_ = found.problem;
-    if (!found.answered)
+    if (!found.responded)
       ++state_->failures;
-    if (!found.answered || !take(std::move(found.hosts)))
-      return retry_delay(++incomplete_in_a_row_, options_.refresh);
-    incomplete_in_a_row_ = 0;
+    if (!found.responded || !update_addresses(std::move(found.hosts)))
+      return retry_delay(++consecutive_retries_, options_.refresh);
+    consecutive_retries_ = 0;
     return options_.refresh;
   }
 
-  /// Stores the addresses, and asks those without an id. Returns true if there are none of these.
-  bool take(std::vector<std::string> hosts) {
+  /// Stores the addresses and probes those without an id. Returns true if none needed a probe.
+  bool update_addresses(std::vector<std::string> hosts) {
     std::vector<endpoint> addresses;
     for (auto& host : hosts)
       addresses.push_back({std::move(host), options_.port});
@@ -123,9 +123,9 @@ private:
   dns_options options_;
   endpoint self_;
   resolver look_up_;
-  identifier identify_;
+  id_prober identify_;
   std::shared_ptr<dns_state> state_;
-  std::uint32_t incomplete_in_a_row_ = 0; ///< Look-ups that failed, or found addresses without an id.
+  std::uint32_t consecutive_retries_ = 0; ///< Look-ups that failed, or found addresses without an id.
   std::string logged_problem_;
 };
 
@@ -141,7 +141,7 @@ failure_or<done> check(const dns_options& options) {
 
 class dns_discovery_impl final : public discovery {
 public:
-  dns_discovery_impl(dns_options options, resolver look_up, identifier identify)
+  dns_discovery_impl(dns_options options, resolver look_up, id_prober identify)
     : options_{std::move(options)},
       look_up_{std::move(look_up)},
       identify_{std::move(identify)} {
@@ -154,7 +154,7 @@ public:
 
   failure_or<done> start(caf::actor_system& system, discovery_context context) override {
     if (stop_)
-      return started_before();
+      return already_started();
     if (auto good = check(options_); !good)
       return good.error();
     auto stop = stop_signal::make();
@@ -162,9 +162,9 @@ public:
       return stop.error();
     auto self = context.self.address;
     if (!state_->feed.open(std::move(context)))
-      return started_before();
+      return already_started();
     stop_ = *stop;
-    spawn_worker(system, std::make_shared<dns_work>(options_, self, look_up_, std::move(identify_), state_), stop_);
+    spawn_worker(system, std::make_shared<dns_task>(options_, self, look_up_, std::move(identify_), state_), stop_);
     return done{};
   }
 
@@ -181,7 +181,7 @@ public:
 private:
   dns_options options_;
   resolver look_up_;
-  identifier identify_;
+  id_prober identify_;
   std::shared_ptr<stop_signal> stop_;
   std::shared_ptr<dns_state> state_ = std::make_shared<dns_state>();
 };
@@ -190,7 +190,7 @@ private:
 
 namespace net {
 
-discovery_ptr make_dns_discovery(dns_options options, resolver look_up, identifier identify) {
+discovery_ptr make_dns_discovery(dns_options options, resolver look_up, id_prober identify) {
   return std::make_shared<dns_discovery_impl>(std::move(options), std::move(look_up), std::move(identify));
 }
 
@@ -202,10 +202,10 @@ std::chrono::milliseconds retry_delay(std::uint32_t failures, std::chrono::milli
 } // namespace net
 
 discovery_ptr dns_discovery(dns_options options, transport_ptr net) {
-  net::identifier identify;
+  net::id_prober identify;
   if (net)
-    identify = [net](const endpoint& where, std::function<void(raft_id)> told) {
-      net->identify(where, std::move(told));
+    identify = [net](const endpoint& where, std::function<void(raft_id)> callback) {
+      net->identify(where, std::move(callback));
     };
   return net::make_dns_discovery(std::move(options), net::resolve, std::move(identify));
 }

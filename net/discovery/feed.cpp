@@ -6,7 +6,7 @@
 
 namespace kommander::net {
 
-std::vector<contact> tidy_contacts(std::vector<contact> all, const node_info& self) {
+std::vector<contact> normalize_contacts(std::vector<contact> all, const node_info& self) {
   std::vector<endpoint> named;
   for (const auto& known : all)
     if (known.id)
@@ -32,16 +32,16 @@ bool contact_feed::open(discovery_context context) {
   return true;
 }
 
-void contact_feed::offer(std::vector<contact> all) {
+void contact_feed::publish(std::vector<contact> all) {
   std::lock_guard guard{mutex_};
   if (!open_ || !context_.found)
     return;
-  auto tidy = tidy_contacts(std::move(all), context_.self);
-  if (tidy == last_)
+  auto normalized = normalize_contacts(std::move(all), context_.self);
+  if (normalized == last_)
     return;
-  last_ = tidy;
+  last_ = normalized;
   try {
-    context_.found(std::move(tidy));
+    context_.found(std::move(normalized));
   } catch (const std::exception& error) {
     network_log()->error("the node has not accepted the contacts of a discovery: {}", error.what());
   }
@@ -53,7 +53,7 @@ void contact_feed::close() {
   context_.found = nullptr;
 }
 
-failure started_before() {
+failure already_started() {
   return invalid_argument("the discovery has been started before: create one for each node");
 }
 

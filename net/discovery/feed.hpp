@@ -1,4 +1,4 @@
-/// The way from a discovery to its node: reports each changed list of contacts, in order, and none after the end.
+/// Delivers contacts from a discovery to its node: every changed list, in order, and nothing after `close`.
 #pragma once
 
 #include <mutex>
@@ -8,9 +8,9 @@
 
 namespace kommander::net {
 
-/// Returns the sorted contacts without duplicates and `self`, at most `contacts_max`. An address without an id is
-/// removed if another contact has the same address and an id.
-std::vector<contact> tidy_contacts(std::vector<contact> all, const node_info& self);
+/// Sorts and deduplicates the contacts, removes `self`, and keeps at most `contacts_max`. A contact without an id is
+/// dropped if another has the same address and an id.
+std::vector<contact> normalize_contacts(std::vector<contact> all, const node_info& self);
 
 /// Thread-safe.
 class contact_feed {
@@ -19,7 +19,7 @@ public:
   bool open(discovery_context context);
 
   /// Replaces the contacts. Calls `found` if they have changed.
-  void offer(std::vector<contact> all);
+  void publish(std::vector<contact> all);
 
   /// `found` is never called after this function has returned.
   void close();
@@ -32,10 +32,10 @@ private:
   std::vector<contact> last_;
 };
 
-/// Returns the error of a second `start`.
-failure started_before();
+/// Returns the error for a second `start`.
+failure already_started();
 
-/// Returns the error of an option with a wrong value.
+/// Returns the error for an invalid option value.
 failure invalid_option(const std::string& name, const std::string& value, const std::string& rule);
 
 } // namespace kommander::net

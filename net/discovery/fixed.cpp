@@ -1,4 +1,4 @@
-// Discoveries with contacts from the application: constant, or replaced at any time.
+// Discoveries whose contacts come from the application: a static list, or one that it can replace at any time.
 #include <mutex>
 
 #include "net/discovery/feed.hpp"
@@ -21,11 +21,11 @@ public:
 
   failure_or<done> start(caf::actor_system&, discovery_context context) override {
     if (!feed_.open(std::move(context)))
-      return net::started_before();
+      return net::already_started();
     std::vector<contact> all;
     for (const auto& member : fixed_.members)
       all.push_back({member.id, member.address});
-    feed_.offer(std::move(all));
+    feed_.publish(std::move(all));
     return done{};
   }
 
@@ -46,7 +46,7 @@ discovery_ptr make_discovery(static_discovery fixed) {
 
 class dynamic_discovery::implementation {
 public:
-  /// Also held while contacts are offered, so that the latest ones are offered last.
+  /// Also held while publishing, so that the newest list is published last.
   std::mutex mutex;
   std::vector<contact> contacts;
   contact_feed feed;
@@ -63,14 +63,14 @@ dynamic_discovery::~dynamic_discovery() {
 void dynamic_discovery::set(std::vector<contact> contacts) {
   std::lock_guard guard{implementation_->mutex};
   implementation_->contacts = std::move(contacts);
-  implementation_->feed.offer(implementation_->contacts);
+  implementation_->feed.publish(implementation_->contacts);
 }
 
 failure_or<done> dynamic_discovery::start(caf::actor_system&, discovery_context context) {
   std::lock_guard guard{implementation_->mutex};
   if (!implementation_->feed.open(std::move(context)))
-    return net::started_before();
-  implementation_->feed.offer(implementation_->contacts);
+    return net::already_started();
+  implementation_->feed.publish(implementation_->contacts);
   return done{};
 }
 

@@ -1,4 +1,4 @@
-// Discovery by UDP multicast: its options, and the thread between the socket and the core.
+// UDP multicast discovery: option validation, and the thread that connects the socket to the core.
 #include <atomic>
 
 #include "actors/common/entropy.hpp"
@@ -22,14 +22,14 @@ constexpr std::chrono::seconds log_interval{30};
 constexpr std::size_t key_bytes_max = 1024;
 
 /// Maximum number of packets that are read before the thread checks for other work.
-constexpr int packets_at_once_max = 64;
+constexpr int packet_batch_max = 64;
 
 time_point now() {
   return local_time(steady_clock::now());
 }
 
-/// Suppresses further lines for `log_interval`.
-class rare_log {
+/// Logs at most one warning per `log_interval`.
+class throttled_warning {
 public:
   template <class... Ts>
   void warn(const char* format, const Ts&... values) {
@@ -64,9 +64,9 @@ announcement own_announcement(const node_info& self) {
   return own;
 }
 
-class multicast_work final : public discovery_work {
+class multicast_task final : public discovery_task {
 public:
-  multicast_work(const multicast_settings& settings, std::unique_ptr<multicast_socket> socket,
+  multicast_task(const multicast_settings& settings, std::unique_ptr<multicast_socket> socket,
                  std::shared_ptr<contact_feed> feed, std::shared_ptr<shared_counters> counters)
     : key_{make_packet_key(settings.context.cluster_id, settings.options.key)},
       loopback_only_{is_loopback(settings.context.self.address.host)},
@@ -80,9 +80,9 @@ public:
   void run(const stop_signal& stop) override {
     do {
       core_.tick(now());
-      carry_out();
-      auto rest = std::max(core_.due() - now(), time_span{0});
-      if (stop.wait(std::min(rest, interval_), socket_->descriptor()))
+      process_output();
+      auto remaining = std::max(core_.due() - now(), time_span{0});
+      if (stop.wait(std::min(remaining, interval_), socket_->descriptor()))
         return;
       read_packets();
     } while (true);
@@ -94,51 +94,51 @@ private:
     interval_ = settings.options.interval;
     const auto& options = settings.options;
     return {{mine.node, mine.address},
-            draw_entropy(),
+            random_nonzero(),
             {options.interval, options.forget_after, contacts_max},
-            seeded_random{draw_entropy()}};
+            seeded_random{random_nonzero()}};
   }
 
   void read_packets() {
-    for (auto n = 0; n < packets_at_once_max; ++n) {
+    for (auto n = 0; n < packet_batch_max; ++n) {
       auto packet = socket_->receive();
       if (!packet)
         return;
       ++counters_->packets;
       auto content = decode_packet(packet->content, key_);
-      if (auto* refusal = std::get_if<packet_refusal>(&content))
-        refuse(*refusal, packet->source);
+      if (auto* rejection = std::get_if<packet_rejection>(&content))
+        reject(*rejection, packet->source);
       else
-        take(std::get<announcement>(content), *packet);
+        on_announcement(std::get<announcement>(content), *packet);
     }
   }
 
-  void take(const announcement& received, const received_packet& packet) {
-    // Other machines must not announce loopback addresses, which would lead to a node of this machine.
-    if (is_loopback(received.address.host) && !packet.by_loopback)
-      return refuse(packet_refusal::malformed, packet.source);
-    core_.hear(received, packet.source, now());
+  void on_announcement(const announcement& received, const received_packet& packet) {
+    // A loopback address announced by another machine would wrongly point to a node on this one.
+    if (is_loopback(received.address.host) && !packet.via_loopback)
+      return reject(packet_rejection::malformed, packet.source);
+    core_.on_announcement(received, packet.source, now());
   }
 
-  void refuse(packet_refusal why, const std::string& source) {
-    ++(why == packet_refusal::foreign ? counters_->foreign : counters_->malformed);
-    if (why == packet_refusal::other_version)
+  void reject(packet_rejection reason, const std::string& source) {
+    ++(reason == packet_rejection::foreign ? counters_->foreign : counters_->malformed);
+    if (reason == packet_rejection::other_version)
       version_log_.warn("discovery: {} sends packets of another version of this library", source);
-    else if (why == packet_refusal::malformed)
+    else if (reason == packet_rejection::malformed)
       malformed_log_.warn("discovery: {} sends damaged packets, or another program uses this port", source);
     else // several clusters in one network are normal, but a wrong key is not
       foreign_log_.warn("discovery: {} belongs to another cluster, or has another key", source);
   }
 
-  void carry_out() {
+  void process_output() {
     auto output = core_.take_output();
-    if (output.twin)
-      twin_log_.warn("discovery: another node at {} has the id of this one", *output.twin);
+    if (output.duplicate_node)
+      duplicate_log_.warn("discovery: another node at {} has the id of this one", *output.duplicate_node);
     if (output.changed) {
       std::vector<contact> all;
       for (const auto& node : core_.known())
         all.push_back({node.id, node.address});
-      feed_->offer(std::move(all));
+      feed_->publish(std::move(all));
     }
     if (!output.send)
       return;
@@ -157,7 +157,7 @@ private:
   std::shared_ptr<shared_counters> counters_;
   time_span interval_{0};
   multicast_core core_;
-  rare_log version_log_, malformed_log_, foreign_log_, twin_log_, send_log_;
+  throttled_warning version_log_, malformed_log_, foreign_log_, duplicate_log_, send_log_;
 };
 
 /// Checks options that the operating system does not check.
@@ -204,7 +204,7 @@ public:
 
   failure_or<done> start(caf::actor_system& system, discovery_context context) override {
     if (stop_)
-      return started_before();
+      return already_started();
     multicast_settings settings{options_, context};
     if (auto good = check(settings); !good)
       return good.error();
@@ -215,9 +215,9 @@ public:
     if (!stop)
       return stop.error();
     if (!feed_->open(std::move(context)))
-      return started_before();
+      return already_started();
     stop_ = *stop;
-    spawn_worker(system, std::make_shared<multicast_work>(settings, std::move(*socket), feed_, counters_), stop_);
+    spawn_worker(system, std::make_shared<multicast_task>(settings, std::move(*socket), feed_, counters_), stop_);
     return done{};
   }
 

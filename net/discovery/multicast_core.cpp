@@ -6,13 +6,13 @@ namespace kommander::net {
 
 namespace {
 
-/// Minimum time between two announcements, so that one of them answers the questions of many nodes.
+/// Minimum time between announcements, so that a single one serves the requests of many nodes.
 time_span announcement_gap_min(const multicast_rules& rules) {
   return std::min<time_span>(rules.interval / 10, std::chrono::milliseconds{100});
 }
 
-/// Maximum delay of an answer, so that many nodes do not answer at the same time.
-time_span answer_delay_max(const multicast_rules& rules) {
+/// Maximum response jitter, which keeps nodes from all responding at once.
+time_span response_delay_max(const multicast_rules& rules) {
   return std::min<time_span>(rules.interval / 4, std::chrono::milliseconds{500});
 }
 
@@ -26,10 +26,10 @@ multicast_core::multicast_core(const node_info& self, std::uint64_t instance, co
   // nop
 }
 
-void multicast_core::hear(const announcement& received, const std::string& source, time_point now) {
+void multicast_core::on_announcement(const announcement& received, const std::string& source, time_point now) {
   if (received.node == self_.node) {
     if (received.instance != self_.instance)
-      output_.twin = source;
+      output_.duplicate_node = source;
     return;
   }
   auto address = received.address;
@@ -42,19 +42,19 @@ void multicast_core::hear(const announcement& received, const std::string& sourc
     output_.changed = output_.changed || found->second.address != address;
     found->second = {std::move(address), now};
   }
-  if (received.asks && sent_)
-    next_ = std::min(
-      next_, std::max(*sent_ + announcement_gap_min(rules_), now + draw(time_span{0}, answer_delay_max(rules_))));
+  if (received.wants_announcements && last_sent_)
+    next_ = std::min(next_, std::max(*last_sent_ + announcement_gap_min(rules_),
+                                     now + random_delay(time_span{0}, response_delay_max(rules_))));
 }
 
 void multicast_core::tick(time_point now) {
-  forget(now);
-  if (sent_ && now < next_)
+  expire(now);
+  if (last_sent_ && now < next_)
     return;
   output_.send = self_;
-  self_.asks = false; // from now on, the other nodes announce themselves periodically
-  sent_ = now;
-  next_ = now + draw(rules_.interval * 3 / 4, rules_.interval * 5 / 4);
+  self_.wants_announcements = false; // from now on, the other nodes announce themselves periodically
+  last_sent_ = now;
+  next_ = now + random_delay(rules_.interval * 3 / 4, rules_.interval * 5 / 4);
 }
 
 multicast_core::output multicast_core::take_output() {
@@ -68,13 +68,14 @@ std::vector<node_info> multicast_core::known() const {
   return all;
 }
 
-void multicast_core::forget(time_point now) {
+void multicast_core::expire(time_point now) {
   auto silence_max = rules_.interval * rules_.forget_after;
-  auto gone = std::erase_if(known_, [&](const auto& candidate) { return now - candidate.second.heard > silence_max; });
-  output_.changed = output_.changed || gone > 0;
+  auto expired =
+    std::erase_if(known_, [&](const auto& candidate) { return now - candidate.second.last_seen > silence_max; });
+  output_.changed = output_.changed || expired > 0;
 }
 
-time_span multicast_core::draw(time_span low, time_span high) {
+time_span multicast_core::random_delay(time_span low, time_span high) {
   return time_span{random_.between(low.count(), high.count())};
 }
 

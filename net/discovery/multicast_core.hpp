@@ -1,5 +1,4 @@
-/// Decides when a node announces itself, and tracks the announced nodes. Pure: it receives packets and the time, and
-/// returns packets.
+/// Decides when a node announces itself, and tracks the announced nodes. Pure: packets and time in, packets out.
 #pragma once
 
 #include <cstddef>
@@ -16,7 +15,7 @@ namespace kommander::net {
 
 struct multicast_rules {
   time_span interval{5'000'000};
-  std::uint32_t forget_after = 4; ///< Intervals without an announcement, after which a node is forgotten.
+  std::uint32_t forget_after = 4; ///< Intervals without an announcement before a node expires.
   std::size_t known_max = 256;    ///< Maximum number of tracked nodes. Later ones are ignored.
 };
 
@@ -24,18 +23,18 @@ class multicast_core {
 public:
   struct output {
     std::optional<announcement> send;
-    bool changed = false;            ///< True if the known nodes or their addresses have changed.
-    std::optional<std::string> twin; ///< Source of a packet by another node with this node's id.
+    bool changed = false;                      ///< True if the known nodes or their addresses have changed.
+    std::optional<std::string> duplicate_node; ///< Source address of another node that uses this node's id.
   };
 
-  /// Announces `self`. If its host is empty, receivers use the packet's source. `random` spreads the announcements of
-  /// nodes that start at the same time.
+  /// Announces `self`. If its host is empty, receivers use the packet's source. `random` adds jitter, so that nodes
+  /// that start together do not announce together.
   multicast_core(const node_info& self, std::uint64_t instance, const multicast_rules& rules, seeded_random random);
 
   /// Handles a packet from the address `source`.
-  void hear(const announcement& received, const std::string& source, time_point now);
+  void on_announcement(const announcement& received, const std::string& source, time_point now);
 
-  /// Must be called at the time `due`, and first at the start.
+  /// Call once at startup, and then whenever `due` is reached.
   void tick(time_point now);
 
   [[nodiscard]] time_point due() const noexcept {
@@ -44,23 +43,23 @@ public:
 
   output take_output();
 
-  /// Returns the known nodes in the order of their ids.
+  /// Returns the known nodes, sorted by id.
   [[nodiscard]] std::vector<node_info> known() const;
 
 private:
   struct entry {
     endpoint address;
-    time_point heard{};
+    time_point last_seen{};
   };
 
-  void forget(time_point now);
-  time_span draw(time_span low, time_span high);
+  void expire(time_point now);
+  time_span random_delay(time_span low, time_span high);
 
   announcement self_;
   multicast_rules rules_;
   seeded_random random_;
   std::map<raft_id, entry> known_;
-  std::optional<time_point> sent_; ///< Time of the last announcement.
+  std::optional<time_point> last_sent_; ///< Time of the last announcement.
   time_point next_{};
   output output_;
 };

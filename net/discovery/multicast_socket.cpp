@@ -38,17 +38,17 @@ bool set_option(int socket, int level, int option, T value) {
   return setsockopt(socket, level, option, &value, sizeof value) == 0;
 }
 
-failure cannot_listen(const multicast_options& options, const std::string& why) {
+failure cannot_listen(const multicast_options& options, const std::string& reason) {
   return {status::errored,
           "discovery cannot listen to the multicast group " + options.group + ":" + std::to_string(options.port)
             + (options.interface.empty() ? std::string{} : " on the interface '" + options.interface + "'") + ": "
-            + why};
+            + reason};
 }
 
 std::string names_of(const std::vector<network_interface>& all) {
   std::string names;
-  for (const auto& present : all)
-    names += (names.empty() ? "" : ", ") + present.name;
+  for (const auto& available : all)
+    names += (names.empty() ? "" : ", ") + available.name;
   return names.empty() ? "none" : names;
 }
 
@@ -85,13 +85,13 @@ failure_or<std::unique_ptr<multicast_socket>> multicast_socket::open(const multi
   if (!parse_group(options.group))
     return invalid_argument("multicast_options.group is '" + options.group
                             + "', but must be an address from 224.0.0.0 to 239.255.255.255");
-  auto present = list_interfaces();
+  auto available = list_interfaces();
   if (!options.interface.empty()
-      && std::ranges::find(present, options.interface, &network_interface::name) == present.end())
+      && std::ranges::find(available, options.interface, &network_interface::name) == available.end())
     return invalid_argument(
       "multicast_options.interface is '"
       + options.interface + "', but the active interfaces with multicast and an IPv4 address are: "
-      + names_of(present));
+      + names_of(available));
   auto descriptor = ::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
   if (descriptor < 0)
     return cannot_listen(options, std::strerror(errno));
@@ -99,7 +99,7 @@ failure_or<std::unique_ptr<multicast_socket>> multicast_socket::open(const multi
   if (!prepare(descriptor, options))
     return cannot_listen(options, std::strerror(errno));
   if (socket->refresh() == 0)
-    return cannot_listen(options, "no network interface supports it; there are: " + names_of(present));
+    return cannot_listen(options, "no network interface supports it; there are: " + names_of(available));
   return socket;
 }
 
@@ -114,11 +114,11 @@ multicast_socket::~multicast_socket() {
 }
 
 std::size_t multicast_socket::refresh() {
-  auto present = list_interfaces();
-  std::erase_if(joined_, [&](const auto& known) { return !std::ranges::binary_search(present, known); });
-  for (const auto& known : present) {
-    auto wanted = options_.interface.empty() || options_.interface == known.name;
-    if (wanted && joined_.size() < multicast_interfaces_max && join(known))
+  auto available = list_interfaces();
+  std::erase_if(joined_, [&](const auto& known) { return !std::ranges::binary_search(available, known); });
+  for (const auto& known : available) {
+    auto selected = options_.interface.empty() || options_.interface == known.name;
+    if (selected && joined_.size() < multicast_interfaces_max && join(known))
       joined_.insert(known);
   }
   return joined_.size();
@@ -128,28 +128,28 @@ bool multicast_socket::join(const network_interface& added) {
   ip_mreqn request{};
   request.imr_multiaddr = address_of(options_).sin_addr;
   request.imr_ifindex = static_cast<int>(added.index);
-  // An interface that was down for a time is still joined.
+  // An interface that was temporarily down is still joined.
   return set_option(descriptor_, IPPROTO_IP, IP_ADD_MEMBERSHIP, request) || errno == EADDRINUSE;
 }
 
 std::string multicast_socket::send(std::string_view packet, bool loopback_only) {
   auto to = address_of(options_);
   std::string problem = "no network interface is available";
-  auto left = false;
+  auto sent = false;
   for (const auto& target : joined_) {
     if (loopback_only && !target.is_loopback)
       continue;
-    ip_mreqn by{};
-    by.imr_ifindex = static_cast<int>(target.index);
-    if (set_option(descriptor_, IPPROTO_IP, IP_MULTICAST_IF, by)
+    ip_mreqn via{};
+    via.imr_ifindex = static_cast<int>(target.index);
+    if (set_option(descriptor_, IPPROTO_IP, IP_MULTICAST_IF, via)
         && ::sendto(descriptor_, packet.data(), packet.size(), MSG_NOSIGNAL, reinterpret_cast<const sockaddr*>(&to),
                     sizeof to)
              == static_cast<ssize_t>(packet.size()))
-      left = true;
+      sent = true;
     else
       problem = "interface " + target.name + ": " + std::strerror(errno);
   }
-  return left ? std::string{} : problem;
+  return sent ? std::string{} : problem;
 }
 
 std::optional<received_packet> multicast_socket::receive() {
@@ -169,20 +169,20 @@ std::optional<received_packet> multicast_socket::receive() {
     return std::nullopt;
   std::array<char, INET_ADDRSTRLEN> text{};
   inet_ntop(AF_INET, &source.sin_addr, text.data(), text.size());
-  return received_packet{{buffer.data(), static_cast<std::size_t>(n)}, text.data(), came_by_loopback(packet)};
+  return received_packet{{buffer.data(), static_cast<std::size_t>(n)}, text.data(), arrived_via_loopback(packet)};
 }
 
-bool multicast_socket::came_by_loopback(msghdr& packet) const {
+bool multicast_socket::arrived_via_loopback(msghdr& packet) const {
   for (auto* header = CMSG_FIRSTHDR(&packet); header != nullptr; header = CMSG_NXTHDR(&packet, header)) {
     if (header->cmsg_level != IPPROTO_IP || header->cmsg_type != IP_PKTINFO)
       continue;
     in_pktinfo info{};
     std::memcpy(&info, CMSG_DATA(header), sizeof info);
-    auto is_it = [&](const network_interface& candidate) {
+    auto matches = [&](const network_interface& candidate) {
       return candidate.index == static_cast<unsigned>(info.ipi_ifindex);
     };
-    auto by = std::ranges::find_if(joined_, is_it);
-    return by != joined_.end() && by->is_loopback;
+    auto via = std::ranges::find_if(joined_, matches);
+    return via != joined_.end() && via->is_loopback;
   }
   return false;
 }

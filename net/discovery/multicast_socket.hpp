@@ -27,13 +27,13 @@ struct network_interface {
   auto operator<=>(const network_interface&) const = default;
 };
 
-/// Returns the active interfaces with multicast, and the loopback ones, in the order of their indexes.
+/// Returns the active multicast and loopback interfaces, sorted by index.
 std::vector<network_interface> list_interfaces();
 
 struct received_packet {
-  std::string content;      ///< At most `packet_bytes_max` + 1 bytes.
-  std::string source;       ///< Numeric address of the sender.
-  bool by_loopback = false; ///< True if it arrived on a loopback interface, so this machine has sent it.
+  std::string content;       ///< At most `packet_bytes_max` + 1 bytes.
+  std::string source;        ///< Numeric address of the sender.
+  bool via_loopback = false; ///< Arrived on a loopback interface, so it came from this machine.
 };
 
 class multicast_socket {
@@ -53,16 +53,16 @@ public:
   /// Joins the group on new interfaces. Returns the number of joined interfaces.
   std::size_t refresh();
 
-  /// Sends on all joined interfaces, or on the loopback ones only. Returns an empty text if one of them has sent the
-  /// packet, otherwise the last error.
+  /// Sends on all joined interfaces, or only on the loopback ones. Returns an empty string if at least one send
+  /// succeeded, otherwise the last error.
   std::string send(std::string_view packet, bool loopback_only);
 
-  /// Returns nothing if no packet waits.
+  /// Returns nothing if no packet is pending.
   std::optional<received_packet> receive();
 
 private:
   bool join(const network_interface& added);
-  bool came_by_loopback(msghdr& packet) const;
+  bool arrived_via_loopback(msghdr& packet) const;
 
   int descriptor_;
   multicast_options options_;

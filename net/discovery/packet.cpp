@@ -13,11 +13,11 @@
 namespace kommander::net {
 
 template <class Codec>
-void fields(Codec& codec, announcement& news) {
-  codec(news.node);
-  codec.fixed(news.instance);
-  codec(news.asks, news.address.port, news.address.host);
-  codec.require(news.node && news.address.port > 0 && news.address.host.size() <= packet_host_bytes_max);
+void fields(Codec& codec, announcement& message) {
+  codec(message.node);
+  codec.fixed(message.instance);
+  codec(message.wants_announcements, message.address.port, message.address.host);
+  codec.require(message.node && message.address.port > 0 && message.address.host.size() <= packet_host_bytes_max);
 }
 
 namespace {
@@ -25,32 +25,32 @@ namespace {
 constexpr std::string_view magic = "KmDs";
 constexpr std::size_t version_at = magic.size();
 constexpr std::size_t checksum_at = version_at + 1;
-constexpr std::size_t code_at = checksum_at + sizeof(std::uint64_t);
-constexpr std::size_t code_bytes = 32;
-constexpr std::size_t content_at = code_at + code_bytes;
+constexpr std::size_t mac_at = checksum_at + sizeof(std::uint64_t);
+constexpr std::size_t mac_bytes = 32;
+constexpr std::size_t content_at = mac_at + mac_bytes;
 
-/// The longest content: node and instance with up to ten and eight bytes, the host with its length, port and flag.
+/// Worst case: node (up to 10 bytes), instance (8), length-prefixed host, port and flag.
 static_assert(content_at + 10 + 8 + 2 + packet_host_bytes_max + 3 + 1 <= packet_bytes_max);
 
-using code_type = std::array<unsigned char, EVP_MAX_MD_SIZE>;
+using mac_type = std::array<unsigned char, EVP_MAX_MD_SIZE>;
 
-/// False if OpenSSL cannot.
-bool authenticate(std::string_view key, std::string_view content, code_type& out) {
+/// Returns false if OpenSSL fails.
+bool compute_mac(std::string_view key, std::string_view content, mac_type& out) {
   std::string covered{static_cast<char>(packet_version)};
   covered += content;
   unsigned n = 0;
   return HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()),
               reinterpret_cast<const unsigned char*>(covered.data()), covered.size(), out.data(), &n)
            != nullptr
-         && n == code_bytes;
+         && n == mac_bytes;
 }
 
-std::variant<announcement, packet_refusal> decode_content(std::string_view content) {
+std::variant<announcement, packet_rejection> decode_content(std::string_view content) {
   byte_reader in{bytes::copy(content)};
   announcement found;
   in(found);
   if (!in.complete())
-    return packet_refusal::malformed;
+    return packet_rejection::malformed;
   return found;
 }
 
@@ -67,10 +67,10 @@ std::string make_packet_key(std::string_view cluster_id, std::string_view secret
 std::string encode_packet(const announcement& x, std::string_view key) {
   std::string content;
   byte_writer{content}(x);
-  code_type code;
-  if (!authenticate(key, content, code))
-    code = {}; // every node refuses the packet; a missing HMAC in OpenSSL must not end the process
-  std::string rest{reinterpret_cast<const char*>(code.data()), code_bytes};
+  mac_type mac;
+  if (!compute_mac(key, content, mac))
+    mac = {}; // receivers reject the packet; OpenSSL lacking HMAC must not terminate the process
+  std::string rest{reinterpret_cast<const char*>(mac.data()), mac_bytes};
   rest += content;
   std::string out{magic};
   byte_writer to{out};
@@ -79,18 +79,18 @@ std::string encode_packet(const announcement& x, std::string_view key) {
   return out + rest;
 }
 
-std::variant<announcement, packet_refusal> decode_packet(std::string_view packet, std::string_view key) {
+std::variant<announcement, packet_rejection> decode_packet(std::string_view packet, std::string_view key) {
   if (!packet.starts_with(magic) || packet.size() <= version_at || packet.size() > packet_bytes_max)
-    return packet_refusal::malformed;
+    return packet_rejection::malformed;
   if (static_cast<std::uint8_t>(packet[version_at]) != packet_version)
-    return packet_refusal::other_version;
+    return packet_rejection::other_version;
   if (packet.size() < content_at
-      || read_little_endian(packet.substr(checksum_at, sizeof(std::uint64_t))) != hash64(packet.substr(code_at)))
-    return packet_refusal::malformed;
-  code_type code;
+      || read_little_endian(packet.substr(checksum_at, sizeof(std::uint64_t))) != hash64(packet.substr(mac_at)))
+    return packet_rejection::malformed;
+  mac_type mac;
   auto content = packet.substr(content_at);
-  if (!authenticate(key, content, code) || CRYPTO_memcmp(code.data(), packet.data() + code_at, code_bytes) != 0)
-    return packet_refusal::foreign;
+  if (!compute_mac(key, content, mac) || CRYPTO_memcmp(mac.data(), packet.data() + mac_at, mac_bytes) != 0)
+    return packet_rejection::foreign;
   return decode_content(content);
 }
 

@@ -1,4 +1,4 @@
-/// Packets of the multicast discovery. Free of CAF.
+/// Multicast discovery packets. Independent of CAF.
 ///
 /// A packet consists of 4 bytes "KmDs", a version byte, an xxHash64 of all following bytes (little-endian), an
 /// HMAC-SHA256 of version and content (32 bytes), and the content: node, instance, address, and the request for
@@ -26,26 +26,26 @@ inline constexpr std::size_t packet_host_bytes_max = 255;
 
 struct announcement {
   raft_id node;
-  std::uint64_t instance = 0; ///< Random number for each start. Distinguishes two nodes with the same id.
-  endpoint address;           ///< Empty host: the packet's source.
-  bool asks = false;          ///< True if other nodes should announce themselves soon.
+  std::uint64_t instance = 0;       ///< Random per process start. Distinguishes two nodes with the same id.
+  endpoint address;                 ///< Empty host: the packet's source.
+  bool wants_announcements = false; ///< True if other nodes should announce themselves soon.
 
   friend bool operator==(const announcement&, const announcement&) = default;
 };
 
-/// Reason for the refusal of a packet.
-enum class packet_refusal : std::uint8_t {
-  malformed,     ///< Damaged, too long, or of another program.
+/// Why a packet was rejected.
+enum class packet_rejection : std::uint8_t {
+  malformed,     ///< Corrupt, too long, or from another program.
   other_version, ///< From another version of the library.
   foreign,       ///< From another cluster, or with another key.
 };
 
-/// Returns the key for the HMAC, different for each pair of arguments.
+/// Derives the HMAC key. Distinct arguments give distinct keys.
 std::string make_packet_key(std::string_view cluster_id, std::string_view secret);
 
 /// `node` must not be 0, and the host must have at most `packet_host_bytes_max` bytes.
 std::string encode_packet(const announcement& x, std::string_view key);
 
-std::variant<announcement, packet_refusal> decode_packet(std::string_view packet, std::string_view key);
+std::variant<announcement, packet_rejection> decode_packet(std::string_view packet, std::string_view key);
 
 } // namespace kommander::net

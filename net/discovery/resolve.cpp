@@ -16,7 +16,7 @@ namespace kommander::net {
 
 namespace {
 
-/// Returns the address as text, or an empty text if it cannot be used.
+/// Formats the address. Returns an empty string if it is unusable.
 std::string host_of(const addrinfo& found) {
   std::array<char, INET6_ADDRSTRLEN> text{};
   const void* raw = nullptr;
@@ -30,37 +30,37 @@ std::string host_of(const addrinfo& found) {
   return text.data();
 }
 
-resolution refused(const std::string& name, int code, int system_code) {
+resolution failed_resolution(const std::string& name, int code, int system_code) {
   resolution failed;
-  failed.answered = code == EAI_NONAME || code == EAI_NODATA;
+  failed.responded = code == EAI_NONAME || code == EAI_NODATA;
   failed.problem = "host name '" + name
                    + "' is not resolved: " + (code == EAI_SYSTEM ? std::strerror(system_code) : gai_strerror(code));
   return failed;
 }
 
-look_up_actor::behavior_type answer_once(look_up_actor::pointer self, const resolver& look_up_name) {
+lookup_actor::behavior_type respond_once(lookup_actor::pointer self, const resolver& resolve_host) {
   cafx::use_library_handlers(self);
-  return {[self, look_up_name](const look_up& request) {
+  return {[self, resolve_host](const look_up& request) {
     self->quit();
-    return look_up_name(request.name);
+    return resolve_host(request.name);
   }};
 }
 
 } // namespace
 
-bool needs_look_up(const std::string& host) {
+bool needs_lookup(const std::string& host) {
   return host != "localhost" && !is_numeric_address(host);
 }
 
 resolution resolve(const std::string& name) {
-  addrinfo wanted{};
-  wanted.ai_family = AF_UNSPEC;
-  wanted.ai_socktype = SOCK_STREAM;
+  addrinfo hints{};
+  hints.ai_family = AF_UNSPEC;
+  hints.ai_socktype = SOCK_STREAM;
   addrinfo* first = nullptr;
-  if (auto code = getaddrinfo(name.c_str(), nullptr, &wanted, &first); code != 0)
-    return refused(name, code, errno);
+  if (auto code = getaddrinfo(name.c_str(), nullptr, &hints, &first); code != 0)
+    return failed_resolution(name, code, errno);
   resolution found;
-  found.answered = true;
+  found.responded = true;
   for (const auto* i = first; i != nullptr; i = i->ai_next)
     if (auto host = host_of(*i); !host.empty())
       found.hosts.push_back(std::move(host));
@@ -72,8 +72,8 @@ resolution resolve(const std::string& name) {
   return found;
 }
 
-look_up_actor spawn_look_up(caf::actor_system& system, resolver look_up_name) {
-  return system.spawn<caf::detached>(answer_once, std::move(look_up_name));
+lookup_actor spawn_lookup(caf::actor_system& system, resolver resolve_host) {
+  return system.spawn<caf::detached>(respond_once, std::move(resolve_host));
 }
 
 } // namespace kommander::net

@@ -25,12 +25,12 @@ namespace {
 
 using worker_actor = cafx::typed<void(begin_work)>;
 
-/// Longer waits consist of several calls of `poll`.
-constexpr std::chrono::milliseconds one_wait_max{60'000};
+/// Longer waits are split into several `poll` calls.
+constexpr std::chrono::milliseconds poll_timeout_max{60'000};
 
 class worker_impl final : public worker_actor::base {
 public:
-  worker_impl(caf::actor_config& config, std::shared_ptr<discovery_work> work, std::shared_ptr<stop_signal> stop)
+  worker_impl(caf::actor_config& config, std::shared_ptr<discovery_task> work, std::shared_ptr<stop_signal> stop)
     : worker_actor::base{config},
       work_{std::move(work)},
       stop_{std::move(stop)} {
@@ -61,7 +61,7 @@ public:
   }
 
 private:
-  std::shared_ptr<discovery_work> work_;
+  std::shared_ptr<discovery_task> work_;
   std::shared_ptr<stop_signal> stop_;
 };
 
@@ -70,7 +70,7 @@ private:
 failure_or<std::shared_ptr<stop_signal>> stop_signal::make() {
   auto descriptor = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
   if (descriptor < 0)
-    return failure{status::errored, std::string{"discovery cannot wait for its end: "} + std::strerror(errno)};
+    return failure{status::errored, std::string{"discovery cannot create its stop signal: "} + std::strerror(errno)};
   return std::make_shared<stop_signal>(descriptor);
 }
 
@@ -92,7 +92,7 @@ bool stop_signal::wait(std::chrono::microseconds timeout, int other) const noexc
   auto end = steady_clock::now() + timeout;
   for (;;) {
     auto left = std::chrono::ceil<std::chrono::milliseconds>(end - steady_clock::now());
-    auto part = std::clamp(left, std::chrono::milliseconds{0}, one_wait_max);
+    auto part = std::clamp(left, std::chrono::milliseconds{0}, poll_timeout_max);
     pollfd all[] = {{descriptor_, POLLIN, 0}, {other, POLLIN, 0}}; // `poll` ignores negative descriptors
     auto n = ::poll(all, 2, static_cast<int>(part.count()));
     if (n > 0)
@@ -102,7 +102,7 @@ bool stop_signal::wait(std::chrono::microseconds timeout, int other) const noexc
   }
 }
 
-void spawn_worker(caf::actor_system& system, std::shared_ptr<discovery_work> work, std::shared_ptr<stop_signal> stop) {
+void spawn_worker(caf::actor_system& system, std::shared_ptr<discovery_task> work, std::shared_ptr<stop_signal> stop) {
   auto worker = system.spawn<worker_impl, caf::detached>(std::move(work), std::move(stop));
   caf::anon_send(worker, begin_work{});
 }

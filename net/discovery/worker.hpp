@@ -1,5 +1,5 @@
-/// Threads for work that waits for packets or for a name server. Each belongs to an actor, so that an actor system ends
-/// only after them.
+/// Threads for tasks that block on packets or a name server. Each is a detached actor, so that the actor system waits
+/// for it on shutdown.
 #pragma once
 
 #include <chrono>
@@ -24,22 +24,22 @@ public:
   /// May be called by any thread.
   void raise() noexcept;
 
-  /// Waits until the signal is raised, the socket `other` is readable (-1: none), or the time is over. Returns true if
-  /// the signal is raised.
+  /// Waits until the signal is raised, the socket `other` is readable (-1: none), or the timeout expires. Returns true
+  /// if the signal is raised.
   [[nodiscard]] bool wait(std::chrono::microseconds timeout, int other = -1) const noexcept;
 
 private:
   int descriptor_; ///< Readable once the signal is raised.
 };
 
-/// Work of a thread until `stop` is raised.
-class discovery_work {
+/// A task that occupies a thread until `stop` is raised.
+class discovery_task {
 public:
-  virtual ~discovery_work() = default;
+  virtual ~discovery_task() = default;
   virtual void run(const stop_signal& stop) = 0;
 };
 
-/// Runs `work` on its own thread, and releases both objects at its end.
-void spawn_worker(caf::actor_system& system, std::shared_ptr<discovery_work> work, std::shared_ptr<stop_signal> stop);
+/// Runs `work` on its own thread, and releases both objects when it returns.
+void spawn_worker(caf::actor_system& system, std::shared_ptr<discovery_task> work, std::shared_ptr<stop_signal> stop);
 
 } // namespace kommander::net

@@ -1,4 +1,4 @@
-// Opens the HTTP port that the settings of a node demand.
+// Assembles and starts a node's HTTP server from its settings.
 #include "actors/caf/http_port.hpp"
 
 #include <netdb.h>
@@ -6,7 +6,7 @@
 #include <thread>
 
 #include "net/discovery/resolve.hpp"
-#include "net/http/routes.hpp"
+#include "net/http/api/routes.hpp"
 #include "net/log.hpp"
 #include "net/middleman/socket.hpp"
 #include "net/security/tls_factory.hpp"
@@ -15,7 +15,7 @@ namespace kommander {
 
 namespace {
 
-/// Like the other ports: TLS with certificates, and for all connections from other machines that are authenticated.
+/// Same rule as the other ports: TLS with certificate authentication, and for any authenticated non-loopback listener.
 bool needs_encryption(const security_config& security, const endpoint& where) {
   auto is_authenticated = security.mode != auth_mode::disabled;
   return security.mode == auth_mode::mutual_tls || security.require_tls.value_or(false)
@@ -49,41 +49,42 @@ failure_or<net::access_rules> rules_of(const raft_config& config, bool encrypted
   return rules;
 }
 
-/// The port of one node, with all that its routes use.
+/// A node's HTTP port and everything that its routes depend on.
 struct http_server {
-  http_server(caf::actor_system& system, const raft_actor& target, const raft_config& settings, net::access_rules given)
+  http_server(caf::actor_system& system, const raft_actor& target, const raft_config& settings,
+              net::access_rules initial_rules)
     : config{settings},
-      rules{std::move(given)},
+      rules{std::move(initial_rules)},
       node{system, target},
-      watch{node, [this] { rules.control->refresh(); }} {}
+      monitor{node, [this] { rules.control->refresh(); }} {}
 
-  /// Returns after the stop of the port, when all threads have ended.
+  /// Returns once the port has stopped and all threads have been joined.
   void run() {
-    std::thread watching;
+    std::thread monitor_thread;
     try {
-      watching = std::thread{[this] { watch.run(); }};
+      monitor_thread = std::thread{[this] { monitor.run(); }};
     } catch (const std::system_error& e) {
-      net::network_log()->error("HTTP: the page shows no cluster, because a thread cannot start: {}", e.what());
+      net::network_log()->error("HTTP: the console shows no cluster, because a thread cannot start: {}", e.what());
     }
     defer_log_lines_of_this_thread();
     port->run();
-    watch.stop();
-    lanes.finish();
-    if (watching.joinable())
-      watching.join();
-    routes = {}; // the handlers of the application may own actors
+    monitor.stop();
+    pools.finish();
+    if (monitor_thread.joinable())
+      monitor_thread.join();
+    routes = {}; // application handlers may own actors
   }
 
   const raft_config config;
   const net::access_rules rules;
   const net::node_access node;
-  net::readiness ready;
-  net::cluster_watch watch;
-  net::port_copies copies;
+  net::probe_cache probes;
+  net::cluster_monitor monitor;
+  net::copy_registry copies;
   net::route_table routes;
   std::unique_ptr<net::http_port> port;
-  net::http_lanes lanes;
-  const net::http_services services{node, ready, watch, copies, lanes, routes, config};
+  net::http_pools pools;
+  const net::http_services services{node, probes, monitor, copies, pools, routes, config};
 };
 
 } // namespace
@@ -112,7 +113,7 @@ failure_or<endpoint> open_http_port(caf::actor_system& system, const raft_actor&
     if (config.security.certificate_file.empty())
       return invalid_argument("http_port is " + std::to_string(config.http_port)
                               + ", and must use TLS here: set certificate_file and private_key_file");
-    auto tls = net::tls_factory::load_for_visitors(config.security);
+    auto tls = net::tls_factory::load_for_http(config.security);
     if (!tls)
       return tls.error();
     parts.tls = *tls;
@@ -130,7 +131,7 @@ failure_or<endpoint> open_http_port(caf::actor_system& system, const raft_actor&
     return socket.error();
   parts.resources = server->copies.admission = admission_of(&system, node.id());
   parts.socket = *socket;
-  parts.admit = [&all = *server](net::request_head& head, net::shown_proof proof) {
+  parts.admit = [&all = *server](net::request_head& head, net::presented_credentials proof) {
     return all.routes.admit(head, all.rules, std::move(proof));
   };
   parts.warn = [](const std::string& text) { net::network_log()->warn("HTTP: {}", text); };
@@ -138,7 +139,7 @@ failure_or<endpoint> open_http_port(caf::actor_system& system, const raft_actor&
   if (!port)
     return port.error();
   server->port = std::move(port).value();
-  // The actor system ends after this actor, and with it after all threads of the server.
+  // The actor system waits for this actor, and therefore for all server threads.
   system.spawn<caf::detached>([server](caf::blocking_actor*) { server->run(); });
   caf::actor_cast<caf::strong_actor_ptr>(node)->get()->attach_functor([weak = std::weak_ptr{server}] {
     if (auto running = weak.lock())

@@ -1,4 +1,4 @@
-// Takes the place of the HTTP port in a build with KOMMANDER_HTTP=OFF.
+// Stub for the HTTP port in builds with KOMMANDER_HTTP=OFF.
 #include "actors/caf/http_port.hpp"
 
 namespace kommander {

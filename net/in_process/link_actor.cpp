@@ -43,17 +43,17 @@ public:
 private:
   using time_point = caf::actor_clock::time_point;
 
-  struct waiting_message {
+  struct queued_message {
     std::size_t weight = 0;
     raft_message message;
   };
 
-  timespan draw(std::chrono::milliseconds from, std::chrono::milliseconds to);
+  timespan random_delay(std::chrono::milliseconds from, std::chrono::milliseconds to);
   void on_send(link_send& batch);
   void accept(const raft_message& message, const network_faults& faults);
   void put(raft_message message, time_point due);
-  void deliver_what_is_due();
-  void hand_over(std::vector<raft_message>&& messages);
+  void deliver_due_messages();
+  void deliver_batch(std::vector<raft_message>&& messages);
   link_status status();
 
   std::shared_ptr<in_process_network_impl> network_;
@@ -61,8 +61,8 @@ private:
   raft_id peer_;
   std::size_t queue_bytes_max_;
   seeded_random random_;
-  std::map<std::pair<time_point, std::uint64_t>, waiting_message> waiting_; ///< By due time and arrival.
-  std::size_t waiting_bytes_ = 0;
+  std::map<std::pair<time_point, std::uint64_t>, queued_message> queue_; ///< By due time and arrival.
+  std::size_t queued_bytes_ = 0;
   std::uint64_t arrivals_ = 0;
   time_point last_due_{};
   link_status status_;
@@ -78,11 +78,11 @@ link_impl::behavior_type link_impl::make_behavior() {
         network_->introduce(self_, peer_);
     },
     [this](get_link_status) { return status(); },
-    [this](deliver_due) { deliver_what_is_due(); },
+    [this](deliver_due) { deliver_due_messages(); },
   };
 }
 
-timespan link_impl::draw(std::chrono::milliseconds from, std::chrono::milliseconds to) {
+timespan link_impl::random_delay(std::chrono::milliseconds from, std::chrono::milliseconds to) {
   return timespan{random_.between(timespan{from}.count(), timespan{to}.count())};
 }
 
@@ -90,7 +90,7 @@ void link_impl::on_send(link_send& batch) {
   auto faults = network_->faults();
   for (const auto& message : batch.messages)
     accept(message, faults);
-  deliver_what_is_due();
+  deliver_due_messages();
 }
 
 void link_impl::accept(const raft_message& message, const network_faults& faults) {
@@ -101,9 +101,9 @@ void link_impl::accept(const raft_message& message, const network_faults& faults
   }
   auto copies = random_.chance(faults.duplication) ? 2 : 1;
   for (auto i = 0; i < copies; ++i) {
-    auto due = clock().now() + draw(faults.delay_min, faults.delay_max);
+    auto due = clock().now() + random_delay(faults.delay_min, faults.delay_max);
     if (random_.chance(faults.reordering)) {
-      due += draw(std::chrono::milliseconds{1}, std::max(faults.delay_max, std::chrono::milliseconds{2}));
+      due += random_delay(std::chrono::milliseconds{1}, std::max(faults.delay_max, std::chrono::milliseconds{2}));
       put(message, due);
     } else {
       last_due_ = std::max(last_due_, due); // other messages keep their order
@@ -114,33 +114,33 @@ void link_impl::accept(const raft_message& message, const network_faults& faults
 
 void link_impl::put(raft_message message, time_point due) {
   auto weight = message.weight();
-  if (waiting_bytes_ + weight > queue_bytes_max_) {
+  if (queued_bytes_ + weight > queue_bytes_max_) {
     network_->count_dropped(1);
     ++status_.dropped_messages;
     return;
   }
-  waiting_bytes_ += weight;
-  waiting_.emplace(std::pair{due, ++arrivals_}, waiting_message{weight, std::move(message)});
+  queued_bytes_ += weight;
+  queue_.emplace(std::pair{due, ++arrivals_}, queued_message{weight, std::move(message)});
   if (auto t = clock().now(); due > t)
     delayed_send(this, due - t, deliver_due{});
 }
 
-void link_impl::deliver_what_is_due() {
+void link_impl::deliver_due_messages() {
   auto t = clock().now();
   std::vector<raft_message> messages;
-  while (!waiting_.empty() && waiting_.begin()->first.first <= t) {
-    auto& next = waiting_.begin()->second;
-    if (!messages.empty() && messages.back().to != next.message.to) // for another disk of the node
-      hand_over(std::exchange(messages, {}));
-    waiting_bytes_ -= next.weight;
+  while (!queue_.empty() && queue_.begin()->first.first <= t) {
+    auto& next = queue_.begin()->second;
+    if (!messages.empty() && messages.back().to != next.message.to) // addressed to another disk of the same node
+      deliver_batch(std::exchange(messages, {}));
+    queued_bytes_ -= next.weight;
     messages.push_back(std::move(next.message));
-    waiting_.erase(waiting_.begin());
+    queue_.erase(queue_.begin());
   }
   if (!messages.empty())
-    hand_over(std::move(messages));
+    deliver_batch(std::move(messages));
 }
 
-void link_impl::hand_over(std::vector<raft_message>&& messages) {
+void link_impl::deliver_batch(std::vector<raft_message>&& messages) {
   ++status_.frames_sent;
   if (!network_->encodes())
     return network_->deliver(self_, peer_, std::move(messages));
@@ -155,11 +155,11 @@ void link_impl::hand_over(std::vector<raft_message>&& messages) {
 }
 
 link_status link_impl::status() {
-  auto present = status_;
-  present.connected = network_->connected(self_, peer_);
-  present.connects = network_->entries_of(peer_);
-  present.queued_bytes = waiting_bytes_;
-  return present;
+  auto result = status_;
+  result.connected = network_->connected(self_, peer_);
+  result.connects = network_->join_count(peer_);
+  result.queued_bytes = queued_bytes_;
+  return result;
 }
 
 } // namespace

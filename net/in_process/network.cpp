@@ -54,13 +54,13 @@ std::uint64_t in_process_network_impl::dropped() const {
   return dropped_;
 }
 
-failure_or<done> in_process_network_impl::enter(transport_context context) {
+failure_or<done> in_process_network_impl::join(transport_context context) {
   auto name = without_disk(context.self.id);
   std::lock_guard guard{mutex_};
   if (!members_.try_emplace(name, std::make_shared<const transport_context>(std::move(context))).second)
     return failure{status::invalid_argument,
                    "node " + to_string(name) + " is already in this in-process network: each name must be unique"};
-  ++entries_[name];
+  ++join_counts_[name];
   return done{};
 }
 
@@ -71,7 +71,7 @@ in_process_network_impl::member in_process_network_impl::find(raft_id node) cons
 
 void in_process_network_impl::introduce(raft_id from, raft_id to) {
   std::unique_lock guard{mutex_};
-  if (!connected_now(from, to))
+  if (!connected_locked(from, to))
     return;
   auto sender = find(from);
   auto receiver = find(to);
@@ -80,10 +80,10 @@ void in_process_network_impl::introduce(raft_id from, raft_id to) {
     receiver->introduced({without_disk(from), sender->self.address});
 }
 
-std::uint64_t in_process_network_impl::entries_of(raft_id node) const {
+std::uint64_t in_process_network_impl::join_count(raft_id node) const {
   std::lock_guard guard{mutex_};
-  auto found = entries_.find(without_disk(node));
-  return found != entries_.end() ? found->second : 0;
+  auto found = join_counts_.find(without_disk(node));
+  return found != join_counts_.end() ? found->second : 0;
 }
 
 void in_process_network_impl::leave(raft_id node) {
@@ -95,10 +95,10 @@ void in_process_network_impl::leave(raft_id node) {
 
 bool in_process_network_impl::connected(raft_id from, raft_id to) const {
   std::lock_guard guard{mutex_};
-  return connected_now(from, to);
+  return connected_locked(from, to);
 }
 
-bool in_process_network_impl::connected_now(raft_id from, raft_id to) const {
+bool in_process_network_impl::connected_locked(raft_id from, raft_id to) const {
   auto sender = find(from);
   auto receiver = find(to);
   return sender && receiver && sender->cluster_id == receiver->cluster_id
@@ -120,13 +120,13 @@ std::uint64_t in_process_network_impl::next_link_seed(raft_id from, raft_id to) 
 void in_process_network_impl::deliver(raft_id from, raft_id to, std::vector<raft_message>&& messages) {
   auto all = messages.size();
   std::unique_lock guard{mutex_};
-  auto receiver = connected_now(from, to) ? find(to) : nullptr;
+  auto receiver = connected_locked(from, to) ? find(to) : nullptr;
   auto sender = find(from);
   auto is_lost = is_lost_;
   guard.unlock();
-  auto refuses = receiver && receiver->objection && sender->card
-                 && !receiver->objection(sender->card(), sender->self.address).empty();
-  if (!receiver || refuses)
+  auto rejects = receiver && receiver->check_peer && sender->identity
+                 && !receiver->check_peer(sender->identity(), sender->self.address).empty();
+  if (!receiver || rejects)
     return count_dropped(all);
   // Messages for another disk of the node are dropped.
   auto own = receiver->self.id;
@@ -179,13 +179,13 @@ public:
       return invalid_argument("the transport has been started already");
     if (!network_)
       return invalid_argument("an in-process transport needs a network: in_process_network::make()");
-    // There is no real port; any number serves.
+    // There is no real port; any number will do.
     if (context.self.address.port == 0)
       context.self.address.port = 1;
     auto self = context.self;
     auto queue_bytes = context.link_queue_bytes;
-    if (auto entered = network_->enter(std::move(context)); !entered)
-      return entered.error();
+    if (auto joined = network_->join(std::move(context)); !joined)
+      return joined.error();
     system_ = &system;
     self_ = self.id;
     queue_bytes_ = queue_bytes;

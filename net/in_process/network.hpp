@@ -1,4 +1,4 @@
-/// State that the in-process transports of one network share: its members, interruptions and faults.
+/// State shared by the in-process transports of one network: members, severed links and injected faults.
 #pragma once
 
 #include <map>
@@ -26,15 +26,15 @@ public:
   [[nodiscard]] std::uint64_t dropped() const override;
 
   /// Adds a node. Returns an error if its name is taken.
-  failure_or<done> enter(transport_context context);
+  failure_or<done> join(transport_context context);
 
   void leave(raft_id node);
 
   /// True if a message from `from` would reach `to` now.
   [[nodiscard]] bool connected(raft_id from, raft_id to) const;
 
-  /// Returns how often `node` has been added.
-  [[nodiscard]] std::uint64_t entries_of(raft_id node) const;
+  /// Returns how many times `node` has joined.
+  [[nodiscard]] std::uint64_t join_count(raft_id node) const;
 
   [[nodiscard]] network_faults faults() const;
 
@@ -51,7 +51,7 @@ public:
   /// Informs `to` about `from`, if it can be reached.
   void introduce(raft_id from, raft_id to);
 
-  /// Returns the number of delivered messages between partitions, without those between nodes and failure detectors.
+  /// Returns the number of delivered partition messages, excluding node-level and failure detector traffic.
   [[nodiscard]] std::uint64_t delivered_to_partitions() const;
 
   void count_dropped(std::uint64_t n);
@@ -60,14 +60,14 @@ private:
   using member = std::shared_ptr<const transport_context>;
 
   [[nodiscard]] member find(raft_id node) const;
-  [[nodiscard]] bool connected_now(raft_id from, raft_id to) const;
+  [[nodiscard]] bool connected_locked(raft_id from, raft_id to) const;
 
   const std::uint64_t seed_;
   const bool encode_;
   mutable std::mutex mutex_; ///< Protects the fields below.
   network_faults faults_;
-  std::map<raft_id, member> members_; ///< These keys, and those below, have no disk.
-  std::map<raft_id, std::uint64_t> entries_;
+  std::map<raft_id, member> members_; ///< Keys here and below omit the disk number.
+  std::map<raft_id, std::uint64_t> join_counts_;
   std::set<std::pair<raft_id, raft_id>> cuts_;
   std::set<raft_id> isolated_;
   std::set<raft_id> silent_;

@@ -1,4 +1,4 @@
-/// Messages that wait for one link, and their grouping into bodies. No CAF, thread or clock.
+/// The send queue of one link, which batches messages into frame bodies. No CAF, thread or clock.
 #pragma once
 
 #include <cstdint>
@@ -9,25 +9,25 @@
 #include "actors/common/ring_queue.hpp"
 #include "kommander/detail/formats.hpp"
 #include "kommander/detail/raft_message.hpp"
-#include "net/link/repeat_filter.hpp"
+#include "net/link/retransmit_filter.hpp"
 
 namespace kommander::net {
 
 struct outbox_limits {
   std::size_t frame_bytes_max = std::size_t{1} << 20;   ///< Maximum size of a body.
   std::size_t message_bytes_max = std::size_t{6} << 20; ///< Larger messages are dropped.
-  std::size_t queue_bytes_max = std::size_t{32} << 20;  ///< Waiting bytes of entries at which the queue is full.
-  std::size_t control_bytes_max = std::size_t{4} << 20; ///< The same for control messages.
+  std::size_t queue_bytes_max = std::size_t{32} << 20;  ///< Capacity of the entry queue.
+  std::size_t control_bytes_max = std::size_t{4} << 20; ///< Capacity of the control queue.
 };
 
-/// Complete messages, or a part of a message that is larger than a frame.
+/// Complete messages, or one fragment of a message that is larger than a frame.
 struct outgoing_body {
   std::string content;
   std::uint64_t fragment_offset = 0;
   std::uint64_t fragment_total = 0; ///< 0: complete messages.
 };
 
-/// Messages leave in the order of their arrival while they fit into one body and entries may leave. Otherwise control
+/// Messages are sent in FIFO order as long as they all fit into one body and entries may be sent. Otherwise control
 /// messages go first, so that an election never waits behind a megabyte of entries.
 class outbox {
 public:
@@ -40,28 +40,28 @@ public:
     format_ = format;
   }
 
-  /// Stores the message, or drops and counts it if the queue is full, or if it repeats one that is on its way.
+  /// Queues the message. Drops and counts it if the queue is full, or if it retransmits one that is still in flight.
   void push(raft_message&& message);
 
-  /// Returns the next body, if one may leave. Without `entries` it contains control messages only, without `control`
-  /// there is none. Entries that exceed `body_bytes` leave in parts.
+  /// Returns the next body to send, if any. With `entries` false, it holds only control messages; with `control` false,
+  /// nothing is sent. Entries larger than `body_bytes` are fragmented.
   std::optional<outgoing_body> next(bool entries, bool control, std::size_t body_bytes = SIZE_MAX);
 
-  /// Call it a few times per second, with the bytes that have left and are not acknowledged.
+  /// Call a few times per second, with the number of bytes sent but not yet acknowledged.
   void tick(std::uint64_t unacked) {
-    repeats_.tick(taken_bytes_ - std::min(unacked, taken_bytes_));
+    retransmits_.tick(sent_bytes_ - std::min(unacked, sent_bytes_));
   }
 
-  /// Drops and counts all waiting messages, and a message that is partly sent.
+  /// Drops and counts all queued messages, including a partially sent one.
   void clear();
 
   [[nodiscard]] bool empty() const noexcept {
-    return entries_.empty() && control_.empty() && rest_.empty();
+    return entries_.empty() && control_.empty() && fragmented_.empty();
   }
 
-  /// Includes the rest of a message that is sent in parts.
+  /// Includes the unsent fragments of a message.
   [[nodiscard]] std::size_t queued_bytes() const noexcept {
-    return entry_bytes_ + control_bytes_ + (rest_.size() - rest_offset_);
+    return entry_bytes_ + control_bytes_ + (fragmented_.size() - fragment_offset_);
   }
 
   [[nodiscard]] std::uint64_t dropped() const noexcept {
@@ -69,29 +69,29 @@ public:
   }
 
 private:
-  struct waiting {
+  struct queued_message {
     std::uint64_t arrival = 0;
     std::size_t weight = 0;
     raft_message message;
   };
 
-  ring_queue<waiting>* pick(bool entries);
-  std::string gather(bool entries);
+  ring_queue<queued_message>* pick_queue(bool entries);
+  std::string encode_batch(bool entries);
   outgoing_body take_fragment();
 
   outbox_limits limits_;
-  std::size_t body_bytes_ = 0;    ///< Limit of the present call of `next`.
-  std::uint64_t taken_bytes_ = 0; ///< Bytes of all bodies that have left.
-  repeat_filter repeats_;
-  ring_queue<waiting> entries_;
-  ring_queue<waiting> control_;
+  std::size_t body_bytes_ = 0;   ///< Size limit for the current call of `next`.
+  std::uint64_t sent_bytes_ = 0; ///< Total size of all bodies sent.
+  retransmit_filter retransmits_;
+  ring_queue<queued_message> entries_;
+  ring_queue<queued_message> control_;
   std::size_t entry_bytes_ = 0;
   std::size_t control_bytes_ = 0;
   std::uint64_t arrivals_ = 0;
   std::uint64_t dropped_ = 0;
   std::uint8_t format_ = format_min;
-  std::string rest_; ///< A body larger than a frame that is partly sent.
-  std::size_t rest_offset_ = 0;
+  std::string fragmented_; ///< The oversized body that is being sent in fragments.
+  std::size_t fragment_offset_ = 0;
 };
 
 } // namespace kommander::net

@@ -16,11 +16,11 @@ void link_session::begin(std::uint64_t epoch) {
   epoch_ = epoch;
   sent_frames_ = 0;
   sent_bytes_ = 0;
-  confirmed_bytes_ = 0;
-  taken_frames_ = 0;
-  taken_bytes_ = 0;
-  told_bytes_ = 0;
-  assembly_ = {};
+  acked_bytes_ = 0;
+  received_frames_ = 0;
+  received_bytes_ = 0;
+  reported_bytes_ = 0;
+  reassembly_ = {};
 }
 
 frame link_session::make_frame(frame_kind kind, outgoing_body content) {
@@ -31,38 +31,38 @@ frame link_session::make_frame(frame_kind kind, outgoing_body content) {
   next.epoch = epoch_;
   next.sequence = ++sent_frames_;
   next.kind = kind;
-  next.acked = taken_bytes_;
+  next.acked = received_bytes_;
   next.fragment_offset = content.fragment_offset;
   next.fragment_total = content.fragment_total;
   next.body = bytes{std::move(content.content)};
   sent_bytes_ += next.body.size();
-  told_bytes_ = taken_bytes_;
+  reported_bytes_ = received_bytes_;
   return next;
 }
 
-frame_verdict link_session::take(const frame& received, std::vector<raft_message>& out) {
-  if (received.epoch != epoch_ || received.sequence <= taken_frames_)
+frame_verdict link_session::receive(const frame& received, std::vector<raft_message>& out) {
+  if (received.epoch != epoch_ || received.sequence <= received_frames_)
     return frame_verdict::ignored;
-  if (received.sequence != taken_frames_ + 1)
+  if (received.sequence != received_frames_ + 1)
     return reject("frame " + std::to_string(received.sequence) + " arrived instead of frame "
-                  + std::to_string(taken_frames_ + 1));
-  if (received.acked < confirmed_bytes_ || received.acked > sent_bytes_)
+                  + std::to_string(received_frames_ + 1));
+  if (received.acked < acked_bytes_ || received.acked > sent_bytes_)
     return reject("the peer acknowledges " + std::to_string(received.acked) + " bytes, but only "
                   + std::to_string(sent_bytes_) + " were sent");
   if (received.body.size() > limits_.frame_bytes_max)
     return reject("a body has " + std::to_string(received.body.size()) + " bytes, but the maximum is "
                   + std::to_string(limits_.frame_bytes_max));
-  taken_frames_ = received.sequence;
-  confirmed_bytes_ = received.acked;
-  taken_bytes_ += received.body.size();
+  received_frames_ = received.sequence;
+  acked_bytes_ = received.acked;
+  received_bytes_ += received.body.size();
   switch (received.kind) {
-    case frame_kind::data: return take_body(received.body, out);
-    case frame_kind::fragment: return take_fragment(received, out);
-    default: return frame_verdict::taken;
+    case frame_kind::data: return receive_body(received.body, out);
+    case frame_kind::fragment: return receive_fragment(received, out);
+    default: return frame_verdict::accepted;
   }
 }
 
-frame_verdict link_session::take_body(const bytes& body, std::vector<raft_message>& out) {
+frame_verdict link_session::receive_body(const bytes& body, std::vector<raft_message>& out) {
   auto messages = decode_messages(body, from_, to_, &bodies_);
   if (!messages.ok())
     return reject(messages.error().message);
@@ -70,26 +70,26 @@ frame_verdict link_session::take_body(const bytes& body, std::vector<raft_messag
     out = std::move(*messages);
   else
     out.insert(out.end(), std::make_move_iterator(messages->begin()), std::make_move_iterator(messages->end()));
-  return frame_verdict::taken;
+  return frame_verdict::accepted;
 }
 
-frame_verdict link_session::take_fragment(const frame& part, std::vector<raft_message>& out) {
+frame_verdict link_session::receive_fragment(const frame& part, std::vector<raft_message>& out) {
   if (part.fragment_total > limits_.message_bytes_max)
     return reject("a message has " + std::to_string(part.fragment_total) + " bytes, but the maximum is "
                   + std::to_string(limits_.message_bytes_max));
-  if (part.fragment_offset != assembly_.size())
+  if (part.fragment_offset != reassembly_.size())
     return reject("a fragment for offset " + std::to_string(part.fragment_offset) + " arrived instead of offset "
-                  + std::to_string(assembly_.size()));
-  // Memory is taken for received bytes only, not for the announced size.
-  assembly_.append(part.body.view());
-  if (assembly_.size() < part.fragment_total)
-    return frame_verdict::taken;
-  bytes whole{std::exchange(assembly_, {})};
-  return take_body(whole, out);
+                  + std::to_string(reassembly_.size()));
+  // Allocate only for the bytes received, not for the announced size.
+  reassembly_.append(part.body.view());
+  if (reassembly_.size() < part.fragment_total)
+    return frame_verdict::accepted;
+  bytes whole{std::exchange(reassembly_, {})};
+  return receive_body(whole, out);
 }
 
-frame_verdict link_session::reject(std::string why) {
-  violation_ = std::move(why);
+frame_verdict link_session::reject(std::string reason) {
+  violation_ = std::move(reason);
   return frame_verdict::violation;
 }
 

@@ -1,5 +1,4 @@
-/// One epoch of a link: sequence numbers, acknowledgements, the window, and the assembly of fragments. No thread, clock
-/// or socket.
+/// One epoch of a link: sequence numbers, acknowledgements, window and fragment reassembly. No thread, clock or socket.
 #pragma once
 
 #include <algorithm>
@@ -12,21 +11,21 @@
 #include "net/codec/body_budget.hpp"
 #include "net/codec/frame.hpp"
 #include "net/link/outbox.hpp"
-#include "net/link/pace.hpp"
+#include "net/link/send_window.hpp"
 
 namespace kommander::net {
 
 struct session_limits {
   std::size_t frame_bytes_max = std::size_t{1} << 20;
   std::size_t message_bytes_max = std::size_t{6} << 20;
-  std::size_t window_bytes = node_limits{}.link_window_bytes; ///< Entries leave while fewer are unacknowledged.
+  std::size_t window_bytes = node_limits{}.link_window_bytes; ///< Unacknowledged bytes at which entries wait.
   std::size_t control_bytes = std::size_t{4} << 20; ///< Bytes by which control messages may exceed the window.
 };
 
 enum class frame_verdict : std::uint8_t {
-  taken,     ///< In order.
-  ignored,   ///< Of another epoch, or received before.
-  violation, ///< Out of order or malformed: the connection must end.
+  accepted,  ///< In order.
+  ignored,   ///< From another epoch, or a duplicate.
+  violation, ///< Out of order or malformed: close the connection.
 };
 
 class link_session {
@@ -36,9 +35,9 @@ public:
   /// Begins a new connection, and resets all state of the previous one.
   void begin(std::uint64_t epoch);
 
-  /// Sets the sender and the receiver of all received messages, with the numbers of their disks. Before, these are the
-  /// nodes of the link.
-  void carries(raft_id from, raft_id to) {
+  /// Sets the sender and receiver ids of all received messages, including disk numbers. They default to the ids passed
+  /// to the constructor.
+  void set_message_ids(raft_id from, raft_id to) {
     from_ = from;
     to_ = to;
   }
@@ -47,11 +46,11 @@ public:
     return epoch_;
   }
 
-  [[nodiscard]] bool entries_may_leave() const noexcept {
+  [[nodiscard]] bool can_send_entries() const noexcept {
     return unacked() < limits_.window_bytes;
   }
 
-  [[nodiscard]] bool control_may_leave() const noexcept {
+  [[nodiscard]] bool can_send_control() const noexcept {
     return unacked() < limits_.window_bytes + limits_.control_bytes;
   }
 
@@ -60,25 +59,25 @@ public:
 
   /// Bytes of this epoch that the peer has not acknowledged.
   [[nodiscard]] std::uint64_t unacked() const noexcept {
-    return sent_bytes_ - confirmed_bytes_;
+    return sent_bytes_ - acked_bytes_;
   }
 
   /// Bytes of this epoch that the peer has acknowledged.
   [[nodiscard]] std::uint64_t acked() const noexcept {
-    return confirmed_bytes_;
+    return acked_bytes_;
   }
 
-  /// Checks a frame of this protocol, cluster and pair of nodes, and appends its messages to `out`.
-  frame_verdict take(const frame& received, std::vector<raft_message>& out);
+  /// Validates a frame whose protocol, cluster and node ids already match, and appends its messages to `out`.
+  frame_verdict receive(const frame& received, std::vector<raft_message>& out);
 
   /// True if the received bytes must be acknowledged now, without waiting for another frame.
   [[nodiscard]] bool ack_is_urgent() const noexcept {
-    // The peer's window may be the smallest one.
-    return taken_bytes_ - told_bytes_ >= std::min(limits_.window_bytes / 8, link_pace::step_bytes);
+    // The peer's window may be at its minimum.
+    return received_bytes_ - reported_bytes_ >= std::min(limits_.window_bytes / 8, send_window::step_bytes);
   }
 
-  [[nodiscard]] bool ack_is_owed() const noexcept {
-    return taken_bytes_ != told_bytes_;
+  [[nodiscard]] bool ack_is_pending() const noexcept {
+    return received_bytes_ != reported_bytes_;
   }
 
   [[nodiscard]] const std::string& violation() const noexcept {
@@ -86,9 +85,9 @@ public:
   }
 
 private:
-  frame_verdict reject(std::string why);
-  frame_verdict take_body(const bytes& body, std::vector<raft_message>& out);
-  frame_verdict take_fragment(const frame& part, std::vector<raft_message>& out);
+  frame_verdict reject(std::string reason);
+  frame_verdict receive_body(const bytes& body, std::vector<raft_message>& out);
+  frame_verdict receive_fragment(const frame& part, std::vector<raft_message>& out);
 
   std::string cluster_;
   raft_id self_;
@@ -99,13 +98,13 @@ private:
   std::uint64_t epoch_ = 0;
   std::uint64_t sent_frames_ = 0;
   std::uint64_t sent_bytes_ = 0;
-  std::uint64_t confirmed_bytes_ = 0;
-  std::uint64_t taken_frames_ = 0;
-  std::uint64_t taken_bytes_ = 0;
-  std::uint64_t told_bytes_ = 0;
-  std::string assembly_; ///< Received parts of a message that is larger than a frame.
+  std::uint64_t acked_bytes_ = 0;
+  std::uint64_t received_frames_ = 0;
+  std::uint64_t received_bytes_ = 0;
+  std::uint64_t reported_bytes_ = 0;
+  std::string reassembly_; ///< Fragments received so far of an oversized message.
   std::string violation_;
-  body_budget bodies_; ///< For all epochs, because entries outlive their connection.
+  body_budget bodies_; ///< Spans epochs, because entries outlive their connection.
 };
 
 } // namespace kommander::net

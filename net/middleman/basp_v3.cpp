@@ -6,7 +6,7 @@
 
 namespace kommander::net::basp {
 
-const dialect_facts dialect{32, 1, caf::io::basp::header::select_connection_flag, "@error"};
+const dialect_traits dialect{32, 1, caf::io::basp::header::select_connection_flag, "@error"};
 
 /// The head is one byte (no stages), two bytes (zero: the type is named), and the name with its varbyte length.
 std::optional<message_head> read_message_head(std::span<const char> payload) {
@@ -40,8 +40,8 @@ caf::node_id read_node(caf::actor_system& system, std::span<const char> from) {
   return is_valid ? id : caf::node_id{};
 }
 
-/// If the broker cannot read a message, it passes an empty one on.
-bool is_harmless(caf::actor_system&, std::span<const char>) {
+/// If the broker cannot deserialize a message, it delivers an empty one.
+bool is_safe_for_broker(caf::actor_system&, std::span<const char>) {
   return true;
 }
 

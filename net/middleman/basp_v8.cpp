@@ -10,9 +10,9 @@ namespace kommander::net::basp {
 static_assert(caf::io::basp::version == 8,
               "this CAF has another wire protocol than CAF 1.1, which the filter must learn");
 
-const dialect_facts dialect{25, 0, 0, "caf::error"};
+const dialect_traits dialect{25, 0, 0, "caf::error"};
 
-/// The head is the number of elements, and the id of each one's type.
+/// The head is the element count, followed by each element's type id.
 std::optional<message_head> read_message_head(std::span<const char> payload) {
   if (!payload.empty() && payload[0] == 0)
     return message_head{{}, 1};
@@ -30,13 +30,13 @@ caf::node_id read_node(caf::actor_system& system, std::span<const char> from) {
   return is_valid ? id : caf::node_id{};
 }
 
-/// If the broker cannot read a message, it answers the sender. If there is no sender, the process ends.
-bool is_harmless(caf::actor_system& system, std::span<const char> payload) {
+/// If the broker cannot deserialize a message, it responds to the sender, and crashes if there is none.
+bool is_safe_for_broker(caf::actor_system& system, std::span<const char> payload) {
   caf::message content;
   return cafx::load(&system, payload, content);
 }
 
-/// CAF prints the code as a value of the type that the category names. With any other category, that ends the process.
+/// CAF prints the code as a value of the category's type. Any category but these would terminate the process.
 std::optional<caf::error> read_bare_error(std::span<const char> from) {
   if (!from.empty() && from[0] == 0)
     return caf::error{};

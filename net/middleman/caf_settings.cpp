@@ -1,5 +1,4 @@
-// Refuses the settings of CAF with which a node or a client would hang, or would be open to attacks. net/caf-settings.md
-// lists all settings.
+// Rejects CAF settings that would make a node or client hang, or expose it to attacks. See net/caf-settings.md.
 #include "kommander/detail/network_setup.hpp"
 
 namespace kommander {
@@ -8,7 +7,7 @@ namespace {
 
 struct caf_rule {
   std::string name; ///< Without CAF's prefix.
-  bool is_broken;
+  bool is_violated;
   std::string remedy;
 };
 
@@ -22,8 +21,8 @@ std::string text_of_setting(const caf::actor_system_config& config, const std::s
 }
 
 failure_or<done> check_rules(const caf::actor_system_config& config, std::initializer_list<caf_rule> rules) {
-  for (const auto& [name, is_broken, remedy] : rules)
-    if (is_broken)
+  for (const auto& [name, is_violated, remedy] : rules)
+    if (is_violated)
       return invalid_argument(qualified(name) + " is " + text_of_setting(config, name) + ", " + remedy);
   return done{};
 }
@@ -43,8 +42,8 @@ failure_or<done> check_network_settings(const caf::actor_system_config& config) 
   namespace defaults = caf::defaults::middleman;
   if (auto runs = check_scheduler_settings(config); !runs)
     return runs;
-  auto get = [&](const std::string& name, auto otherwise) {
-    return caf::get_or(config, qualified("middleman." + name), otherwise);
+  auto get = [&](const std::string& name, auto fallback) {
+    return caf::get_or(config, qualified("middleman." + name), fallback);
   };
   auto is_testing = [&](const std::string& name) {
     return text_of_setting(config, name).find("testing") != std::string::npos;

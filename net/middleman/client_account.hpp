@@ -1,4 +1,4 @@
-/// What one connection at the client port holds of the node's resources. Its guard and its scribe share it. Thread-safe.
+/// Resource accounting for one client connection, shared by its guard and its scribe. Thread-safe.
 #pragma once
 
 #include <algorithm>
@@ -11,15 +11,15 @@ namespace kommander::net {
 
 class client_account {
 public:
-  /// Unread bytes at which the further reads of this connection wait, so that a slow consumer delays only itself.
+  /// Backlog at which further read requests on this connection wait, so that a slow consumer delays only itself.
   static constexpr std::size_t backlog_bytes_max = std::size_t{8} << 20;
 
-  /// False while the connection has no claim. A full port may then close it.
+  /// False until the connection holds a claim. Until then, a full port may close it.
   std::atomic<bool> is_admitted{false};
 
   explicit client_account(admission_ptr control) : control_{std::move(control)} {}
 
-  /// Charges the responses to `who`. `drained` runs on the network's thread when a congestion ends.
+  /// Charges responses to `who`. `drained` runs on the network thread when congestion clears.
   void open(const consumer& who, std::function<void()> drained) {
     std::scoped_lock guard{mutex_};
     client_ = who;
@@ -27,14 +27,14 @@ public:
     drained_ = std::move(drained);
   }
 
-  /// The guard has ended.
-  void forget_guard() {
+  /// Called when the guard terminates.
+  void detach_guard() {
     std::scoped_lock guard{mutex_};
     drained_ = [] {};
   }
 
-  /// Charges the part of a request that has arrived. 0: it is complete.
-  failure_or<done> note_input(std::size_t size) {
+  /// Charges a partially received request. 0: the request is complete.
+  failure_or<done> record_input(std::size_t size) {
     std::scoped_lock guard{mutex_};
     if (size == 0)
       input_.reset();
@@ -48,18 +48,18 @@ public:
     return in_broker_ + unsent_ > backlog_bytes_max;
   }
 
-  /// Counts a response on its way through the broker's mailbox. Fails if it `may_discard` and there is no memory for it.
+  /// Charges a response queued in the broker's mailbox. Fails if `may_discard` is set and the budget is exhausted.
   failure_or<done> add_response(std::size_t size, bool may_discard) {
     std::scoped_lock guard{mutex_};
-    if (may_discard && size > admission_control::small_response_bytes && responses_->is_overdrawn())
+    if (may_discard && size > admission_control::small_response_bytes && responses_->exceeds_share())
       return responses_->reject();
     in_broker_ += size;
     responses_->resize(in_broker_ + unsent_);
     return done{};
   }
 
-  /// The broker has written `written` further bytes, and `unsent` bytes now wait for the socket.
-  void note_output(std::size_t written, std::size_t unsent) {
+  /// Records that the broker wrote `written` more bytes, and that `unsent` bytes are now queued for the socket.
+  void record_output(std::size_t written, std::size_t unsent) {
     std::scoped_lock guard{mutex_};
     auto before = in_broker_ + std::exchange(unsent_, unsent);
     in_broker_ -= std::min(in_broker_, written);
@@ -73,8 +73,8 @@ public:
   /// Returns why a connection with unread responses must be closed. Empty: it may stay.
   std::string reason_to_evict(bool is_stalled) {
     std::scoped_lock guard{mutex_};
-    auto must_go = responses_ && (responses_->is_overdrawn() || (is_stalled && responses_->delays_reads()));
-    return must_go ? responses_->reject().message : std::string{};
+    auto must_evict = responses_ && (responses_->exceeds_share() || (is_stalled && responses_->delays_reads()));
+    return must_evict ? responses_->reject().message : std::string{};
   }
 
 private:

@@ -3,7 +3,7 @@
 #include <list>
 #include <map>
 
-#include "actors/common/heard_names.hpp"
+#include "actors/common/node_name_cache.hpp"
 #include "kommander/call.hpp"
 #include "net/middleman/request_check.hpp"
 #include "net/security/ownership.hpp"
@@ -22,7 +22,7 @@ struct credentials_changed {};
 /// Timer message: the feeds of a revoked credential have had time to receive their errors.
 struct close_due {};
 
-/// Timer message: an audited request may still lack its result.
+/// Timer message: an audited request may still be running.
 struct audit_due {
   std::uint64_t request = 0;
 };
@@ -36,7 +36,7 @@ KOMMANDER_LOCAL_MESSAGE(20'818, kommander::net::credentials_changed)
 KOMMANDER_LOCAL_MESSAGE(20'819, kommander::net::close_due)
 
 // clang-format off
-/// Expands `row(request, answer, right)` for each request of clients. Other types never pass the packet filter.
+/// Expands `row(request, response, permission)` for each client request. Other types never pass the packet filter.
 #define KOMMANDER_EACH_CLIENT_REQUEST(row)                                                                             \
   row(get_status, node_status, monitor) row(get_partition_status, partition_status, monitor)                           \
   row(get_metrics, node_metrics, monitor) row(get_diagnosis, diagnosis, monitor)                                       \
@@ -60,10 +60,10 @@ namespace kommander::net {
 
 namespace {
 
-/// Time after which an audited request without a result gets a first line.
-constexpr std::chrono::seconds audit_patience{1};
+/// An audited request that takes longer than this is logged as running.
+constexpr std::chrono::seconds audit_timeout{1};
 
-// -- texts of the audit lines -----------------------------------------------------------------------------------------
+// -- audit messages --------- -----------------------------------------------------------------------------------------
 
 std::string audit_text(const change_partitions& x) {
   auto partition = "partition " + to_string(x.partition);
@@ -95,9 +95,9 @@ std::string audit_text(const change_membership& x) {
   return "change the membership of " + node;
 }
 
-/// Returns the request for its audit line. Empty: it needs none.
+/// Describes the request for the audit log. Empty: it is not audited.
 template <class Request>
-std::string audit_text_of(const Request& x, std::string_view name, access_right needed, const caller& sender) {
+std::string audit_text_of(const Request& x, std::string_view name, access_level needed, const caller& sender) {
   if constexpr (std::is_convertible_v<Request, change_partitions>)
     return audit_text(static_cast<change_partitions>(x));
   else if constexpr (std::is_same_v<Request, change_membership>)
@@ -106,14 +106,14 @@ std::string audit_text_of(const Request& x, std::string_view name, access_right 
     return "transfer the leader of partition " + to_string(x.partition)
            + (x.target ? " to " + node_label(x.target) : "");
   else if constexpr (std::is_same_v<Request, commit_proposal> || std::is_same_v<Request, rollback_proposal>)
-    return sender.right == access_right::administer && !sender.name.starts_with('*') // the ticket may be another's
+    return sender.permission == access_level::administer && !sender.name.starts_with('*') // may be another's ticket
              ? std::string{name} + " " + to_string(x.ticket)
              : std::string{};
   else if constexpr (
     requires { x.partition.value().value(); } || !requires { x.partition; })
     return {};
   else
-    return needed == access_right::administer ? std::string{name} + " of partition " + to_string(x.partition) : "";
+    return needed == access_level::administer ? std::string{name} + " of partition " + to_string(x.partition) : "";
 }
 
 template <class Request>
@@ -131,8 +131,8 @@ std::string worker_audit_text(const worker_audit& describe, const worker_request
   return "request to the worker " + x.name;
 }
 
-std::string audit_result(const failure& end) {
-  return std::string{to_string(end.code)} + (end.message.empty() ? "" : ": " + end.message);
+std::string audit_result(const failure& verdict) {
+  return std::string{to_string(verdict.code)} + (verdict.message.empty() ? "" : ": " + verdict.message);
 }
 
 applied_page revoked_feed() {
@@ -146,8 +146,8 @@ applied_page revoked_feed() {
 template <class T, class... Ts>
 constexpr bool is_any_of = (std::is_same_v<T, Ts> || ...);
 
-/// Returns the request slots that `x` takes. A shorter queue has a higher weight, so a share of the slots is a share of each
-/// queue. 0: the node responds at once, or the limits of a partition apply.
+/// Returns the number of request slots that `x` uses. Requests with a shorter queue weigh more, so a share of the slots
+/// is the same share of each queue. 0: the node responds immediately, or partition limits apply.
 template <class Request>
 std::size_t slots_of(const Request& x) {
   if constexpr (std::is_same_v<Request, get_diagnosis>)
@@ -160,7 +160,7 @@ std::size_t slots_of(const Request& x) {
     return std::is_same_v<Request, wait_for_leader> ? 1 : 0;
 }
 
-/// Estimates the feeds of a connection: each has one open read per partition.
+/// Estimates a connection's number of feeds: each has one pending read per partition.
 class feed_counter {
 public:
   void add(partition_id partition) {
@@ -181,14 +181,14 @@ public:
 
 private:
   std::map<partition_id, std::size_t> reads_;
-  std::map<std::size_t, std::size_t> levels_; ///< Number of partitions with at least this many open reads.
+  std::map<std::size_t, std::size_t> levels_; ///< Number of partitions with at least this many pending reads.
 };
 
 // -- the actor --------------------------------------------------------------------------------------------------------
 
 class client_guard final : public caf::event_based_actor {
 public:
-  client_guard(caf::actor_config& config, std::shared_ptr<const guard_rules> rules, shown_proof proof,
+  client_guard(caf::actor_config& config, std::shared_ptr<const guard_rules> rules, presented_credentials proof,
                std::function<void()> close, std::shared_ptr<client_account> account)
     : caf::event_based_actor{config},
       rules_{std::move(rules)},
@@ -212,35 +212,35 @@ public:
       quit();
     rules_->access->on_change(
       id(), [self = caf::actor_cast<caf::actor>(this)] { caf::anon_send(self, credentials_changed{}); });
-    review_credential();
-    account_->open(consumer_of(granted_, access_right::read), waker());
+    recheck_credential();
+    account_->open(consumer_of(granted_, access_level::read), waker());
     auto on_reads = [this](const reads_due& due) {
       has_read_timer_ = has_read_timer_ && !due.is_timer;
       if (due.is_timer)
         rules_->resources->tick(std::chrono::steady_clock::now());
       start_reads();
     };
-    auto on_change = [this](const credentials_changed&) { review_credential(); };
+    auto on_change = [this](const credentials_changed&) { recheck_credential(); };
     auto on_close = [this](const close_due&) {
       if (close_)
         close_();
     };
     auto on_due = [this](const audit_due& due) {
       if (auto open = audited_.find(due.request); open != audited_.end())
-        audit().note(open->second.sender, open->second.text, "running");
+        audit().record(open->second.sender, open->second.text, "running");
     };
     auto on_end = [this](const connection_ended&) {
       // Running requests keep their claims for a while, or each reconnect would get a fresh share.
       lingers_ = std::exchange(has_connection_, false) && running_ > 0;
       if (lingers_)
         delayed_send(this, admission_control::stall_timeout, connection_ended{});
-      place_.reset();
+      connection_claim_.reset();
       start_reads();
       close_ = {};
       quit_if_done();
     };
-#define KOMMANDER_GUARDED(request, answer, right)                                                                      \
-  , [this](request& x) { take<answer>(x, #request, access_right::right); }
+#define KOMMANDER_GUARDED(request, response, permission)                                                               \
+  , [this](request& x) { on_request<response>(x, #request, access_level::permission); }
     return {on_reads, on_change, on_close, on_due, on_end KOMMANDER_EACH_CLIENT_REQUEST(KOMMANDER_GUARDED)};
 #undef KOMMANDER_GUARDED
   }
@@ -248,16 +248,16 @@ public:
   /// The broker's thread may hold the last handle, and must not destroy the application's function.
   void on_exit() override {
     if (auto node = raft())
-      demonitor(node->address()); // otherwise the node keeps the memory of this actor until its own end
+      demonitor(node->address()); // or the node would pin this actor's memory until it terminates
     rules_->access->on_change(id(), {});
     close_ = {};
     feed_reads_.clear();
     reads_.clear();
     permit_.reset();
-    place_.reset();
-    stream_.reset();
+    connection_claim_.reset();
+    stream_claim_.reset();
     if (auto account = std::exchange(account_, nullptr))
-      account->forget_guard();
+      account->detach_guard();
     rules_.reset();
   }
 
@@ -267,14 +267,14 @@ private:
     std::string text;
   };
 
-  /// Gets the node's response or an error, and returns the response for the client.
+  /// Maps the node's response or an error to the response for the client.
   using responder = std::function<caf::message(cafx::message_content*, const caf::error&)>;
 
-  /// An admitted request, until it goes to the node.
+  /// An admitted request that has not been forwarded to the node yet.
   struct admitted_request {
     consumer client;
     bool needs_permit = false; ///< True if its response can be large.
-    std::shared_ptr<admission_control::claim> held =
+    std::shared_ptr<admission_control::claim> reservation =
       {}; ///< Its memory if it needs a permit, otherwise its slots. May be null.
     caf::message what = {};
     responder then = {};
@@ -289,10 +289,10 @@ private:
     return rules_->access->audit();
   }
 
-  template <class Answer, class Request>
-  void take(Request& what, std::string_view request_name, access_right needed) {
+  template <class Response, class Request>
+  void on_request(Request& what, std::string_view request_name, access_level needed) {
     if constexpr (requires { what.with_audit; })
-      needed = what.with_audit ? access_right::administer : needed;
+      needed = what.with_audit ? access_level::administer : needed;
     auto [from, problem] = rules_->access->identify(proof_);
     auto text = audit_text_of(what, request_name, needed, from);
     if constexpr (std::is_same_v<Request, worker_request>)
@@ -302,29 +302,29 @@ private:
       text = raw_audit_text(what, request_name);
     auto allowed = problem.empty() ? check.permit(what, needed) : failure{status::unauthorized, problem};
     if (!allowed) {
-      audit().refuse(access_port::client, from, problem.empty(), text.empty() ? request_name : text,
+      audit().reject(access_port::client, from, problem.empty(), text.empty() ? request_name : text,
                      allowed.error().message);
-      return refuse<Answer>(allowed.error());
+      return reject<Response>(allowed.error());
     }
     auto admitted = admit(what, consumer_of(from, needed));
     if (!admitted)
-      return refuse<Answer>(admitted.error());
+      return reject<Response>(admitted.error());
     if constexpr (requires { bind_to(from, what); })
       bind_to(from, what);
     if constexpr (std::is_same_v<Request, read_applied>)
-      return pass_read(std::move(what), std::move(from));
+      return submit_feed_read(std::move(what), std::move(from));
     else if constexpr (std::is_same_v<Request, commit_proposal> || std::is_same_v<Request, rollback_proposal>)
       if (text.empty())
-        return pass_decision(caf::make_message(std::move(what)), request_name, std::move(from), *std::move(admitted));
+        return submit_decision(caf::make_message(std::move(what)), request_name, std::move(from), *std::move(admitted));
     if (!text.empty())
-      return pass_audited(caf::make_message(std::move(what)), {std::move(from), std::move(text)}, &end_of<Answer>,
-                          *std::move(admitted));
-    if (admitted->needs_permit || admitted->held)
-      return pass(caf::make_message(std::move(what)), &unchanged<Answer>, *std::move(admitted));
+      return submit_audited(caf::make_message(std::move(what)), {std::move(from), std::move(text)},
+                            &extract_outcome<Response>, *std::move(admitted));
+    if (admitted->needs_permit || admitted->reservation)
+      return submit(caf::make_message(std::move(what)), &pass_through<Response>, *std::move(admitted));
     if (auto node = raft())
       delegate(caf::actor_cast<caf::actor>(node), std::move(what));
     else
-      refuse<Answer>({status::stopping, "the node has ended"});
+      reject<Response>({status::stopping, "the node has ended"});
   }
 
   template <class Request>
@@ -337,23 +337,24 @@ private:
         size += what.payload.size();
       if constexpr (requires { what.name; })
         size += what.name.size();
-      auto is_free = reads_.empty() && size <= 16 << 10; // so the long queue of another connection locks nobody out
+      auto is_free = reads_.empty() && size <= 16 << 10; // so another connection's backlog locks nobody out
       return admit({std::move(client), true}, client_resource::request_bytes, is_free ? 0 : size);
     }
   }
 
   failure_or<admitted_request> admit(admitted_request next, client_resource what, std::size_t amount) {
-    if (!place_ || !account_->is_admitted || !place_->covers(next.client)) {
-      auto placed = place_.emplace(rules_->resources, client_resource::connections, next.client).try_resize(1);
-      account_->is_admitted = placed.ok();
-      if (!placed && !next.client.may_use_reserve) // idle clients without credentials can fill even the reserve
-        return placed.error();
+    if (!connection_claim_ || !account_->is_admitted || !connection_claim_->covers(next.client)) {
+      auto claimed =
+        connection_claim_.emplace(rules_->resources, client_resource::connections, next.client).try_resize(1);
+      account_->is_admitted = claimed.ok();
+      if (!claimed && !next.client.may_use_reserve) // idle clients without credentials can fill even the reserve
+        return claimed.error();
     }
     if (amount == 0)
       return next;
-    next.held = std::make_shared<admission_control::claim>(rules_->resources, what, next.client);
-    if (auto taken = next.held->try_resize(amount); !taken)
-      return taken.error();
+    next.reservation = std::make_shared<admission_control::claim>(rules_->resources, what, next.client);
+    if (auto reserved = next.reservation->try_resize(amount); !reserved)
+      return reserved.error();
     return next;
   }
 
@@ -364,7 +365,7 @@ private:
     };
   }
 
-  /// The credential's estimate is not enough: small responses on its other connections lower it, and would release a burst here.
+  /// The per-credential estimate is not enough: small responses on other connections lower it, allowing a burst here.
   [[nodiscard]] bool has_space_for_response() const {
     auto expected = recent_bytes_ > admission_control::small_response_bytes ? running_reads_ * recent_bytes_ : 0;
     return expected <= client_account::backlog_bytes_max && !account_->is_congested();
@@ -390,76 +391,76 @@ private:
       delayed_send(this, admission_control::tick_interval, reads_due{true});
   }
 
-  /// Charges the response to a read, and returns its size. Only a query is discarded, because it has had no effect.
+  /// Charges a read's response and returns its size. Only query results may be discarded, as queries have no effect.
   std::size_t charge(caf::message& response) {
     auto is_query = response.match_elements<query_result>();
-    auto size = is_query ? response.get_as<query_result>(0).answer.size() : 0;
+    auto size = is_query ? response.get_as<query_result>(0).response.size() : 0;
     if (response.match_elements<worker_result>())
-      size = response.get_as<worker_result>(0).answer.size();
+      size = response.get_as<worker_result>(0).response.size();
     if (size > 0) // a timeout says nothing about sizes
       recent_bytes_ = std::max(size, recent_bytes_ - recent_bytes_ / 16);
     expects_small_ = size <= admission_control::small_response_bytes;
     if (auto added = account_->add_response(size, is_query); !added)
-      response = caf::make_message(rejection<query_result>(added.error()));
+      response = caf::make_message(failed_response<query_result>(added.error()));
     return size;
   }
 
-  template <class Answer>
-  static Answer rejection(const failure& why) {
-    Answer result;
-    result.code = why.code;
-    result.reason = why.message;
+  template <class Response>
+  static Response failed_response(const failure& cause) {
+    Response result;
+    result.code = cause.code;
+    result.reason = cause.message;
     if constexpr (requires { result.retry_after; })
-      result.retry_after = why.retry_after;
+      result.retry_after = cause.retry_after;
     return result;
   }
 
-  /// Only closing the connection ends waiting requests and unsent responses, and leaves the outcome of writes unknown, as
-  /// it is. Feeds get an error first: after a reconnect, they would silently continue with other keys.
-  void review_credential() {
+  /// Only closing the connection cancels pending requests and unsent responses while correctly leaving the outcome of
+  /// writes unknown. Feeds get an error first: after a reconnect, they would silently continue with different keys.
+  void recheck_credential() {
     auto [now, problem] = rules_->access->identify(proof_);
     auto before = std::exchange(granted_, now);
     if (keeps_permissions(before, now) || std::exchange(is_revoked_, true))
       return;
-    audit().refuse(access_port::client, before, problem.empty(), "open connection",
+    audit().reject(access_port::client, before, problem.empty(), "open connection",
                    "the connection is closed, because its credential has lost permissions or has other limits");
     for (auto& [number, promise] : std::exchange(feed_reads_, {}))
       promise.deliver(revoked_feed());
     delayed_send(this, access_control::reload_interval, close_due{});
   }
 
-  /// An error would end the sender of a one-way message, so that sender gets only a result.
-  template <class Answer>
-  void refuse(const failure& why) {
-    if constexpr (requires(Answer x) { x.code, x.reason; }) {
-      make_response_promise().deliver(rejection<Answer>(why));
+  /// An error would terminate the sender of a one-way message, so such a sender only ever gets a result.
+  template <class Response>
+  void reject(const failure& cause) {
+    if constexpr (requires(Response x) { x.code, x.reason; }) {
+      make_response_promise().deliver(failed_response<Response>(cause));
     } else if (current_message_id().is_request()) {
-      make_response_promise().deliver(error_of(why));
+      make_response_promise().deliver(error_of(cause));
     }
   }
 
-  using end_reader = failure (*)(cafx::message_content& answer, caf::message& whole);
+  using outcome_reader = failure (*)(cafx::message_content& response, caf::message& reply);
 
-  template <class Answer>
-  static failure end_of(cafx::message_content& answer, caf::message& whole) {
-    auto found = cafx::take<Answer>(answer);
+  template <class Response>
+  static failure extract_outcome(cafx::message_content& response, caf::message& reply) {
+    auto found = cafx::take<Response>(response);
     if (!found)
-      return {status::errored, "the node has sent an answer of another type"};
-    auto end = failure_of(*found);
-    whole = caf::make_message(std::move(*found));
-    return end;
+      return {status::errored, "the node has sent a response of another type"};
+    auto verdict = failure_of(*found);
+    reply = caf::make_message(std::move(*found));
+    return verdict;
   }
 
-  template <class Answer>
-  static caf::message unchanged(cafx::message_content* answer, const caf::error&) {
-    caf::message whole;
-    if (answer != nullptr)
-      end_of<Answer>(*answer, whole);
-    return whole;
+  template <class Response>
+  static caf::message pass_through(cafx::message_content* response, const caf::error&) {
+    caf::message reply;
+    if (response != nullptr)
+      extract_outcome<Response>(*response, reply);
+    return reply;
   }
 
-  /// Sends the present request to the node. A read waits for its turn.
-  void pass(caf::message what, responder then, admitted_request next) {
+  /// Sends the current request to the node. Reads queue for a permit first.
+  void submit(caf::message what, responder then, admitted_request next) {
     next.what = std::move(what);
     next.then = std::move(then);
     next.promise = make_response_promise();
@@ -471,16 +472,16 @@ private:
 
   void forward(admitted_request next, std::shared_ptr<admission_control::read_permit> permit) {
     auto what = std::move(next.what);
-    auto answered = [this, open = std::move(next), permit](cafx::message_content* answer,
-                                                           const caf::error& why) mutable {
-      auto whole = open.then(answer, why);
-      open.held.reset();
+    auto on_response = [this, open = std::move(next), permit](cafx::message_content* response,
+                                                              const caf::error& cause) mutable {
+      auto reply = open.then(response, cause);
+      open.reservation.reset();
       if (permit)
-        permit->finish(charge(whole));
-      if (answer != nullptr)
-        open.promise.deliver(std::move(whole));
+        permit->finish(charge(reply));
+      if (response != nullptr)
+        open.promise.deliver(std::move(reply));
       else
-        open.promise.deliver(why);
+        open.promise.deliver(cause);
       --running_;
       if (permit) {
         --running_reads_;
@@ -491,70 +492,70 @@ private:
     };
     ++running_;
     running_reads_ += permit ? 1 : 0;
-    detail::send_request(*this, raft(), std::move(what), std::move(answered));
+    detail::send_request(*this, raft(), std::move(what), std::move(on_response));
   }
 
-  void pass_audited(caf::message what, audited_request line, end_reader read_end, admitted_request next) {
+  void submit_audited(caf::message what, audited_request line, outcome_reader read_outcome, admitted_request next) {
     auto number = ++last_audited_;
     audited_.emplace(number, std::move(line));
-    delayed_send(this, audit_patience, audit_due{number});
-    pass(
+    delayed_send(this, audit_timeout, audit_due{number});
+    submit(
       std::move(what),
-      [=, this](cafx::message_content* answer, const caf::error& why) {
-        caf::message whole;
-        auto end = answer != nullptr ? read_end(*answer, whole) : failure_of(why);
+      [=, this](cafx::message_content* response, const caf::error& cause) {
+        caf::message reply;
+        auto verdict = response != nullptr ? read_outcome(*response, reply) : failure_of(cause);
         if (auto open = audited_.extract(number))
-          audit().note(open.mapped().sender, open.mapped().text, audit_result(end));
-        return whole;
+          audit().record(open.mapped().sender, open.mapped().text, audit_result(verdict));
+        return reply;
       },
       std::move(next));
   }
 
   /// Only the leader knows the owner of a ticket.
-  void pass_decision(caf::message what, std::string_view request_name, caller from, admitted_request next) {
-    pass(
+  void submit_decision(caf::message what, std::string_view request_name, caller from, admitted_request next) {
+    submit(
       std::move(what),
-      [=, this, from = std::move(from)](cafx::message_content* answer, const caf::error& why) {
-        caf::message whole;
-        auto end = answer != nullptr ? end_of<propose_result>(*answer, whole) : failure_of(why);
-        if (end.code == status::unauthorized)
-          audit().refuse(access_port::client, from, true, request_name, end.message);
-        return whole;
+      [=, this, from = std::move(from)](cafx::message_content* response, const caf::error& cause) {
+        caf::message reply;
+        auto verdict = response != nullptr ? extract_outcome<propose_result>(*response, reply) : failure_of(cause);
+        if (verdict.code == status::unauthorized)
+          audit().reject(access_port::client, from, true, request_name, verdict.message);
+        return reply;
       },
       std::move(next));
   }
 
-  void pass_read(read_applied what, caller from) {
+  void submit_feed_read(read_applied what, caller from) {
     if (is_revoked_)
       return make_response_promise().deliver(revoked_feed());
-    if (!std::exchange(has_followed_, true))
-      audit().note(from, "follow the log", "running");
+    if (!std::exchange(feeds_audited_, true))
+      audit().record(from, "follow the log", "running");
     auto partition = what.from.partition;
     feeds_.add(partition);
-    if (!stream_)
-      stream_.emplace(rules_->resources, client_resource::streams, consumer_of(from, access_right::read));
-    if (auto taken = stream_->try_resize(feeds_.feeds()); !taken) {
+    if (!stream_claim_)
+      stream_claim_.emplace(rules_->resources, client_resource::streams, consumer_of(from, access_level::read));
+    if (auto reserved = stream_claim_->try_resize(feeds_.feeds()); !reserved) {
       feeds_.remove(partition);
-      return refuse<applied_page>(taken.error());
+      return reject<applied_page>(reserved.error());
     }
     auto number = ++last_feed_read_;
     feed_reads_.emplace(number, make_response_promise());
-    auto answered = [this, number, partition, from = std::move(from)](cafx::message_content* answer,
-                                                                      const caf::error& why) {
+    auto on_response = [this, number, partition, from = std::move(from)](cafx::message_content* response,
+                                                                         const caf::error& cause) {
       auto open = feed_reads_.extract(number);
       feeds_.remove(partition);
-      stream_->resize(feeds_.feeds());
+      stream_claim_->resize(feeds_.feeds());
       if (!open)
         return;
-      if (answer == nullptr)
-        return open.mapped().deliver(why);
-      auto page = cafx::take<applied_page>(*answer).value_or(applied_page{});
+      if (response == nullptr)
+        return open.mapped().deliver(cause);
+      auto page = cafx::take<applied_page>(*response).value_or(applied_page{});
       request_check{rules_->confine, from}.filter(page);
       if (auto added = account_->add_response(page.entries.size(), true); !added)
-        page = rejection<applied_page>(added.error());
+        page = failed_response<applied_page>(added.error());
       open.mapped().deliver(std::move(page));
     };
-    detail::send_request(*this, raft(), caf::make_message(what), std::move(answered));
+    detail::send_request(*this, raft(), caf::make_message(what), std::move(on_response));
   }
 
   void quit_if_done() {
@@ -563,42 +564,42 @@ private:
   }
 
   std::shared_ptr<const guard_rules> rules_;
-  shown_proof proof_;
-  std::function<void()> close_; ///< Keeps the socket, so it is released with the connection.
-  caller granted_;              ///< Result of the last review.
+  presented_credentials proof_;
+  std::function<void()> close_; ///< Keeps the socket alive, so it is reset when the connection closes.
+  caller granted_;              ///< Result of the last credential check.
   std::shared_ptr<client_account> account_;
-  std::optional<admission_control::claim> place_, stream_;
+  std::optional<admission_control::claim> connection_claim_, stream_claim_;
   std::list<admitted_request> reads_;
   std::shared_ptr<admission_control::read_permit> permit_; ///< For the first of `reads_`.
   bool has_read_timer_ = false;
   bool expects_small_ = true;
   bool lingers_ = false;
-  std::size_t running_ = 0;       ///< Requests whose responses pass this actor.
-  std::size_t running_reads_ = 0; ///< Those of them that have a permit.
+  std::size_t running_ = 0;       ///< Requests whose responses go through this actor.
+  std::size_t running_reads_ = 0; ///< The subset that holds a permit.
   std::size_t recent_bytes_ = 0;  ///< Decaying maximum of their response sizes.
   feed_counter feeds_;
   bool is_revoked_ = false;
   std::map<std::uint64_t, caf::response_promise> feed_reads_;
   std::uint64_t last_feed_read_ = 0;
-  std::map<std::uint64_t, audited_request> audited_; ///< Requests without a result.
+  std::map<std::uint64_t, audited_request> audited_; ///< Audited requests still in progress.
   std::uint64_t last_audited_ = 0;
   bool has_connection_ = true;
-  bool has_followed_ = false; ///< True if the connection has its audit line for feeds.
+  bool feeds_audited_ = false; ///< True once this connection's use of feeds has been audited.
 };
 
 } // namespace
 
 std::set<std::string, std::less<>> client_request_types() {
-#define KOMMANDER_NAMED(request, answer, right) "kommander::" #request,
+#define KOMMANDER_NAMED(request, response, permission) "kommander::" #request,
   return {KOMMANDER_EACH_CLIENT_REQUEST(KOMMANDER_NAMED)};
 #undef KOMMANDER_NAMED
 }
 
 request_receiver spawn_client_guard(caf::actor_system& system, std::shared_ptr<const guard_rules> rules,
-                                    shown_proof proof, std::function<void()> close) {
+                                    presented_credentials proof, std::function<void()> close) {
   auto account = std::make_shared<client_account>(rules->resources);
   auto guard = system.spawn<client_guard, caf::hidden>(std::move(rules), std::move(proof), std::move(close), account);
-  system.registry().put(guard.id(), caf::actor_cast<caf::strong_actor_ptr>(guard)); // there the broker finds it
+  system.registry().put(guard.id(), caf::actor_cast<caf::strong_actor_ptr>(guard)); // where the broker looks it up
   return {guard.id(), [guard] { caf::anon_send(guard, connection_ended{}); }, account};
 }
 

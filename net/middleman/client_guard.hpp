@@ -1,5 +1,5 @@
-/// The actor that takes the requests of one connection at the client port. It checks the caller's right, holds the caller to its
-/// keys and sessions, and writes the audit lines.
+/// The actor that handles the requests of one client connection. It checks permissions, confines the caller to its own
+/// keys and sessions, and writes the audit log.
 #pragma once
 
 #include <memory>
@@ -12,7 +12,7 @@
 
 namespace kommander::net {
 
-/// Common to the guards of one port.
+/// Shared by all guards of a port.
 struct guard_rules {
   caf::weak_actor_ptr node;
   std::shared_ptr<access_control> access;
@@ -24,9 +24,9 @@ struct guard_rules {
 /// Returns the requests that clients may send, by their names in CAF's wire format.
 std::set<std::string, std::less<>> client_request_types();
 
-/// Starts a guard. It ends with the node, or when its connection has ended and its audited requests have their results.
-/// It calls `close` when the credential loses a permission.
+/// Spawns a guard. It terminates with the node, or once its connection has closed and all audited requests have
+/// completed. It calls `close` when the credential loses a permission.
 request_receiver spawn_client_guard(caf::actor_system& system, std::shared_ptr<const guard_rules> rules,
-                                    shown_proof proof, std::function<void()> close = {});
+                                    presented_credentials proof, std::function<void()> close = {});
 
 } // namespace kommander::net

@@ -1,4 +1,4 @@
-// The client port of a node, and connections of clients to it.
+// A node's client port, and the client side that connects to it.
 #include "kommander/raft.hpp"
 
 #include <algorithm>
@@ -33,21 +33,21 @@ net::socket_limits_ptr client_limits(std::chrono::milliseconds timeout, net::cha
                                      const client_security& own, const endpoint& where) {
   net::socket_limits limits;
   limits.peers = net::peer_role::server;
-  limits.payload_bytes_max = net::answer_bytes_max;
+  limits.payload_bytes_max = net::response_bytes_max;
   limits.handshake_timeout = timeout;
   limits.any_destination = true;
   limits.channels = std::move(channels);
-  limits.content_types = net::client_answer_types();
+  limits.content_types = net::client_response_types();
   limits.token = own.token;
   limits.purpose = to_string(where) + '\n' + own.token + '\n' + own.security.certificate_file;
   return std::make_shared<const net::socket_limits>(std::move(limits));
 }
 
-failure cannot_connect(const endpoint& node, const std::string& why) {
-  return {status::errored, "cannot connect to " + to_string(node) + ": " + why};
+failure cannot_connect(const endpoint& node, const std::string& reason) {
+  return {status::errored, "cannot connect to " + to_string(node) + ": " + reason};
 }
 
-/// Waits until the network's thread has finished all tasks that were posted before. Returns false after `timeout`.
+/// Waits until the network thread has run all previously posted tasks. Returns false on timeout.
 bool await_network(const net::network_access& access, std::chrono::milliseconds timeout) {
   auto passed = std::make_shared<std::promise<void>>();
   auto done = passed->get_future();
@@ -55,9 +55,9 @@ bool await_network(const net::network_access& access, std::chrono::milliseconds 
   return done.wait_for(timeout) == std::future_status::ready;
 }
 
-/// Waits until CAF has forgotten lost connections. CAF ends their handles, informs monitors, and only then posts a task
-/// that removes the handles by their number. A new connection to the same node has the same number, so this task would
-/// end its handle. The first wait is for the posting, the second one for the task.
+/// Waits until CAF has cleaned up lost connections. CAF kills their proxies, notifies monitors, and only then posts a
+/// task that removes the proxies by id. A new connection to the same node reuses that id, so the task would kill its
+/// proxy. The first wait covers the posting, the second the task itself.
 bool await_lost_connections(const net::network_access& access, std::chrono::milliseconds timeout) {
   return await_network(access, timeout) && await_network(access, timeout);
 }
@@ -71,11 +71,11 @@ std::chrono::milliseconds time_left(steady_clock::time_point end) {
 
 /// Resolves `host` on another thread.
 net::resolution addresses_of(caf::scoped_actor& self, const std::string& host, steady_clock::time_point end) {
-  if (!net::needs_look_up(host))
+  if (!net::needs_lookup(host))
     return {true, {host}, {}};
   net::resolution found;
-  self->request(net::spawn_look_up(self->system(), net::resolve), time_left(end), net::look_up{host})
-    .receive([&](const net::resolution& answer) { found = answer; },
+  self->request(net::spawn_lookup(self->system(), net::resolve), time_left(end), net::look_up{host})
+    .receive([&](const net::resolution& response) { found = response; },
              [&](const caf::error&) { found.problem = "host name '" + host + "' is not resolved in time"; });
   return found;
 }
@@ -85,35 +85,35 @@ failure_or<raft_actor> connect_to(caf::scoped_actor& self, const net::network_ac
                                   std::chrono::milliseconds timeout) {
   auto& system = self->system();
   if (!await_lost_connections(access, timeout))
-    return cannot_connect(target.where, "the network's thread does not answer");
+    return cannot_connect(target.where, "the network's thread does not respond");
   auto connection = net::dial(access, target, limits);
   if (!connection.ok())
     return connection.error();
   auto end = steady_clock::now() + timeout;
   auto is_interrupted = false;
-  failure_or<raft_actor> answer = cannot_connect(target.where, "no answer");
+  failure_or<raft_actor> response = cannot_connect(target.where, "no response");
   self->request(access.broker, timeout, caf::connect_atom_v, caf::io::scribe_ptr{*connection}, target.where.port)
     .receive(
       [&](const caf::node_id&, const caf::strong_actor_ptr& actor, const std::set<std::string>& interface) {
-        // Another release may have more requests, or fewer. It answers an unknown one with an error.
+        // Another release may support more or fewer requests. It responds to an unknown one with an error.
         if (actor && std::ranges::includes(interface, system.message_types<log_actor>()))
-          answer = caf::actor_cast<raft_actor>(actor);
+          response = caf::actor_cast<raft_actor>(actor);
         else
-          answer = cannot_connect(target.where, "there is no client port of a Kommander node of this version");
+          response = cannot_connect(target.where, "there is no client port of a Kommander node of this version");
       },
-      [&](const caf::error& why) {
-        is_interrupted = why == caf::sec::connection_timeout; // each heartbeat of CAF 1.x ends the attempts in progress
-        if (why == caf::sec::request_timeout)
-          answer = cannot_connect(target.where, "no answer within " + std::to_string(timeout.count()) + " ms");
+      [&](const caf::error& error) {
+        is_interrupted = error == caf::sec::connection_timeout; // in CAF 1.x, each heartbeat aborts pending connects
+        if (error == caf::sec::request_timeout)
+          response = cannot_connect(target.where, "no response within " + std::to_string(timeout.count()) + " ms");
         else
-          answer = cannot_connect(target.where, (*connection)->explain(why));
+          response = cannot_connect(target.where, (*connection)->explain(error));
       });
-  if (!answer.ok())
-    (*connection)->cut();
-  return is_interrupted ? connect_to(self, access, target, limits, time_left(end)) : answer;
+  if (!response.ok())
+    (*connection)->disconnect();
+  return is_interrupted ? connect_to(self, access, target, limits, time_left(end)) : response;
 }
 
-/// Notices changed credentials while no request arrives. The actor ends with an exit message.
+/// Picks up credential changes while no requests arrive. Stop the actor with an exit message.
 caf::actor spawn_refresher(caf::actor_system& system, std::shared_ptr<net::access_control> access) {
   return system.spawn([access](caf::event_based_actor* self) -> caf::behavior {
     cafx::use_library_handlers(self);
@@ -135,15 +135,15 @@ failure_or<endpoint> publish_client_port(caf::actor_system& system, const raft_a
   auto at = net::own_address(where, net::resolve);
   if (!at.ok())
     return at.error();
-  auto guarded = net::make_channel_factory(security.security,
+  auto secured = net::make_channel_factory(security.security,
                                            {net::channel_purpose::clients, security.node, security.cluster_id, *at});
-  if (!guarded.ok())
-    return guarded.error();
+  if (!secured.ok())
+    return secured.error();
   auto access = net::access_control::open(security.security, audit_of(&system, node.id()));
   if (!access)
     return access.error();
   auto rules = limits_of(limits, node.id());
-  rules.channels = guarded->channels;
+  rules.channels = secured->channels;
   rules.resources = admission_of(&system, node.id());
   auto shared = std::make_shared<const net::guard_rules>(net::guard_rules{
     caf::actor_cast<caf::weak_actor_ptr>(node), *access, security.confine, security.audit_worker, rules.resources});
@@ -156,7 +156,7 @@ failure_or<endpoint> publish_client_port(caf::actor_system& system, const raft_a
   if (!port.ok())
     return port.error();
   auto found = (*port)->where();
-  net::log_protection(*guarded, "the port for clients at " + to_string(found));
+  net::log_protection(*secured, "the client port at " + to_string(found));
   published->get()->attach_functor([port = *port, refresher = spawn_refresher(system, *access)] {
     port->close();
     caf::anon_send_exit(refresher, caf::exit_reason::user_shutdown);
@@ -177,21 +177,21 @@ failure_or<raft_actor> connect(caf::actor_system& system, const endpoint& node, 
   auto end = steady_clock::now() + timeout;
   caf::scoped_actor self{system};
   auto found = addresses_of(self, node.host, end);
-  failure_or<raft_actor> answer = cannot_connect(node, found.problem);
+  failure_or<raft_actor> response = cannot_connect(node, found.problem);
   auto untried = found.hosts.size();
   for (const auto& host : found.hosts) {
     endpoint where{host, node.port}; // the need for TLS depends on the address, not on the name
-    auto guarded = net::make_channel_factory(security.security,
+    auto secured = net::make_channel_factory(security.security,
                                              {net::channel_purpose::clients, {}, security.cluster_id, where, false});
-    if (!guarded.ok())
-      return guarded.error();
-    auto patience = time_left(end) / untried--; // a silent address must leave time for the others
-    answer = connect_to(self, *access, {where, node.host, security.node},
-                        client_limits(timeout, guarded->channels, security, where), patience);
-    if (answer.ok())
+    if (!secured.ok())
+      return secured.error();
+    auto attempt_timeout = time_left(end) / untried--; // a silent address must leave time for the others
+    response = connect_to(self, *access, {where, node.host, security.node},
+                          client_limits(attempt_timeout, secured->channels, security, where), attempt_timeout);
+    if (response.ok())
       break;
   }
-  return answer;
+  return response;
 }
 
 } // namespace kommander

@@ -23,24 +23,24 @@ int open_reserve() {
   return ::open("/dev/null", O_RDONLY | O_CLOEXEC);
 }
 
-/// Closes a connection without any state left in the kernel, even if the peer keeps its own end open.
+/// Resets a connection, leaving no state in the kernel even if the peer keeps its end open.
 void reset(int socket) {
   linger hard{1, 0};
   [[maybe_unused]] auto rc = ::setsockopt(socket, SOL_SOCKET, SO_LINGER, &hard, sizeof hard);
   ::close(socket);
 }
 
-/// Pause between two attempts to accept a connection if no reserved descriptor is left.
-constexpr std::chrono::milliseconds reserve_pause{10};
+/// Delay between accept attempts when the reserved descriptor is gone too.
+constexpr std::chrono::milliseconds accept_retry_delay{10};
 
-/// Free descriptors that accepted connections leave for the log and for dialed connections. Clients leave more, for
-/// nodes.
-constexpr std::size_t spared_by_nodes = 32, spared_by_clients = 64;
+/// Descriptors that accepted connections must leave free for the log and for outgoing connections. Clients leave more,
+/// so that nodes can still connect.
+constexpr std::size_t node_descriptor_margin = 32, client_descriptor_margin = 64;
 
 /// True if the connection uses one of the last descriptors of the process.
-bool takes_too_much(int socket, const socket_limits& limits) {
+bool exhausts_descriptors(int socket, const socket_limits& limits) {
   auto is_for_nodes = limits.content_types.contains(frame_content_type);
-  return is_among_last_descriptors(socket, is_for_nodes ? spared_by_nodes : spared_by_clients);
+  return is_near_descriptor_limit(socket, is_for_nodes ? node_descriptor_margin : client_descriptor_margin);
 }
 
 void log_lack_of_descriptors(spdlog::logger& log) {
@@ -54,10 +54,10 @@ void log_lack_of_descriptors(spdlog::logger& log) {
 void log_full_port(spdlog::logger& log, std::size_t connections_max) {
   thread_local log_limiter limiter;
   if (limiter.admit() >= 0)
-    log.warn("connections are closed at once: the port for nodes has {} of them, its connections_max", connections_max);
+    log.warn("connections are closed at once: the Raft port has {} of them, its connections_max", connections_max);
 }
 
-/// Minimum time between two checks of all connections that new connections cause.
+/// Minimum time between sweeps triggered by new connections.
 constexpr std::chrono::milliseconds sweep_interval{50};
 
 caf::io::accept_handle next_handle() {
@@ -67,9 +67,9 @@ caf::io::accept_handle next_handle() {
 
 } // namespace
 
-accept_policy::accept_policy(network_state_ptr state, std::shared_ptr<handshake_gate> gate)
+accept_policy::accept_policy(network_state_ptr state, std::shared_ptr<handshake_limiter> rate_limiter)
   : state_{std::move(state)},
-    gate_{std::move(gate)},
+    rate_limiter_{std::move(rate_limiter)},
     reserve_{open_reserve()} {
   // nop
 }
@@ -80,32 +80,33 @@ accept_policy::~accept_policy() {
 }
 
 bool accept_policy::try_accept(caf::io::network::native_socket& accepted, caf::io::network::native_socket listening) {
-  auto now = handshake_gate::time_point::clock::now();
-  for (auto i = 0; i < closed_at_once_max; ++i) {
+  auto now = handshake_limiter::time_point::clock::now();
+  for (auto i = 0; i < close_batch_max; ++i) {
     sockaddr_storage from{};
     socklen_t size = sizeof from;
     accepted = ::accept4(listening, reinterpret_cast<sockaddr*>(&from), &size, SOCK_CLOEXEC | SOCK_NONBLOCK);
     if (accepted < 0)
       break;
-    if (!gate_ || gate_->admit(key_of(from), now))
+    if (!rate_limiter_ || rate_limiter_->admit(key_of(from), now))
       return true;
     ++state_->counters.throttled;
     reset(accepted);
   }
   if (accepted < 0 && (errno == EMFILE || errno == ENFILE))
-    take_without_descriptor(listening);
+    shed_connection(listening);
   accepted = caf::io::network::invalid_native_socket;
   return false;
 }
 
-void accept_policy::take_without_descriptor(caf::io::network::native_socket listening) {
+void accept_policy::shed_connection(caf::io::network::native_socket listening) {
   log_lack_of_descriptors(*state_->log);
   if (reserve_ >= 0)
     ::close(reserve_);
-  if (auto refused = ::accept4(listening, nullptr, nullptr, SOCK_CLOEXEC); refused >= 0)
-    ::close(refused);
+  if (auto rejected = ::accept4(listening, nullptr, nullptr, SOCK_CLOEXEC); rejected >= 0)
+    ::close(rejected);
   else if (errno == EMFILE || errno == ENFILE)
-    std::this_thread::sleep_for(reserve_pause); // another thread has taken the reserve, and the port stays readable
+    std::this_thread::sleep_for(
+      accept_retry_delay); // another thread has taken the reserve, and the port stays readable
   reserve_ = open_reserve();
 }
 
@@ -115,28 +116,29 @@ doorman::doorman(caf::io::network::default_multiplexer& loop, network_state_ptr 
     loop_{loop},
     state_{std::move(state)},
     limits_{std::move(limits)},
-    gate_{limits_->channels ? std::make_shared<handshake_gate>(limits_->handshakes_per_second, limits_->handshake_burst)
-                            : nullptr},
-    acceptor_{loop, socket, state_, gate_} {
+    rate_limiter_{limits_->channels
+                    ? std::make_shared<handshake_limiter>(limits_->handshakes_per_second, limits_->handshake_burst)
+                    : nullptr},
+    acceptor_{loop, socket, state_, rate_limiter_} {
   // nop
 }
 
 bool doorman::new_connection() {
-  auto socket = limits_->resources ? with_high_number(acceptor_.accepted_socket()) : acceptor_.accepted_socket();
+  auto socket = limits_->resources ? move_to_high_descriptor(acceptor_.accepted_socket()) : acceptor_.accepted_socket();
   auto from = caf::io::network::remote_addr_of_fd(socket);
   auto address = from ? *from : std::string{};
-  if (std::chrono::steady_clock::now() - swept_ >= sweep_interval)
+  if (std::chrono::steady_clock::now() - last_sweep_ >= sweep_interval)
     sweep();
-  auto is_too_much = takes_too_much(socket, *limits_);
-  if (is_too_much)
+  auto lacks_descriptors = exhausts_descriptors(socket, *limits_);
+  if (lacks_descriptors)
     log_lack_of_descriptors(*state_->log);
   auto is_full = [this] { return !limits_->resources && accepted_.size() >= limits_->connections_max; };
-  if (is_too_much || is_full())
-    make_room();
+  if (lacks_descriptors || is_full())
+    evict_oldest_handshake();
   if (is_full())
     log_full_port(*state_->log, limits_->connections_max);
-  if (is_too_much || closed_ || detached() || is_full()) {
-    ++state_->counters.turned_away;
+  if (lacks_descriptors || closed_ || detached() || is_full()) {
+    ++state_->counters.rejected_full;
     ::close(socket);
     return !detached();
   }
@@ -144,51 +146,52 @@ bool doorman::new_connection() {
   tune(socket, *limits_);
   if (int unsent = 256 << 10; limits_->resources) // admission control cannot count what the kernel holds
     ::setsockopt(socket, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent, sizeof unsent);
-  auto connection =
-    caf::make_counted<scribe>(loop_, state_, socket, limits_, connection_origin{true, {}, std::move(address), gate_});
+  auto connection = caf::make_counted<scribe>(loop_, state_, socket, limits_,
+                                              connection_origin{true, {}, std::move(address), rate_limiter_});
   accepted_.push_back(connection);
   limit_unadmitted();
-  auto& most = state_->counters.most_accepted; // only this thread changes it
-  most = std::max<std::uint64_t>(most, accepted_.size());
+  auto& maximum = state_->counters.peak_accepted; // only this thread changes it
+  maximum = std::max<std::uint64_t>(maximum, accepted_.size());
   auto handle = connection->hdl();
   parent()->add_scribe(std::move(connection));
   return caf::io::doorman::new_connection(&loop_, handle);
 }
 
 /// Closes the oldest connection without a handshake, so that silent connections cannot keep out members.
-void doorman::make_room() {
+void doorman::evict_oldest_handshake() {
   auto i = std::find_if(accepted_.begin(), accepted_.end(), [](const auto& x) { return !x->peer(); });
   if (i == accepted_.end())
     return;
-  ++state_->counters.turned_away;
-  (*i)->cut();
+  ++state_->counters.rejected_full;
+  (*i)->disconnect();
   accepted_.erase(i);
 }
 
-/// A client port accepts each connection, because only its first request shows the credential. The oldest ones make room.
+/// A client port accepts every connection, since only the first request reveals the credential. The oldest are evicted.
 void doorman::limit_unadmitted() {
   if (!limits_->resources)
     return;
-  auto is_unadmitted = [](const auto& x) { return !x->is_admitted() && !x->is_cut() && !x->detached(); };
+  auto is_unadmitted = [](const auto& x) { return !x->is_admitted() && !x->is_disconnected() && !x->detached(); };
   auto count = static_cast<std::size_t>(std::ranges::count_if(accepted_, is_unadmitted));
   limits_->resources->set_descriptor_limit(raise_descriptor_limit(0).now);
-  auto most = limits_->resources->unadmitted_max(this, count);
-  for (auto next = accepted_.begin(); count > most && next != accepted_.end(); ++next)
+  auto maximum = limits_->resources->unadmitted_max(this, count);
+  for (auto next = accepted_.begin(); count > maximum && next != accepted_.end(); ++next)
     if (is_unadmitted(*next)) {
-      ++state_->counters.turned_away;
-      (*next)->cut();
+      ++state_->counters.rejected_full;
+      (*next)->disconnect();
       --count;
     }
 }
 
 void doorman::sweep() {
-  swept_ = std::chrono::steady_clock::now();
+  last_sweep_ = std::chrono::steady_clock::now();
   for (auto& connection : accepted_)
-    connection->check_time();
+    connection->check_timeouts();
   limit_unadmitted();
-  std::erase_if(accepted_, [](const auto& connection) { return connection->is_cut() || connection->detached(); });
+  std::erase_if(accepted_,
+                [](const auto& connection) { return connection->is_disconnected() || connection->detached(); });
   auto idle = static_cast<std::uint64_t>(std::ranges::count_if(
-    accepted_, [this](const auto& x) { return swept_ - x->last_heard() > std::chrono::seconds{1}; }));
+    accepted_, [this](const auto& x) { return last_sweep_ - x->last_received() > std::chrono::seconds{1}; }));
   state_->counters.idle += idle - std::exchange(idle_, idle);
 }
 
@@ -200,7 +203,7 @@ void doorman::close() {
   loop_.post([self = doorman_handle{this}] {
     self->closed_ = true;
     for (auto& connection : std::exchange(self->accepted_, {}))
-      connection->cut();
+      connection->disconnect();
     self->sweep();
   });
 }

@@ -10,16 +10,16 @@
 
 namespace kommander::net {
 
-/// Accepts connections, and closes those of an address that has begun too many before anything is allocated for them.
-/// Without a free file descriptor, it accepts the next connection with a reserved one and closes it, so that the event
-/// loop does not spin.
+/// Accepts connections, and closes those from a throttled address before allocating anything for them. When file
+/// descriptors run out, it uses a reserved one to accept and close the next connection, so that the event loop does not
+/// spin.
 class accept_policy {
 public:
-  /// Connections closed in one turn of the event loop. Further ones wait in the kernel, so that they delay no peer.
-  static constexpr int closed_at_once_max = 64;
+  /// Limit on connections closed per event loop iteration. The rest wait in the kernel, so that they delay no peer.
+  static constexpr int close_batch_max = 64;
 
-  /// `gate` may be null: there is no limit per address.
-  accept_policy(network_state_ptr state, std::shared_ptr<handshake_gate> gate);
+  /// A null `rate_limiter` disables the per-address limit.
+  accept_policy(network_state_ptr state, std::shared_ptr<handshake_limiter> rate_limiter);
   ~accept_policy();
   accept_policy(const accept_policy&) = delete;
   accept_policy& operator=(const accept_policy&) = delete;
@@ -27,10 +27,10 @@ public:
   bool try_accept(caf::io::network::native_socket& accepted, caf::io::network::native_socket listening);
 
 private:
-  void take_without_descriptor(caf::io::network::native_socket listening);
+  void shed_connection(caf::io::network::native_socket listening);
 
   network_state_ptr state_;
-  std::shared_ptr<handshake_gate> gate_;
+  std::shared_ptr<handshake_limiter> rate_limiter_;
   int reserve_;
 };
 
@@ -57,17 +57,17 @@ public:
   void close();
 
 private:
-  void make_room();
+  void evict_oldest_handshake();
   void limit_unadmitted();
 
   caf::io::network::default_multiplexer& loop_;
   network_state_ptr state_;
   socket_limits_ptr limits_;
-  std::shared_ptr<handshake_gate> gate_; ///< Null if connections are not authenticated.
+  std::shared_ptr<handshake_limiter> rate_limiter_; ///< Null if connections are not authenticated.
   caf::io::network::acceptor_impl<accept_policy> acceptor_;
   std::vector<scribe_handle> accepted_; ///< Oldest first.
-  std::chrono::steady_clock::time_point swept_{};
-  std::uint64_t idle_ = 0; ///< Its part of `socket_counters::idle`.
+  std::chrono::steady_clock::time_point last_sweep_{};
+  std::uint64_t idle_ = 0; ///< This port's share of `socket_counters::idle`.
   bool closed_ = false;
 };
 

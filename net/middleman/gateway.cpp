@@ -32,60 +32,60 @@ public:
     set_down_handler([this](const caf::down_msg& ended) {
       auto has_ended = [&](const auto& each) { return each.second->address() == ended.source; };
       std::erase_if(links_, has_ended);
-      std::erase_if(questions_, has_ended);
+      std::erase_if(probes_, has_ended);
     });
     return {
-      [this](frame& received) { take(received); },
+      [this](frame& received) { on_frame(received); },
       [this](const attach_link& request) { monitor(links_[request.peer] = current_sender()); },
-      [this](const attach_question& request) { monitor(questions_[request.epoch] = current_sender()); },
-      [this] { count_refusal("it cannot be read"); }, // an empty message stands for it
+      [this](const attach_probe& request) { monitor(probes_[request.epoch] = current_sender()); },
+      [this] { count_rejection("it cannot be read"); }, // an undecodable frame arrives as an empty message
     };
   }
 
-  /// The broker may hold the last handle, and its thread must not destroy objects of the application.
+  /// The broker may hold the last handle, and its thread must not destroy application objects.
   void on_exit() override {
     node_ = {};
     links_.clear();
-    questions_.clear();
+    probes_.clear();
   }
 
 private:
-  void take(frame& received) {
+  void on_frame(frame& received) {
     auto is_hello = received.kind == frame_kind::hello;
-    auto is_refusal = received.kind == frame_kind::refusal;
+    auto is_rejection = received.kind == frame_kind::rejection;
     auto content = is_hello || received.kind == frame_kind::welcome ? decode_introduction(received.body) : std::nullopt;
     if (content)
-      remember_node_name(content->name);
+      cache_node_name(content->name);
     if (is_hello && received.version == protocol_version && received.receiver == any_node
         && received.cluster == node_.cluster_id)
-      return answer_refusal(received, {});
-    auto reason = reason_to_refuse(received);
-    // The refusal by a node of another cluster gets no answer, but the link must stop to wait for a welcome.
-    auto link = reason.empty() || is_refusal ? receiver_of(received) : nullptr;
+      return send_rejection(received, {});
+    auto reason = reason_to_reject(received);
+    // A rejection from another cluster gets no response, but must reach the link so that it stops awaiting a welcome.
+    auto link = reason.empty() || is_rejection ? receiver_of(received) : nullptr;
     if (!link && reason.empty()) {
       if (is_hello && content)
         introduce({received.sender, content->address});
       reason = label(received.sender) + std::string{not_a_member};
     }
     if (!reason.empty()) {
-      count_refusal(reason);
-      // The answer lets the other side log the mismatch, too. A refusal is never answered.
-      if (is_hello || (received.version != protocol_version && !is_refusal))
-        answer_refusal(received, std::move(reason));
+      count_rejection(reason);
+      // Respond so that the other side can log the mismatch too, but never respond to a rejection.
+      if (is_hello || (received.version != protocol_version && !is_rejection))
+        send_rejection(received, std::move(reason));
     }
     if (link)
       cafx::enqueue(link, current_sender(), caf::make_message(std::move(received)), context());
   }
 
   caf::strong_actor_ptr receiver_of(const frame& received) const {
-    if (received.kind == frame_kind::refusal)
-      if (auto i = questions_.find(received.epoch); i != questions_.end())
+    if (received.kind == frame_kind::rejection)
+      if (auto i = probes_.find(received.epoch); i != probes_.end())
         return i->second;
     auto i = links_.find(received.sender);
     return i != links_.end() ? i->second : nullptr;
   }
 
-  std::string reason_to_refuse(const frame& received) const {
+  std::string reason_to_reject(const frame& received) const {
     if (received.version != protocol_version)
       return "its protocol version is " + std::to_string(received.version) + ", not " + std::to_string(protocol_version)
              + ": use the same version of the library on all nodes";
@@ -101,30 +101,30 @@ private:
     return node_.name_of ? node_.name_of(node) : node_label(node);
   }
 
-  void answer_refusal(const frame& received, std::string why) {
+  void send_rejection(const frame& received, std::string reason) {
     if (current_sender())
-      caf::anon_send(caf::actor_cast<caf::actor>(current_sender()), refusal_for(received, node_, std::move(why)));
+      caf::anon_send(caf::actor_cast<caf::actor>(current_sender()), rejection_for(received, node_, std::move(reason)));
   }
 
-  void count_refusal(const std::string& why) {
-    ++network_->counters.refused_frames;
-    auto level = why.ends_with(not_a_member) ? spdlog::level::info : spdlog::level::warn;
+  void count_rejection(const std::string& reason) {
+    ++network_->counters.rejected_frames;
+    auto level = reason.ends_with(not_a_member) ? spdlog::level::info : spdlog::level::warn;
     if (auto suppressed = limiter_.admit(); suppressed >= 0)
-      network_log()->log(level, "refused a frame: {} ({} more since the last such line)", why, suppressed);
+      network_log()->log(level, "rejected a frame: {} ({} more since the last such line)", reason, suppressed);
   }
 
-  /// Reports an unknown node that wants to join. Its hello is refused; at the next attempt there may be a link for it.
-  void introduce(const node_info& stranger) {
+  /// Reports an unknown node that wants to join. Its hello is rejected; at the next attempt there may be a link for it.
+  void introduce(const node_info& joining_peer) {
     if (!node_.introduced || clock().now() < next_introduction_)
       return;
     next_introduction_ = clock().now() + introduction_interval;
-    node_.introduced(stranger);
+    node_.introduced(joining_peer);
   }
 
   transport_context node_;
   network_state_ptr network_;
   std::map<raft_id, caf::strong_actor_ptr> links_;
-  std::map<std::uint64_t, caf::strong_actor_ptr> questions_; ///< By epoch.
+  std::map<std::uint64_t, caf::strong_actor_ptr> probes_; ///< By epoch.
   log_limiter limiter_;
   caf::actor_clock::time_point next_introduction_{};
 };
@@ -135,10 +135,10 @@ std::set<std::string> gateway_interface() {
   return {"kommander.gateway"};
 }
 
-/// `spawn` would count the ids. Only peers behind the scribe learn a random one, so a port of the application cannot
-/// reach the gateway.
+/// `spawn` would assign a sequential id. A random one is known only to peers that got past the scribe, so the gateway
+/// cannot be reached through one of the application's own ports.
 caf::actor spawn_gateway(caf::actor_system& system, const transport_context& context) {
-  caf::actor_id id = draw_entropy() | (std::uint64_t{1} << 63);
+  caf::actor_id id = random_nonzero() | (std::uint64_t{1} << 63);
   caf::actor_config config;
   auto gateway =
     caf::make_actor<gateway_impl, caf::actor>(id, system.node(), &system, config, context, state_of(system));

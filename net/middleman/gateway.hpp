@@ -1,4 +1,4 @@
-/// The only actor that other nodes reach at the Raft port. It passes each frame to the link of its sender.
+/// The only actor that other nodes can reach on the Raft port. It routes each frame to the link for its sender.
 #pragma once
 
 #include <set>
@@ -10,27 +10,27 @@
 
 namespace kommander::net {
 
-/// End of the refusal for a node without a link. Each joining node gets it once, so it is no reason for a warning.
+/// Suffix of the rejection for a node without a link. Every joining node gets it once, so it is not worth a warning.
 inline constexpr std::string_view not_a_member = " is not a member";
 
-/// Interface that CAF reports to nodes that connect to a Raft port. Another interface means a wrong port.
+/// The interface that CAF reports to nodes connecting to a Raft port. Any other interface means the port is wrong.
 std::set<std::string> gateway_interface();
 
-/// Makes the gateway pass the frames from `peer` to the sender of this message, until that actor ends.
+/// Routes frames from `peer` to the sender of this message, until that actor terminates.
 struct attach_link {
   raft_id peer;
 };
 
-/// The same for refusals with this epoch, which tell the id of a node.
-struct attach_question {
+/// Routes rejections with this epoch to the sender of this message. They carry the probed node's id.
+struct attach_probe {
   std::uint64_t epoch = 0;
 };
 
-/// Spawns the gateway of a system with a network. An exit message ends it. It trusts the sender that a frame names,
-/// because the scribe has checked it.
+/// Spawns the gateway in a system with networking; stop it with an exit message. It trusts a frame's sender field,
+/// because the scribe has verified it.
 caf::actor spawn_gateway(caf::actor_system& system, const transport_context& context);
 
 } // namespace kommander::net
 
 KOMMANDER_LOCAL_MESSAGE(20'514, kommander::net::attach_link)
-KOMMANDER_LOCAL_MESSAGE(20'515, kommander::net::attach_question)
+KOMMANDER_LOCAL_MESSAGE(20'515, kommander::net::attach_probe)

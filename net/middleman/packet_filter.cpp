@@ -25,7 +25,7 @@ static_assert(caf::io::basp::header_size == packet_header_bytes);
 
 constexpr std::uint8_t named_receiver = caf::io::basp::header::named_receiver_flag;
 
-/// Bits of a message id. The first one marks answers. The others mark answered requests and CAF's stream queues.
+/// Message id bits. The top bit marks responses; the next two are CAF's `answered` flag and its stream category.
 constexpr std::uint64_t response_bit = std::uint64_t{1} << 63;
 constexpr std::uint64_t forbidden_bits = std::uint64_t{3} << 61;
 
@@ -34,8 +34,8 @@ constexpr unsigned handshakes_max = 2;
 
 constexpr std::uint8_t token_operation = 0xf0;
 
-/// CAF keeps one connection for each alias. If two connections of a client had the same one, both sides could keep different
-/// ones, and one client could take over the answers of another.
+/// CAF keeps one connection per alias. If two client connections shared an alias, the two sides could keep different
+/// ones, and one client could hijack another's responses.
 std::string alias_salt_for(const socket_limits& limits) {
   static std::atomic<std::uint64_t> last_client{0};
   return static_cast<char>(limits.peers)
@@ -68,14 +68,14 @@ packet_filter::packet_filter(caf::actor_system& system, socket_limits_ptr limits
   // nop
 }
 
-bool packet_filter::take_header(std::span<const char, packet_header_bytes> header) {
+bool packet_filter::on_header(std::span<const char, packet_header_bytes> header) {
   operation_ = static_cast<std::uint8_t>(header[0]);
   flags_ = static_cast<std::uint8_t>(header[3]);
   payload_bytes_ = read_big_endian({&header[4], 4});
   operation_data_ = read_big_endian({&header[8], 8});
   destination_ = read_big_endian({&header[24], 8});
   frame_sender_.reset();
-  return header_is_sound();
+  return header_is_valid();
 }
 
 std::uint64_t packet_filter::announced_version() const noexcept {
@@ -86,7 +86,7 @@ bool packet_filter::is_message() const noexcept {
   return static_cast<basp_type>(operation_) == basp_type::direct_message;
 }
 
-bool packet_filter::header_is_sound() {
+bool packet_filter::header_is_valid() {
   auto known = static_cast<bool>(peer_);
   if (operation_ == token_operation)
     return limits_->peers == peer_role::client && !known && token_.empty() && payload_bytes_ > 0
@@ -109,7 +109,7 @@ bool packet_filter::header_is_sound() {
   }
 }
 
-packet_verdict packet_filter::take_payload(cafx::byte_buffer& payload) {
+packet_verdict packet_filter::on_payload(cafx::byte_buffer& payload) {
   if (operation_ == token_operation) {
     token_.assign(cafx::chars(payload).data(), payload.size());
     return packet_verdict::drop;
@@ -118,10 +118,10 @@ packet_verdict packet_filter::take_payload(cafx::byte_buffer& payload) {
     case basp_type::server_handshake:
     case basp_type::client_handshake: return check_handshake(cafx::chars(payload));
     case basp_type::monitor_message:
-    case basp_type::down_message: return check_watch(payload);
+    case basp_type::down_message: return check_monitoring(payload);
     case basp_type::direct_message: return check_message(payload);
     case basp_type::heartbeat: return packet_verdict::pass;
-    default: return packet_verdict::cut;
+    default: return packet_verdict::disconnect;
   }
 }
 
@@ -132,10 +132,10 @@ caf::node_id packet_filter::read_node(std::span<const char> from) const {
   return basp::read_node(system_, from.first(dialect.node_id_bytes));
 }
 
-/// Replaces the peer's node id at the front of `payload` by its alias, and returns the alias, or none if the id is
-/// invalid. Without aliases, CAF would mix these connections with those of the application. The alias is a hash, so
-/// that a peer cannot choose an id that leads to the id or alias of another process.
-caf::node_id packet_filter::use_alias(std::span<char> payload) const {
+/// Replaces the peer's node id at the front of `payload` with its alias. Returns the alias, or none if the id is
+/// invalid. Without aliases, CAF would confuse these connections with the application's. The alias is a hash, so that a
+/// peer cannot choose an id that collides with another process's id or alias.
+caf::node_id packet_filter::apply_alias(std::span<char> payload) const {
   if (auto real = read_node(payload); !real || real == system_.node())
     return {};
   auto named = std::string{payload.data(), dialect.node_id_bytes} + alias_salt_;
@@ -148,9 +148,9 @@ caf::node_id packet_filter::use_alias(std::span<char> payload) const {
 }
 
 packet_verdict packet_filter::check_handshake(std::span<char> payload) {
-  auto alias = use_alias(payload);
+  auto alias = apply_alias(payload);
   if (!alias || (peer_ && alias != peer_))
-    return packet_verdict::cut;
+    return packet_verdict::disconnect;
   // The connection stays open, so that a process that connects twice can still read this node's id and end the second
   // connection itself. On the dialing side, the broker does this.
   if (accepted_ && !peer_ && accept_peer_ && !accept_peer_(alias))
@@ -159,16 +159,16 @@ packet_verdict packet_filter::check_handshake(std::span<char> payload) {
   return packet_verdict::pass;
 }
 
-packet_verdict packet_filter::check_watch(cafx::byte_buffer& payload) {
+packet_verdict packet_filter::check_monitoring(cafx::byte_buffer& payload) {
   if (payload.size() < 2 * dialect.node_id_bytes)
-    return packet_verdict::cut;
-  auto from = use_alias(cafx::chars(payload));
+    return packet_verdict::disconnect;
+  auto from = apply_alias(cafx::chars(payload));
   if (!from || from != peer_ || self_.size() != dialect.node_id_bytes)
-    return packet_verdict::cut;
+    return packet_verdict::disconnect;
   // The second id is the receiver's alias at the peer. Packets are never forwarded, so it means this process.
   std::ranges::copy(self_, cafx::chars(payload).begin() + dialect.node_id_bytes);
   if (static_cast<basp_type>(operation_) == basp_type::monitor_message)
-    return is_offered() ? packet_verdict::pass : packet_verdict::drop;
+    return is_destination_allowed() ? packet_verdict::pass : packet_verdict::drop;
   return strip_error(payload, 2 * dialect.node_id_bytes);
 }
 
@@ -176,36 +176,36 @@ packet_verdict packet_filter::check_message(cafx::byte_buffer& payload) {
   auto response = (operation_data_ & response_bit) != 0;
   if ((flags_ & named_receiver) != 0)
     return packet_verdict::drop; // each CAF node asks for a server actor, which does not exist here
-  // An actor at a port never sends requests to its peers, so it expects no answers.
-  if (response ? !limits_->any_destination : !is_offered())
+  // A published actor never sends requests to its peers, so it expects no responses.
+  if (response ? !limits_->any_destination : !is_destination_allowed())
     return packet_verdict::drop;
   auto head = basp::read_message_head(cafx::chars(payload));
   if (!head)
-    return packet_verdict::cut;
+    return packet_verdict::disconnect;
   if (limits_->content_types.contains(head->type)) {
     if (head->type == frame_content_type)
       frame_sender_ = sender_of_frame(cafx::chars(payload).subspan(head->size));
-    if (!basp::is_harmless(system_, cafx::chars(payload)))
+    if (!basp::is_safe_for_broker(system_, cafx::chars(payload)))
       make_empty(payload);
     return packet_verdict::pass;
   }
   if (!response)
-    return refuse_request(payload);
+    return reject_request(payload);
   if (head->type.empty())
-    return payload.size() == head->size ? packet_verdict::pass : packet_verdict::cut;
+    return payload.size() == head->size ? packet_verdict::pass : packet_verdict::disconnect;
   return head->type == dialect.error_type ? strip_error(payload, head->size) : packet_verdict::drop;
 }
 
-/// Replaces a request that clients may not send by an empty one, which the actor answers with an error.
-packet_verdict packet_filter::refuse_request(cafx::byte_buffer& payload) const {
-  auto expects_answer = (operation_data_ & caf::message_id::request_id_mask) != 0;
-  if (limits_->peers != peer_role::client || !expects_answer)
+/// Replaces a forbidden client request with an empty message, to which the actor responds with an error.
+packet_verdict packet_filter::reject_request(cafx::byte_buffer& payload) const {
+  auto expects_response = (operation_data_ & caf::message_id::request_id_mask) != 0;
+  if (limits_->peers != peer_role::client || !expects_response)
     return packet_verdict::drop;
   make_empty(payload);
   return packet_verdict::pass;
 }
 
-bool packet_filter::is_offered() const {
+bool packet_filter::is_destination_allowed() const {
   return limits_->any_destination || (destination_ != 0 && destination_ == limits_->destination);
 }
 
@@ -214,16 +214,16 @@ void packet_filter::make_empty(cafx::byte_buffer& payload) const {
   cafx::append(payload, cafx::save(&system_, caf::message{}));
 }
 
-/// Leaves only code and category of the error at `offset`, and the reason of the library's own errors.
+/// Strips the error at `offset` down to code and category. The library's own errors also keep their reason.
 packet_verdict packet_filter::strip_error(cafx::byte_buffer& payload, std::size_t offset) const {
   auto error = basp::read_bare_error(cafx::chars(payload).subspan(offset));
   if (!error)
-    return packet_verdict::cut;
-  // The head of the message is compared first, so only a plain text is ever read.
+    return packet_verdict::disconnect;
+  // The message head is compared first, so nothing but a plain string is ever deserialized.
   if (cafx::is_status_error(*error)) {
     auto code = static_cast<status>(error->code());
     auto head = cafx::save(&system_, cafx::status_error(code, {}));
-    head.pop_back(); // the length of the text
+    head.pop_back(); // the string length
     std::string_view rest{cafx::chars(payload).data() + offset, payload.size() - offset};
     if (std::string reason; rest.starts_with(head) && cafx::load(nullptr, rest.substr(head.size()), reason))
       error = cafx::status_error(code, reason);

@@ -1,5 +1,5 @@
-/// Checks each packet of CAF's wire protocol (BASP) before CAF's broker sees it, because the broker trusts its peers:
-/// one packet of 32 bytes can end the process. No socket, no thread.
+/// Validates each packet of CAF's wire protocol (BASP) before the broker sees it, because the broker trusts its peers:
+/// a single 32-byte packet can crash the process. No socket, no thread.
 #pragma once
 
 #include <array>
@@ -24,16 +24,16 @@ inline constexpr std::size_t introduction_bytes_max = 8192;
 /// Maximum size of a client's token.
 inline constexpr std::size_t token_bytes_max = 1024;
 
-/// Returns the packet with which a client shows its token, before its handshake. It is no part of CAF's protocol.
+/// Builds the packet that carries a client's token ahead of its handshake. It is not part of CAF's protocol.
 std::string token_packet(std::string_view token);
 
-/// Returns the number of messages to actors among whole `packets`, without those to CAF's own servers.
+/// Counts the actor messages in a sequence of complete packets, excluding those to CAF's own servers.
 std::size_t count_messages(std::span<const char> packets);
 
 enum class packet_verdict : std::uint8_t {
-  pass, ///< Pass it to the broker.
-  drop, ///< Ignore it, and keep the connection.
-  cut,  ///< Close the connection.
+  pass,       ///< Pass it to the broker.
+  drop,       ///< Ignore it, and keep the connection.
+  disconnect, ///< Close the connection.
 };
 
 /// Checks the packets of one connection, and tracks its handshake.
@@ -45,25 +45,25 @@ public:
   packet_filter(caf::actor_system& system, socket_limits_ptr limits, bool accepted, peer_check accept_peer);
 
   /// Checks a header. Returns false if the connection must be closed. Otherwise `payload_bytes` more bytes follow.
-  bool take_header(std::span<const char, packet_header_bytes> header);
+  bool on_header(std::span<const char, packet_header_bytes> header);
 
   [[nodiscard]] std::size_t payload_bytes() const noexcept {
     return payload_bytes_;
   }
 
-  /// Returns the version of BASP if the last header is a server's handshake. Otherwise 0.
+  /// Returns the BASP version if the last header was a server handshake, otherwise 0.
   [[nodiscard]] std::uint64_t announced_version() const noexcept;
 
   /// Checks the payload that belongs to the last header; empty if there is none. Replaces the peer's node id by its
   /// alias, and may shorten the payload.
-  packet_verdict take_payload(cafx::byte_buffer& payload);
+  packet_verdict on_payload(cafx::byte_buffer& payload);
 
-  /// Returns the sender that the last packet names, if it has a frame.
+  /// Returns the claimed sender if the last packet carried a frame.
   [[nodiscard]] std::optional<raft_id> frame_sender() const noexcept {
     return frame_sender_;
   }
 
-  /// Returns the token of a client, once. Empty: it has shown none.
+  /// Moves the client's token out. Empty: it presented none.
   [[nodiscard]] std::string take_token() {
     return std::exchange(token_, {});
   }
@@ -71,22 +71,22 @@ public:
   /// True if the last packet is a message to an actor.
   [[nodiscard]] bool is_message() const noexcept;
 
-  /// Alias by which CAF knows the peer; none before the handshake. It depends on the peer's node id and on
-  /// `socket_limits::peers`, and differs from the node id that the peer has on connections of the application. At a
-  /// client port, each connection has its own.
+  /// The alias under which CAF knows the peer; none before the handshake. It is derived from the peer's node id and
+  /// `socket_limits::peers`, and differs from the peer's node id on the application's own connections. On a client
+  /// port, every connection has its own alias.
   [[nodiscard]] const caf::node_id& peer() const noexcept {
     return peer_;
   }
 
 private:
-  bool header_is_sound();
+  bool header_is_valid();
   [[nodiscard]] caf::node_id read_node(std::span<const char> from) const;
-  [[nodiscard]] caf::node_id use_alias(std::span<char> payload) const;
+  [[nodiscard]] caf::node_id apply_alias(std::span<char> payload) const;
   packet_verdict check_handshake(std::span<char> payload);
-  packet_verdict check_watch(cafx::byte_buffer& payload);
+  packet_verdict check_monitoring(cafx::byte_buffer& payload);
   packet_verdict check_message(cafx::byte_buffer& payload);
-  [[nodiscard]] packet_verdict refuse_request(cafx::byte_buffer& payload) const;
-  [[nodiscard]] bool is_offered() const;
+  [[nodiscard]] packet_verdict reject_request(cafx::byte_buffer& payload) const;
+  [[nodiscard]] bool is_destination_allowed() const;
   void make_empty(cafx::byte_buffer& payload) const;
   [[nodiscard]] packet_verdict strip_error(cafx::byte_buffer& payload, std::size_t offset) const;
 

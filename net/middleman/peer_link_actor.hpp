@@ -1,4 +1,4 @@
-/// Links to remote nodes over the middleman, and the question for the id of a node.
+/// Links to remote nodes over the middleman, and the probe that discovers a node's id.
 #pragma once
 
 #include "kommander/transport.hpp"
@@ -9,20 +9,19 @@
 
 namespace kommander::net {
 
-/// Sent by the link to itself, a few times per second: acknowledges frames, shows that the node is alive, detects
-/// silence.
+/// Sent by the link to itself a few times per second, to acknowledge frames, send keepalives and detect a silent peer.
 struct tick_link {};
 
-/// Sent by the link to itself after a pause: connects again.
+/// Sent by the link to itself when the reconnect backoff expires.
 struct redial_link {};
 
-/// Sent by the link to itself with the first message of a frame. The frame also gets the messages that arrive before it.
+/// Sent by the link to itself on a frame's first message. Messages that arrive in the meantime join the same frame.
 struct flush_link {};
 
-/// Sent by the network's thread: a part of a frame has arrived, so the peer is not silent.
+/// Sent by the network thread: part of a frame has arrived, so the peer is not silent.
 struct frame_arriving {};
 
-/// A `peer_link`, with the messages from its gateway and itself.
+/// A `peer_link` that also accepts messages from its gateway and from itself.
 using peer_link_actor =
   cafx::extended<peer_link, void(frame), void(tick_link), void(redial_link), void(flush_link), void(frame_arriving)>;
 
@@ -39,36 +38,36 @@ struct link_settings {
 /// Spawns the link and attaches it to the gateway. net/frames.md describes its connections.
 peer_link spawn_peer_link(caf::actor_system& system, link_settings settings);
 
-/// Calls `told` once, on any thread, with the id of the node at `settings.peer.address`, or 0 if no node answers in
-/// time. Ignores `peer.id` and `dials` of the settings.
-void spawn_inquiry(caf::actor_system& system, link_settings settings, std::function<void(raft_id)> told);
+/// Calls `callback` once, on any thread, with the id of the node at `settings.peer.address`, or 0 if no node responds
+/// in time. Ignores `settings.peer.id` and `settings.dials`.
+void spawn_id_probe(caf::actor_system& system, link_settings settings, std::function<void(raft_id)> callback);
 
-/// As `middleman_transport`, with another resolver. Threads of their own call it for other nodes, and the thread that
-/// starts the transport for this node.
+/// Creates a middleman transport with a custom resolver. Peer names are resolved on dedicated threads, and this node's
+/// own name on the thread that starts the transport.
 transport_ptr make_middleman_transport(resolver look_up);
 
-/// Maximum silence of a peer. Each node sends a frame per `keepalive_interval`.
+/// How long a peer may be silent. Every node sends at least one frame per `keepalive_interval`.
 inline constexpr std::chrono::milliseconds link_timeout{5000};
 inline constexpr std::chrono::milliseconds keepalive_interval{1000};
 inline constexpr std::chrono::milliseconds link_tick{250};
 
-/// Another process in the name of a peer replaces it only after this silence.
+/// How long a peer must be silent before another process with its name may replace it.
 inline constexpr std::chrono::milliseconds takeover_timeout{3000};
 
-/// Time without a connection after which the log has a warning.
-inline constexpr std::chrono::seconds problem_time_min{5};
+/// How long a link must be down before a warning is logged.
+inline constexpr std::chrono::seconds down_warning_delay{5};
 
-/// Time without a connection after which the side that waits also dials.
-inline constexpr std::chrono::seconds call_delay{1};
+/// How long a link must be down before the passive side dials too.
+inline constexpr std::chrono::seconds passive_dial_delay{1};
 
-/// Minimum time between two log lines on the same lasting problem.
+/// Minimum time between log lines about the same persistent problem.
 inline constexpr std::chrono::minutes problem_log_interval{1};
 
-/// Maximum number of different refusals in the log in that time.
-inline constexpr std::size_t told_refusals_max = 4;
+/// Maximum number of distinct rejections logged in that interval.
+inline constexpr std::size_t logged_rejections_max = 4;
 
-/// Maximum messages that wait for `flush_link`.
-inline constexpr std::size_t gathered_messages_max = 512;
+/// Number of messages at which the link flushes without waiting for `flush_link`.
+inline constexpr std::size_t batched_messages_max = 512;
 
 /// Returns the name of a node, for the log.
 inline std::string name_of(const link_settings& settings, raft_id id) {

@@ -19,14 +19,15 @@ namespace {
 
 constexpr std::chrono::seconds link_sweep_interval{1};
 
-using keeper_actor = cafx::typed<void(sweep)>;
+using sweeper_actor = cafx::typed<void(sweep)>;
 
 /// Makes the doorman check its connections once per second.
-keeper_actor::behavior_type keep(keeper_actor::pointer self, const network_access& access, const doorman_handle& door) {
+sweeper_actor::behavior_type run_sweeper(sweeper_actor::pointer self, const network_access& access,
+                                         const doorman_handle& listener) {
   cafx::use_library_handlers(self);
   self->delayed_send(self, link_sweep_interval, sweep{});
-  return {[self, access, door](sweep) {
-    access.loop->post([door] { door->sweep(); });
+  return {[self, access, listener](sweep) {
+    access.loop->post([listener] { listener->sweep(); });
     self->delayed_send(self, link_sweep_interval, sweep{});
   }};
 }
@@ -60,23 +61,24 @@ failure_or<std::shared_ptr<open_port>> open_port::open(caf::actor_system& system
   auto socket = listen_at(where);
   if (!socket.ok())
     return socket.error();
-  auto door =
+  auto listener =
     caf::make_counted<doorman>(*access->loop, access->state, *socket, std::make_shared<const socket_limits>(limits));
-  auto port = door->port();
-  caf::anon_send(access->broker, caf::publish_atom_v, caf::io::doorman_ptr{door}, port, receiver, std::move(interface));
-  auto keeper = system.spawn<caf::hidden>(keep, *access, door);
-  return std::shared_ptr<open_port>{new open_port{std::move(*access), std::move(door), endpoint{where.host, port},
+  auto port = listener->port();
+  caf::anon_send(access->broker, caf::publish_atom_v, caf::io::doorman_ptr{listener}, port, receiver,
+                 std::move(interface));
+  auto sweeper = system.spawn<caf::hidden>(run_sweeper, *access, listener);
+  return std::shared_ptr<open_port>{new open_port{std::move(*access), std::move(listener), endpoint{where.host, port},
                                                   caf::actor_cast<caf::actor_addr>(receiver),
-                                                  caf::actor_cast<caf::actor>(keeper)}};
+                                                  caf::actor_cast<caf::actor>(sweeper)}};
 }
 
-open_port::open_port(network_access access, doorman_handle door, endpoint where, caf::actor_addr receiver,
-                     caf::actor keeper)
+open_port::open_port(network_access access, doorman_handle listener, endpoint where, caf::actor_addr receiver,
+                     caf::actor sweeper)
   : access_{std::move(access)},
-    door_{std::move(door)},
+    listener_{std::move(listener)},
     where_{std::move(where)},
     receiver_{std::move(receiver)},
-    keeper_{std::move(keeper)} {
+    sweeper_{std::move(sweeper)} {
   // nop
 }
 
@@ -85,15 +87,15 @@ open_port::~open_port() {
 }
 
 void open_port::close() {
-  if (!door_)
+  if (!listener_)
     return;
-  door_->close();
+  listener_->close();
   if (!access_.state->stopped) {
     caf::anon_send(access_.broker, caf::unpublish_atom_v, receiver_, where_.port);
-    caf::anon_send_exit(keeper_, caf::exit_reason::user_shutdown);
+    caf::anon_send_exit(sweeper_, caf::exit_reason::user_shutdown);
   }
-  door_ = nullptr;
-  keeper_ = nullptr;
+  listener_ = nullptr;
+  sweeper_ = nullptr;
 }
 
 failure_or<scribe_handle> dial(const network_access& access, const dial_target& target, socket_limits_ptr limits) {

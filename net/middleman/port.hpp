@@ -19,10 +19,10 @@ struct network_access {
   caf::actor broker;
 };
 
-/// An error names the missing or wrong part of the configuration of `system`.
+/// On failure, the error says what is missing or wrong in the configuration of `system`.
 failure_or<network_access> access_network(caf::actor_system& system);
 
-/// A port at which other processes reach one actor. The destructor closes it.
+/// A port that publishes one actor to other processes. The destructor closes it.
 class open_port {
 public:
   /// Listens at `where` for messages to `receiver`. CAF reports `interface` to processes that connect.
@@ -43,22 +43,23 @@ public:
   void close();
 
 private:
-  open_port(network_access access, doorman_handle door, endpoint where, caf::actor_addr receiver, caf::actor keeper);
+  open_port(network_access access, doorman_handle listener, endpoint where, caf::actor_addr receiver,
+            caf::actor sweeper);
 
   network_access access_;
-  doorman_handle door_;
+  doorman_handle listener_;
   endpoint where_;
   caf::actor_addr receiver_;
-  caf::actor keeper_; ///< Calls `doorman::sweep` once per second.
+  caf::actor sweeper_; ///< Calls `doorman::sweep` once per second.
 };
 
 struct dial_target {
   endpoint where;   ///< With a numeric address.
-  std::string host; ///< Name that a certificate must have: the address, or the host name that was resolved to it.
+  std::string host; ///< The name that the certificate must match: the address, or the host name behind it.
   raft_id expected; ///< 0: any node.
 };
 
-/// Begins to connect. The broker reports the result to a request with `connect_atom`.
+/// Starts connecting. The broker reports the result in response to a `connect_atom` request.
 failure_or<scribe_handle> dial(const network_access& access, const dial_target& target, socket_limits_ptr limits);
 
 } // namespace kommander::net

@@ -1,4 +1,4 @@
-/// Decides whether a caller may send a request at the client port: by its permission, and by the application's check.
+/// Authorizes a request on the client port, using the caller's permission and the application's own check.
 #pragma once
 
 #include "kommander/detail/encoding.hpp"
@@ -13,21 +13,21 @@ public:
 
   /// `needed`: the permission for this request on a plain log. The application may rewrite the payloads.
   template <class Request>
-  failure_or<done> permit(Request& what, access_right needed) const {
+  failure_or<done> permit(Request& request, access_level needed) const {
     if (std::is_same_v<Request, worker_request> && confine_.is_exclusive)
-      needed = access_right::read; // only the service knows whether the request changes anything
-    if (auto missing = missing_right(sender_, needed, static_cast<bool>(confine_), confine_.is_exclusive);
+      needed = access_level::read; // only the service knows whether the request changes anything
+    if (auto missing = missing_permission(sender_, needed, static_cast<bool>(confine_), confine_.is_exclusive);
         !missing.empty())
       return failure{status::unauthorized, std::move(missing)};
-    return is_confined() && is_for_data(needed) ? check_request(what) : done{};
+    return is_confined() && is_for_data(needed) ? check_request(request) : done{};
   }
 
   /// True if an administrator bypasses the service. A node without credentials has no name for the audit line.
   template <class Request>
-  [[nodiscard]] bool bypasses_service(const Request& what, access_right needed) const {
+  [[nodiscard]] bool bypasses_service(const Request& request, access_level needed) const {
     if (!confine_.is_exclusive || is_confined() || sender_.name.starts_with('*') || !is_for_data(needed))
       return false;
-    auto copy = what;
+    auto copy = request;
     return !check_request(copy);
   }
 
@@ -35,28 +35,28 @@ public:
   void filter(applied_page& page) const {
     if (!is_confined())
       return;
-    std::string kept;
-    byte_writer out{kept};
+    std::string visible;
+    byte_writer out{visible};
     for (byte_reader in{page.entries}; in.ok() && in.remaining() > 0;) {
       auto next = in.get_entry();
-      if (auto payload = next.payload; in.ok() && ask(use::entry, next.type, payload))
+      if (auto payload = next.payload; in.ok() && authorize(use::entry, next.type, payload))
         out.put(next);
     }
-    page.entries = bytes{std::move(kept)};
+    page.entries = bytes{std::move(visible)};
   }
 
 private:
   using use = confined_request::use;
 
-  static bool is_for_data(access_right needed) {
-    return needed == access_right::read || needed == access_right::write;
+  static bool is_for_data(access_level needed) {
+    return needed == access_level::read || needed == access_level::write;
   }
 
   [[nodiscard]] bool is_confined() const {
-    return confine_.is_exclusive ? sender_.right != access_right::administer : sender_.is_limited();
+    return confine_.is_exclusive ? sender_.permission != access_level::administer : sender_.is_limited();
   }
 
-  failure_or<done> ask(use kind, std::string_view type, bytes& payload) const try {
+  failure_or<done> authorize(use kind, std::string_view type, bytes& payload) const try {
     auto allowed = confine_(sender_, {kind, type, payload});
     if (!allowed)
       return allowed.error();
@@ -66,55 +66,55 @@ private:
     return failure{status::unauthorized, "the application has thrown while it checked the keys of the request"};
   }
 
-  failure_or<done> ask_service(use kind) const {
+  failure_or<done> authorize_service(use kind) const {
     bytes none;
-    return confine_.is_exclusive ? ask(kind, {}, none) : done{};
+    return confine_.is_exclusive ? authorize(kind, {}, none) : done{};
   }
 
-  failure_or<done> only_on_plain_log(const char* what) const {
+  failure_or<done> only_on_plain_log(const char* description) const {
     if (!confine_.is_exclusive)
       return done{};
     return failure{status::unauthorized,
-                   std::string{what}
+                   std::string{description}
                      + " needs the permission administer, because this node's log belongs to a service: "
                        "use the service's own requests, or an administrator's credential"};
   }
 
   template <class Request>
-  failure_or<done> check_request(Request& what) const {
-    if constexpr (requires { what.partition == system_partition; })
-      if (confine_.is_exclusive && what.partition == system_partition)
+  failure_or<done> check_request(Request& request) const {
+    if constexpr (requires { request.partition == system_partition; })
+      if (confine_.is_exclusive && request.partition == system_partition)
         return only_on_plain_log("partition 0");
-    return check(what);
+    return check(request);
   }
 
-  /// A service denies each request that has no overload below.
+  /// A service denies every request that has no overload below.
   template <class Request>
   failure_or<done> check(Request&) const {
     return only_on_plain_log("this request");
   }
 
-  /// It shows only an index, as the status does.
+  /// Reveals only an index, which the status exposes anyway.
   failure_or<done> check(read_barrier&) const {
     return done{};
   }
 
   failure_or<done> check(read_applied& x) const {
     auto names_system = x.from.stage != cursor_stage::seeking && x.from.partition == system_partition;
-    return names_system ? only_on_plain_log("partition 0") : ask_service(use::feed);
+    return names_system ? only_on_plain_log("partition 0") : authorize_service(use::feed);
   }
 
   failure_or<done> check(query& x) const {
-    return ask(use::query, {}, x.payload);
+    return authorize(use::query, {}, x.payload);
   }
 
   failure_or<done> check(worker_request& x) const {
-    return ask(use::worker, x.name, x.payload);
+    return authorize(use::worker, x.name, x.payload);
   }
 
   failure_or<done> check(propose& x) const {
     if (x.payloads.empty())
-      return x.type == close_session_type && x.auto_commit ? ask_service(use::session_end)
+      return x.type == close_session_type && x.auto_commit ? authorize_service(use::session_end)
                                                            : only_on_plain_log("an empty proposal");
     for (auto& payload : x.payloads)
       if (auto allowed = check_entry(x.type, payload, x.auto_commit); !allowed)
@@ -130,7 +130,7 @@ private:
   }
 
   failure_or<done> check_entry(std::string_view type, bytes& payload, bool auto_commit) const {
-    auto allowed = ask(use::proposal, type, payload);
+    auto allowed = authorize(use::proposal, type, payload);
     return allowed && !auto_commit ? only_on_plain_log("a manual proposal") : allowed;
   }
 

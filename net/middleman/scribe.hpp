@@ -9,7 +9,7 @@
 #include <optional>
 
 #include "kommander/detail/caf_compat.hpp"
-#include "net/middleman/handshake_gate.hpp"
+#include "net/middleman/handshake_limiter.hpp"
 #include "net/middleman/packet_filter.hpp"
 #include "net/middleman/socket_limits.hpp"
 #include "net/security/channel.hpp"
@@ -23,9 +23,9 @@ namespace kommander::net {
 struct network_state;
 using network_state_ptr = std::shared_ptr<network_state>;
 
-/// Completes the removal of a handler from the event loop, in a later turn of the loop than the removal itself. CAF
-/// reports the end only for events that the loop was waiting for. Without this call, a handler that was added and
-/// removed in the same turn would keep itself, its buffers and its socket.
+/// Completes a handler's removal from the event loop; call it in a later iteration than the removal itself. CAF reports
+/// removal only for events that the loop was waiting on, so a handler added and removed in the same iteration would
+/// otherwise leak, with its buffers and socket.
 void finish_removal(caf::io::network::event_handler& handler);
 
 /// The socket and its buffers. Unlike CAF's stream, it can leave the event loop at any time, and it frees large
@@ -34,21 +34,21 @@ class socket_stream final : public caf::io::network::stream {
 public:
   using stream::stream;
 
-  std::function<bool()> may_read; ///< Asked before each read. While it is false, the data wait in the kernel.
+  std::function<bool()> may_read; ///< Checked before each read. While false, the data stays in the kernel.
 
-  /// Called when the event loop has written. If set, unsent bytes wait in small chunks: CAF's buffers would keep the memory
-  /// of their largest response.
+  /// Called after the event loop has written. If set, unsent bytes are queued in small chunks, because CAF's buffers
+  /// would stay as large as their largest response.
   std::function<void()> on_written;
-  std::size_t unsent = 0;                         ///< Bytes that the kernel has not taken yet.
-  std::chrono::steady_clock::time_point progress; ///< Last write of such bytes, or the start of their wait.
+  std::size_t unsent = 0;                         ///< Bytes not yet accepted by the kernel.
+  std::chrono::steady_clock::time_point progress; ///< When such bytes were last written, or first queued.
 
   void handle_event(caf::io::network::operation op) override;
 
-  /// Leaves the event loop. Waiting data is lost.
+  /// Leaves the event loop and discards queued data.
   void abandon();
 
-  /// Sends as much as the kernel takes at once, and leaves the rest to the event loop. So the last bytes before a cut
-  /// still leave.
+  /// Sends as much as the kernel accepts immediately and leaves the rest to the event loop, so that the last bytes
+  /// before a disconnect still go out.
   void send_now(const manager_ptr& manager, std::span<const char> wire);
 
   /// True if TCP has established the connection, even if it has ended since. May be called by any thread.
@@ -57,7 +57,7 @@ public:
   }
 
 private:
-  void note_establishment();
+  void record_established();
   void refill();
 
   std::list<std::string> chunks_;
@@ -66,13 +66,13 @@ private:
 
 struct connection_origin {
   bool accepted = false;
-  raft_id expected;                     ///< Dialed node. 0: any.
-  std::string address;                  ///< Address of the peer.
-  std::shared_ptr<handshake_gate> gate; ///< Informed when the peer is authenticated. May be null.
+  raft_id expected;                                ///< Dialed node. 0: any.
+  std::string address;                             ///< Address of the peer.
+  std::shared_ptr<handshake_limiter> rate_limiter; ///< Notified when the peer authenticates. May be null.
 };
 
-/// Returns why `peer` must not send a frame in the name of `sender`. Empty: it may.
-std::string reason_to_distrust(const channel_peer& peer, raft_id sender);
+/// Returns why `peer` must not send a frame as `sender`. Empty: it may.
+std::string check_frame_sender(const channel_peer& peer, raft_id sender);
 
 /// CAF's broker sees this object as a connection. Only the middleman's thread calls its functions, except for the
 /// constructor and where a function says otherwise.
@@ -101,68 +101,68 @@ public:
 
   /// Closes the connection and drops unsent data. May be called by any thread, also before the broker has the
   /// connection.
-  void cut();
+  void disconnect();
 
   /// Closes the connection if its handshake takes too long, or if it was silent for too long.
-  void check_time();
+  void check_timeouts();
 
   [[nodiscard]] const caf::node_id& peer() const noexcept {
     return filter_.peer();
   }
 
   /// True if the handshake is complete and data has arrived recently.
-  [[nodiscard]] bool is_lively() const;
+  [[nodiscard]] bool is_active() const;
 
-  /// Returns why the broker has failed to connect with the error `why`, for the user. Any thread may call it after this
-  /// error, because the connection no longer changes.
-  [[nodiscard]] std::string explain(const caf::error& why) const;
+  /// Explains the broker's connect error `error` to the user. Any thread may call it after that error, because the
+  /// connection no longer changes.
+  [[nodiscard]] std::string explain(const caf::error& error) const;
 
-  /// The same if a process has answered and is refused. Otherwise empty.
-  [[nodiscard]] std::string objection(const caf::error& why) const;
+  /// Returns the explanation only if a process responded and the handshake was rejected. Otherwise empty.
+  [[nodiscard]] std::string rejection_reason(const caf::error& error) const;
 
-  /// Returns the time since the last read that has only continued a packet. CAF's own packets are whole, and do not show
-  /// that the peer's link is alive.
+  /// Returns the time since the last read that merely continued a packet. CAF's own packets arrive whole, and do not
+  /// prove that the peer's link is alive.
   [[nodiscard]] std::chrono::steady_clock::duration since_partial_read() const {
-    return clock::now() - continued_;
+    return clock::now() - last_partial_read_;
   }
 
-  [[nodiscard]] std::chrono::steady_clock::time_point last_heard() const noexcept {
-    return heard_;
+  [[nodiscard]] std::chrono::steady_clock::time_point last_received() const noexcept {
+    return last_received_;
   }
 
   [[nodiscard]] bool is_admitted() const noexcept {
     return receiver_.account && receiver_.account->is_admitted;
   }
 
-  [[nodiscard]] bool is_cut() const noexcept {
-    return cut_;
+  [[nodiscard]] bool is_disconnected() const noexcept {
+    return disconnected_;
   }
 
 private:
   using clock = std::chrono::steady_clock;
 
   bool may_read();
-  bool take_header(cafx::execution_context* context, const char* data, std::size_t n);
-  bool take_payload(cafx::execution_context* context, cafx::byte_buffer& payload);
+  bool on_header(cafx::execution_context* context, const char* data, std::size_t n);
+  bool on_payload(cafx::execution_context* context, cafx::byte_buffer& payload);
   bool is_forged();
-  void address_request();
-  bool hand_to_broker(cafx::execution_context* context);
+  void route_request();
+  bool deliver_to_broker(cafx::execution_context* context);
   void pause_for_one_turn();
   bool reject();
   void close_now();
 
-  bool take_wire(cafx::execution_context* context, std::span<const char> wire);
-  bool take_plain(cafx::execution_context* context, std::span<const char> plain);
+  bool on_wire_bytes(cafx::execution_context* context, std::span<const char> wire);
+  bool on_plaintext(cafx::execution_context* context, std::span<const char> plain);
   bool count_handshake(std::size_t wire_bytes);
-  bool gathers_output();
+  bool should_coalesce();
   void flush_now();
   bool has_idle_broker();
   bool account_input(std::size_t size);
-  void evict(const std::string& why);
+  void evict(const std::string& reason);
   void account_output(std::size_t written, bool has_backlog);
   bool send_output();
-  void pass_wire(std::span<const char> wire);
-  bool distrust(const std::string& why);
+  void write_to_socket(std::span<const char> wire);
+  bool fail_authentication(const std::string& reason);
 
   caf::io::network::default_multiplexer& loop_;
   network_state_ptr state_;
@@ -174,21 +174,21 @@ private:
   connection_origin origin_;
   channel_ptr channel_; ///< Null if the connection is not protected.
   request_receiver receiver_;
-  cafx::byte_buffer output_;              ///< Output of the broker since its last flush.
-  std::optional<cafx::byte_buffer> held_; ///< Decoded bytes that wait for the end of a pause. Unset: no pause.
+  cafx::byte_buffer output_;              ///< Broker output since its last flush.
+  std::optional<cafx::byte_buffer> held_; ///< Decoded bytes held back while paused. Unset: not paused.
   cafx::byte_buffer packet_;              ///< Decoded part of a packet.
-  std::size_t unproved_bytes_ = 0;        ///< Bytes received before the channel was open.
-  bool is_unrouted_ = false;              ///< True if the broker has kept an older connection of the peer.
+  std::size_t pre_auth_bytes_ = 0;        ///< Bytes received before the channel was open.
+  bool is_unrouted_ = false;              ///< True if the broker kept the peer's older connection instead.
   bool launched_ = false;
   bool is_flush_posted_ = false;
   bool expects_payload_ = false;
-  unsigned read_headers_ = 0; ///< Number of headers of packets that the last read has completed.
-  bool is_proving_ = false;   ///< True if the peer has begun the authentication, and has not completed it.
-  std::string objection_;     ///< Reason of a failed authentication.
-  std::atomic<bool> cut_{false};
-  clock::time_point born_ = clock::now();
-  clock::time_point heard_ = born_;
-  clock::time_point continued_ = born_; ///< Time of the last read without a header.
+  unsigned read_headers_ = 0;      ///< Packet headers completed by the last read.
+  bool is_authenticating_ = false; ///< True while the peer is partway through authentication.
+  std::string auth_error_;         ///< Why authentication failed.
+  std::atomic<bool> disconnected_{false};
+  clock::time_point created_ = clock::now();
+  clock::time_point last_received_ = created_;
+  clock::time_point last_partial_read_ = created_; ///< Time of the last read without a header.
 };
 
 using scribe_handle = caf::intrusive_ptr<scribe>;

@@ -54,7 +54,7 @@ failure system_failure(const char* what, const endpoint& where, int code) {
 }
 
 /// Closes `socket` and returns the error of the last call.
-failure give_up(int socket, const char* what, const endpoint& where) {
+failure close_and_fail(int socket, const char* what, const endpoint& where) {
   auto code = errno;
   ::close(socket);
   return system_failure(what, where, code);
@@ -62,7 +62,7 @@ failure give_up(int socket, const char* what, const endpoint& where) {
 
 template <class T>
 void set_option(int socket, int level, int option, T value) {
-  // These options only improve the detection of problems. The connection works without them.
+  // These options only improve failure detection. The connection works without them.
   [[maybe_unused]] auto rc = setsockopt(socket, level, option, &value, sizeof value);
 }
 
@@ -89,12 +89,12 @@ failure_or<int> listen_at(const endpoint& where) {
   if (at->content.ss_family == AF_INET6)
     set_option(socket, IPPROTO_IPV6, IPV6_V6ONLY, 1);
   if (::bind(socket, reinterpret_cast<sockaddr*>(&at->content), at->size) != 0 || ::listen(socket, SOMAXCONN) != 0)
-    return give_up(socket, "listen at", where);
+    return close_and_fail(socket, "listen at", where);
   return socket;
 }
 
 failure_or<endpoint> own_address(const endpoint& where, const resolver& look_up) {
-  if (!needs_look_up(where.host))
+  if (!needs_lookup(where.host))
     return where;
   const std::string remedy = ": set host to an address of this machine, or to 0.0.0.0 to listen at all of them";
   auto found = look_up(where.host);
@@ -121,7 +121,7 @@ failure_or<int> start_connect(const endpoint& where, const socket_limits& limits
     return system_failure("make a socket for", where, errno);
   tune(socket, limits);
   if (::connect(socket, reinterpret_cast<sockaddr*>(&to->content), to->size) != 0 && errno != EINPROGRESS)
-    return give_up(socket, "connect to", where);
+    return close_and_fail(socket, "connect to", where);
   return socket;
 }
 

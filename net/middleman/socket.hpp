@@ -19,7 +19,7 @@ failure_or<endpoint> own_address(const endpoint& where, const resolver& look_up)
 /// Returns a socket that connects to `where`. The connection may still fail later.
 failure_or<int> start_connect(const endpoint& where, const socket_limits& limits);
 
-/// Disables delays, and enables keep-alive and the time limit for unacknowledged data.
+/// Disables Nagle's algorithm, and enables TCP keepalive and the timeout for unacknowledged data.
 void tune(int socket, const socket_limits& limits);
 
 } // namespace kommander::net

@@ -16,11 +16,11 @@
 
 namespace kommander::net {
 
-/// Role of the process at the other end. CAF sees the same process as a different one in each role, so that its
-/// connections for different purposes never replace each other.
+/// Role of the process at the other end. CAF sees one process as a different node in each role, so that its connections
+/// for different purposes never replace each other.
 enum class peer_role : std::uint8_t { node, client, server };
 
-/// Actor that takes the requests of one client, in place of the offered one.
+/// The actor that receives one client's requests in place of the published actor.
 struct request_receiver {
   std::uint64_t id = 0;      ///< Its id in CAF's registry. 0: there is none.
   std::function<void()> end; ///< Called after the last request.
@@ -31,55 +31,55 @@ struct request_receiver {
 struct socket_limits {
   peer_role peers = peer_role::node;
   std::size_t payload_bytes_max = std::size_t{1} << 20; ///< Maximum size of a message in CAF's wire format.
-  std::size_t unsent_bytes_max = std::size_t{32} << 20; ///< Maximum unsent bytes. Then the connection is closed.
+  std::size_t unsent_bytes_max = std::size_t{32} << 20; ///< A larger send backlog closes the connection.
   std::size_t connections_max = 256;                    ///< Maximum connections per port.
-  std::chrono::milliseconds handshake_timeout{3000};    ///< Maximum time until the end of CAF's handshake.
+  std::chrono::milliseconds handshake_timeout{3000};    ///< Time limit for CAF's handshake.
   std::chrono::milliseconds idle_timeout{0};            ///< Maximum silence of a peer. 0: unlimited.
   std::chrono::milliseconds takeover_timeout{3000};     ///< Silence after which another process can replace a node.
   std::chrono::milliseconds unacked_timeout{5000};      ///< TCP_USER_TIMEOUT.
   std::uint64_t destination = 0;                        ///< The only actor that accepts messages. 0: none.
-  bool any_destination = false;                         ///< True if answers to all actors are accepted.
+  bool any_destination = false;                         ///< Accept responses addressed to any actor.
   std::set<std::string, std::less<>> content_types;     ///< Accepted message types.
-  bool demands_proof = false; ///< True if the channel must have authenticated the sender of each frame.
+  bool requires_authentication = false; ///< True if the channel must have authenticated the sender of each frame.
 
-  admission_ptr resources; ///< Client port: takes the place of `connections_max` and `unsent_bytes_max`.
-  /// Client port: starts the receiver of a connection at its first request. `token`: empty if the client has shown none.
-  /// `close` cuts the connection, from any thread.
+  admission_ptr resources; ///< Client port: replaces `connections_max` and `unsent_bytes_max`.
+  /// Client port: spawns a connection's receiver on its first request. `token` is empty if the client presented none.
+  /// `close` closes the connection, and may be called from any thread.
   std::function<request_receiver(const channel_peer& peer, const std::string& address, const std::string& token,
                                  std::function<void()> close)>
     admit;
   std::string token;   ///< Client: token that precedes its handshake. Empty: none.
-  std::string purpose; ///< Client: port and credential. Only connections with the same text replace each other.
+  std::string purpose; ///< Client: port and credential. Only connections with equal values replace each other.
 
   // Before the peer is authenticated.
   channel_factory_ptr channels;              ///< Protection of each connection. Null: none.
-  std::size_t unproved_bytes_max = 64 << 10; ///< Maximum received bytes, and maximum output that is held back.
+  std::size_t pre_auth_bytes_max = 64 << 10; ///< Limit on received bytes, and on held-back output.
   std::uint32_t handshakes_per_second = 50;  ///< Maximum failed handshakes per address and port.
   std::uint32_t handshake_burst = 200;       ///< Maximum failed handshakes at once, per address and port.
 };
 
 using socket_limits_ptr = std::shared_ptr<const socket_limits>;
 
-/// Counters of an actor system, for tests and for the diagnosis of connection problems.
+/// Counters per actor system, for tests and for diagnosing connection problems.
 struct socket_counters {
   std::atomic<std::uint64_t> accepted{0};
-  std::atomic<std::uint64_t> most_accepted{0};   ///< Largest number of simultaneous connections at one port.
-  std::atomic<std::uint64_t> turned_away{0};     ///< Connections closed because the port was full.
-  std::atomic<std::uint64_t> broken_packets{0};  ///< Connections closed because of an invalid packet.
-  std::atomic<std::uint64_t> dropped_packets{0}; ///< Valid packets that are not allowed at this port.
-  std::atomic<std::uint64_t> refused_frames{0};  ///< Frames that the gateway has refused.
-  std::atomic<std::uint64_t> to_broker{0};       ///< Messages that CAF's broker has taken from connections.
-  std::atomic<std::uint64_t> from_broker{0};     ///< Messages that CAF's broker has written to connections.
-  std::atomic<std::uint64_t> writes{0};          ///< Writes to connections. One can have many messages.
-  std::atomic<std::uint64_t> delayed_reads{0};   ///< Reads that have waited, because the broker had a backlog.
+  std::atomic<std::uint64_t> peak_accepted{0};     ///< Peak number of concurrent connections on one port.
+  std::atomic<std::uint64_t> rejected_full{0};     ///< Connections closed because the port was full.
+  std::atomic<std::uint64_t> malformed_packets{0}; ///< Connections closed because of an invalid packet.
+  std::atomic<std::uint64_t> dropped_packets{0};   ///< Valid packets that are not allowed at this port.
+  std::atomic<std::uint64_t> rejected_frames{0};   ///< Frames that the gateway has rejected.
+  std::atomic<std::uint64_t> to_broker{0};         ///< Messages that CAF's broker received from connections.
+  std::atomic<std::uint64_t> from_broker{0};       ///< Messages that CAF's broker has written to connections.
+  std::atomic<std::uint64_t> writes{0};            ///< Socket writes. One can carry many messages.
+  std::atomic<std::uint64_t> delayed_reads{0};     ///< Reads deferred because the broker had a backlog.
   std::atomic<std::uint64_t> handshake_timeouts{0};
   std::atomic<std::uint64_t> idle_timeouts{0};
-  std::atomic<std::uint64_t> overflows{0}; ///< Connections closed because the peer did not read.
-  std::atomic<std::uint64_t> open{0};      ///< Present number of connections.
-  std::atomic<std::uint64_t> idle{0};      ///< Accepted ones that had been silent for a second at the last sweep.
-  std::atomic<std::uint64_t> proved{0};    ///< Connections with an authenticated peer.
-  std::atomic<std::uint64_t> unproved{0}; ///< Connections closed because of a failed authentication or an altered byte.
-  std::atomic<std::uint64_t> throttled{0}; ///< Connections closed at once, because their address has begun too many.
+  std::atomic<std::uint64_t> overflows{0};     ///< Connections closed because the peer did not read.
+  std::atomic<std::uint64_t> open{0};          ///< Current number of connections.
+  std::atomic<std::uint64_t> idle{0};          ///< Accepted connections silent for a second at the last sweep.
+  std::atomic<std::uint64_t> authenticated{0}; ///< Connections with an authenticated peer.
+  std::atomic<std::uint64_t> auth_failures{0}; ///< Connections closed for failed authentication or tampering.
+  std::atomic<std::uint64_t> throttled{0};     ///< Connections closed by the per-address rate limit.
 };
 
 } // namespace kommander::net

@@ -18,7 +18,7 @@ void setup_network(caf::actor_system_config& config, const raft_config* raft) {
   occupy_standard_descriptors(); // before CAF opens files and sockets
   net::network_log();            // creates the logger, so that a level set for all loggers applies to it
   cafx::add_types<caf::id_block::kommander_frames>(config);
-  cafx::set_number(config, "middleman.workers", 0); // a default, which saves a change of threads
+  cafx::set_number(config, "middleman.workers", 0); // only a default; it saves a thread switch
   net::add_network_state(config, raft);
 }
 
@@ -37,8 +37,8 @@ caf::node_id make_unique_node_id(const std::string& name) {
   if (!name.empty() && EVP_Digest(name.data(), name.size(), digest, &n, EVP_sha256(), nullptr) == 1 && n >= host.size())
     std::copy_n(digest, host.size(), host.begin());
   else
-    std::generate(host.begin(), host.end(), [] { return static_cast<std::uint8_t>(draw_entropy()); });
-  return caf::make_node_id(static_cast<std::uint32_t>(draw_entropy() | 1), host); // CAF treats 0 as no id
+    std::generate(host.begin(), host.end(), [] { return static_cast<std::uint8_t>(random_nonzero()); });
+  return caf::make_node_id(static_cast<std::uint32_t>(random_nonzero() | 1), host); // CAF treats 0 as no id
 }
 
 void connection_table::add(scribe* connection) {
@@ -54,20 +54,20 @@ bool connection_table::is_receiving(const caf::node_id& peer, std::chrono::milli
     entries_, [&](const scribe* each) { return each->peer() == peer && each->since_partial_read() < time; });
 }
 
-bool connection_table::may_introduce(const caf::node_id& peer, const scribe* asking) const {
+bool connection_table::may_introduce(const caf::node_id& peer, const scribe* candidate) const {
   return std::none_of(entries_.begin(), entries_.end(), [&](const scribe* other) {
-    return other != asking && other->peer() == peer && other->is_lively();
+    return other != candidate && other->peer() == peer && other->is_active();
   });
 }
 
-void connection_table::cut(const caf::node_id& peer, bool all) {
+void connection_table::disconnect(const caf::node_id& peer, bool all) {
   std::vector<scribe*> found;
   std::copy_if(entries_.begin(), entries_.end(), std::back_inserter(found),
                [&](const scribe* connection) { return connection->peer() == peer; });
   if (!all && !found.empty())
-    found.pop_back(); // the youngest one
+    found.pop_back(); // the newest
   for (auto* connection : found)
-    connection->cut();
+    connection->disconnect();
 }
 
 } // namespace kommander::net

@@ -1,4 +1,4 @@
-// Keeps the state of the network in a module of CAF 0.17, which also replaces the node id.
+// Stores the network state in a CAF 0.17 module, which also replaces the node id.
 #include "net/middleman/system_module.hpp"
 
 /// CAF 0.17 declares this class as a friend of its actor system, but does not define it. It can set the node id.

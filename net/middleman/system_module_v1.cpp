@@ -1,5 +1,5 @@
-// Keeps the state of the network beside an actor system of CAF 1.x. Its module slots belong to CAF, and its node ids are
-// random already.
+// Stores the network state outside the actor system. CAF 1.x uses all module slots itself, and its node ids are already
+// random.
 #include "net/middleman/system_module.hpp"
 
 #include <map>
@@ -26,7 +26,7 @@ public:
 
   void init(caf::actor_system&) override {
     std::lock_guard guard{all().mutex};
-    state_ = nullptr; // of an earlier system with this configuration
+    state_ = nullptr; // left over from an earlier system with this configuration
   }
 
   static network_state_ptr find(caf::actor_system& system) {

@@ -19,7 +19,7 @@ constexpr std::size_t frame_overhead_bytes = 1024;
 socket_limits limits_of(const transport_context& context, caf::actor_id gateway_id) {
   socket_limits limits;
   limits.payload_bytes_max = context.frame_bytes_max + frame_overhead_bytes;
-  // The link's window stops a correct link much earlier.
+  // A correct link is stopped by its send window long before this limit.
   limits.unsent_bytes_max = 2 * (context.link_window_bytes + session_limits{}.control_bytes) + context.frame_bytes_max;
   limits.connections_max = context.connections_max;
   limits.handshake_timeout = context.handshake_timeout;
@@ -27,7 +27,7 @@ socket_limits limits_of(const transport_context& context, caf::actor_id gateway_
   limits.takeover_timeout = takeover_timeout;
   limits.destination = gateway_id;
   limits.content_types.emplace(frame_content_type);
-  limits.demands_proof = context.security.mode != auth_mode::disabled;
+  limits.requires_authentication = context.security.mode != auth_mode::disabled;
   limits.handshakes_per_second = context.handshakes_per_second;
   limits.handshake_burst = 4 * context.handshakes_per_second;
   return limits;
@@ -45,14 +45,14 @@ public:
 
   failure_or<endpoint> start(caf::actor_system& system, transport_context context) override;
   peer_link open_link(const node_info& peer, bool introduces_itself) override;
-  void identify(const endpoint& where, std::function<void(raft_id)> told) override;
+  void identify(const endpoint& where, std::function<void(raft_id)> callback) override;
   void stop() override;
 
-  certificate_life own_certificate() override {
+  certificate_validity own_certificate() override {
     std::lock_guard guard{mutex_};
     if (!settings_.limits || !settings_.limits->channels)
       return {};
-    auto [begin, end] = settings_.limits->channels->own_life();
+    auto [begin, end] = settings_.limits->channels->own_validity();
     return {begin, end, settings_.limits->channels->reload_problem()};
   }
 
@@ -71,11 +71,11 @@ failure_or<endpoint> middleman_transport_impl::start(caf::actor_system& system, 
   auto access = access_network(system);
   if (!access.ok())
     return access.error();
-  context.self.id = without_disk(context.self.id); // its card has the disk
+  context.self.id = without_disk(context.self.id); // the disk number travels in the identity
   auto state = access->state;
   if (state->has_node.exchange(true))
     return invalid_argument(
-      "this actor system runs a node already. CAF would give both the same identity, and other nodes would refuse one "
+      "this actor system runs a node already. CAF would give both the same identity, and other nodes would reject one "
       "of them: start each node in an actor system of its own, or stop the first one before");
   auto where = open(system, std::move(*access), std::move(context));
   if (!where.ok())
@@ -86,7 +86,7 @@ failure_or<endpoint> middleman_transport_impl::start(caf::actor_system& system, 
 failure_or<endpoint> middleman_transport_impl::open(caf::actor_system& system, network_access access,
                                                     transport_context context) {
   if (context.name_of)
-    remember_node_name(context.name_of(context.self.id));
+    cache_node_name(context.name_of(context.self.id));
   auto own = context.self.address;
   if (!context.listen_host.empty())
     own.host = context.listen_host;
@@ -96,26 +96,27 @@ failure_or<endpoint> middleman_transport_impl::open(caf::actor_system& system, n
   if (at->host != own.host)
     network_log()->info("the host name {} is resolved to {}{}", own.host, at->host,
                         is_loopback(at->host) ? ", which other machines cannot reach" : "");
-  auto guarded =
+  auto secured =
     make_channel_factory(context.security, {channel_purpose::nodes, context.self.id, context.cluster_id, *at});
-  if (!guarded.ok())
-    return guarded.error();
-  auto gate = spawn_gateway(system, context);
-  auto limits = limits_of(context, gate.id());
-  limits.channels = guarded->channels;
-  auto port = open_port::open(system, *at, caf::actor_cast<caf::strong_actor_ptr>(gate), gateway_interface(), limits);
+  if (!secured.ok())
+    return secured.error();
+  auto node_gateway = spawn_gateway(system, context);
+  auto limits = limits_of(context, node_gateway.id());
+  limits.channels = secured->channels;
+  auto port =
+    open_port::open(system, *at, caf::actor_cast<caf::strong_actor_ptr>(node_gateway), gateway_interface(), limits);
   if (!port.ok()) {
-    caf::anon_send_exit(gate, caf::exit_reason::user_shutdown);
+    caf::anon_send_exit(node_gateway, caf::exit_reason::user_shutdown);
     return port.error();
   }
   std::lock_guard guard{mutex_};
   system_ = &system;
   port_ = *port;
-  log_protection(*guarded, "the port for nodes at " + to_string(port_->where()));
+  log_protection(*secured, "the Raft port at " + to_string(port_->where()));
   context.self.address.port = port_->where().port;
   settings_.context = std::move(context);
   settings_.access = std::move(access);
-  settings_.gateway = caf::actor_cast<caf::strong_actor_ptr>(gate);
+  settings_.gateway = caf::actor_cast<caf::strong_actor_ptr>(node_gateway);
   settings_.limits = std::make_shared<const socket_limits>(limits);
   return settings_.context.self.address;
 }
@@ -124,20 +125,20 @@ peer_link middleman_transport_impl::open_link(const node_info& peer, bool introd
   auto settings = settings_;
   settings.peer = {without_disk(peer.id), peer.address};
   if (settings.context.name_of)
-    remember_node_name(settings.context.name_of(peer.id));
+    cache_node_name(settings.context.name_of(peer.id));
   settings.dials = introduces_itself || settings.context.self.id < settings.peer.id;
   return spawn_peer_link(*system_, std::move(settings));
 }
 
-void middleman_transport_impl::identify(const endpoint& where, std::function<void(raft_id)> told) {
+void middleman_transport_impl::identify(const endpoint& where, std::function<void(raft_id)> callback) {
   std::unique_lock guard{mutex_};
   if (!settings_.gateway) {
     guard.unlock();
-    return told({});
+    return callback({});
   }
   auto settings = settings_;
   settings.peer = {{}, where};
-  spawn_inquiry(*system_, std::move(settings), std::move(told));
+  spawn_id_probe(*system_, std::move(settings), std::move(callback));
 }
 
 void middleman_transport_impl::stop() {
@@ -154,8 +155,8 @@ void middleman_transport_impl::stop() {
 
 } // namespace
 
-void transport::identify(const endpoint&, std::function<void(raft_id)> told) {
-  told({});
+void transport::identify(const endpoint&, std::function<void(raft_id)> callback) {
+  callback({});
 }
 
 transport_ptr net::make_middleman_transport(resolver look_up) {

@@ -26,26 +26,26 @@ std::string subject_of(const X509& certificate) {
   return text.size() <= subject_bytes_max ? text : text.substr(0, subject_bytes_max) + "…";
 }
 
-/// Programs disagree about the meaning of several common names, and about the text after a null byte.
+/// Implementations disagree on how to treat multiple common names and embedded null bytes.
 std::string common_name_of(const X509& certificate) {
   const auto* subject = X509_get_subject_name(&certificate);
-  auto place = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
-  if (place < 0 || X509_NAME_get_index_by_NID(subject, NID_commonName, place) >= 0)
+  auto position = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
+  if (position < 0 || X509_NAME_get_index_by_NID(subject, NID_commonName, position) >= 0)
     return {};
   unsigned char* text = nullptr;
-  auto size = ASN1_STRING_to_UTF8(&text, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, place)));
+  auto size = ASN1_STRING_to_UTF8(&text, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, position)));
   auto name = size > 0 ? std::string(reinterpret_cast<char*>(text), static_cast<std::size_t>(size)) : std::string{};
   OPENSSL_free(text);
   return name.find('\0') == npos ? name : std::string{};
 }
 
-/// Returns a short version of text from a certificate, without unprintable characters.
+/// Truncates a string from a certificate and masks unprintable characters.
 std::string printable(std::string_view text) {
-  constexpr std::size_t shown = 64;
+  constexpr std::size_t length_max = 64;
   std::string out;
-  for (auto c : text.substr(0, shown))
+  for (auto c : text.substr(0, length_max))
     out += c >= ' ' && c <= '~' ? c : '?';
-  return out + (text.size() > shown ? "…" : "");
+  return out + (text.size() > length_max ? "…" : "");
 }
 
 /// Returns the id if `text` is a positive number in the format of `std::to_string`, otherwise 0.
@@ -56,7 +56,7 @@ raft_id parse_node(std::string_view text) {
   return is_valid ? raft_id{value} : raft_id{};
 }
 
-/// Returns the id of a named node, or 0 if a URI cannot have the name without an escape.
+/// Returns the id of a named node, or 0 if the name would need escaping in a URI.
 raft_id parse_node_name(std::string_view name) {
   auto is_plain = [](unsigned char c) { return std::isalnum(c) != 0 || std::string_view{"-._~"}.find(c) != npos; };
   return !name.empty() && std::ranges::all_of(name, is_plain) ? derive_node_id(std::string{name}) : raft_id{};

@@ -12,14 +12,14 @@
 
 namespace kommander::net {
 
-/// Node or client that a certificate names. Without both, it does not belong to a Kommander cluster.
+/// The node or client that a certificate names. If it names neither, it does not belong to a Kommander cluster.
 struct certificate_name {
   raft_id node;
   bool client = false;
-  std::string label;           ///< Node for messages to people: its name, or "node" and its id.
+  std::string label;           ///< Display name: the node's name, or "node" and its id.
   std::string subject;         ///< For log lines. At most 200 bytes, without control characters.
   std::string common_name;     ///< In UTF-8. Empty if the subject has none, several, or one with a null byte.
-  std::set<std::string> hosts; ///< Host names and the bytes of addresses. Only for comparisons.
+  std::set<std::string> hosts; ///< Host names and raw address bytes. Only for comparisons.
 };
 
 /// Returns an error if the certificate names several nodes or clients, or has an invalid name.
@@ -36,10 +36,10 @@ using fingerprint = std::array<unsigned char, 32>;
 
 failure_or<fingerprint> fingerprint_of(const X509& certificate);
 
-/// Returns 64 digits in lower case.
+/// Returns 64 lower-case hex digits.
 std::string to_text(const fingerprint& hash);
 
-/// Reads 64 hexadecimal digits of either case, optionally with colons and blanks between them.
+/// Parses 64 hex digits of either case, optionally separated by colons or spaces.
 failure_or<fingerprint> parse_pin(std::string_view text);
 
 } // namespace kommander::net

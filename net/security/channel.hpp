@@ -1,5 +1,5 @@
-/// Protection of one connection, between the socket and the protocol: a shared secret, TLS, or a secret within TLS. No
-/// socket, no thread: the owner of a channel moves the bytes.
+/// A connection's security layer, between the socket and the protocol: a shared secret, TLS, or a secret inside TLS. No
+/// socket, no thread: the channel's owner moves the bytes.
 #pragma once
 
 #include <functional>
@@ -20,7 +20,7 @@ enum class channel_side : std::uint8_t { dialing, accepting };
 
 /// Authenticated identity of the peer.
 struct channel_peer {
-  bool proved = false;          ///< True if the peer is authenticated.
+  bool authenticated = false;
   bool client = false;          ///< True if it is a client.
   raft_id node;                 ///< 0: a client, or a member of the cluster that has not proved its id.
   std::string name;             ///< Subject of its certificate, for log lines. May be empty.
@@ -34,7 +34,7 @@ class channel {
 public:
   virtual ~channel() = default;
 
-  /// Appends the first bytes to send, if this side begins.
+  /// Appends the first bytes to send, if this side speaks first.
   virtual failure_or<done> start(channel_bytes& out) = 0;
 
   /// Decodes bytes from the socket. Appends the peer's data to `plain`, and bytes to send to `out`. The channel stores
@@ -50,8 +50,8 @@ public:
   /// Constant once the channel is open.
   [[nodiscard]] virtual const channel_peer& peer() const noexcept = 0;
 
-  /// Returns bytes that only both ends of this connection know, or nothing. A channel within this one uses them to
-  /// detect an attacker in the middle (RFC 9266).
+  /// Returns the channel binding (RFC 9266), if any: bytes known only to the two ends of this connection. A nested
+  /// channel uses them to detect a man in the middle.
   [[nodiscard]] virtual std::string binding() const {
     return {};
   }
@@ -70,12 +70,12 @@ public:
   /// Describes the protection for the log, for example "TLS 1.3 with certificates of both sides".
   [[nodiscard]] virtual std::string describe() const = 0;
 
-  /// Returns the begin and the end of the own certificate's life, in seconds from now. Both 0: there is none.
-  [[nodiscard]] virtual std::pair<std::int64_t, std::int64_t> own_life() const {
+  /// Returns the start and end of the local certificate's validity, in seconds from now. Both 0: no certificate.
+  [[nodiscard]] virtual std::pair<std::int64_t, std::int64_t> own_validity() const {
     return {};
   }
 
-  /// Returns why the last reload has left the previous certificates in use. Empty: it has not.
+  /// Returns why the last reload failed and left the previous certificates in use. Empty: it did not fail.
   [[nodiscard]] virtual std::string reload_problem() const {
     return {};
   }
@@ -86,8 +86,8 @@ using channel_factory_ptr = std::shared_ptr<const channel_factory>;
 /// Creates the inner channel, once the outer one is open and has this binding.
 using inner_channel_maker = std::function<channel_ptr(const std::string& binding)>;
 
-/// Creates a channel within a channel. It is open when both are open. The inner channel determines the peer, and the
-/// outer one its name. If both authenticate a node, it must be the same one.
+/// Nests one channel inside another. The result is open when both are. The inner channel identifies the peer, and the
+/// outer one provides its name. If both authenticate a node, it must be the same one.
 channel_ptr make_layered_channel(channel_ptr outer, inner_channel_maker make_inner);
 
 } // namespace kommander::net

@@ -37,8 +37,8 @@ public:
     return outer_ ? outer_->describe() + ", and a shared secret" : "a shared secret: signed, but not encrypted";
   }
 
-  [[nodiscard]] std::pair<std::int64_t, std::int64_t> own_life() const override {
-    return outer_ ? outer_->own_life() : channel_factory::own_life();
+  [[nodiscard]] std::pair<std::int64_t, std::int64_t> own_validity() const override {
+    return outer_ ? outer_->own_validity() : channel_factory::own_validity();
   }
 
   [[nodiscard]] std::string reload_problem() const override {
@@ -51,68 +51,68 @@ private:
   channel_factory_ptr outer_;
 };
 
-/// Adds the shared secret, within the present protection if there is one.
-failure_or<done> add_secret(const security_config& config, const channel_place& place, protection& out) {
-  auto of_clients = place.purpose == channel_purpose::clients && place.listens;
-  auto secrets = of_clients ? load_client_secrets(config) : load_secrets(config);
+/// Adds the shared secret, nested inside the existing layer if there is one.
+failure_or<done> add_secret(const security_config& config, const channel_endpoint& site, protection& out) {
+  auto is_client_port = site.purpose == channel_purpose::clients && site.listens;
+  auto secrets = is_client_port ? load_client_secrets(config) : load_secrets(config);
   if (!secrets)
     return secrets.error();
-  secret_settings settings{place.purpose, place.self, place.cluster, secrets->first, secrets->accepted};
-  out.channels = make_secret_factory(std::move(settings), place.where, std::move(out.channels));
+  secret_settings settings{site.purpose, site.self, site.cluster, secrets->first, secrets->accepted};
+  out.channels = make_secret_factory(std::move(settings), site.where, std::move(out.channels));
   out.warnings.insert(out.warnings.end(), secrets->warnings.begin(), secrets->warnings.end());
   return done{};
 }
 
-bool needs_tls(const security_config& config, const channel_place& place) {
-  auto beyond = !is_loopback(place.where.host);
+bool needs_tls(const security_config& config, const channel_endpoint& site) {
+  auto is_remote = !is_loopback(site.where.host);
   return config.mode == auth_mode::mutual_tls
-         || config.require_tls.value_or(config.mode != auth_mode::disabled && beyond);
+         || config.require_tls.value_or(config.mode != auth_mode::disabled && is_remote);
 }
 
-failure_or<done> add_tls(const security_config& config, const channel_place& place, protection& out) {
+failure_or<done> add_tls(const security_config& config, const channel_endpoint& site, protection& out) {
   auto mutual = config.mode == auth_mode::mutual_tls;
-  auto named = mutual && place.listens ? place.self : raft_id{}; // in all other cases, no peer checks the id
-  auto made = tls_factory::load(config, mutual, place.purpose == channel_purpose::clients, named);
-  if (!made)
-    return made.error();
-  if (auto warning = (*made)->warning(); !warning.empty())
+  auto named = mutual && site.listens ? site.self : raft_id{}; // in all other cases, no peer checks the id
+  auto created = tls_factory::load(config, mutual, site.purpose == channel_purpose::clients, named);
+  if (!created)
+    return created.error();
+  if (auto warning = (*created)->warning(); !warning.empty())
     out.warnings.push_back(std::move(warning));
-  out.channels = *made;
+  out.channels = *created;
   return done{};
 }
 
-failure_or<protection> protect(const security_config& config, const channel_place& place) {
-  for (const auto& text : config.pinned_certificates) // also if this connection has no TLS
+failure_or<protection> protect(const security_config& config, const channel_endpoint& site) {
+  for (const auto& text : config.pinned_certificates) // validated even if this connection has no TLS
     if (auto pin = parse_pin(text); !pin)
       return pin.error();
   protection out;
-  if (needs_tls(config, place))
-    if (auto good = add_tls(config, place, out); !good)
+  if (needs_tls(config, site))
+    if (auto good = add_tls(config, site, out); !good)
       return good.error();
   if (config.mode == auth_mode::shared_secret)
-    if (auto good = add_secret(config, place, out); !good)
+    if (auto good = add_secret(config, site, out); !good)
       return good.error();
   return out;
 }
 
 } // namespace
 
-failure_or<protection> make_channel_factory(const security_config& config, const channel_place& place) {
-  auto is_exposed = place.listens && config.mode == auth_mode::disabled && !is_loopback(place.where.host);
+failure_or<protection> make_channel_factory(const security_config& config, const channel_endpoint& site) {
+  auto is_exposed = site.listens && config.mode == auth_mode::disabled && !is_loopback(site.where.host);
   if (is_exposed && !config.allow_unauthenticated_cluster)
     return invalid_argument(
-      "host is \"" + place.where.host
+      "host is \"" + site.where.host
       + "\", which other machines can reach, and connections are not authenticated: any process could act as a node. "
         "Set security.mode (option auth-mode) to shared_secret or mutual_tls, or "
         "security.allow_unauthenticated_cluster if only trusted machines reach it");
-  auto made = protect(config, place);
-  if (!made)
-    return made;
-  made->description = made->channels ? made->channels->describe() : "nothing";
+  auto created = protect(config, site);
+  if (!created)
+    return created;
+  created->description = created->channels ? created->channels->describe() : "nothing";
   if (is_exposed)
-    made->warnings.emplace_back("any process that reaches " + to_string(place.where)
-                                + " can act as a node of the cluster: allow_unauthenticated_cluster is set");
-  return made;
+    created->warnings.emplace_back("any process that reaches " + to_string(site.where)
+                                   + " can act as a node of the cluster: allow_unauthenticated_cluster is set");
+  return created;
 }
 
 void log_protection(const protection& chosen, const std::string& port) {

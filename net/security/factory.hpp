@@ -1,4 +1,4 @@
-/// Selects the protection of a port's connections by the settings.
+/// Builds the security layer for a port's connections from the settings.
 #pragma once
 
 #include <string>
@@ -9,12 +9,12 @@
 
 namespace kommander::net {
 
-/// A port, or a client that dials.
-struct channel_place {
+/// Where channels are used: on a listening port, or by a dialing client.
+struct channel_endpoint {
   channel_purpose purpose = channel_purpose::nodes;
   raft_id self; ///< 0 for a client.
   std::string cluster;
-  endpoint where;      ///< Own address of a port, or the address that a client dials.
+  endpoint where;      ///< The port's local address, or the address that a client dials.
   bool listens = true; ///< False for a client.
 };
 
@@ -26,12 +26,12 @@ struct protection {
 
 /// An error names the wrong setting or file, and the remedy. Listening beyond loopback without authentication is an
 /// error, unless the settings allow it explicitly.
-failure_or<protection> make_channel_factory(const security_config& config, const channel_place& place);
+failure_or<protection> make_channel_factory(const security_config& config, const channel_endpoint& site);
 
 /// Logs the protection of a port, and its warnings.
 void log_protection(const protection& chosen, const std::string& port);
 
-/// Adds a shared secret within the channels of `outer`, which may be null.
+/// Layers a shared secret inside the channels of `outer`, which may be null.
 channel_factory_ptr make_secret_factory(secret_settings settings, const endpoint& where, channel_factory_ptr outer);
 
 } // namespace kommander::net

@@ -8,7 +8,7 @@ namespace kommander::net {
 
 namespace {
 
-std::string_view take(std::string_view& from, std::size_t n) {
+std::string_view consume_bytes(std::string_view& from, std::size_t n) {
   auto part = from.substr(0, n);
   from.remove_prefix(n);
   return part;
@@ -23,7 +23,7 @@ std::string encode_greeting(const greeting& content) {
   out += big_endian(content.version, 1);
   out += big_endian(static_cast<std::uint8_t>(content.side), 1);
   out += big_endian(static_cast<std::uint8_t>(content.purpose), 1);
-  out += content.cluster_mark;
+  out += content.cluster_hash;
   out += big_endian(content.from.value(), 8);
   out += big_endian(content.to.value(), 8);
   out += view_of(content.nonce);
@@ -48,15 +48,15 @@ std::optional<greeting> decode_greeting(std::string_view body) {
   if (body.size() < greeting_body_bytes_min || body.size() > greeting_body_bytes_max)
     return std::nullopt;
   greeting out;
-  out.version = static_cast<std::uint8_t>(read_big_endian(take(body, 1)));
-  auto side = read_big_endian(take(body, 1));
-  auto purpose = read_big_endian(take(body, 1));
-  out.cluster_mark = take(body, cluster_mark_bytes);
-  out.from = raft_id{read_big_endian(take(body, 8))};
-  out.to = raft_id{read_big_endian(take(body, 8))};
-  auto nonce = take(body, key_bytes);
+  out.version = static_cast<std::uint8_t>(read_big_endian(consume_bytes(body, 1)));
+  auto side = read_big_endian(consume_bytes(body, 1));
+  auto purpose = read_big_endian(consume_bytes(body, 1));
+  out.cluster_hash = consume_bytes(body, cluster_hash_bytes);
+  out.from = raft_id{read_big_endian(consume_bytes(body, 8))};
+  out.to = raft_id{read_big_endian(consume_bytes(body, 8))};
+  auto nonce = consume_bytes(body, key_bytes);
   std::copy(nonce.begin(), nonce.end(), out.nonce.begin());
-  auto length = read_big_endian(take(body, 1));
+  auto length = read_big_endian(consume_bytes(body, 1));
   if (side > 1 || purpose < 1 || purpose > 2 || length != body.size())
     return std::nullopt;
   out.side = static_cast<channel_side>(side);
@@ -65,11 +65,11 @@ std::optional<greeting> decode_greeting(std::string_view body) {
   return out;
 }
 
-std::string mark_of_cluster(std::string_view cluster) {
+std::string hash_cluster_id(std::string_view cluster) {
   key_array hash;
   if (!hash_of({"kommander cluster", cluster}, hash))
     return {};
-  return std::string{view_of(hash).substr(0, cluster_mark_bytes)};
+  return std::string{view_of(hash).substr(0, cluster_hash_bytes)};
 }
 
 } // namespace kommander::net

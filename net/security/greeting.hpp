@@ -1,4 +1,4 @@
-/// First message of both sides of a secret channel.
+/// The first message that each side of a shared-secret channel sends.
 #pragma once
 
 #include <optional>
@@ -14,20 +14,20 @@ namespace kommander::net {
 
 inline constexpr std::string_view greeting_magic = "KmS1";
 inline constexpr std::size_t greeting_head_bytes = greeting_magic.size() + 2; ///< Includes the length of the body.
-inline constexpr std::size_t cluster_mark_bytes = 8;
+inline constexpr std::size_t cluster_hash_bytes = 8;
 
 struct greeting {
   std::uint8_t version = secret_channel_version;
   channel_side side = channel_side::dialing;
   channel_purpose purpose = channel_purpose::nodes;
-  std::string cluster_mark; ///< First bytes of a hash of the cluster's id, to detect a wrong cluster.
+  std::string cluster_hash; ///< Truncated hash of the cluster id, to detect a wrong cluster.
   raft_id from;
   raft_id to;
   key_array nonce{};
   std::string address;
 };
 
-inline constexpr std::size_t greeting_body_bytes_min = 3 + cluster_mark_bytes + 8 + 8 + key_bytes + 1;
+inline constexpr std::size_t greeting_body_bytes_min = 3 + cluster_hash_bytes + 8 + 8 + key_bytes + 1;
 inline constexpr std::size_t greeting_body_bytes_max = greeting_body_bytes_min + greeting_address_bytes_max;
 
 /// Returns head and body.
@@ -39,7 +39,7 @@ std::optional<std::size_t> read_greeting_head(std::string_view head);
 /// Returns nothing if `body` is invalid.
 std::optional<greeting> decode_greeting(std::string_view body);
 
-/// Returns an empty text if OpenSSL fails.
-std::string mark_of_cluster(std::string_view cluster);
+/// Returns an empty string if OpenSSL fails.
+std::string hash_cluster_id(std::string_view cluster);
 
 } // namespace kommander::net

@@ -13,7 +13,7 @@ const unsigned char* octets(std::string_view text) {
   return reinterpret_cast<const unsigned char*>(text.data());
 }
 
-/// OpenSSL only reads the values, although the parameters are not constant.
+/// OpenSSL only reads the values, although its parameters are not const.
 OSSL_PARAM text_parameter(const char* name, const char* value) {
   return OSSL_PARAM_construct_utf8_string(name, const_cast<char*>(value), 0);
 }
@@ -24,7 +24,7 @@ OSSL_PARAM octet_parameter(const char* name, std::string_view value) {
 
 } // namespace
 
-keyed_hash::keyed_hash(const key_array& key) {
+hmac_sha256::hmac_sha256(const key_array& key) {
   std::unique_ptr<EVP_MAC, openssl_deleter<EVP_MAC_free>> mac{EVP_MAC_fetch(nullptr, "HMAC", nullptr)};
   if (!mac)
     return;
@@ -34,7 +34,7 @@ keyed_hash::keyed_hash(const key_array& key) {
     context_ = nullptr;
 }
 
-bool keyed_hash::compute(std::initializer_list<std::string_view> parts, key_array& out) {
+bool hmac_sha256::compute(std::initializer_list<std::string_view> parts, key_array& out) {
   if (!context_ || EVP_MAC_init(context_.get(), nullptr, 0, nullptr) != 1) // with the same key
     return false;
   for (auto part : parts)
@@ -66,11 +66,11 @@ bool hash_of(std::initializer_list<std::string_view> parts, key_array& out) {
   return EVP_DigestFinal_ex(context.get(), out.data(), &n) == 1 && n == out.size();
 }
 
-bool draw_random(std::span<unsigned char> out) {
+bool fill_random(std::span<unsigned char> out) {
   return RAND_bytes(out.data(), static_cast<int>(out.size())) == 1;
 }
 
-bool are_equal(std::string_view one, std::string_view other) noexcept {
+bool constant_time_equal(std::string_view one, std::string_view other) noexcept {
   return one.size() == other.size() && CRYPTO_memcmp(one.data(), other.data(), one.size()) == 0;
 }
 

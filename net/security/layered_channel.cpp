@@ -69,7 +69,7 @@ failure_or<done> layered_channel::receive_inner(std::span<const char> wire, chan
                                                 channel_bytes& reply) {
   if (!inner_) {
     auto binding = outer_->binding();
-    // Without a binding, an attacker in the middle could forward the proofs over two TLS connections of its own.
+    // Without a binding, a man in the middle could relay the proofs between two TLS connections of its own.
     if (binding.empty())
       return failure{status::errored, "the outer channel has no binding"};
     inner_ = make_inner_(binding);
@@ -85,7 +85,7 @@ failure_or<done> layered_channel::receive_inner(std::span<const char> wire, chan
 failure_or<done> layered_channel::accept_peer() {
   peer_ = inner_->peer();
   const auto& outside = outer_->peer();
-  if (outside.proved && outside.node && peer_.node && outside.node != peer_.node)
+  if (outside.authenticated && outside.node && peer_.node && outside.node != peer_.node)
     return failure{status::unauthorized, "its certificate belongs to " + node_label(outside.node)
                                            + ", but it claims to be " + node_label(peer_.node)};
   peer_.name = outside.name;

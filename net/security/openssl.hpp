@@ -1,4 +1,4 @@
-/// Owning pointers for OpenSSL's objects, and its error texts.
+/// Owning pointers for OpenSSL objects, and OpenSSL error messages.
 #pragma once
 
 #include <memory>
@@ -26,13 +26,13 @@ using ssl_ptr = std::unique_ptr<SSL, openssl_deleter<SSL_free>>;
 using ssl_context_ptr = std::unique_ptr<SSL_CTX, openssl_deleter<SSL_CTX_free>>;
 using x509_ptr = std::unique_ptr<X509, openssl_deleter<X509_free>>;
 
-/// Returns why OpenSSL's last call in this thread has failed, and clears its list of errors.
+/// Returns why the last OpenSSL call on this thread failed, and clears the error queue.
 std::string take_openssl_reason();
 
-/// Creates a reader of `text`, which must outlive it. Returns null without memory.
+/// Creates a reader over `text`, which must outlive it. Returns null if out of memory.
 bio_ptr read_only_bio(const std::string& text);
 
-/// Returns the text that was written to a BIO in memory.
+/// Returns the content of a memory BIO.
 std::string content_of(BIO* buffer);
 
 } // namespace kommander::net

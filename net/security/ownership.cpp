@@ -12,14 +12,14 @@ namespace {
 /// Stored sessions depend on this function, so it must never change.
 template <class Proposal>
 void bind_proposal(const caller& sender, Proposal& request) {
-  auto is_unchecked = sender.right == access_right::administer && sender.name == "*anonymous";
+  auto is_unchecked = sender.permission == access_level::administer && sender.name == "*anonymous";
   request.owner = is_unchecked ? 0 : owner_number(sender);
   if (is_unchecked || !request.client)
     return;
   key_array hash{};
   if (!hash_of({"kommander session ", std::to_string(request.owner), " ", std::to_string(request.client.value())},
                hash)) {
-    request.sequence = 0; // the leader refuses a client without a sequence
+    request.sequence = 0; // the leader rejects a client without a sequence
     return;
   }
   std::uint64_t id = 0;
@@ -29,7 +29,7 @@ void bind_proposal(const caller& sender, Proposal& request) {
 }
 
 std::uint64_t decider_number(const caller& sender) {
-  return sender.right == access_right::administer ? 0 : owner_number(sender);
+  return sender.permission == access_level::administer ? 0 : owner_number(sender);
 }
 
 } // namespace

@@ -1,7 +1,7 @@
 /// Binds sessions and tickets to the credential of their sender (include/reference/owners.md).
 ///
-/// A port calls `bind_to` exactly once for each such request from outside, after it has checked the right. The result
-/// travels with the request, so the leader needs no credentials.
+/// A port calls `bind_to` exactly once for each such external request, after the permission check. The result travels
+/// with the request, so the leader needs no credentials.
 #pragma once
 
 #include "kommander/config.hpp"
@@ -9,12 +9,12 @@
 
 namespace kommander::net {
 
-/// Sets `owner`, and replaces `client` by a one-way function of the credential and of that id. Where each caller administers
-/// without a credential, `client` stays and `owner` becomes 0.
+/// Sets `owner`, and replaces `client` with a one-way hash of the credential and that id. If anonymous callers are
+/// administrators, `client` is unchanged and `owner` becomes 0.
 void bind_to(const caller& sender, propose& request);
 void bind_to(const caller& sender, propose_batch& request);
 
-/// Sets `owner`. An administrator gets 0, and may therefore decide each proposal.
+/// Sets `owner`. An administrator gets 0, and may therefore commit or roll back any proposal.
 void bind_to(const caller& sender, commit_proposal& request);
 void bind_to(const caller& sender, rollback_proposal& request);
 

@@ -10,17 +10,17 @@ record_writer::record_writer(const key_array& key) : hash_{key} {
 
 failure_or<done> record_writer::write(std::string_view plain, channel_bytes& out) {
   auto records = (plain.size() + record_bytes_max - 1) / record_bytes_max;
-  out.reserve(out.size() + plain.size() + records * (record_length_bytes + record_code_bytes));
+  out.reserve(out.size() + plain.size() + records * (record_length_bytes + record_mac_bytes));
   while (!plain.empty()) {
     auto part = plain.substr(0, record_bytes_max);
     auto number = big_endian(number_++, 8);
     auto length = big_endian(part.size(), record_length_bytes);
-    key_array code;
-    if (!hash_.compute({number, length, part}, code))
+    key_array mac;
+    if (!hash_.compute({number, length, part}, mac))
       return failure{status::errored, "OpenSSL cannot compute HMAC-SHA256"};
     out.insert(out.end(), length.begin(), length.end());
     out.insert(out.end(), part.begin(), part.end());
-    out.insert(out.end(), code.begin(), code.begin() + record_code_bytes);
+    out.insert(out.end(), mac.begin(), mac.begin() + record_mac_bytes);
     plain.remove_prefix(part.size());
   }
   return done{};
@@ -45,7 +45,7 @@ failure_or<done> record_reader::read(std::string_view wire, channel_bytes& plain
     if (length == 0 || length > record_bytes_max)
       return failure{status::unauthorized, "a record has " + std::to_string(length) + " bytes, but must have 1 to "
                                              + std::to_string(record_bytes_max)};
-    auto missing = record_length_bytes + length + record_code_bytes - pending_.size();
+    auto missing = record_length_bytes + length + record_mac_bytes - pending_.size();
     if (wire.size() < missing)
       break;
     auto record = wire.substr(0, missing);
@@ -54,22 +54,22 @@ failure_or<done> record_reader::read(std::string_view wire, channel_bytes& plain
       pending_.insert(pending_.end(), record.begin(), record.end());
       record = {pending_.data(), pending_.size()};
     }
-    if (auto taken = take(record, plain); !taken)
-      return taken;
+    if (auto verified = verify_record(record, plain); !verified)
+      return verified;
     pending_.clear();
   }
   pending_.insert(pending_.end(), wire.begin(), wire.end());
   return done{};
 }
 
-failure_or<done> record_reader::take(std::string_view record, channel_bytes& plain) {
-  auto covered = record.substr(0, record.size() - record_code_bytes);
+failure_or<done> record_reader::verify_record(std::string_view record, channel_bytes& plain) {
+  auto covered = record.substr(0, record.size() - record_mac_bytes);
   auto number = big_endian(number_++, 8);
-  key_array code;
-  if (!hash_.compute({number, covered}, code))
+  key_array mac;
+  if (!hash_.compute({number, covered}, mac))
     return failure{status::errored, "OpenSSL cannot compute HMAC-SHA256"};
-  if (!are_equal(record.substr(covered.size()), view_of(code).substr(0, record_code_bytes)))
-    return failure{status::unauthorized, "a record was altered, repeated, omitted or reordered"};
+  if (!constant_time_equal(record.substr(covered.size()), view_of(mac).substr(0, record_mac_bytes)))
+    return failure{status::unauthorized, "a record was altered, replayed, omitted or reordered"};
   plain.insert(plain.end(), covered.begin() + record_length_bytes, covered.end());
   return done{};
 }

@@ -1,5 +1,5 @@
-/// Records that protect the bytes after a handshake: {length, content, code}. The code consists of the first 16 bytes
-/// of an HMAC-SHA256 over the record's number, its length and its content. Each direction has its own key.
+/// Records that authenticate the data after a handshake: {length, content, MAC}. The MAC is the first 16 bytes of an
+/// HMAC-SHA256 over the record's sequence number, length and content. Each direction has its own key.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +12,7 @@
 namespace kommander::net {
 
 inline constexpr std::size_t record_length_bytes = 4;
-inline constexpr std::size_t record_code_bytes = 16;
+inline constexpr std::size_t record_mac_bytes = 16;
 
 /// Maximum size of a record's content. The minimum is one byte.
 inline constexpr std::size_t record_bytes_max = std::size_t{64} << 10;
@@ -27,11 +27,11 @@ public:
   failure_or<done> write(std::string_view plain, channel_bytes& out);
 
 private:
-  keyed_hash hash_;
+  hmac_sha256 hash_;
   std::uint64_t number_ = 0;
 };
 
-/// Checks the records of one direction. Stores at most one of them.
+/// Verifies the records of one direction. Buffers at most one.
 class record_reader {
 public:
   record_reader() = default;
@@ -41,11 +41,11 @@ public:
   failure_or<done> read(std::string_view wire, channel_bytes& plain);
 
 private:
-  failure_or<done> take(std::string_view record, channel_bytes& plain);
+  failure_or<done> verify_record(std::string_view record, channel_bytes& plain);
 
-  keyed_hash hash_;
+  hmac_sha256 hash_;
   std::uint64_t number_ = 0;
-  channel_bytes pending_; ///< First part of a record.
+  channel_bytes pending_; ///< A partially received record.
 };
 
 } // namespace kommander::net

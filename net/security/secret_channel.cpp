@@ -18,16 +18,16 @@ constexpr std::string_view accepting_proof = "the accepting side proves";
 constexpr std::string_view dialing_records = "the dialing side sends";
 constexpr std::string_view accepting_records = "the accepting side sends";
 
-failure refuse(std::string why) {
-  return {status::unauthorized, std::move(why)};
+failure reject(std::string reason) {
+  return {status::unauthorized, std::move(reason)};
 }
 
-failure no_cryptography(const char* what) {
+failure crypto_failure(const char* what) {
   return {status::errored, std::string{"OpenSSL cannot compute "} + what};
 }
 
 /// Prepends the length, so that two different lists of values never give the same concatenation.
-std::string framed(std::string_view value) {
+std::string length_prefixed(std::string_view value) {
   return big_endian(value.size(), 4).append(value);
 }
 
@@ -62,12 +62,12 @@ private:
   }
 
   failure_or<done> step(std::string_view& wire, channel_bytes& out);
-  failure_or<done> take_head();
-  failure_or<done> take_greeting(channel_bytes& out);
-  failure_or<done> take_proof(channel_bytes& out);
+  failure_or<done> on_head();
+  failure_or<done> on_greeting(channel_bytes& out);
+  failure_or<done> on_proof(channel_bytes& out);
   failure_or<done> check(const greeting& received) const;
   failure_or<done> check_names(const greeting& received) const;
-  void greet(channel_bytes& out);
+  void send_greeting(channel_bytes& out);
   failure_or<done> make_transcript();
   failure_or<done> open(std::string_view secret);
 
@@ -79,15 +79,15 @@ private:
   secret_settings_ptr settings_;
   secret_connection connection_;
   phase phase_ = phase::head;
-  std::string input_; ///< Received part of the next message; at most `awaited_` bytes.
-  std::size_t awaited_ = greeting_head_bytes;
+  std::string input_; ///< Received part of the next message; at most `expected_bytes_` bytes.
+  std::size_t expected_bytes_ = greeting_head_bytes;
   greeting own_;
   greeting theirs_;
   std::string own_text_;   ///< The encoded greeting of this side.
   std::string their_text_; ///< The encoded greeting of the peer.
-  std::string salt_;       ///< The random numbers of both sides.
+  std::string salt_;       ///< The nonces of both sides.
   key_array transcript_{};
-  key_array dialing_proof_{}; ///< The proof of the dialing side.
+  key_array dialing_proof_{};
   channel_peer peer_;
   record_writer writer_;
   record_reader reader_;
@@ -97,7 +97,7 @@ secret_channel::secret_channel(secret_settings_ptr settings, secret_connection c
   : settings_{std::move(settings)},
     connection_{std::move(connection)} {
   if (!connection_.random)
-    connection_.random = draw_random;
+    connection_.random = fill_random;
 }
 
 secret_channel::~secret_channel() {
@@ -107,29 +107,29 @@ secret_channel::~secret_channel() {
 failure_or<done> secret_channel::start(channel_bytes& out) {
   own_.side = connection_.side;
   own_.purpose = settings_->purpose;
-  own_.cluster_mark = mark_of_cluster(settings_->cluster);
+  own_.cluster_hash = hash_cluster_id(settings_->cluster);
   own_.from = dials() && own_.purpose == channel_purpose::clients ? raft_id{} : settings_->self;
   own_.to = connection_.expected;
   own_.address = connection_.address;
-  if (own_.cluster_mark.empty())
-    return no_cryptography("SHA-256");
+  if (own_.cluster_hash.empty())
+    return crypto_failure("SHA-256");
   if (!connection_.random(own_.nonce))
     return failure{status::errored, "the system has no random numbers"};
   if (dials())
-    greet(out);
+    send_greeting(out);
   return done{};
 }
 
 failure_or<done> secret_channel::receive(std::span<const char> wire, channel_bytes& plain, channel_bytes& out) {
   auto rest = text_of(wire);
   while (phase_ != phase::open && phase_ != phase::failed && !rest.empty()) {
-    if (auto taken = step(rest, out); !taken) {
+    if (auto stepped = step(rest, out); !stepped) {
       phase_ = phase::failed;
-      return taken;
+      return stepped;
     }
   }
   if (phase_ == phase::failed)
-    return refuse("this connection has already failed");
+    return reject("this connection has already failed");
   if (rest.empty())
     return done{};
   auto read = reader_.read(rest, plain);
@@ -140,32 +140,32 @@ failure_or<done> secret_channel::receive(std::span<const char> wire, channel_byt
 
 failure_or<done> secret_channel::send(std::span<const char> plain, channel_bytes& out) {
   if (phase_ != phase::open)
-    return refuse("the peer is not authenticated yet");
+    return reject("the peer is not authenticated yet");
   return writer_.write(text_of(plain), out);
 }
 
 failure_or<done> secret_channel::step(std::string_view& wire, channel_bytes& out) {
-  auto part = wire.substr(0, awaited_ - input_.size());
+  auto part = wire.substr(0, expected_bytes_ - input_.size());
   wire.remove_prefix(part.size());
   input_ += part;
   if (phase_ == phase::head)
-    return take_head();
-  if (input_.size() < awaited_)
+    return on_head();
+  if (input_.size() < expected_bytes_)
     return done{};
-  return phase_ == phase::body ? take_greeting(out) : take_proof(out);
+  return phase_ == phase::body ? on_greeting(out) : on_proof(out);
 }
 
 void secret_channel::await(phase next, std::size_t n) {
   phase_ = next;
-  awaited_ = n;
+  expected_bytes_ = n;
   input_.clear();
 }
 
-/// Refuses another protocol at its first wrong byte.
-failure_or<done> secret_channel::take_head() {
+/// Rejects another protocol at its first wrong byte.
+failure_or<done> secret_channel::on_head() {
   auto length = read_greeting_head(input_);
   if (!length)
-    return refuse(input_.starts_with('\x16') ? "it begins with TLS, but this node expects a shared secret without TLS"
+    return reject(input_.starts_with('\x16') ? "it begins with TLS, but this node expects a shared secret without TLS"
                                              : "it does not begin with a greeting: check that it uses a shared secret");
   if (*length > 0) {
     their_text_ = input_;
@@ -174,25 +174,25 @@ failure_or<done> secret_channel::take_head() {
   return done{};
 }
 
-failure_or<done> secret_channel::take_greeting(channel_bytes& out) {
+failure_or<done> secret_channel::on_greeting(channel_bytes& out) {
   auto read = decode_greeting(input_);
   if (!read)
-    return refuse("its greeting cannot be read");
+    return reject("its greeting cannot be read");
   theirs_ = *std::move(read);
   if (auto good = check(theirs_); !good)
     return good;
   their_text_ += input_;
   if (!dials()) {
     own_.to = theirs_.from;
-    greet(out);
+    send_greeting(out);
   }
-  if (auto made = make_transcript(); !made)
-    return made;
+  if (auto hashed = make_transcript(); !hashed)
+    return hashed;
   await(phase::proof, key_bytes);
   if (!dials())
     return done{};
   if (!prove(settings_->secret, dialing_proof, {}, dialing_proof_))
-    return no_cryptography("a proof");
+    return crypto_failure("a proof");
   auto proof = view_of(dialing_proof_);
   out.insert(out.end(), proof.begin(), proof.end());
   return done{};
@@ -201,34 +201,34 @@ failure_or<done> secret_channel::take_greeting(channel_bytes& out) {
 /// Checks that the peer belongs here. This does not prove its identity.
 failure_or<done> secret_channel::check(const greeting& received) const {
   if (received.version != secret_channel_version)
-    return refuse("its handshake has version " + std::to_string(received.version) + ", but this node uses version "
+    return reject("its handshake has version " + std::to_string(received.version) + ", but this node uses version "
                   + std::to_string(secret_channel_version));
   if (received.side == connection_.side || received.nonce == own_.nonce)
-    return refuse("it returns this node's own greeting");
+    return reject("it returns this node's own greeting");
   if (received.purpose != settings_->purpose)
-    return refuse(received.purpose == channel_purpose::clients
+    return reject(received.purpose == channel_purpose::clients
                     ? "clients and nodes use different ports: this one is for nodes"
                     : "clients and nodes use different ports: this one is for clients");
-  if (received.cluster_mark != own_.cluster_mark)
-    return refuse("it belongs to another cluster");
+  if (received.cluster_hash != own_.cluster_hash)
+    return reject("it belongs to another cluster");
   return check_names(received);
 }
 
 failure_or<done> secret_channel::check_names(const greeting& received) const {
   auto is_node = settings_->purpose == channel_purpose::nodes || dials();
   if (is_node != static_cast<bool>(received.from))
-    return refuse(is_node ? "it does not tell its node id"
+    return reject(is_node ? "it does not tell its node id"
                           : "a client must not use the id of " + node_label(received.from));
   if (received.from && received.from == settings_->self)
-    return refuse("it claims to be this node, " + to_string(received.from));
+    return reject("it claims to be this node, " + to_string(received.from));
   if (dials() && connection_.expected && received.from != connection_.expected)
-    return refuse("it is " + node_label(received.from) + ", but " + node_label(connection_.expected) + " was dialed");
+    return reject("it is " + node_label(received.from) + ", but " + node_label(connection_.expected) + " was dialed");
   if (dials() ? received.to != own_.from : received.to && received.to != settings_->self)
-    return refuse("it expects " + node_label(received.to) + ", but this is " + node_label(settings_->self));
+    return reject("it expects " + node_label(received.to) + ", but this is " + node_label(settings_->self));
   return done{};
 }
 
-void secret_channel::greet(channel_bytes& out) {
+void secret_channel::send_greeting(channel_bytes& out) {
   own_text_ = encode_greeting(own_);
   out.insert(out.end(), own_text_.begin(), own_text_.end());
 }
@@ -238,58 +238,61 @@ failure_or<done> secret_channel::make_transcript() {
   const auto& accepting = dials() ? their_text_ : own_text_;
   salt_ = std::string{view_of(dials() ? own_.nonce : theirs_.nonce)};
   salt_ += view_of(dials() ? theirs_.nonce : own_.nonce);
-  if (!hash_of({framed(protocol_name), framed(settings_->cluster), framed(connection_.binding), framed(dialing),
-                framed(accepting)},
+  if (!hash_of({length_prefixed(protocol_name), length_prefixed(settings_->cluster),
+                length_prefixed(connection_.binding), length_prefixed(dialing), length_prefixed(accepting)},
                transcript_))
-    return no_cryptography("SHA-256");
+    return crypto_failure("SHA-256");
   return done{};
 }
 
 bool secret_channel::derive(std::string_view secret, std::string_view label, key_array& out) {
-  return derive_key(secret, salt_, framed(protocol_name) + framed(label) + framed(view_of(transcript_)), out);
+  return derive_key(secret, salt_,
+                    length_prefixed(protocol_name) + length_prefixed(label) + length_prefixed(view_of(transcript_)),
+                    out);
 }
 
 bool secret_channel::prove(std::string_view secret, std::string_view label, std::string_view context, key_array& out) {
   key_array key;
-  return derive(secret, label, key) && keyed_hash{key}.compute({view_of(transcript_), context}, out);
+  return derive(secret, label, key) && hmac_sha256{key}.compute({view_of(transcript_), context}, out);
 }
 
-failure_or<done> secret_channel::take_proof(channel_bytes& out) {
-  auto wrong = refuse("it does not know the secret of this cluster");
-  key_array right;
+failure_or<done> secret_channel::on_proof(channel_bytes& out) {
+  auto wrong_secret = reject("it does not know the secret of this cluster");
+  key_array expected_proof;
   if (dials()) {
-    if (!prove(settings_->secret, accepting_proof, view_of(dialing_proof_), right))
-      return no_cryptography("a proof");
-    return are_equal(input_, view_of(right)) ? open(settings_->secret) : failure_or<done>{wrong};
+    if (!prove(settings_->secret, accepting_proof, view_of(dialing_proof_), expected_proof))
+      return crypto_failure("a proof");
+    return constant_time_equal(input_, view_of(expected_proof)) ? open(settings_->secret)
+                                                                : failure_or<done>{wrong_secret};
   }
-  // The answer uses the same secret, because the dialing side may not know the other one.
+  // The response uses the same secret, because the dialing side may not know the other one.
   for (const auto* secret : {&settings_->secret, &settings_->accepted}) {
     if (secret->empty())
       continue;
-    if (!prove(*secret, dialing_proof, {}, right))
-      return no_cryptography("a proof");
-    if (!are_equal(input_, view_of(right)))
+    if (!prove(*secret, dialing_proof, {}, expected_proof))
+      return crypto_failure("a proof");
+    if (!constant_time_equal(input_, view_of(expected_proof)))
       continue;
-    key_array answer;
-    if (!prove(*secret, accepting_proof, input_, answer))
-      return no_cryptography("a proof");
-    auto proof = view_of(answer);
+    key_array response;
+    if (!prove(*secret, accepting_proof, input_, response))
+      return crypto_failure("a proof");
+    auto proof = view_of(response);
     out.insert(out.end(), proof.begin(), proof.end());
     return open(*secret);
   }
-  return wrong;
+  return wrong_secret;
 }
 
 failure_or<done> secret_channel::open(std::string_view secret) {
   key_array dialing;
   key_array accepting;
   if (!derive(secret, dialing_records, dialing) || !derive(secret, accepting_records, accepting))
-    return no_cryptography("HKDF");
+    return crypto_failure("HKDF");
   writer_ = record_writer{dials() ? dialing : accepting};
   reader_ = record_reader{dials() ? accepting : dialing};
   for (auto* key : {&dialing, &accepting})
     wipe({reinterpret_cast<char*>(key->data()), key->size()});
-  peer_.proved = true;
+  peer_.authenticated = true;
   peer_.client = !theirs_.from;
   peer_.node = theirs_.from;
   phase_ = phase::open;

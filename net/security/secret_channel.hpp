@@ -8,9 +8,9 @@
 
 namespace kommander::net {
 
-/// Users of a channel. A channel for one purpose is refused at a port for the other one.
+/// Who uses a channel. A port rejects channels with the other purpose.
 enum class channel_purpose : std::uint8_t {
-  nodes = 1,   ///< Between nodes, which tell their ids.
+  nodes = 1,   ///< Between nodes, which exchange their ids.
   clients = 2, ///< The dialing side is a client without an id.
 };
 
@@ -20,7 +20,7 @@ struct secret_settings {
   raft_id self; ///< 0 only for a client.
   std::string cluster;
   std::string secret;   ///< Proves the identity of the dialing side.
-  std::string accepted; ///< Second secret that the accepting side accepts. Empty: none.
+  std::string accepted; ///< Second secret that the accepting side allows. Empty: none.
 };
 
 using secret_settings_ptr = std::shared_ptr<const secret_settings>;
@@ -28,7 +28,7 @@ using secret_settings_ptr = std::shared_ptr<const secret_settings>;
 /// Fills the span with random bytes. Returns false if there are none.
 using random_source = std::function<bool(std::span<unsigned char>)>;
 
-/// Version of handshake and records. Other versions are refused.
+/// Version of handshake and records. Other versions are rejected.
 inline constexpr std::uint8_t secret_channel_version = 1;
 
 /// Maximum size of an address in a greeting. Longer ones are truncated.
@@ -39,7 +39,7 @@ struct secret_connection {
   channel_side side = channel_side::dialing;
   raft_id expected;     ///< The node that this side dials. 0: any.
   std::string address;  ///< The dialed address, or the address of the port.
-  std::string binding;  ///< Binding of the surrounding channel, equal on both sides. Empty: none.
+  std::string binding;  ///< Binding of the outer channel, equal on both sides. Empty: none.
   random_source random; ///< Empty: OpenSSL's.
 };
 

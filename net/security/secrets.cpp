@@ -8,11 +8,11 @@ namespace kommander::net {
 
 namespace {
 
-constexpr const char* blanks = " \t\r\n";
+constexpr const char* whitespace = " \t\r\n";
 
 /// Checks the length of a secret from `setting`.
-failure_or<std::string> checked(std::string secret, const std::string& setting) {
-  if (secret.find_first_not_of(blanks) == std::string::npos)
+failure_or<std::string> check_length(std::string secret, const std::string& setting) {
+  if (secret.find_first_not_of(whitespace) == std::string::npos)
     return invalid_argument(setting + " is blank, but a secret needs at least " + std::to_string(secret_bytes_min)
                             + " bytes");
   if (secret.size() > secret_bytes_max)
@@ -28,18 +28,18 @@ failure_or<std::string> read_file(const std::string& path, const std::string& se
     return invalid_argument(setting + " names \"" + path + "\", which cannot be read");
   line.resize(static_cast<std::size_t>(file.gcount()));
   line = line.substr(0, line.find('\n'));
-  line.resize(line.find_last_not_of(blanks) + 1); // npos + 1 is zero
-  return checked(std::move(line), setting + " \"" + path + "\"");
+  line.resize(line.find_last_not_of(whitespace) + 1); // npos + 1 is zero
+  return check_length(std::move(line), setting + " \"" + path + "\"");
 }
 
 failure_or<std::string> read_variable(const std::string& name, const std::string& setting) {
   const auto* value = std::getenv(name.c_str());
   if (value == nullptr)
     return invalid_argument(setting + " names " + name + ", but the environment has no such variable");
-  return checked(value, setting + " " + name);
+  return check_length(value, setting + " " + name);
 }
 
-void judge(const std::string& secret, const std::string& which, shared_secrets& out) {
+void warn_if_short(const std::string& secret, const std::string& which, shared_secrets& out) {
   if (!secret.empty() && secret.size() < secret_bytes_min)
     out.warnings.push_back("the " + which + " has only " + std::to_string(secret.size())
                            + " bytes, and can be guessed from one recorded handshake. Use at least "
@@ -47,18 +47,18 @@ void judge(const std::string& secret, const std::string& which, shared_secrets& 
                            + " random bytes, for example from: openssl rand -hex 32");
 }
 
-failure_or<std::string> load_first(const security_config& config) {
-  auto given = int{!config.shared_secret.empty()} + int{!config.shared_secret_file.empty()}
-               + int{!config.shared_secret_variable.empty()};
-  if (given != 1)
+failure_or<std::string> load_primary(const security_config& config) {
+  auto sources = int{!config.shared_secret.empty()} + int{!config.shared_secret_file.empty()}
+                 + int{!config.shared_secret_variable.empty()};
+  if (sources != 1)
     return invalid_argument(
       "exactly one of shared_secret, shared_secret_file and shared_secret_variable must be set, but "
-      + std::to_string(given) + " are");
+      + std::to_string(sources) + " are");
   if (!config.shared_secret_file.empty())
     return read_file(config.shared_secret_file, "shared_secret_file");
   if (!config.shared_secret_variable.empty())
     return read_variable(config.shared_secret_variable, "shared_secret_variable");
-  return checked(config.shared_secret, "shared_secret");
+  return check_length(config.shared_secret, "shared_secret");
 }
 
 /// Loads an optional secret: `secret`, or the first line of `file`.
@@ -67,10 +67,10 @@ failure_or<std::string> load_optional(const std::string& setting, const std::str
     return invalid_argument(setting + " and " + setting + "_file exclude each other, but both are set");
   if (!file.empty())
     return read_file(file, setting + "_file");
-  return secret.empty() ? failure_or<std::string>{std::string{}} : checked(secret, setting);
+  return secret.empty() ? failure_or<std::string>{std::string{}} : check_length(secret, setting);
 }
 
-/// True if clients have a secret of the nodes, with which they could act as nodes.
+/// True if clients hold a node secret, which would let them impersonate nodes.
 bool is_shared(const shared_secrets& clients, const shared_secrets& nodes) {
   for (const auto* secret : {&clients.first, &clients.accepted})
     if (!secret->empty() && (*secret == nodes.first || *secret == nodes.accepted))
@@ -81,15 +81,15 @@ bool is_shared(const shared_secrets& clients, const shared_secrets& nodes) {
 } // namespace
 
 failure_or<shared_secrets> load_secrets(const security_config& config) {
-  auto first = load_first(config);
+  auto first = load_primary(config);
   if (!first)
     return first.error();
   auto accepted = load_optional("accepted_secret", config.accepted_secret, config.accepted_secret_file);
   if (!accepted)
     return accepted.error();
   shared_secrets found{*std::move(first), *std::move(accepted), {}};
-  judge(found.first, "shared secret", found);
-  judge(found.accepted, "second accepted secret", found);
+  warn_if_short(found.first, "shared secret", found);
+  warn_if_short(found.accepted, "second accepted secret", found);
   return found;
 }
 
@@ -113,8 +113,8 @@ failure_or<shared_secrets> load_client_secrets(const security_config& config) {
   if (is_shared(found, *nodes))
     return invalid_argument(
       "client_secret is also a secret of the nodes, so clients could act as nodes: use another one");
-  judge(found.first, "secret of clients", found);
-  judge(found.accepted, "second accepted secret of clients", found);
+  warn_if_short(found.first, "client secret", found);
+  warn_if_short(found.accepted, "second accepted client secret", found);
   return found;
 }
 

@@ -9,8 +9,8 @@
 
 namespace kommander::net {
 
-/// Shorter secrets cause a warning, because an attacker can guess them from a recorded handshake. Random bytes in
-/// hexadecimal digits take twice as many characters.
+/// Shorter secrets cause a warning, because an attacker can brute-force them from a recorded handshake. Hex-encoded
+/// random bytes take twice as many characters.
 inline constexpr std::size_t secret_bytes_min = 32;
 inline constexpr std::size_t secret_bytes_max = 4096;
 
@@ -24,8 +24,8 @@ struct shared_secrets {
 /// secret.
 failure_or<shared_secrets> load_secrets(const security_config& config);
 
-/// Loads the secrets for a client port: those of clients, or else those of nodes. It is an error if a secret of clients
-/// is also one of nodes.
+/// Loads the secrets for a client port: the client secrets, falling back to the node secrets. Fails if a client secret
+/// is also a node secret.
 failure_or<shared_secrets> load_client_secrets(const security_config& config);
 
 } // namespace kommander::net

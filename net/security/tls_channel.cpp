@@ -15,31 +15,31 @@ constexpr std::size_t tls_record_bytes_max = SSL3_RT_MAX_PLAIN_LENGTH;
 constexpr std::string_view binding_label = "EXPORTER-Channel-Binding";
 constexpr std::size_t binding_bytes = 32;
 
-tls_channel::wire_ends& ends_of(BIO* bio) {
-  return *static_cast<tls_channel::wire_ends*>(BIO_get_data(bio));
+tls_channel::wire_buffers& buffers_of(BIO* bio) {
+  return *static_cast<tls_channel::wire_buffers*>(BIO_get_data(bio));
 }
 
-int read_wire(BIO* bio, char* to, int wanted) {
-  auto& in = ends_of(bio).in;
+int read_wire(BIO* bio, char* to, int requested) {
+  auto& in = buffers_of(bio).in;
   BIO_clear_retry_flags(bio);
   if (in.empty()) {
     BIO_set_retry_read(bio);
     return -1;
   }
-  auto n = std::min(in.size(), static_cast<std::size_t>(std::max(wanted, 0)));
+  auto n = std::min(in.size(), static_cast<std::size_t>(std::max(requested, 0)));
   std::copy_n(in.data(), n, to);
   in = in.subspan(n);
   return static_cast<int>(n);
 }
 
 int write_wire(BIO* bio, const char* from, int n) {
-  auto* out = ends_of(bio).out;
+  auto* out = buffers_of(bio).out;
   BIO_clear_retry_flags(bio);
   if (out == nullptr || n < 0)
     return -1;
   try {
     out->insert(out->end(), from, from + n);
-  } catch (...) { // no memory; OpenSSL does not support exceptions
+  } catch (...) { // out of memory; exceptions must not pass through OpenSSL
     return -1;
   }
   return n;
@@ -59,7 +59,7 @@ wire_method_ptr make_wire_method() {
   return method;
 }
 
-bio_ptr make_wire(tls_channel::wire_ends& ends) {
+bio_ptr make_wire(tls_channel::wire_buffers& ends) {
   static const auto method = make_wire_method();
   bio_ptr wire{method ? BIO_new(method.get()) : nullptr};
   if (wire) {
@@ -89,7 +89,7 @@ bool tls_channel::prepare(const std::string& host) {
   if (!wire || SSL_set_app_data(ssl_.get(), &verifier_) != 1)
     return false;
   auto* bio = wire.release();
-  SSL_set_bio(ssl_.get(), bio, bio); // takes the ownership
+  SSL_set_bio(ssl_.get(), bio, bio); // takes ownership
   if (side_ == channel_side::dialing) {
     SSL_set_connect_state(ssl_.get());
     SSL_set_verify(ssl_.get(), SSL_VERIFY_PEER, nullptr);
@@ -99,9 +99,9 @@ bool tls_channel::prepare(const std::string& host) {
   }
   SSL_set_accept_state(ssl_.get());
   const auto& rules = context_->rules();
-  auto mode = rules.demand_client_certificate ? SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT
-              : rules.ask_client_certificate  ? SSL_VERIFY_PEER
-                                              : SSL_VERIFY_NONE;
+  auto mode = rules.require_client_certificate   ? SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT
+              : rules.request_client_certificate ? SSL_VERIFY_PEER
+                                                 : SSL_VERIFY_NONE;
   SSL_set_verify(ssl_.get(), mode, nullptr);
   return true;
 }
@@ -128,14 +128,14 @@ failure_or<done> tls_channel::guarded(channel_bytes& out, Action action) {
 failure_or<done> tls_channel::start(channel_bytes& out) {
   return guarded(out, [this]() -> failure_or<done> {
     std::span<const char> nothing;
-    return side_ == channel_side::dialing ? shake_hands(nothing) : done{};
+    return side_ == channel_side::dialing ? advance_handshake(nothing) : done{};
   });
 }
 
 failure_or<done> tls_channel::receive(std::span<const char> wire, channel_bytes& plain, channel_bytes& out) {
   return guarded(out, [&]() -> failure_or<done> {
     if (!open_)
-      if (auto good = shake_hands(wire); !good || !open_)
+      if (auto good = advance_handshake(wire); !good || !open_)
         return good;
     wire_.in = wire;
     return read_plain(plain);
@@ -150,7 +150,7 @@ failure_or<done> tls_channel::send(std::span<const char> plain, channel_bytes& o
       std::size_t written = 0;
       auto code = SSL_write_ex(ssl_.get(), plain.data(), plain.size(), &written);
       if (code != 1)
-        return refusal(code);
+        return rejection(code);
       plain = plain.subspan(written);
     }
     return done{};
@@ -174,29 +174,29 @@ std::string tls_channel::binding() const {
   return out;
 }
 
-/// Removes the bytes of the handshake from the front of `wire`.
-failure_or<done> tls_channel::shake_hands(std::span<const char>& wire) {
+/// Advances the handshake, consuming its bytes from the front of `wire`.
+failure_or<done> tls_channel::advance_handshake(std::span<const char>& wire) {
   auto offered = wire.first(std::min(wire.size(), tls_handshake_bytes_max - handshake_bytes_));
   wire_.in = offered;
   auto code = SSL_do_handshake(ssl_.get());
-  auto taken = offered.size() - wire_.in.size();
-  handshake_bytes_ += taken;
-  wire = wire.subspan(taken);
+  auto consumed = offered.size() - wire_.in.size();
+  handshake_bytes_ += consumed;
+  wire = wire.subspan(consumed);
   if (code == 1)
     return finish_handshake();
   if (SSL_get_error(ssl_.get(), code) != SSL_ERROR_WANT_READ)
-    return refusal(code);
+    return rejection(code);
   if (handshake_bytes_ >= tls_handshake_bytes_max)
     return failure{status::unauthorized, "TLS: the peer's handshake exceeds 65536 bytes"};
   return done{};
 }
 
-/// Checks again that OpenSSL has verified everything that the rules demand.
+/// Double-checks that OpenSSL has verified everything that the rules require.
 failure_or<done> tls_channel::finish_handshake() {
   const auto& rules = context_->rules();
-  auto must_prove = side_ == channel_side::dialing ? !rules.insecure : rules.demand_client_certificate;
+  auto must_authenticate = side_ == channel_side::dialing ? !rules.insecure : rules.require_client_certificate;
   if (SSL_version(ssl_.get()) != TLS1_3_VERSION || SSL_session_reused(ssl_.get()) != 0
-      || (must_prove && !verifier_.peer().proved))
+      || (must_authenticate && !verifier_.peer().authenticated))
     return failure{status::unauthorized, "TLS: the peer is not authenticated"};
   open_ = true;
   return done{};
@@ -208,15 +208,15 @@ failure_or<done> tls_channel::read_plain(channel_bytes& plain) {
     std::size_t n = 0;
     auto code = SSL_read_ex(ssl_.get(), buffer.data(), buffer.size(), &n);
     if (code != 1)
-      return SSL_get_error(ssl_.get(), code) == SSL_ERROR_WANT_READ ? failure_or<done>{done{}} : refusal(code);
+      return SSL_get_error(ssl_.get(), code) == SSL_ERROR_WANT_READ ? failure_or<done>{done{}} : rejection(code);
     plain.insert(plain.end(), buffer.data(), buffer.data() + n);
   }
 }
 
-failure tls_channel::refusal(int openssl_result) const {
+failure tls_channel::rejection(int openssl_result) const {
   auto code = open_ ? status::errored : status::unauthorized;
-  if (!verifier_.refusal().empty())
-    return {code, "TLS: " + verifier_.refusal()};
+  if (!verifier_.rejection().empty())
+    return {code, "TLS: " + verifier_.rejection()};
   if (SSL_get_error(ssl_.get(), openssl_result) == SSL_ERROR_ZERO_RETURN)
     return {code, "TLS: the peer has ended the session"};
   return {code, "TLS: " + take_openssl_reason()};

@@ -1,4 +1,4 @@
-/// A channel with TLS 1.3.
+/// A TLS 1.3 channel.
 #pragma once
 
 #include <optional>
@@ -12,7 +12,7 @@ namespace kommander::net {
 inline constexpr std::size_t tls_handshake_bytes_max = std::size_t{64} << 10;
 
 /// Sessions are never resumed. A certificate is checked when the connection opens, and may expire while it is open. A
-/// failed call restores `out`, because TLS would tell the peer the reason for the refusal.
+/// failed call restores `out`, because TLS would tell the peer the reason for the rejection.
 class tls_channel final : public channel {
 public:
   /// Without pins, the dialing side checks that the peer's certificate belongs to `host`.
@@ -37,17 +37,17 @@ public:
   [[nodiscard]] std::string binding() const override;
 
   /// Buffers that OpenSSL uses during one of the calls above.
-  struct wire_ends {
+  struct wire_buffers {
     std::span<const char> in;
     channel_bytes* out = nullptr;
   };
 
 private:
   bool prepare(const std::string& host);
-  failure_or<done> shake_hands(std::span<const char>& wire);
+  failure_or<done> advance_handshake(std::span<const char>& wire);
   failure_or<done> finish_handshake();
   failure_or<done> read_plain(channel_bytes& plain);
-  failure refusal(int openssl_result) const;
+  failure rejection(int openssl_result) const;
 
   template <class Action>
   failure_or<done> guarded(channel_bytes& out, Action action);
@@ -55,7 +55,7 @@ private:
   tls_context_ptr context_;
   channel_side side_;
   tls_verifier verifier_;
-  wire_ends wire_;
+  wire_buffers wire_;
   ssl_ptr ssl_; ///< Uses the fields above, so it is destroyed before them.
   bool open_ = false;
   std::size_t handshake_bytes_ = 0;

@@ -20,8 +20,8 @@ constexpr int chain_length_max = 8;
 constexpr long certificate_bytes_max = 32 * 1024;
 constexpr std::time_t warning_period = 14 * 24 * 3600;
 
-failure bad_file(const char* setting, const std::string& file, const std::string& why) {
-  return invalid_argument(std::string{setting} + ": \"" + file + "\" " + why);
+failure bad_file(const char* setting, const std::string& file, const std::string& reason) {
+  return invalid_argument(std::string{setting} + ": \"" + file + "\" " + reason);
 }
 
 failure_or<done> read_file(const char* setting, const std::string& path, std::string& out) {
@@ -42,9 +42,9 @@ failure_or<done> read_file(const char* setting, const std::string& path, std::st
 }
 
 /// Without a callback, OpenSSL would ask for a password at the terminal. `password`: a `std::string`, or null.
-int give_password(char* to, int room, int, void* password) {
+int password_callback(char* to, int capacity, int, void* password) {
   const auto* text = static_cast<const std::string*>(password);
-  if (text == nullptr || text->empty() || std::ssize(*text) > room)
+  if (text == nullptr || text->empty() || std::ssize(*text) > capacity)
     return -1;
   std::ranges::copy(*text, to);
   return static_cast<int>(text->size());
@@ -71,13 +71,13 @@ std::string password_problem(const tls_files& files) {
                                 : "does not open with the given password: correct private_key_password_file";
 }
 
-/// Content of a file in PKCS #12.
+/// Content of a PKCS #12 file.
 struct key_bundle {
   std::vector<x509_ptr> chain;
   private_key_ptr key;
 };
 
-/// Returns nothing if `text` has another format, and an empty bundle after a wrong password.
+/// Returns nothing if `text` is in another format, and an empty bundle if the password is wrong.
 std::optional<key_bundle> read_bundle(const std::string& text, const std::string& password) {
   auto in = read_only_bio(text);
   std::unique_ptr<PKCS12, openssl_deleter<PKCS12_free>> file{in ? d2i_PKCS12_bio(in.get(), nullptr) : nullptr};
@@ -99,12 +99,12 @@ std::optional<key_bundle> read_bundle(const std::string& text, const std::string
   return out;
 }
 
-/// Returns all certificates of a file in PEM, or none if a part of it is invalid.
+/// Returns all certificates in a PEM file, or none if any part of it is invalid.
 std::vector<x509_ptr> read_certificates(const std::string& text) {
   std::vector<x509_ptr> out;
   auto in = read_only_bio(text);
   while (in) {
-    x509_ptr next{PEM_read_bio_X509(in.get(), nullptr, give_password, nullptr)};
+    x509_ptr next{PEM_read_bio_X509(in.get(), nullptr, password_callback, nullptr)};
     if (!next)
       break;
     out.push_back(std::move(next));
@@ -120,7 +120,7 @@ std::vector<x509_ptr> read_certificates(const std::string& text) {
 int verify_certificate(X509_STORE_CTX* context, void*) {
   auto* ssl = static_cast<SSL*>(X509_STORE_CTX_get_ex_data(context, SSL_get_ex_data_X509_STORE_CTX_idx()));
   auto* verifier = ssl == nullptr ? nullptr : static_cast<tls_verifier*>(SSL_get_app_data(ssl));
-  return verifier != nullptr && verifier->judge(*context) ? 1 : 0;
+  return verifier != nullptr && verifier->verify(*context) ? 1 : 0;
 }
 
 } // namespace
@@ -131,27 +131,27 @@ failure_or<tls_files> read_tls_files(const security_config& settings) {
     return good.error();
   if (auto good = read_file("private_key_file", settings.private_key_file, out.private_key); !good)
     return good.error();
-  if (auto good = read_file("authorities_file", settings.authorities_file, out.authorities); !good)
+  if (auto good = read_file("ca_file", settings.ca_file, out.ca_certificates); !good)
     return good.error();
   if (auto good = read_password(settings, out.password); !good)
     return good.error();
   return out;
 }
 
-failure_or<tls_context_ptr> tls_context::make(const security_config& settings, bool demand_client_certificate,
-                                              bool admit_clients, const tls_files& files, bool ask_client_certificate,
-                                              SSL_CTX* target) {
+failure_or<tls_context_ptr> tls_context::make(const security_config& settings, bool require_client_certificate,
+                                              bool admit_clients, const tls_files& files,
+                                              bool request_client_certificate, SSL_CTX* target) {
   ERR_clear_error();
   std::shared_ptr<tls_context> context{new tls_context};
-  if (auto good = context->set_rules(settings, demand_client_certificate, admit_clients); !good)
+  if (auto good = context->set_rules(settings, require_client_certificate, admit_clients); !good)
     return good.error();
-  context->rules_.ask_client_certificate = ask_client_certificate;
+  context->rules_.request_client_certificate = request_client_certificate;
   if (auto good = context->prepare(target); !good)
     return good.error();
   if (auto good = context->load_certificate(settings, files); !good)
     return good.error();
-  if (!settings.authorities_file.empty())
-    if (auto good = context->load_authorities(settings.authorities_file, files.authorities); !good)
+  if (!settings.ca_file.empty())
+    if (auto good = context->load_cas(settings.ca_file, files.ca_certificates); !good)
       return good.error();
   return tls_context_ptr{std::move(context)};
 }
@@ -160,7 +160,7 @@ bool tls_context::has_certificate() const noexcept {
   return SSL_CTX_get0_certificate(context_.get()) != nullptr;
 }
 
-std::pair<std::int64_t, std::int64_t> tls_context::own_life() const {
+std::pair<std::int64_t, std::int64_t> tls_context::own_validity() const {
   const auto* own = SSL_CTX_get0_certificate(context_.get());
   if (own == nullptr)
     return {};
@@ -177,15 +177,15 @@ std::string tls_context::warning() const {
   if (own == nullptr)
     return {};
   if (auto valid = check_validity(*own); !valid)
-    return valid.error().message + "; other nodes refuse it, so replace it";
+    return valid.error().message + "; other nodes reject it, so replace it";
   auto soon = std::time(nullptr) + warning_period;
   const auto* end = X509_get0_notAfter(own);
   return X509_cmp_time(end, &soon) < 0 ? "the certificate of this node expires soon, on " + to_text(end)
                                        : std::string{};
 }
 
-/// The previous certificate shows which checks apply. For example, a client's own authority need not be in its file.
-std::string tls_context::objection_after(const tls_context& previous, bool mutual) const {
+/// The previous certificate determines which checks apply. For example, a client's own CA need not be in its CA file.
+std::string tls_context::check_replacement(const tls_context& previous, bool mutual) const {
   if (!has_certificate() || !previous.has_certificate())
     return {};
   if (auto valid = check_validity(*SSL_CTX_get0_certificate(context_.get())); !valid)
@@ -199,26 +199,26 @@ std::string tls_context::objection_after(const tls_context& previous, bool mutua
     return "it has no address and no host name of the previous one: a node at another address needs a restart";
   for (auto purpose : {X509_PURPOSE_SSL_SERVER, X509_PURPOSE_SSL_CLIENT}) {
     auto is_needed = purpose == X509_PURPOSE_SSL_SERVER ? !before.client : mutual;
-    if (!is_needed || !previous.distrust(previous, purpose, false).empty())
+    if (!is_needed || !previous.trust_error(previous, purpose, false).empty())
       continue;
-    if (auto why = distrust(*this, purpose, true); !why.empty())
-      return why;
-    if (!previous.distrust(*this, purpose, false).empty() && !distrust(previous, purpose, false).empty())
-      return "it has another authority, and authorities_file lacks the previous one: keep both in the file, until "
+    if (auto reason = trust_error(*this, purpose, true); !reason.empty())
+      return reason;
+    if (!previous.trust_error(*this, purpose, false).empty() && !trust_error(previous, purpose, false).empty())
+      return "it has another CA, and ca_file lacks the previous one: keep both in the file, until "
              "all nodes have new certificates";
   }
   return {};
 }
 
-/// Returns why the pins or authorities of this context refuse the own certificate of `shown`. Empty: they accept it.
-std::string tls_context::distrust(const tls_context& shown, int purpose, bool checks_time) const {
-  auto* certificate = SSL_CTX_get0_certificate(shown.get());
+/// Returns why this context's pins or CAs reject the certificate of `presented`. Empty: they accept it.
+std::string tls_context::trust_error(const tls_context& presented, int purpose, bool checks_time) const {
+  auto* certificate = SSL_CTX_get0_certificate(presented.get());
   if (!rules_.pins.empty()) {
     auto hash = fingerprint_of(*certificate);
     return hash && rules_.pins.contains(*hash) ? "" : "it is not among pinned_certificates";
   }
   STACK_OF(X509)* chain = nullptr;
-  SSL_CTX_get0_chain_certs(shown.get(), &chain);
+  SSL_CTX_get0_chain_certs(presented.get(), &chain);
   std::unique_ptr<X509_STORE_CTX, openssl_deleter<X509_STORE_CTX_free>> check{X509_STORE_CTX_new()};
   if (!check || X509_STORE_CTX_init(check.get(), SSL_CTX_get_cert_store(get()), certificate, chain) != 1
       || X509_STORE_CTX_set_purpose(check.get(), purpose) != 1)
@@ -227,16 +227,16 @@ std::string tls_context::distrust(const tls_context& shown, int purpose, bool ch
   auto good = X509_verify_cert(check.get()) == 1;
   ERR_clear_error();
   return good ? ""
-              : std::string{"no authority of authorities_file vouches for it: "}
+              : std::string{"no CA in ca_file vouches for it: "}
                   + X509_verify_cert_error_string(X509_STORE_CTX_get_error(check.get()));
 }
 
-failure_or<done> tls_context::set_rules(const security_config& settings, bool demand_client_certificate,
+failure_or<done> tls_context::set_rules(const security_config& settings, bool require_client_certificate,
                                         bool admit_clients) {
-  rules_.demand_client_certificate = demand_client_certificate;
+  rules_.require_client_certificate = require_client_certificate;
   rules_.admit_clients = admit_clients;
   rules_.insecure = settings.allow_insecure_certificate_validation;
-  if (rules_.insecure && (demand_client_certificate || settings.mode == auth_mode::mutual_tls))
+  if (rules_.insecure && (require_client_certificate || settings.mode == auth_mode::mutual_tls))
     return invalid_argument(
       "allow_insecure_certificate_validation: is for development only, and not allowed with mutual TLS");
   for (const auto& text : settings.pinned_certificates) {
@@ -247,11 +247,11 @@ failure_or<done> tls_context::set_rules(const security_config& settings, bool de
   }
   if (settings.certificate_file.empty() != settings.private_key_file.empty())
     return invalid_argument("certificate_file and private_key_file: only one is set; set both or none");
-  if (demand_client_certificate && settings.certificate_file.empty())
+  if (require_client_certificate && settings.certificate_file.empty())
     return invalid_argument("certificate_file: is empty, but mutual TLS needs a certificate and its private_key_file");
-  if (!rules_.insecure && rules_.pins.empty() && settings.authorities_file.empty())
+  if (!rules_.insecure && rules_.pins.empty() && settings.ca_file.empty())
     return invalid_argument(
-      "authorities_file and pinned_certificates: both are empty, but one of them is needed to check certificates");
+      "ca_file and pinned_certificates: both are empty, but one of them is needed to check certificates");
   return done{};
 }
 
@@ -269,10 +269,10 @@ failure_or<done> tls_context::prepare(SSL_CTX* target) {
   SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_AUTO_RETRY);
   SSL_CTX_set_verify_depth(context, chain_length_max);
   SSL_CTX_set_max_cert_list(context, certificate_bytes_max);
-  SSL_CTX_set_default_passwd_cb(context, give_password);
-  if (target == nullptr) // the connections of another library have no verifier
+  SSL_CTX_set_default_passwd_cb(context, password_callback);
+  if (target == nullptr) // another library's connections have no verifier
     SSL_CTX_set_cert_verify_callback(context, verify_certificate, nullptr);
-  // The authority in the file may itself be signed by one that is not in it.
+  // The CA in the file may itself be signed by one that is not.
   X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN);
   return done{};
 }
@@ -289,7 +289,7 @@ failure_or<done> tls_context::load_certificate(const security_config& settings, 
   if (!name)
     return bad_file("certificate_file", file, "cannot be used: " + name.error().message);
   own_name_ = *name;
-  if (rules_.demand_client_certificate && !own_name_.node && !own_name_.client)
+  if (rules_.require_client_certificate && !own_name_.node && !own_name_.client)
     return bad_file("certificate_file", file,
                     "names no node: it needs a URI kommander:name:<name> among the subject alternative names");
   return done{};
@@ -317,7 +317,7 @@ failure_or<done> tls_context::load_private_key(const std::string& file, const tl
   auto in = read_only_bio(files.private_key);
   auto password = files.password;
   private_key_ptr key{bundle ? bundle->key.release()
-                      : in   ? PEM_read_bio_PrivateKey(in.get(), nullptr, give_password, &password)
+                      : in   ? PEM_read_bio_PrivateKey(in.get(), nullptr, password_callback, &password)
                              : nullptr};
   if (!key && (bundle || files.private_key.find("ENCRYPTED") != std::string::npos))
     return bad_file("private_key_file", file, password_problem(files));
@@ -328,13 +328,13 @@ failure_or<done> tls_context::load_private_key(const std::string& file, const tl
   return done{};
 }
 
-failure_or<done> tls_context::load_authorities(const std::string& file, const std::string& text) {
-  auto authorities = read_certificates(text);
-  if (authorities.empty())
-    return bad_file("authorities_file", file, "has no certificate in PEM, or a broken one: " + take_openssl_reason());
-  for (const auto& authority : authorities)
-    if (X509_STORE_add_cert(SSL_CTX_get_cert_store(context_.get()), authority.get()) != 1)
-      return bad_file("authorities_file", file, "is not accepted: " + take_openssl_reason());
+failure_or<done> tls_context::load_cas(const std::string& file, const std::string& text) {
+  auto ca_certificates = read_certificates(text);
+  if (ca_certificates.empty())
+    return bad_file("ca_file", file, "has no certificate in PEM, or a broken one: " + take_openssl_reason());
+  for (const auto& ca : ca_certificates)
+    if (X509_STORE_add_cert(SSL_CTX_get_cert_store(context_.get()), ca.get()) != 1)
+      return bad_file("ca_file", file, "is not accepted: " + take_openssl_reason());
   return done{};
 }
 

@@ -20,50 +20,50 @@ factory_list& factories() {
   return list;
 }
 
-std::vector<std::shared_ptr<const tls_factory>> living_factories() {
-  std::vector<std::shared_ptr<const tls_factory>> living;
+std::vector<std::shared_ptr<const tls_factory>> live_factories() {
+  std::vector<std::shared_ptr<const tls_factory>> live;
   std::lock_guard guard{factories().mutex};
   for (const auto& known : factories().all)
     if (auto factory = known.lock())
-      living.push_back(std::move(factory));
-  return living;
+      live.push_back(std::move(factory));
+  return live;
 }
 
 } // namespace
 
-tls_factory::tls_factory(security_config settings, bool demand_client_certificate, bool admit_clients, raft_id self,
-                         std::chrono::seconds reload_interval, bool ask_client_certificate)
+tls_factory::tls_factory(security_config settings, bool require_client_certificate, bool admit_clients, raft_id self,
+                         std::chrono::seconds reload_interval, bool request_client_certificate)
   : settings_{std::move(settings)},
-    demand_client_certificate_{demand_client_certificate},
+    require_client_certificate_{require_client_certificate},
     admit_clients_{admit_clients},
-    ask_client_certificate_{ask_client_certificate},
+    request_client_certificate_{request_client_certificate},
     self_{self},
     reload_interval_{reload_interval},
-    next_look_{clock::now() + reload_interval} {
+    next_poll_{clock::now() + reload_interval} {
   // nop
 }
 
 failure_or<std::shared_ptr<const tls_factory>> tls_factory::load(const security_config& settings,
-                                                                 bool demand_client_certificate, bool admit_clients,
+                                                                 bool require_client_certificate, bool admit_clients,
                                                                  raft_id self, std::chrono::seconds reload_interval) {
-  return opened(std::shared_ptr<const tls_factory>{
-    new tls_factory{settings, demand_client_certificate, admit_clients, self, reload_interval}});
+  return initialize(std::shared_ptr<const tls_factory>{
+    new tls_factory{settings, require_client_certificate, admit_clients, self, reload_interval}});
 }
 
-failure_or<std::shared_ptr<const tls_factory>> tls_factory::load_for_visitors(const security_config& settings) {
+failure_or<std::shared_ptr<const tls_factory>> tls_factory::load_for_http(const security_config& settings) {
   auto adapted = settings;
-  auto asks = settings.mode == auth_mode::mutual_tls;
-  // Without client certificates there is nothing to verify, so no authorities are needed.
-  adapted.allow_insecure_certificate_validation = !asks;
-  return opened(std::shared_ptr<const tls_factory>{
-    new tls_factory{std::move(adapted), false, true, {}, tls_reload_interval, asks}});
+  auto requests_certificate = settings.mode == auth_mode::mutual_tls;
+  // Without client certificates there is nothing to verify, so no CA is needed.
+  adapted.allow_insecure_certificate_validation = !requests_certificate;
+  return initialize(std::shared_ptr<const tls_factory>{
+    new tls_factory{std::move(adapted), false, true, {}, tls_reload_interval, requests_certificate}});
 }
 
-failure_or<std::shared_ptr<const tls_factory>> tls_factory::opened(std::shared_ptr<const tls_factory> factory) {
+failure_or<std::shared_ptr<const tls_factory>> tls_factory::initialize(std::shared_ptr<const tls_factory> factory) {
   auto files = read_tls_files(factory->settings_);
   if (!files)
     return files.error();
-  if (auto good = factory->take(*files); !good)
+  if (auto good = factory->install(*files); !good)
     return good.error();
   std::lock_guard guard{factories().mutex};
   std::erase_if(factories().all, [](const auto& known) { return known.expired(); });
@@ -73,25 +73,25 @@ failure_or<std::shared_ptr<const tls_factory>> tls_factory::opened(std::shared_p
 
 channel_ptr tls_factory::make(channel_side side, raft_id expected, const std::string& host) const {
   if (is_due()) {
-    look_at_files();
-    // The Raft port seldom gets a connection, and the findings describe its certificate.
-    for (const auto& other : living_factories())
+    poll_files();
+    // Reload the other ports too: the Raft port rarely gets a connection, yet findings describe its certificate.
+    for (const auto& other : live_factories())
       if (other.get() != this && !settings_.certificate_file.empty()
           && other->settings_.certificate_file == settings_.certificate_file && other->is_due())
-        other->look_at_files();
+        other->poll_files();
   }
   return std::make_unique<tls_channel>(current(), side, expected, host);
 }
 
 std::string tls_factory::describe() const {
   std::string both =
-    demand_client_certificate_ ? "TLS 1.3 with certificates of both sides" : "TLS 1.3 with the server's certificate";
+    require_client_certificate_ ? "TLS 1.3 with certificates of both sides" : "TLS 1.3 with the server's certificate";
   const auto rules = current()->rules();
   if (rules.insecure)
     return both + ", which is not verified: for development only";
   if (!rules.pins.empty())
     return both + ", only those of " + std::to_string(rules.pins.size()) + " pins";
-  return both + ", signed by an authority of " + settings_.authorities_file;
+  return both + ", signed by a CA in " + settings_.ca_file;
 }
 
 std::string tls_factory::reload_problem() const {
@@ -101,12 +101,12 @@ std::string tls_factory::reload_problem() const {
 
 failure_or<done> tls_factory::reload() const {
   std::lock_guard guard{reloading_};
-  return take_again(read_tls_files(settings_));
+  return reinstall(read_tls_files(settings_));
 }
 
 failure_or<done> tls_factory::reload_all() {
   auto outcome = failure_or<done>{done{}};
-  for (const auto& factory : living_factories()) {
+  for (const auto& factory : live_factories()) {
     auto good = factory->reload();
     if (good)
       network_log()->info("TLS: the certificates were loaded again; new connections use them");
@@ -127,7 +127,7 @@ failure_or<bool> tls_factory::reload_if_changed() const {
   auto is_known = files && *files == last_tried_;
   if (is_known && reload_problem().empty())
     return false;
-  auto good = take_again(files); // a refused certificate may have become valid
+  auto good = reinstall(files); // a rejected certificate may have become valid
   if (good || is_known)
     return good.ok();
   return good.error();
@@ -144,13 +144,13 @@ std::string tls_factory::warning() const {
 bool tls_factory::is_due() const {
   auto now = clock::now();
   std::lock_guard guard{mutex_};
-  if (now < next_look_)
+  if (now < next_poll_)
     return false;
-  next_look_ = now + reload_interval_;
+  next_poll_ = now + reload_interval_;
   return true;
 }
 
-void tls_factory::look_at_files() const {
+void tls_factory::poll_files() const {
   auto changed = reload_if_changed();
   if (!changed) {
     network_log()->error("TLS: {}", changed.error().message);
@@ -163,8 +163,8 @@ void tls_factory::look_at_files() const {
     network_log()->warn("TLS: {}", text);
 }
 
-failure_or<done> tls_factory::take_again(const failure_or<tls_files>& files) const {
-  auto good = files ? take(*files) : failure_or<done>{files.error()};
+failure_or<done> tls_factory::reinstall(const failure_or<tls_files>& files) const {
+  auto good = files ? install(*files) : failure_or<done>{files.error()};
   std::lock_guard guard{mutex_};
   problem_ = good ? "" : good.error().message;
   if (!good)
@@ -172,22 +172,24 @@ failure_or<done> tls_factory::take_again(const failure_or<tls_files>& files) con
   return good;
 }
 
-failure_or<done> tls_factory::take(const tls_files& files) const {
+failure_or<done> tls_factory::install(const tls_files& files) const {
   last_tried_ = files;
-  auto made = tls_context::make(settings_, demand_client_certificate_, admit_clients_, files, ask_client_certificate_);
-  if (!made)
-    return made.error();
-  if (auto good = check_owner((*made)->own_name()); !good)
+  auto created =
+    tls_context::make(settings_, require_client_certificate_, admit_clients_, files, request_client_certificate_);
+  if (!created)
+    return created.error();
+  if (auto good = check_owner((*created)->own_name()); !good)
     return good;
   if (auto previous = current())
-    if (auto why = (*made)->objection_after(*previous, settings_.mode == auth_mode::mutual_tls); !why.empty())
-      return invalid_argument("certificate_file: \"" + settings_.certificate_file + "\" is refused: " + why);
+    if (auto reason = (*created)->check_replacement(*previous, settings_.mode == auth_mode::mutual_tls);
+        !reason.empty())
+      return invalid_argument("certificate_file: \"" + settings_.certificate_file + "\" is rejected: " + reason);
   std::lock_guard guard{mutex_};
-  context_ = *made;
+  context_ = *created;
   return done{};
 }
 
-/// Other nodes would refuse a certificate for another node, some of them only when they dial.
+/// Other nodes would reject a certificate for another node, some of them only when they dial.
 failure_or<done> tls_factory::check_owner(const certificate_name& name) const {
   if (!self_ || name.node == self_)
     return done{};

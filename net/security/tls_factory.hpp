@@ -16,30 +16,29 @@ class tls_factory final : public channel_factory {
 public:
   /// Loads the files. An error names the wrong setting or file.
   ///
-  /// The accepting side always shows a certificate. An authority of `authorities_file` must have signed it for the
-  /// dialed host, or it must be pinned. With `demand_client_certificate`, the dialing side shows one, too, and both
-  /// must name their nodes, or a client if `admit_clients` is set. The own certificate must name the node `self`; 0:
-  /// any.
+  /// The accepting side always presents a certificate, which must be pinned, or signed for the dialed host by a CA in
+  /// `ca_file`. With `require_client_certificate`, the dialing side presents one too, and both must name their nodes
+  /// (or a client, if `admit_clients` is set). The local certificate must name the node `self`, unless that is 0.
   static failure_or<std::shared_ptr<const tls_factory>> load(
-    const security_config& settings, bool demand_client_certificate, bool admit_clients = false, raft_id self = {},
+    const security_config& settings, bool require_client_certificate, bool admit_clients = false, raft_id self = {},
     std::chrono::seconds reload_interval = tls_reload_interval);
 
-  /// Loads the files of a port for browsers and other programs that know no nodes. With `mutual_tls`, they may show the
-  /// certificate of a node or client, and need none.
-  static failure_or<std::shared_ptr<const tls_factory>> load_for_visitors(const security_config& settings);
+  /// Loads the files for a port that serves browsers and other programs unaware of nodes. With `mutual_tls`, they may
+  /// present a node or client certificate, but do not have to.
+  static failure_or<std::shared_ptr<const tls_factory>> load_for_http(const security_config& settings);
 
   /// Creates a channel. Reloads changed files first, if `reload_interval` has passed since the last check.
   [[nodiscard]] channel_ptr make(channel_side side, raft_id expected, const std::string& host) const override;
 
   [[nodiscard]] std::string describe() const override;
 
-  [[nodiscard]] std::pair<std::int64_t, std::int64_t> own_life() const override {
-    return current()->own_life();
+  [[nodiscard]] std::pair<std::int64_t, std::int64_t> own_validity() const override {
+    return current()->own_validity();
   }
 
   [[nodiscard]] std::string reload_problem() const override;
 
-  /// Reloads the files for new channels. A certificate that peers would refuse is an error. After an error, the previous
+  /// Reloads the files for new channels. A certificate that peers would reject is an error. After an error, the previous
   /// certificates stay in use. Blocks to read the files. May be called by any thread.
   failure_or<done> reload() const;
 
@@ -50,39 +49,39 @@ public:
   /// be called when only some of the files are replaced.
   failure_or<bool> reload_if_changed() const;
 
-  /// Name in the own certificate. Empty without a certificate.
+  /// The name in the local certificate. Empty without a certificate.
   [[nodiscard]] certificate_name own_name() const;
 
-  /// Returns a text if the own certificate expires soon or is invalid, otherwise an empty one.
+  /// Returns a warning if the local certificate is invalid or expires soon, otherwise an empty string.
   [[nodiscard]] std::string warning() const;
 
 private:
   using clock = std::chrono::steady_clock;
 
-  tls_factory(security_config settings, bool demand_client_certificate, bool admit_clients, raft_id self,
-              std::chrono::seconds reload_interval, bool ask_client_certificate = false);
+  tls_factory(security_config settings, bool require_client_certificate, bool admit_clients, raft_id self,
+              std::chrono::seconds reload_interval, bool request_client_certificate = false);
 
-  static failure_or<std::shared_ptr<const tls_factory>> opened(std::shared_ptr<const tls_factory> factory);
+  static failure_or<std::shared_ptr<const tls_factory>> initialize(std::shared_ptr<const tls_factory> factory);
 
   [[nodiscard]] bool is_due() const;
-  void look_at_files() const;
+  void poll_files() const;
 
-  failure_or<done> take_again(const failure_or<tls_files>& files) const;
-  failure_or<done> take(const tls_files& files) const;
+  failure_or<done> reinstall(const failure_or<tls_files>& files) const;
+  failure_or<done> install(const tls_files& files) const;
   [[nodiscard]] failure_or<done> check_owner(const certificate_name& name) const;
   [[nodiscard]] tls_context_ptr current() const;
 
   const security_config settings_;
-  const bool demand_client_certificate_;
+  const bool require_client_certificate_;
   const bool admit_clients_;
-  const bool ask_client_certificate_;
+  const bool request_client_certificate_;
   const raft_id self_;
   const std::chrono::seconds reload_interval_;
   mutable std::mutex reloading_; ///< Locked before `mutex_`.
   mutable tls_files last_tried_; ///< Protected by `reloading_`.
   mutable std::mutex mutex_;     ///< Protects the fields below.
   mutable tls_context_ptr context_;
-  mutable clock::time_point next_look_;
+  mutable clock::time_point next_poll_;
   mutable std::string problem_;
 };
 

@@ -20,7 +20,7 @@ const std::map<std::string, load_plan> all_cases{
   {"large", {.payload_bytes = 1024, .in_flight = 256}},
   {"partitions", {.payload_bytes = 128, .in_flight = 256, .partitions = 64}}};
 
-/// Fewer turns show no noise.
+/// Fewer runs would not reveal the noise.
 constexpr std::uint32_t turns_min = 3;
 
 /// Largest difference between two turns, relative to their median, on a quiet machine.

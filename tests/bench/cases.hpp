@@ -1,4 +1,4 @@
-/// The five cases in which the library is compared with other implementations of Raft.
+/// The five cases that compare the library with other Raft implementations.
 #pragma once
 
 #include "tests/bench/options.hpp"
@@ -7,7 +7,7 @@ namespace kommander::bench {
 
 std::vector<std::string> case_names();
 
-/// Measures `options.cases` in turns. Prints the median of each one, and its ratio to `options.baseline`.
+/// Measures `options.cases` in alternation. Prints each median and its ratio to `options.baseline`.
 int run_cases(bench_options options);
 
 } // namespace kommander::bench

@@ -15,7 +15,7 @@ for program in "$1" "$2"; do
   command -v "$program" >/dev/null || fail "\"$program\" is no program: give the path of a kommander-bench."
 done
 load="--no-disk --warm-up 2 --partitions $3 --in-flight $4 --payload $5 --seconds ${6:-15}"
-folder=$(mktemp -d) || exit 1
+directory=$(mktemp -d) || exit 1
 groups=
 
 # signal <name> <process group>...
@@ -27,18 +27,18 @@ signal() {
   done
 }
 
-trap 'signal KILL $groups; wait; rm -rf "$folder"' EXIT
+trap 'signal KILL $groups; wait; rm -rf "$directory"' EXIT
 trap 'exit 1' HUP INT TERM
 
 # start <program> <name>: runs the program and its nodes in a process group of their own.
 start() {
   # shellcheck disable=SC2086  # a list of words
-  setsid "$1" $load --directory "$folder/$2-logs" >"$folder/$2" &
+  setsid "$1" $load --directory "$directory/$2-logs" >"$directory/$2" &
   groups="$groups $!"
 }
 
 rate_of() {
-  sed -n 's/.*"committed_per_second":\([0-9.]*\).*/\1/p' "$folder/$1"
+  sed -n 's/.*"committed_per_second":\([0-9.]*\).*/\1/p' "$directory/$1"
 }
 
 start "$1" old

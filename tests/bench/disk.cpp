@@ -11,7 +11,7 @@
 
 namespace kommander::bench {
 
-disk_figures measure_disk(const std::string& directory, std::size_t bytes, double seconds) {
+disk_stats measure_disk(const std::string& directory, std::size_t bytes, double seconds) {
   using clock = std::chrono::steady_clock;
   auto path = directory + "/append-and-sync";
   auto fd = ::open(path.c_str(), O_CREAT | O_TRUNC | O_WRONLY | O_APPEND | O_CLOEXEC, 0600);

@@ -69,7 +69,7 @@ using std::chrono::steady_clock;
 constexpr std::size_t many_in_flight = 256;
 constexpr std::uint64_t busy_actors = 10'000, few_actors = 1000;
 
-/// A receipt stays for the timeout of its request, and a partition rests only without receipts.
+/// A receipt is kept for its request's timeout, and a partition quiesces only when it has no receipts.
 constexpr auto client_timeout = 3s;
 
 void sleep_seconds(double seconds) {
@@ -89,30 +89,30 @@ std::string account_name(std::uint64_t number) {
 
 // -- requests in flight -----------------------------------------------------------------------------------------------
 
-struct request_figures {
-  std::uint64_t answered = 0;
+struct request_stats {
+  std::uint64_t responded = 0;
   std::uint64_t failed = 0;
-  std::int64_t sum = 0; ///< Of all answers.
+  std::int64_t sum = 0; ///< Of all responses.
   double seconds = 0;
   std::vector<double> microseconds;
   double cpu_seconds = 0; ///< Of the nodes and the client.
 };
 
-/// The requests end with the first of the two limits.
+/// The run stops at whichever limit is reached first.
 struct request_plan {
   std::size_t in_flight = many_in_flight;
   std::uint64_t count = UINT64_MAX;
   double seconds = 1e9;
 };
 
-/// Keeps requests in flight from one actor, and repeats those that fail. `make` returns a handle and a message for a number.
-template <class Answer, class Make>
+/// Keeps requests in flight from one actor, and retries those that fail. `make` returns a handle and a message for a number.
+template <class Response, class Make>
 struct requester {
   request_plan plan;
   Make make;
-  request_figures figures = {};
+  request_stats stats = {};
   std::promise<void> ended = {};
-  steady_clock::time_point begin = steady_clock::now(), last_answer = begin;
+  steady_clock::time_point begin = steady_clock::now(), last_response = begin;
   std::uint64_t sent = 0;
   std::size_t open = 0;
   std::string failure_text = {}; ///< Set when no request has succeeded for a minute.
@@ -128,19 +128,19 @@ struct requester {
 
   static void send(caf::event_based_actor* self, const std::shared_ptr<requester>& own, std::uint64_t number) {
     auto [to, message] = own->make(number);
-    auto on_answer = [self, own, sent_at = steady_clock::now()]([[maybe_unused]] const Answer& answer) {
+    auto on_response = [self, own, sent_at = steady_clock::now()]([[maybe_unused]] const Response& response) {
       if (own->plan.count == UINT64_MAX)
-        own->figures.microseconds.push_back(seconds_since(sent_at) * 1e6);
-      own->last_answer = steady_clock::now();
-      if constexpr (std::is_integral_v<Answer>)
-        own->figures.sum += answer;
-      ++own->figures.answered;
+        own->stats.microseconds.push_back(seconds_since(sent_at) * 1e6);
+      own->last_response = steady_clock::now();
+      if constexpr (std::is_integral_v<Response>)
+        own->stats.sum += response;
+      ++own->stats.responded;
       --own->open;
       fill(self, own);
     };
-    ask(self, to, std::move(message), on_answer, [self, own, number](const caf::error& why) {
-      ++own->figures.failed;
-      if (seconds_since(own->last_answer) < 60)
+    ask(self, to, std::move(message), on_response, [self, own, number](const caf::error& why) {
+      ++own->stats.failed;
+      if (seconds_since(own->last_response) < 60)
         return send(self, own, number);
       own->failure_text = "no request has succeeded for a minute: " + failure_of(why).message;
       --own->open;
@@ -149,22 +149,22 @@ struct requester {
   }
 };
 
-template <class Answer = std::int64_t, class Make>
-request_figures run_requests(caf::actor_system& system, const request_plan& plan, Make make) {
-  std::shared_ptr<requester<Answer, Make>> own{new requester<Answer, Make>{plan, std::move(make)}};
+template <class Response = std::int64_t, class Make>
+request_stats run_requests(caf::actor_system& system, const request_plan& plan, Make make) {
+  std::shared_ptr<requester<Response, Make>> own{new requester<Response, Make>{plan, std::move(make)}};
   auto ended = own->ended.get_future();
-  system.spawn([own](caf::event_based_actor* self) { requester<Answer, Make>::fill(self, own); });
+  system.spawn([own](caf::event_based_actor* self) { requester<Response, Make>::fill(self, own); });
   ended.wait();
   if (!own->failure_text.empty())
     throw std::runtime_error{own->failure_text};
-  own->figures.seconds = seconds_since(own->begin);
-  return std::move(own->figures);
+  own->stats.seconds = seconds_since(own->begin);
+  return std::move(own->stats);
 }
 
 /// Sends a message to each of the accounts from `first` to before `end`.
 template <class Message>
-request_figures tell_each(caf::actor_system& system, const durable_client& to, std::uint64_t first, std::uint64_t end,
-                          Message message) {
+request_stats tell_each(caf::actor_system& system, const durable_client& to, std::uint64_t first, std::uint64_t end,
+                        Message message) {
   return run_requests(system, {.in_flight = 4 * many_in_flight, .count = end - first}, [&](std::uint64_t number) {
     return std::pair{to.actor<account>(account_name(first + number)), message};
   });
@@ -216,7 +216,7 @@ public:
                  [&] { return partitions_of(i).size() > options_.partitions.front(); });
   }
 
-  /// Returns the partitions of a node. Empty: it does not answer yet.
+  /// Returns the partitions of a node. Empty: it does not respond yet.
   std::vector<partition_status> partitions_of(std::size_t i) {
     if (!processes[i].alive())
       throw std::runtime_error{"node " + std::to_string(i + 1) + " has ended"};
@@ -233,16 +233,16 @@ public:
     return call(handles_[0], get_partition_map{}).value();
   }
 
-  /// Returns the processor time of the three nodes so far. Throws if one has ended.
+  /// Returns the CPU time of the three nodes so far. Throws if one has ended.
   [[nodiscard]] double used_seconds() const {
     if (!std::ranges::all_of(processes, &child::alive))
       throw std::runtime_error{"a node has ended"};
     return cpu_seconds(processes[0].pid()) + cpu_seconds(processes[1].pid()) + cpu_seconds(processes[2].pid());
   }
 
-  /// Calls `run` for the warm-up, and then for the counted time. Returns the figures of both.
+  /// Calls `run` for the warm-up, and then for the counted time. Returns the statistics of both.
   template <class Run>
-  std::pair<request_figures, request_figures> measure(std::size_t in_flight, Run run) const {
+  std::pair<request_stats, request_stats> measure(std::size_t in_flight, Run run) const {
     auto warm_up = run(request_plan{.in_flight = in_flight, .seconds = options_.warm_up_seconds});
     auto before = used_seconds() + cpu_seconds(::getpid());
     auto got = run(request_plan{.in_flight = in_flight, .seconds = options_.seconds});
@@ -284,27 +284,27 @@ public:
     tell_each(system, bank_, 0, actors, deposit{0});
   }
 
-  request_figures run_deposits(const request_plan& plan) {
+  request_stats run_deposits(const request_plan& plan) {
     return run_requests(system, plan, [this](std::uint64_t number) {
       return std::pair{accounts_[number % accounts_.size()], deposit{1}};
     });
   }
 
   /// All connections lead to the first node.
-  request_figures run_http(const request_plan& plan) {
+  request_stats run_http(const request_plan& plan) {
     if (!http_)
       http_ = http_sender({{"127.0.0.1", options_.http_port}, http_dialect::post}, plan.in_flight);
-    request_figures figures;
+    request_stats stats;
     std::uint64_t sent = 0;
-    auto open = [&] { return sent - figures.answered - figures.failed; };
+    auto open = [&] { return sent - stats.responded - stats.failed; };
     const auto begin = steady_clock::now();
     std::function<void()> send_next = [&] {
       auto path = "/v1/actors/account/" + account_name(sent++ % accounts_.size()) + "/deposit";
       http_->send({false, path, R"({"cents":1})"}, [&, sent_at = steady_clock::now()](verdict result) {
         if (result != verdict::success)
-          return void(++figures.failed);
-        ++figures.answered;
-        figures.microseconds.push_back(seconds_since(sent_at) * 1e6);
+          return void(++stats.failed);
+        ++stats.responded;
+        stats.microseconds.push_back(seconds_since(sent_at) * 1e6);
         if (seconds_since(begin) < plan.seconds)
           send_next();
       });
@@ -312,12 +312,12 @@ public:
     for (; seconds_since(begin) < plan.seconds || open() > 0; http_->run_until(steady_clock::now() + 2ms))
       for (auto i = open(); i < plan.in_flight && seconds_since(begin) < plan.seconds; ++i)
         send_next();
-    figures.seconds = seconds_since(begin);
-    return figures;
+    stats.seconds = seconds_since(begin);
+    return stats;
   }
 
   /// The time ends when all outboxes are empty, so each transfer is credited and acknowledged.
-  request_figures run_transfers(const request_plan& plan) {
+  request_stats run_transfers(const request_plan& plan) {
     const auto partitions = map();
     std::vector<const partition_info*> owners;
     for (std::uint64_t i = 0; i < accounts_.size(); ++i)
@@ -326,23 +326,23 @@ public:
       throw std::runtime_error{
         "all accounts are in one partition, but transfers need two; raise --partitions or --actors"};
     auto begin = steady_clock::now();
-    auto figures = run_requests(system, plan, [&](std::uint64_t number) {
+    auto stats = run_requests(system, plan, [&](std::uint64_t number) {
       auto from = number % accounts_.size(), to = from;
       while (owners[to] == owners[from])
         to = random_() % accounts_.size();
       return std::pair{accounts_[from], transfer{account_name(to)}};
     });
     poll_until("all transfers were credited", 5ms, [this] { return count_accounts(bank_).outbox == 0; });
-    figures.seconds = seconds_since(begin);
-    return figures;
+    stats.seconds = seconds_since(begin);
+    return stats;
   }
 
-  /// A request that has failed may have taken effect besides its repetition.
-  void check_credits(std::uint64_t answered, std::uint64_t failed) {
+  /// A failed request may have taken effect in addition to its retry.
+  void check_credits(std::uint64_t responded, std::uint64_t failed) {
     auto sum = static_cast<std::uint64_t>(tell_each(system, bank_, 0, accounts_.size(), get_credits{}).sum);
-    if (sum < answered || sum > answered + failed)
-      throw std::runtime_error{"the accounts have " + std::to_string(sum) + " credits after " + std::to_string(answered)
-                               + " answers"};
+    if (sum < responded || sum > responded + failed)
+      throw std::runtime_error{"the accounts have " + std::to_string(sum) + " credits after "
+                               + std::to_string(responded) + " answers"};
   }
 
 private:
@@ -353,7 +353,7 @@ private:
 };
 
 /// Writes of a client to state machines that only count, with as many keys as the row has actors.
-request_figures measure_plain(bench_options options, std::size_t in_flight, std::uint64_t keys) {
+request_stats measure_plain(bench_options options, std::size_t in_flight, std::uint64_t keys) {
   options.mode = "processes";
   remote_nodes nodes{options};
   auto client = spawn_client(nodes.system, nodes.reach).value();
@@ -380,8 +380,8 @@ void measure_speed(const bench_options& options, const std::string& name) {
   auto [warm_up, got] = nodes.measure(in_flight, [&](const request_plan& plan) {
     return transfers ? nodes.run_transfers(plan) : uses_http ? nodes.run_http(plan) : nodes.run_deposits(plan);
   });
-  nodes.check_credits(warm_up.answered + got.answered, warm_up.failed + got.failed);
-  auto answered = static_cast<double>(got.answered), committed = static_cast<double>(plain.answered);
+  nodes.check_credits(warm_up.responded + got.responded, warm_up.failed + got.failed);
+  auto responded = static_cast<double>(got.responded), committed = static_cast<double>(plain.responded);
   auto time = quantile(got.microseconds, 0.5), plain_time = quantile(plain.microseconds, 0.5);
   json_line line;
   line.add("bench", "durable")
@@ -391,15 +391,15 @@ void measure_speed(const bench_options& options, const std::string& name) {
   if (is_single)
     line.add("time_ratio", time / plain_time).add("goal_at_most", 1.5);
   else
-    line.add("rate_ratio", answered / got.seconds / (committed / plain.seconds));
+    line.add("rate_ratio", responded / got.seconds / (committed / plain.seconds));
   if (!is_single && !uses_http)
     line.add("goal_at_least", transfers ? 0.1 : 1.0 / 3);
-  line.add("per_second", answered / got.seconds)
+  line.add("per_second", responded / got.seconds)
     .add("plain_per_second", committed / plain.seconds)
     .add("p50_microseconds", time)
     .add("plain_p50_microseconds", plain_time)
     .add("p99_microseconds", quantile(got.microseconds, 0.99))
-    .add("cpu_microseconds_each", got.cpu_seconds * 1e6 / std::max(answered, 1.0))
+    .add("cpu_microseconds_each", got.cpu_seconds * 1e6 / std::max(responded, 1.0))
     .add("plain_cpu_microseconds_each", plain.cpu_seconds * 1e6 / std::max(committed, 1.0))
     .add("failed", static_cast<double>(warm_up.failed + got.failed))
     .print();
@@ -434,7 +434,7 @@ public:
     await_rest();
   }
 
-  /// Returns the median time from the end of the node with the most leaders until answers of 100 accounts.
+  /// Returns the median time from killing the node with the most leaders until 100 accounts have responded.
   double measure_failovers() {
     auto touch = [this] {
       return tell_each(system, *bank, 0, std::min<std::uint64_t>(100, options_.actors), deposit{1}).seconds;
@@ -500,7 +500,7 @@ void measure_size(const bench_options& options) {
     .add("peak_resident_mebibytes", nodes.peak_bytes / mebibyte)
     .add("peak_resident_mebibytes_with_few", peak_with_few / mebibyte)
     .add("memory_setting_mebibytes", static_cast<double>(durable_options{}.memory_bytes) / mebibyte)
-    .add("created_per_second", static_cast<double>(fill.answered) / fill.seconds)
+    .add("created_per_second", static_cast<double>(fill.responded) / fill.seconds)
     .add("failed", static_cast<double>(fill.failed))
     .add("partitions", static_cast<double>(partitions))
     .print();

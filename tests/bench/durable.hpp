@@ -1,4 +1,4 @@
-/// Durable actors on three processes, beside plain proposals and the goals.
+/// Durable actors on three processes, compared with plain proposals and the performance targets.
 #pragma once
 
 #include <string>
@@ -10,10 +10,10 @@ namespace kommander::bench {
 
 std::vector<std::string> durable_row_names();
 
-/// Measures the chosen rows. Fails if a node ends, a wait has no end, or money is missing.
+/// Measures the chosen rows. Fails if a node exits, a wait times out, or money is missing.
 int run_durable(const bench_options& options);
 
-/// Runs a node with durable actors until the end of this process.
+/// Runs a node with durable actors until this process exits.
 int run_durable_node(const bench_options& options);
 
 } // namespace kommander::bench

@@ -5,7 +5,7 @@
 
 using namespace kommander;
 
-CAF_TEST(each row prints its figures beside its goal) {
+CAF_TEST(each row prints its results next to its target) {
   auto run = test::run_bench(
     {"--mode", "durable", "--actors", "50", "--trials", "1", "--row", "single", "transfers", "http", "idle", "many"});
   auto& rows = run.rows;

@@ -1,4 +1,4 @@
-/// Time without a leader after the death of a leader.
+/// Failover time after a leader dies.
 #pragma once
 
 #include "tests/bench/options.hpp"

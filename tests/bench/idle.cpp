@@ -20,7 +20,7 @@ using namespace std::chrono_literals;
 using std::chrono::steady_clock;
 
 constexpr std::size_t nodes = 3;
-constexpr auto patience = 10min;
+constexpr auto timeout = 10min;
 
 struct memory_use {
   double resident = 0;
@@ -38,18 +38,18 @@ bool await_sleep(nodes_together& cluster, std::uint32_t partitions) {
     auto status = cluster.status_of(node);
     return std::ranges::count_if(status.partitions, &partition_status::quiesced) == std::int64_t{partitions} + 1;
   };
-  auto end = steady_clock::now() + patience;
+  auto end = steady_clock::now() + timeout;
   while (!std::ranges::all_of(cluster.nodes(), sleeps)) {
     if (steady_clock::now() > end) {
       std::fprintf(stderr, "the cluster does not quiesce\n");
       return false;
     }
-    std::this_thread::sleep_for(500ms); // requests for the status have a cost as well
+    std::this_thread::sleep_for(500ms); // status requests have a cost too
   }
   return true;
 }
 
-/// Returns the memory of a cluster with one partition, which is always necessary.
+/// Returns the memory baseline: a cluster with one partition.
 std::optional<memory_use> measure_rest(const bench_options& options) {
   nodes_together small{options, 1, options.directory + "/small"};
   if (!small.await_leaders())

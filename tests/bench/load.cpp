@@ -20,13 +20,13 @@ struct stop_counting {};
 
 KOMMANDER_LOCAL_MESSAGE(1110, kommander::bench::start_counting)
 KOMMANDER_LOCAL_MESSAGE(1111, kommander::bench::stop_counting)
-KOMMANDER_LOCAL_MESSAGE(1112, kommander::bench::load_figures)
+KOMMANDER_LOCAL_MESSAGE(1112, kommander::bench::load_stats)
 
 namespace kommander::bench {
 
 namespace {
 
-using load_actor = cafx::typed<load_figures(stop_counting), void(start_counting)>;
+using load_actor = cafx::typed<load_stats(stop_counting), void(start_counting)>;
 
 struct load_state {
   raft_actor node;
@@ -35,7 +35,7 @@ struct load_state {
   std::uint64_t next = 0;
   bool counting = false;
   clock::time_point since;
-  load_figures figures;
+  load_stats stats;
 
   load_state() = default; // not an aggregate, because CAF would try to create one from the actor's pointer
 };
@@ -51,10 +51,10 @@ void propose_next(load_actor::stateful_pointer<load_state> self) {
       [self, begun](const propose_result& x) {
         auto& st = cafx::state(self);
         if (st.counting && x.code == status::success) {
-          ++st.figures.committed;
-          st.figures.microseconds.push_back(std::chrono::duration<double, std::micro>(clock::now() - begun).count());
+          ++st.stats.committed;
+          st.stats.microseconds.push_back(std::chrono::duration<double, std::micro>(clock::now() - begun).count());
         } else if (st.counting) {
-          ++st.figures.refused;
+          ++st.stats.rejected;
         }
         propose_next(self);
       },
@@ -65,15 +65,15 @@ load_actor::behavior_type load(load_actor::stateful_pointer<load_state> self, ra
   cafx::state(self).node = std::move(node);
   cafx::state(self).plan = plan;
   cafx::state(self).payload = bytes{std::string(plan.payload_bytes, 'p')};
-  cafx::state(self).figures.microseconds.reserve(std::size_t{1} << 20);
+  cafx::state(self).stats.microseconds.reserve(std::size_t{1} << 20);
   for (std::size_t i = 0; i < plan.in_flight; ++i)
     propose_next(self);
   return {
     [self](stop_counting) {
       cafx::state(self).counting = false;
-      cafx::state(self).figures.seconds = std::chrono::duration<double>(clock::now() - cafx::state(self).since).count();
+      cafx::state(self).stats.seconds = std::chrono::duration<double>(clock::now() - cafx::state(self).since).count();
       self->quit();
-      return std::move(cafx::state(self).figures);
+      return std::move(cafx::state(self).stats);
     },
     [self](start_counting) {
       cafx::state(self).counting = true;
@@ -102,8 +102,8 @@ void pause(double seconds) {
 
 } // namespace
 
-load_figures run_load(caf::actor_system& system, const raft_actor& node, const load_plan& plan,
-                      const std::vector<int>& processes) {
+load_stats run_load(caf::actor_system& system, const raft_actor& node, const load_plan& plan,
+                    const std::vector<int>& processes) {
   caf::scoped_actor self{system};
   auto loader = system.spawn(load, node, plan);
   pause(plan.warm_up_seconds);
@@ -111,9 +111,9 @@ load_figures run_load(caf::actor_system& system, const raft_actor& node, const l
   auto cpu_before = total_cpu(processes);
   self->send(loader, start_counting{});
   pause(plan.seconds);
-  load_figures result;
+  load_stats result;
   self->request(loader, caf::infinite, stop_counting{})
-    .receive([&](const load_figures& x) { result = x; }, [](const caf::error&) {});
+    .receive([&](const load_stats& x) { result = x; }, [](const caf::error&) {});
   result.cpu_seconds = total_cpu(processes) - cpu_before;
   auto after = status_of(self, node);
   result.syncs = after.syncs - before.syncs;

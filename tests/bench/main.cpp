@@ -1,4 +1,4 @@
-// kommander-bench: costs and speed of the library. Prints JSON lines, and never fails because of a time.
+// kommander-bench: measures the library's cost and speed. Prints JSON lines; a slow result is never a failure.
 #include <CLI/CLI.hpp>
 #include <caf/io/all.hpp>
 #include <cstdio>
@@ -22,7 +22,7 @@ namespace kommander::bench {
 
 namespace {
 
-void print_load(const bench_options& options, const load_plan& plan, load_figures& got, const disk_figures& disk,
+void print_load(const bench_options& options, const load_plan& plan, load_stats& got, const disk_stats& disk,
                 const bench_cluster& cluster) {
   auto commits = static_cast<double>(std::max<std::uint64_t>(got.committed, 1));
   json_line{}
@@ -43,7 +43,7 @@ void print_load(const bench_options& options, const load_plan& plan, load_figure
     .add("commits_per_write", commits / static_cast<double>(std::max<std::uint64_t>(got.writes, 1)))
     .add("cpu_microseconds_per_commit", got.cpu_seconds * 1e6 / commits)
     .add("largest_resident_mebibytes", cluster.largest_resident_bytes() / (1 << 20))
-    .add("refused", static_cast<double>(got.refused))
+    .add("rejected", static_cast<double>(got.rejected))
     .add("disk_p50_microseconds", disk.p50_microseconds)
     .add("disk_p99_microseconds", disk.p99_microseconds)
     .add("disk_syncs_per_second", disk.syncs_per_second)
@@ -60,7 +60,7 @@ int run_loads(const bench_options& options) {
       if (!cluster)
         return 1;
       for (auto payload : options.payloads) {
-        auto disk = options.with_disk_baseline ? measure_disk(local.directory, payload, 1) : disk_figures{};
+        auto disk = options.with_disk_baseline ? measure_disk(local.directory, payload, 1) : disk_stats{};
         for (auto batch : options.batches) {
           for (auto in_flight : options.in_flight) {
             load_plan plan{payload,         in_flight, partitions,  options.warm_up_seconds,
@@ -101,7 +101,7 @@ void print_step(const std::string& mode, const growth::step& done) {
 int run_growth(const bench_options& options) {
   auto grows = options.mode == "growth";
   auto megabytes = options.megabytes > 0 ? options.megabytes : grows ? 5000 : 500;
-  growth::plan plan{.folder = options.directory,
+  growth::plan plan{.directory = options.directory,
                     .bytes = megabytes * 1'000'000,
                     .value_bytes = options.payloads.front(),
                     .replication_factor = options.replication_factor};
@@ -118,7 +118,7 @@ void declare(CLI::App& app, bench_options& options) {
   app.add_option("--mode", options.mode, "what to measure; see tests/bench/modes.md")
     ->check(CLI::IsMember({"processes", "cases", "store", "durable", "idle", "failover", "restore", "growth", "move"}))
     ->capture_default_str();
-  app.add_option("--directory", options.directory, "where the logs go; a fresh temporary folder by default");
+  app.add_option("--directory", options.directory, "where the logs go; a fresh temporary directory by default");
   app.add_option("--log", options.log, "rocksdb, sqlite or segment, with idle also memory")
     ->check(CLI::IsMember({"rocksdb", "sqlite", "segment", "memory"}));
   app.add_option("--case", options.cases, "with cases: only these")->check(CLI::IsMember(case_names()));
@@ -173,7 +173,7 @@ void check_rows(const bench_options& options) {
       throw CLI::ValidationError{"--row", complaint};
 }
 
-/// Refuses options of a load that this mode would ignore.
+/// Rejects options of a load that this mode would ignore.
 void check_mode(const CLI::App& app, bench_options& options) {
   if (grows_or_moves(options) && app.count("--payload") == 0)
     options.payloads = {growth::plan{}.value_bytes};

@@ -51,7 +51,7 @@ void set_security(security_config& config, const bench_options& options, const s
     config.mode = auth_mode::mutual_tls;
     config.certificate_file = options.certificates + "/" + name + ".pem";
     config.private_key_file = options.certificates + "/" + name + ".key";
-    config.authorities_file = options.certificates + "/" + name + "-authorities.pem";
+    config.ca_file = options.certificates + "/" + name + "-authorities.pem";
   }
   if (options.secret) {
     config.mode = auth_mode::shared_secret;

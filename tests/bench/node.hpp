@@ -19,7 +19,7 @@ void set_threads(caf::actor_system_config& config, const bench_options& options)
 /// Returns a state machine that accepts each entry.
 state_machine spawn_counter(caf::actor_system& system, const bench_options& options);
 
-/// Creates certificates for three nodes in a folder under the directory, and sets the option.
+/// Creates certificates for three nodes in a subdirectory, and sets the option.
 void make_certificates(bench_options& options);
 
 /// Returns a description of the protection of connections between nodes.
@@ -36,7 +36,7 @@ static_discovery three_members(const bench_options& options);
 raft_actor start_node(caf::actor_system& system, const raft_config& config, const bench_options& options,
                       std::uint32_t node);
 
-/// Runs a node until the end of this process.
+/// Runs a node until this process exits.
 int run_node(const bench_options& options);
 
 /// Returns the arguments with which a child process runs node `node`.

@@ -10,7 +10,7 @@ namespace kommander::bench {
 struct bench_options {
   /// processes, cases, store, durable, failover, idle, restore, growth or move.
   std::string mode = "processes";
-  std::string directory; ///< Directory of the logs. Empty: a new folder in the system's temporary one.
+  std::string directory; ///< Directory of the logs. Empty: a new directory in the system's temporary one.
   std::string log =
     "segment"; ///< Log of the nodes that are processes: rocksdb, sqlite, segment, or memory with `idle`.
   std::vector<std::string> cases; ///< Names of the cases to run. Empty: all.
@@ -43,7 +43,7 @@ struct bench_options {
   // Internal options, for nodes that the benchmark starts.
   std::uint32_t node = 0;
   bool elects_quickly = false; ///< True for the short timeouts of the failovers.
-  std::string certificates;    ///< Folder with a certificate for each node.
+  std::string certificates;    ///< Directory with a certificate for each node.
   std::vector<std::uint16_t> ports;
   std::uint16_t client_port = 0;
   std::uint16_t http_port = 0;

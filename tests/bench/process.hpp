@@ -18,7 +18,7 @@ using test::free_port;
 /// Starts another process of this program. It writes to the outputs of this process.
 child start_copy(std::vector<std::string> arguments);
 
-/// Returns the processor time of a process so far, in seconds. 0: the process has ended.
+/// Returns the CPU time of a process so far, in seconds. 0: the process has ended.
 double cpu_seconds(pid_t process);
 
 /// Returns the bytes that a process has sent to disks so far. 0: the process has ended.

@@ -20,13 +20,13 @@ struct bench_run {
 };
 
 inline bench_run run_bench(std::vector<std::string> arguments) {
-  temporary_directory folder{true};
+  temporary_directory directory{true};
   arguments.insert(arguments.begin(),
-                   {KOMMANDER_BENCH, "--directory", folder / "nodes", "--seconds", "0.1", "--warm-up", "0"});
-  child bench{{.arguments = std::move(arguments), .output = folder / "output"}};
+                   {KOMMANDER_BENCH, "--directory", directory / "nodes", "--seconds", "0.1", "--warm-up", "0"});
+  child bench{{.arguments = std::move(arguments), .output = directory / "output"}};
   bench_run result;
   result.end = bench.await_end(std::chrono::seconds{250});
-  std::ifstream output{folder / "output"};
+  std::ifstream output{directory / "output"};
   for (std::string line; std::getline(output, line);) {
     CAF_MESSAGE(line);
     result.output += line + '\n';

@@ -5,7 +5,7 @@
 
 using namespace kommander;
 
-CAF_TEST(each way to the servers has successes that a get confirms) {
+CAF_TEST(each protocol has successful puts that a get confirms) {
   auto run = test::run_bench({"--mode", "store", "--no-etcd", "--row", "get-64", "far-16", "far-snapshot", "overload"});
   CAF_REQUIRE(run.end == test::ending{});
   for (const auto* name : {"get-64", "far-16", "overload"}) {
@@ -25,7 +25,7 @@ CAF_TEST(puts over HTTP and HTTPS need no new connection after the start) {
   }
 }
 
-CAF_TEST(the end of a server fails the run) {
+CAF_TEST(the run fails if a server exits) {
   auto run = test::run_bench({"--mode", "store", "--no-etcd", "--row", "put-1", "--server", "/bin/false"});
   CAF_CHECK(run.end == test::ending{.code = 1});
   CAF_CHECK(run.output.find("has ended") != std::string::npos);

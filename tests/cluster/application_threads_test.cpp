@@ -1,4 +1,4 @@
-// No code of the application runs on the log's writer or on the network's thread.
+// No application code runs on the log writer thread or the network thread.
 #define CAF_SUITE application_threads
 #include <caf/test/unit_test.hpp>
 
@@ -92,7 +92,7 @@ struct fixture {
 
 CAF_TEST_FIXTURE_SCOPE(application_thread_tests, fixture)
 
-CAF_TEST(handlers and destructors run elsewhere however a node ends) {
+CAF_TEST(handlers and destructors run on other threads however a node stops) {
   for (auto round = 0; round < 30; ++round) {
     auto node = start();
     write(node);
@@ -110,7 +110,7 @@ CAF_TEST(handlers and destructors run elsewhere however a node ends) {
   CAF_CHECK(destructors.misplaced == 0);
 }
 
-CAF_TEST(the lines of the writer and of the network reach their sinks elsewhere) {
+CAF_TEST(log lines from the writer and network threads reach their sinks on another thread) {
   calls of_writer, of_network;
   test::noting_sink wal_sink{"wal", [&](const std::string&) { of_writer.note(); }};
   test::noting_sink net_sink{"net", [&](const std::string& line) {

@@ -148,7 +148,7 @@ CAF_TEST(leaders move under writes and no acknowledged entry is lost) {
   for (auto round = 0; !x.is_even(); ++round) {
     CAF_REQUIRE(round < 200);
     for (std::uint32_t i = 1; i <= partitions; ++i)
-      x.propose_surely(partition_id{i}, "r" + std::to_string(round));
+      x.propose_with_retry(partition_id{i}, "r" + std::to_string(round));
     x.scheduler.run_for(500ms);
   }
   x.check_replicas();

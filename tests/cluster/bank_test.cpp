@@ -1,5 +1,4 @@
-/// An application's test of its own state machine, a small bank, with what the library offers for it: transfers neither
-/// create nor lose money, whatever happens to the nodes.
+/// An application tests its own state machine, a small bank, with the test kit: transfers neither create nor lose money, whatever happens to the nodes.
 #define CAF_SUITE cluster_bank
 
 #include "kommander/testing/cluster.hpp"
@@ -33,7 +32,7 @@ std::string to_payload(const transfer& x) {
   return out.str();
 }
 
-/// The state of one node. Money moves once per transfer, however often its proposal was repeated.
+/// The state of one node. Money moves once per transfer, however often its proposal was retried.
 struct ledger {
   std::map<std::uint64_t, std::int64_t> balances;
   std::set<std::uint64_t> done;
@@ -125,7 +124,7 @@ CAF_TEST(transfers neither create nor lose money while nodes crash and are cut o
       else if (random() % 8 == 0)
         bank.nodes.network->isolate(raft_id{victim});
       transfer order{id, random() % customers, random() % customers, static_cast<std::int64_t>(random() % 60)};
-      bank.nodes.propose_surely(accounts, "transfer", to_payload(order));
+      bank.nodes.propose_with_retry(accounts, "transfer", to_payload(order));
     }
     bank.nodes.network->heal();
     bank.nodes.network->set_faults({});
@@ -147,7 +146,7 @@ CAF_TEST(each node has a state machine of its own and a new one at each start) {
     });
   }};
   nodes.start_all();
-  nodes.propose_surely(accounts, "transfer", "1 0 1 5");
+  nodes.propose_with_retry(accounts, "transfer", "1 0 1 5");
   nodes.check_replicas();
   CAF_CHECK_EQUAL(calls, 3u); // each node has its own state machine
   nodes.crash(2);

@@ -1,4 +1,4 @@
-/// A node with the usual parts, and requests with one kind of error.
+/// A node with the default parts, and calls with a uniform error type.
 #define CAF_SUITE cluster_call
 #include <caf/test/unit_test.hpp>
 
@@ -41,7 +41,7 @@ struct fixture {
   }
 
   /// Returns the error of a node that does not start.
-  std::string refusal(const std::string& initial_members, const std::string& join) {
+  std::string rejection(const std::string& initial_members, const std::string& join) {
     raft_config settings;
     settings.node_name = "n1";
     settings.initial_members = initial_members;
@@ -53,16 +53,16 @@ struct fixture {
 
 constexpr partition_id p{1};
 
-template <class Answer>
-bool fails_with(const failure_or<Answer>& answer, const std::string& words) {
-  return !answer && answer.error().message.find(words) != std::string::npos;
+template <class Response>
+bool fails_with(const failure_or<Response>& response, const std::string& words) {
+  return !response && response.error().message.find(words) != std::string::npos;
 }
 
 } // namespace
 
 CAF_TEST_FIXTURE_SCOPE(call_tests, fixture)
 
-CAF_TEST(a thread calls a node and gets answers or failures) {
+CAF_TEST(a thread calls a node and gets responses or failures) {
   auto node = start();
   CAF_REQUIRE(node);
   CAF_REQUIRE(call(*node, wait_for_leader{p}));
@@ -78,27 +78,27 @@ CAF_TEST(a thread calls a node and gets answers or failures) {
   CAF_REQUIRE(!late);
 }
 
-CAF_TEST(an actor gets only successful answers and errors with an outcome) {
+CAF_TEST(an actor gets only successful responses and errors with an outcome) {
   auto node = start();
   CAF_REQUIRE(node);
   CAF_REQUIRE(call(*node, wait_for_leader{p}));
   std::promise<propose_result> written;
-  std::promise<caf::error> refused;
+  std::promise<caf::error> rejected;
   system.spawn([&](caf::event_based_actor* self) {
     ask(
-      self, *node, propose{p, "T", bytes{"x"}}, [&](const propose_result& answer) { written.set_value(answer); },
+      self, *node, propose{p, "T", bytes{"x"}}, [&](const propose_result& response) { written.set_value(response); },
       [](const caf::error&) {});
     ask(
       self, *node, propose{partition_id{77}, "T", bytes{"x"}}, [](const propose_result&) {},
-      [&](const caf::error& why) { refused.set_value(why); });
+      [&](const caf::error& why) { rejected.set_value(why); });
   });
   CAF_CHECK(written.get_future().get().index);
-  auto why = refused.get_future().get();
+  auto why = rejected.get_future().get();
   CAF_CHECK(outcome(why) == proposal_outcome::not_applied);
   CAF_CHECK_NOT_EQUAL(cafx::describe(system, why).find("partition 77"), std::string::npos);
 }
 
-CAF_TEST(each request is answered once and keeps the error of its receiver) {
+CAF_TEST(each request gets exactly one response and keeps the error of its receiver) {
   std::promise<int> counted;
   auto echo = system.spawn([]() -> caf::behavior {
     return {
@@ -108,23 +108,23 @@ CAF_TEST(each request is answered once and keeps the error of its receiver) {
       },
     };
   });
-  auto refused = call_unchecked(echo, get_settings{});
-  CAF_REQUIRE(!refused);
-  CAF_CHECK(refused.error().code == status::unauthorized);
-  CAF_CHECK_EQUAL(refused.error().message, "not you");
+  auto rejected = call_unchecked(echo, get_settings{});
+  CAF_REQUIRE(!rejected);
+  CAF_CHECK(rejected.error().code == status::unauthorized);
+  CAF_CHECK_EQUAL(rejected.error().message, "not you");
   system.spawn([&](caf::event_based_actor* self) {
-    auto answers = std::make_shared<int>(0);
+    auto responses = std::make_shared<int>(0);
     ask(
-      self, echo, get_metrics{}, [=](const node_metrics&) { ++*answers; }, [=](const caf::error&) { ++*answers; });
+      self, echo, get_metrics{}, [=](const node_metrics&) { ++*responses; }, [=](const caf::error&) { ++*responses; });
     ask(
       self, echo, get_settings{}, [](const node_settings&) {},
-      [=, &counted](const caf::error&) { counted.set_value(*answers); });
+      [=, &counted](const caf::error&) { counted.set_value(*responses); });
   });
   CAF_CHECK_EQUAL(counted.get_future().get(), 1);
   caf::anon_send_exit(echo, caf::exit_reason::user_shutdown);
 }
 
-CAF_TEST(a finished call leaves no memory at its receiver) {
+CAF_TEST(a finished call leaks no memory at its receiver) {
   auto caller = std::make_shared<caf::actor_addr>();
   auto echo = system.spawn([caller](caf::event_based_actor* self) -> caf::behavior {
     return {[self, caller](const get_metrics&) {
@@ -137,19 +137,19 @@ CAF_TEST(a finished call leaves no memory at its receiver) {
     kommander::test::eventually([&] { return caf::actor_cast<caf::actor_control_block*>(*caller)->weak_refs == 1; }));
 }
 
-CAF_TEST(functions that wait for actors are refused on the threads that all actors share) {
+CAF_TEST(blocking functions are rejected on the shared scheduler threads) {
   auto node = start();
   CAF_REQUIRE(node);
   auto port = publish_client_port(system, *node, {"127.0.0.1", 0});
   CAF_REQUIRE(port);
-  auto refusals = [&] {
+  auto rejections = [&] {
     return int{fails_with(call(*node, get_status{}), "use `ask`")}
            + int{fails_with(connect(system, *port, std::chrono::milliseconds{1}), "caf::detached")}
            + int{fails_with(start(), "caf::detached")};
   };
   auto count_in = [&](auto run) {
     auto counted = std::make_shared<std::promise<int>>();
-    run([=] { counted->set_value(refusals()); });
+    run([=] { counted->set_value(rejections()); });
     return counted->get_future().get();
   };
   auto at_start = [&](auto work) { system.spawn([=](caf::event_based_actor*) { work(); }); };
@@ -195,7 +195,7 @@ CAF_TEST(a timeout holds while all threads of the scheduler are blocked) {
   auto limited = call(*node, get_status{}, std::chrono::milliseconds{1});
   CAF_CHECK(!limited && limited.error().code == status::proposal_timeout);
   CAF_CHECK(fails_with(call(*node, wait_for_leader{p, {}, std::chrono::milliseconds{1}}), "scheduler are blocked"));
-  release.set_value(); // the late answers must not reach the variables of the callers
+  release.set_value(); // the late responses must not reach the variables of the callers
   CAF_CHECK(call(*node, get_status{}));
   CAF_CHECK(call(*node, stop{}));
 }
@@ -209,16 +209,16 @@ CAF_TEST(errors have the outcome of their status) {
   CAF_CHECK_EQUAL(stopping.error().message, "stopping");
 }
 
-CAF_TEST(wrong members in the settings are refused by name) {
+CAF_TEST(wrong members in the settings are rejected by name) {
   auto says = [](const std::string& error, const std::string& words) { return error.find(words) != std::string::npos; };
-  CAF_CHECK(says(refusal("n1@127.0.0.1:7001", "n2@127.0.0.1:7002"), "join and initial_members"));
-  CAF_CHECK(says(refusal("n2@127.0.0.1:7002,n3@127.0.0.1:7003", ""), "does not name this node, n1"));
-  CAF_CHECK(says(refusal("n1@127.0.0.1", ""), "initial_members: "));
-  CAF_CHECK(says(refusal("", "127.0.0.1:7002,x"), "join: "));
-  CAF_CHECK(says(refusal("n1@127.0.0.1:7001,n1@127.0.0.1:7002", ""), "has n1 twice"));
+  CAF_CHECK(says(rejection("n1@127.0.0.1:7001", "n2@127.0.0.1:7002"), "join and initial_members"));
+  CAF_CHECK(says(rejection("n2@127.0.0.1:7002,n3@127.0.0.1:7003", ""), "does not name this node, n1"));
+  CAF_CHECK(says(rejection("n1@127.0.0.1", ""), "initial_members: "));
+  CAF_CHECK(says(rejection("", "127.0.0.1:7002,x"), "join: "));
+  CAF_CHECK(says(rejection("n1@127.0.0.1:7001,n1@127.0.0.1:7002", ""), "has n1 twice"));
 }
 
-CAF_TEST(a request to join ends with a reason if a first member is missing) {
+CAF_TEST(a request to join ends with a reason if an initial member is missing) {
   raft_config settings;
   settings.node_name = "n1";
   settings.join_timeout = std::chrono::milliseconds{300};
@@ -230,7 +230,7 @@ CAF_TEST(a request to join ends with a reason if a first member is missing) {
   CAF_REQUIRE(node);
   auto late = call(*node, wait_for_join{}, std::chrono::seconds{30});
   CAF_REQUIRE(!late);
-  CAF_CHECK_NOT_EQUAL(late.error().message.find("first members"), std::string::npos);
+  CAF_CHECK_NOT_EQUAL(late.error().message.find("initial members"), std::string::npos);
   CAF_CHECK(fails_with(call(*node, wait_for_leader{p, {}, settings.join_timeout}), "n2 at 127.0.0.1"));
   CAF_CHECK(fails_with(call(*node, checkpoint{p, false}), "n2 at 127.0.0.1"));
   call(*node, stop{});
@@ -250,7 +250,7 @@ CAF_TEST(a listener from before the start receives the first event) {
   call(*node, stop{});
 }
 
-CAF_TEST(the metrics have the time in the syncs of the default log) {
+CAF_TEST(the metrics include the sync time of the default log) {
   auto node = start();
   CAF_REQUIRE(node && call(*node, propose{p, "T", "x"}));
   auto text = call(*node, get_metrics{})->text;
@@ -259,29 +259,29 @@ CAF_TEST(the metrics have the time in the syncs of the default log) {
   call(*node, stop{});
 }
 
-CAF_TEST(a batch fails unless all its entries succeed and its status tells the truth about a retry) {
+CAF_TEST(a batch fails unless all entries succeed and its status says whether a retry is safe) {
   auto code_of = [](const std::vector<status>& codes) {
     propose_batch_result batch;
     for (auto code : codes)
       batch.results.push_back({code, {}, {}, {}, {}});
-    auto answer = checked(batch);
-    return answer ? status::success : answer.error().code;
+    auto response = checked(batch);
+    return response ? status::success : response.error().code;
   };
   constexpr auto full = status::proposal_queue_full;
   CAF_CHECK_EQUAL(code_of({}), status::success);
   CAF_CHECK((code_of({status::success, status::success}) == status::success));
   CAF_CHECK((code_of({full, status::invalid_argument}) == full));
-  CAF_CHECK((code_of({status::success, status::refused}) == status::refused));
-  CAF_CHECK((code_of({status::refused, status::result_lost}) == status::result_lost));
+  CAF_CHECK((code_of({status::success, status::rejected}) == status::rejected));
+  CAF_CHECK((code_of({status::rejected, status::result_lost}) == status::result_lost));
   CAF_CHECK((code_of({full, status::proposal_timeout, status::success}) == status::proposal_timeout));
-  for (auto committed : {status::success, status::refused, status::result_lost})
+  for (auto committed : {status::success, status::rejected, status::result_lost})
     CAF_CHECK((code_of({full, committed}) == status::partly_applied));
   CAF_CHECK(outcome(status::partly_applied) == proposal_outcome::unknown);
   propose_result failed{full, {}, {}, {}, {}};
   CAF_CHECK((fails_with(checked(propose_batch_result{{failed, failed}}), "proposal_queue_full")));
 }
 
-CAF_TEST(a client needs only an address and tells why it cannot use a node) {
+CAF_TEST(a client needs only an address and reports why it cannot use a node) {
   raft_config settings;
   settings.node_name = "n1";
   auto node = start(settings);
@@ -294,11 +294,11 @@ CAF_TEST(a client needs only an address and tells why it cannot use a node) {
     client_config wanted{{to}};
     wanted.security.cluster_id = cluster;
     auto client = spawn_client(other, wanted).value();
-    auto answer = call(client, client_write{"key", "T", "x", std::chrono::seconds{seconds}});
-    if (answer)
+    auto response = call(client, client_write{"key", "T", "x", std::chrono::seconds{seconds}});
+    if (response)
       CAF_CHECK(call(client, client_read{"key"})->node == derive_node_id("n1"));
     caf::anon_send_exit(client, caf::exit_reason::user_shutdown);
-    return answer;
+    return response;
   };
   CAF_CHECK(write({.address = *port}, "default", 30));
   CAF_CHECK(write({.name = "wrong", .address = *port}, "default", 30));

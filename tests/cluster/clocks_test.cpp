@@ -1,4 +1,4 @@
-// Wrong wall clocks, and time limits by the log's clock. This program replaces the functions that read the wall clock.
+// Wrong wall clocks, and time limits by the log clock. This program replaces the functions that read the wall clock.
 #include <sys/syscall.h>
 #include <sys/time.h>
 #include <unistd.h>
@@ -43,7 +43,7 @@ namespace {
 struct clocked_cluster : virtual_cluster {
   explicit clocked_cluster(cluster_test::cluster_options options = {}) : virtual_cluster{std::move(options)} {
     start_all();
-    propose_surely(p, "before");
+    propose_with_retry(p, "before");
   }
 
   ~clocked_cluster() override {
@@ -85,7 +85,7 @@ hlc_timestamp later_by(const hlc_timestamp& time, std::chrono::milliseconds more
   return {time.time + (static_cast<std::uint64_t>(more.count()) << hlc_timestamp::counter_bits), time.node};
 }
 
-/// Answers each entry with its steady time.
+/// Responds to each entry with its steady time.
 state_machine::behavior_type time_teller() {
   return {[](const apply_entries& committed) {
             return apply_each(committed, [](const entry& next) { return encode(next.steady_time); });
@@ -93,10 +93,10 @@ state_machine::behavior_type time_teller() {
           no_queries};
 }
 
-/// Cluster that notes the times of its entries, between faults.
+/// Cluster that records the times of its entries, between faults.
 struct timed_cluster : testing::cluster {
   struct reading {
-    std::chrono::milliseconds sent, answered; ///< Real time before and after the entry.
+    std::chrono::milliseconds sent, responded; ///< Real time before and after the entry.
     time_span steady, hybrid;
   };
 
@@ -116,14 +116,14 @@ struct timed_cluster : testing::cluster {
       auto leader = leader_of(p);
       auto sent = now();
       if (auto found = call(leader, kommander::propose{p, "read", "x"})) {
-        readings.push_back({sent, now() + 1ms, decode<time_span>(found->answer).value(),
+        readings.push_back({sent, now() + 1ms, decode<time_span>(found->response).value(),
                             std::chrono::milliseconds{found->ticket.milliseconds()}});
         return readings.back().steady;
       }
     }
   }
 
-  void make_trouble() {
+  void inject_fault() {
     std::size_t some = 1 + random() % 3;
     auto pause = std::chrono::milliseconds{random() % 20'000};
     auto clock = call(some, get_clock{}).value();
@@ -137,7 +137,7 @@ struct timed_cluster : testing::cluster {
       case 3: crash(leader_of(p)); break;
       case 4: // it appends an entry that the next leader may or may not have
         some = leader_of(p);
-        propose_later(some, p, "doubtful", "x");
+        propose_async(some, p, "doubtful", "x");
         scheduler.run_for(std::chrono::milliseconds{random() % 3});
         isolate(some);
         break;
@@ -156,7 +156,7 @@ struct timed_cluster : testing::cluster {
   [[nodiscard]] bool runs_ahead(time_span reading::*time) const {
     for (auto first = readings.begin(); first != readings.end(); ++first)
       for (auto next = first; next != readings.end(); ++next)
-        if ((*next).*time - (*first).*time > next->answered - first->sent)
+        if ((*next).*time - (*first).*time > next->responded - first->sent)
           return true;
     return false;
   }
@@ -175,14 +175,14 @@ CAF_TEST(the wall clock of this program can be set) {
   CAF_CHECK(after - before > std::chrono::hours{364 * 24});
 }
 
-CAF_TEST(a ticket tells the time since 1970) {
+CAF_TEST(a ticket carries the Unix time) {
   clocked_cluster cluster;
   auto wall = std::chrono::duration_cast<std::chrono::minutes>(std::chrono::system_clock::now().time_since_epoch());
   auto ticket = std::chrono::milliseconds{cluster.manual(0ms).ticket.milliseconds()};
   CAF_CHECK(std::chrono::abs(ticket - wall) < 1h);
 }
 
-CAF_TEST(a temporary error of the wall clock moves no limit) {
+CAF_TEST(a temporary wall clock error shifts no deadline) {
   for (auto wrong : {year, -year}) {
     clocked_cluster cluster;
     CAF_REQUIRE(cluster.manual(10min).code == status::success);
@@ -199,10 +199,10 @@ CAF_TEST(a temporary error of the wall clock moves no limit) {
   }
 }
 
-CAF_TEST(limits hold behind a log that is a year ahead of all wall clocks) {
+CAF_TEST(timeouts hold when the log clock is a year ahead of all wall clocks) {
   clocked_cluster cluster;
   seconds_ahead = year;
-  cluster.restart_all(); // a majority's clocks are wrong, so the log's clock follows them
+  cluster.restart_all(); // a majority's clocks are wrong, so the log clock follows them
   auto ahead = cluster.manual(10min).ticket;
   CAF_CHECK(cluster.once(7, 1).code == status::success);
   seconds_ahead = 0;
@@ -221,7 +221,7 @@ CAF_TEST(the steady time never runs ahead although clocks jump and nodes fail) {
     CAF_MESSAGE("seed " << seed);
     timed_cluster cluster{seed};
     for (auto round = 0; round < 30; ++round) {
-      cluster.make_trouble();
+      cluster.inject_fault();
       if (cluster.random() % 3 != 0)
         cluster.read();
     }
@@ -250,7 +250,7 @@ CAF_TEST(idle time counts through a failover and time without a leader does not 
   CAF_CHECK(cluster.read() - idle < 2min);
 }
 
-CAF_TEST(no jump of the tickets ends a manual proposal or a session) {
+CAF_TEST(a jump in ticket time expires no manual proposal or session) {
   clocked_cluster cluster;
   CAF_REQUIRE(cluster.manual(10min).code == status::success);
   auto first = cluster.once(7, 1);
@@ -265,7 +265,7 @@ CAF_TEST(no jump of the tickets ends a manual proposal or a session) {
   CAF_CHECK_EQUAL(cluster.open_tickets(), 0u);
 }
 
-CAF_TEST(a time that is far ahead is refused and moves no clock) {
+CAF_TEST(a time that is far ahead is rejected and moves no clock) {
   clocked_cluster cluster;
   auto leader = cluster.leader_of(p);
   auto clock = cluster.call(leader, get_clock{}).value();
@@ -273,9 +273,9 @@ CAF_TEST(a time that is far ahead is refused and moves no clock) {
   kommander::propose request{p, "late", "x"};
   for (auto wrong : {later_by(before, 2h), hlc_timestamp{UINT64_MAX, 1}}) {
     request.not_before = wrong;
-    auto refused = cluster.call(leader % 3 + 1, request);
-    CAF_CHECK(refused.error().code == status::invalid_argument);
-    CAF_CHECK(refused.error().message.find("check the wall clocks") != std::string::npos);
+    auto rejected = cluster.call(leader % 3 + 1, request);
+    CAF_CHECK(rejected.error().code == status::invalid_argument);
+    CAF_CHECK(rejected.error().message.find("check the wall clocks") != std::string::npos);
     CAF_CHECK(clock.advance(wrong).error().code == status::invalid_argument);
   }
   CAF_CHECK(clock.now() < later_by(before, 1min));

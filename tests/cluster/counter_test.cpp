@@ -1,5 +1,5 @@
-/// A counter returns each number exactly once, through failovers, restarts, snapshots, splits and merges. The clients repeat
-/// requests in their own sessions, and each repetition gets the first result.
+/// A counter returns each number exactly once, through failovers, restarts, snapshots, splits and merges. The clients retry
+/// requests in their own sessions, and each retry gets the first result.
 #define CAF_SUITE cluster_counter
 
 #include <caf/test/unit_test.hpp>
@@ -79,7 +79,7 @@ public:
 private:
   struct open_request {
     propose request;
-    testing::pending_ptr<propose_result> answer;
+    testing::pending_ptr<propose_result> response;
     std::chrono::milliseconds given_up_at{0};
   };
 
@@ -100,7 +100,7 @@ private:
       return std::make_unique<test::counters>();
     };
     return test::spawn_map(
-      system, make, {.folder = directory_ / std::to_string(number), .save_every = save_every_, .detached = false});
+      system, make, {.directory = directory_ / std::to_string(number), .save_every = save_every_, .detached = false});
   }
 
   // -- clients ------------------------------------------------------------------------------------------------------
@@ -110,18 +110,18 @@ private:
     return up[random_() % up.size()];
   }
 
-  /// Returns with requests at any point of their way.
+  /// Returns with requests in flight at any stage.
   void work(std::size_t rounds) {
     for (; rounds > 0; --rounds) {
       nodes_.scheduler.run_for(std::chrono::milliseconds{random_() % 200});
       for (std::size_t i = 0; i < clients_.size(); ++i) {
         auto& open = open_[i];
-        if (open.answer && open.answer->value)
-          clients_[i].take(open.request, *open.answer->value);
-        if (open.answer && !open.answer->done() && nodes_.now() < open.given_up_at)
+        if (open.response && open.response->value)
+          clients_[i].take(open.request, *open.response->value);
+        if (open.response && !open.response->done() && nodes_.now() < open.given_up_at)
           continue;
         open.request = clients_[i].request(random_() % 3 == 0 ? 1 + random_() % 8 : 0);
-        open.answer = nodes_.ask<propose_result>(nodes_.node(any_node()), open.request);
+        open.response = nodes_.ask<propose_result>(nodes_.node(any_node()), open.request);
         open.given_up_at = nodes_.now() + std::chrono::milliseconds{random_() % 2000}; // the attempt may still arrive
       }
       for (auto steps = random_() % 300; steps > 0 && nodes_.scheduler.step();)
@@ -131,7 +131,7 @@ private:
 
   void complete(test::counter_client& client, std::uint64_t back) {
     auto request = client.request(back);
-    nodes_.wait_until([&] { return client.take(request, nodes_.answer(any_node(), request)); },
+    nodes_.wait_until([&] { return client.take(request, nodes_.respond(any_node(), request)); },
                       "a request gets its result");
   }
 
@@ -151,16 +151,16 @@ private:
     for (const auto& client : clients_) {
       query_result found;
       query question{.payload = bytes{client.key}, .key = client.key};
-      nodes_.wait_until([&] { return (found = nodes_.answer(any_node(), question)).code == status::success; },
+      nodes_.wait_until([&] { return (found = nodes_.respond(any_node(), question)).code == status::success; },
                         "a query is answered");
-      test::check_numbers(clients_, client.key, found.answer.view());
+      test::check_numbers(clients_, client.key, found.response.view());
     }
     nodes_.check_replicas();
   }
 
   // -- faults -------------------------------------------------------------------------------------------------------
 
-  /// Returns the leader of the first partition, or of the map, as seen before the requests that are now on their way.
+  /// Returns the leader of the first partition, or of the map, as seen before the requests that are now in flight.
   std::size_t busy_leader() {
     auto number = nodes_.leader_of(random_() % 4 == 0 ? partition_id{} : nodes_.p);
     work(1);
@@ -199,7 +199,7 @@ private:
   }
 
   void crash_all() {
-    auto replica = nodes_.answer(1, get_partition_status{nodes_.p});
+    auto replica = nodes_.respond(1, get_partition_status{nodes_.p});
     auto stored = test::saved_map::read(file_of(1, nodes_.p));
     reached_.files_ahead += stored && stored->index > replica.kept ? 1 : 0;
     work(1);
@@ -222,7 +222,7 @@ private:
     partition_map map;
     auto is_settled = [&] {
       work(1);
-      map = nodes_.answer(nodes_.leader_of({}), get_partition_map{});
+      map = nodes_.respond(nodes_.leader_of({}), get_partition_map{});
       return (!change_ || change_->done()) && std::ranges::all_of(map.operations, is_over, &operation_info::phase);
     };
     nodes_.wait_until(is_settled, "the split or merge ends", 5min);

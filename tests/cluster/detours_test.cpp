@@ -1,4 +1,4 @@
-/// Requests go around a cut between two nodes, and sessions end without a second effect of their requests.
+/// Requests are relayed around a broken link, and sessions end without applying a request twice.
 #define CAF_SUITE cluster_detours
 
 #include "kommander/client.hpp"
@@ -17,8 +17,8 @@ namespace {
 constexpr auto p = word_cluster::p;
 
 std::string words_at(word_cluster& x, std::size_t number, read_policy policy = read_policy::leader) {
-  auto answer = x.call(number, query{p, bytes{"a"}, policy});
-  return answer ? std::string{answer->answer.view()} : answer.error().message;
+  auto response = x.call(number, query{p, bytes{"a"}, policy});
+  return response ? std::string{response->response.view()} : response.error().message;
 }
 
 void separate(word_cluster& x, std::size_t one, std::size_t other) {
@@ -27,7 +27,7 @@ void separate(word_cluster& x, std::size_t one, std::size_t other) {
 }
 
 partition_status status_at(word_cluster& x, std::size_t number) {
-  return x.answer(number, get_partition_status{p});
+  return x.respond(number, get_partition_status{p});
 }
 
 } // namespace
@@ -39,8 +39,8 @@ CAF_TEST(a node that is cut off only from the leader sends its requests through 
   separate(x, leader, far);
   std::string words;
   for (auto round = 0; round < 2; ++round) { // while it still knows the leader, and after its election timeout
-    CAF_CHECK_EQUAL(x.answer(far, add_word("a", "x")).reason, "");
-    CAF_CHECK(x.answer(far, propose_batch{p, {word_entry("a", "y")}}).results.at(0).index);
+    CAF_CHECK_EQUAL(x.respond(far, add_word("a", "x")).reason, "");
+    CAF_CHECK(x.respond(far, propose_batch{p, {word_entry("a", "y")}}).results.at(0).index);
     words += "x y ";
     CAF_CHECK_EQUAL(words_at(x, far), words);
     CAF_CHECK_EQUAL(words_at(x, far, read_policy::follower), words);
@@ -60,7 +60,7 @@ CAF_TEST(a node finds the only third node that reaches the leader) {
   separate(x, others[0], leader);
   separate(x, others[0], others[1]);
   separate(x, others[2], leader);
-  CAF_CHECK_EQUAL(x.answer(others[0], add_word("a", "x")).reason, "");
+  CAF_CHECK_EQUAL(x.respond(others[0], add_word("a", "x")).reason, "");
   CAF_CHECK_EQUAL(words_at(x, others[0]), "x ");
 }
 
@@ -79,24 +79,24 @@ CAF_TEST(a client closes its session when it ends) {
 }
 
 /// A client would take `session_expired` for its only attempt as the proof that it may use another session.
-CAF_TEST(a node that has repeated a request does not hide that its first attempt may be applied) {
+CAF_TEST(a node that has retried a request does not hide that its first attempt may be applied) {
   word_cluster x;
   auto leader = x.leader_of(p);
   auto asker = x.follower();
   x.network->lose([=](const raft_message& message) {
-    return message.to == raft_id{asker} && std::holds_alternative<node_answer>(message.body);
+    return message.to == raft_id{asker} && std::holds_alternative<node_response>(message.body);
   });
   propose once{.partition = p, .type = "a", .payloads = "x", .key = "a", .client = client_id{7}, .sequence = 1};
-  auto answer = x.ask<propose_result>(x.node(asker), once);
+  auto response = x.ask<propose_result>(x.node(asker), once);
   x.wait_until([&] { return words_at(x, leader) == "x "; }, "the word is applied");
-  CAF_CHECK_EQUAL(x.answer(leader, close_session(p, client_id{7}, 2)).reason, "");
+  CAF_CHECK_EQUAL(x.respond(leader, close_session(p, client_id{7}, 2)).reason, "");
   x.lose<>();
-  CAF_CHECK(x.await(answer).code == status::replication_failed);
-  auto again = x.answer(asker, once);
+  CAF_CHECK(x.await(response).code == status::replication_failed);
+  auto again = x.respond(asker, once);
   CAF_CHECK(again.code == status::session_expired);
   CAF_CHECK_EQUAL(status_at(x, leader).counted_sessions, 1u);
   once.client = client_id{8};
   once.sequence = again.first_sequence;
-  CAF_CHECK_EQUAL(x.answer(asker, once).reason, "");
+  CAF_CHECK_EQUAL(x.respond(asker, once).reason, "");
   CAF_CHECK_EQUAL(words_at(x, leader), "x x ");
 }

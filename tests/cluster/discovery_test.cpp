@@ -89,15 +89,15 @@ progress_log follow(growing_cluster& x, const raft_actor& node) {
 
 CAF_TEST(a node joins through a contact that it finds later and reports its progress) {
   growing_cluster x;
-  x.propose_surely(p, "test", "before");
+  x.propose_with_retry(p, "test", "before");
   auto finder = std::make_shared<dynamic_discovery>();
   auto node = x.start_with(4, finder);
   CAF_REQUIRE(node.ok());
   auto log = follow(x, *node);
   x.scheduler.run_for(5s);
   CAF_REQUIRE(!log->empty());
-  CAF_CHECK(std::ranges::all_of(*log, [](const auto& y) { return y.phase == join_phase::asking; }));
-  CAF_CHECK_NOT_EQUAL(log->back().trouble.find("does not know a member yet"), std::string::npos);
+  CAF_CHECK(std::ranges::all_of(*log, [](const auto& y) { return y.phase == join_phase::requesting; }));
+  CAF_CHECK_NOT_EQUAL(log->back().last_error.find("does not know a member yet"), std::string::npos);
   CAF_CHECK(!x.roster_of(*node).version);
   finder->set({{raft_id{}, {"127.0.0.1", 7001}}, contact_of(2), contact_of(4)}); // no id, a member, and itself
   auto joined = x.join_of(*node);
@@ -151,7 +151,7 @@ CAF_TEST(a node that names only itself starts a cluster and other nodes join it)
   CAF_CHECK_EQUAL(x.roster_of(*third).in_role(member_role::voter).size(), 3u);
 }
 
-CAF_TEST(a join fails with a reason if no discovered node answers) {
+CAF_TEST(a join fails with a reason if no discovered node responds) {
   growing_cluster x{1};
   auto finder = std::make_shared<dynamic_discovery>();
   finder->set({contact_of(99)});
@@ -159,7 +159,7 @@ CAF_TEST(a join fails with a reason if no discovered node answers) {
   CAF_REQUIRE(node.ok());
   auto joined = x.join_of(*node);
   CAF_CHECK(joined.code == status::proposal_timeout);
-  CAF_CHECK_NOT_EQUAL(joined.reason.find("node 99 does not answer"), std::string::npos);
+  CAF_CHECK_NOT_EQUAL(joined.reason.find("node 99 does not respond"), std::string::npos);
 }
 
 CAF_TEST(a node does not start if its discovery fails and releases everything) {
@@ -177,9 +177,9 @@ CAF_TEST(a node does not start if its discovery fails and releases everything) {
   };
   auto used = std::make_shared<dynamic_discovery>();
   CAF_REQUIRE(used->start(system, {"default", {raft_id{77}, {"127.0.0.1", 1}}, [](auto&&) {}}).ok());
-  auto refused = start(used);
-  CAF_REQUIRE(!refused.ok());
-  CAF_MESSAGE(refused.error().message);
+  auto rejected = start(used);
+  CAF_REQUIRE(!rejected.ok());
+  CAF_MESSAGE(rejected.error().message);
   auto again = start(std::make_shared<dynamic_discovery>()); // the node id is free in the network
   CAF_REQUIRE(again.ok());
   caf::scoped_actor self{system};

@@ -26,9 +26,9 @@ struct offered_load {
 /// Costs of a load.
 struct trip_counts {
   double mean = 0;    ///< Round trips of a request.
-  double worst = 0;   ///< The same of the slowest one.
-  double appends = 0; ///< Appends with entries for one follower, in each round trip.
-  double rounds = 0;  ///< Rounds of heartbeats in each round trip.
+  double worst = 0;   ///< Round trips of the slowest request.
+  double appends = 0; ///< Appends with entries per follower and round trip.
+  double rounds = 0;  ///< Heartbeat rounds in each round trip.
 };
 
 struct distant_cluster : test_cluster {
@@ -59,9 +59,9 @@ struct distant_cluster : test_cluster {
   trip_counts measure(std::size_t number, const Request& request, offered_load load, int expected = 1) {
     auto time = [this] { return system->clock().now(); };
     auto trips = [this](auto span) { return std::chrono::duration<double>{span} / trip; };
-    std::vector<std::pair<pending_ptr<answer_of<Request>>, decltype(time())>> open;
+    std::vector<std::pair<pending_ptr<response_of<Request>>, decltype(time())>> open;
     trip_counts result;
-    double answers = 0;
+    double responses = 0;
     auto collect = [&] {
       return 0 < std::erase_if(open, [&](const auto& each) {
                if (!each.first->done())
@@ -69,7 +69,7 @@ struct distant_cluster : test_cluster {
                require(each.first->value && each.first->value->code == status::success, "the request succeeds");
                result.mean += trips(time() - each.second);
                result.worst = std::max(result.worst, trips(time() - each.second));
-               ++answers;
+               ++responses;
                return true;
              });
     };
@@ -77,17 +77,17 @@ struct distant_cluster : test_cluster {
     rounds.clear();
     auto begun = time();
     while (time() - begun < 4 * expected * trip) {
-      open.emplace_back(ask<answer_of<Request>>(node(number), request), time());
+      open.emplace_back(ask<response_of<Request>>(node(number), request), time());
       scheduler.run_until([&] { return collect() && false; }, load.pause);
       if (open.size() == load.in_flight)
         require(scheduler.run_until(collect, 1min), "a request ends");
     }
     while (!open.empty())
       require(scheduler.run_until(collect, 1min), "a request ends");
-    result.mean /= answers;
+    result.mean /= responses;
     result.appends = static_cast<double>(appends) / trips(time() - begun);
     result.rounds = static_cast<double>(rounds.size()) / trips(time() - begun);
-    CAF_MESSAGE(trip.count() << " ms, " << answers << " requests: " << result.mean << " round trips, at most "
+    CAF_MESSAGE(trip.count() << " ms, " << responses << " requests: " << result.mean << " round trips, at most "
                              << result.worst << "; " << result.appends << " appends, " << result.rounds << " rounds");
     return result;
   }
@@ -104,16 +104,16 @@ struct distant_cluster : test_cluster {
   std::set<std::uint64_t> rounds;
 };
 
-/// A follower that needs a snapshot of many parts, 20 ms away.
+/// A follower, 20 ms away, that needs a snapshot of many chunks.
 struct distant_snapshot : vault_cluster {
-  static constexpr std::size_t window_bytes = 3200; // 32 parts
+  static constexpr std::size_t window_bytes = 3200; // 32 chunks
 
   explicit distant_snapshot(std::size_t state_bytes)
     : vault_cluster{{.adjust = [](raft_config& x) {
         x.append_bytes_max = x.inflight_bytes_max = window_bytes;
         x.snapshot_step_timeout = 10min;
       }}} {
-    propose_surely(p, "put", std::string(state_bytes, 'x'));
+    propose_with_retry(p, "put", std::string(state_bytes, 'x'));
     victim = left_behind();
   }
 
@@ -121,7 +121,7 @@ struct distant_snapshot : vault_cluster {
     network->lose({});
   }
 
-  /// Lets the snapshot arrive. `lose_each`: the distance between lost parts or answers. 0: none is lost.
+  /// Runs the snapshot transfer. `lose_each`: the interval between lost chunks or responses. 0: none is lost.
   void transfer(network_faults faults, std::size_t lose_each = 0) {
     faults.delay_min = faults.delay_max = 10ms;
     network->set_faults(faults);
@@ -201,11 +201,11 @@ CAF_TEST(a snapshot keeps a window of bytes in flight) {
   distant_snapshot x{32'000};
   x.transfer({});
   CAF_CHECK_EQUAL(x.in_flight_max, distant_snapshot::window_bytes);
-  CAF_CHECK_LESS_OR_EQUAL(x.trips, 17); // for more than 320 parts
+  CAF_CHECK_LESS_OR_EQUAL(x.trips, 17); // for more than 320 chunks
   CAF_CHECK_EQUAL(x.sent, x.size);
 }
 
-CAF_TEST(a snapshot continues in its session after lost and repeated and reordered parts) {
+CAF_TEST(a snapshot session survives lost and duplicated and reordered chunks) {
   distant_snapshot x{10'000};
   x.transfer({.duplication = 0.1, .reordering = 0.05}, 23);
   CAF_CHECK_EQUAL(x.sessions.size(), 1u);

@@ -92,7 +92,7 @@ private:
     return up[draw(up.size())];
   }
 
-  /// Sends a random operation, which is valid in most cases, and ignores the answer.
+  /// Sends a random operation, which is valid in most cases, and ignores the response.
   void change(const change_partitions& what) {
     x_.ask<change_result>(x_.node(any_node()), what);
   }

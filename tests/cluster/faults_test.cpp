@@ -25,12 +25,12 @@ CAF_TEST(the cluster survives a killed leader and the leader catches up after it
   for (std::uint64_t seed = 1; seed <= 8; ++seed) {
     virtual_cluster cluster{with(seed, seed == 8)};
     cluster.start_all();
-    cluster.propose_surely(p, "before");
+    cluster.propose_with_retry(p, "before");
     auto killed = cluster.leader_of(p);
     cluster.crash(killed);
-    cluster.propose_surely(p, "meanwhile");
+    cluster.propose_with_retry(p, "meanwhile");
     CAF_REQUIRE(cluster.start(killed).ok());
-    cluster.propose_surely(p, "after");
+    cluster.propose_with_retry(p, "after");
     cluster.check_replicas();
   }
 }
@@ -41,11 +41,11 @@ CAF_TEST(a stopped cluster restores all entries before it applies new ones) {
     cluster.start_all();
     // More entries than the interval at which the commit index is written, so that a restart restores some of them.
     for (auto i = 0; i < 200; ++i)
-      cluster.propose_surely(p, "old " + std::to_string(i));
+      cluster.propose_with_retry(p, "old " + std::to_string(i));
     for (std::size_t i = 1; i <= 3; ++i)
       CAF_CHECK(cluster.stop(i).code == status::success);
     cluster.start_all();
-    cluster.propose_surely(p, "new");
+    cluster.propose_with_retry(p, "new");
     cluster.check_replicas();
     auto lines = cluster.journal_of(1).of(p);
     CAF_REQUIRE_EQUAL(lines.size(), 201u);
@@ -60,11 +60,11 @@ CAF_TEST(a killed majority returns with all acknowledged entries) {
     virtual_cluster cluster{with(seed)};
     cluster.start_all();
     for (auto i = 0; i < 20; ++i)
-      cluster.propose_surely(p, std::to_string(i));
+      cluster.propose_with_retry(p, std::to_string(i));
     for (std::size_t i = 1; i <= 3; ++i)
       cluster.crash(i);
     cluster.start_all();
-    cluster.propose_surely(p, "after");
+    cluster.propose_with_retry(p, "after");
     cluster.check_replicas();
   }
 }
@@ -73,15 +73,15 @@ CAF_TEST(an isolated leader reports an unknown outcome while the majority contin
   for (std::uint64_t seed = 1; seed <= 8; ++seed) {
     virtual_cluster cluster{with(seed)};
     cluster.start_all();
-    cluster.propose_surely(p, "before");
+    cluster.propose_with_retry(p, "before");
     auto isolated = cluster.leader_of(p);
     cluster.network->isolate(raft_id{isolated});
-    auto doubtful = cluster.propose_later(isolated, p, "doubtful");
-    cluster.propose_surely(p, "meanwhile");
+    auto doubtful = cluster.propose_async(isolated, p, "doubtful");
+    cluster.propose_with_retry(p, "meanwhile");
     CAF_CHECK(is_unknown(cluster.await(doubtful).code));
     CAF_CHECK(cluster.leader_of(p) != isolated);
     cluster.network->heal();
-    cluster.propose_surely(p, "after");
+    cluster.propose_with_retry(p, "after");
     cluster.check_replicas();
     auto lines = cluster.journal_of(isolated).of(p);
     CAF_CHECK_EQUAL(lines.size(), 3u);
@@ -96,7 +96,7 @@ CAF_TEST(a follower that was cut off catches up) {
   auto cut = another(cluster.leader_of(p));
   cluster.network->isolate(raft_id{cut});
   for (auto i = 0; i < 200; ++i)
-    cluster.propose_surely(p, std::string(1000, 'x') + std::to_string(i));
+    cluster.propose_with_retry(p, std::string(1000, 'x') + std::to_string(i));
   CAF_CHECK_EQUAL(cluster.journal_of(cut).size(p), 0u);
   cluster.network->heal();
   cluster.check_replicas();
@@ -107,19 +107,19 @@ CAF_TEST(leadership can be transferred to a named node) {
   for (std::uint64_t seed = 1; seed <= 5; ++seed) {
     virtual_cluster cluster{with(seed)};
     cluster.start_all();
-    cluster.propose_surely(p, "before");
+    cluster.propose_with_retry(p, "before");
     auto leader = cluster.leader_of(p);
     auto target = another(leader);
-    auto answer =
+    auto response =
       cluster.await(cluster.ask<operation_result>(cluster.node(leader), transfer_leadership{p, raft_id{target}}));
-    CAF_CHECK(answer.code == status::success);
+    CAF_CHECK(response.code == status::success);
     CAF_CHECK_EQUAL(cluster.leader_of(p), target);
-    cluster.propose_surely(p, "after");
+    cluster.propose_with_retry(p, "after");
     cluster.check_replicas();
   }
 }
 
-CAF_TEST(any node takes a transfer of leadership to a member) {
+CAF_TEST(any node accepts a leadership transfer request) {
   virtual_cluster cluster{with(1)};
   cluster.start_all();
   auto leader = cluster.leader_of(p);
@@ -144,11 +144,11 @@ CAF_TEST(another node replaces a leader that steps down) {
   CAF_CHECK(down(leader) == status::success);
   auto next = cluster.leader_of(p);
   CAF_CHECK(cluster.await(cluster.ask<leader_result>(cluster.node(next), get_leader{p})).term > term);
-  cluster.propose_surely(p, "after");
+  cluster.propose_with_retry(p, "after");
   cluster.check_replicas();
 }
 
-CAF_TEST(no acknowledged entry is lost on a network that loses repeats delays and reorders) {
+CAF_TEST(no acknowledged entry is lost on a network with loss and duplication and delay and reordering) {
   for (std::uint64_t seed = 1; seed <= 150; ++seed) {
     cluster_options options = with(seed);
     options.nodes = seed % 2 == 0 ? 3 : 5;
@@ -158,16 +158,16 @@ CAF_TEST(no acknowledged entry is lost on a network that loses repeats delays an
     cluster.leader_of(p);
     cluster.network->set_faults({0.05, 0.1, 0.1, 0ms, 20ms});
     for (auto i = 0; i < 30; ++i) {
-      std::vector<pending_ptr<propose_result>> answers;
+      std::vector<pending_ptr<propose_result>> responses;
       for (auto node : cluster.up())
         for (std::uint64_t q = 1; q <= 2; ++q)
-          answers.push_back(cluster.propose_later(node, partition_id{q}, std::to_string(i)));
-      for (const auto& x : answers)
+          responses.push_back(cluster.propose_async(node, partition_id{q}, std::to_string(i)));
+      for (const auto& x : responses)
         cluster.await(x);
     }
     cluster.network->set_faults({});
-    cluster.propose_surely(p, "after");
-    cluster.propose_surely(partition_id{2}, "after");
+    cluster.propose_with_retry(p, "after");
+    cluster.propose_with_retry(partition_id{2}, "after");
     cluster.check_replicas();
   }
 }
@@ -177,11 +177,11 @@ CAF_TEST(no acknowledged entry is lost while nodes are killed restarted and cut 
     virtual_cluster cluster{with(seed)};
     cluster.start_all();
     std::mt19937_64 random{seed};
-    std::vector<pending_ptr<propose_result>> answers;
+    std::vector<pending_ptr<propose_result>> responses;
     for (auto i = 0; i < 15; ++i) {
       for (auto node : cluster.up())
         for (auto n = 0; n < 5; ++n)
-          answers.push_back(cluster.propose_later(node, p, std::to_string(i * 10 + n)));
+          responses.push_back(cluster.propose_async(node, p, std::to_string(i * 10 + n)));
       auto victim = 1 + random() % 3;
       cluster.scheduler.run_for(std::chrono::milliseconds{random() % 300});
       if (!cluster.is_up(victim))
@@ -196,7 +196,7 @@ CAF_TEST(no acknowledged entry is lost while nodes are killed restarted and cut 
     for (std::size_t i = 1; i <= 3; ++i)
       if (!cluster.is_up(i))
         CAF_REQUIRE(cluster.start(i).ok());
-    cluster.propose_surely(p, "after");
+    cluster.propose_with_retry(p, "after");
     cluster.check_replicas();
   }
 }

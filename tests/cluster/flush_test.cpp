@@ -19,7 +19,7 @@ void check_writes_beside(cluster_test::word_cluster& x, const Request& other, co
     auto written = x.ask<propose_result>(node, add_word("key", "word"));
     for (auto i = 0; i < round; ++i)
       x.scheduler.step();
-    x.ask<answer_of<Request>>(node, other);
+    x.ask<response_of<Request>>(node, other);
     x.scheduler.settle();
     if (!written->value || written->value->code != status::success)
       CAF_FAIL("a write beside " << name << " waits for a tick, in round " << round);
@@ -28,7 +28,7 @@ void check_writes_beside(cluster_test::word_cluster& x, const Request& other, co
 
 } // namespace
 
-CAF_TEST(a write beside each kind of request completes without a tick) {
+CAF_TEST(a write concurrent with any kind of request completes without a tick) {
   for (std::size_t nodes : {1, 3}) {
     cluster_test::word_cluster x{{.nodes = nodes}};
     constexpr auto unknown = static_cast<read_policy>(9);

@@ -23,9 +23,9 @@ using words_by_key = keyed_disk::content;
 /// A feed with its listener, which end with this object.
 struct test_feed {
   test_feed(keyed_cluster& nodes, const feed_source& source, const follow_options& from = {},
-            std::chrono::milliseconds answer_time = {})
+            std::chrono::milliseconds response_time = {})
     : x{nodes} {
-    heard->answer_time = answer_time;
+    heard->response_time = response_time;
     listener = spawn_hearer(*x.system, heard);
     feed = follow_log(source, from, listener).value().address();
   }
@@ -116,12 +116,12 @@ CAF_TEST(a feed has the applied entries and a manual proposal at its commit) {
   keyed_cluster x{{}};
   test_feed live{x, x.node(x.follower())};
   live.await_start();
-  auto kept = x.answer(1, manual(word("a", "late"))).ticket;
-  auto dropped = x.answer(1, manual(word("a", "never"))).ticket;
+  auto kept = x.respond(1, manual(word("a", "late"))).ticket;
+  auto dropped = x.respond(1, manual(word("a", "never"))).ticket;
   auto before = x.status_of(x.leader_of(one)).last;
   CAF_CHECK_EQUAL(x.count(x.crowd(x.leader_of(one), 2, word("a", "once", 70)), status::success), 2u);
-  CAF_REQUIRE(x.status_of(x.leader_of(one)).last == before + 2); // the log has the repetition
-  CAF_CHECK(x.answer(1, word("a", "!no")).code == status::refused);
+  CAF_REQUIRE(x.status_of(x.leader_of(one)).last == before + 2); // the log has the duplicate
+  CAF_CHECK(x.respond(1, word("a", "!no")).code == status::rejected);
   CAF_CHECK(x.call(1, rollback_proposal{one, dropped}));
   auto commits = x.crowd(x.leader_of(one), 2, commit_proposal{one, kept});
   auto decided = x.await(commits.front()).index;
@@ -142,7 +142,7 @@ CAF_TEST(a feed of one key continues through a split and a merge) {
   watch.await_start();
   all.await_start();
   auto first_size = all.heard->position.size();
-  auto open = x.answer(1, manual(word(high, "moved"))).ticket;
+  auto open = x.respond(1, manual(word(high, "moved"))).ticket;
   x.put(high, "1");
   change_surely(x, split_partition{one});
   x.put(low, "other");
@@ -208,7 +208,7 @@ CAF_TEST(retained entries stay readable from any node and after a restart) {
     test_feed owner{x, x.node(2)};
     CAF_REQUIRE(x.call(2, retain{one, {}, owner.listener}));
     CAF_CHECK_EQUAL(x.count(x.crowd(x.leader_of(one), 2, word("a", "once", 900)), status::success), 2u);
-    CAF_CHECK(x.answer(1, word("a", "!no")).code == status::refused);
+    CAF_CHECK(x.respond(1, word("a", "!no")).code == status::rejected);
     fill(x, "b", 45);
     x.wait_until([&] { return x.status_of(1).first > log_index{10} && x.status_of(2).kept > log_index{30}; },
                  "the others compact");
@@ -247,12 +247,12 @@ CAF_TEST(a merge ends only the feeds that have not read its source) {
   }
 }
 
-CAF_TEST(the source of a merge waits for a slow feed but not without end) {
-  for (auto [answer_time, entries] : {std::pair{2s, 8}, {4s, 25}, {30s, 8}}) {
+CAF_TEST(the source of a merge waits a bounded time for a slow feed) {
+  for (auto [response_time, entries] : {std::pair{2s, 8}, {4s, 25}, {30s, 8}}) {
     keyed_cluster x{{.partitions = 2}};
     auto high = key_in(true);
     auto node = x.leader_of(two) % 3 + 1;
-    test_feed slow{x, x.node(node), {.key = high}, answer_time};
+    test_feed slow{x, x.node(node), {.key = high}, response_time};
     slow.await_start();
     for (auto number = 0; number < entries; ++number)
       x.put(high, std::to_string(number) + std::string(140'000, '.')); // one page each
@@ -260,7 +260,7 @@ CAF_TEST(the source of a merge waits for a slow feed but not without end) {
     x.put(high, "last");
     auto all = x.disks.at(x.leader_of(one) - 1)->states[one].keys.at(high);
     x.wait_until([&] { return slow.heard->entries.size() == all.size() || slow.heard->end; }, "the feed ends", 10min);
-    CAF_CHECK_EQUAL(slow.heard->end.has_value(), answer_time != 2s);
+    CAF_CHECK_EQUAL(slow.heard->end.has_value(), response_time != 2s);
     CAF_CHECK(!slow.heard->end || slow.heard->end->code == status::snapshot_required);
     all.resize(slow.heard->entries.size());
     CAF_CHECK(words_in(slow.heard->entries)[high] == all);
@@ -306,7 +306,7 @@ CAF_TEST(a feed follows a partition without keys to its successors) {
 CAF_TEST(a node without a replica follows the partition) {
   keyed_cluster x{{.nodes = 4, .adjust = [](raft_config& config) { config.replication_factor = 3; }}};
   std::size_t outside = 1;
-  while (x.answer(outside, get_leader{one}).code != status::not_hosted)
+  while (x.respond(outside, get_leader{one}).code != status::not_hosted)
     ++outside;
   test_feed far{x, x.node(outside)};
   far.await_start();
@@ -375,7 +375,7 @@ CAF_TEST(an idle feed wakes no partition and ends with its listener) {
   x.wait_until([&] { return !caf::actor_cast<caf::strong_actor_ptr>(address); }, "nothing refers to the feed");
 }
 
-CAF_TEST(open reads of feeds are limited and keep no feed out) {
+CAF_TEST(pending feed reads are limited and starve no feed) {
   keyed_cluster x{{}};
   x.put("a", "1");
   x.scheduler.run_for(1s);
@@ -384,7 +384,7 @@ CAF_TEST(open reads of feeds are limited and keep no feed out) {
   auto flood = [&](std::size_t count, std::uint64_t turn) {
     for (std::size_t i = 0; i < count; ++i)
       open.push_back(x.ask<applied_page>(
-        x.node(1), read_applied{.from = {cursor_stage::reading, one, after_all - 1}, .turn = turn}));
+        x.node(1), read_applied{.from = {cursor_stage::reading, one, end_of_log - 1}, .turn = turn}));
     x.scheduler.run_for(100ms);
   };
   flood(8300, 0);
@@ -399,17 +399,19 @@ CAF_TEST(open reads of feeds are limited and keep no feed out) {
   x.wait_until([&] { return waiting() == 0; }, "all reads end");
 }
 
-CAF_TEST(wrong options and positions of other clusters are refused) {
+CAF_TEST(wrong options and positions of other clusters are rejected) {
   keyed_cluster x{{.nodes = 1, .partitions = 2}}; // a single node draws a cluster id also in tests
   test_feed good{x, x.node(1)};
   good.await_start();
-  auto refusal = [&](const follow_options& from) { return follow_log(x.node(1), from, good.listener).error().message; };
-  CAF_CHECK(has(refusal({.first = log_index{4}}), "set partition"));
-  CAF_CHECK(has(refusal({.key = "a", .keys = {1, 2}}), "set one of them"));
-  CAF_CHECK(has(refusal({.keys = {2, 1}}), "must ascend"));
-  CAF_CHECK(has(refusal({.position = bytes{"17"}}), "cannot be read"));
-  CAF_CHECK(has(refusal({.key = "a", .position = good.heard->position}), "set nothing else"));
-  CAF_CHECK(has(refusal({.timeout = 0ms}), "at least 1 ms"));
+  auto rejection = [&](const follow_options& from) {
+    return follow_log(x.node(1), from, good.listener).error().message;
+  };
+  CAF_CHECK(has(rejection({.first = log_index{4}}), "set partition"));
+  CAF_CHECK(has(rejection({.key = "a", .keys = {1, 2}}), "set one of them"));
+  CAF_CHECK(has(rejection({.keys = {2, 1}}), "must ascend"));
+  CAF_CHECK(has(rejection({.position = bytes{"17"}}), "cannot be read"));
+  CAF_CHECK(has(rejection({.key = "a", .position = good.heard->position}), "set nothing else"));
+  CAF_CHECK(has(rejection({.timeout = 0ms}), "at least 1 ms"));
   CAF_CHECK((test_feed{x, x.node(1), {.partition = partition_id{9}}}.await_end().code == status::unknown_partition));
   CAF_CHECK(
     (test_feed{x, x.node(1), {.partition = one, .key = key_in(true)}}.await_end().code == status::invalid_argument));
@@ -418,7 +420,7 @@ CAF_TEST(wrong options and positions of other clusters are refused) {
     has(test_feed{other, other.node(1), {.position = good.heard->position}}.await_end().reason, "another cluster"));
 }
 
-CAF_TEST(a leader tells a commit at once only to the followers that feeds read) {
+CAF_TEST(a leader announces a commit at once only to followers that serve feeds) {
   keyed_cluster x{
     {.adjust = [](raft_config& config) { config.enable_quiescence = false; }}}; // a wake-up has heartbeats
   auto leader = x.leader_of(one), watched = next_node(leader);
@@ -466,7 +468,7 @@ CAF_TEST(a feed returns within the history after compactions and a restart) {
   fill(x, "b", 50);
   for (auto number : x.up()) {
     auto replica = x.status_of(number);
-    CAF_CHECK(replica.first > log_index{400} && replica.compaction == compaction_obstacle::none);
+    CAF_CHECK(replica.first > log_index{400} && replica.compaction == compaction_blocker::none);
   }
   test_feed returned{x, x.node(2), {.position = recent}};
   CAF_CHECK(!returned.text_after(150).empty() && returned.heard->entries.size() == 150);
@@ -508,7 +510,7 @@ namespace {
 struct reader {
   hash_range keys;
   bool uses_client = false;
-  std::chrono::milliseconds answer_time{0};
+  std::chrono::milliseconds response_time{0};
   std::unique_ptr<test_feed> feed = {};
   bytes position = {};
   std::vector<std::vector<entry>> runs = {{}}; ///< A loss begins a new one.
@@ -608,7 +610,7 @@ private:
     auto from = each.position.empty() ? follow_options{.keys = each.keys} : follow_options{.position = each.position};
     from.timeout = 1min; // outlasts all faults
     each.feed = std::make_unique<test_feed>(x_, each.uses_client ? feed_source{client_} : feed_source{any_node()}, from,
-                                            each.answer_time);
+                                            each.response_time);
   }
 
   void pass(std::chrono::milliseconds time) {
@@ -629,13 +631,14 @@ private:
     auto several = manual(word(key, next()));
     several.payloads.push_back(bytes{key + (draw(2) == 0 ? "=!" : "=") + next()});
     prepared_.emplace_back(key, x_.ask<propose_result>(any_node(), several));
-    const auto& [its_key, answer] = prepared_[prepared_.size() - 1 - draw(std::min<std::size_t>(prepared_.size(), 8))];
-    if (!answer->value || answer->value->code != status::success)
+    const auto& [its_key, response] =
+      prepared_[prepared_.size() - 1 - draw(std::min<std::size_t>(prepared_.size(), 8))];
+    if (!response->value || response->value->code != status::success)
       return;
     if (draw(4) == 0)
-      x_.ask<propose_result>(any_node(), rollback_proposal{.ticket = answer->value->ticket, .key = its_key});
+      x_.ask<propose_result>(any_node(), rollback_proposal{.ticket = response->value->ticket, .key = its_key});
     else
-      x_.ask<propose_result>(any_node(), commit_proposal{.ticket = answer->value->ticket, .key = its_key});
+      x_.ask<propose_result>(any_node(), commit_proposal{.ticket = response->value->ticket, .key = its_key});
   }
 
   void restart() {

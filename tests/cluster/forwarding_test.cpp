@@ -1,4 +1,4 @@
-/// Any node takes any request of an application, and passes it on to the leader.
+/// Any node accepts any application request and forwards it to the leader.
 #define CAF_SUITE cluster_forwarding
 
 #include "kommander/testing/memory_wal_faults.hpp"
@@ -19,9 +19,9 @@ namespace {
 constexpr auto p = word_cluster::p;
 
 std::string words_of(word_cluster& x, std::size_t number, const std::string& key) {
-  auto answer = x.answer(number, query{p, bytes::copy(key)});
-  CAF_REQUIRE_EQUAL(answer.reason, "");
-  return std::string{answer.answer.view()};
+  auto response = x.respond(number, query{p, bytes::copy(key)});
+  CAF_REQUIRE_EQUAL(response.reason, "");
+  return std::string{response.response.view()};
 }
 
 void three_replicas(raft_config& config) {
@@ -33,34 +33,34 @@ propose word_for(const std::string& key, const std::string& word) {
 }
 
 std::string words_by_key(word_cluster& x, std::size_t number, const std::string& key) {
-  auto answer = x.call(number, query{.payload = bytes::copy(key), .key = key});
-  return answer ? std::string{answer->answer.view()} : answer.error().message;
+  auto response = x.call(number, query{.payload = bytes::copy(key), .key = key});
+  return response ? std::string{response->response.view()} : response.error().message;
 }
 
-template <class Answer>
-bool fails_with(const failure_or<Answer>& answer, status code, const std::string& words) {
-  CAF_MESSAGE((answer ? "success" : answer.error().message));
-  return !answer && answer.error().code == code && answer.error().message.find(words) != std::string::npos;
+template <class Response>
+bool fails_with(const failure_or<Response>& response, status code, const std::string& words) {
+  CAF_MESSAGE((response ? "success" : response.error().message));
+  return !response && response.error().code == code && response.error().message.find(words) != std::string::npos;
 }
 
 } // namespace
 
-CAF_TEST(each node takes each request of an application) {
+CAF_TEST(every node accepts every application request) {
   word_cluster x;
   for (std::size_t i = 1; i <= 3; ++i) {
-    auto one = x.answer(i, add_word("a", std::to_string(i)));
+    auto one = x.respond(i, add_word("a", std::to_string(i)));
     CAF_CHECK_EQUAL(one.reason, "");
     CAF_CHECK(one.index && one.ticket.time != 0);
-    auto many = x.answer(i, propose_batch{p, {word_entry("b", "x"), word_entry("b", "y")}});
+    auto many = x.respond(i, propose_batch{p, {word_entry("b", "x"), word_entry("b", "y")}});
     CAF_REQUIRE_EQUAL(many.results.size(), 2u);
     CAF_CHECK(many.results[0].code == status::success && many.results[1].index > many.results[0].index);
     auto manual = add_word("c", "z");
     manual.auto_commit = false;
-    auto open = x.answer(i, manual);
-    CAF_CHECK(x.answer(i % 3 + 1, commit_proposal{p, open.ticket}).code == status::success);
-    auto other = x.answer(i, manual);
-    CAF_CHECK(x.answer(i % 3 + 1, rollback_proposal{p, other.ticket}).code == status::success);
-    CAF_CHECK(x.answer(i, checkpoint{p}).code == status::success);
+    auto open = x.respond(i, manual);
+    CAF_CHECK(x.respond(i % 3 + 1, commit_proposal{p, open.ticket}).code == status::success);
+    auto other = x.respond(i, manual);
+    CAF_CHECK(x.respond(i % 3 + 1, rollback_proposal{p, other.ticket}).code == status::success);
+    CAF_CHECK(x.respond(i, checkpoint{p}).code == status::success);
   }
   CAF_CHECK_EQUAL(words_of(x, 1, "a"), "1 2 3 ");
   CAF_CHECK_EQUAL(words_of(x, 2, "b"), "x y x y x y ");
@@ -68,30 +68,30 @@ CAF_TEST(each node takes each request of an application) {
   x.check_replicas();
 }
 
-CAF_TEST(the answer names the leader) {
+CAF_TEST(the response names the leader) {
   word_cluster x;
   auto leads = x.leader_of(p);
-  auto answer = x.answer(x.follower(), add_word("a", "x"));
-  CAF_CHECK_EQUAL(answer.leader.name, "n" + std::to_string(leads));
-  CAF_CHECK_EQUAL(answer.leader.address.port, 7000 + leads);
+  auto response = x.respond(x.follower(), add_word("a", "x"));
+  CAF_CHECK_EQUAL(response.leader.name, "n" + std::to_string(leads));
+  CAF_CHECK_EQUAL(response.leader.address.port, 7000 + leads);
 }
 
-CAF_TEST(without forwarding only the leader answers) {
+CAF_TEST(without forwarding only the leader serves requests) {
   word_cluster x;
   auto here = add_word("a", "x");
   here.forward = false;
-  CAF_CHECK(x.answer(x.follower(), here).code == status::node_is_not_leader);
-  CAF_CHECK(x.answer(x.leader_of(p), here).code == status::success);
+  CAF_CHECK(x.respond(x.follower(), here).code == status::node_is_not_leader);
+  CAF_CHECK(x.respond(x.leader_of(p), here).code == status::success);
   query question{p, bytes{"a"}};
   question.forward = false;
-  CAF_CHECK(x.answer(x.follower(), question).code == status::node_is_not_leader);
+  CAF_CHECK(x.respond(x.follower(), question).code == status::node_is_not_leader);
 }
 
 CAF_TEST(a request waits for the next leader) {
   word_cluster x;
   auto follower = x.follower();
   x.crash(x.leader_of(p));
-  CAF_CHECK_EQUAL(x.answer(follower, add_word("a", "x")).reason, "");
+  CAF_CHECK_EQUAL(x.respond(follower, add_word("a", "x")).reason, "");
   CAF_CHECK_EQUAL(words_of(x, follower, "a"), "x ");
 }
 
@@ -123,7 +123,7 @@ CAF_TEST(a request at a node without a replica reaches the next leader soon) {
     auto victim = x.leader_of(p);
     std::vector<std::size_t> outside;
     for (auto i : x.up())
-      if (x.answer(i, add_word("a", ".")).reason.empty()
+      if (x.respond(i, add_word("a", ".")).reason.empty()
           && x.await(x.ask<leader_result>(x.node(i), get_leader{p})).code == status::not_hosted)
         outside.push_back(i);
     CAF_REQUIRE_EQUAL(outside.size(), 2u);
@@ -147,7 +147,7 @@ CAF_TEST(a node without a replica finds the successor of a frozen leader that is
   word_cluster x{{.nodes = 5, .adjust = three_replicas}};
   raft_id frozen{x.leader_of(p)};
   for (auto i : x.up())
-    CAF_REQUIRE_EQUAL(x.answer(i, add_word("a", ".")).reason, "");
+    CAF_REQUIRE_EQUAL(x.respond(i, add_word("a", ".")).reason, "");
   x.network->lose([=](const raft_message& message) { return message.from == frozen || message.to == frozen; });
   auto begun = x.now();
   std::vector<testing::pending_ptr<propose_result>> written;
@@ -190,7 +190,7 @@ CAF_TEST(a request reaches the next leader while leadership moves) {
   CAF_CHECK_EQUAL(words_of(x, 1, "a").size(), 20u * 3 * 2);
 }
 
-CAF_TEST(a proposal with a lost answer is applied once even if its partition has changed) {
+CAF_TEST(a proposal with a lost response is applied once even if its partition has changed) {
   word_cluster x;
   auto leads = x.leader_of(p);
   auto system = x.leader_of(partition_id{});
@@ -198,39 +198,39 @@ CAF_TEST(a proposal with a lost answer is applied once even if its partition has
   while (asker == leads || asker == system)
     ++asker;
   x.network->lose([=](const raft_message& message) {
-    return message.to == raft_id{asker} && std::holds_alternative<node_answer>(message.body);
+    return message.to == raft_id{asker} && std::holds_alternative<node_response>(message.body);
   });
   auto order = add_word("a", "x");
   order.expected_generation = generation{1};
   order.timeout = 60s;
-  auto answer = x.ask<propose_result>(x.node(asker), order);
+  auto response = x.ask<propose_result>(x.node(asker), order);
   x.wait_until([&] { return words_of(x, leads, "a") == "x "; }, "the word is applied");
   CAF_REQUIRE(x.call(leads, split_partition(p))); // raises the generation, which a new proposal would have to name
   x.network->lose({});
-  CAF_CHECK_EQUAL(x.await(answer).reason, "");
+  CAF_CHECK_EQUAL(x.await(response).reason, "");
   x.check_replicas();
 }
 
-CAF_TEST(a request ends after its own time) {
+CAF_TEST(a request ends after its own timeout) {
   word_cluster x;
   auto alone = x.follower();
   x.network->isolate(raft_id{alone});
   x.scheduler.run_for(5s);
   auto short_one = add_word("a", "x");
   short_one.timeout = 100ms;
-  auto answer = x.ask<propose_result>(x.node(alone), short_one);
+  auto response = x.ask<propose_result>(x.node(alone), short_one);
   x.scheduler.run_for(200ms);
-  CAF_REQUIRE(answer->done());
-  CAF_CHECK(answer->value->code != status::success);
-  CAF_CHECK(!answer->value->reason.empty());
+  CAF_REQUIRE(response->done());
+  CAF_CHECK(response->value->code != status::success);
+  CAF_CHECK(!response->value->reason.empty());
 }
 
-CAF_TEST(an unknown partition is refused at once with the partitions that exist) {
+CAF_TEST(an unknown partition is rejected at once with the partitions that exist) {
   word_cluster x;
   for (std::size_t i = 1; i <= 3; ++i) {
-    auto answer = x.answer(i, propose{partition_id{77}, "a", "x"});
-    CAF_CHECK(answer.code == status::unknown_partition);
-    CAF_CHECK_EQUAL(answer.reason, "there is no partition 77; this cluster has partitions 0 to 1");
+    auto response = x.respond(i, propose{partition_id{77}, "a", "x"});
+    CAF_CHECK(response.code == status::unknown_partition);
+    CAF_CHECK_EQUAL(response.reason, "there is no partition 77; this cluster has partitions 0 to 1");
   }
 }
 
@@ -254,8 +254,8 @@ CAF_TEST(no word is lost or applied twice over a network with faults) {
       x.scheduler.run_for(20ms);
     }
     for (const auto& all : {plain, retried})
-      for (const auto& [word, answer] : all)
-        x.await(answer);
+      for (const auto& [word, response] : all)
+        x.await(response);
     x.network->set_faults({});
     auto words = " " + words_of(x, 1, "words");
     auto count = [&words](const std::string& word) {
@@ -264,15 +264,15 @@ CAF_TEST(no word is lost or applied twice over a network with faults) {
         ++found;
       return found;
     };
-    for (const auto& [word, answer] : plain)
-      CAF_CHECK(count(word) == 1 || (count(word) == 0 && answer->value->code != status::success));
-    for (const auto& [word, answer] : retried)
-      CAF_CHECK(count(word) == 1 || (count(word) == 0 && answer->value->code != status::success));
+    for (const auto& [word, response] : plain)
+      CAF_CHECK(count(word) == 1 || (count(word) == 0 && response->value->code != status::success));
+    for (const auto& [word, response] : retried)
+      CAF_CHECK(count(word) == 1 || (count(word) == 0 && response->value->code != status::success));
     x.check_replicas();
   }
 }
 
-CAF_TEST(a forwarded request tells why the node has no cluster) {
+CAF_TEST(a forwarded request reports why the node has no cluster) {
   testing::cluster nodes{word_cluster::make};
   CAF_REQUIRE(nodes.start(1).ok());
   auto early = nodes.call(1, add_word("a", "x"));
@@ -296,13 +296,13 @@ CAF_TEST(a negative timeout and the status of an unknown partition are errors) {
   auto impatient = add_word("a", "x");
   impatient.timeout = -1ms;
   for (std::size_t i = 1; i <= 3; ++i)
-    CAF_CHECK(x.answer(i, impatient).code == status::invalid_argument);
+    CAF_CHECK(x.respond(i, impatient).code == status::invalid_argument);
   auto unknown = x.call(1, get_partition_status{partition_id{99}});
   CAF_REQUIRE(!unknown.ok());
   CAF_CHECK(unknown.error().code == status::unknown_partition);
 }
 
-CAF_TEST(a node with a failed replica passes queries on) {
+CAF_TEST(a node with a failed replica forwards queries) {
   std::map<std::size_t, std::shared_ptr<memory_wal_store>> disks;
   testing::cluster_options options;
   options.log = [&](std::size_t number) { return memory_wal(disks[number] = make_memory_wal_store()); };
@@ -314,19 +314,19 @@ CAF_TEST(a node with a failed replica passes queries on) {
   CAF_CHECK_EQUAL(words_of(x, broken, "a"), "x ");
 }
 
-CAF_TEST(the reason of a refusal reaches each attempt and each kind of proposal) {
+CAF_TEST(the reason for a rejection reaches each attempt and each kind of proposal) {
   word_cluster x;
   const std::string reason = "the word is forbidden";
-  CAF_CHECK(fails_with(x.call(1, add_word("a", {bytes{"forbidden"}, bytes{"x"}})), status::refused, reason));
+  CAF_CHECK(fails_with(x.call(1, add_word("a", {bytes{"forbidden"}, bytes{"x"}})), status::rejected, reason));
   auto ticket = x.call(1, propose{.partition = p, .payloads = "forbidden", .auto_commit = false, .key = ""})->ticket;
   propose once{.partition = p, .payloads = "forbidden", .key = "", .client = client_id{7}, .sequence = 1};
   for (auto attempt = 0; attempt < 3; ++attempt) {
     if (attempt == 2)
       x.crash(x.leader_of(p));
-    CAF_CHECK(fails_with(x.call(x.follower(), once), status::refused, reason));
-    CAF_CHECK(fails_with(x.call(x.follower(), commit_proposal{p, ticket}), status::refused, reason));
+    CAF_CHECK(fails_with(x.call(x.follower(), once), status::rejected, reason));
+    CAF_CHECK(fails_with(x.call(x.follower(), commit_proposal{p, ticket}), status::rejected, reason));
   }
-  CAF_CHECK_EQUAL(x.answer(x.follower(), add_word("a", "x")).reason, "");
+  CAF_CHECK_EQUAL(x.respond(x.follower(), add_word("a", "x")).reason, "");
 }
 
 // -- requests with only a key -----------------------------------------------------------------------------------------
@@ -342,7 +342,7 @@ CAF_TEST(a key selects the partition of each kind of request) {
     manual.forward = false;
     auto ticket = x.call(x.leader_of(owner), manual)->ticket;
     auto last = x.call(3, commit_proposal{.ticket = ticket, .key = key})->index;
-    CAF_CHECK(x.call(1, query{owner, bytes::copy(key)})->answer.view() == "1 2 3 ");
+    CAF_CHECK(x.call(1, query{owner, bytes::copy(key)})->response.view() == "1 2 3 ");
     CAF_CHECK_EQUAL(words_by_key(x, 2, key), "1 2 3 ");
     CAF_CHECK(x.call(3, read_barrier{.key = key})->index == last);
   }
@@ -354,12 +354,12 @@ CAF_TEST(the leader charges a proposal with a key only once) {
   x.lose<append_request>();
   auto open = x.ask<propose_result>(x.node(leads), word_for("a", "x"));
   x.scheduler.settle();
-  CAF_CHECK_EQUAL(x.answer(leads, get_status{}).queued_entries, 1u);
+  CAF_CHECK_EQUAL(x.respond(leads, get_status{}).queued_entries, 1u);
   x.lose<>();
   CAF_CHECK_EQUAL(x.await(open).reason, "");
 }
 
-CAF_TEST(a key without an owner and an invalid key hash are refused) {
+CAF_TEST(a key without an owner and an invalid key hash are rejected) {
   word_cluster x;
   CAF_REQUIRE(x.call(1, remove_partition{p, true}));
   CAF_CHECK(fails_with(x.call(1, word_for("a", "x")), status::unknown_partition, "no partition owns"));
@@ -396,7 +396,7 @@ CAF_TEST(words follow their keys through a split and a merge) {
   }
 }
 
-CAF_TEST(a proposal with a lost answer does not follow a key that moves without its sessions) {
+CAF_TEST(a proposal with a lost response does not follow a key that moves without its sessions) {
   word_cluster x{{}, [](caf::actor_system& system, std::size_t number) {
                    return machine_handle{
                      word_cluster::make(system, number).full}; // a divisible machine would move them
@@ -406,17 +406,17 @@ CAF_TEST(a proposal with a lost answer does not follow a key that moves without 
   while (asker == leads || asker == x.leader_of(system_partition))
     ++asker;
   x.network->lose([=](const raft_message& message) {
-    return message.to == raft_id{asker} && std::holds_alternative<node_answer>(message.body);
+    return message.to == raft_id{asker} && std::holds_alternative<node_response>(message.body);
   });
   auto order = word_for("a", "x");
   order.timeout = 60s;
-  auto answer = x.ask<propose_result>(x.node(asker), order);
+  auto response = x.ask<propose_result>(x.node(asker), order);
   x.wait_until([&] { return words_of(x, leads, "a") == "x "; }, "the word is applied");
   CAF_REQUIRE(
     x.call(leads, split_partition{.source = p, .boundary = order.key.hash(), .application_moves_data = true}));
   x.scheduler.run_for(5s);
   x.lose<>();
-  CAF_CHECK(outcome(x.await(answer).code) != proposal_outcome::not_applied);
+  CAF_CHECK(outcome(x.await(response).code) != proposal_outcome::not_applied);
   CAF_CHECK_EQUAL(words_by_key(x, leads, "a"), ""); // the new owner has not applied it again
 }
 
@@ -430,7 +430,7 @@ CAF_TEST(a read barrier at a follower asks the leader unless it must not ) {
                        written->leader.name + " leads it"));
 }
 
-CAF_TEST(requests without forwarding and transfers end after their own time) {
+CAF_TEST(unforwarded requests and transfers end after their own timeout) {
   word_cluster x;
   auto leads = x.call(1, get_leader{p})->leader.id;
   raft_id target{x.follower()};
@@ -448,10 +448,10 @@ CAF_TEST(a transfer through a follower succeeds directly after another one) {
   word_cluster x;
   x.network->set_faults({.delay_max = 10ms});
   for (std::size_t i = 0; i < 20; ++i)
-    CAF_CHECK_EQUAL(x.answer(i % 3 + 1, transfer_leadership{p, raft_id{i % 3 + 1}}).reason, "");
+    CAF_CHECK_EQUAL(x.respond(i % 3 + 1, transfer_leadership{p, raft_id{i % 3 + 1}}).reason, "");
 }
 
-CAF_TEST(each node tells by name when it last heard each peer) {
+CAF_TEST(each node reports its last contact with each peer by name) {
   word_cluster x;
   x.scheduler.run_for(5s);
   for (std::size_t asked = 1; asked <= 3; ++asked) {
@@ -466,8 +466,7 @@ CAF_TEST(each node tells by name when it last heard each peer) {
             && peers[0].silent_for < 5s); // virtual time
   CAF_CHECK(peers[1].node.name == "n3" && peers[1].heard && peers[1].suspected && peers[1].silent_for >= 20s);
   CAF_CHECK(!x.call(3, add_word("a", "x")));
-  CAF_CHECK_NOT_EQUAL(x.call(3, get_metrics{})->text.find("\nkommander_unanswered_forwards_total 1\n"),
-                      std::string::npos);
+  CAF_CHECK_NOT_EQUAL(x.call(3, get_metrics{})->text.find("\nkommander_failed_forwards_total 1\n"), std::string::npos);
 }
 
 CAF_TEST(long reasons do not hide the result of the other entries in a batch) {
@@ -475,9 +474,9 @@ CAF_TEST(long reasons do not hide the result of the other entries in a batch) {
   propose_batch batch{p, {word_entry("a", "good")}};
   batch.entries.resize(6000, word_entry("a", "forbidden" + std::string(1100, '!')));
   for (auto number : {x.leader_of(p), x.follower()}) {
-    auto results = x.answer(number, batch).results;
+    auto results = x.respond(number, batch).results;
     CAF_CHECK(results.front().code == status::success && results.front().reason.empty());
-    CAF_CHECK(results[4096].code == status::refused && results[4096].reason.starts_with("the word is forbidden"));
+    CAF_CHECK(results[4096].code == status::rejected && results[4096].reason.starts_with("the word is forbidden"));
     CAF_CHECK_LESS_OR_EQUAL(results[4096].reason.size(), 1024u);
     CAF_CHECK(results[4097].code == status::result_lost && results.back().code == status::result_lost
               && results.back().index);
@@ -485,7 +484,7 @@ CAF_TEST(long reasons do not hide the result of the other entries in a batch) {
   CAF_CHECK_EQUAL(words_of(x, 1, "a"), "good good ");
 }
 
-CAF_TEST(an answer has the same limit at each node) {
+CAF_TEST(a response has the same limit at each node) {
   word_cluster x;
   auto add = [&](std::size_t size) { CAF_REQUIRE(x.call(1, add_word("a", std::string(size - 1, 'w')))); };
   add(3 << 20);
@@ -516,7 +515,7 @@ CAF_TEST(a decision finds its key from a node that has missed a split) {
   CAF_CHECK_EQUAL(words_by_key(x, leader, manual.type), "x ");
 }
 
-CAF_TEST(a merge does not wait for the answer of a leader that has crashed) {
+CAF_TEST(a merge does not wait for the response of a leader that has crashed) {
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     word_cluster x{
       {.partitions = 2, .seed = seed, .adjust = [](raft_config& config) { config.proposal_timeout = 1h; }}};
@@ -542,10 +541,10 @@ CAF_TEST(a request waits until the leader knows its node as a member) {
   auto added = x.add_node();
   CAF_REQUIRE(x.start(added));
   x.wait_until([&] { return x.call(added, get_leader{p}).ok(); }, "the new node has the partition");
-  auto answer = x.ask<propose_result>(x.node(added), word_for("a", "x"));
+  auto response = x.ask<propose_result>(x.node(added), word_for("a", "x"));
   x.scheduler.run_for(1500ms);
   x.lose<>();
-  CAF_CHECK_EQUAL(x.await(answer).reason, "");
+  CAF_CHECK_EQUAL(x.await(response).reason, "");
 }
 
 CAF_TEST(an entry that throws within a batch is named and can be removed without a restart) {
@@ -554,7 +553,7 @@ CAF_TEST(an entry that throws within a batch is named and can be removed without
   propose_batch batch{p, {}};
   for (const auto* word : {"one", "forbidden", "poison", "two", "three"})
     batch.entries.push_back(word_entry("a", word));
-  auto results = x.answer(leader, batch).results;
+  auto results = x.respond(leader, batch).results;
   CAF_CHECK_EQUAL(results[0].reason, "");
   CAF_CHECK_EQUAL(results[1].reason, "the word is forbidden");
   auto named = "thrown at entry " + to_string(results[2].index) + " (type \"a\")";
@@ -563,28 +562,28 @@ CAF_TEST(an entry that throws within a batch is named and can be removed without
   for (auto number : x.up())
     x.wait_until(
       [&] {
-        return x.answer(number, query{p, bytes{"a"}, read_policy::local}).answer.view() == "one two three ";
+        return x.respond(number, query{p, bytes{"a"}, read_policy::local}).response.view() == "one two three ";
       },
       "each replica has the other entries");
 }
 
-CAF_TEST(a proposal that throws is no success and its repetition names the removal) {
+CAF_TEST(a proposal that throws is not a success and its retry names the removal) {
   word_cluster x;
   auto follower = x.leader_of(p) == 1 ? 2u : 1u;
   auto request = add_word("a", "poison");
   request.client = client_id{7};
   request.sequence = 1;
-  auto first = x.answer(follower, request);
+  auto first = x.respond(follower, request);
   CAF_CHECK_EQUAL(first.code, status::pending);
   x.wait_until([&] { return x.call(1, rollback_proposal{p, first.ticket}).ok(); }, "the entry is removed");
   x.wait_until([&] { return x.call(1, query{p, bytes{"a"}}).ok(); }, "the state machine continues");
-  CAF_CHECK(fails_with(x.call(follower, request), status::refused,
+  CAF_CHECK(fails_with(x.call(follower, request), status::rejected,
                        "entry " + to_string(first.index) + " is removed: the state machine has thrown"));
 }
 
 CAF_TEST(each rollback removes one of two entries with the same ticket) {
   word_cluster x{{.nodes = 1}};
-  auto ticket = x.answer(1, add_word("a", std::vector{bytes{"poison"}, bytes{"poison"}, bytes{"x"}})).ticket;
+  auto ticket = x.respond(1, add_word("a", std::vector{bytes{"poison"}, bytes{"poison"}, bytes{"x"}})).ticket;
   for (auto i = 0; i < 2; ++i) {
     x.wait_until([&] { return !x.call(1, get_partition_status{p})->failure.empty(); }, "the state machine stops");
     CAF_CHECK(x.call(1, rollback_proposal{p, ticket}));

@@ -26,7 +26,7 @@ public:
       set_log(i, memory_wal(stores_.back()));
     }
     start_all();
-    propose_surely(p, "first");
+    propose_with_retry(p, "first");
   }
 
   void set_free(std::size_t number, std::uint64_t free) {
@@ -42,7 +42,7 @@ public:
     scheduler.run_until([] { return false; }, time);
   }
 
-  /// Returns the answer to a proposal at any node, which forwards it.
+  /// Returns the response to a proposal at any node, which forwards it.
   propose_result write(std::size_t number) {
     return await(ask<propose_result>(node(number), kommander::propose{p, "test", "x"}));
   }
@@ -57,21 +57,21 @@ std::size_t next_of(std::size_t number) {
 
 } // namespace
 
-CAF_TEST(full disks refuse proposals while reads and compaction and administration go on) {
+CAF_TEST(full disks reject proposals while reads and compaction and administration continue) {
   cluster_options options;
   options.adjust = [](raft_config& x) { x.compact_every_operations = 5; };
   disk_cluster cluster{options};
   for (auto i = 0; i < 10; ++i)
-    cluster.propose_surely(p, "more");
+    cluster.propose_with_retry(p, "more");
   cluster.pass(10s); // the partitions quiesce
   cluster.set_all_free(little);
   cluster.pass(2s);
   auto leader = cluster.leader_of(p);
   for (auto number : {leader, next_of(leader)}) {
-    auto refused = cluster.write(number);
-    CAF_CHECK(refused.code == status::disk_full);
-    CAF_CHECK(outcome(refused.code) == proposal_outcome::not_applied);
-    CAF_CHECK(refused.reason.find("disk_reserve_bytes") != std::string::npos);
+    auto rejected = cluster.write(number);
+    CAF_CHECK(rejected.code == status::disk_full);
+    CAF_CHECK(outcome(rejected.code) == proposal_outcome::not_applied);
+    CAF_CHECK(rejected.reason.find("disk_reserve_bytes") != std::string::npos);
   }
   auto seen = cluster.call(leader, get_status{});
   CAF_CHECK(seen->disk_full && seen->log_failure.empty());
@@ -100,11 +100,11 @@ CAF_TEST(a quiesced partition gives up its history on a low disk) {
   };
   disk_cluster cluster{options};
   for (auto i = 0; i < 30; ++i)
-    cluster.propose_surely(p, "more");
+    cluster.propose_with_retry(p, "more");
   CAF_REQUIRE(cluster.call(cluster.leader_of(p), checkpoint{p}));
   cluster.pass(10s);
   auto before = cluster.status_of(1);
-  CAF_CHECK(before.quiesced && before.first == log_index{1} && before.compaction == compaction_obstacle::none);
+  CAF_CHECK(before.quiesced && before.first == log_index{1} && before.compaction == compaction_blocker::none);
   cluster.set_free(1, gib + little);
   cluster.pass(3s);
   CAF_CHECK(cluster.status_of(1).first > log_index{25} && cluster.status_of(2).first == log_index{1});
@@ -129,7 +129,7 @@ CAF_TEST(a full follower stops proposals only if the majority needs it) {
   CAF_CHECK(cluster.write(leader).code == status::disk_full);
 }
 
-CAF_TEST(a leader with a full disk hands over to a voter with room) {
+CAF_TEST(a leader with a full disk transfers leadership to a voter with space) {
   disk_cluster cluster;
   cluster.pass(10s);
   auto leader = cluster.leader_of(p);
@@ -153,7 +153,7 @@ CAF_TEST(replicas continue by themselves after all disks had no space) {
       CAF_CHECK(seen->disk_full && seen->log_failure.empty());
     }
     cluster.set_all_free(plenty);
-    cluster.propose_surely(p, "after");
+    cluster.propose_with_retry(p, "after");
     CAF_CHECK(cluster.call(1, create_partition{}).ok());
     cluster.check_replicas(); // each entry once
     CAF_CHECK(std::ranges::none_of(*events, [](const auto& x) { return x.starts_with("partition_failed"); }));
@@ -164,13 +164,13 @@ CAF_TEST(a start without space names the remedy and a start within the reserve s
   disk_cluster cluster;
   cluster.stop(1);
   cluster.set_free(1, 0);
-  auto refused = cluster.start(1);
-  CAF_REQUIRE(!refused);
-  CAF_CHECK(refused.error().code == status::disk_full);
-  CAF_CHECK(refused.error().message.find("Free space") != std::string::npos);
+  auto rejected = cluster.start(1);
+  CAF_REQUIRE(!rejected);
+  CAF_CHECK(rejected.error().code == status::disk_full);
+  CAF_CHECK(rejected.error().message.find("Free space") != std::string::npos);
   cluster.set_free(1, little);
   CAF_REQUIRE(cluster.start(1).ok());
   CAF_CHECK(cluster.call(1, get_status{})->disk_full);
-  cluster.propose_surely(p, "after");
+  cluster.propose_with_retry(p, "after");
   cluster.check_replicas();
 }

@@ -31,8 +31,8 @@ struct sized_data {
     return sum;
   }
 
-  [[nodiscard]] state_middle middle() const {
-    state_middle best{0, 0};
+  [[nodiscard]] state_midpoint middle() const {
+    state_midpoint best{0, 0};
     std::uint64_t below = 0, all = total();
     for (const auto& [hash, size] : sizes) {
       if (std::min(below, all - below) >= std::min(best.bytes_below, all - best.bytes_below))
@@ -62,7 +62,7 @@ struct sized_data {
 /// Disks of all state machines, and their faults.
 struct sized_disks {
   std::map<std::size_t, std::map<partition_id, sized_data>> of;
-  bool reports_steps = true; ///< False: the answer to `drop_range` has no size.
+  bool reports_steps = true; ///< False: the response to `drop_range` has no size.
   bool exports_ranges = true;
 };
 
@@ -70,7 +70,7 @@ divisible_state_machine::behavior_type sized_machine(divisible_state_machine::po
                                                      const std::shared_ptr<sized_disks>& disks, std::size_t number) {
   cafx::use_library_handlers(self);
   auto data = [=](partition_id id) -> sized_data& { return disks->of[number][id]; };
-  auto answer = [](const sized_data& x) { return applied{x.index, {}, {}, x.total(), x.middle()}; };
+  auto respond = [](const sized_data& x) { return applied{x.index, {}, {}, x.total(), x.middle()}; };
   auto imported = [](const sized_data& x) { return import_result{true, {}, x.index, x.total(), x.middle()}; };
   return {
     [=](const apply_entries& committed) {
@@ -80,9 +80,9 @@ divisible_state_machine::behavior_type sized_machine(divisible_state_machine::po
           own.sizes[next.key_hash] = std::stoull(std::string{next.payload.view()});
           own.index = next.index;
         }
-      return answer(own);
+      return respond(own);
     },
-    [](const machine_query&) { return machine_answer{}; },
+    [](const machine_query&) { return machine_response{}; },
     [=](const get_durable_index& x) {
       const auto& own = data(x.partition);
       return durable_state{own.index, 0, own.total(), {}, stored_results{}, own.middle()};
@@ -110,7 +110,7 @@ divisible_state_machine::behavior_type sized_machine(divisible_state_machine::po
     },
     [=](const drop_range& x) {
       data(x.partition).replace(x.what.range, {}, x.index);
-      return disks->reports_steps ? answer(data(x.partition)) : applied{x.index};
+      return disks->reports_steps ? respond(data(x.partition)) : applied{x.index};
     },
   };
 }
@@ -133,7 +133,7 @@ public:
   }
 
   void put(const std::string& key, std::uint64_t size) {
-    propose_surely(request_key{key}, "size", std::to_string(size));
+    propose_with_retry(request_key{key}, "size", std::to_string(size));
     written[route_key(key)] = size;
   }
 
@@ -146,18 +146,18 @@ public:
     scheduler.run_until([] { return false; }, time);
   }
 
-  /// Looks once a second, because each look asks all nodes.
+  /// Polls once a second, because each poll queries all nodes.
   void await_that(const std::function<bool()>& condition, const std::string& what, std::chrono::seconds most = 3min) {
     for (auto end = now() + most; !condition(); pass(1s))
       require(now() < end, what);
   }
 
   partition_map map() {
-    return answer(leader_of(system_partition), get_partition_map{});
+    return respond(leader_of(system_partition), get_partition_map{});
   }
 
   diagnosis judged() {
-    return answer(up().front(), get_diagnosis{});
+    return respond(up().front(), get_diagnosis{});
   }
 
   std::size_t partitions() {
@@ -189,7 +189,7 @@ public:
 
   std::uint64_t bytes_on(std::size_t number) {
     std::uint64_t sum = 0;
-    for (const auto& each : answer(number, get_status{}).partitions)
+    for (const auto& each : respond(number, get_status{}).partitions)
       sum += each.state_bytes;
     return sum;
   }
@@ -242,9 +242,9 @@ CAF_TEST(a cluster splits while it grows under faults and merges when it shrinks
   }
 }
 
-CAF_TEST(splits follow each other promptly and then the leaders spread and the cluster rests) {
+CAF_TEST(splits follow each other promptly and then the leaders spread and the cluster quiesces) {
   sized_cluster x;
-  CAF_CHECK(x.answer(2, pause_resizing()).code == status::success);
+  CAF_CHECK(x.respond(2, pause_resizing()).code == status::success);
   x.put_keys(0, 64, 20 * mib);
   x.pass(resizing_pause / 2);
   CAF_CHECK_EQUAL(x.partitions(), 1u);
@@ -298,7 +298,7 @@ CAF_TEST(a split waits for a member that is down) {
   x.check_replicas();
 }
 
-CAF_TEST(splits that fail become rare and have a finding) {
+CAF_TEST(failing splits back off and raise a finding) {
   sized_cluster x;
   x.disks->exports_ranges = false;
   x.put_keys(0, 6, 20 * mib);
@@ -311,18 +311,18 @@ CAF_TEST(splits that fail become rare and have a finding) {
   x.await_that([&] { return x.blocked().empty(); }, "the finding ends");
 }
 
-CAF_TEST(new nodes join and get their share while the splits go on and a member leaves) {
+CAF_TEST(new nodes join and get their share while the splits continue and a member leaves) {
   sized_cluster x{3};
   x.put_keys(0, 40, 20 * mib);
   for (auto i = 0; i < 2; ++i)
     CAF_REQUIRE(x.start(x.add_node()).ok());
-  for (auto round = 4; round < 14; ++round, x.pass(6s)) // the map never rests for replica_balancer_interval
+  for (auto round = 4; round < 14; ++round, x.pass(6s)) // the map is never idle for replica_balancer_interval
     x.put_keys(10 * round, 10 * round + 10, 10 * mib);
   CAF_CHECK_EQUAL(x.map().roster.in_role(member_role::voter).size(), 5u);
   for (std::size_t node : {4, 5}) // of 1,080 MiB
     CAF_CHECK_GREATER(x.bytes_on(node), 800 * mib);
   x.put_keys(140, 160, 30 * mib);
-  CAF_CHECK_EQUAL(x.answer(1, remove_member(raft_id{2})).reason, "");
+  CAF_CHECK_EQUAL(x.respond(1, remove_member(raft_id{2})).reason, "");
   x.crash(2);
   x.await_settled();
   x.pass(2min);

@@ -28,11 +28,11 @@ cluster_options options_of(std::uint64_t seed, std::size_t nodes = 3) {
 /// Throws if a partition has no leader after one minute.
 void write_to_all(virtual_cluster& cluster, const std::string& what) {
   for (std::uint64_t id = 1; id <= partitions; ++id)
-    cluster.propose_surely(partition_id{id}, what);
+    cluster.propose_with_retry(partition_id{id}, what);
 }
 
-/// Returns the answers of node `number` to all requests for the leader of `p`.
-std::vector<status> answers_of(virtual_cluster& cluster, std::size_t number) {
+/// Returns the responses of node `number` to all requests for the leader of `p`.
+std::vector<status> responses_of(virtual_cluster& cluster, std::size_t number) {
   auto node = cluster.node(number);
   auto leads = cluster.await(cluster.ask<leader_result>(node, is_leader{p}));
   auto known = cluster.await(cluster.ask<leader_result>(node, get_leader{p}));
@@ -81,7 +81,7 @@ CAF_TEST(a new cluster with default settings accepts writes within a second of v
       x.check_leader_interval = defaults.check_leader_interval;
       x.start_election_timeout = defaults.start_election_timeout;
       x.end_election_timeout = defaults.end_election_timeout;
-      x.disk_number.reset(); // the members must found the cluster
+      x.disk_number.reset(); // the members must bootstrap the cluster
     };
     virtual_cluster cluster{options};
     for (std::size_t i = 1; i <= options.nodes; ++i) {
@@ -132,7 +132,7 @@ CAF_TEST(a stopping node transfers its leaderships) {
     }
 }
 
-CAF_TEST(a stopping node transfers leadership to a node that answers) {
+CAF_TEST(a stopping node transfers leadership to a node that responds) {
   for (std::uint64_t seed = 1; seed <= 5; ++seed) {
     virtual_cluster cluster{options_of(seed)};
     cluster.start_all();
@@ -146,7 +146,7 @@ CAF_TEST(a stopping node transfers leadership to a node that answers) {
   }
 }
 
-CAF_TEST(a node without answers still stops) {
+CAF_TEST(a node stops even if no peer responds) {
   virtual_cluster cluster{options_of(1)};
   cluster.start_all();
   auto leader = cluster.leader_of(p);
@@ -154,22 +154,22 @@ CAF_TEST(a node without answers still stops) {
   CAF_CHECK(cluster.stop(leader).code == status::success);
 }
 
-// -- while leadership is handed over ----------------------------------------------------------------------------------
+// -- while leadership is transferred ----------------------------------------------------------------------------------
 
-CAF_TEST(during a transfer the leader refuses callers and names no leader) {
+CAF_TEST(during a transfer the leader rejects callers and names no leader) {
   auto options = options_of(1);
   options.adjust = {};
   virtual_cluster cluster{options};
   cluster.start_all();
   auto leader = cluster.leader_of(p);
   auto target = another(leader);
-  CAF_CHECK(answers_of(cluster, leader) == std::vector(5, status::success));
+  CAF_CHECK(responses_of(cluster, leader) == std::vector(5, status::success));
   cluster.network->isolate(raft_id{target});
   auto transfer = cluster.ask<operation_result>(cluster.node(leader), transfer_leadership{p, raft_id{target}});
   cluster.scheduler.settle();
-  CAF_CHECK(answers_of(cluster, leader) == std::vector(5, status::transfer_in_progress));
+  CAF_CHECK(responses_of(cluster, leader) == std::vector(5, status::transfer_in_progress));
   CAF_CHECK(outcome(status::transfer_in_progress) == proposal_outcome::not_applied);
   CAF_CHECK(cluster.await(transfer).code == status::proposal_timeout);
   cluster.scheduler.settle();
-  CAF_CHECK(answers_of(cluster, leader) == std::vector(5, status::success));
+  CAF_CHECK(responses_of(cluster, leader) == std::vector(5, status::success));
 }

@@ -1,4 +1,4 @@
-// State machines that do not answer, and the leaders of their partitions.
+// State machines that do not respond, and the leaders of their partitions.
 #include "tests/cluster/test.hpp"
 
 #define CAF_SUITE cluster_hanging_machine
@@ -27,8 +27,8 @@ private:
     : virtual_cluster{options_of(seed, nodes, x)},
       gates{x} {
     start_all();
-    propose_surely(p, "before");
-    propose_surely(q, "before");
+    propose_with_retry(p, "before");
+    propose_with_retry(q, "before");
   }
 
   static cluster_options options_of(std::uint64_t seed, std::size_t nodes, const std::shared_ptr<machine_gates>& x) {
@@ -53,25 +53,25 @@ CAF_TEST(a leader with a hanging state machine transfers leadership and reports 
     auto hanging = cluster.leader_of(p);
     auto events = cluster.listen(hanging);
     cluster.gates->closed = {hanging};
-    auto during = cluster.propose_later(hanging, p, "during");
+    auto during = cluster.propose_async(hanging, p, "during");
     auto has_moved = [&] { return cluster.status_of(another(hanging)).leader.id != raft_id{hanging}; };
     CAF_CHECK(cluster.scheduler.run_until(has_moved, 20s));
     CAF_CHECK(has(events, "replication_error 1 at"));
-    CAF_CHECK(has(events, "the state machine has not answered for 5"));
+    CAF_CHECK(has(events, "the state machine has not responded for 5"));
     CAF_CHECK(cluster.status_of(hanging).load.machine_stalled);
-    cluster.propose_surely(p, "after");
+    cluster.propose_with_retry(p, "after");
     CAF_CHECK(outcome(cluster.await(during).code) == proposal_outcome::unknown);
-    // It refuses the transfer of leadership.
+    // It rejects the leadership transfer.
     CAF_CHECK(cluster.hand_to(hanging) != status::success);
     // The other partition uses the same state machine, so its first write has the same effect.
-    cluster.propose_surely(q, "other");
+    cluster.propose_with_retry(q, "other");
     CAF_CHECK(cluster.leader_of(q) != hanging);
     cluster.gates->open(hanging);
-    cluster.propose_surely(p, "well");
+    cluster.propose_with_retry(p, "well");
     CAF_CHECK(cluster.scheduler.run_until([&] { return !cluster.status_of(hanging).load.machine_stalled; }, 10s));
     CAF_CHECK(cluster.hand_to(hanging) == status::success);
     CAF_CHECK_EQUAL(cluster.leader_of(p), hanging);
-    cluster.propose_surely(p, "led by it");
+    cluster.propose_with_retry(p, "led by it");
     cluster.check_replicas();
   }
 }
@@ -81,14 +81,14 @@ CAF_TEST(leadership does not move while all state machines hang) {
   auto leader = cluster.leader_of(p);
   auto term = cluster.status_of(leader).term;
   cluster.gates->closed = {1, 2, 3};
-  cluster.propose_later(leader, p, "takes long everywhere");
+  cluster.propose_async(leader, p, "takes long everywhere");
   cluster.scheduler.run_for(60s);
   CAF_CHECK(cluster.status_of(leader).load.machine_stalled);
   CAF_CHECK(cluster.status_of(leader).role == raft_role::leader);
   CAF_CHECK(cluster.status_of(leader).term == term);
   for (std::size_t i : {1, 2, 3})
     cluster.gates->open(i);
-  cluster.propose_surely(p, "after");
+  cluster.propose_with_retry(p, "after");
   CAF_CHECK_EQUAL(cluster.leader_of(p), leader);
   cluster.check_replicas();
 }
@@ -99,7 +99,7 @@ CAF_TEST(a node with a hanging state machine does not replace a dead leader) {
     auto leader = cluster.leader_of(p);
     auto hanging = another(leader);
     cluster.gates->closed = {hanging};
-    cluster.propose_surely(p, "unanswered there");
+    cluster.propose_with_retry(p, "unanswered there");
     CAF_REQUIRE(cluster.scheduler.run_until([&] { return cluster.status_of(hanging).load.machine_stalled; }, 20s));
     cluster.crash(leader);
     auto next = cluster.leader_of(p);
@@ -108,7 +108,7 @@ CAF_TEST(a node with a hanging state machine does not replace a dead leader) {
   }
 }
 
-CAF_TEST(a leader that stops does not hand over to a node that still restores its entries) {
+CAF_TEST(a leader that stops does not transfer leadership to a node that still restores its entries) {
   for (std::size_t distance : {1, 2}) {
     gated_cluster cluster;
     auto leader = cluster.leader_of(p);
@@ -127,7 +127,7 @@ CAF_TEST(a leader that stops does not hand over to a node that still restores it
 CAF_TEST(a stop waits two seconds for a slow state machine so that its entries are restored) {
   gated_cluster cluster{1, 1};
   cluster.gates->closed = {1};
-  cluster.propose_later(1, p, "slow");
+  cluster.propose_async(1, p, "slow");
   cluster.scheduler.run_for(100ms);
   auto stopped = cluster.ask<operation_result>(cluster.node(1), kommander::stop{});
   cluster.scheduler.run_for(2s);
@@ -143,7 +143,7 @@ CAF_TEST(a single node with a hanging state machine still leads) {
   gated_cluster cluster{1, 1};
   auto term = cluster.status_of(1).term;
   cluster.gates->closed = {1};
-  auto during = cluster.propose_later(1, p, "during");
+  auto during = cluster.propose_async(1, p, "during");
   cluster.scheduler.run_for(30s);
   CAF_CHECK(cluster.status_of(1).load.machine_stalled);
   CAF_CHECK(cluster.status_of(1).role == raft_role::leader);
@@ -159,7 +159,8 @@ CAF_TEST(the timeout of a request names the hanging state machine) {
   cluster.gates->closed = {hanging};
   kommander::propose request{p, "test", "during"};
   request.timeout = 1s;
-  auto answer = cluster.call(hanging, request);
-  CAF_REQUIRE(!answer.ok());
-  CAF_CHECK_NOT_EQUAL(answer.error().message.find("the state machine of this node has not applied"), std::string::npos);
+  auto response = cluster.call(hanging, request);
+  CAF_REQUIRE(!response.ok());
+  CAF_CHECK_NOT_EQUAL(response.error().message.find("the state machine of this node has not applied"),
+                      std::string::npos);
 }

@@ -31,7 +31,7 @@ struct started_cluster : testing::cluster {
     : cluster{spawn_machine,
               {.nodes = count, .partitions = 1, .seed = 1, .adjust = std::move(adjust), .setup = {}, .log = {}}} {
     start_all();
-    propose_surely(data, "test", "first");
+    propose_with_retry(data, "test", "first");
   }
 
   void leave(std::size_t number) {
@@ -60,19 +60,19 @@ CAF_TEST(the waits ignore nodes that have left) {
   started_cluster x{5};
   for (std::size_t i : {5, 4, 3})
     x.leave(i);
-  x.propose_surely(data, "test", "not for those that have left"); // they still run
+  x.propose_with_retry(data, "test", "not for those that have left"); // they still run
   x.check_replicas();
   for (std::size_t i : {5, 4, 3})
     CAF_CHECK(x.stop(i).code == status::success);
   CAF_CHECK_LESS_OR_EQUAL(x.leader_of(data), 2u);
-  x.propose_surely(data, "test", "of two");
+  x.propose_with_retry(data, "test", "of two");
   x.check_replicas();
 }
 
 CAF_TEST(start_all starts the stopped nodes except those that have left) {
   started_cluster x{4};
   x.leave(4);
-  x.propose_surely(data, "test", "second");
+  x.propose_with_retry(data, "test", "second");
   x.stop(4);
   x.crash(1);
   x.start_all();
@@ -101,7 +101,7 @@ CAF_TEST(a node with an empty disk joins again and gets all entries) {
   auto joined = x.await(x.ask<operation_result>(x.node(2), wait_for_join{}));
   CAF_CHECK_EQUAL(joined.reason, "");
   CAF_CHECK(joined.code == status::success);
-  x.propose_surely(data, "test", "second");
+  x.propose_with_retry(data, "test", "second");
   x.check_replicas();
   CAF_CHECK(contains(x.failure_of([&] { x.replace_disk(2); }), "node 2 runs: stop or crash it"));
 }
@@ -110,8 +110,8 @@ CAF_TEST(a proposal is retried while the queue is full) {
   started_cluster x{3, [](raft_config& config) { config.proposal_queue_entries_max = 1; }};
   auto leader = x.leader_of(data);
   x.network->set_faults({.delay_min = 150ms, .delay_max = 150ms});
-  auto first = x.propose_later(leader, data, "test", "fills the queue");
-  x.propose_surely(data, "test", "comes later");
+  auto first = x.propose_async(leader, data, "test", "fills the queue");
+  x.propose_with_retry(data, "test", "comes later");
   CAF_CHECK(first->value && first->value->code == status::success);
   x.network->set_faults({});
   x.check_replicas();
@@ -119,8 +119,8 @@ CAF_TEST(a proposal is retried while the queue is full) {
 
 CAF_TEST(an invalid proposal fails at once with the reason) {
   started_cluster x{1, [](raft_config& config) { config.payload_bytes_max = 10; }};
-  auto why = x.failure_of([&] { x.propose_surely(data, "test", "more than ten bytes"); });
-  CAF_CHECK(contains(why, "in 1 tries; the last answer was payload_too_large"));
+  auto why = x.failure_of([&] { x.propose_with_retry(data, "test", "more than ten bytes"); });
+  CAF_CHECK(contains(why, "in 1 tries; the last response was payload_too_large"));
 }
 
 CAF_TEST(a request is awaited for longer than its own time limit) {
@@ -164,7 +164,7 @@ CAF_TEST(a partition with state machines that have thrown is named and its repli
   auto ticket = nodes.await(nodes.ask<propose_result>(nodes.node(1), three)).ticket;
   CAF_CHECK(contains(started_cluster::failure_of([&] { nodes.leader_of(data); }), "cannot parse this"));
   CAF_REQUIRE(nodes.call(1, rollback_proposal{data, ticket}).ok());
-  nodes.propose_surely(data, "test", "after");
+  nodes.propose_with_retry(data, "test", "after");
   nodes.check_replicas();
 }
 
@@ -180,13 +180,13 @@ CAF_TEST(a timeout names the missing condition) {
   CAF_CHECK(contains(x.failure_of([&] { x.await(asked); }), "does not run"));
 }
 
-CAF_TEST(each node can be made the leader and the seed repeats the run) {
+CAF_TEST(any node can be made the leader and the seed reproduces the run) {
   auto run = [] {
     started_cluster x{3};
     for (auto partition : {data, system_partition})
       for (std::size_t to : {1, 2, 2, 3, 1}) {
         x.move_leader(partition, to);
-        CAF_CHECK(x.await(x.propose_later(to, partition, "test", "at the leader")).code == status::success);
+        CAF_CHECK(x.await(x.propose_async(to, partition, "test", "at the leader")).code == status::success);
       }
     x.check_replicas();
     return std::pair{x.now(), x.scheduler.steps()};
@@ -199,7 +199,7 @@ CAF_TEST(moving the leader waits for an election and for a node that catches up 
   auto former = x.leader_of(data);
   x.crash(former);
   x.move_leader(data, former % 3 + 1);
-  x.propose_surely(data, "test", "without the former leader");
+  x.propose_with_retry(data, "test", "without the former leader");
   CAF_REQUIRE(x.start(former).ok());
   x.move_leader(data, former);
   CAF_CHECK(x.call(former, is_leader{data}).ok());
@@ -210,7 +210,7 @@ CAF_TEST(moving the leader waits for an election and for a node that catches up 
   x.check_replicas();
 }
 
-CAF_TEST(a node that cannot lead is refused with the cause) {
+CAF_TEST(a node that cannot lead is rejected with the cause) {
   started_cluster x{3};
   auto reader = x.join_read_only_node();
   x.move_leader(data, 1);
@@ -242,12 +242,12 @@ CAF_TEST(a node without a replica cannot lead) {
   CAF_CHECK(contains(x.failure_of([&] { x.move_leader(data, other); }), "the node has no replica of it"));
 }
 
-CAF_TEST(a call in a handler of events is refused and blocks nothing) {
+CAF_TEST(a call in a handler of events is rejected and blocks nothing) {
   started_cluster x{1};
   std::string reason;
   auto listener = listen<leader_changed>(*x.system, [&](const leader_changed&) {
-    auto answer = kommander::call(x.node(1), get_status{});
-    reason = answer ? "answered" : answer.error().message;
+    auto response = kommander::call(x.node(1), get_status{});
+    reason = response ? "responded" : response.error().message;
   });
   caf::anon_send(listener, leader_changed{});
   x.scheduler.settle();

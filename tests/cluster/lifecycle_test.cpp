@@ -17,14 +17,14 @@ bool mentions(const std::string& text, std::initializer_list<const char*> words)
   return std::ranges::all_of(words, [&](const char* word) { return text.find(word) != std::string::npos; });
 }
 
-/// Tries to start node 1 with these settings and parts. Returns the reason of the failure.
-failure refused(virtual_cluster& cluster, const raft_config& config, raft_parts parts) {
+/// Tries to start node 1 with these settings and parts. Returns the reason for the failure.
+failure rejected(virtual_cluster& cluster, const raft_config& config, raft_parts parts) {
   cluster.scheduler.settle();
   auto before = cluster.system->registry().running();
   auto machine = spawn_machine(*cluster.system, std::make_shared<journal>());
   auto started = spawn_raft(*cluster.system, config, std::move(parts), machine);
   machine = state_machine{};
-  virtual_cluster::require(!started.ok(), "the start is refused");
+  virtual_cluster::require(!started.ok(), "the start is rejected");
   cluster.scheduler.settle();
   CAF_CHECK_EQUAL(cluster.system->registry().running(), before);
   return started.error();
@@ -60,39 +60,39 @@ std::string order_of(const event_log& events, const std::string& partition) {
 
 // -- start --------------------------------------------------------------------------------------------------------
 
-CAF_TEST(bad settings are refused with the setting and its value) {
+CAF_TEST(bad settings are rejected with the setting and its value) {
   virtual_cluster cluster{{}};
   auto config = cluster.config_of(1);
   config.heartbeat_interval = 5s;
-  auto why = refused(cluster, config, cluster.parts_of(1));
+  auto why = rejected(cluster, config, cluster.parts_of(1));
   CAF_CHECK(why.code == status::invalid_argument);
   CAF_CHECK(mentions(why.message, {"heartbeat_interval", "5s"}));
 }
 
-CAF_TEST(a node without a log or a transport is refused) {
+CAF_TEST(a node without a log or a transport is rejected) {
   virtual_cluster cluster{{}};
   auto parts = cluster.parts_of(1);
   parts.wal = nullptr;
-  CAF_CHECK(mentions(refused(cluster, cluster.config_of(1), parts).message, {"log"}));
+  CAF_CHECK(mentions(rejected(cluster, cluster.config_of(1), parts).message, {"log"}));
   parts = cluster.parts_of(1);
   parts.transport = nullptr;
-  CAF_CHECK(mentions(refused(cluster, cluster.config_of(1), parts).message, {"transport"}));
+  CAF_CHECK(mentions(rejected(cluster, cluster.config_of(1), parts).message, {"transport"}));
 }
 
-CAF_TEST(members that contradict each other are refused) {
+CAF_TEST(members that contradict each other are rejected) {
   virtual_cluster cluster{{}};
   auto parts = cluster.parts_of(1);
   parts.bootstrap.members.push_back({raft_id{2}, {"127.0.0.1", 9999}});
-  CAF_CHECK(mentions(refused(cluster, cluster.config_of(1), parts).message, {"n2", "twice", "9999"}));
+  CAF_CHECK(mentions(rejected(cluster, cluster.config_of(1), parts).message, {"n2", "twice", "9999"}));
   parts = cluster.parts_of(1);
   parts.bootstrap.members.push_back({raft_id{}, {"127.0.0.1", 9999}});
-  CAF_CHECK(mentions(refused(cluster, cluster.config_of(1), parts).message, {"9999", "without an id"}));
+  CAF_CHECK(mentions(rejected(cluster, cluster.config_of(1), parts).message, {"9999", "without an id"}));
   parts = cluster.parts_of(1);
   parts.bootstrap.members.push_back({raft_id{9}, {"127.0.0.1", 7001}});
-  CAF_CHECK(mentions(refused(cluster, cluster.config_of(1), parts).message, {"node 9", "127.0.0.1:7001", "same"}));
+  CAF_CHECK(mentions(rejected(cluster, cluster.config_of(1), parts).message, {"node 9", "127.0.0.1:7001", "same"}));
   auto config = cluster.config_of(1);
   config.port = 1234;
-  CAF_CHECK(mentions(refused(cluster, config, cluster.parts_of(1)).message, {"1234", "7001"}));
+  CAF_CHECK(mentions(rejected(cluster, config, cluster.parts_of(1)).message, {"1234", "7001"}));
 }
 
 CAF_TEST(the first start of a cluster logs no warning) {
@@ -114,21 +114,21 @@ CAF_TEST(the first start of a cluster logs no warning) {
   CAF_CHECK(!mentions(all, {"warning"}));
 }
 
-CAF_TEST(the log of another node or cluster is refused) {
+CAF_TEST(the log of another node or cluster is rejected) {
   virtual_cluster cluster{{}};
   CAF_REQUIRE(cluster.start(1).ok());
   cluster.stop(1);
   auto config = cluster.config_of(1);
   config.cluster_id = "other";
-  CAF_CHECK(mentions(refused(cluster, config, cluster.parts_of(1)).message, {"default", "other"}));
+  CAF_CHECK(mentions(rejected(cluster, config, cluster.parts_of(1)).message, {"default", "other"}));
   config = cluster.config_of(2);
   auto parts = cluster.parts_of(2);
   parts.wal = cluster.parts_of(1).wal;
-  CAF_CHECK(mentions(refused(cluster, config, parts).message, {"belongs to n1", "this node is n2"}));
+  CAF_CHECK(mentions(rejected(cluster, config, parts).message, {"belongs to n1", "this node is n2"}));
   CAF_CHECK(cluster.start(1).ok());
 }
 
-CAF_TEST(the first voters come from the log and not from a later discovery) {
+CAF_TEST(the initial voters come from the log and not from a later discovery) {
   virtual_cluster cluster{{}};
   CAF_REQUIRE(cluster.start(1).ok());
   cluster.stop(1);
@@ -143,7 +143,7 @@ CAF_TEST(the first voters come from the log and not from a later discovery) {
   cluster.await(cluster.ask<operation_result>(*started, stop{}));
 }
 
-CAF_TEST(a node id that is already in the network is refused) {
+CAF_TEST(a node id that is already in the network is rejected) {
   virtual_cluster cluster{{}};
   CAF_REQUIRE(cluster.start(1).ok());
   auto parts = cluster.parts_of(1);
@@ -153,7 +153,7 @@ CAF_TEST(a node id that is already in the network is refused) {
                .ok());
 }
 
-CAF_TEST(missing state machines are refused) {
+CAF_TEST(missing state machines are rejected) {
   virtual_cluster cluster{{}};
   auto config = cluster.config_of(1);
   auto none = spawn_raft(*cluster.system, config, cluster.parts_of(1), state_machine{});
@@ -165,17 +165,17 @@ CAF_TEST(missing state machines are refused) {
   CAF_CHECK(mentions(throwing.error().message, {"no store"}));
 }
 
-CAF_TEST(a damaged log refuses to start the only replica and names the place) {
+CAF_TEST(the only replica fails to start with a damaged log and reports the location) {
   cluster_options options;
   options.nodes = 1;
   virtual_cluster cluster{options};
   auto faults = std::make_shared<wal_faults>();
   cluster.set_log(1, with_faults(memory_wal(), faults));
   cluster.start_all();
-  cluster.propose_surely(p, "a");
+  cluster.propose_with_retry(p, "a");
   cluster.stop(1);
   faults->damaged = p;
-  auto why = refused(cluster, cluster.config_of(1), cluster.parts_of(1));
+  auto why = rejected(cluster, cluster.config_of(1), cluster.parts_of(1));
   CAF_CHECK(why.code == status::storage_failed);
   CAF_CHECK(mentions(why.message, {"partition 1", "000123.log"}));
 }
@@ -187,7 +187,7 @@ CAF_TEST(a damaged log is restored from the other nodes while the other partitio
   cluster.set_log(2, log);
   cluster.start_all();
   for (auto payload : {"a", "b", "c"})
-    cluster.propose_surely(p, payload);
+    cluster.propose_with_retry(p, payload);
   cluster.check_replicas();
   cluster.crash(2);
   faults->damaged = p;
@@ -195,7 +195,7 @@ CAF_TEST(a damaged log is restored from the other nodes while the other partitio
   auto begun = cluster.await(cluster.ask<node_status>(cluster.node(2), get_status{}));
   CAF_CHECK(begun.partitions[1].quarantined);
   CAF_CHECK(!begun.partitions[0].quarantined);
-  cluster.propose_surely(p, "d");
+  cluster.propose_with_retry(p, "d");
   cluster.check_replicas();
   cluster.scheduler.run_for(5s);
   auto caught_up = cluster.await(cluster.ask<node_status>(cluster.node(2), get_status{}));
@@ -208,22 +208,22 @@ CAF_TEST(a node that has lost its vote does not start and returns with an empty 
   auto faults = std::make_shared<wal_faults>();
   cluster.set_log(2, with_faults(memory_wal(), faults));
   cluster.start_all();
-  cluster.propose_surely(p, "a");
+  cluster.propose_with_retry(p, "a");
   cluster.check_replicas();
   cluster.crash(2);
   faults->votes_lost = p;
-  auto why = refused(cluster, cluster.config_of(2), cluster.parts_of(2));
+  auto why = rejected(cluster, cluster.config_of(2), cluster.parts_of(2));
   CAF_CHECK(why.code == status::storage_failed);
   CAF_CHECK(mentions(why.message, {"partition 1", "term and vote", "empty log"}));
   start_with_empty_disk(cluster, 2);
-  cluster.propose_surely(p, "b");
+  cluster.propose_with_retry(p, "b");
   cluster.check_replicas();
 }
 
 CAF_TEST(a node with an empty disk takes the place of its former disk and votes) {
   virtual_cluster cluster{{}};
   cluster.start_all();
-  cluster.propose_surely(p, "a");
+  cluster.propose_with_retry(p, "a");
   cluster.check_replicas();
   cluster.crash(2);
   start_with_empty_disk(cluster, 2);
@@ -232,12 +232,12 @@ CAF_TEST(a node with an empty disk takes the place of its former disk and votes)
   auto known = cluster.await(cluster.ask<membership>(cluster.node(1), get_membership{}));
   CAF_CHECK(known.roster.in_role(member_role::voter) == (std::vector{raft_id{1}, raft_id{2}, raft_id{3}}));
   cluster.crash(1);
-  cluster.propose_surely(p, "b"); // with the vote of node 2
+  cluster.propose_with_retry(p, "b"); // with the vote of node 2
   CAF_REQUIRE(cluster.start(1).ok());
   cluster.check_replicas();
 }
 
-// -- questions ----------------------------------------------------------------------------------------------------
+// -- requests -----------------------------------------------------------------------------------------------------
 
 CAF_TEST(a join ends when all partitions are restored and have a leader) {
   virtual_cluster cluster{{}};
@@ -268,7 +268,7 @@ CAF_TEST(a wait for a leader ends in time without one and names the leader with 
 CAF_TEST(the status shows what the leader knows of its peers) {
   virtual_cluster cluster{{}};
   cluster.start_all();
-  cluster.propose_surely(p, "x");
+  cluster.propose_with_retry(p, "x");
   cluster.check_replicas();
   auto leader = cluster.leader_of(p);
   cluster.scheduler.run_for(1s);
@@ -292,12 +292,12 @@ CAF_TEST(the status shows what the leader knows of its peers) {
 CAF_TEST(the first event is the restore and leaders follow) {
   virtual_cluster cluster{{}};
   cluster.start_all();
-  cluster.propose_surely(p, "x");
+  cluster.propose_with_retry(p, "x");
   cluster.check_replicas();
   cluster.stop(1);
   CAF_REQUIRE(cluster.start(1).ok());
   auto events = cluster.listen(1);
-  cluster.propose_surely(p, "y");
+  cluster.propose_with_retry(p, "y");
   cluster.check_replicas();
   CAF_CHECK_EQUAL(order_of(events, "1").find("restore_started restore_finished leader_changed "), 0u);
   auto late = cluster.listen(1);
@@ -325,25 +325,25 @@ CAF_TEST(an unsubscribed listener gets no further events) {
   CAF_CHECK_EQUAL(heard, before);
 }
 
-// -- the end ------------------------------------------------------------------------------------------------------
+// -- shutdown -----------------------------------------------------------------------------------------------------
 
-CAF_TEST(a stop answers all waiting and later callers) {
+CAF_TEST(a stopping node responds to all waiting and later callers) {
   virtual_cluster cluster{{}};
   cluster.start_all();
   auto leader = cluster.leader_of(p);
   cluster.network->isolate(raft_id{leader});
-  std::vector<pending_ptr<propose_result>> answers;
+  std::vector<pending_ptr<propose_result>> responses;
   for (auto i = 0; i < 20; ++i)
-    answers.push_back(cluster.propose_later(leader, p, std::to_string(i)));
+    responses.push_back(cluster.propose_async(leader, p, std::to_string(i)));
   cluster.scheduler.settle();
   auto wait = cluster.ask<leader_result>(cluster.node(leader), wait_for_leader{p, 1h, 2h});
   cluster.scheduler.settle();
   auto handle = cluster.node(leader);
   auto stopped = cluster.ask<operation_result>(handle, stop{});
   auto again = cluster.ask<operation_result>(handle, stop{});
-  auto late = cluster.propose_later(leader, p, "late");
+  auto late = cluster.propose_async(leader, p, "late");
   CAF_CHECK(cluster.await(stopped).code == status::success);
-  for (const auto& x : answers)
+  for (const auto& x : responses)
     CAF_CHECK(cluster.await(x).code == status::replication_failed);
   CAF_CHECK(cluster.await(wait).code == status::stopping);
   // CAF reports the end of the actor itself, in any order.
@@ -353,7 +353,7 @@ CAF_TEST(a stop answers all waiting and later callers) {
   CAF_CHECK(!late->value || late->value->code == status::stopping || late->value->code == status::replication_failed);
 }
 
-CAF_TEST(requests while a node stops are answered) {
+CAF_TEST(requests while a node stops get a response) {
   virtual_cluster cluster{{}};
   cluster.start_all();
   cluster.leader_of(p);
@@ -363,29 +363,29 @@ CAF_TEST(requests while a node stops are answered) {
   self->send(caf::actor_cast<caf::actor>(node), propose{p, "t", bytes::copy("x")});
   self->send(caf::actor_cast<caf::actor>(node), transfer_leadership{p, raft_id{2}});
   cluster.scheduler.run_for(10s); // the stop may wait for the next leader
-  std::size_t answers = 0;
+  std::size_t responses = 0;
   while (self->has_next_message())
-    self->receive([&](const propose_result& x) { answers += x.code != status::errored ? 1 : 0; },
-                  [&](const operation_result& x) { answers += x.code != status::errored ? 1 : 0; });
-  CAF_CHECK_EQUAL(answers, 3u);
+    self->receive([&](const propose_result& x) { responses += x.code != status::errored ? 1 : 0; },
+                  [&](const operation_result& x) { responses += x.code != status::errored ? 1 : 0; });
+  CAF_CHECK_EQUAL(responses, 3u);
 }
 
-CAF_TEST(requests for the status are answered at each moment of a stop) {
+CAF_TEST(status requests get a response at each moment of a stop) {
   for (std::uint64_t seed = 1; seed <= 5; ++seed) {
     cluster_options options;
     options.seed = seed;
     virtual_cluster cluster{options};
     cluster.start_all();
     auto node = cluster.node(1);
-    std::vector<testing::pending_ptr<node_status>> answers;
+    std::vector<testing::pending_ptr<node_status>> responses;
     for (auto stopped = cluster.ask<operation_result>(node, stop{}); !stopped->done();) {
-      answers.push_back(cluster.ask<node_status>(node, get_status{}));
+      responses.push_back(cluster.ask<node_status>(node, get_status{}));
       for (auto i = 0; i < 10; ++i)
         if (!cluster.scheduler.step())
           cluster.scheduler.run_for(1ms);
     }
     cluster.scheduler.settle();
-    CAF_CHECK(std::ranges::all_of(answers, [](const auto& answer) { return answer->done(); }));
+    CAF_CHECK(std::ranges::all_of(responses, [](const auto& response) { return response->done(); }));
   }
 }
 
@@ -422,18 +422,18 @@ CAF_TEST(callers of a killed node get an error or an unknown outcome) {
   cluster.start_all();
   auto leader = cluster.leader_of(p);
   cluster.network->isolate(raft_id{leader});
-  auto answer = cluster.propose_later(leader, p, "x");
+  auto response = cluster.propose_async(leader, p, "x");
   cluster.scheduler.settle();
   cluster.crash(leader);
-  CAF_REQUIRE(cluster.scheduler.run_until([&] { return answer->done(); }, 1min));
-  CAF_CHECK(answer->error || outcome(answer->value->code) == proposal_outcome::unknown);
+  CAF_REQUIRE(cluster.scheduler.run_until([&] { return response->done(); }, 1min));
+  CAF_CHECK(response->error || outcome(response->value->code) == proposal_outcome::unknown);
 }
 
 CAF_TEST(entries that were delivered before an orderly stop are restored) {
   virtual_cluster cluster{{}};
   cluster.start_all();
   for (auto i = 0; i < 100; ++i)
-    cluster.propose_surely(p, "entry " + std::to_string(i));
+    cluster.propose_with_retry(p, "entry " + std::to_string(i));
   cluster.check_replicas();
   for (std::size_t number = 1; number <= 3; ++number) {
     CAF_CHECK(cluster.stop(number).code == status::success);
@@ -445,7 +445,7 @@ CAF_TEST(entries that were delivered before an orderly stop are restored) {
   }
 }
 
-CAF_TEST(an exit message stops a node in order even if its last handle is released) {
+CAF_TEST(an exit message stops a node gracefully even if its last handle is released) {
   cluster_options options;
   options.nodes = 1;
   virtual_cluster cluster{options};
@@ -477,7 +477,7 @@ CAF_TEST(entries that were delivered before a partition quiesced are restored ev
   virtual_cluster cluster{options};
   cluster.start_all();
   for (auto i = 0; i < 10; ++i)
-    cluster.propose_surely(p, "entry " + std::to_string(i));
+    cluster.propose_with_retry(p, "entry " + std::to_string(i));
   auto sleeps = [&] {
     auto found = cluster.await(cluster.ask<node_status>(cluster.node(1), get_status{{p}}));
     return found.partitions.at(0).quiesced;

@@ -1,4 +1,4 @@
-// Registers on a real cluster while nodes are killed, restarted and cut off: the answers to the clients are
+// Registers on a real cluster while nodes are killed, restarted and cut off: the responses to the clients are
 // linearizable.
 #define CAF_SUITE cluster_linearizability
 #include <caf/test/unit_test.hpp>
@@ -15,8 +15,8 @@ namespace {
 
 constexpr std::uint64_t keys = 2;
 
-/// Applies the entries of a node's state machine up to `index`, and returns the operation at `index` with its answer.
-lin::operation answer_at(const journal::lines& lines, log_index index) {
+/// Applies the entries of a node's state machine up to `index`, and returns the operation at `index` with its response.
+lin::operation response_at(const journal::lines& lines, log_index index) {
   std::map<std::uint64_t, lin::register_value> held;
   for (const auto& line : lines) {
     auto x = lin::operation_of(line.payload);
@@ -32,7 +32,7 @@ lin::operation answer_at(const journal::lines& lines, log_index index) {
   throw std::runtime_error{"an acknowledged operation is not in the journal of its node"};
 }
 
-/// Clients that send concurrent requests to all nodes, and record the times of requests and answers. Repeating clients
+/// Clients that send concurrent requests to all nodes, and record the times of requests and responses. Retrying clients
 /// use a session and the next node until the outcome is known.
 class register_clients {
 public:
@@ -51,7 +51,7 @@ public:
     x.expected = last_told_[x.key];
     x.invoked = ++now_;
     waiting_.push_back(
-      {x, node, repeat_ ? ask_in_session(node, x) : cluster_.propose_later(node, p, lin::payload_of(x))});
+      {x, node, repeat_ ? ask_in_session(node, x) : cluster_.propose_async(node, p, lin::payload_of(x))});
   }
 
   void run_for(caf::timespan time) {
@@ -68,7 +68,7 @@ public:
     }
   }
 
-  /// Returns all operations. Those without an answer are open.
+  /// Returns all operations. Those without a response are open.
   [[nodiscard]] lin::history history() const {
     auto all = done_;
     for (const auto& x : waiting_)
@@ -76,8 +76,8 @@ public:
     return all;
   }
 
-  [[nodiscard]] std::size_t answered() const noexcept {
-    return answered_;
+  [[nodiscard]] std::size_t responded() const noexcept {
+    return responded_;
   }
 
   /// Returns the number of repeated requests.
@@ -89,13 +89,13 @@ private:
   struct request {
     lin::operation what;
     std::size_t node;
-    pending_ptr<propose_result> answer;
+    pending_ptr<propose_result> response;
   };
 
   /// Each operation has its own session.
   pending_ptr<propose_result> ask_in_session(std::size_t node, const lin::operation& x) {
     propose what{p, "test", bytes{lin::payload_of(x)}};
-    what.forward = false; // the node that answers must have applied it
+    what.forward = false; // the node that responds must have applied it
     what.client = client_id{x.value};
     what.sequence = 1;
     return cluster_.ask<propose_result>(cluster_.node(node), std::move(what));
@@ -103,43 +103,43 @@ private:
 
   void collect() {
     std::erase_if(waiting_, [this](request& x) {
-      if (!x.answer->done())
+      if (!x.response->done())
         return false;
       if (repeat_ && !has_succeeded(x))
-        return false; // the request was repeated in time
+        return false; // the request was retried in time
       finish(x);
       return true;
     });
   }
 
   static bool has_succeeded(const request& x) {
-    return x.answer->value && x.answer->value->code == status::success;
+    return x.response->value && x.response->value->code == status::success;
   }
 
   void repeat_what_failed() {
     auto up = cluster_.up();
     for (auto& x : waiting_) {
-      if (up.empty() || !x.answer->done() || has_succeeded(x))
+      if (up.empty() || !x.response->done() || has_succeeded(x))
         continue;
       x.node = up[random_() % up.size()];
-      x.answer = ask_in_session(x.node, x.what);
+      x.response = ask_in_session(x.node, x.what);
       ++repeated_;
     }
   }
 
   void finish(const request& x) {
-    auto code = x.answer->value ? x.answer->value->code : status::replication_failed;
+    auto code = x.response->value ? x.response->value->code : status::replication_failed;
     if (outcome(code) == proposal_outcome::not_applied)
       return;
     done_.push_back(x.what);
     if (code != status::success)
       return; // the outcome is unknown
     auto& done = done_.back();
-    auto found = answer_at(cluster_.journal_of(x.node).of(p), x.answer->value->index);
+    auto found = response_at(cluster_.journal_of(x.node).of(p), x.response->value->index);
     done.value = found.value;
     done.swapped = found.swapped;
-    done.answered = ++now_;
-    ++answered_;
+    done.responded = ++now_;
+    ++responded_;
     if (done.swapped)
       last_told_[done.key] = done.value;
   }
@@ -150,7 +150,7 @@ private:
   std::size_t repeated_ = 0;
   lin::moment now_ = 0;
   std::uint64_t asked_ = 0;
-  std::size_t answered_ = 0;
+  std::size_t responded_ = 0;
   std::map<std::uint64_t, lin::register_value> last_told_;
   std::vector<request> waiting_;
   lin::history done_;
@@ -170,7 +170,7 @@ void disturb(virtual_cluster& cluster, std::size_t victim, std::uint64_t how) {
 namespace {
 
 struct told {
-  std::size_t answered = 0, open = 0, repeated = 0;
+  std::size_t responded = 0, open = 0, repeated = 0;
 };
 
 told run_registers(std::uint64_t seeds, bool repeat) {
@@ -196,24 +196,24 @@ told run_registers(std::uint64_t seeds, bool repeat) {
     auto history = clients.history();
     auto found = lin::check(history);
     CAF_CHECK_EQUAL(found.why, "");
-    sum.answered += clients.answered();
-    sum.open += history.size() - clients.answered();
+    sum.responded += clients.responded();
+    sum.open += history.size() - clients.responded();
     sum.repeated += clients.repeated();
   }
-  CAF_MESSAGE(sum.answered << " operations were answered, " << sum.open << " were not; repeated: " << sum.repeated);
+  CAF_MESSAGE(sum.responded << " operations were answered, " << sum.open << " were not; repeated: " << sum.repeated);
   return sum;
 }
 
 } // namespace
 
-CAF_TEST(answers are linearizable while nodes are killed restarted and cut off) {
+CAF_TEST(responses are linearizable while nodes are killed restarted and cut off) {
   auto sum = run_registers(300, false);
-  CAF_CHECK(sum.answered > 5000);
+  CAF_CHECK(sum.responded > 5000);
   CAF_CHECK(sum.open > 100);
 }
 
-CAF_TEST(an operation that is repeated until success is applied once) {
+CAF_TEST(an operation that is retried until success is applied once) {
   auto sum = run_registers(150, true);
-  CAF_CHECK(sum.answered > 5000);
+  CAF_CHECK(sum.responded > 5000);
   CAF_CHECK(sum.repeated > 5000);
 }

@@ -52,7 +52,7 @@ public:
 
 } // namespace
 
-CAF_TEST(nodes that run believe each other to be alive) {
+CAF_TEST(running nodes consider each other alive) {
   watched_cluster cluster{nodes(3, 1)};
   cluster.start_all();
   cluster.scheduler.run_for(30s);
@@ -87,7 +87,7 @@ CAF_TEST(a node that is killed is suspect and then dead to the others until it i
   }
 }
 
-CAF_TEST(a node that was cut off is alive again when the cut is mended) {
+CAF_TEST(an isolated node is alive again after the network heals) {
   for (std::uint64_t seed = 1; seed <= 5; ++seed) {
     watched_cluster cluster{nodes(4, seed)};
     cluster.start_all();
@@ -116,7 +116,7 @@ CAF_TEST(a link that is cut in one direction causes no dead member) {
   }
 }
 
-CAF_TEST(lost late and repeated messages cause no dead member) {
+CAF_TEST(lost and late and duplicated messages mark no member dead) {
   for (std::uint64_t seed = 1; seed <= 3; ++seed) {
     watched_cluster cluster{nodes(3, seed)};
     cluster.start_all();

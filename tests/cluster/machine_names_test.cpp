@@ -25,7 +25,7 @@ machine_handle machine_named(caf::actor_system& system, const std::string& name)
   return machine;
 }
 
-/// One start of a node, with its data in a folder of `files`.
+/// One start of a node, with its data in a directory of `files`.
 struct started_node {
   started_node(const test::temporary_directory& files, const std::string& name, const std::string& machine,
                raft_config settings = raft_config::quick()) {
@@ -47,8 +47,8 @@ struct started_node {
     return test::eventually([&] { return call(node, propose{.payloads = "x", .key = "k"}).ok(); });
   }
 
-  /// Waits for a finding of a refused connection, and returns its text.
-  [[nodiscard]] std::string refusal() const {
+  /// Waits for a finding of a rejected connection, and returns its text.
+  [[nodiscard]] std::string rejection() const {
     std::string text;
     test::eventually([&] {
       if (auto found = call(node, get_diagnosis{}))
@@ -81,7 +81,7 @@ std::string listed(const std::string& name) {
 
 } // namespace
 
-CAF_TEST(first members with different state machines found no cluster until one starts with the other machine) {
+CAF_TEST(initial members with different state machines do not bootstrap until the machines match) {
   test::temporary_directory files;
   auto first = raft_config::quick();
   first.initial_members = listed("a") + "," + listed("b");
@@ -89,7 +89,7 @@ CAF_TEST(first members with different state machines found no cluster until one 
   {
     started_node b{files, "b", "shop", first};
     for (const auto* each : {&a, &b}) {
-      CAF_CHECK(names_both(each->refusal()));
+      CAF_CHECK(names_both(each->rejection()));
       auto led =
         call(each->node, wait_for_leader{.partition = system_partition, .timeout = std::chrono::milliseconds{1}});
       CAF_CHECK(!led && names_both(led.error().message));
@@ -115,7 +115,7 @@ CAF_TEST(a node with another state machine cannot join until it starts with that
     auto impatient = later;
     impatient.join_timeout = std::chrono::milliseconds{200};
     started_node b{files, "b", "shop", impatient};
-    CAF_CHECK(names_both(b.refusal()));
+    CAF_CHECK(names_both(b.rejection()));
     auto joined = call(b.node, wait_for_join{});
     CAF_CHECK(!joined && names_both(joined.error().message));
     CAF_CHECK_EQUAL(members(), 1u);
@@ -125,7 +125,7 @@ CAF_TEST(a node with another state machine cannot join until it starts with that
   CAF_CHECK(test::eventually([&] { return members() == 2; }));
 }
 
-CAF_TEST(a log refuses another state machine without a change and so does its copy) {
+CAF_TEST(a log rejects another state machine without a change and so does its copy) {
   for (const std::string own : {"bank", ""}) {
     test::temporary_directory files;
     CAF_REQUIRE(started_node(files, "a", own).takes_writes());
@@ -141,7 +141,7 @@ CAF_TEST(a log refuses another state machine without a change and so does its co
   }
 }
 
-CAF_TEST(a name of more than 64 bytes and a factory with two names are refused) {
+CAF_TEST(a name of more than 64 bytes and a factory with two names are rejected) {
   test::temporary_directory files;
   CAF_CHECK(has_all(started_node(files, "a", std::string(65, 'x')).error, {"65 bytes", "at most 64"}));
   CAF_REQUIRE(started_node(files, "a", std::string(64, 'x')).takes_writes());
@@ -154,10 +154,10 @@ CAF_TEST(a name of more than 64 bytes and a factory with two names are refused) 
   CAF_CHECK(!mixed && has_all(mixed.error().message, {"partition 1 has the name \"shop\"", "the same name"}));
 }
 
-CAF_TEST(the folder of a log is no data directory) {
+CAF_TEST(a log directory is not accepted as a data directory) {
   test::temporary_directory files;
   CAF_REQUIRE(started_node(files, "a", "bank").takes_writes());
-  CAF_CHECK(log_folder_of(files / "a").value() == files / "a/log");
-  auto inner = log_folder_of(files / "a/log");
+  CAF_CHECK(log_directory_of(files / "a").value() == files / "a/log");
+  auto inner = log_directory_of(files / "a/log");
   CAF_CHECK(!inner && has_all(inner.error().message, {"a/log", "the directory above"}));
 }

@@ -37,9 +37,9 @@ auto throwing_on(const std::size_t& victim) {
 
 } // namespace
 
-CAF_TEST(an entry that the state machine refuses is reported and delivery continues) {
+CAF_TEST(an entry that the state machine rejects is reported and delivery continues) {
   cluster_options options;
-  options.hooks.refuse = [](const entry& x) -> std::optional<std::string> {
+  options.hooks.reject = [](const entry& x) -> std::optional<std::string> {
     if (x.payload.view() == "bad")
       return "no such account";
     return std::nullopt;
@@ -47,17 +47,17 @@ CAF_TEST(an entry that the state machine refuses is reported and delivery contin
   virtual_cluster cluster{options};
   cluster.start_all();
   auto events = cluster.listen(2);
-  auto answer = send(cluster, {"a", "bad", "b"});
-  CAF_CHECK(answer.code == status::refused && answer.reason.starts_with("no such account"));
-  cluster.propose_surely(p, "after");
+  auto response = send(cluster, {"a", "bad", "b"});
+  CAF_CHECK(response.code == status::rejected && response.reason.starts_with("no such account"));
+  cluster.propose_with_retry(p, "after");
   cluster.check_replicas();
   CAF_CHECK_EQUAL(cluster.journal_of(2).size(p), 3u);
-  auto where = to_string(answer.index - 1);
+  auto where = to_string(response.index - 1);
   CAF_CHECK_EQUAL(count(events, "replication_error 1 at " + where + ": no such account"), 1u);
   CAF_CHECK_EQUAL(count(events, "replication_error"), 1u);
 }
 
-CAF_TEST(an error for a message stops the state machine because other replicas have other messages) {
+CAF_TEST(an error for a whole batch halts the state machine because other replicas batch differently) {
   cluster_options options;
   options.hooks.fail = [](const entry& first) -> std::optional<caf::error> {
     if (first.payload.view() == "bad")
@@ -67,8 +67,8 @@ CAF_TEST(an error for a message stops the state machine because other replicas h
   virtual_cluster cluster{options};
   cluster.start_all();
   auto events = cluster.listen(3);
-  auto answer = send(cluster, {"bad", "x"});
-  CAF_CHECK(answer.code == status::pending && answer.reason.find("the store is closed") != std::string::npos);
+  auto response = send(cluster, {"bad", "x"});
+  CAF_CHECK(response.code == status::pending && response.reason.find("the store is closed") != std::string::npos);
   CAF_CHECK(cluster.scheduler.run_until([&] { return count(events, "partition_failed 1") > 0; }, 1min));
   CAF_CHECK(cluster.propose(3, p, "after").code != status::success);
   CAF_CHECK_EQUAL(cluster.journal_of(3).size(p), 0u);
@@ -89,25 +89,25 @@ CAF_TEST(a state machine that throws stops only its partition on its node) {
   std::vector<event_log> events;
   for (std::size_t i = 1; i <= 3; ++i)
     events.push_back(cluster.listen(i));
-  auto answer = send(cluster, {"poison"});
-  CAF_REQUIRE_EQUAL(answer.code, answer.reason.empty() ? status::success : status::pending); // the leader may throw
+  auto response = send(cluster, {"poison"});
+  CAF_REQUIRE_EQUAL(response.code, response.reason.empty() ? status::success : status::pending); // the leader may throw
   std::size_t victim = 0;
   auto failed = [&] {
     for (std::size_t i = 1; i <= 3; ++i)
-      if (count(events[i - 1], "partition_failed 1: the state machine has thrown at entry " + to_string(answer.index))
+      if (count(events[i - 1], "partition_failed 1: the state machine has thrown at entry " + to_string(response.index))
           > 0)
         victim = i;
     return victim > 0;
   };
   CAF_REQUIRE(cluster.scheduler.run_until(failed, 1min));
-  CAF_CHECK_EQUAL(count(events[victim - 1], "replication_error 1 at " + to_string(answer.index)), 1u);
+  CAF_CHECK_EQUAL(count(events[victim - 1], "replication_error 1 at " + to_string(response.index)), 1u);
   CAF_CHECK_EQUAL(count(events[victim - 1], "type \"t"), 0u); // the proposal has no type
   CAF_CHECK_EQUAL(count(events[victim - 1], "a bug of the application"), 2u);
   auto status_of = cluster.await(cluster.ask<node_status>(cluster.node(victim), get_status{{p}}));
   CAF_REQUIRE_EQUAL(status_of.partitions.size(), 1u);
   CAF_CHECK(status_of.partitions[0].failure.find("a bug of the application") != std::string::npos);
-  auto refused = cluster.await(cluster.ask<propose_result>(cluster.node(victim), propose{p, "t", bytes::copy("x")}));
-  CAF_CHECK(refused.code != status::success);
+  auto rejected = cluster.await(cluster.ask<propose_result>(cluster.node(victim), propose{p, "t", bytes::copy("x")}));
+  CAF_CHECK(rejected.code != status::success);
   auto leader = cluster.leader_of(p);
   CAF_CHECK(leader != victim);
   CAF_CHECK(cluster.propose(leader, p, "after").code == status::success);
@@ -167,18 +167,18 @@ CAF_TEST(an entry at which every state machine throws can be removed on all node
   };
   virtual_cluster cluster{options};
   cluster.start_all();
-  cluster.propose_surely(p, "before");
+  cluster.propose_with_retry(p, "before");
   auto poison = send(cluster, {"poison"});
   CAF_CHECK_EQUAL(poison.code, status::pending);
   CAF_CHECK(poison.reason.ends_with("kommanderctl log rollback 1 " + to_string(poison.ticket)));
   CAF_CHECK(poison.reason.find("not applied") != std::string::npos);
   CAF_CHECK(parse_timestamp(poison.reason.substr(poison.reason.rfind(' ') + 1)) == poison.ticket);
-  // Each leader refuses further entries, but accepts the decision.
+  // Each leader rejects further entries, but accepts the decision.
   propose_result skipped;
   for (auto tries = 0; tries < 200 && skipped.code != status::success; ++tries) {
     for (std::size_t i = 1; i <= 3; ++i) {
-      auto refused = cluster.propose(i, p, "refused");
-      CAF_CHECK(refused.code == status::errored || refused.code == status::node_is_not_leader);
+      auto rejected = cluster.propose(i, p, "rejected");
+      CAF_CHECK(rejected.code == status::errored || rejected.code == status::node_is_not_leader);
       skipped = cluster.await(cluster.ask<propose_result>(cluster.node(i), rollback_proposal{p, poison.ticket}));
       if (skipped.code == status::success)
         break;
@@ -187,7 +187,7 @@ CAF_TEST(an entry at which every state machine throws can be removed on all node
   }
   CAF_REQUIRE(skipped.code == status::success);
   CAF_CHECK(skipped.index == poison.index);
-  cluster.propose_surely(p, "after");
+  cluster.propose_with_retry(p, "after");
   auto holds_rest = [&](std::size_t number) {
     auto lines = cluster.journal_of(number).of(p);
     return lines.size() == 2 && lines[0].payload == "before" && lines[1].payload == "after";
@@ -206,7 +206,7 @@ CAF_TEST(an entry at which every state machine throws can be removed on all node
 CAF_TEST(after a restart the error names the entry that the state machine cannot apply) {
   cluster_options options;
   options.nodes = 1;
-  options.hooks.refuse = [](const entry& x) -> std::optional<std::string> {
+  options.hooks.reject = [](const entry& x) -> std::optional<std::string> {
     if (x.payload.view() == "poison")
       throw std::runtime_error{"cannot parse this"};
     return std::nullopt;
@@ -214,9 +214,9 @@ CAF_TEST(after a restart the error names the entry that the state machine cannot
   virtual_cluster cluster{options};
   cluster.start_all();
   auto events = cluster.listen(1);
-  auto answer = send(cluster, {"a", "poison", "b"});
-  CAF_CHECK_EQUAL(answer.code, status::pending);
-  auto range = to_string(answer.index - 2) + " to " + to_string(answer.index);
+  auto response = send(cluster, {"a", "poison", "b"});
+  CAF_CHECK_EQUAL(response.code, status::pending);
+  auto range = to_string(response.index - 2) + " to " + to_string(response.index);
   auto is_told = [&] {
     return count(events, "partition_failed 1: the state machine has thrown at one of the entries " + range) > 0;
   };
@@ -224,7 +224,7 @@ CAF_TEST(after a restart the error names the entry that the state machine cannot
   CAF_CHECK(cluster.stop(1).code == status::success);
   CAF_REQUIRE(cluster.start(1).ok());
   events = cluster.listen(1);
-  auto is_named = [&] { return count(events, "has thrown at entry " + to_string(answer.index - 1)) > 0; };
+  auto is_named = [&] { return count(events, "has thrown at entry " + to_string(response.index - 1)) > 0; };
   CAF_CHECK(cluster.scheduler.run_until(is_named, 30s));
   CAF_CHECK_EQUAL(cluster.journal_of(1).size(p), 1u);
 }
@@ -237,9 +237,9 @@ CAF_TEST(a failed write stops only its partition on its node) {
   auto events = cluster.listen(1);
   cluster.leader_of(p);
   faults->write = [](const partition_write& x) { return x.partition == p ? "no space left on device" : ""; };
-  auto answers =
-    std::vector{cluster.propose_later(1, p, "x"), cluster.propose_later(2, p, "y"), cluster.propose_later(3, p, "z")};
-  for (const auto& x : answers)
+  auto responses =
+    std::vector{cluster.propose_async(1, p, "x"), cluster.propose_async(2, p, "y"), cluster.propose_async(3, p, "z")};
+  for (const auto& x : responses)
     cluster.await(x);
   CAF_CHECK(cluster.scheduler.run_until([&] { return count(events, "no space left on device") > 0; }, 1min));
   CAF_CHECK_EQUAL(count(events, "partition_failed 1"), 1u);
@@ -265,8 +265,8 @@ CAF_TEST(each partition gets its own state machine from a factory) {
   CAF_REQUIRE(node.ok());
   cluster.await(cluster.ask<operation_result>(*node, wait_for_join{}));
   cluster.await(cluster.ask<leader_result>(*node, wait_for_leader{partition_id{2}}));
-  auto answer = cluster.await(cluster.ask<propose_result>(*node, propose{partition_id{2}, "t", bytes::copy("x")}));
-  CAF_CHECK(answer.code == status::success);
+  auto response = cluster.await(cluster.ask<propose_result>(*node, propose{partition_id{2}, "t", bytes::copy("x")}));
+  CAF_CHECK(response.code == status::success);
   CAF_REQUIRE_EQUAL(journals.size(), 3u);
   CAF_CHECK_EQUAL(journals[p]->size(p), 0u);
   CAF_CHECK_EQUAL(journals[partition_id{2}]->size(partition_id{2}), 1u);

@@ -50,9 +50,9 @@ CAF_TEST(a node in maintenance gives all leaderships away without an election an
     }
     CAF_CHECK(x.roster().find(raft_id{node})->role == member_role::voter);
     CAF_CHECK(x.call(node, get_status{})->maintenance);
-    auto refused = x.call(next_node(node), transfer_leadership{partition_id{1}, raft_id{node}});
-    CAF_REQUIRE(!refused.ok());
-    CAF_CHECK_NOT_EQUAL(refused.error().message.find("in maintenance"), std::string::npos);
+    auto rejected = x.call(next_node(node), transfer_leadership{partition_id{1}, raft_id{node}});
+    CAF_REQUIRE(!rejected.ok());
+    CAF_CHECK_NOT_EQUAL(rejected.error().message.find("in maintenance"), std::string::npos);
     CAF_CHECK(writes_on(x, 30));
     CAF_CHECK_EQUAL(led_by(x, node), 0u);
     CAF_CHECK(x.stop(node).code == status::success);
@@ -86,13 +86,13 @@ CAF_TEST(one voter stays outside maintenance) {
   keyed_cluster x{{.partitions = 1, .seed = 5}};
   CAF_CHECK_EQUAL(change_of(x, 1, begin_maintenance(raft_id{1})).code, status::success);
   CAF_CHECK_EQUAL(change_of(x, 1, begin_maintenance(raft_id{2})).code, status::success);
-  auto refused = change_of(x, 1, begin_maintenance(raft_id{3}));
-  CAF_CHECK_EQUAL(refused.code, status::insufficient_voters);
-  CAF_CHECK_NOT_EQUAL(refused.reason.find("no other voter outside maintenance"), std::string::npos);
+  auto rejected = change_of(x, 1, begin_maintenance(raft_id{3}));
+  CAF_CHECK_EQUAL(rejected.code, status::insufficient_voters);
+  CAF_CHECK_NOT_EQUAL(rejected.reason.find("no other voter outside maintenance"), std::string::npos);
   CAF_CHECK_EQUAL(change_of(x, 1, begin_maintenance(raft_id{9})).code, status::member_not_found);
 }
 
-CAF_TEST(nodes in maintenance lead if all others are gone and hand over when one returns) {
+CAF_TEST(nodes in maintenance lead if all others are gone and transfer leadership when one returns) {
   for (std::uint64_t seed = 1; seed <= 3; ++seed) {
     CAF_MESSAGE("seed " << seed);
     keyed_cluster x{{.partitions = partitions, .seed = seed}};
@@ -154,11 +154,11 @@ CAF_TEST(the preferred node leads and gets its leaders back after its maintenanc
   x.check();
 }
 
-CAF_TEST(a transfer without a target is refused if all other voters are in maintenance) {
+CAF_TEST(a transfer without a target is rejected if all other voters are in maintenance) {
   keyed_cluster x{{.partitions = partitions, .seed = 5}};
   for (auto node : {raft_id{2}, raft_id{3}})
     CAF_CHECK_EQUAL(change_of(x, 1, begin_maintenance(node)).code, status::success);
-  auto refused = x.call(1, transfer_leadership{partition_id{1}, {}});
-  CAF_REQUIRE(!refused.ok());
-  CAF_CHECK_EQUAL(refused.error().code, status::insufficient_voters);
+  auto rejected = x.call(1, transfer_leadership{partition_id{1}, {}});
+  CAF_REQUIRE(!rejected.ok());
+  CAF_CHECK_EQUAL(rejected.error().code, status::insufficient_voters);
 }

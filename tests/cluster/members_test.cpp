@@ -63,14 +63,14 @@ CAF_TEST(a node that leaves transfers its leaderships and leaves all groups) {
   }
 }
 
-CAF_TEST(a node that has left refuses changes of members at once) {
+CAF_TEST(a node that has left rejects membership changes at once) {
   keyed_cluster x{{.seed = 1}};
   CAF_REQUIRE_EQUAL(change_of(x, 3, leave_cluster()).code, status::success);
   auto begun = x.now();
   for (const auto& change : {remove_member(raft_id{2}), begin_maintenance(raft_id{2})}) {
-    auto refused = change_of(x, 3, change);
-    CAF_CHECK_EQUAL(refused.code, status::errored);
-    CAF_CHECK(refused.reason.starts_with("this node has left the cluster"));
+    auto rejected = change_of(x, 3, change);
+    CAF_CHECK_EQUAL(rejected.code, status::errored);
+    CAF_CHECK(rejected.reason.starts_with("this node has left the cluster"));
   }
   CAF_CHECK_EQUAL(join_of(x, 3).code, status::errored);
   CAF_CHECK_EQUAL(change_of(x, 3, leave_cluster()).code, status::success);
@@ -105,9 +105,9 @@ CAF_TEST(the last voter of a cluster that has shrunk does not wait for former me
     x.crash(number);
   }
   CAF_REQUIRE(x.wait_for_voters({1}));
-  x.crash(1); // the start makes links to all first members
+  x.crash(1); // the start makes links to all initial members
   CAF_REQUIRE(x.start(1).ok());
-  x.propose_surely(partition_id{0}, "t", "it leads");
+  x.propose_with_retry(partition_id{0}, "t", "it leads");
   for (auto i = 0; i < 3; ++i)
     CAF_CHECK_EQUAL(change_of(x, 1, leave_cluster(1s)).code, status::insufficient_voters);
 }
@@ -141,10 +141,10 @@ CAF_TEST(a leave that dead nodes block ends in time and changes nothing) {
   x.end_writers();
 }
 
-CAF_TEST(a leave that has begun and does not end in time is withdrawn) {
+CAF_TEST(a leave that times out is withdrawn) {
   keyed_cluster x{{.seed = 3}};
   CAF_REQUIRE(x.wait_for_voters({1, 2, 3}));
-  x.lose<append_request>(); // the voters answer, but nothing is committed
+  x.lose<append_request>(); // the voters respond, but nothing is committed
   CAF_CHECK_EQUAL(change_of(x, 1, leave_cluster(5s)).code, status::proposal_timeout);
   x.lose<>();
   x.scheduler.run_for(30s);
@@ -152,7 +152,7 @@ CAF_TEST(a leave that has begun and does not end in time is withdrawn) {
   CAF_CHECK_EQUAL(change_of(x, 1, leave_cluster()).code, status::success);
 }
 
-CAF_TEST(a leave goes on while any of its requests waits) {
+CAF_TEST(a leave continues while any of its requests waits) {
   keyed_cluster x{{.nodes = 3, .seed = 4}};
   x.begin_writer("a");
   CAF_REQUIRE(writes_on(x, 5));
@@ -191,7 +191,7 @@ CAF_TEST(a dead node is removed and joins again when it is admitted) {
   x.check();
 }
 
-CAF_TEST(a change of an older roster and of an unknown node is refused) {
+CAF_TEST(a change with a stale roster version or an unknown node is rejected) {
   keyed_cluster x{{.seed = 8}};
   auto is_settled = [&] { // each node reports its name, which changes the roster
     const auto members = x.roster().members;
@@ -212,7 +212,7 @@ CAF_TEST(a change of an older roster and of an unknown node is refused) {
   CAF_CHECK(change_of(x, 1, other).code == status::invalid_argument);
 }
 
-CAF_TEST(partitions that are created later have the members of their time) {
+CAF_TEST(a partition gets the members that exist when it is created) {
   keyed_cluster x{{.nodes = 1, .seed = 9}};
   grow(x);
   grow(x);
@@ -261,9 +261,9 @@ CAF_TEST(a member cannot leave if no majority would run without it) {
   auto knows = [&](std::size_t number) { return !x.call(number, get_membership{})->dead.empty(); };
   CAF_REQUIRE(x.run([&] { return knows(1) && knows(2); }, 60s));
   for (std::size_t asked : {1, 2}) {
-    auto refused = change_of(x, asked, remove_member(raft_id{2}, 5s));
-    CAF_CHECK_EQUAL(refused.code, status::insufficient_voters);
-    CAF_CHECK_NOT_EQUAL(refused.reason.find("n3"), std::string::npos);
+    auto rejected = change_of(x, asked, remove_member(raft_id{2}, 5s));
+    CAF_CHECK_EQUAL(rejected.code, status::insufficient_voters);
+    CAF_CHECK_NOT_EQUAL(rejected.reason.find("n3"), std::string::npos);
   }
   CAF_CHECK(writes_on(x, 10));
   CAF_CHECK_EQUAL(change_of(x, 1, remove_member(raft_id{3}, 60s)).code, status::success); // the dead one may go

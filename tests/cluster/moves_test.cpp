@@ -110,7 +110,7 @@ CAF_TEST(splits and merges only delay writers) {
   }
 }
 
-CAF_TEST(a request that was applied before a split is known after it) {
+CAF_TEST(a request applied before a split is deduplicated after it) {
   keyed_cluster x{{.partitions = 1, .seed = 4}};
   std::string key = "z/1";
   for (std::size_t i = 0; route_key(key) <= key_hash_max / 2; ++i)
@@ -148,10 +148,10 @@ CAF_TEST(an undecided proposal moves with its key and is decided in the new part
   CAF_CHECK_EQUAL(x.disks[x.leader_of(p2) - 1]->states[p2].keys["t"].size(), 1u);
 }
 
-CAF_TEST(requests with an old generation are refused from the fence on) {
+CAF_TEST(requests with an old generation are rejected from the fence on) {
   keyed_cluster x{{.partitions = 1, .seed = 6}};
   propose request{p1, "put", bytes::copy("a=b")};
-  request.key = request_key::of_hash(0); // it stays, so only the generation refuses it
+  request.key = request_key::of_hash(0); // it stays, so only the generation rejects it
   request.expected_generation = generation{1};
   CAF_CHECK(x.await(x.ask<propose_result>(x.node(x.leader_of(p1)), request)).code == status::success);
   for (auto& watch : x.watches)
@@ -166,12 +166,12 @@ CAF_TEST(requests with an old generation are refused from the fence on) {
   CAF_CHECK(x.await(x.ask<read_result>(x.node(x.leader_of(p1)), stale)).code == status::partition_moved);
 }
 
-CAF_TEST(invalid operations are refused with the reason) {
+CAF_TEST(invalid operations are rejected with the reason) {
   keyed_cluster x{{.partitions = 2, .seed = 7}};
   auto code = [&](const change_partitions& what) {
-    auto answer = x.change(what);
-    CAF_CHECK(answer.code == status::success || !answer.reason.empty());
-    return answer.code;
+    auto response = x.change(what);
+    CAF_CHECK(response.code == status::success || !response.reason.empty());
+    return response.code;
   };
   CAF_CHECK_EQUAL(code(split_partition(partition_id{9})), status::unknown_partition);
   CAF_CHECK_EQUAL(code(split_partition(p1, key_hash_max)), status::errored);
@@ -191,7 +191,7 @@ CAF_TEST(partitions without keys are created by name and removed) {
   CAF_CHECK(made.code == status::success && made.partition == partition_id{40} && made.current == generation{1});
   auto again = x.change_and_await(create_partition(partition_id{40}));
   CAF_CHECK(again.code == status::success && again.current == generation{1});
-  x.propose_surely(partition_id{40}, "put", "queue=job");
+  x.propose_with_retry(partition_id{40}, "put", "queue=job");
   CAF_CHECK(x.change_and_await(remove_partition(partition_id{40})).code == status::success);
   CAF_CHECK_EQUAL(x.change(create_partition(partition_id{40})).code, status::errored);
   x.check();
@@ -241,9 +241,9 @@ CAF_TEST(undecided proposals that exceed a part end the split until they are dec
   request.key = request_key::of_hash(key_hash_max);
   request.auto_commit = false;
   auto ask_leader = [&](const auto& what) {
-    auto answer = x.await(x.ask<propose_result>(x.node(x.leader_of(p1)), what));
-    CAF_REQUIRE_EQUAL(answer.code, status::success);
-    return answer.ticket;
+    auto response = x.await(x.ask<propose_result>(x.node(x.leader_of(p1)), what));
+    CAF_REQUIRE_EQUAL(response.code, status::success);
+    return response.ticket;
   };
   auto first = ask_leader(request);
   ask_leader(request);
@@ -254,7 +254,7 @@ CAF_TEST(undecided proposals that exceed a part end the split until they are dec
   CAF_CHECK_EQUAL(x.change_and_await(split_partition(p1)).code, status::success);
 }
 
-CAF_TEST(parts fit into a small proposal queue and a larger record is refused with the remedy) {
+CAF_TEST(parts fit into a small proposal queue and a larger record is rejected with the remedy) {
   std::size_t queue_bytes = 2000;
   auto small_queue = [&](raft_config& config) {
     config.payload_bytes_max = 2000;
@@ -262,11 +262,11 @@ CAF_TEST(parts fit into a small proposal queue and a larger record is refused wi
   };
   keyed_cluster x{{.partitions = 1, .seed = 17, .adjust = small_queue}};
   for (std::size_t i = 0; i < 200; ++i)
-    x.propose_surely(key_of(i), "put", key_of(i) + "=" + std::string(40, 'w'));
+    x.propose_with_retry(key_of(i), "put", key_of(i) + "=" + std::string(40, 'w'));
   CAF_CHECK_EQUAL(x.change_and_await(split_partition(p1)).code, status::success);
   auto owner = x.map().route(route_key(key_of(0)))->id;
   for (auto i = 0; i < 3; ++i)
-    x.propose_surely(key_of(0), "put", key_of(0) + "=" + std::string(1000, 'w'));
+    x.propose_with_retry(key_of(0), "put", key_of(0) + "=" + std::string(1000, 'w'));
   auto ended = x.change_and_await(merge_partitions(owner == p1 ? p2 : p1, owner));
   CAF_CHECK(ended.reason.ends_with("export smaller parts, or raise proposal_queue_bytes_max"));
   queue_bytes = 20'000;
@@ -276,16 +276,16 @@ CAF_TEST(parts fit into a small proposal queue and a larger record is refused wi
   CAF_CHECK_EQUAL(x.change_and_await(merge_partitions(owner == p1 ? p2 : p1, owner)).code, status::success);
 }
 
-CAF_TEST(a state machine that refuses moved data leaves the partitions unchanged) {
-  for (auto refuse_export : {true, false}) {
+CAF_TEST(a state machine that rejects moved data leaves the partitions unchanged) {
+  for (auto reject_export : {true, false}) {
     keyed_cluster x{{.partitions = 1, .seed = 20, .adjust = small_parts}};
     put_many(x, 20);
     for (auto& watch : x.watches)
-      (refuse_export ? watch->refuse_export : watch->refuse_import) = true;
+      (reject_export ? watch->reject_export : watch->reject_import) = true;
     auto ended = x.change_and_await(split_partition(p1));
     CAF_CHECK_EQUAL(ended.code, status::errored);
-    CAF_CHECK(ended.reason.find(refuse_export ? "not today" : "no room") != std::string::npos);
-    CAF_CHECK(ended.reason.find(refuse_export ? "of partition 1 on " : "of partition 2 on ") != std::string::npos);
+    CAF_CHECK(ended.reason.find(reject_export ? "not today" : "no room") != std::string::npos);
+    CAF_CHECK(ended.reason.find(reject_export ? "of partition 1 on " : "of partition 2 on ") != std::string::npos);
     put_many(x, 20, "after");
     x.check();
     CAF_CHECK((x.map().find(p1)->range == hash_range{}));
@@ -298,22 +298,22 @@ CAF_TEST(a merge that fails leaves no trace in the survivor) {
   x.check(); // all replicas have applied everything
   auto before = x.disks[0]->states[p1].keys;
   for (auto& watch : x.watches)
-    watch->refuse_import = true;
+    watch->reject_import = true;
   CAF_CHECK_EQUAL(x.change_and_await(merge_partitions(p1, p2)).code, status::errored);
   for (auto& watch : x.watches)
-    watch->refuse_import = false;
+    watch->reject_import = false;
   x.check();
   CAF_CHECK(x.disks[0]->states[p1].keys == before);
   CAF_CHECK_EQUAL(x.change_and_await(merge_partitions(p1, p2)).code, status::success);
   x.check();
 }
 
-CAF_TEST(a refusal of moved data that comes after the timeout of its proposal still rolls the operation back) {
+CAF_TEST(a rejection of moved data that comes after the timeout of its proposal still rolls the operation back) {
   for (auto merges : {false, true}) {
     keyed_cluster x{{.partitions = 2, .seed = 23}};
     put_many(x, 20);
     for (auto& watch : x.watches)
-      *watch = {.refuse_import = true, .import_time = 2 * x.config_of(1).proposal_timeout};
+      *watch = {.reject_import = true, .import_time = 2 * x.config_of(1).proposal_timeout};
     auto ended = merges ? x.change_and_await(merge_partitions(p1, p2)) : x.change_and_await(split_partition(p1));
     CAF_CHECK_EQUAL(ended.code, status::errored);
     CAF_CHECK(ended.reason.find("no room") != std::string::npos);
@@ -322,17 +322,17 @@ CAF_TEST(a refusal of moved data that comes after the timeout of its proposal st
   }
 }
 
-CAF_TEST(a follower that refuses moved data serves nothing until a restart has delivered them) {
+CAF_TEST(a follower that rejects moved data serves nothing until a restart has delivered them) {
   keyed_cluster x{{.partitions = 2, .seed = 24, .adjust = small_parts}};
   put_many(x, 40);
   auto follower = x.leader_of(p1) % 3 + 1;
-  x.watches[follower - 1]->refuse_import = true;
+  x.watches[follower - 1]->reject_import = true;
   CAF_REQUIRE_EQUAL(x.change_and_await(merge_partitions(p1, p2)).code, status::success);
   put_many(x, 40, "after");
   await_failure(x, follower, p1, "no room");
   auto read = x.call(follower, read_barrier{p1, read_policy::local});
   CAF_CHECK_EQUAL(read.error().code, status::errored);
-  x.watches[follower - 1]->refuse_import = false;
+  x.watches[follower - 1]->reject_import = false;
   restart(x, follower);
   x.check();
 }
@@ -352,9 +352,9 @@ CAF_TEST(a state machine that throws when it deletes moved data stops until a re
 
 CAF_TEST(without a divisible machine nothing is split unless the application copies by itself) {
   keyed_cluster x{{.partitions = 1, .seed = 22}, keyed_cluster::indivisible};
-  auto refused = x.change(split_partition(p1));
-  CAF_CHECK_EQUAL(refused.code, status::snapshot_required);
-  CAF_CHECK(refused.reason.find("application_moves_data") != std::string::npos);
+  auto rejected = x.change(split_partition(p1));
+  CAF_CHECK_EQUAL(rejected.code, status::snapshot_required);
+  CAF_CHECK(rejected.reason.find("application_moves_data") != std::string::npos);
   CAF_CHECK(x.map().find(p2) == nullptr);
   auto own = split_partition(p1);
   own.application_moves_data = true;
@@ -397,7 +397,7 @@ CAF_TEST(the log of partition 0 is compacted and a node that needs more of it ge
   x.check();
   CAF_CHECK(status_of(3).first > log_index{20});
   CAF_CHECK(x.map_of(3).find(partition_id{100})->state == partition_state::removed);
-  // All nodes start with the kept map, and removed partitions do not return.
+  // All nodes start with the persisted map, and removed partitions do not return.
   for (std::size_t i = 1; i <= 3; ++i)
     x.stop(i);
   x.start_all();
@@ -406,15 +406,15 @@ CAF_TEST(the log of partition 0 is compacted and a node that needs more of it ge
   CAF_CHECK_EQUAL(x.change(create_partition(partition_id{100})).code, status::errored);
 }
 
-CAF_TEST(a pending change of partition 0 is answered when its node stops) {
+CAF_TEST(a pending change of partition 0 gets a response when its node stops) {
   keyed_cluster x{{.partitions = 1, .seed = 21}};
   auto leader = x.leader_of(partition_id{0});
   auto other = leader % 3 + 1;
   x.network->cut(raft_id{other}, raft_id{leader}); // it still receives messages of the leader
   x.network->cut(raft_id{other}, raft_id{other % 3 + 1});
-  auto answer = x.ask<change_result>(x.node(other), create_partition());
+  auto response = x.ask<change_result>(x.node(other), create_partition());
   x.scheduler.run_for(50ms);
-  CAF_CHECK(!answer->done());
+  CAF_CHECK(!response->done());
   CAF_CHECK(x.stop(other).code == status::success);
-  CAF_CHECK_EQUAL(x.await(answer).code, status::replication_failed);
+  CAF_CHECK_EQUAL(x.await(response).code, status::replication_failed);
 }

@@ -1,4 +1,4 @@
-// Splits and merges that copy first, and fence only for the rest.
+// Splits and merges that copy first and fence only for the remaining delta.
 #include "kommander/client.hpp"
 #include "tests/support/cluster/keyed_cluster.hpp"
 
@@ -16,7 +16,7 @@ namespace {
 constexpr partition_id p1{1}, p2{2};
 constexpr std::size_t part_bytes = 400;
 
-/// Callers that ask again as soon as they have an answer, and never repeat a request. Together they outrun the copy.
+/// Callers that ask again as soon as they have a response, and never retry a request. Together they outrun the copy.
 class busy_cluster : public keyed_cluster {
 public:
   busy_cluster(std::uint64_t seed, std::size_t keys, std::uint32_t partitions = 1)
@@ -51,9 +51,9 @@ public:
   }
 
   void change_under_load(const change_partitions& what) {
-    auto answer = ask<change_result>(node(1), what);
-    load_until([&] { return answer->done(); });
-    CAF_CHECK(answer->value && answer->value->code == status::success);
+    auto response = ask<change_result>(node(1), what);
+    load_until([&] { return response->done(); });
+    CAF_CHECK(response->value && response->value->code == status::success);
     check();
   }
 
@@ -80,7 +80,7 @@ private:
     auto word = std::to_string(requests_) + std::string(50, 'w');
     auto written = [=, this](const propose_result&) { expect(key, word), ++words_[at]; };
     auto read = [=, this, known = words_[at]](const query_result& x) {
-      if (std::stoul(std::string{x.answer.view()}) < known)
+      if (std::stoul(std::string{x.response.view()}) < known)
         failures.push_back("a query misses words of " + key);
     };
     auto policy = requests_ % 2 == 0 ? read_policy::leader : read_policy::follower;
@@ -97,19 +97,19 @@ private:
                   written);
   }
 
-  template <class Answer, class Then>
-  caller follow(pending_ptr<Answer> answer, Then then) {
+  template <class Response, class Then>
+  caller follow(pending_ptr<Response> response, Then then) {
     return [=, this, begun = now()] {
-      if (!answer->done())
+      if (!response->done())
         return false;
       longest = std::max(longest, now() - begun);
       auto take = [&](const auto& x) {
         x.code == status::success ? then(x) : failures.push_back(std::string{to_string(x.code)} + ": " + x.reason);
       };
-      if constexpr (requires { Answer::result; })
-        take(answer->value.value().result);
+      if constexpr (requires { Response::result; })
+        take(response->value.value().result);
       else
-        take(answer->value.value());
+        take(response->value.value());
       return true;
     };
   }
@@ -153,7 +153,7 @@ CAF_TEST(no request fails in a split or a merge) {
   }
 }
 
-CAF_TEST(a new leader of the source or of the map begins the copy again while writes go on) {
+CAF_TEST(a new leader of the source or of the map begins the copy again while writes continue) {
   for (auto partition : {p1, system_partition}) {
     busy_cluster x{5, 200};
     auto begun = x.change(split_partition(p1));

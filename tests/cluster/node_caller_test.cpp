@@ -1,4 +1,4 @@
-/// Requests between three nodes. Only the callers are real: the test provides the leaders and the answers of
+/// Requests between three nodes. Only the callers are real: the test provides the leaders and the responses of
 /// partitions.
 #define CAF_SUITE cluster_node_caller
 
@@ -17,13 +17,13 @@ namespace {
 constexpr partition_id p{1};
 
 template <class T>
-using answer_ptr = std::shared_ptr<std::optional<T>>;
+using response_ptr = std::shared_ptr<std::optional<T>>;
 
 /// The parts of a node that the caller uses.
 using fake_node =
   cafx::typed<leader_result(get_leader), load_report(leader_load_request), progress_report(progress_request)>;
 
-/// Reports the leaders, the node's own leaderships and the progress of learners. It does not answer while `silent`.
+/// Reports the leaders, the node's own leaderships and the progress of learners. It does not respond while `silent`.
 struct leader_script {
   load_report load{status::success, {}, {}, false, {}};
   leader_result known{status::success, {}, raft_term{1}};
@@ -48,12 +48,12 @@ fake_node::behavior_type leaders(fake_node::pointer self, std::shared_ptr<leader
 
 /// The parts of a partition that the caller uses.
 using fake_partition = cafx::typed<control_result(control_proposal), range_part(range_export),
-                                   control_result(handover_request), void(peer_messages), void(partition_tick)>;
+                                   control_result(leader_transfer_request), void(peer_messages), void(partition_tick)>;
 
 struct partition_script {
   std::vector<control_proposal> proposals;
   std::vector<range_export> exports;
-  std::vector<handover_request> handovers;
+  std::vector<leader_transfer_request> handovers;
   std::vector<raft_message> messages;
   bool silent = false;
   std::vector<caf::typed_response_promise<control_result>> kept;
@@ -74,7 +74,7 @@ fake_partition::behavior_type partition(fake_partition::pointer self, std::share
       script->exports.push_back(x);
       return script->part;
     },
-    [=](const handover_request& x) {
+    [=](const leader_transfer_request& x) {
       script->handovers.push_back(x);
       return script->result;
     },
@@ -165,29 +165,29 @@ public:
   }
 
   template <class Reply, class Request>
-  answer_ptr<Reply> ask(std::size_t number, Request request) {
-    auto answer = std::make_shared<std::optional<Reply>>();
+  response_ptr<Reply> ask(std::size_t number, Request request) {
+    auto response = std::make_shared<std::optional<Reply>>();
     auto to = at(number).caller;
-    caf::anon_send(
-      client_, client_task{[=](caf::event_based_actor* self) {
-        self->request(to, caf::infinite, request).then([=](const Reply& x) { *answer = x; }, [](const caf::error&) {});
-      }});
+    caf::anon_send(client_, client_task{[=](caf::event_based_actor* self) {
+                     self->request(to, caf::infinite, request)
+                       .then([=](const Reply& x) { *response = x; }, [](const caf::error&) {});
+                   }});
     scheduler.settle(); // requests keep the order of the test
-    return answer;
+    return response;
   }
 
-  answer_ptr<control_result> propose(std::size_t number, const char* what = "command") {
+  response_ptr<control_result> propose(std::size_t number, const char* what = "command") {
     return ask<control_result>(number, control_proposal{p, bytes::copy(what)});
   }
 
   template <class Reply>
-  Reply await(const answer_ptr<Reply>& x, caf::timespan within = 12s) {
+  Reply await(const response_ptr<Reply>& x, caf::timespan within = 12s) {
     CAF_REQUIRE(scheduler.run_until([&] { return x->has_value(); }, within));
     return **x;
   }
 
-  /// The partition on node `number` answers all delayed requests.
-  void answer_kept(std::size_t number) {
+  /// The partition on node `number` responds to all delayed requests.
+  void response_kept(std::size_t number) {
     caf::anon_send(at(number).served, partition_tick{});
     scheduler.settle();
   }
@@ -274,13 +274,13 @@ range_export an_export() {
 CAF_TEST(a node reports its leaderships without its partitions) {
   three_nodes x;
   x.at(2).leads->load.led = {{p, 60, 7}};
-  x.at(2).routes->set({}); // the answer needs no partition
-  auto other = x.await(x.ask<load_report>(1, load_question{raft_id{2}}));
+  x.at(2).routes->set({}); // the response needs no partition
+  auto other = x.await(x.ask<load_report>(1, load_call{raft_id{2}}));
   CAF_CHECK((other == load_report{status::success, {}, {}, false, {{p, 60, 7}}}));
-  CAF_CHECK(x.await(x.ask<load_report>(1, load_question{raft_id{1}})).led.empty()); // the node itself
-  CAF_CHECK(x.await(x.ask<load_report>(1, load_question{raft_id{9}})).code == status::errored);
+  CAF_CHECK(x.await(x.ask<load_report>(1, load_call{raft_id{1}})).led.empty()); // the node itself
+  CAF_CHECK(x.await(x.ask<load_report>(1, load_call{raft_id{9}})).code == status::errored);
   x.network->isolate(raft_id{3});
-  CAF_CHECK(x.await(x.ask<load_report>(1, load_question{raft_id{3}})).code == status::proposal_timeout);
+  CAF_CHECK(x.await(x.ask<load_report>(1, load_call{raft_id{3}})).code == status::proposal_timeout);
 }
 
 CAF_TEST(requests for progress go to the leader of partition 0 and transfers to the leader of the group) {
@@ -289,7 +289,7 @@ CAF_TEST(requests for progress go to the leader of partition 0 and transfers to 
   for (std::size_t from : {1, 3}) {
     auto far = x.await(x.ask<progress_report>(from, progress_request{raft_id{17}}));
     CAF_CHECK((far == progress_report{status::success, {}, {}, 17, 100}));
-    CAF_CHECK(x.await(x.ask<control_result>(from, handover_request{p, raft_id{2}})).code == status::success);
+    CAF_CHECK(x.await(x.ask<control_result>(from, leader_transfer_request{p, raft_id{2}})).code == status::success);
   }
   CAF_CHECK_EQUAL(x.at(3).partition->handovers.size(), 2u);
   CAF_CHECK_EQUAL(x.at(1).partition->handovers.size() + x.at(2).partition->handovers.size(), 0u);
@@ -297,11 +297,11 @@ CAF_TEST(requests for progress go to the leader of partition 0 and transfers to 
   CAF_CHECK(x.await(x.ask<progress_report>(1, progress_request{raft_id{17}})).code == status::node_is_not_leader);
 }
 
-CAF_TEST(a node that has ended answers with stopping) {
+CAF_TEST(a node that has ended responds with stopping) {
   three_nodes x;
   caf::anon_send_exit(x.at(2).source, caf::exit_reason::kill);
   x.scheduler.settle();
-  CAF_CHECK(x.await(x.ask<load_report>(1, load_question{raft_id{2}})).code == status::stopping);
+  CAF_CHECK(x.await(x.ask<load_report>(1, load_call{raft_id{2}})).code == status::stopping);
 }
 
 CAF_TEST(a request reaches the partition on the node that leads it) {
@@ -309,8 +309,8 @@ CAF_TEST(a request reaches the partition on the node that leads it) {
     three_nodes all;
     all.lead(leader);
     for (std::size_t i = 1; i <= 3; ++i) {
-      auto answer = all.await(all.propose(i, "grow"));
-      CAF_CHECK(answer == (control_result{status::success, log_index{7}, {}, {}}));
+      auto response = all.await(all.propose(i, "grow"));
+      CAF_CHECK(response == (control_result{status::success, log_index{7}, {}, {}}));
       auto part = all.await(all.ask<range_part>(i, an_export()));
       CAF_CHECK(part == all.at(leader).partition->part);
     }
@@ -320,18 +320,18 @@ CAF_TEST(a request reaches the partition on the node that leads it) {
   }
 }
 
-CAF_TEST(a node outside the roster is not served and may repeat its request) {
+CAF_TEST(a node outside the roster is not served and may retry its request) {
   three_nodes x;
   x.lead(1);
   x.set_roster(1, {1, 2});
   for (auto code : {x.await(x.propose(3)).code, x.await(x.ask<range_part>(3, an_export())).code,
                     x.await(x.ask<forwarded_reply>(3, forwarded_request{propose{p, "t", "x"}})).code,
                     x.await(x.ask<forwarded_reply>(3, forwarded_request{query{p}})).code,
-                    x.await(x.ask<applied_page>(3, replica_question{raft_id{1}, {}})).code,
-                    x.await(x.ask<status_report>(3, status_question{raft_id{1}, {}})).code,
+                    x.await(x.ask<applied_page>(3, replica_call{raft_id{1}, {}})).code,
+                    x.await(x.ask<status_report>(3, status_call{raft_id{1}, {}})).code,
                     x.await(x.ask<group_report>(3, group_request{p, false, {}, {}})).code,
-                    x.await(x.ask<control_result>(3, handover_request{p, raft_id{2}})).code})
-    CAF_CHECK(code == status::restore_in_progress && is_momentary(code));
+                    x.await(x.ask<control_result>(3, leader_transfer_request{p, raft_id{2}})).code})
+    CAF_CHECK(code == status::restore_in_progress && is_transient_failure(code));
   const auto& served = *x.at(1).partition;
   CAF_CHECK(served.proposals.empty() && served.exports.empty() && served.handovers.empty());
   x.set_roster(1, {1, 2, 3});
@@ -352,7 +352,7 @@ CAF_TEST(a relay with an old roster gives a former member no access) {
   CAF_CHECK_EQUAL(relay(2), 1u);
 }
 
-CAF_TEST(a node without a map serves only the first members that its log still has) {
+CAF_TEST(a node without a map serves only the initial members that its log still has) {
   three_nodes x;
   x.lead(1);
   x.at(1).directory->set_stored_members({raft_id{1}, raft_id{2}});
@@ -360,7 +360,7 @@ CAF_TEST(a node without a map serves only the first members that its log still h
   CAF_CHECK(x.await(x.propose(3)).code == status::restore_in_progress);
 }
 
-CAF_TEST(a partition that refuses is believed) {
+CAF_TEST(a rejection by the partition is passed on to the caller) {
   three_nodes all;
   all.lead(2);
   all.at(2).partition->result = {status::errored, log_index{9}, raft_id{2}, "there is an operation already"};
@@ -378,7 +378,7 @@ CAF_TEST(without a known leader nothing is sent) {
   CAF_CHECK_EQUAL(all.network->delivered(), 0u);
 }
 
-CAF_TEST(a leader without the partition refuses the request) {
+CAF_TEST(a leader without the partition rejects the request) {
   three_nodes all;
   all.lead(2);
   all.at(2).routes->set({});
@@ -399,18 +399,18 @@ CAF_TEST(the wait for a dead leader is bounded) {
   CAF_CHECK(all.await(all.propose(1)).code == status::success);
 }
 
-CAF_TEST(a request for a leader without a connection is refused at once) {
+CAF_TEST(a request for a leader without a connection is rejected at once) {
   three_nodes all;
   all.lead(2);
   all.network->isolate(raft_id{2});
-  auto refused = all.await(all.propose(1), 1ms);
-  CAF_CHECK(refused.code == status::node_is_not_leader);
-  CAF_CHECK_EQUAL(refused.reason, "there is no connection to node 2");
+  auto rejected = all.await(all.propose(1), 1ms);
+  CAF_CHECK(rejected.code == status::node_is_not_leader);
+  CAF_CHECK_EQUAL(rejected.reason, "there is no connection to node 2");
   all.network->heal();
   CAF_CHECK(all.await(all.propose(1)).code == status::success);
 }
 
-CAF_TEST(the wait for a partition that never answers is bounded) {
+CAF_TEST(the wait for a partition that never responds is bounded) {
   three_nodes all;
   all.lead(2);
   all.at(2).partition->silent = true;
@@ -418,8 +418,8 @@ CAF_TEST(the wait for a partition that never answers is bounded) {
   auto local = all.propose(2);
   CAF_CHECK(all.await(remote).code == status::proposal_timeout);
   CAF_CHECK(all.await(local).code == status::proposal_timeout);
-  // later answers are ignored
-  all.answer_kept(2);
+  // later responses are ignored
+  all.response_kept(2);
   CAF_CHECK((*remote)->code == status::proposal_timeout);
 }
 
@@ -429,7 +429,7 @@ CAF_TEST(the wait for a node that reports no leader is bounded) {
   CAF_CHECK(all.await(all.propose(1)).code == status::proposal_timeout);
 }
 
-CAF_TEST(callers of a partition that has ended get an answer) {
+CAF_TEST(callers of a partition that has ended get a response) {
   three_nodes all;
   all.lead(2);
   caf::anon_send_exit(all.at(2).served, caf::exit_reason::kill);
@@ -444,34 +444,34 @@ CAF_TEST(an unreadable message is dropped and the next one is served) {
   all.deliver(1, 2, node_call{1, bytes::copy("\x07 what is this")});
   all.deliver(1, 2, node_call{2, {}});
   all.deliver(1, 2, node_call{3, encode(node_request{control_proposal{partition_id{2}, bytes::copy("elsewhere")}})});
-  all.deliver(1, 2, node_answer{4, bytes::copy("unexpected")});
+  all.deliver(1, 2, node_response{4, bytes::copy("unexpected")});
   CAF_CHECK(all.at(2).partition->proposals.empty());
   CAF_CHECK_EQUAL(all.network->delivered(), 0u);
   CAF_CHECK(all.await(all.propose(1)).code == status::success);
 }
 
-CAF_TEST(an answer counts only from the node that was asked and only if it fits the request) {
+CAF_TEST(a response counts only from the node that was asked and only if it fits the request) {
   three_nodes all;
   all.lead(2);
   all.at(2).partition->silent = true;
-  all.network->cut(raft_id{2}, raft_id{1}); // the test sends the answers
-  auto answer = all.propose(1);
+  all.network->cut(raft_id{2}, raft_id{1}); // the test sends the responses
+  auto response = all.propose(1);
   CAF_REQUIRE_EQUAL(all.at(2).partition->proposals.size(), 1u);
   auto good = encode(node_reply{control_result{status::success, log_index{5}, {}, {}}});
   auto other = encode(node_reply{range_part{}});
   auto id = all.last_call_of(1);
-  all.deliver(3, 1, node_answer{id, good});
-  CAF_CHECK(!answer->has_value());
-  all.deliver(2, 1, node_answer{id, bytes::copy("garbage")});
-  all.deliver(2, 1, node_answer{id, other});
-  all.deliver(2, 1, node_answer{id + 1, good});
-  CAF_CHECK(!answer->has_value());
-  all.deliver(2, 1, node_answer{id, good});
-  CAF_CHECK(all.await(answer, 1ms).index == log_index{5});
-  all.deliver(2, 1, node_answer{id, good});
+  all.deliver(3, 1, node_response{id, good});
+  CAF_CHECK(!response->has_value());
+  all.deliver(2, 1, node_response{id, bytes::copy("garbage")});
+  all.deliver(2, 1, node_response{id, other});
+  all.deliver(2, 1, node_response{id + 1, good});
+  CAF_CHECK(!response->has_value());
+  all.deliver(2, 1, node_response{id, good});
+  CAF_CHECK(all.await(response, 1ms).index == log_index{5});
+  all.deliver(2, 1, node_response{id, good});
 }
 
-CAF_TEST(a call that the network repeats is carried out once) {
+CAF_TEST(a call that the network duplicates is executed once) {
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     three_nodes all{seed};
     all.lead(2);
@@ -488,11 +488,11 @@ CAF_TEST(on a network that loses messages every request ends) {
     three_nodes all{seed};
     all.lead(2);
     all.network->set_faults({.loss = 0.3, .duplication = 0.2, .delay_max = 20ms});
-    std::vector<answer_ptr<control_result>> answers;
+    std::vector<response_ptr<control_result>> responses;
     for (auto i = 0; i < 50; ++i)
-      answers.push_back(all.propose(1 + 2 * (i % 2)));
+      responses.push_back(all.propose(1 + 2 * (i % 2)));
     std::size_t succeeded = 0;
-    for (const auto& x : answers) {
+    for (const auto& x : responses) {
       auto code = all.await(x).code;
       CAF_CHECK(code == status::success || code == status::proposal_timeout);
       succeeded += code == status::success ? 1 : 0;
@@ -503,18 +503,18 @@ CAF_TEST(on a network that loses messages every request ends) {
   }
 }
 
-CAF_TEST(the number of open requests is limited and each answer makes room) {
+CAF_TEST(the number of pending requests is limited and each response frees capacity) {
   three_nodes all;
   all.lead(2);
   all.at(2).partition->silent = true;
-  std::vector<answer_ptr<control_result>> waiting;
+  std::vector<response_ptr<control_result>> waiting;
   for (auto i = 0; i < 256; ++i)
     waiting.push_back(all.propose(1));
   CAF_CHECK(all.await(all.propose(1)).code == status::proposal_queue_full);
   // The limit counts for each node separately.
   auto from_elsewhere = all.propose(3);
   CAF_CHECK_EQUAL(all.at(2).partition->proposals.size(), 257u);
-  all.answer_kept(2);
+  all.response_kept(2);
   all.at(2).partition->silent = false;
   for (const auto& x : waiting)
     CAF_CHECK(all.await(x, 1s).code == status::success);
@@ -530,12 +530,12 @@ CAF_TEST(a node limits the concurrent calls of a peer) {
   for (std::uint64_t id = 1; id <= 300; ++id)
     all.deliver(3, 2, node_call{id, call});
   CAF_CHECK_EQUAL(all.at(2).partition->proposals.size(), 256u);
-  all.answer_kept(2);
+  all.response_kept(2);
   all.deliver(3, 2, node_call{301, call});
   CAF_CHECK_EQUAL(all.at(2).partition->proposals.size(), 257u);
 }
 
-CAF_TEST(an answer that no link would carry is replaced by the reason) {
+CAF_TEST(a response too large for a link is replaced by the reason) {
   three_nodes all;
   all.lead(2);
   all.at(2).partition->part.data = bytes{std::string(2000, 'd')};
@@ -543,7 +543,7 @@ CAF_TEST(an answer that no link would carry is replaced by the reason) {
   CAF_CHECK(all.await(all.ask<range_part>(2, an_export())).code == status::success);
 }
 
-CAF_TEST(when a node ends all waiting requests are answered) {
+CAF_TEST(when a node ends all waiting requests get a response) {
   three_nodes all;
   all.lead(2);
   all.at(2).partition->silent = true;
@@ -581,9 +581,9 @@ CAF_TEST(calls and messages of partitions in one frame are separated) {
 
 namespace {
 
-gossip_receiver::behavior_type gossips(gossip_receiver::pointer, std::shared_ptr<std::vector<heard_gossip>> heard) {
+gossip_receiver::behavior_type gossips(gossip_receiver::pointer, std::shared_ptr<std::vector<gossip_received>> heard) {
   return {
-    [=](const heard_gossip& x) { heard->push_back(x); },
+    [=](const gossip_received& x) { heard->push_back(x); },
   };
 }
 
@@ -599,7 +599,7 @@ CAF_TEST(gossip goes neither to partitions nor to the receiver of calls) {
   raft_message call{
     p, raft_id{1}, raft_id{2}, {}, node_call{1, encode(node_request{control_proposal{p, bytes::copy("x")}})}};
   all.at(2).routes->deliver({gossip("no receiver")});
-  auto heard = std::make_shared<std::vector<heard_gossip>>();
+  auto heard = std::make_shared<std::vector<gossip_received>>();
   auto receiver = all.system().spawn(gossips, heard);
   all.at(2).routes->set_gossip_receiver(receiver);
   all.at(2).routes->deliver({gossip("one"), beat, gossip("two"), call});

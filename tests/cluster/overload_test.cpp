@@ -39,7 +39,7 @@ CAF_TEST(a leader with a stalled disk transfers leadership until its disk recove
     virtual_cluster cluster{options};
     stalling_disks disks{cluster, 3};
     cluster.start_all();
-    cluster.propose_surely(p, "before");
+    cluster.propose_with_retry(p, "before");
     auto slow = cluster.leader_of(p);
     auto events = cluster.listen(slow);
     auto seen = cluster.listen(another(slow));
@@ -52,23 +52,23 @@ CAF_TEST(a leader with a stalled disk transfers leadership until its disk recove
       });
     };
     disks.stall(slow, has_moved);
-    auto during = cluster.propose_later(slow, p, "during");
+    auto during = cluster.propose_async(slow, p, "during");
     CAF_CHECK(cluster.await(during).code == status::success); // the other disks were a majority
     CAF_CHECK(has_moved());
     auto next = cluster.leader_of(p);
     CAF_CHECK(next != slow);
     CAF_CHECK_EQUAL(count(*events, "disk_stalled 1"), 1u);
     CAF_CHECK(cluster.status_of(slow).load.disk_stalled);
-    // It is the only candidate for the transfer, and refuses it. Its next probe stalls as well.
+    // It is the only candidate for the transfer, and rejects it. Its next probe stalls as well.
     auto transfer = cluster.ask<operation_result>(cluster.node(next), transfer_leadership{p, raft_id{slow}});
     disks.stall(slow, [&] { return transfer->done(); });
     CAF_CHECK(cluster.await(transfer).code == status::proposal_timeout);
     for (auto i = 0; i < 5; ++i)
-      cluster.propose_surely(p, "quick");
+      cluster.propose_with_retry(p, "quick");
     cluster.check_replicas();
     CAF_CHECK(!cluster.status_of(slow).load.disk_stalled);
     CAF_CHECK(hand_to(cluster, cluster.leader_of(p), slow) == status::success);
-    cluster.propose_surely(p, "after");
+    cluster.propose_with_retry(p, "after");
     cluster.check_replicas();
     CAF_CHECK_EQUAL(count(*events, "disk_stalled 1"), 1u);
   }
@@ -81,15 +81,15 @@ CAF_TEST(large rounds commit in order while the leader still writes an earlier o
     virtual_cluster cluster{options};
     stalling_disks disks{cluster, 3};
     cluster.start_all();
-    cluster.propose_surely(p, "0");
+    cluster.propose_with_retry(p, "0");
     auto leader = cluster.leader_of(p);
     cluster.scheduler.settle();
-    std::vector<pending_ptr<propose_result>> answers;
+    std::vector<pending_ptr<propose_result>> responses;
     for (auto i = 1; i <= 500; ++i)
-      answers.push_back(cluster.propose_later(leader, p, std::to_string(i)));
-    disks.stall(leader, [&] { return answers[300]->done(); });
-    CAF_CHECK(cluster.await(answers.back()).code == status::success);
-    CAF_CHECK(answers[300]->value->code == status::success); // a tick has released the entries to the followers
+      responses.push_back(cluster.propose_async(leader, p, std::to_string(i)));
+    disks.stall(leader, [&] { return responses[300]->done(); });
+    CAF_CHECK(cluster.await(responses.back()).code == status::success);
+    CAF_CHECK(responses[300]->value->code == status::success); // a tick has released the entries to the followers
     cluster.check_replicas();
     auto lines = cluster.journal_of(another(leader)).of(p);
     CAF_REQUIRE_EQUAL(lines.size(), 501u);
@@ -107,7 +107,7 @@ CAF_TEST(a short stall of all disks ends with a transfer and not with a group wi
   virtual_cluster cluster{options};
   stalling_disks disks{cluster, 3};
   cluster.start_all();
-  cluster.propose_surely(p, "before");
+  cluster.propose_with_retry(p, "before");
   cluster.check_replicas();
   auto first = cluster.leader_of(p);
   auto events = {cluster.listen(1), cluster.listen(2), cluster.listen(3)};
@@ -130,7 +130,7 @@ CAF_TEST(a single leader continues when its disk stalls) {
   virtual_cluster cluster{options};
   stalling_disks disks{cluster, 1};
   cluster.start_all();
-  cluster.propose_surely(p, "before");
+  cluster.propose_with_retry(p, "before");
   auto events = cluster.listen(1);
   disks.stall(1, [&] { return count(*events, "disk_stalled 1") == 1; });
   CAF_CHECK(cluster.propose(1, p, "during").code == status::success);
@@ -146,17 +146,17 @@ CAF_TEST(a follower with a stalled disk pauses replication and catches up later)
   virtual_cluster cluster{options};
   stalling_disks disks{cluster, 3};
   cluster.start_all();
-  cluster.propose_surely(p, "before");
+  cluster.propose_with_retry(p, "before");
   auto leader = cluster.leader_of(p);
   auto slow = another(leader);
-  std::vector<pending_ptr<propose_result>> answers;
+  std::vector<pending_ptr<propose_result>> responses;
   pending_ptr<node_status> of_leader, of_follower;
   // 30 proposals, one after the other, and then a check of both.
   disks.stall(slow, [&] {
-    if (!answers.empty() && !answers.back()->done())
+    if (!responses.empty() && !responses.back()->done())
       return false;
-    if (answers.size() < 30) {
-      answers.push_back(cluster.propose_later(leader, p, std::to_string(answers.size())));
+    if (responses.size() < 30) {
+      responses.push_back(cluster.propose_async(leader, p, std::to_string(responses.size())));
       return false;
     }
     if (!of_leader) {
@@ -167,7 +167,7 @@ CAF_TEST(a follower with a stalled disk pauses replication and catches up later)
   });
   CAF_CHECK(cluster.propose(leader, p, "first").code == status::success);
   CAF_REQUIRE(cluster.scheduler.run_until([&] { return of_follower && of_follower->done(); }, 1min));
-  for (const auto& x : answers)
+  for (const auto& x : responses)
     CAF_CHECK(x->value && x->value->code == status::success);
   auto held = of_follower->value->partitions.at(0);
   CAF_CHECK(held.load.wal_queue_entries <= 6u);
@@ -187,7 +187,7 @@ CAF_TEST(a follower with a stalled disk pauses replication and catches up later)
   CAF_CHECK_EQUAL(cluster.journal_of(slow).size(p), 32u);
 }
 
-CAF_TEST(a node refuses proposals above its budget and appends none of them) {
+CAF_TEST(a node rejects proposals above its budget and appends none of them) {
   constexpr std::size_t partitions = 4, node_max = 100;
   for (auto by_bytes : {false, true}) {
     cluster_options options;
@@ -204,18 +204,18 @@ CAF_TEST(a node refuses proposals above its budget and appends none of them) {
     stalling_disks disks{cluster, 1};
     cluster.start_all();
     for (std::uint64_t i = 1; i <= partitions; ++i)
-      cluster.propose_surely(partition_id{i}, "before");
-    std::vector<pending_ptr<propose_result>> answers;
+      cluster.propose_with_retry(partition_id{i}, "before");
+    std::vector<pending_ptr<propose_result>> responses;
     pending_ptr<node_status> looked;
     std::size_t waiting = 0;
     // While the disk writes one entry, 1000 proposals come at once.
     disks.stall(1, [&] {
-      if (answers.empty()) {
+      if (responses.empty()) {
         for (std::uint64_t i = 0; i < 1000; ++i)
-          answers.push_back(
-            cluster.propose_later(1, partition_id{1 + i % partitions}, std::string(900, 'x') + std::to_string(i)));
+          responses.push_back(
+            cluster.propose_async(1, partition_id{1 + i % partitions}, std::string(900, 'x') + std::to_string(i)));
         cluster.scheduler.settle();
-        waiting = static_cast<std::size_t>(std::ranges::count_if(answers, [](const auto& x) { return !x->done(); }));
+        waiting = static_cast<std::size_t>(std::ranges::count_if(responses, [](const auto& x) { return !x->done(); }));
         looked = cluster.ask<node_status>(cluster.node(1), get_status{});
       }
       return looked->done();
@@ -226,7 +226,7 @@ CAF_TEST(a node refuses proposals above its budget and appends none of them) {
     CAF_CHECK(by_bytes ? looked->value->queued_bytes <= node_max << 10 : waiting < node_max);
     CAF_CHECK_EQUAL(looked->value->queued_entries, waiting + 1); // and the first one
     std::size_t done = 0;
-    for (const auto& x : answers) {
+    for (const auto& x : responses) {
       auto code = cluster.await(x).code;
       CAF_CHECK(code == status::success || code == status::proposal_queue_full);
       done += code == status::success ? 1 : 0;

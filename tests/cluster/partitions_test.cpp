@@ -21,7 +21,7 @@ constexpr partition_id q{2};
 
 using map_ptr = std::shared_ptr<const partition_map>;
 
-/// Passes versions of the map to nodes, as partition 0 does.
+/// Passes map versions to nodes, as partition 0 does.
 class map_cluster : public virtual_cluster {
 public:
   explicit map_cluster(cluster_options options = {}) : virtual_cluster{std::move(options)} {
@@ -84,7 +84,7 @@ public:
     return await(ask<node_status>(node(number), get_status{std::move(which)}));
   }
 
-  using virtual_cluster::propose_surely;
+  using virtual_cluster::propose_with_retry;
 
 private:
   partition_map map_;
@@ -137,7 +137,7 @@ CAF_TEST(a partition in a new map starts on all nodes and accepts writes) {
   auto map = cluster.with(q);
   cluster.tell_all(map);
   for (auto i = 0; i < 10; ++i)
-    cluster.propose_surely(q, std::to_string(i));
+    cluster.propose_with_retry(q, std::to_string(i));
   cluster.check_replicas();
   for (auto i : cluster.up()) {
     CAF_CHECK_EQUAL(cluster.hosted(i), "0 1 2");
@@ -156,13 +156,13 @@ CAF_TEST(a node that was down when a partition was created takes part in it afte
   cluster.crash(3);
   auto map = cluster.with(q);
   cluster.tell_all(map);
-  cluster.propose_surely(q, "without node 3");
+  cluster.propose_with_retry(q, "without node 3");
   CAF_REQUIRE(cluster.start(3).ok());
   CAF_CHECK_EQUAL(cluster.hosted(3), "0 1");
   cluster.tell(3, map);
   cluster.check_replicas();
   cluster.stop(1);
-  cluster.propose_surely(q, "with node 3");
+  cluster.propose_with_retry(q, "with node 3");
   cluster.check_replicas();
 }
 
@@ -179,23 +179,23 @@ CAF_TEST(many partitions appear at once and are recorded at once) {
     map = cluster.with(partition_id{i});
   cluster.tell_all(map);
   for (auto i : {2u, 25u, 50u})
-    cluster.propose_surely(partition_id{i}, "x");
+    cluster.propose_with_retry(partition_id{i}, "x");
   CAF_CHECK(cluster.await(cluster.ask<operation_result>(cluster.node(1), wait_for_join{})).code == status::success);
   CAF_CHECK_EQUAL(cluster.status_of(1).partitions.size(), 51u);
   cluster.stop(1);
   auto record = record_of(logs[0]);
   CAF_CHECK_EQUAL(record.partitions.size(), 50u);
-  CAF_CHECK(record.seen == map->version);
-  CAF_CHECK(!record.partitions.at(partition_id{50}).ending);
+  CAF_CHECK(record.last_map == map->version);
+  CAF_CHECK(!record.partitions.at(partition_id{50}).dropping);
 }
 
 // -- restarts -----------------------------------------------------------------------------------------------------
 
-CAF_TEST(a restart takes up the partitions of its log without the map) {
+CAF_TEST(a restart resumes the partitions in its log without the map) {
   map_cluster cluster;
   cluster.begin();
   cluster.tell_all(cluster.with(q));
-  cluster.propose_surely(q, "before");
+  cluster.propose_with_retry(q, "before");
   cluster.check_replicas();
   for (auto i : cluster.up())
     cluster.crash(i);
@@ -203,7 +203,7 @@ CAF_TEST(a restart takes up the partitions of its log without the map) {
   CAF_CHECK_EQUAL(cluster.hosted(1), "0 1 2");
   CAF_CHECK(!cluster.await(cluster.ask<partition_map>(cluster.node(1), get_partition_map{})).version);
   CAF_REQUIRE(cluster.start(2).ok());
-  cluster.propose_surely(q, "after");
+  cluster.propose_with_retry(q, "after");
   cluster.check_replicas();
 }
 
@@ -215,14 +215,14 @@ CAF_TEST(a partition exists after the restart of a node that crashed before the 
   auto map = cluster.with(q);
   cluster.stop(3);
   auto record = record_of(log);
-  record.partitions.emplace(q, hosted_partition{birth_of(*map->find(q))});
-  record.seen = map->version;
+  record.partitions.emplace(q, hosted_partition{initial_info_of(*map->find(q))});
+  record.last_map = map->version;
   store(log, record);
   cluster.tell_all(map);
   CAF_REQUIRE(cluster.start(3).ok());
   CAF_CHECK_EQUAL(cluster.hosted(3), "0 1 2");
   cluster.stop(1);
-  cluster.propose_surely(q, "x"); // including its vote
+  cluster.propose_with_retry(q, "x"); // including its vote
   cluster.check_replicas();
 }
 
@@ -233,11 +233,11 @@ CAF_TEST(a removed partition does not return if its node crashed before the log 
   cluster.begin();
   auto map = cluster.with(q);
   cluster.tell_all(map);
-  cluster.propose_surely(q, "x");
+  cluster.propose_with_retry(q, "x");
   cluster.check_replicas();
   cluster.stop(3);
   auto record = record_of(log);
-  record.partitions.at(q).ending = true;
+  record.partitions.at(q).dropping = true;
   store(log, record);
   CAF_CHECK(!is_empty(content_of(log, q)));
   CAF_REQUIRE(cluster.start(3).ok());
@@ -250,7 +250,7 @@ CAF_TEST(a removed partition does not return if its node crashed before the log 
   CAF_CHECK(!record_of(log).partitions.contains(q));
 }
 
-CAF_TEST(a record that cannot be read is refused) {
+CAF_TEST(a record that cannot be read is rejected) {
   map_cluster cluster;
   auto log = memory_wal();
   CAF_REQUIRE((*log())->set_metadata(hosted_record::name, "from elsewhere").ok());
@@ -274,8 +274,8 @@ CAF_TEST(the log of a removed partition is deleted on all nodes) {
     cluster.begin();
     auto created = cluster.with(q);
     cluster.tell_all(created);
-    cluster.propose_surely(q, "x");
-    cluster.propose_surely(p, "y");
+    cluster.propose_with_retry(q, "x");
+    cluster.propose_with_retry(p, "y");
     cluster.check_replicas();
     cluster.stop(3);
     auto removed = cluster.without(q);
@@ -302,17 +302,17 @@ CAF_TEST(the log of a removed partition is deleted on all nodes) {
   }
 }
 
-CAF_TEST(callers of a removed partition are answered) {
+CAF_TEST(callers of a removed partition get a response) {
   map_cluster cluster;
   cluster.begin();
   cluster.tell_all(cluster.with(q));
-  cluster.propose_surely(q, "x");
+  cluster.propose_with_retry(q, "x");
   auto leader = cluster.leader_of(q);
   auto events = cluster.listen(leader);
   cluster.network->isolate(raft_id{leader});
   std::vector<pending_ptr<propose_result>> open;
   for (auto i = 0; i < 5; ++i)
-    open.push_back(cluster.propose_later(leader, q, std::to_string(i)));
+    open.push_back(cluster.propose_async(leader, q, std::to_string(i)));
   auto waits = cluster.ask<leader_result>(cluster.node(leader), wait_for_leader{q, 1h, 2h});
   cluster.scheduler.settle();
   cluster.tell_all(cluster.without(q));
@@ -340,10 +340,10 @@ CAF_TEST(a partition that has failed on a node can be removed there too) {
   cluster.set_log(3, with_faults(log, faults));
   cluster.begin();
   cluster.tell_all(cluster.with(q));
-  cluster.propose_surely(q, "x");
+  cluster.propose_with_retry(q, "x");
   cluster.check_replicas();
   faults->write = [](const partition_write& x) { return x.partition == q ? "the sector is bad" : ""; };
-  cluster.propose_surely(q, "y");
+  cluster.propose_with_retry(q, "y");
   cluster.scheduler.run_for(5s);
   CAF_CHECK(!cluster.status_of(3, {q}).partitions.at(0).failure.empty());
   cluster.tell_all(cluster.without(q));
@@ -353,9 +353,9 @@ CAF_TEST(a partition that has failed on a node can be removed there too) {
   CAF_CHECK(is_empty(content_of(log, q)));
 }
 
-// -- what is known ------------------------------------------------------------------------------------------------
+// -- known state --------------------------------------------------------------------------------------------------
 
-CAF_TEST(before the map is known requests are refused and waits continue) {
+CAF_TEST(before the map is known requests are rejected and waits continue) {
   map_cluster cluster;
   CAF_REQUIRE(cluster.start(1).ok());
   auto early = cluster.propose(1, p, "x");
@@ -380,7 +380,7 @@ CAF_TEST(before the map is known requests are refused and waits continue) {
   CAF_CHECK_EQUAL(unknown.reason, "there is no partition 9; this cluster has partitions 0 to 1");
 }
 
-CAF_TEST(a refusal names the existing partitions up to a limit) {
+CAF_TEST(a rejection names the existing partitions up to a limit) {
   map_cluster cluster;
   cluster.begin();
   cluster.with(q);
@@ -396,7 +396,7 @@ CAF_TEST(a refusal names the existing partitions up to a limit) {
                   "there is no partition 9; this cluster has partitions 0 to 1, 3, 7, 20, 22, 24, 26, 28 and others");
 }
 
-CAF_TEST(listeners get each version in order and a new one gets the present map before the leaders) {
+CAF_TEST(listeners get each version in order and a new one gets the current map before the leaders) {
   map_cluster cluster;
   cluster.begin();
   auto second = cluster.with(q);
@@ -446,7 +446,7 @@ CAF_TEST(each partition gets its machine when it starts and one without it fails
   CAF_CHECK(made == (std::vector{system_partition, p, q, partition_id{3}}));
   auto all = cluster.await(cluster.ask<node_status>(*node, get_status{})).partitions;
   CAF_REQUIRE_EQUAL(all.size(), 4u);
-  CAF_CHECK(all[2].failure.find("partition 2 could not be started: the factory of state machines has failed: no store")
+  CAF_CHECK(all[2].failure.find("partition 2 could not be started: the state machine factory has failed: no store")
             == 0u);
   CAF_CHECK(all[3].failure.empty());
   CAF_CHECK(cluster.await(cluster.ask<operation_result>(*node, wait_for_join{})).code == status::errored);
@@ -470,7 +470,7 @@ CAF_TEST(a node stops while partitions come and go) {
   }
 }
 
-CAF_TEST(nodes that miss versions of the map still run the same partitions in the end) {
+CAF_TEST(nodes that miss map versions still run the same partitions in the end) {
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     cluster_options options;
     options.seed = seed;
@@ -513,7 +513,7 @@ CAF_TEST(nodes that miss versions of the map still run the same partitions in th
     for (auto id : live)
       expected += " " + to_string(id);
     for (auto id : live)
-      cluster.propose_surely(id, "after all");
+      cluster.propose_with_retry(id, "after all");
     cluster.check_replicas();
     cluster.scheduler.run_for(1s);
     for (std::size_t i = 1; i <= 3; ++i)

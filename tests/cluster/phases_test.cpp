@@ -73,11 +73,11 @@ struct course {
       x.put("key" + std::to_string(i) + "/x", "w" + std::to_string(i));
     x.leader_of(p0);
     listen();
-    answer = x.ask<change_result>(x.node(1), request_of(what));
+    response = x.ask<change_result>(x.node(1), request_of(what));
     write_during_copy();
     if (what.cancels) {
-      x.scheduler.run_until([&] { return answer->done(); }, 10s);
-      auto id = answer->value ? answer->value->operation : operation_id{};
+      x.scheduler.run_until([&] { return response->done(); }, 10s);
+      auto id = response->value ? response->value->operation : operation_id{};
       x.ask<change_result>(x.node(2), cancel_operation(id));
     }
   }
@@ -100,7 +100,7 @@ struct course {
   /// Adds the acknowledged writes to those that the cluster checks.
   void note_writes() {
     for (const auto& each : writes)
-      if (each.answer->value && each.answer->value->code == status::success)
+      if (each.response->value && each.response->value->code == status::success)
         x.expect(each.key, each.word);
   }
 
@@ -114,12 +114,12 @@ struct course {
   struct open_write {
     std::string key;
     std::string word;
-    pending_ptr<propose_result> answer;
+    pending_ptr<propose_result> response;
   };
 
   std::vector<open_write> writes;
   std::vector<turn> turns;
-  pending_ptr<change_result> answer;
+  pending_ptr<change_result> response;
   keyed_cluster x; ///< The last member, because events of the nodes use it until the cluster ends.
 };
 
@@ -135,8 +135,8 @@ std::vector<turn> turns_of(const deed& what, bool notices) {
 std::size_t node_of(course& y, victim role, const deed& what) {
   auto leader = [&](partition_id id) -> std::size_t {
     for (auto i : y.x.up()) {
-      auto answer = y.x.await(y.x.ask<leader_result>(y.x.node(i), is_leader{id}));
-      if (answer.code == status::success)
+      auto response = y.x.await(y.x.ask<leader_result>(y.x.node(i), is_leader{id}));
+      if (response.code == status::success)
         return i;
     }
     return 0;

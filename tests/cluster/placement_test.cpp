@@ -1,4 +1,4 @@
-// Partitions with replicas on some nodes only: creation, moves, and the answers of the other nodes.
+// Partitions with replicas on some nodes only: creation, moves, and the responses of the other nodes.
 #define CAF_SUITE cluster_placement
 #include <caf/test/unit_test.hpp>
 
@@ -123,8 +123,8 @@ CAF_TEST(a node without a replica names the nodes that have one) {
   keyed_cluster x{{.nodes = 4, .partitions = 1, .seed = 2, .adjust = replicated(1)}};
   CAF_REQUIRE(wait_for_rest(x));
   const auto home = x.map().find(partition_id{1})->placement.replicas.front();
-  auto stranger = number_of(home) % 4 + 1;
-  auto node = x.node(stranger);
+  auto non_host = number_of(home) % 4 + 1;
+  auto node = x.node(non_host);
   auto leader = x.await(x.ask<leader_result>(node, get_leader{partition_id{1}}));
   CAF_CHECK_EQUAL(leader.code, status::not_hosted);
   CAF_CHECK_EQUAL(leader.leader.id, home);
@@ -133,11 +133,11 @@ CAF_TEST(a node without a replica names the nodes that have one) {
   CAF_CHECK_EQUAL(waited.code, status::not_hosted);
   propose only_there{partition_id{1}, "put", "k=v"};
   only_there.forward = false;
-  auto refused = x.await(x.ask<propose_result>(node, only_there));
-  CAF_CHECK_EQUAL(refused.code, status::not_hosted);
-  CAF_CHECK_EQUAL(refused.leader.id, home);
-  CAF_CHECK(refused.reason.starts_with("partition 1 is on n")); // "n2", or "node 2" until the roster has its name
-  CAF_CHECK(refused.reason.ends_with(to_string(home)));
+  auto rejected = x.await(x.ask<propose_result>(node, only_there));
+  CAF_CHECK_EQUAL(rejected.code, status::not_hosted);
+  CAF_CHECK_EQUAL(rejected.leader.id, home);
+  CAF_CHECK(rejected.reason.starts_with("partition 1 is on n")); // "n2", or "node 2" until the roster has its name
+  CAF_CHECK(rejected.reason.ends_with(to_string(home)));
   auto read = x.await(x.ask<read_result>(node, read_barrier{partition_id{1}}));
   CAF_CHECK_EQUAL(read.code, status::not_hosted);
   CAF_CHECK_EQUAL(read.leader.id, home);

@@ -70,7 +70,7 @@ CAF_TEST(a manual proposal waits for its decision and nothing waits for it) {
   auto prepared = cluster.at_leader(manual({bytes{std::string{"a"}}, bytes{std::string{"b"}}}));
   CAF_REQUIRE(prepared.code == status::success);
   CAF_CHECK(prepared.ticket.time != 0);
-  cluster.propose_surely(p, "later");
+  cluster.propose_with_retry(p, "later");
   CAF_CHECK_EQUAL(cluster.payloads(), (strings{"later"}));
   for (auto i : cluster.up())
     CAF_CHECK_EQUAL(cluster.open_tickets(i), 1u);
@@ -82,7 +82,7 @@ CAF_TEST(a manual proposal waits for its decision and nothing waits for it) {
     CAF_CHECK_EQUAL(cluster.open_tickets(i), 0u);
 }
 
-CAF_TEST(a decision can be repeated but not reversed) {
+CAF_TEST(a decision can be retried but not reversed) {
   started cluster;
   auto first = cluster.at_leader(manual({bytes{std::string{"a"}}})).ticket;
   auto second = cluster.at_leader(manual({bytes{std::string{"b"}}})).ticket;
@@ -115,7 +115,7 @@ CAF_TEST(a ticket is decided by a later leader and after a restart of all nodes)
   CAF_CHECK_EQUAL(cluster.payloads(), (strings{"b", "a"}));
 }
 
-CAF_TEST(an unknown ticket is not found and ticket 0 is refused) {
+CAF_TEST(an unknown ticket is not found and ticket 0 is rejected) {
   started cluster;
   CAF_CHECK(cluster.at_leader(commit_proposal{p, {4711, 1}}).code == status::proposal_not_found);
   CAF_CHECK(cluster.at_leader(commit_proposal{p, {}}).code == status::invalid_argument);
@@ -134,7 +134,7 @@ CAF_TEST(a manual proposal that is not decided in time is rolled back) {
   CAF_CHECK(cluster.payloads().empty());
 }
 
-CAF_TEST(a commit after the limit is refused although no tick has rolled the proposal back yet) {
+CAF_TEST(a commit after the limit is rejected although no tick has rolled the proposal back yet) {
   started cluster;
   auto x = manual({bytes{std::string{"a"}}});
   x.decide_within = 1ms;
@@ -195,7 +195,7 @@ CAF_TEST(each entry of a batch has its own type and result) {
   CAF_CHECK_EQUAL(lines[2].type, "two");
 }
 
-CAF_TEST(an empty batch and a batch for an unknown partition are answered) {
+CAF_TEST(an empty batch and a batch for an unknown partition get a response) {
   started cluster;
   auto leader = cluster.leader_of(p);
   auto none = cluster.await(cluster.ask<propose_batch_result>(cluster.node(leader), propose_batch{p, {}, {}, 0, 0ms}));
@@ -206,7 +206,7 @@ CAF_TEST(an empty batch and a batch for an unknown partition are answered) {
   CAF_CHECK(unknown.results[0].code == status::unknown_partition);
 }
 
-CAF_TEST(a batch is answered completely when its leader is lost) {
+CAF_TEST(a batch gets a complete response when its leader is lost) {
   started cluster;
   auto leader = cluster.leader_of(p);
   cluster.network->isolate(raft_id{leader});
@@ -221,7 +221,7 @@ CAF_TEST(a batch is answered completely when its leader is lost) {
 
 // -- retries --------------------------------------------------------------------------------------------------------
 
-CAF_TEST(a repeated request is applied once and gets the first result) {
+CAF_TEST(a retried request is applied once and gets the first result) {
   started cluster;
   auto first = cluster.at_leader(once(1, "a"));
   CAF_REQUIRE(first.code == status::success);
@@ -240,14 +240,14 @@ CAF_TEST(a repeated request is applied once and gets the first result) {
   CAF_CHECK_EQUAL(cluster.payloads(), (strings{"a", "b"}));
 }
 
-CAF_TEST(concurrent repetitions are applied once) {
+CAF_TEST(concurrent duplicates are applied once) {
   started cluster;
   auto leader = cluster.node(cluster.leader_of(p));
-  std::vector<cluster_test::pending_ptr<propose_result>> answers;
+  std::vector<cluster_test::pending_ptr<propose_result>> responses;
   for (int i = 0; i < 20; ++i)
-    answers.push_back(cluster.ask<propose_result>(leader, once(1, "a")));
-  auto first = cluster.await(answers.front());
-  for (const auto& x : answers) {
+    responses.push_back(cluster.ask<propose_result>(leader, once(1, "a")));
+  auto first = cluster.await(responses.front());
+  for (const auto& x : responses) {
     auto result = cluster.await(x);
     CAF_CHECK(result.code == status::success);
     CAF_CHECK(result.index == first.index);
@@ -255,27 +255,27 @@ CAF_TEST(concurrent repetitions are applied once) {
   CAF_CHECK_EQUAL(cluster.payloads(), (strings{"a"}));
 }
 
-CAF_TEST(a repetition is not answered before the first is applied) {
+CAF_TEST(a duplicate gets no response before the original is applied) {
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     cluster_options options;
     options.seed = seed;
     started cluster{options};
     auto leader = cluster.leader_of(p);
     for (std::uint64_t i = 1; i <= 5; ++i) {
-      std::vector<cluster_test::pending_ptr<propose_result>> answers;
+      std::vector<cluster_test::pending_ptr<propose_result>> responses;
       auto request = once(i, std::to_string(i));
-      auto all_are_right = [&] {
-        return std::ranges::all_of(answers, [&](const auto& x) {
+      auto all_are_permission = [&] {
+        return std::ranges::all_of(responses, [&](const auto& x) {
           return !x->value || cluster.journal_of(leader).holds(p, x->value->index, std::to_string(i));
         });
       };
       for (auto steps = 0; steps < 120; ++steps) {
         if (steps % 4 == 0)
-          answers.push_back(cluster.ask<propose_result>(cluster.node(leader), request));
+          responses.push_back(cluster.ask<propose_result>(cluster.node(leader), request));
         cluster.scheduler.step();
-        CAF_REQUIRE(all_are_right());
+        CAF_REQUIRE(all_are_permission());
       }
-      for (const auto& x : answers)
+      for (const auto& x : responses)
         CAF_REQUIRE(cluster.await(x).code == status::success);
     }
   }
@@ -285,14 +285,14 @@ CAF_TEST(a batch in a session is limited to the number of remembered results) {
   started cluster;
   for (std::size_t entries : {64, 65}) {
     propose_batch batch{p, {entries, {"t", bytes{std::string{"x"}}, true, {}}}, client_id{entries}, 1, 0ms};
-    auto answer = cluster.ask<propose_batch_result>(cluster.node(cluster.leader_of(p)), batch);
+    auto response = cluster.ask<propose_batch_result>(cluster.node(cluster.leader_of(p)), batch);
     auto expected = entries == 64 ? status::success : status::invalid_argument;
-    for (const auto& x : cluster.await(answer).results)
+    for (const auto& x : cluster.await(response).results)
       CAF_CHECK(x.code == expected);
   }
 }
 
-CAF_TEST(a repeated manual proposal has one ticket) {
+CAF_TEST(a retried manual proposal has one ticket) {
   started cluster;
   auto x = once(1, "a");
   x.auto_commit = false;
@@ -305,7 +305,7 @@ CAF_TEST(a repeated manual proposal has one ticket) {
   CAF_CHECK_EQUAL(cluster.payloads(), (strings{"a"}));
 }
 
-CAF_TEST(a request of a session that is not known is refused) {
+CAF_TEST(a request of a session that is not known is rejected) {
   started cluster;
   CAF_CHECK(cluster.at_leader(once(5, "a")).code == status::session_expired);
   auto half = once(0, "a");
@@ -319,7 +319,7 @@ CAF_TEST(a request of a session that is not known is refused) {
   CAF_CHECK(cluster.payloads().empty());
 }
 
-CAF_TEST(requests are applied once and in order while leaders crash and answers are lost) {
+CAF_TEST(requests are applied once and in order while leaders crash and responses are lost) {
   for (std::uint64_t seed = 1; seed <= 10; ++seed) {
     cluster_options options;
     options.seed = seed;
@@ -333,15 +333,15 @@ CAF_TEST(requests are applied once and in order while leaders crash and answers 
       expected.push_back(payload);
       for (auto code = status::errored; code != status::success;) {
         auto leader = cluster.leader_of(p);
-        auto answer = cluster.ask<propose_result>(cluster.node(leader), once(i, payload));
-        if (random() % 4 == 0) { // this answer is lost
+        auto response = cluster.ask<propose_result>(cluster.node(leader), once(i, payload));
+        if (random() % 4 == 0) { // this response is lost
           cluster.scheduler.run_for(std::chrono::milliseconds{random() % 30});
           cluster.crash(leader);
           cluster.leader_of(p);
           CAF_REQUIRE(cluster.start(leader).ok());
           continue;
         }
-        code = cluster.await(answer).code;
+        code = cluster.await(response).code;
         CAF_REQUIRE(code != status::session_expired);
       }
     }
@@ -355,11 +355,11 @@ CAF_TEST(each ticket is unique over all callers and leaders) {
   std::set<hlc_timestamp> tickets;
   std::size_t succeeded = 0;
   for (int round = 0; round < 5; ++round) {
-    std::vector<cluster_test::pending_ptr<propose_result>> answers;
+    std::vector<cluster_test::pending_ptr<propose_result>> responses;
     auto leader = cluster.leader_of(p);
     for (int i = 0; i < 200; ++i)
-      answers.push_back(cluster.propose_later(leader, p, "x"));
-    for (const auto& x : answers)
+      responses.push_back(cluster.propose_async(leader, p, "x"));
+    for (const auto& x : responses)
       if (auto result = cluster.await(x); result.code == status::success) {
         ++succeeded;
         tickets.insert(result.ticket);
@@ -374,7 +374,7 @@ CAF_TEST(each ticket is unique over all callers and leaders) {
 
 CAF_TEST(a checkpoint is known to all nodes) {
   started cluster;
-  cluster.propose_surely(p, "a");
+  cluster.propose_with_retry(p, "a");
   auto made = cluster.at_leader(checkpoint{p});
   CAF_REQUIRE(made.code == status::success);
   CAF_CHECK_EQUAL(cluster.payloads(), (strings{"a"}));
@@ -386,22 +386,22 @@ CAF_TEST(a checkpoint is known to all nodes) {
   }
 }
 
-CAF_TEST(a checkpoint is refused while earlier proposals lack a quorum) {
+CAF_TEST(a checkpoint is rejected while earlier proposals lack a quorum) {
   started cluster;
   auto leader = cluster.leader_of(p);
   cluster.network->isolate(raft_id{leader});
-  auto waiting = cluster.propose_later(leader, p, "a");
+  auto waiting = cluster.propose_async(leader, p, "a");
   cluster.scheduler.run_for(20ms);
-  auto refused = cluster.await(cluster.ask<propose_result>(cluster.node(leader), checkpoint{p}));
-  CAF_CHECK(refused.code == status::active_proposal);
+  auto rejected = cluster.await(cluster.ask<propose_result>(cluster.node(leader), checkpoint{p}));
+  CAF_CHECK(rejected.code == status::active_proposal);
   cluster.network->heal();
   cluster.await(waiting);
 }
 
-CAF_TEST(a restart begins behind the last checkpoint) {
+CAF_TEST(a restart resumes after the last checkpoint) {
   started cluster;
-  cluster.propose_surely(p, "a");
-  cluster.propose_surely(p, "b");
+  cluster.propose_with_retry(p, "a");
+  cluster.propose_with_retry(p, "b");
   auto made = cluster.at_leader(checkpoint{p});
   auto status_of = [&](std::size_t number) {
     return cluster.await(cluster.ask<node_status>(cluster.node(number), get_status{{p}})).partitions.at(0);
@@ -409,23 +409,23 @@ CAF_TEST(a restart begins behind the last checkpoint) {
   CAF_REQUIRE(cluster.scheduler.run_until([&] { return status_of(1).kept == made.index; }, 5s));
   cluster.crash(1);
   CAF_REQUIRE(cluster.start(1).ok());
-  cluster.propose_surely(p, "c");
+  cluster.propose_with_retry(p, "c");
   CAF_REQUIRE(cluster.scheduler.run_until([&] { return cluster.journal_of(1).size(p) > 0; }, 5s));
   auto lines = cluster.journal_of(1).of(p);
   CAF_CHECK_EQUAL(lines.front().payload, "c"); // the entries before the checkpoint do not need the log
 }
 
-CAF_TEST(a node that receives two checkpoints at once applies each entry and restarts behind the second) {
+CAF_TEST(a node that receives two checkpoints at once applies each entry and resumes after the second) {
   started cluster;
   auto late = cluster.leader_of(p) % 3 + 1;
   cluster.crash(late);
   propose_result made;
   for (const auto* payload : {"a", "b"}) {
-    cluster.propose_surely(p, payload);
+    cluster.propose_with_retry(p, payload);
     made = cluster.at_leader(checkpoint{p});
     CAF_REQUIRE(made.code == status::success);
   }
-  cluster.propose_surely(p, "c");
+  cluster.propose_with_retry(p, "c");
   auto restart = [&] {
     CAF_REQUIRE(cluster.start(late).ok());
     auto is_kept = [&] {

@@ -1,4 +1,4 @@
-/// Questions to the state machines of a cluster.
+/// Queries to the state machines of a cluster.
 #define CAF_SUITE cluster_forwarding
 #include "tests/support/cluster/word_list.hpp"
 
@@ -14,7 +14,7 @@ namespace {
 constexpr auto p = word_cluster::p;
 
 query_result ask(word_cluster& x, std::size_t number, query question) {
-  return x.answer(number, std::move(question));
+  return x.respond(number, std::move(question));
 }
 
 } // namespace
@@ -28,25 +28,25 @@ CAF_TEST(a query at any node sees each acknowledged write) {
     for (std::size_t i = 0; i < 30; ++i) {
       auto word = std::to_string(i);
       expected += word + " ";
-      CAF_REQUIRE_EQUAL(x.answer(i % 3 + 1, add_word("a", word)).reason, "");
+      CAF_REQUIRE_EQUAL(x.respond(i % 3 + 1, add_word("a", word)).reason, "");
       auto policy = i % 2 == 0 ? read_policy::leader : read_policy::follower;
-      auto answer = ask(x, (i / 3) % 3 + 1, {p, bytes{"a"}, policy});
-      CAF_CHECK_EQUAL(answer.answer.view(), expected);
-      CAF_CHECK(answer.index);
+      auto response = ask(x, (i / 3) % 3 + 1, {p, bytes{"a"}, policy});
+      CAF_CHECK_EQUAL(response.response.view(), expected);
+      CAF_CHECK(response.index);
     }
   }
 }
 
-CAF_TEST(a local answer has an age) {
+CAF_TEST(a local query result reports its age) {
   word_cluster x;
-  CAF_REQUIRE_EQUAL(x.answer(1, add_word("a", "x")).reason, "");
+  CAF_REQUIRE_EQUAL(x.respond(1, add_word("a", "x")).reason, "");
   x.check_replicas();
   auto alone = x.follower();
   x.network->isolate(raft_id{alone});
   x.scheduler.run_for(10s);
   query question{p, bytes{"a"}, read_policy::local};
   auto old = ask(x, alone, question);
-  CAF_CHECK_EQUAL(old.answer.view(), "x ");
+  CAF_CHECK_EQUAL(old.response.view(), "x ");
   CAF_CHECK(old.age >= 9s && old.age < 12s);
 }
 
@@ -62,18 +62,18 @@ CAF_TEST(heartbeats do not hide the age of a replica without entries) {
   CAF_CHECK(ask(x, behind, question).age >= 30s); // virtual time
   x.lose<>();
   x.wait_until([&] { return ask(x, behind, question).age < 1s; }, "the replica catches up");
-  CAF_CHECK(ask(x, behind, question).answer.view() == "x ");
+  CAF_CHECK(ask(x, behind, question).response.view() == "x ");
 }
 
-CAF_TEST(an exception of a query is its reason and the state machine goes on) {
+CAF_TEST(an exception in a query becomes its failure reason and the state machine continues) {
   word_cluster x;
-  auto refused = ask(x, x.follower(), {p, {}});
-  CAF_CHECK(refused.code == status::errored);
-  CAF_CHECK_NOT_EQUAL(refused.reason.find("the key is empty"), std::string::npos);
-  CAF_CHECK_EQUAL(x.answer(1, add_word("a", "x")).reason, "");
+  auto rejected = ask(x, x.follower(), {p, {}});
+  CAF_CHECK(rejected.code == status::errored);
+  CAF_CHECK_NOT_EQUAL(rejected.reason.find("the key is empty"), std::string::npos);
+  CAF_CHECK_EQUAL(x.respond(1, add_word("a", "x")).reason, "");
 }
 
-CAF_TEST(a state machine without a handler answers no queries) {
+CAF_TEST(a state machine without a handler serves no queries) {
   testing::cluster nodes{[](caf::actor_system& system, std::size_t) -> machine_handle {
     return system.spawn([](state_machine::pointer) -> state_machine::behavior_type {
       return {[](const apply_entries&) { return applied{}; }, no_queries};
@@ -81,19 +81,19 @@ CAF_TEST(a state machine without a handler answers no queries) {
   }};
   nodes.start_all();
   nodes.leader_of(p);
-  auto answer = nodes.await(nodes.ask<query_result>(nodes.node(1), query{p, bytes{"a"}}));
-  CAF_CHECK(answer.code == status::errored);
-  CAF_CHECK_NOT_EQUAL(answer.reason.find("machine_query"), std::string::npos);
+  auto response = nodes.await(nodes.ask<query_result>(nodes.node(1), query{p, bytes{"a"}}));
+  CAF_CHECK(response.code == status::errored);
+  CAF_CHECK_NOT_EQUAL(response.reason.find("machine_query"), std::string::npos);
 }
 
 CAF_TEST(a query ends although the state machine hangs) {
   using hanging = state_machine;
   testing::cluster nodes{[](caf::actor_system& system, std::size_t) -> machine_handle {
-    return system.spawn([](hanging::stateful_pointer<std::vector<caf::typed_response_promise<machine_answer>>> self)
+    return system.spawn([](hanging::stateful_pointer<std::vector<caf::typed_response_promise<machine_response>>> self)
                           -> hanging::behavior_type {
       return {[](const apply_entries&) { return applied{}; },
               [self](const machine_query&) {
-                auto never = self->make_response_promise<caf::typed_response_promise<machine_answer>>();
+                auto never = self->make_response_promise<caf::typed_response_promise<machine_response>>();
                 cafx::state(self).push_back(never);
                 return never;
               }};
@@ -101,19 +101,19 @@ CAF_TEST(a query ends although the state machine hangs) {
   }};
   nodes.start_all();
   nodes.leader_of(p);
-  auto answer = nodes.await(nodes.ask<query_result>(nodes.node(1), query{p, bytes{"a"}}));
-  CAF_CHECK(answer.code == status::proposal_timeout);
+  auto response = nodes.await(nodes.ask<query_result>(nodes.node(1), query{p, bytes{"a"}}));
+  CAF_CHECK(response.code == status::proposal_timeout);
 }
 
 CAF_TEST(a query that may not be forwarded stays on its node while it waits and the leader changes) {
   using machine = state_machine;
-  using promise = caf::typed_response_promise<machine_answer>;
+  using promise = caf::typed_response_promise<machine_response>;
   testing::cluster nodes{[](caf::actor_system& system, std::size_t number) -> machine_handle {
     return system.spawn([number](machine::stateful_pointer<std::vector<promise>> self) -> machine::behavior_type {
       return {[](const apply_entries&) { return applied{}; },
-              [=](const machine_query&) -> caf::result<machine_answer> {
+              [=](const machine_query&) -> caf::result<machine_response> {
                 if (number != 3)
-                  return machine_answer{};
+                  return machine_response{};
                 return cafx::state(self).emplace_back(self->make_response_promise<promise>());
               }};
     });
@@ -143,12 +143,12 @@ CAF_TEST(an election does not make an old state look fresh) {
   x.lose<append_reply>(); // no leader commits its first entry
   for (std::size_t number = 1; number <= 3; ++number)
     CAF_REQUIRE(x.start(number));
-  std::size_t answers = 0;
+  std::size_t responses = 0;
   for (auto i = 0; i < 100; ++i, x.scheduler.run_for(50ms))
     for (auto number : x.up())
-      if (auto answer = x.call(number, query{p, bytes{"a"}, read_policy::local})) {
-        ++answers;
-        CAF_REQUIRE(answer->answer.view() == "x " || answer->age >= 1h);
+      if (auto response = x.call(number, query{p, bytes{"a"}, read_policy::local})) {
+        ++responses;
+        CAF_REQUIRE(response->response.view() == "x " || response->age >= 1h);
       }
-  CAF_CHECK_GREATER(answers, 0u);
+  CAF_CHECK_GREATER(responses, 0u);
 }

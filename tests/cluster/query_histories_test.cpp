@@ -24,7 +24,7 @@ struct registers : test::map_rules {
 };
 
 machine_handle make_registers(caf::actor_system& system, std::size_t) {
-  return test::spawn_map<registers>(system, {.folder = {}, .save_every = 1, .detached = false});
+  return test::spawn_map<registers>(system, {.directory = {}, .save_every = 1, .detached = false});
 }
 
 class asking_clients {
@@ -56,7 +56,7 @@ public:
       time);
   }
 
-  /// Returns the answered operations, and the writes with an unknown outcome.
+  /// Returns the completed operations, and the writes with an unknown outcome.
   [[nodiscard]] lin::history history() const {
     auto all = done_;
     for (const auto& each : writes_)
@@ -64,37 +64,37 @@ public:
     return all;
   }
 
-  [[nodiscard]] std::size_t answered_reads() const noexcept {
-    return answered_reads_;
+  [[nodiscard]] std::size_t responded_reads() const noexcept {
+    return responded_reads_;
   }
 
 private:
-  template <class Answer>
+  template <class Response>
   struct request {
     lin::operation what;
-    testing::pending_ptr<Answer> answer;
+    testing::pending_ptr<Response> response;
   };
 
   void collect() {
     std::erase_if(writes_, [this](request<propose_result>& each) {
-      if (!each.answer->done())
+      if (!each.response->done())
         return false;
-      auto code = each.answer->value ? each.answer->value->code : status::replication_failed;
+      auto code = each.response->value ? each.response->value->code : status::replication_failed;
       if (code == status::success)
-        each.what.answered = ++now_;
+        each.what.responded = ++now_;
       if (outcome(code) != proposal_outcome::not_applied)
         done_.push_back(each.what);
       return true;
     });
     std::erase_if(reads_, [this](request<query_result>& each) {
-      if (!each.answer->done())
+      if (!each.response->done())
         return false;
-      if (each.answer->value && each.answer->value->code == status::success) {
-        auto text = std::string{each.answer->value->answer.view()};
+      if (each.response->value && each.response->value->code == status::success) {
+        auto text = std::string{each.response->value->response.view()};
         each.what.value = text.empty() ? 0 : std::stoull(text);
-        each.what.answered = ++now_;
+        each.what.responded = ++now_;
         done_.push_back(each.what);
-        ++answered_reads_;
+        ++responded_reads_;
       }
       return true;
     });
@@ -104,7 +104,7 @@ private:
   std::mt19937_64 random_;
   lin::moment now_ = 0;
   std::uint64_t written_ = 0;
-  std::size_t answered_reads_ = 0;
+  std::size_t responded_reads_ = 0;
   std::vector<request<propose_result>> writes_;
   std::vector<request<query_result>> reads_;
   lin::history done_;
@@ -143,7 +143,7 @@ CAF_TEST(queries at any node are linearizable while nodes are killed restarted a
     }
     auto history = clients.history();
     CAF_CHECK_EQUAL(lin::check(history).why, "");
-    reads += clients.answered_reads();
+    reads += clients.responded_reads();
     operations += history.size();
   }
   CAF_MESSAGE(reads << " queries were answered, in histories of " << operations << " operations");

@@ -12,7 +12,7 @@ namespace {
 
 constexpr partition_id q{2};
 
-/// Maximum time until all partitions are quiesced: `quiesce_after`, rounds of heartbeats, and earlier work.
+/// Maximum time until all partitions are quiesced: `quiesce_after`, heartbeat rounds, and earlier work.
 constexpr auto bedtime = 20s;
 
 /// Elections take up to 800 ms here. The failure detector and the timers can each be one tick late.
@@ -24,7 +24,7 @@ public:
     start_all();
     for (std::uint32_t i = 0; i <= partitions_; ++i)
       leader_of(partition_id{i});
-    propose_surely(p, "before");
+    propose_with_retry(p, "before");
   }
 
   bool sleeps(std::size_t number, partition_id partition) {
@@ -94,7 +94,7 @@ cluster_options with_seed(std::uint64_t seed) {
 
 } // namespace
 
-// -- sleep --------------------------------------------------------------------------------------------------------
+// -- quiescence ---------------------------------------------------------------------------------------------------
 
 CAF_TEST(an idle cluster quiesces and sends nothing) {
   sleeping_cluster cluster;
@@ -107,11 +107,11 @@ CAF_TEST(an idle cluster quiesces and sends nothing) {
   // Only the timer of each node (every 50 ms) and that of its failure detector remain. No partition has one.
   auto looks = 10 * 60 * 20 * 3;
   CAF_CHECK_LESS(cluster.scheduler.steps() - steps, static_cast<std::uint64_t>(20 * looks));
-  cluster.propose_surely(p, "after");
+  cluster.propose_with_retry(p, "after");
   cluster.check_replicas();
 }
 
-CAF_TEST(without quiescence heartbeats go on) {
+CAF_TEST(without quiescence heartbeats continue) {
   cluster_options options;
   options.adjust = [](raft_config& x) { x.enable_quiescence = false; };
   sleeping_cluster cluster{options};
@@ -140,7 +140,7 @@ CAF_TEST(a status request does not wake a quiesced partition) {
   CAF_CHECK(cluster.all_sleep());
 }
 
-// -- what wakes ---------------------------------------------------------------------------------------------------
+// -- wake-ups -----------------------------------------------------------------------------------------------------
 
 CAF_TEST(a write wakes its partition and no other and is committed) {
   sleeping_cluster cluster;
@@ -166,7 +166,7 @@ CAF_TEST(a proposal after a long quiescence has its full time limit) {
               == status::success);
 }
 
-CAF_TEST(a quiesced follower answers reads) {
+CAF_TEST(a quiesced follower serves reads) {
   sleeping_cluster cluster;
   cluster.fall_asleep();
   cluster.scheduler.run_for(5min);
@@ -176,7 +176,7 @@ CAF_TEST(a quiesced follower answers reads) {
   CAF_CHECK(read.index == cluster.status_of(follower, p).commit);
 }
 
-CAF_TEST(a quiesced follower refuses a proposal and checks its leader) {
+CAF_TEST(a quiesced follower rejects a proposal and checks its leader) {
   sleeping_cluster cluster;
   cluster.fall_asleep();
   auto leader = cluster.leader_of(p);
@@ -185,7 +185,7 @@ CAF_TEST(a quiesced follower refuses a proposal and checks its leader) {
   CAF_CHECK(cluster.propose(follower, p, "elsewhere").code == status::node_is_not_leader);
   CAF_CHECK(!cluster.sleeps(follower, p));
   cluster.scheduler.run_for(10s);
-  CAF_CHECK(cluster.status_of(leader, p).term == term); // the leader has answered
+  CAF_CHECK(cluster.status_of(leader, p).term == term); // the leader has responded
   CAF_CHECK(cluster.all_sleep(p));
 }
 
@@ -232,9 +232,9 @@ CAF_TEST(a dead leader of quiesced partitions is replaced within one election) {
       return x.term > term && x.leader.id;
     };
     CAF_CHECK(cluster.becomes(replaced, election));
-    cluster.propose_surely(p, "meanwhile");
+    cluster.propose_with_retry(p, "meanwhile");
     CAF_REQUIRE(cluster.start(dead).ok());
-    cluster.propose_surely(p, "after");
+    cluster.propose_with_retry(p, "after");
     cluster.fall_asleep();
     cluster.check_replicas();
   }
@@ -249,7 +249,7 @@ CAF_TEST(a leader that was cut off during quiescence is replaced and finds its s
   cluster.network->isolate(raft_id{old});
   CAF_CHECK(cluster.becomes([&] { return cluster.status_of(witness, p).term > term; }));
   cluster.network->heal();
-  cluster.propose_surely(p, "after");
+  cluster.propose_with_retry(p, "after");
   cluster.fall_asleep();
   CAF_CHECK(cluster.status_of(old, p).leader.id == cluster.status_of(witness, p).leader.id);
   cluster.check_replicas();
@@ -267,7 +267,7 @@ CAF_TEST(a leader that restarts while its followers are quiesced is found or rep
              && !cluster.sleeps(leader, p);
     };
     CAF_CHECK(cluster.becomes(led, 2 * election));
-    cluster.propose_surely(p, "after");
+    cluster.propose_with_retry(p, "after");
     cluster.fall_asleep();
     cluster.check_replicas();
   }
@@ -279,7 +279,7 @@ CAF_TEST(a quiesced leader updates a follower that restarts) {
   auto leader = cluster.leader_of(p);
   auto follower = another(leader);
   cluster.crash(follower);
-  cluster.propose_surely(p, "meanwhile");
+  cluster.propose_with_retry(p, "meanwhile");
   cluster.scheduler.run_for(bedtime);
   CAF_CHECK(!cluster.sleeps(leader, p)); // the follower lacks entries
   CAF_REQUIRE(cluster.start(follower).ok());
@@ -293,7 +293,7 @@ CAF_TEST(a leader does not quiesce while a follower lacks entries) {
   auto leader = cluster.leader_of(p);
   auto behind = another(leader);
   cluster.network->cut(raft_id{leader}, raft_id{behind});
-  cluster.propose_surely(p, "not for all");
+  cluster.propose_with_retry(p, "not for all");
   cluster.scheduler.run_for(bedtime);
   CAF_CHECK(!cluster.sleeps(cluster.leader_of(p), p));
   cluster.network->heal();
@@ -307,7 +307,7 @@ CAF_TEST(a quiesced leader is replaced when its state machine ends) {
   cluster_options options;
   options.hooks.end = [ends] { return std::exchange(*ends, false); };
   sleeping_cluster cluster{options};
-  cluster.propose_surely(q, "before");
+  cluster.propose_with_retry(q, "before");
   auto leader = cluster.leader_of(p);
   auto moved = cluster.await(
     cluster.ask<operation_result>(cluster.node(cluster.leader_of(q)), transfer_leadership{q, raft_id{leader}}));
@@ -315,7 +315,7 @@ CAF_TEST(a quiesced leader is replaced when its state machine ends) {
   cluster.fall_asleep();
   auto term = cluster.status_of(leader, p).term;
   *ends = true; // one state machine for all partitions of the node: an entry of another one ends it
-  cluster.propose_later(leader, q, "kills");
+  cluster.propose_async(leader, q, "kills");
   auto witness = another(leader);
   CAF_CHECK(cluster.becomes(
     [&] {

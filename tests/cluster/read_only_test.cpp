@@ -31,7 +31,7 @@ testing::cluster_options options_of(std::size_t voters, std::uint32_t factor, st
 }
 
 member_role role_of(test_cluster& x, std::size_t asked, std::size_t number) {
-  const auto roster = x.answer(asked, get_membership{}).roster;
+  const auto roster = x.respond(asked, get_membership{}).roster;
   const auto* member = roster.find(raft_id{number});
   return member != nullptr ? member->role : member_role::leaving;
 }
@@ -40,8 +40,8 @@ member_role role_of(test_cluster& x, std::size_t asked, std::size_t number) {
 void check_follows_all(keyed_cluster& x, std::size_t number) {
   const auto map = x.map();
   auto kept = std::ranges::count_if(map.partitions, [](const auto& y) { return y.state != partition_state::removed; });
-  x.wait_until([&] { return x.answer(number, get_diagnosis{}).is_ready(); }, "the read-only member is ready");
-  const auto own = x.answer(number, get_status{});
+  x.wait_until([&] { return x.respond(number, get_diagnosis{}).is_ready(); }, "the read-only member is ready");
+  const auto own = x.respond(number, get_status{});
   CAF_CHECK(std::ssize(own.partitions) == kept + 1);
   for (const auto& each : own.partitions)
     CAF_CHECK(each.role == raft_role::follower && each.leader.id && !each.votes);
@@ -50,7 +50,7 @@ void check_follows_all(keyed_cluster& x, std::size_t number) {
 
 bool all_sleep(test_cluster& x) {
   return std::ranges::all_of(x.up(), [&](std::size_t i) {
-    return std::ranges::all_of(x.answer(i, get_status{}).partitions, &partition_status::quiesced);
+    return std::ranges::all_of(x.respond(i, get_status{}).partitions, &partition_status::quiesced);
   });
 }
 
@@ -63,46 +63,46 @@ propose word(const std::string& text) {
 query_result read_at(test_cluster& x, std::size_t number, read_policy policy, bool forward = false) {
   query question{p, bytes{"a"}, policy};
   question.forward = forward;
-  return x.answer(number, question);
+  return x.respond(number, question);
 }
 
 } // namespace
 
-CAF_TEST(it answers reads itself and forwards the rest also after a failover) {
+CAF_TEST(a read only member serves reads and forwards the rest even after a failover) {
   word_cluster x;
   CAF_REQUIRE(x.call(1, word("x")));
   auto reader = x.join_read_only_node();
-  CAF_CHECK(read_at(x, reader, read_policy::local).answer.view() == "x ");
+  CAF_CHECK(read_at(x, reader, read_policy::local).response.view() == "x ");
   CAF_REQUIRE(x.call(reader, word("y")));
-  CAF_CHECK(read_at(x, reader, read_policy::follower).answer.view() == "x y ");
+  CAF_CHECK(read_at(x, reader, read_policy::follower).response.view() == "x y ");
   CAF_CHECK(read_at(x, reader, read_policy::leader).code == status::node_is_not_leader);
-  CAF_CHECK(read_at(x, reader, read_policy::leader, true).answer.view() == "x y ");
+  CAF_CHECK(read_at(x, reader, read_policy::leader, true).response.view() == "x y ");
   x.wait_until([&] { return all_sleep(x); }, "idle partitions sleep");
   x.crash(x.leader_of(p));
   CAF_REQUIRE(x.call(x.leader_of(p), word("z")));
-  CAF_CHECK(read_at(x, reader, read_policy::follower).answer.view() == "x y z ");
+  CAF_CHECK(read_at(x, reader, read_policy::follower).response.view() == "x y z ");
   x.start_all();
   x.wait_until([&] { return all_sleep(x); }, "idle partitions sleep again");
   CAF_REQUIRE(x.call(x.leader_of(p), word("w")));
-  x.wait_until([&] { return read_at(x, reader, read_policy::local).answer.view() == "x y z w "; }, "it wakes up");
+  x.wait_until([&] { return read_at(x, reader, read_policy::local).response.view() == "x y z w "; }, "it wakes up");
   x.check_replicas();
 }
 
-CAF_TEST(it is no part of a majority and never leads) {
+CAF_TEST(a read only member is in no quorum and never leads) {
   word_cluster x;
   auto reader = x.join_read_only_node();
-  CAF_CHECK(has(x.answer(1, transfer_leadership{p, raft_id{reader}}).reason, "n4 is a read-only member"));
-  CAF_CHECK(has(x.answer(1, prefer_leader(raft_id{reader}, p)).reason, "never leads: prefer a voter"));
+  CAF_CHECK(has(x.respond(1, transfer_leadership{p, raft_id{reader}}).reason, "n4 is a read-only member"));
+  CAF_CHECK(has(x.respond(1, prefer_leader(raft_id{reader}, p)).reason, "never leads: prefer a voter"));
   auto leader = x.leader_of(p);
   x.crash(next_node(leader));
   x.leader_of(system_partition);
-  CAF_CHECK(!x.answer(leader, get_diagnosis{{raft_id{leader}}}).without.safe);
-  x.wait_until([&] { return x.answer(leader, get_diagnosis{{raft_id{reader}}}).without.safe; }, "it may stop");
-  CAF_CHECK(x.answer(leader, leave_cluster()).code == status::insufficient_voters);
+  CAF_CHECK(!x.respond(leader, get_diagnosis{{raft_id{leader}}}).without.safe);
+  x.wait_until([&] { return x.respond(leader, get_diagnosis{{raft_id{reader}}}).without.safe; }, "it may stop");
+  CAF_CHECK(x.respond(leader, leave_cluster()).code == status::insufficient_voters);
   // Only the read-only member gets this entry. Another learner would campaign with it as a last resort.
   CAF_REQUIRE(x.call(leader, word("kept")));
   x.crash(next_node(next_node(leader)));
-  CAF_CHECK(x.answer(leader, word("lost")).code != status::success);
+  CAF_CHECK(x.respond(leader, word("lost")).code != status::success);
   x.crash(leader);
   auto before = x.status_of(reader);
   CAF_REQUIRE(before.last > before.commit);
@@ -110,10 +110,10 @@ CAF_TEST(it is no part of a majority and never leads) {
     x.scheduler.run_for(50ms);
     CAF_REQUIRE(x.status_of(reader).role == raft_role::follower);
   }
-  CAF_CHECK(read_at(x, reader, read_policy::local).answer.view() == "kept ");
+  CAF_CHECK(read_at(x, reader, read_policy::local).response.view() == "kept ");
 }
 
-CAF_TEST(it has all partitions through splits and merges and new replication factors) {
+CAF_TEST(a read only member has all partitions through splits and merges and new replication factors) {
   for (std::uint32_t factor : {0u, 1u, 3u}) {
     keyed_cluster x{options_of(4, factor, 5)};
     x.begin_writer("a");
@@ -134,12 +134,12 @@ CAF_TEST(it has all partitions through splits and merges and new replication fac
     x.check();
     check_follows_all(x, reader);
     x.scheduler.run_for(1min);
-    CAF_CHECK(x.answer(x.leader_of(system_partition), get_status{}).stalled.empty());
-    CAF_CHECK(x.answer(1, get_diagnosis{}).findings.empty());
+    CAF_CHECK(x.respond(x.leader_of(system_partition), get_status{}).stalled.empty());
+    CAF_CHECK(x.respond(1, get_diagnosis{}).findings.empty());
   }
 }
 
-CAF_TEST(a dead or full one delays no other change and catches up later) {
+CAF_TEST(a dead or full read only member delays no other change and catches up later) {
   for (auto is_dead : {true, false}) {
     keyed_cluster x{options_of(4, 3, 5)};
     auto store = make_memory_wal_store();
@@ -157,8 +157,8 @@ CAF_TEST(a dead or full one delays no other change and catches up later) {
     grow(x);
     x.end_writers();
     x.scheduler.run_for(1min);
-    CAF_CHECK(x.answer(x.leader_of(system_partition), get_status{}).stalled.empty());
-    const auto judged = x.answer(1, get_diagnosis{});
+    CAF_CHECK(x.respond(x.leader_of(system_partition), get_status{}).stalled.empty());
+    const auto judged = x.respond(1, get_diagnosis{});
     CAF_CHECK(judged.is_ready() && judged.takes_writes());
     set_space(*store, std::uint64_t{100} << 30, std::uint64_t{50} << 30);
     if (is_dead)
@@ -168,7 +168,7 @@ CAF_TEST(a dead or full one delays no other change and catches up later) {
   }
 }
 
-CAF_TEST(the balancer moves leaders while one is dead) {
+CAF_TEST(the balancer moves leaders while a read only member is dead) {
   auto options = options_of(3, 0, 4);
   options.partitions = 6;
   options.adjust = [inner = options.adjust](raft_config& y) {
@@ -183,7 +183,7 @@ CAF_TEST(the balancer moves leaders while one is dead) {
   x.wait_until([&] { return x.leader_of(p) == elsewhere; }, "the preferred node leads", 10min);
 }
 
-CAF_TEST(its join waits for a placed partition and names it) {
+CAF_TEST(the join of a read only member waits for a placed partition and names it) {
   keyed_cluster x{options_of(3, 1, 4)};
   x.network->lose([](const raft_message& y) {
     return y.to == raft_id{4} && y.partition == p && std::holds_alternative<append_request>(y.body);
@@ -193,14 +193,14 @@ CAF_TEST(its join waits for a placed partition and names it) {
   auto stalled = join_of(x, reader);
   CAF_CHECK(stalled.code == status::proposal_timeout);
   CAF_CHECK(has(stalled.reason, "caught up with 2 of 3 partitions") && has(stalled.reason, "in partition 1, n4"));
-  CAF_CHECK(!x.answer(reader, get_diagnosis{}).is_ready());
+  CAF_CHECK(!x.respond(reader, get_diagnosis{}).is_ready());
   grow(x); // a voter does not wait for it
   x.lose<>();
   CAF_CHECK_EQUAL(join_of(x, reader).reason, "");
   check_follows_all(x, reader);
 }
 
-CAF_TEST(it returns after an eviction or with an empty disk and it leaves) {
+CAF_TEST(a read only member can return after an eviction or with an empty disk and can leave) {
   keyed_cluster x{options_of(3, 2, 4)};
   auto reader = grow(x);
   x.put("a", "first");
@@ -220,14 +220,14 @@ CAF_TEST(it returns after an eviction or with an empty disk and it leaves) {
   CAF_CHECK(x.wait_for_voters({1, 2, 3}));
 }
 
-CAF_TEST(a first member and a changed setting are refused with the remedy) {
+CAF_TEST(an initial member and a changed setting are rejected with the remedy) {
   std::size_t read_only = 1;
   test_cluster x{spawn_idle_machine, {.adjust = [&](raft_config& y) { y.read_only = y.node_id == read_only; }}};
-  auto refusal = [&](std::size_t number) {
+  auto rejection = [&](std::size_t number) {
     auto started = x.start(number);
     return started ? std::string{} : started.error().message;
   };
-  CAF_CHECK(has(refusal(1), "Begin the cluster without it"));
+  CAF_CHECK(has(rejection(1), "Begin the cluster without it"));
   read_only = 4;
   x.start_all();
   CAF_REQUIRE(x.start(x.add_node()).ok());
@@ -235,14 +235,14 @@ CAF_TEST(a first member and a changed setting are refused with the remedy) {
   x.crash(3);
   x.crash(4);
   read_only = 3;
-  CAF_CHECK(has(refusal(3), "belongs to a node that votes: remove the setting"));
-  CAF_CHECK(has(refusal(4), "belongs to a read-only member: set it"));
+  CAF_CHECK(has(rejection(3), "belongs to a node that votes: remove the setting"));
+  CAF_CHECK(has(rejection(4), "belongs to a read-only member: set it"));
   read_only = 4;
   x.start_all();
   CAF_CHECK(x.call(4, wait_for_join{}));
 }
 
-CAF_TEST(a forced recovery makes it the only voter with all its data) {
+CAF_TEST(a forced recovery makes a read only member the only voter with all its data) {
   std::size_t read_only = 4;
   auto options = options_of(3, 2, 0);
   options.adjust = [&, inner = options.adjust](raft_config& y) {
@@ -258,8 +258,8 @@ CAF_TEST(a forced recovery makes it the only voter with all its data) {
   for (auto i : x.up())
     x.crash(i);
   recovery_request request{raft_id{reader}, {}, "all voters are lost"};
-  auto refused = recover_offline(x.parts_of(reader).wal, request);
-  CAF_CHECK(!refused && has(refused.error().message, "this node is read-only"));
+  auto rejected = recover_offline(x.parts_of(reader).wal, request);
+  CAF_CHECK(!rejected && has(rejected.error().message, "this node is read-only"));
   request.force = true;
   CAF_REQUIRE(recover_offline(x.parts_of(reader).wal, request).ok());
   read_only = 0;

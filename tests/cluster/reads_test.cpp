@@ -45,29 +45,29 @@ CAF_TEST(after a read barrier each replica has applied all acknowledged entries)
       auto wrote = cluster.propose(leader, p, "entry " + std::to_string(n));
       CAF_REQUIRE(wrote.code == status::success);
       auto node = 1 + n % 3;
-      auto answer = read(cluster, node, node == leader ? read_policy::leader : read_policy::follower);
-      CAF_CHECK(answer.code == status::success);
-      CAF_CHECK(answer.index >= wrote.index);
+      auto response = read(cluster, node, node == leader ? read_policy::leader : read_policy::follower);
+      CAF_CHECK(response.code == status::success);
+      CAF_CHECK(response.index >= wrote.index);
       CAF_CHECK(cluster.journal_of(node).size(p) >= n);
-      CAF_CHECK_EQUAL(answer.leader.id.value(), leader);
+      CAF_CHECK_EQUAL(response.leader.id.value(), leader);
     }
   }
 }
 
-CAF_TEST(a read barrier is refused if its policy cannot be satisfied) {
+CAF_TEST(a read barrier is rejected if its policy cannot be satisfied) {
   virtual_cluster cluster{with(1)};
   cluster.start_all();
   auto leader = cluster.leader_of(p);
-  auto refused = read(cluster, next_node(leader), read_policy::leader);
-  CAF_CHECK(refused.code == status::node_is_not_leader);
-  CAF_CHECK_EQUAL(refused.leader.id.value(), leader);
+  auto rejected = read(cluster, next_node(leader), read_policy::leader);
+  CAF_CHECK(rejected.code == status::node_is_not_leader);
+  CAF_CHECK_EQUAL(rejected.leader.id.value(), leader);
   CAF_CHECK(read(cluster, next_node(leader), read_policy::local).code == status::success);
   CAF_CHECK(read(cluster, leader, static_cast<read_policy>(9)).code == status::invalid_argument);
   auto nowhere = cluster.ask<read_result>(cluster.node(leader), read_barrier{partition_id{7}});
   CAF_CHECK(cluster.await(nowhere).code == status::unknown_partition);
 }
 
-CAF_TEST(an isolated node answers no read but a local one) {
+CAF_TEST(an isolated node serves only local reads) {
   cut_off x{2};
   auto& [cluster, leader] = x;
   CAF_CHECK(read(cluster, leader, read_policy::leader).code != status::success);
@@ -81,32 +81,32 @@ CAF_TEST(an isolated node answers no read but a local one) {
 CAF_TEST(a read of a follower outlives its leader) {
   cut_off x{3};
   auto& [cluster, leader] = x;
-  auto answer = read_later(cluster, next_node(leader), read_policy::follower);
-  CAF_CHECK(cluster.await(answer).code == status::success);
+  auto response = read_later(cluster, next_node(leader), read_policy::follower);
+  CAF_CHECK(cluster.await(response).code == status::success);
 }
 
-CAF_TEST(a read that waits when its node stops is answered) {
+CAF_TEST(a read that waits when its node stops gets a response) {
   cut_off x{4};
   auto& [cluster, leader] = x;
-  auto answer = read_later(cluster, leader, read_policy::follower);
+  auto response = read_later(cluster, leader, read_policy::follower);
   cluster.scheduler.run_for(50ms);
   CAF_CHECK(cluster.stop(leader).code == status::success);
-  CAF_CHECK(cluster.await(answer).code == status::stopping);
+  CAF_CHECK(cluster.await(response).code == status::stopping);
 }
 
-CAF_TEST(reads under load see what was acknowledged on a network that loses repeats and delays) {
+CAF_TEST(reads under load see what was acknowledged on a network with loss and duplication and delay) {
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     virtual_cluster cluster{with(seed)};
     cluster.start_all();
     cluster.leader_of(p);
     cluster.network->set_faults({0.05, 0.1, 0.1, 0ms, 20ms});
     log_index acknowledged;
-    std::size_t answered = 0;
+    std::size_t responded = 0;
     for (auto i = 0; i < 20; ++i) {
       std::vector<pending_ptr<propose_result>> writes;
       std::vector<pending_ptr<read_result>> reads;
       for (auto node : cluster.up()) {
-        writes.push_back(cluster.propose_later(node, p, std::to_string(i)));
+        writes.push_back(cluster.propose_async(node, p, std::to_string(i)));
         reads.push_back(read_later(cluster, node, read_policy::follower));
         reads.push_back(read_later(cluster, node, read_policy::leader));
       }
@@ -115,16 +115,16 @@ CAF_TEST(reads under load see what was acknowledged on a network that loses repe
         if (auto wrote = cluster.await(x); wrote.code == status::success)
           acknowledged = std::max(acknowledged, wrote.index);
       for (const auto& x : reads)
-        if (auto answer = cluster.await(x); answer.code == status::success) {
-          ++answered;
-          CAF_REQUIRE(answer.index >= before);
+        if (auto response = cluster.await(x); response.code == status::success) {
+          ++responded;
+          CAF_REQUIRE(response.index >= before);
         }
     }
-    CAF_CHECK(answered >= 40);
+    CAF_CHECK(responded >= 40);
   }
 }
 
-CAF_TEST(one timer releases the gathered entries of all partitions after each burst) {
+CAF_TEST(one timer releases the batched entries of all partitions after each burst) {
   auto options = with(1);
   options.partitions = 6;
   virtual_cluster cluster{options};
@@ -144,7 +144,7 @@ CAF_TEST(one timer releases the gathered entries of all partitions after each bu
   }
 }
 
-CAF_TEST(a follower gathers the entries of a burst until a read or for ten milliseconds) {
+CAF_TEST(a follower batches the entries of a burst until a read or for ten milliseconds) {
   enum class ending { read, unanswered_read, timer };
   for (auto end : {ending::read, ending::unanswered_read, ending::timer}) {
     virtual_cluster cluster{with(1)};
@@ -161,7 +161,7 @@ CAF_TEST(a follower gathers the entries of a burst until a read or for ten milli
       CAF_CHECK(cluster.now() == begun); // no timer was necessary
       CAF_CHECK_EQUAL(followed.size(p), 10u);
     } else if (end == ending::unanswered_read) {
-      cluster.network->isolate(raft_id{next_node(leader)}); // the leader's answer would end the wait as well
+      cluster.network->isolate(raft_id{next_node(leader)}); // the leader's response would end the wait as well
       read_later(cluster, next_node(leader), read_policy::follower);
       cluster.scheduler.settle();
       CAF_CHECK_EQUAL(followed.size(p), 9u);

@@ -1,4 +1,4 @@
-/// Nodes that an administrator has removed, and their way back.
+/// Nodes that an administrator has removed, and how they rejoin.
 #define CAF_SUITE cluster_members
 #include "tests/support/cluster/member_steps.hpp"
 
@@ -11,10 +11,10 @@ namespace {
 /// Checks that the running node `number` does not join, and learns the remedy.
 void check_is_kept_out(keyed_cluster& x, std::size_t number) {
   CAF_CHECK(!x.run([&] { return x.map_of(1).roster.find(raft_id{number}) != nullptr; }, 30s));
-  auto refused = change_of(x, number, admit_member(raft_id{number}, 2s)); // it cannot admit itself
-  CAF_CHECK_NOT_EQUAL(refused.code, status::success);
-  CAF_MESSAGE(refused.reason);
-  CAF_CHECK(refused.reason.find("kommanderctl member admit n" + std::to_string(number)) != std::string::npos);
+  auto rejected = change_of(x, number, admit_member(raft_id{number}, 2s)); // it cannot admit itself
+  CAF_CHECK_NOT_EQUAL(rejected.code, status::success);
+  CAF_MESSAGE(rejected.reason);
+  CAF_CHECK(rejected.reason.find("kommanderctl member admit n" + std::to_string(number)) != std::string::npos);
 }
 
 void check_returns_when_admitted(keyed_cluster& x, std::size_t number, const std::vector<std::size_t>& voters) {
@@ -25,7 +25,7 @@ void check_returns_when_admitted(keyed_cluster& x, std::size_t number, const std
 
 } // namespace
 
-CAF_TEST(a removed node joins with no disk until it is admitted) {
+CAF_TEST(a removed node cannot join with any disk until it is admitted) {
   keyed_cluster x{
     {.partitions = 2, .seed = 1, .adjust = [](raft_config& config) { config.compact_every_operations = 4; }}};
   x.put("a", "before");

@@ -10,13 +10,13 @@ namespace {
 
 /// Proposes `count` entries, all at once, to the leader of each partition, and requires all to be acknowledged.
 void fill(virtual_cluster& cluster, std::uint32_t partitions, std::size_t count) {
-  std::vector<pending_ptr<propose_result>> answers;
+  std::vector<pending_ptr<propose_result>> responses;
   for (std::uint64_t i = 1; i <= partitions; ++i) {
     auto leader = cluster.leader_of(partition_id{i});
     for (std::size_t n = 0; n < count; ++n)
-      answers.push_back(cluster.propose_later(leader, partition_id{i}, "entry " + std::to_string(n)));
+      responses.push_back(cluster.propose_async(leader, partition_id{i}, "entry " + std::to_string(n)));
   }
-  for (const auto& x : answers)
+  for (const auto& x : responses)
     virtual_cluster::require(cluster.await(x).code == status::success, "everything is acknowledged");
 }
 
@@ -41,13 +41,13 @@ CAF_TEST(one node alone commits and applies) {
   replicate(1, true, 2);
 }
 
-CAF_TEST(three nodes hold the same in the same order) {
+CAF_TEST(three nodes hold the same entries in the same order) {
   for (std::uint64_t seed = 1; seed <= 10; ++seed)
     replicate(3, false, seed);
   replicate(3, true, 11);
 }
 
-CAF_TEST(five nodes hold the same in the same order) {
+CAF_TEST(five nodes hold the same entries in the same order) {
   for (std::uint64_t seed = 1; seed <= 5; ++seed)
     replicate(5, false, seed);
   replicate(5, true, 6);
@@ -104,61 +104,61 @@ CAF_TEST(a follower names the leader) {
   cluster.start_all();
   auto leader = cluster.leader_of(p);
   auto other = leader == 1 ? std::size_t{2} : std::size_t{1};
-  auto answer = cluster.propose(other, p, "x");
-  CAF_CHECK(answer.code == status::node_is_not_leader);
-  CAF_CHECK(answer.leader.id == raft_id{leader});
-  CAF_CHECK(answer.leader.address == (endpoint{"127.0.0.1", static_cast<std::uint16_t>(7000 + leader)}));
-  CAF_CHECK(!answer.index);
-  CAF_CHECK(!answer.reason.empty());
+  auto response = cluster.propose(other, p, "x");
+  CAF_CHECK(response.code == status::node_is_not_leader);
+  CAF_CHECK(response.leader.id == raft_id{leader});
+  CAF_CHECK(response.leader.address == (endpoint{"127.0.0.1", static_cast<std::uint16_t>(7000 + leader)}));
+  CAF_CHECK(!response.index);
+  CAF_CHECK(!response.reason.empty());
 }
 
-CAF_TEST(an invalid proposal is refused with the value and the limit) {
+CAF_TEST(an invalid proposal is rejected with the value and the limit) {
   cluster_options options;
   options.nodes = 1;
   options.adjust = [](raft_config& x) { x.payload_bytes_max = 1000; };
   virtual_cluster cluster{options};
   cluster.start_all();
   cluster.leader_of(p);
-  auto refused = [&](propose x) { return cluster.await(cluster.ask<propose_result>(cluster.node(1), std::move(x))); };
-  auto unknown = refused({partition_id{9}, "t", bytes::copy("x")});
+  auto rejected = [&](propose x) { return cluster.await(cluster.ask<propose_result>(cluster.node(1), std::move(x))); };
+  auto unknown = rejected({partition_id{9}, "t", bytes::copy("x")});
   CAF_CHECK(unknown.code == status::unknown_partition);
   CAF_CHECK(unknown.reason.find("partition 9") != std::string::npos);
-  CAF_CHECK(refused({p, "t", std::vector<bytes>{}}).code == status::invalid_argument);
-  CAF_CHECK(refused({p, std::string(256, 't'), bytes::copy("x")}).code == status::invalid_argument);
-  auto large = refused({p, "t", bytes{std::string(1001, 'x')}});
+  CAF_CHECK(rejected({p, "t", std::vector<bytes>{}}).code == status::invalid_argument);
+  CAF_CHECK(rejected({p, std::string(256, 't'), bytes::copy("x")}).code == status::invalid_argument);
+  auto large = rejected({p, "t", bytes{std::string(1001, 'x')}});
   CAF_CHECK(large.code == status::payload_too_large);
   CAF_CHECK(large.reason.find("1001") != std::string::npos);
   CAF_CHECK(large.reason.find("1000") != std::string::npos);
-  CAF_CHECK(refused({p, std::string(255, 't'), bytes{std::string(1000, 'x')}}).code == status::success);
+  CAF_CHECK(rejected({p, std::string(255, 't'), bytes{std::string(1000, 'x')}}).code == status::success);
   cluster.check_replicas();
   CAF_CHECK_EQUAL(cluster.journal_of(1).size(p), 1u);
 }
 
-CAF_TEST(proposals above the queue limit are refused and not appended) {
+CAF_TEST(proposals above the queue limit are rejected and not appended) {
   cluster_options options;
   options.adjust = [](raft_config& x) { x.proposal_queue_entries_max = 50; };
   virtual_cluster cluster{options};
   cluster.start_all();
   auto leader = cluster.leader_of(p);
-  std::vector<pending_ptr<propose_result>> answers;
+  std::vector<pending_ptr<propose_result>> responses;
   for (auto i = 0; i < 1000; ++i)
-    answers.push_back(cluster.propose_later(leader, p, std::to_string(i)));
+    responses.push_back(cluster.propose_async(leader, p, std::to_string(i)));
   std::size_t taken = 0;
-  std::size_t refused = 0;
-  for (const auto& x : answers) {
-    auto answer = cluster.await(x);
-    taken += answer.code == status::success ? 1 : 0;
-    refused += answer.code == status::proposal_queue_full ? 1 : 0;
-    CAF_CHECK(answer.code != status::proposal_queue_full || !answer.index);
+  std::size_t rejected = 0;
+  for (const auto& x : responses) {
+    auto response = cluster.await(x);
+    taken += response.code == status::success ? 1 : 0;
+    rejected += response.code == status::proposal_queue_full ? 1 : 0;
+    CAF_CHECK(response.code != status::proposal_queue_full || !response.index);
   }
-  CAF_CHECK_EQUAL(taken + refused, answers.size());
-  CAF_CHECK(refused > 0);
+  CAF_CHECK_EQUAL(taken + rejected, responses.size());
+  CAF_CHECK(rejected > 0);
   CAF_CHECK(taken >= 50);
   cluster.check_replicas();
   CAF_CHECK_EQUAL(cluster.journal_of(leader).size(p), taken);
 }
 
-CAF_TEST(a run with the same seed takes the same course) {
+CAF_TEST(the same seed reproduces a run) {
   auto steps = [](std::uint64_t seed) {
     cluster_options options;
     options.seed = seed;

@@ -13,7 +13,7 @@ using namespace kommander;
 
 namespace {
 
-struct no_answers : test::map_rules {
+struct no_responses : test::map_rules {
   bytes apply(const entry&) override {
     return {};
   }
@@ -25,7 +25,7 @@ struct reporting_node {
                       {.wal = memory_wal(),
                        .transport = in_process_transport(in_process_network::make()),
                        .report = std::move(report)},
-                      test::spawn_map<no_answers>(system))
+                      test::spawn_map<no_responses>(system))
              .value()} {}
 
   application_config config;
@@ -35,7 +35,7 @@ struct reporting_node {
 
 } // namespace
 
-CAF_TEST(a report that blocks costs only its figures) {
+CAF_TEST(a report that blocks loses only its own metrics) {
   std::promise<void> release;
   std::atomic<int> calls = 0;
   reporting_node x{[&calls, released = release.get_future().share()] {
@@ -53,7 +53,7 @@ CAF_TEST(a report that blocks costs only its figures) {
   CAF_CHECK_LESS(calls.load(), 50);
 }
 
-CAF_TEST(requests for the status do not keep a node alive after its last handle) {
+CAF_TEST(status requests do not keep a node alive after its last handle) {
   reporting_node x{[] { return application_report{}; }};
   auto weak = caf::actor_cast<caf::weak_actor_ptr>(x.node);
   CAF_REQUIRE(call(x.node, get_status{}));

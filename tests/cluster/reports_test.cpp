@@ -1,4 +1,4 @@
-/// Figures and problems of the application in the status, the metrics and the diagnosis.
+/// Application metrics and problems in the status, the metrics output and the diagnosis.
 #define CAF_SUITE cluster_reports
 #include <caf/test/unit_test.hpp>
 
@@ -57,7 +57,7 @@ struct reporting {
     }}};
 };
 
-figure_table stock(std::string name = "stock") {
+metric_table stock(std::string name = "stock") {
   return {std::move(name), "item", {{"sold_total", "Sold \\ given."}, {"level"}}, {{"a \"b\"", {3, -0.5}}}};
 }
 
@@ -87,7 +87,7 @@ CAF_TEST(a report reaches the status of each node and the metrics and the diagno
   CAF_CHECK(nodes.call(1, get_status{}).value().application.tables.empty());
 }
 
-CAF_TEST(an exception costs only its report) {
+CAF_TEST(an exception loses only its own report) {
   make = []() -> application_report { throw std::runtime_error{"no counters"}; };
   CAF_CHECK(has(findings(), "raft_parts::report has thrown: no counters"));
   make = []() -> application_report { throw 5; };
@@ -95,7 +95,7 @@ CAF_TEST(an exception costs only its report) {
   CAF_CHECK_EQUAL(fault_of({{stock()}}), "");
 }
 
-CAF_TEST(invalid parts are left out and texts become lines) {
+CAF_TEST(invalid parts are omitted and strings become single lines) {
   auto fault_with = [&](auto change) {
     auto table = stock();
     change(table);
@@ -132,7 +132,7 @@ CAF_TEST(a report above a limit loses only its surplus) {
   CAF_CHECK(has(fault_of(large), "at most 32 problems") && seen_at(1).problems.size() == 33);
 }
 
-CAF_TEST(a node releases the function at its stop and at its crash) {
+CAF_TEST(a node releases the report callback when it stops or crashes) {
   CAF_CHECK_EQUAL(token.use_count(), 2);
   nodes.stop(2);
   nodes.scheduler.settle();
@@ -146,10 +146,10 @@ CAF_TEST(a node releases the function at its stop and at its crash) {
 
 CAF_TEST_FIXTURE_SCOPE_END()
 
-CAF_TEST(figures of different releases add up by their names) {
-  std::vector<figure_table> sum;
-  add_figures(sum, {{"t", "k", {{"a"}, {"b"}}, {{"y", {1, 2}}, {"z", {3, 4}}}}});
-  add_figures(sum, {{"t", "k", {{"c"}, {"a"}}, {{"y", {10, 20}}, {"x", {30, 40}}}}, {"u", "k", {}}});
+CAF_TEST(metrics of different releases are summed by name) {
+  std::vector<metric_table> sum;
+  merge_metrics(sum, {{"t", "k", {{"a"}, {"b"}}, {{"y", {1, 2}}, {"z", {3, 4}}}}});
+  merge_metrics(sum, {{"t", "k", {{"c"}, {"a"}}, {{"y", {10, 20}}, {"x", {30, 40}}}}, {"u", "k", {}}});
   CAF_REQUIRE(sum.size() == 2 && sum[0].columns.size() == 3 && sum[0].rows.size() == 3);
   CAF_CHECK((sum[0].rows[0].values == std::vector<double>{40, 0, 30}));
   CAF_CHECK((sum[0].rows[1].values == std::vector<double>{21, 2, 10}));

@@ -28,9 +28,9 @@ bool is_spoiled(vault_cluster& x, std::size_t node, partition_id partition = p) 
   return x.disks[node - 1]->states[partition].content.find("wrong") != std::string::npos;
 }
 
-bool ends_with(const operation_result& answer, status code, const std::string& words = {}) {
-  CAF_MESSAGE(to_string(answer.code) << ": " << answer.reason);
-  return answer.code == code && answer.reason.find(words) != std::string::npos;
+bool ends_with(const operation_result& response, status code, const std::string& words = {}) {
+  CAF_MESSAGE(to_string(response.code) << ": " << response.reason);
+  return response.code == code && response.reason.find(words) != std::string::npos;
 }
 
 /// Returns a follower with a failed replica, because its state machine has lost compacted entries.
@@ -56,7 +56,7 @@ CAF_TEST(a follower gets the state of the leader although all logs are complete)
   CAF_REQUIRE(before.first == log_index{1});
   spoil(x, victim);
   for (std::size_t round = 1; round <= 2; ++round) { // the second snapshot ends at the boundary of the log
-    CAF_CHECK(ends_with(x.answer(victim, reseed{p}), status::success));
+    CAF_CHECK(ends_with(x.respond(victim, reseed{p}), status::success));
     CAF_CHECK_EQUAL(x.watches[victim - 1]->imports, round);
     CAF_CHECK(!is_spoiled(x, victim));
   }
@@ -68,32 +68,32 @@ CAF_TEST(a follower gets the state of the leader although all logs are complete)
   x.check();
 }
 
-CAF_TEST(a quiescent partition wakes for a reseed and rests again) {
+CAF_TEST(a quiescent partition wakes for a reseed and quiesces again) {
   vault_cluster x{{.adjust = [](raft_config& config) { config.enable_quiescence = true; }}};
   x.propose(3);
   auto victim = x.follower();
   auto rests = [&] { return x.status_of(victim).quiesced; };
   CAF_REQUIRE(x.wait_for(rests));
   spoil(x, victim);
-  CAF_CHECK(ends_with(x.answer(victim, reseed{p}), status::success));
+  CAF_CHECK(ends_with(x.respond(victim, reseed{p}), status::success));
   CAF_CHECK(x.wait_for(rests));
   x.propose(1);
   x.check();
 }
 
-CAF_TEST(a leader hands over before its reseed) {
+CAF_TEST(a leader transfers leadership before its reseed) {
   vault_cluster x;
   x.propose(5);
   auto victim = x.leader_of(p);
   spoil(x, victim);
-  CAF_CHECK(ends_with(x.answer(victim, reseed{p}), status::success));
+  CAF_CHECK(ends_with(x.respond(victim, reseed{p}), status::success));
   CAF_CHECK_NOT_EQUAL(x.leader_of(p), victim);
   CAF_CHECK(!is_spoiled(x, victim));
   x.propose(1);
   x.check();
 }
 
-CAF_TEST(a replica in a reseed counts for the majority and answers no query) {
+CAF_TEST(a replica in a reseed counts for the majority and serves no query) {
   vault_cluster x;
   x.propose(15);
   auto leader = x.leader_of(p);
@@ -101,11 +101,11 @@ CAF_TEST(a replica in a reseed counts for the majority and answers no query) {
   x.crash(next_node(victim));
   x.watches[leader - 1]->mute_export = true;
   spoil(x, victim);
-  CAF_CHECK(ends_with(x.answer(victim, reseed{p, 1s}), status::pending));
+  CAF_CHECK(ends_with(x.respond(victim, reseed{p, 1s}), status::pending));
   CAF_CHECK(x.call(leader, propose{p, "put", "during"}));
   CAF_CHECK(x.status_of(victim).reseeding);
-  CAF_CHECK(x.answer(victim, read_barrier{p, read_policy::local}).code == status::restore_in_progress);
-  auto findings = x.answer(victim, get_diagnosis{.age_max = 0ms}).findings;
+  CAF_CHECK(x.respond(victim, read_barrier{p, read_policy::local}).code == status::restore_in_progress);
+  auto findings = x.respond(victim, get_diagnosis{.age_max = 0ms}).findings;
   CAF_CHECK(
     std::ranges::any_of(findings, [](const finding& each) { return each.text.find("reseed") != std::string::npos; }));
   auto open = x.crowd(victim, 65, reseed{p});
@@ -125,7 +125,7 @@ CAF_TEST(a replica with a state machine that has thrown continues after a reseed
   x.propose(5);
   CAF_REQUIRE(x.wait_for([&] { return !x.status_of(victim).failure.empty(); }));
   x.watches[victim - 1]->throw_at_entry = false;
-  CAF_CHECK(ends_with(x.answer(victim, reseed{p}), status::success));
+  CAF_CHECK(ends_with(x.respond(victim, reseed{p}), status::success));
   CAF_CHECK_EQUAL(x.status_of(victim).failure, "");
   x.propose(5);
   x.check();
@@ -135,12 +135,12 @@ CAF_TEST(a replica that has failed starts again with its vote and its log) {
   vault_cluster x;
   auto victim = with_lost_state(x);
   CAF_CHECK(x.status_of(victim).failure.find("kommanderctl partition reseed") != std::string::npos);
-  x.watches[victim - 1]->refuse_import = true;
-  CAF_CHECK(ends_with(x.answer(victim, reseed{p}), status::snapshot_required, "no room"));
+  x.watches[victim - 1]->reject_import = true;
+  CAF_CHECK(ends_with(x.respond(victim, reseed{p}), status::snapshot_required, "no room"));
   CAF_CHECK(x.status_of(victim).role == raft_role::failed); // it must not apply entries to the empty state
   CAF_CHECK(x.disks[victim - 1]->states[p].content.empty());
-  x.watches[victim - 1]->refuse_import = false;
-  CAF_CHECK(ends_with(x.answer(victim, reseed{p}), status::success));
+  x.watches[victim - 1]->reject_import = false;
+  CAF_CHECK(ends_with(x.respond(victim, reseed{p}), status::success));
   CAF_CHECK(!x.status_of(victim).quarantined);
   CAF_CHECK(x.call(victim, wait_for_join{}));
   x.crash(next_node(victim));
@@ -158,28 +158,28 @@ CAF_TEST(a replica with a failed write does not start again) {
   faults->write = [](const partition_write& part) { return part.partition == p ? "the disk is broken" : ""; };
   x.propose(3);
   CAF_REQUIRE(x.wait_for([&] { return x.status_of(3).role == raft_role::failed; }));
-  CAF_CHECK(ends_with(x.answer(3, reseed{p}), status::errored, "a write to its log has failed"));
+  CAF_CHECK(ends_with(x.respond(3, reseed{p}), status::errored, "a write to its log has failed"));
 }
 
-CAF_TEST(a reseed without a source is refused and the replica continues with its state) {
+CAF_TEST(a reseed without a source is rejected and the replica continues with its state) {
   vault_cluster alone{{.nodes = 1}};
-  CAF_CHECK(ends_with(alone.answer(1, reseed{p}), status::insufficient_voters, "only voter"));
-  CAF_CHECK(ends_with(alone.answer(1, reseed{partition_id{7}}), status::unknown_partition));
-  CAF_CHECK(ends_with(alone.answer(1, reseed{p, -1s}), status::invalid_argument));
+  CAF_CHECK(ends_with(alone.respond(1, reseed{p}), status::insufficient_voters, "only voter"));
+  CAF_CHECK(ends_with(alone.respond(1, reseed{partition_id{7}}), status::unknown_partition));
+  CAF_CHECK(ends_with(alone.respond(1, reseed{p, -1s}), status::invalid_argument));
 
   cluster_test::test_cluster plain{cluster_test::spawn_idle_machine};
   plain.start_all();
-  CAF_CHECK(ends_with(plain.answer(plain.follower(), reseed{p}), status::snapshot_required, "full_state_machine"));
+  CAF_CHECK(ends_with(plain.respond(plain.follower(), reseed{p}), status::snapshot_required, "full_state_machine"));
 
   vault_cluster x;
   x.propose(3);
   auto leader = x.leader_of(p);
   auto victim = next_node(leader);
   x.watches[leader - 1]->throw_at_export = true;
-  CAF_CHECK(ends_with(x.answer(victim, reseed{p}), status::snapshot_required, "exports no state"));
+  CAF_CHECK(ends_with(x.respond(victim, reseed{p}), status::snapshot_required, "exports no state"));
   x.watches[leader - 1]->throw_at_export = false;
   x.isolate(victim);
-  CAF_CHECK(ends_with(x.answer(victim, reseed{p}), status::insufficient_voters, "no other replica leads"));
+  CAF_CHECK(ends_with(x.respond(victim, reseed{p}), status::insufficient_voters, "no other replica leads"));
   x.heal();
   x.propose(3);
   x.check();
@@ -190,7 +190,7 @@ CAF_TEST(a reseed without a source is refused and the replica continues with its
     x.watches[other - 1]->throw_at_entry = true;
   x.propose(1);
   x.scheduler.run_for(1s);
-  CAF_CHECK(ends_with(x.answer(leader, reseed{p}), status::insufficient_voters, "no other healthy replica"));
+  CAF_CHECK(ends_with(x.respond(leader, reseed{p}), status::insufficient_voters, "no other healthy replica"));
   CAF_CHECK(x.call(leader, propose{p, "put", "after"}));
 }
 
@@ -203,22 +203,22 @@ CAF_TEST(a state machine that hangs ends the reseed and its replica goes on to s
   x.propose(1);
   x.scheduler.run_for(500ms);
   x.watches[victim - 1]->apply_time = 0s;
-  CAF_CHECK(ends_with(x.answer(victim, reseed{p, 30s}), status::errored, "does not answer")); // at the last part
-  CAF_CHECK(ends_with(x.answer(victim, reseed{p, 1s}), status::errored, "does not answer"));
+  CAF_CHECK(ends_with(x.respond(victim, reseed{p, 30s}), status::errored, "does not respond")); // at the last part
+  CAF_CHECK(ends_with(x.respond(victim, reseed{p, 1s}), status::errored, "does not respond"));
   CAF_CHECK(x.status_of(victim).load.machine_stalled);
   auto leader = x.leader_of(p);
   x.crash(6 - leader - victim);
   CAF_CHECK(x.call(leader, propose{p, "put", "with the hanging replica"}));
   x.scheduler.run_for(60s);
-  CAF_CHECK(ends_with(x.answer(victim, reseed{p}), status::success));
+  CAF_CHECK(ends_with(x.respond(victim, reseed{p}), status::success));
 }
 
 CAF_TEST(a failed replica with a state machine that never reports its state fails again) {
   vault_cluster x;
   auto victim = with_lost_state(x);
   x.watches[victim - 1]->start_time = 60s;
-  auto answer = x.answer(victim, reseed{p, 30s});
-  CAF_CHECK(answer.code != status::success && answer.code != status::pending);
+  auto response = x.respond(victim, reseed{p, 30s});
+  CAF_CHECK(response.code != status::success && response.code != status::pending);
   CAF_CHECK(x.status_of(victim).role == raft_role::failed);
   x.scheduler.run_for(60s);
 }
@@ -232,24 +232,24 @@ CAF_TEST(a state machine beyond the log of the leader ends the reseed with the r
   x.disks[victim - 1]->states[p].index = log_index{1000};
   CAF_REQUIRE(x.start(victim).ok());
   x.scheduler.run_for(2s);
-  CAF_CHECK(ends_with(x.answer(victim, reseed{p}), status::snapshot_required, "entries up to 1000"));
+  CAF_CHECK(ends_with(x.respond(victim, reseed{p}), status::snapshot_required, "entries up to 1000"));
 }
 
-CAF_TEST(a replica with a refused reseed gives its state to no other replica) {
+CAF_TEST(a replica with a rejected reseed gives its state to no other replica) {
   vault_cluster x;
   auto behind = x.left_behind();
   auto wrong = x.leader_of(p);
   spoil(x, wrong);
   x.crash(6 - behind - wrong);
-  CAF_CHECK(x.answer(wrong, reseed{p}).code != status::success);
+  CAF_CHECK(x.respond(wrong, reseed{p}).code != status::success);
   x.heal();
   CAF_CHECK(x.wait_for([&] { return x.peer_of(wrong, behind).problem.find("own reseed") != std::string::npos; }));
-  CAF_CHECK(ends_with(x.answer(behind, reseed{p}), status::snapshot_required, "needs a reseed itself"));
+  CAF_CHECK(ends_with(x.respond(behind, reseed{p}), status::snapshot_required, "needs a reseed itself"));
   x.scheduler.run_for(10s);
   CAF_CHECK_EQUAL(x.watches[behind - 1]->imports, 0u);
   x.start_all();
   x.scheduler.run_for(2s);
-  CAF_CHECK(ends_with(x.answer(wrong, reseed{p}), status::success));
+  CAF_CHECK(ends_with(x.respond(wrong, reseed{p}), status::success));
   x.propose(1);
   x.check();
   CAF_CHECK(!is_spoiled(x, behind));
@@ -270,25 +270,25 @@ CAF_TEST(reseeds of all replicas at once lose no state) {
 
 CAF_TEST(partition 0 takes the data of the application but never a state without them) {
   vault_cluster x;
-  x.propose_surely(system_partition, "put", "first");
+  x.propose_with_retry(system_partition, "put", "first");
   x.check_replicas();
   auto victim = next_node(x.leader_of(system_partition));
   spoil(x, victim, system_partition);
-  x.watches[victim - 1]->refuse_import = true;
-  CAF_CHECK(ends_with(x.answer(victim, reseed{system_partition}), status::snapshot_required, "no room"));
+  x.watches[victim - 1]->reject_import = true;
+  CAF_CHECK(ends_with(x.respond(victim, reseed{system_partition}), status::snapshot_required, "no room"));
   CAF_CHECK_EQUAL(x.status_of(victim, system_partition).failure, "");
-  x.watches[victim - 1]->refuse_import = false;
-  CAF_CHECK(ends_with(x.answer(victim, reseed{system_partition}), status::success));
+  x.watches[victim - 1]->reject_import = false;
+  CAF_CHECK(ends_with(x.respond(victim, reseed{system_partition}), status::success));
   CAF_CHECK(!is_spoiled(x, victim, system_partition));
   CAF_CHECK(x.call(victim, create_partition{partition_id{2}}));
   x.check_replicas();
 
   for (const auto& watch : x.watches)
     watch->throw_at_entry = watch != x.watches[victim - 1];
-  x.answer(x.leader_of(system_partition), propose{system_partition, "put", "second"});
+  x.respond(x.leader_of(system_partition), propose{system_partition, "put", "second"});
   x.scheduler.run_for(5s);
   auto kept = x.disks[victim - 1]->states[system_partition].content;
-  CAF_CHECK(x.answer(victim, reseed{system_partition}).code != status::success);
+  CAF_CHECK(x.respond(victim, reseed{system_partition}).code != status::success);
   CAF_CHECK_EQUAL(x.status_of(victim, system_partition).failure, "");
   CAF_CHECK_EQUAL(x.disks[victim - 1]->states[system_partition].content, kept);
 }
@@ -303,7 +303,7 @@ CAF_TEST(a crash at any step of a reseed loses no entry and a further reseed rep
       if (!has_failed)
         spoil(x, victim);
       auto open = x.ask<operation_result>(x.node(victim), reseed{p});
-      auto write = x.propose_later(x.leader_of(p), p, "put", "during");
+      auto write = x.propose_async(x.leader_of(p), p, "put", "during");
       std::size_t done = 0;
       x.scheduler.run_until([&] { return ++done > steps; }, 1min);
       auto has_succeeded = open->value && open->value->code == status::success;

@@ -1,4 +1,4 @@
-// Signs that the next step of an operator is safe, and changes of members that take long.
+// Signals that an operator's next step is safe, and slow membership changes.
 #define CAF_SUITE cluster_safe_steps
 #include "tests/support/cluster/member_steps.hpp"
 #include "tests/support/text.hpp"
@@ -111,12 +111,13 @@ CAF_TEST(of two leaves at once after an unnoticed crash only one happens) {
     auto stays = x.leader_of(system_partition);
     std::erase(others, stays);
     x.crash(others[2]);
-    std::vector<pending_ptr<membership_result>> answers;
+    std::vector<pending_ptr<membership_result>> responses;
     for (std::size_t i : {0, 1})
-      answers.push_back(x.ask<membership_result>(x.node(by_themselves ? others[i] : stays),
-                                                 by_themselves ? leave_cluster() : remove_member(raft_id{others[i]})));
-    std::multiset<status> codes{x.await(answers[0]).code, x.await(answers[1]).code};
-    // A removed node that runs joins again, and then makes room for the second removal.
+      responses.push_back(
+        x.ask<membership_result>(x.node(by_themselves ? others[i] : stays),
+                                 by_themselves ? leave_cluster() : remove_member(raft_id{others[i]})));
+    std::multiset<status> codes{x.await(responses[0]).code, x.await(responses[1]).code};
+    // A removed node that runs joins again, and then frees capacity for the second removal.
     CAF_CHECK(codes.count(status::success) >= 1);
     CAF_CHECK(!by_themselves || codes.count(status::insufficient_voters) == 1);
     CAF_CHECK(x.roster().in_role(member_role::voter).size() >= 3);
@@ -131,14 +132,14 @@ CAF_TEST(a member cannot leave while the majority without it is behind) {
   auto third = behind % 3 + 1;
   starve(x, behind);
   put_words(x, 5);
-  auto refused = change_of(x, third, leave_cluster());
-  CAF_CHECK_EQUAL(refused.code, status::insufficient_voters);
-  CAF_CHECK(contains(refused.reason, "partition 1") && contains(refused.reason, "n" + std::to_string(behind)));
+  auto rejected = change_of(x, third, leave_cluster());
+  CAF_CHECK_EQUAL(rejected.code, status::insufficient_voters);
+  CAF_CHECK(contains(rejected.reason, "partition 1") && contains(rejected.reason, "n" + std::to_string(behind)));
   x.lose<>();
   CAF_CHECK_EQUAL(change_of(x, third, leave_cluster()).reason, "");
 }
 
-CAF_TEST(a dead one of three voters stays until a new node votes and the log names it) {
+CAF_TEST(a dead voter among three stays until a new node votes and the log names it) {
   keyed_cluster x{{.seed = 5, .adjust = [](raft_config& config) { config.dead_member_eviction_grace = 5s; }}};
   coordinator_lines lines;
   x.crash(3);
@@ -184,9 +185,9 @@ CAF_TEST(a join without progress ends with its cause and the status has it until
   auto number = x.add_node();
   starve(x, number);
   CAF_REQUIRE(x.start(number).ok());
-  auto refused = join_of(x, number);
-  CAF_CHECK_EQUAL(refused.code, status::proposal_timeout);
-  CAF_CHECK(contains(refused.reason, "the join of n4 waits: in partition 1, n4 "));
+  auto rejected = join_of(x, number);
+  CAF_CHECK_EQUAL(rejected.code, status::proposal_timeout);
+  CAF_CHECK(contains(rejected.reason, "the join of n4 waits: in partition 1, n4 "));
   auto stalled = stalled_work_of(x);
   CAF_REQUIRE_EQUAL(stalled.size(), 1u);
   CAF_CHECK(stalled[0].kind == work_kind::join && stalled[0].node == raft_id{number} && stalled[0].stalled_for >= 30s);

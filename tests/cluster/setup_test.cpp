@@ -33,28 +33,28 @@ std::string block(const std::string& lines, const std::string& name = "kommander
 }
 
 /// Returns the error of a node with this text in the file of `option`. Empty: none.
-std::string refusal_of(const std::string& text, const std::string& option = "--config-file") {
-  test::temporary_directory folder;
-  auto path = folder.path() + "/node.conf";
+std::string rejection_of(const std::string& text, const std::string& option = "--config-file") {
+  test::temporary_directory directory;
+  auto path = directory.path() + "/node.conf";
   std::ofstream{path} << text;
   app_config config;
   auto failed = config.parse({option + "=" + path});
   CAF_REQUIRE(!failed || cafx::major_version > 0);
   caf::actor_system system{config};
-  if (!config.raft.refused_setting.empty()) { // also if the application has its own settings
+  if (!config.raft.config_error.empty()) { // even if the application has its own settings
     auto node = spawn_raft(system, raft_config{}, {}, machine_handle{});
     CAF_CHECK(!node && node.error().message == config.raft.validate().error().message);
   }
-  return config.raft.refused_setting;
+  return config.raft.config_error;
 }
 
-/// Reads a file of settings. Its option comes after the first argument, and before the others.
+/// Reads a configuration file. Its option comes after the first argument, and before the others.
 void read_settings(app_config& config, const std::string& text, std::vector<std::string> arguments = {}) {
-  test::temporary_directory folder;
-  std::ofstream{folder / "node.conf"} << text;
-  arguments.insert(arguments.begin() + (arguments.empty() ? 0 : 1), "--kommander.config=" + folder / "node.conf");
+  test::temporary_directory directory;
+  std::ofstream{directory / "node.conf"} << text;
+  arguments.insert(arguments.begin() + (arguments.empty() ? 0 : 1), "--kommander.config=" + directory / "node.conf");
   CAF_REQUIRE(!parse(config, arguments));
-  CAF_CHECK_EQUAL(config.raft.refused_setting, "");
+  CAF_CHECK_EQUAL(config.raft.config_error, "");
 }
 
 } // namespace
@@ -110,9 +110,9 @@ accepted-client-secret-file = "/run/new-clients"
 require-tls = false
 pinned-certificate = AB:CD, EF
 )",
-                {"--kommander.auth-mode=shared_secret", "--kommander.credentials-file=rights"});
+                {"--kommander.auth-mode=shared_secret", "--kommander.credentials-file=permissions"});
   const auto& found = config.raft.security;
-  CAF_CHECK(found.mode == auth_mode::shared_secret && found.credentials_file == "rights");
+  CAF_CHECK(found.mode == auth_mode::shared_secret && found.credentials_file == "permissions");
   CAF_CHECK_EQUAL(found.shared_secret_file, "/run/secret");
   CAF_CHECK_EQUAL(found.accepted_secret_file, "/run/new");
   CAF_CHECK_EQUAL(found.client_secret_file, "/run/clients");
@@ -142,7 +142,7 @@ CAF_TEST(values of a wrong type or range are errors) {
   }
 }
 
-CAF_TEST(both spellings of a value are taken) {
+CAF_TEST(both spellings of a value are accepted) {
   for (const std::string mode : {"shared_secret", "shared-secret"}) {
     app_config by_file;
     read_settings(by_file, "auth-mode = " + mode);
@@ -153,18 +153,18 @@ CAF_TEST(both spellings of a value are taken) {
   }
 }
 
-CAF_TEST(both spellings of a name are taken) {
+CAF_TEST(both spellings of a name are accepted) {
   app_config config;
   read_settings(config, "client_port = 1\nwal_group_linger = 2ms\n",
                 {"--kommander.client-port=2", "--kommander.node_name=alpha"});
   CAF_CHECK(config.raft.wal_group_linger == 2ms);
   caf::actor_system system{config};
-  CAF_CHECK_EQUAL(config.raft.refused_setting, "");
+  CAF_CHECK_EQUAL(config.raft.config_error, "");
   CAF_CHECK_EQUAL(config.raft.client_port, 2u);
   CAF_CHECK_EQUAL(config.raft.node_name, "alpha");
 }
 
-CAF_TEST(a node does not start with a setting in the file of CAF) {
+CAF_TEST(a node does not start with one of its settings in the CAF configuration file) {
   const std::string mode = "auth-mode = \"shared_secret\"";
   std::vector<std::string> files{block(mode),
                                  block("auth_mode = 1"),
@@ -176,34 +176,34 @@ CAF_TEST(a node does not start with a setting in the file of CAF) {
   if (cafx::major_version == 0)
     files.insert(files.end(), {"[kommander]\n" + mode + "\n", "[kommander]\nport = \"x\"\n"});
   for (const auto& file : files) {
-    auto said = refusal_of(file);
+    auto said = rejection_of(file);
     CAF_MESSAGE(file << said);
     CAF_CHECK(said.ends_with("--kommander.config=FILE") || said.starts_with("--kommander."));
   }
-  CAF_CHECK(refusal_of(block(block(mode, "security"))).starts_with("kommander.security is no setting"));
-  CAF_CHECK(refusal_of(block("auth_modes = 1")).find("a similar one is auth-mode") != std::string::npos);
+  CAF_CHECK(rejection_of(block(block(mode, "security"))).starts_with("kommander.security is no setting"));
+  CAF_CHECK(rejection_of(block("auth_modes = 1")).find("a similar one is auth-mode") != std::string::npos);
 }
 
-CAF_TEST(a node does not start with a folder as its file) {
-  test::temporary_directory folder;
+CAF_TEST(a node does not start if its configuration file is a directory) {
+  test::temporary_directory directory;
   app_config config;
-  auto failed = config.parse({"--config-file=" + folder.path()});
+  auto failed = config.parse({"--config-file=" + directory.path()});
   caf::actor_system system{config};
-  CAF_CHECK(failed || config.raft.refused_setting.find("is a folder") != std::string::npos);
+  CAF_CHECK(failed || config.raft.config_error.find("is a directory") != std::string::npos);
 }
 
-CAF_TEST(a node does not start with a file that is cut off) {
+CAF_TEST(a node does not start with a truncated configuration file) {
   for (const auto* text :
        {"kommander {\nauth-mode = \"shared_secret\"\n", "kommander {\nport = 1",
         "kommander {\nport =", "kommander {\npinned-certificates = [\"a\"", "other {\nkommander {\nport = 1\n}\n"})
-    CAF_CHECK(refusal_of(text).find("node.conf ends within a block") != std::string::npos);
+    CAF_CHECK(rejection_of(text).find("node.conf ends within a block") != std::string::npos);
   for (const auto* text : {"", "\n", "own {\nport = 1\n}", "own = 1"})
-    CAF_CHECK_EQUAL(refusal_of(text), "");
+    CAF_CHECK_EQUAL(rejection_of(text), "");
   if (cafx::major_version == 0) {
-    CAF_CHECK_EQUAL(refusal_of("[own]\nport = 1\n[own.inner]\nvalue = 1 ; comment"), "");
-    CAF_CHECK_NOT_EQUAL(refusal_of("[kommander]\npinned-certificates = [\"a\",\n"), "");
+    CAF_CHECK_EQUAL(rejection_of("[own]\nport = 1\n[own.inner]\nvalue = 1 ; comment"), "");
+    CAF_CHECK_NOT_EQUAL(rejection_of("[kommander]\npinned-certificates = [\"a\",\n"), "");
   } else {
-    CAF_CHECK_EQUAL(refusal_of("{\n\"own\": {\"port\": 1}\n}\n"), "");
+    CAF_CHECK_EQUAL(rejection_of("{\n\"own\": {\"port\": 1}\n}\n"), "");
   }
 }
 
@@ -223,13 +223,13 @@ CAF_TEST(a node does not start with an invalid setting in the file) {
     {"config=other.conf", "config is no setting"},
     {"node_name=b", "node-name is also set in line 1"}};
   for (const auto& [line, complaint] : all) {
-    auto said = refusal_of("node-name = a\n" + line, "--kommander.config");
+    auto said = rejection_of("node-name = a\n" + line, "--kommander.config");
     CAF_MESSAGE(said);
     CAF_CHECK(said.find("node.conf:2: " + complaint) != std::string::npos && said.find("12345") == std::string::npos);
   }
   app_config config;
   CAF_REQUIRE(!parse(config, {"--kommander.config=/no/such/file"}));
-  CAF_CHECK(config.raft.refused_setting.find("/no/such/file cannot be read") != std::string::npos);
+  CAF_CHECK(config.raft.config_error.find("/no/such/file cannot be read") != std::string::npos);
 }
 
 CAF_TEST(the environment sets nothing) {
@@ -239,7 +239,7 @@ CAF_TEST(the environment sets nothing) {
   CAF_CHECK(config.raft.validate().ok());
 }
 
-CAF_TEST(an option that CAF does not read is refused) {
+CAF_TEST(an option that CAF does not read is rejected) {
   app_config config;
   CAF_REQUIRE(!parse(config, {"file", "--kommander.auth-mode=shared_secret"}));
   caf::actor_system system{config};
@@ -248,7 +248,7 @@ CAF_TEST(an option that CAF does not read is refused) {
   CAF_CHECK(valid.error().message.find("--kommander.auth-mode comes after") != std::string::npos);
 }
 
-CAF_TEST(settings that the application does not read are refused) {
+CAF_TEST(settings that the application does not read are rejected) {
   struct : caf::actor_system_config {
   } config;
   setup(config);
@@ -328,7 +328,7 @@ CAF_TEST(every setting can be given on the command line) {
                                      "require-tls=true",
                                      "certificate-file=c",
                                      "private-key-file=k",
-                                     "authorities-file=a",
+                                     "ca-file=a",
                                      "pinned-certificates=[\"ab\"]",
                                      "allow-insecure-certificate-validation=true"};
   for (const auto& x : all) {

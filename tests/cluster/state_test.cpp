@@ -55,7 +55,7 @@ CAF_TEST(a follower that needs compacted entries gets a snapshot and then entrie
   }
 }
 
-CAF_TEST(snapshots arrive over a network that loses and repeats messages) {
+CAF_TEST(snapshots arrive over a network that loses and duplicates messages) {
   for (std::uint64_t seed = 1; seed <= 5; ++seed) {
     vault_cluster x{{.seed = seed}};
     auto victim = x.left_behind();
@@ -108,7 +108,7 @@ CAF_TEST(a snapshot transfer continues with the next leader) {
   }
 }
 
-CAF_TEST(a state machine that never answers an export blocks nothing else) {
+CAF_TEST(a state machine that never responds to an export blocks nothing else) {
   vault_cluster x;
   auto victim = x.left_behind();
   for (const auto& watch : x.watches)
@@ -123,16 +123,16 @@ CAF_TEST(a state machine that never answers an export blocks nothing else) {
   CAF_CHECK_EQUAL(x.watches[victim - 1]->imports, 1u);
 }
 
-CAF_TEST(a refused import leaves the state machine unchanged and is repeated) {
+CAF_TEST(a rejected import leaves the state machine unchanged and is retried) {
   vault_cluster x;
   auto victim = x.left_behind();
   auto before = x.disks[victim - 1]->states[p].content;
-  x.watches[victim - 1]->refuse_import = true;
+  x.watches[victim - 1]->reject_import = true;
   x.network->heal();
   x.scheduler.run_for(3s);
   CAF_CHECK_EQUAL(x.disks[victim - 1]->states[p].content, before);
   CAF_CHECK(x.status_of(victim).failure.empty());
-  x.watches[victim - 1]->refuse_import = false;
+  x.watches[victim - 1]->reject_import = false;
   x.check();
   CAF_CHECK_EQUAL(x.watches[victim - 1]->imports, 1u);
 }
@@ -228,9 +228,9 @@ CAF_TEST(without an export a follower that needs compacted entries reports this 
   auto victim = leader % 3 + 1;
   nodes.network->isolate(raft_id{victim});
   for (std::size_t i = 0; i < 60; ++i)
-    nodes.propose_surely(p, "put", std::to_string(i));
+    nodes.propose_with_retry(p, "put", std::to_string(i));
   nodes.network->heal();
-  nodes.propose_surely(p, "put", "last");
+  nodes.propose_with_retry(p, "put", "last");
   leader = nodes.leader_of(p);
   auto is_told = [&] {
     auto found = nodes.await(nodes.ask<node_status>(nodes.node(leader), get_status{{p}})).partitions.at(0);

@@ -14,23 +14,23 @@ constexpr partition_id p{1};
 
 using seen_promise = caf::typed_response_promise<status_seen>;
 
-/// The received status values of a listener, and its delayed answers.
+/// The received status values of a listener, and its delayed responses.
 struct dashboard {
   std::vector<node_status> got;
   std::vector<seen_promise> owed;
-  bool answers = true;
+  bool responses = true;
 };
 
 using dashboard_ptr = std::shared_ptr<dashboard>;
 
-/// `flush` sends the delayed answers, because only the actor itself may use its promises.
+/// `flush` sends the delayed responses, because only the actor itself may use its promises.
 using slow_listener = cafx::extended<status_listener, void(caf::flush_atom)>;
 
 slow_listener::behavior_type listener(slow_listener::pointer self, dashboard_ptr to) {
   return {
     [=](status_changed& x) -> caf::result<status_seen> {
       to->got.push_back(std::move(x.status));
-      if (to->answers)
+      if (to->responses)
         return status_seen{};
       to->owed.push_back(self->make_response_promise<seen_promise>());
       return to->owed.back();
@@ -88,7 +88,7 @@ CAF_TEST(the status counts the lag of a follower and the uncommitted entries) {
   for (auto i = 0; i < 10; ++i)
     CAF_REQUIRE(cluster.propose(leader, p, "x").code == status::success);
   cluster.network->isolate(raft_id{leader});
-  auto doubtful = cluster.propose_later(leader, p, "doubtful");
+  auto doubtful = cluster.propose_async(leader, p, "doubtful");
   cluster.scheduler.settle();
   auto x = cluster.await(cluster.ask<node_status>(cluster.node(leader), get_status{{p}})).partitions.at(0);
   CAF_CHECK_EQUAL(x.load.uncommitted_entries, 1u);
@@ -116,24 +116,24 @@ CAF_TEST(a listener gets the status at once and then in its interval) {
   CAF_REQUIRE_EQUAL(to->got.size(), 1u);
   CAF_CHECK(to->got[0].self.id == raft_id{leader});
   CAF_CHECK_EQUAL(to->got[0].partitions.size(), 2u);
-  cluster.propose_surely(p, "news");
+  cluster.propose_with_retry(p, "news");
   auto last = to->got.back().partitions[1].last;
   cluster.scheduler.run_for(10s);
   CAF_CHECK(to->got.size() >= 9u && to->got.size() <= 12u);
   CAF_CHECK(to->got.back().partitions[1].last > last);
 }
 
-CAF_TEST(a listener that does not answer gets only the latest status later) {
+CAF_TEST(a listener that does not respond gets only the latest status later) {
   auto slow = std::make_shared<dashboard>();
   auto quick = std::make_shared<dashboard>();
-  slow->answers = false;
+  slow->responses = false;
   auto handle = subscribe(slow, 100ms);
   subscribe(quick, 100ms);
   cluster.scheduler.run_for(5s);
   CAF_CHECK_EQUAL(slow->got.size(), 1u);
   CAF_CHECK(quick->got.size() >= 40u);
   for (auto i = 0; i < 20; ++i)
-    cluster.propose_surely(p, "meanwhile");
+    cluster.propose_with_retry(p, "meanwhile");
   cluster.scheduler.run_for(1s);
   CAF_CHECK_EQUAL(slow->got.size(), 1u);
   caf::anon_send(handle, caf::flush_atom_v);
@@ -148,7 +148,7 @@ CAF_TEST(a listener that ends or unsubscribes does not block other listeners) {
   auto gone = std::make_shared<dashboard>();
   auto left = std::make_shared<dashboard>();
   auto stays = std::make_shared<dashboard>();
-  gone->answers = false;
+  gone->responses = false;
   auto dead = subscribe(gone, 100ms);
   auto leaver = subscribe(left, 100ms);
   subscribe(stays, 100ms);
@@ -161,12 +161,12 @@ CAF_TEST(a listener that ends or unsubscribes does not block other listeners) {
   CAF_CHECK_EQUAL(gone->got.size(), 1u);
   CAF_CHECK_EQUAL(left->got.size(), 1u);
   CAF_CHECK(stays->got.size() >= before + 40);
-  cluster.propose_surely(p, "after");
+  cluster.propose_with_retry(p, "after");
 }
 
-CAF_TEST(a node stops while a listener does not answer) {
+CAF_TEST(a node stops while a listener does not respond) {
   auto slow = std::make_shared<dashboard>();
-  slow->answers = false;
+  slow->responses = false;
   subscribe(slow, 100ms);
   cluster.scheduler.run_for(1s);
   CAF_CHECK(cluster.stop(leader).code == status::success);
@@ -183,7 +183,7 @@ machine_handle idle_machine(caf::actor_system& system, std::size_t) {
   });
 }
 
-/// Asks a node each millisecond until it has joined. Returns the states that its answers have passed through.
+/// Asks a node each millisecond until it has joined. Returns the states that its responses have passed through.
 std::string way_to_join(testing::cluster& x, std::size_t number) {
   std::string way, last;
   for (auto end = x.now() + 1min; last != "joined" && x.now() < end; x.scheduler.run_for(1ms)) {
@@ -201,7 +201,7 @@ std::string way_to_join(testing::cluster& x, std::size_t number) {
 
 } // namespace
 
-CAF_TEST(first members have joined when the cluster exists and until they leave) {
+CAF_TEST(initial members have joined when the cluster exists and until they leave) {
   testing::cluster x{idle_machine};
   auto seen = [&](std::size_t number) { return x.await(x.ask<membership>(x.node(number), get_membership{})); };
   CAF_REQUIRE(x.start(1).ok());

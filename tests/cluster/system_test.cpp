@@ -29,7 +29,7 @@ machine_handle spawn_keeper(caf::actor_system& system) {
   });
 }
 
-/// Does not answer for entries of partition 0.
+/// Does not respond for entries of partition 0.
 machine_handle spawn_mute(caf::actor_system& system) {
   using promises = std::vector<caf::typed_response_promise<applied>>;
   return system.spawn([](state_machine::stateful_pointer<promises> self) -> state_machine::behavior_type {
@@ -43,7 +43,7 @@ machine_handle spawn_mute(caf::actor_system& system) {
 }
 
 /// Vaults on new disks, all with the faults of `watch`.
-testing::machine_maker vaults_with(const std::shared_ptr<vault_watch>& watch) {
+testing::machine_factory vaults_with(const std::shared_ptr<vault_watch>& watch) {
   return [watch](caf::actor_system& system, std::size_t) -> machine_handle {
     return spawn_vault(system, std::make_shared<vault_disk>(), watch);
   };
@@ -71,7 +71,7 @@ operation_result join_of(test_cluster& nodes, std::size_t number) {
 /// Waits until the proposed entries are compacted.
 void fill(test_cluster& nodes, partition_id partition) {
   for (auto i = 0; i < 60; ++i)
-    nodes.propose_surely(partition, "put", "value " + std::to_string(i));
+    nodes.propose_with_retry(partition, "put", "value " + std::to_string(i));
   CAF_REQUIRE(nodes.status_of(nodes.leader_of(partition), partition).first > log_index{40});
 }
 
@@ -90,7 +90,7 @@ CAF_TEST(application data on partition 0 reaches a node that joins through a sna
   auto number = nodes.add_node();
   CAF_REQUIRE(nodes.start(number).ok());
   CAF_CHECK_EQUAL(join_of(nodes, number).reason, "");
-  nodes.propose_surely(zero, "put", "last");
+  nodes.propose_with_retry(zero, "put", "last");
   nodes.check_replicas();
   CAF_CHECK_EQUAL(disks[3]->states[zero].content, disks[0]->states[zero].content);
   CAF_CHECK(disks[3]->states[zero].content.find("value 0\n") != std::string::npos);
@@ -115,7 +115,7 @@ CAF_TEST(the map and the roster reach a node that joins although no state machin
     CAF_REQUIRE(nodes.start(number).ok());
     CAF_CHECK_EQUAL(join_of(nodes, number).reason, "");
   }
-  nodes.propose_surely(one, "put", "elsewhere all goes on");
+  nodes.propose_with_retry(one, "put", "elsewhere all goes on");
 }
 
 CAF_TEST(the last member with the data of partition 0 leaves only if it is stopped) {
@@ -128,33 +128,33 @@ CAF_TEST(the last member with the data of partition 0 leaves only if it is stopp
     CAF_REQUIRE(nodes.start(number).ok());
     CAF_REQUIRE_EQUAL(join_of(nodes, number).reason, "");
   }
-  auto answer_of = [&](std::size_t at, change_membership change) {
+  auto response_of = [&](std::size_t at, change_membership change) {
     return nodes.await(nodes.ask<membership_result>(nodes.node(at), std::move(change)));
   };
   auto last = nodes.await(nodes.ask<node_status>(nodes.node(3), get_status{})).self.id;
-  CAF_CHECK_EQUAL(answer_of(1, leave_cluster()).code, status::success);
-  CAF_CHECK_EQUAL(answer_of(2, leave_cluster()).code, status::success);
-  for (const auto& refused : {answer_of(3, leave_cluster()), answer_of(4, remove_member(last))}) {
-    CAF_CHECK_EQUAL(refused.code, status::snapshot_required);
-    CAF_CHECK(refused.reason.find("data of partition 0") != std::string::npos);
+  CAF_CHECK_EQUAL(response_of(1, leave_cluster()).code, status::success);
+  CAF_CHECK_EQUAL(response_of(2, leave_cluster()).code, status::success);
+  for (const auto& rejected : {response_of(3, leave_cluster()), response_of(4, remove_member(last))}) {
+    CAF_CHECK_EQUAL(rejected.code, status::snapshot_required);
+    CAF_CHECK(rejected.reason.find("data of partition 0") != std::string::npos);
   }
   CAF_CHECK_EQUAL(nodes.await(nodes.ask<membership>(nodes.node(4), get_membership{})).roster.members.size(), 3u);
   nodes.crash(3);
-  CAF_CHECK_EQUAL(answer_of(4, remove_member(last)).code, status::success);
+  CAF_CHECK_EQUAL(response_of(4, remove_member(last)).code, status::success);
 }
 
-CAF_TEST(the map changes while the state machine does not answer for partition 0) {
+CAF_TEST(the map changes while the state machine does not respond for partition 0) {
   auto make = [](caf::actor_system& system, std::size_t) { return spawn_mute(system); };
   test_cluster nodes{make, often_compacted()};
   nodes.start_all();
   auto leader = nodes.leader_of(zero);
-  auto lost = nodes.propose_later(leader, zero, "put", "never applied");
+  auto lost = nodes.propose_async(leader, zero, "put", "never applied");
   nodes.scheduler.run_for(100ms);
   CAF_CHECK(!lost->done());
   CAF_CHECK(create(nodes, leader).code == status::success);
-  auto answer = nodes.await(lost); // the entry is committed, but the state machine does not answer
-  CAF_CHECK_EQUAL(answer.code, status::pending);
-  CAF_CHECK(answer.reason.find("not applied on this node") != std::string::npos);
+  auto response = nodes.await(lost); // the entry is committed, but the state machine does not respond
+  CAF_CHECK_EQUAL(response.code, status::pending);
+  CAF_CHECK(response.reason.find("not applied on this node") != std::string::npos);
   auto number = nodes.add_node();
   CAF_REQUIRE(nodes.start(number).ok());
   CAF_CHECK_EQUAL(join_of(nodes, number).reason, "");
@@ -178,9 +178,9 @@ CAF_TEST(a state machine gets the waiting entries of partition 0 when its slow e
   nodes.wait_until([&] { return nodes.status_of(slow, zero).load.machine_stalled && *errors > 0; },
                    "the hang is reported");
   CAF_REQUIRE_EQUAL(join_of(nodes, number).reason, "");
-  nodes.propose_surely(zero, "put", "waits"); // at the next leader
+  nodes.propose_with_retry(zero, "put", "waits"); // at the next leader
   CAF_REQUIRE(nodes.status_of(slow, zero).load.machine_stalled);
-  nodes.wait_until([&] { return nodes.status_of(slow, zero).failure.empty(); }, "the state machine answers again");
+  nodes.wait_until([&] { return nodes.status_of(slow, zero).failure.empty(); }, "the state machine responds again");
   nodes.check_replicas();
 }
 
@@ -211,11 +211,11 @@ CAF_TEST(a joining node that cannot get a snapshot reports this at once) {
   fill(nodes, one);
   auto number = nodes.add_node();
   CAF_REQUIRE(nodes.start(number).ok());
-  auto answer = nodes.ask<operation_result>(nodes.node(number), wait_for_join{});
-  CAF_REQUIRE(nodes.scheduler.run_until([&] { return answer->done(); }, 10s)); // join_timeout is a minute
-  CAF_CHECK(answer->value->code == status::snapshot_required);
-  CAF_CHECK(answer->value->reason.find("partition 1") != std::string::npos);
-  CAF_CHECK(answer->value->reason.find("full_state_machine") != std::string::npos);
+  auto response = nodes.ask<operation_result>(nodes.node(number), wait_for_join{});
+  CAF_REQUIRE(nodes.scheduler.run_until([&] { return response->done(); }, 10s)); // join_timeout is a minute
+  CAF_CHECK(response->value->code == status::snapshot_required);
+  CAF_CHECK(response->value->reason.find("partition 1") != std::string::npos);
+  CAF_CHECK(response->value->reason.find("full_state_machine") != std::string::npos);
 }
 
 CAF_TEST(a joining node reports a failed export at once and joins when the export works again) {
@@ -227,9 +227,9 @@ CAF_TEST(a joining node reports a failed export at once and joins when the expor
     watch->throw_at_export = true;
     auto number = nodes.add_node();
     CAF_REQUIRE(nodes.start(number).ok());
-    auto answer = join_of(nodes, number);
-    CAF_CHECK_EQUAL(answer.code, status::snapshot_required);
-    CAF_CHECK(answer.reason.find("partition " + to_string(partition)) != std::string::npos);
+    auto response = join_of(nodes, number);
+    CAF_CHECK_EQUAL(response.code, status::snapshot_required);
+    CAF_CHECK(response.reason.find("partition " + to_string(partition)) != std::string::npos);
     watch->throw_at_export = false;
     nodes.wait_until([&] { return join_of(nodes, number).code == status::success; }, "the node joins");
   }
@@ -245,9 +245,9 @@ CAF_TEST(a joining node does not wait for a snapshot from state machines that ha
   nodes.await(nodes.ask<propose_result>(nodes.node(nodes.leader_of(one)), propose{one, "put", bytes::copy("bad")}));
   auto number = nodes.add_node();
   CAF_REQUIRE(nodes.start(number).ok());
-  auto answer = join_of(nodes, number);
-  CAF_CHECK_EQUAL(answer.code, status::snapshot_required);
-  CAF_CHECK(answer.reason.find("snapshot of partition 1") != std::string::npos);
+  auto response = join_of(nodes, number);
+  CAF_CHECK_EQUAL(response.code, status::snapshot_required);
+  CAF_CHECK(response.reason.find("snapshot of partition 1") != std::string::npos);
   auto is_required = [](const peer_status& peer) { return peer.snapshot == snapshot_progress::snapshot_required; };
   auto leader_says_it = [&] {
     for (std::size_t each = 1; each < number; ++each)

@@ -25,7 +25,7 @@ void await_compaction(vault_cluster& x, std::size_t number) {
 }
 
 /// A state machine without exports. It reports its durable index while `reports` is true.
-testing::machine_maker plain_machine(std::shared_ptr<bool> reports) {
+testing::machine_factory plain_machine(std::shared_ptr<bool> reports) {
   return [=](caf::actor_system& system, std::size_t) -> machine_handle {
     return system.spawn([=](state_machine::pointer) -> state_machine::behavior_type {
       return {[=](const apply_entries& x) {
@@ -45,7 +45,7 @@ testing::cluster_options single_node() {
 
 void write_entries(testing::cluster& nodes, int count) {
   for (auto i = 0; i < count; ++i)
-    nodes.propose_surely(p, "put", "at " + std::to_string(nodes.now().count()) + " " + std::to_string(i));
+    nodes.propose_with_retry(p, "put", "at " + std::to_string(nodes.now().count()) + " " + std::to_string(i));
 }
 
 partition_status replica_of(testing::cluster& nodes) {
@@ -64,7 +64,7 @@ CAF_TEST(a follower that was away briefly needs no snapshot even from a new lead
     x.crash(victim);
     x.propose(100);
     x.scheduler.run_for(10s);
-    CAF_CHECK(x.status_of(leader).compaction == compaction_obstacle::follower);
+    CAF_CHECK(x.status_of(leader).compaction == compaction_blocker::follower);
     CAF_CHECK(x.status_of(third).first > log_index{20}); // only the lacking entries stay
     CAF_CHECK(x.peer_of(leader, victim).stalled_for >= 9s);
     CAF_CHECK(x.peer_of(leader, third).stalled_for == 0s);
@@ -80,7 +80,7 @@ CAF_TEST(a follower that was away briefly needs no snapshot even from a new lead
   }
 }
 
-CAF_TEST(the tail ends at its size and after the grace) {
+CAF_TEST(the retained log tail is bounded by its size limit and the grace period) {
   std::function<void(raft_config&)> limits[] = {
     [](raft_config& x) { x.log_tail_bytes_max = 3000; },
     [](raft_config& x) { usual_tail(x), x.node_tail_bytes_max = 3000; },
@@ -101,7 +101,7 @@ CAF_TEST(the tail ends at its size and after the grace) {
   }
 }
 
-CAF_TEST(a follower behind a slow link needs one snapshot while writes go on) {
+CAF_TEST(a follower behind a slow link needs one snapshot while writes continue) {
   vault_cluster x{{.adjust = [](raft_config& config) {
     config.snapshot_bytes_per_second = 400;
     config.snapshot_sessions_max = 4;
@@ -116,7 +116,7 @@ CAF_TEST(a follower behind a slow link needs one snapshot while writes go on) {
   auto was_held = false;
   while (x.watches[victim - 1]->imports == 0 && x.now() < begun + 1min) {
     x.propose(1);
-    was_held = was_held || x.status_of(leader).compaction == compaction_obstacle::snapshot;
+    was_held = was_held || x.status_of(leader).compaction == compaction_blocker::snapshot;
   }
   CAF_CHECK(was_held);
   CAF_CHECK(x.now() - begun >= 1500ms); // the state has more than 700 bytes
@@ -167,7 +167,7 @@ CAF_TEST(a node sends few snapshots at a time and names those that wait) {
   nodes.isolate(3);
   for (partition_id id{1}; id.value() <= partitions; ++id)
     for (auto i = 0; i < 45; ++i)
-      nodes.propose_surely(id, "put", to_string(id) + "-" + std::to_string(i));
+      nodes.propose_with_retry(id, "put", to_string(id) + "-" + std::to_string(i));
   nodes.heal();
   std::size_t most_open = 0;
   std::string problem;
@@ -185,7 +185,7 @@ CAF_TEST(a node sends few snapshots at a time and names those that wait) {
   nodes.check_replicas();
 }
 
-CAF_TEST(the leader names the side that refuses a snapshot) {
+CAF_TEST(the leader names the side that rejects a snapshot) {
   vault_cluster x;
   auto victim = x.left_behind();
   auto leader = x.leader_of(p);
@@ -197,9 +197,9 @@ CAF_TEST(the leader names the side that refuses a snapshot) {
   says("has not advanced for snapshot_step_timeout");
   CAF_CHECK(x.peer_of(leader, victim).stalled_for >= 1s);
   x.watches[leader - 1]->mute_export = false;
-  x.watches[victim - 1]->refuse_import = true;
-  says("it has refused the last snapshot");
-  x.watches[victim - 1]->refuse_import = false;
+  x.watches[victim - 1]->reject_import = true;
+  says("it has rejected the last snapshot");
+  x.watches[victim - 1]->reject_import = false;
   x.check();
   CAF_CHECK_EQUAL(x.peer_of(leader, victim).problem, "");
   CAF_CHECK(x.peer_of(leader, victim).votes);
@@ -226,7 +226,7 @@ CAF_TEST(a replica with the smallest limits receives large entries and snapshots
   };
   auto write_large = [&](int count) {
     for (auto i = 0; i < count; ++i)
-      x.propose_surely(p, "put", std::to_string(++x.proposed) + std::string(5000, 'x'));
+      x.propose_with_retry(p, "put", std::to_string(++x.proposed) + std::string(5000, 'x'));
     for (auto i = 0; i < 3; ++i)
       CAF_REQUIRE(x.call(1, propose{p, "open", std::string(5000, 'y'), false}).ok());
   };
@@ -258,7 +258,7 @@ CAF_TEST(a leader without a majority reports the time without a commit) {
   vault_cluster x{{.adjust = [](raft_config& config) { config.enable_check_quorum = false; }}};
   x.propose(1);
   auto leader = x.leader_of(p);
-  x.scheduler.run_for(1min); // an idle time is no stall
+  x.scheduler.run_for(1min); // an idle time is not a stall
   x.isolate(leader);
   x.ask<propose_result>(x.node(leader), propose{p, "put", "lost"});
   x.scheduler.run_for(5s);
@@ -272,19 +272,19 @@ CAF_TEST(a checkpoint does not end the compaction of a state machine that report
   nodes.start_all();
   write_entries(nodes, 30);
   nodes.scheduler.run_for(40s);
-  CAF_CHECK(replica_of(nodes).compaction == compaction_obstacle::no_durable_index);
+  CAF_CHECK(replica_of(nodes).compaction == compaction_blocker::no_durable_index);
   CAF_CHECK(replica_of(nodes).compaction_stalled_for > 30s);
   *reports = true;
   auto made = nodes.call(1, checkpoint{p});
   CAF_REQUIRE(made.ok());
   write_entries(nodes, 100);
   CAF_CHECK(replica_of(nodes).first > made->index + 50);
-  CAF_CHECK(replica_of(nodes).compaction == compaction_obstacle::none);
+  CAF_CHECK(replica_of(nodes).compaction == compaction_blocker::none);
 }
 
-CAF_TEST(a compaction that has failed is reported and repeated without further entries) {
+CAF_TEST(a compaction that has failed is reported and retried without further entries) {
   auto faults = std::make_shared<cluster_test::wal_faults>();
-  faults->write = [](const partition_write& x) { return x.kept ? "the disk refuses" : ""; };
+  faults->write = [](const partition_write& x) { return x.kept ? "the disk rejects" : ""; };
   auto store = memory_wal();
   auto options = single_node();
   options.log = [&](std::size_t) { return cluster_test::with_faults(store, faults); };
@@ -292,10 +292,10 @@ CAF_TEST(a compaction that has failed is reported and repeated without further e
   nodes.start_all();
   write_entries(nodes, 70);
   nodes.scheduler.run_for(40s);
-  CAF_CHECK(replica_of(nodes).compaction == compaction_obstacle::write_failed);
+  CAF_CHECK(replica_of(nodes).compaction == compaction_blocker::write_failed);
   CAF_CHECK(replica_of(nodes).compaction_stalled_for > 30s);
   faults->write = {};
-  nodes.wait_until([&] { return replica_of(nodes).compaction == compaction_obstacle::none; }, "the write succeeds");
+  nodes.wait_until([&] { return replica_of(nodes).compaction == compaction_blocker::none; }, "the write succeeds");
   nodes.scheduler.run_for(1s);
   nodes.crash(1);
   CAF_REQUIRE(nodes.start(1).ok());

@@ -55,7 +55,7 @@ struct load_progress {
   std::size_t sent = 0;
   std::size_t open = 0;
   std::size_t target = 0; ///< Assumed leader.
-  std::vector<acknowledged> answers;
+  std::vector<acknowledged> responses;
   caf::typed_response_promise<std::vector<acknowledged>> promise;
 };
 
@@ -70,7 +70,7 @@ KOMMANDER_LOCAL_MESSAGE(1151, std::vector<acknowledged>)
 
 namespace {
 
-/// Keeps `in_flight` proposals open until all are acknowledged. A refused or unknown proposal is repeated at the leader
+/// Keeps `in_flight` proposals open until all are acknowledged. A rejected or unknown proposal is retried at the leader
 /// that the node names, or at the next node.
 class load : public load_actor::base {
 public:
@@ -95,19 +95,19 @@ private:
     propose request{state_.plan.partition, "load", bytes::copy(payload)};
     auto target = state_.target;
     this->request(state_.plan.handles->get(target), caf::infinite, std::move(request))
-      .then([=, this](const propose_result& x) { on_answer(x, target, payload); },
+      .then([=, this](const propose_result& x) { on_response(x, target, payload); },
             [=, this](const caf::error&) { turn_to_next(target, payload); });
   }
 
-  void on_answer(const propose_result& x, std::size_t target, const std::string& payload) {
+  void on_response(const propose_result& x, std::size_t target, const std::string& payload) {
     if (x.code != status::success)
       return turn_to_next(target, payload);
     --state_.open;
-    state_.answers.push_back({state_.plan.partition, x.index, payload});
+    state_.responses.push_back({state_.plan.partition, x.index, payload});
     if (state_.sent < proposals_per_partition)
       send_next(std::to_string(++state_.sent));
     else if (state_.open == 0)
-      state_.promise.deliver(std::move(state_.answers));
+      state_.promise.deliver(std::move(state_.responses));
   }
 
   /// Waits until a node knows a leader.

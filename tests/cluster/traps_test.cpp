@@ -1,4 +1,4 @@
-/// Usual mistakes of an application. Each one fails with its remedy, and none ends in a success with wrong data.
+/// Common application mistakes. Each fails with a remedy, and none succeeds with wrong data.
 #define CAF_SUITE cluster_traps
 
 #include <caf/test/unit_test.hpp>
@@ -21,13 +21,13 @@ namespace {
 
 constexpr partition_id one{1};
 
-/// The type of an entry is an article, and the payload a change of its pieces. Answers with the rest.
+/// The entry type is an article, and the payload a change of its stock. Responds with the remaining stock.
 struct stock : test::map_rules {
   bytes apply(const entry& next) override {
     auto has = values.contains(next.type) ? std::stoi(values[next.type]) : 0;
     auto rest = has + std::stoi(std::string{next.payload.view()});
     if (rest < 0)
-      throw refused{"there are only " + std::to_string(has) + " pieces"};
+      throw rejection{"there are only " + std::to_string(has) + " pieces"};
     return bytes{values[next.type] = std::to_string(rest)};
   }
 };
@@ -45,7 +45,7 @@ struct random_data : test::map_rules {
   }
 };
 
-struct random_answers : stock {
+struct random_responses : stock {
   bytes apply(const entry& next) override {
     stock::apply(next);
     return bytes{unique_text()};
@@ -60,7 +60,7 @@ struct numbered_orders : stock {
   }
 };
 
-/// Is right, but exports its keys in another order on each node.
+/// Correct, but exports its keys in a different order on each node.
 struct any_order : stock {
   explicit any_order(bool reversed) : is_reversed{reversed} {}
 
@@ -90,10 +90,10 @@ struct exports_all : stock {
 state_machine::behavior_type skipping(std::shared_ptr<log_index> stored) {
   auto apply = [=](const entry& next) {
     if (std::exchange(*stored, std::max(*stored, next.index)) < next.index)
-      throw refused{"sold out"};
+      throw rejection{"sold out"};
   };
   return {[=](const apply_entries& committed) { return apply_each(committed, apply); },
-          [=](const machine_query&) { return machine_answer{bytes{to_string(*stored)}}; }};
+          [=](const machine_query&) { return machine_response{bytes{to_string(*stored)}}; }};
 }
 
 propose change_of(const std::string& article, int pieces) {
@@ -109,29 +109,29 @@ std::string key_that(bool moves, std::string key) {
 
 template <class State>
 struct shop : test_cluster {
-  /// `folder` empty: the data are only in memory.
-  explicit shop(const std::string& folder = {})
-    : test_cluster{[folder](caf::actor_system& home, std::size_t number) {
-        auto own = folder.empty() ? folder : folder + "/" + std::to_string(number);
-        return test::spawn_map<State>(home, {.folder = own, .save_every = 10, .detached = false});
+  /// `directory` empty: the data are only in memory.
+  explicit shop(const std::string& directory = {})
+    : test_cluster{[directory](caf::actor_system& home, std::size_t number) {
+        auto own = directory.empty() ? directory : directory + "/" + std::to_string(number);
+        return test::spawn_map<State>(home, {.directory = own, .save_every = 10, .detached = false});
       }} {
     start_all();
   }
 
   std::string pieces_of(const std::string& article) {
-    return std::string{call(1, query{.payload = bytes{article}, .key = article})->answer.view()};
+    return std::string{call(1, query{.payload = bytes{article}, .key = article})->response.view()};
   }
 };
 
 /// Returns state machines that write their files after each entry.
-testing::machine_maker saving_stock(const test::temporary_directory& directory) {
+testing::machine_factory saving_stock(const test::temporary_directory& directory) {
   return [&directory](caf::actor_system& system, std::size_t number) {
-    return test::spawn_map<stock>(system,
-                                  {.folder = directory / std::to_string(number), .save_every = 1, .detached = false});
+    return test::spawn_map<stock>(
+      system, {.directory = directory / std::to_string(number), .save_every = 1, .detached = false});
   };
 }
 
-/// Returns the complaint of the test kit.
+/// Returns the test kit's error.
 std::string complaint_of(testing::cluster& nodes) {
   try {
     nodes.check_replicas();
@@ -164,7 +164,8 @@ template <class State>
 std::string violations_of(bool has_keys = true) {
   test::temporary_directory directory{true};
   auto start = [&](caf::actor_system& home, std::size_t number) {
-    return test::spawn_map<State>(home, {.folder = directory / ("data/" + std::to_string(number)), .save_every = 10});
+    return test::spawn_map<State>(home,
+                                  {.directory = directory / ("data/" + std::to_string(number)), .save_every = 10});
   };
   return violations_of(
     start, [&] { std::filesystem::remove_all(directory / "data"); }, has_keys);
@@ -172,9 +173,9 @@ std::string violations_of(bool has_keys = true) {
 
 } // namespace
 
-// -- refusals -------------------------------------------------------------------------------------------------------
+// -- rejections -------------------------------------------------------------------------------------------------------
 
-CAF_TEST(the commit of a manual proposal fails if the state machine refuses it) {
+CAF_TEST(the commit of a manual proposal fails if the state machine rejects it) {
   shop<stock> x;
   CAF_REQUIRE(x.call(1, change_of("apples", 3)));
   auto order = change_of("apples", -3);
@@ -186,44 +187,45 @@ CAF_TEST(the commit of a manual proposal fails if the state machine refuses it) 
     std::string seen;
     for (const auto& commit : commits) {
       auto sold = x.call(x.follower(), commit);
-      seen += sold ? "rest " + std::string{sold->answer.view()} : " " + std::string{to_string(sold.error().code)};
+      seen += sold ? "rest " + std::string{sold->response.view()} : " " + std::string{to_string(sold.error().code)};
     }
-    CAF_CHECK_EQUAL(seen, "rest 0 refused refused refused refused");
+    CAF_CHECK_EQUAL(seen, "rest 0 rejected rejected rejected rejected");
     x.restart_all();
   }
 }
 
-CAF_TEST(a repeated request gets its refusal after a restart of all nodes) {
+CAF_TEST(a retried request gets its rejection after a restart of all nodes) {
   test::temporary_directory directory{true};
   shop<stock> x{directory.path()};
   auto order = change_of("apples", -1);
   order.client = client_id{7};
   order.sequence = 1;
-  auto is_refused = [&] {
-    auto answer = x.call(1, order);
-    return !answer && answer.error().code == status::refused && answer.error().message == "there are only 0 pieces";
+  auto is_rejected = [&] {
+    auto response = x.call(1, order);
+    return !response && response.error().code == status::rejected
+           && response.error().message == "there are only 0 pieces";
   };
-  CAF_CHECK(is_refused());
-  for (auto i = 0; i < 20; ++i) // the files then include the refused entry
+  CAF_CHECK(is_rejected());
+  for (auto i = 0; i < 20; ++i) // the files then include the rejected entry
     CAF_REQUIRE(x.call(1, change_of("apples", 1)));
   x.restart_all();
-  CAF_CHECK(is_refused());
+  CAF_CHECK(is_rejected());
   for (std::size_t number = 1; number <= 3; ++number) {
     x.stop(number);
     x.start_all();
   }
-  CAF_CHECK(is_refused());
+  CAF_CHECK(is_rejected());
   CAF_CHECK_EQUAL(x.pieces_of("apples"), "20");
 }
 
-CAF_TEST(a proposal with a refused payload fails and shows the result of each payload) {
+CAF_TEST(a proposal with a rejected payload fails and shows the result of each payload) {
   shop<stock> x;
   propose both{.type = "apples", .payloads = {bytes{"-100"}, bytes{"7"}}, .key = "apples"};
-  auto answer = x.answer(x.follower(), both);
-  CAF_CHECK(!checked(answer));
-  CAF_CHECK(answer.code == status::refused);
+  auto response = x.respond(x.follower(), both);
+  CAF_CHECK(!checked(response));
+  CAF_CHECK(response.code == status::rejected);
   std::vector<payload_result> expected{{bytes{"there are only 0 pieces"}, true}, {bytes{"7"}, false}};
-  CAF_CHECK(answer.results == expected);
+  CAF_CHECK(response.results == expected);
   CAF_CHECK_EQUAL(x.pieces_of("apples"), "7");
 }
 
@@ -236,33 +238,33 @@ CAF_TEST(a plain state machine that skips its stored entries is found) {
   stored.clear();
   test_cluster x{start};
   x.start_all();
-  CAF_CHECK(x.answer(1, change_of("apples", -1)).code == status::refused);
+  CAF_CHECK(x.respond(1, change_of("apples", -1)).code == status::rejected);
   CAF_CHECK_EQUAL(complaint_of(x), "");
   x.restart_all();
   x.leader_of(one);
-  CAF_CHECK(contains(complaint_of(x), "has got the refusal \"sold out\", and after a restart an empty answer"));
+  CAF_CHECK(contains(complaint_of(x), "has got the rejection \"sold out\", and after a restart an empty response"));
 }
 
 // -- keys -----------------------------------------------------------------------------------------------------------
 
-CAF_TEST(a request without a key and a partition is refused) {
+CAF_TEST(a request without a key and a partition is rejected) {
   shop<stock> x;
-  auto put = x.answer(1, propose{.type = "apples", .payloads = "42"});
+  auto put = x.respond(1, propose{.type = "apples", .payloads = "42"});
   CAF_CHECK(put.code == status::invalid_argument && contains(put.reason, "key"));
-  CAF_CHECK(x.answer(1, query{.payload = bytes{"apples"}}).code == status::invalid_argument);
-  CAF_CHECK(x.answer(1, query{partition_id{}, bytes{"apples"}}).answer.empty());
+  CAF_CHECK(x.respond(1, query{.payload = bytes{"apples"}}).code == status::invalid_argument);
+  CAF_CHECK(x.respond(1, query{partition_id{}, bytes{"apples"}}).response.empty());
 }
 
 CAF_TEST(a named partition takes no entry of a key that has moved) {
   shop<stock> x;
   auto key = key_that(true, "apples");
-  CAF_CHECK(x.answer(1, propose{one, key, "10"}).code == status::invalid_argument);
+  CAF_CHECK(x.respond(1, propose{one, key, "10"}).code == status::invalid_argument);
   auto named = change_of(key, 10);
   named.partition = one;
   CAF_CHECK(x.call(1, named));
   CAF_REQUIRE(x.call(1, split_partition{.source = one}));
-  CAF_CHECK(x.answer(1, propose{one, key, "5"}).code == status::invalid_argument);
-  CAF_CHECK(x.answer(1, named).code == status::partition_moved);
+  CAF_CHECK(x.respond(1, propose{one, key, "5"}).code == status::invalid_argument);
+  CAF_CHECK(x.respond(1, named).code == status::partition_moved);
   CAF_CHECK_EQUAL(x.pieces_of(key), "10");
   CAF_CHECK_EQUAL(complaint_of(x), "");
 }
@@ -291,7 +293,7 @@ CAF_TEST(a merge leaves no data of the ended partition) {
   x.start_all();
   for (auto upper : {false, true}) {
     auto key = key_that(upper, "apples");
-    x.propose_surely(key, key, "1");
+    x.propose_with_retry(key, key, "1");
   }
   x.check_replicas();
   auto has_file = [&](std::size_t number) {
@@ -302,13 +304,13 @@ CAF_TEST(a merge leaves no data of the ended partition) {
   x.wait_until([&] { return std::ranges::none_of(x.up(), has_file); }, "no node keeps data of the ended partition");
 }
 
-CAF_TEST(a new cluster refuses the data of another one) {
+CAF_TEST(a new cluster rejects the data of another one) {
   test::temporary_directory directory{true};
   testing::cluster_options options{.nodes = 1}; // its cluster has a random id
   {
     testing::cluster old{saving_stock(directory), options};
     old.start_all();
-    old.propose_surely("apples", "apples", "1");
+    old.propose_with_retry("apples", "apples", "1");
   }
   testing::cluster fresh{saving_stock(directory), options};
   fresh.start_all();
@@ -318,7 +320,7 @@ CAF_TEST(a new cluster refuses the data of another one) {
       why = fresh.await(fresh.ask<partition_status>(fresh.node(1), get_partition_status{one})).failure;
       return !why.empty();
     },
-    "the partition refuses the data");
+    "the partition rejects the data");
   CAF_CHECK(contains(why, "the state machine has data of cluster"));
   auto sold = fresh.call(1, change_of("apples", 1));
   CAF_CHECK(!sold && contains(sold.error().message, "data of cluster"));
@@ -328,25 +330,25 @@ CAF_TEST(a new cluster refuses the data of another one) {
 
 CAF_TEST(replicas with different states are found) {
   test::temporary_directory directory{true};
-  for (const auto& folder : {std::string{}, directory.path()}) {
-    shop<random_data> x{folder};
+  for (const auto& directory : {std::string{}, directory.path()}) {
+    shop<random_data> x{directory};
     CAF_REQUIRE(x.call(1, change_of("apples", 1)));
     CAF_CHECK(contains(complaint_of(x), "have different states of partition 1"));
   }
 }
 
-CAF_TEST(replicas with different answers are found) {
-  CAF_CHECK(contains(violations_of<random_answers>(), "two nodes give different results"));
-  shop<random_answers> x;
+CAF_TEST(replicas with different responses are found) {
+  CAF_CHECK(contains(violations_of<random_responses>(), "two nodes give different results"));
+  shop<random_responses> x;
   CAF_REQUIRE(x.call(1, change_of("apples", 1)));
-  CAF_CHECK(contains(complaint_of(x), "of partition 1 has got the answer"));
+  CAF_CHECK(contains(complaint_of(x), "of partition 1 has got the response"));
 }
 
 CAF_TEST(equal states are equal in any order of their export) {
   test::temporary_directory directory{true};
   test_cluster x{[&](caf::actor_system& system, std::size_t number) {
     auto make = [=](partition_id) { return std::make_unique<any_order>(number == 2); };
-    return test::spawn_map(system, make, {.folder = directory / std::to_string(number), .detached = false});
+    return test::spawn_map(system, make, {.directory = directory / std::to_string(number), .detached = false});
   }};
   x.start_all();
   for (const auto* article : {"apples", "pears"})
@@ -354,7 +356,7 @@ CAF_TEST(equal states are equal in any order of their export) {
   CAF_CHECK_EQUAL(complaint_of(x), "");
 }
 
-CAF_TEST(the test kit refuses a detached state machine) {
+CAF_TEST(the test kit rejects a detached state machine) {
   test_cluster x{[](caf::actor_system& system, std::size_t) { return test::spawn_map<stock>(system); }};
   auto started = x.start(1);
   CAF_REQUIRE(!started);

@@ -1,4 +1,4 @@
-/// Versions of the state machine in the cards that nodes show on their connections.
+/// State machine versions in the identities that nodes present when they connect.
 #include "kommander/kommander.hpp"
 #include "tests/support/eventually.hpp"
 #include "tests/support/map_machine.hpp"
@@ -44,7 +44,7 @@ CAF_TEST(a new cluster begins with its oldest member and tells an older node the
   first.initial_members = member("a") + "," + member("b") + "," + member("c");
   versioned_node a{"a", 3, first}, b{"b", 2, first}, c{"c", 3, first};
   CAF_REQUIRE(test::eventually([&] { return call(a.node, wait_for_leader{partition_id{1}}).ok(); }));
-  CAF_CHECK(call(a.node, propose{.payloads = "x", .key = "k"})->answer.view() == "2");
+  CAF_CHECK(call(a.node, propose{.payloads = "x", .key = "k"})->response.view() == "2");
 
   auto later = raft_config::quick();
   later.port = test::free_port();
@@ -52,7 +52,7 @@ CAF_TEST(a new cluster begins with its oldest member and tells an older node the
   versioned_node old{"d", 1, later};
   CAF_CHECK(test::eventually([&] {
     auto status = call(old.node, get_status{});
-    return std::ranges::any_of(status->refusals, [](const std::string& why) {
+    return std::ranges::any_of(status->rejections, [](const std::string& why) {
       return why.find("has version 1 of the state machine, but the cluster uses version 2") != std::string::npos;
     });
   }));

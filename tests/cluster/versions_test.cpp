@@ -11,7 +11,7 @@ using namespace cluster_test;
 
 namespace {
 
-/// Notes the version of each entry under its type. A query also tells its own version.
+/// Records the version of each entry under its type. A query also reports its own version.
 struct version_notes : test::map_rules {
   explicit version_notes(std::uint32_t own) : newest{own} {}
 
@@ -28,13 +28,13 @@ struct version_notes : test::map_rules {
 };
 
 struct releases {
-  /// `folder`: for the data of the state machines. Empty: a start delivers the whole log again.
-  explicit releases(std::vector<std::uint32_t> first, testing::cluster_options options = {}, std::string folder = {})
+  /// `directory`: for the data of the state machines. Empty: a start delivers the whole log again.
+  explicit releases(std::vector<std::uint32_t> first, testing::cluster_options options = {}, std::string directory = {})
     : versions{std::move(first)},
-      nodes{[this, folder](caf::actor_system& system, std::size_t number) {
+      nodes{[this, directory](caf::actor_system& system, std::size_t number) {
               auto own = versions.at(number - 1);
               auto make = [own](partition_id) { return std::make_unique<version_notes>(own); };
-              auto path = folder.empty() ? folder : folder + "/" + std::to_string(number);
+              auto path = directory.empty() ? directory : directory + "/" + std::to_string(number);
               return machine_handle{test::spawn_map(system, make, {path, 2, false}), own};
             },
             std::move(options)} {}
@@ -73,12 +73,12 @@ struct releases {
 
   /// Returns the versions of all writes to the key.
   std::string write(const std::string& key = "a") {
-    return std::string{nodes.propose_surely(key, key, "x").answer.view()};
+    return std::string{nodes.propose_with_retry(key, key, "x").response.view()};
   }
 
   std::string read(std::size_t number, const std::string& key = "a") {
     auto found = nodes.call(number, query{.payload = bytes{key}, .policy = read_policy::follower, .key = key});
-    return found ? std::string{found->answer.view()} : found.error().message;
+    return found ? std::string{found->response.view()} : found.error().message;
   }
 
   std::string upgrade_finding() {
@@ -114,7 +114,7 @@ CAF_TEST(a new cluster applies its first entry under the version of its nodes) {
       },
       "the cluster has a map");
     CAF_CHECK_EQUAL(x.write(), "3");
-    auto notes = std::string{x.nodes.call(1, propose{system_partition, "a", "x"})->answer.view()};
+    auto notes = std::string{x.nodes.call(1, propose{system_partition, "a", "x"})->response.view()};
     CAF_CHECK_EQUAL(notes, std::string(notes.size(), '3'));
   }
 }
@@ -128,7 +128,7 @@ CAF_TEST(a new cluster of different releases begins with the oldest one) {
   }
 }
 
-CAF_TEST(the version rises with the last member and idle partitions follow and rest again) {
+CAF_TEST(the version rises with the last member and idle partitions follow and quiesce again) {
   releases x{{1, 1, 1}, {.partitions = 4}};
   x.nodes.start_all();
   x.upgrade({1, 2}, 3);
@@ -138,7 +138,7 @@ CAF_TEST(the version rises with the last member and idle partitions follow and r
     "An upgrade is in progress: n3 still has a state machine below version 3, so the cluster stays at version 1.");
   auto status = *x.nodes.call(1, get_status{.node = raft_id{2}});
   CAF_CHECK(status.machine_version == 3 && status.cluster_machine_version == 1);
-  x.upgrade({2}, 1); // the way back is open
+  x.upgrade({2}, 1); // a downgrade is still possible
   x.upgrade({2}, 3);
 
   // The report of the last node arrives when all other partitions are quiescent.
@@ -168,7 +168,7 @@ CAF_TEST(the version rises with the last member and idle partitions follow and r
   CAF_CHECK_EQUAL(x.upgrade_finding(), "");
   x.nodes.crash(2);
   x.nodes.start_all();
-  CAF_CHECK_EQUAL(x.read(2), "123 at 3"); // the restore tells the old versions
+  CAF_CHECK_EQUAL(x.read(2), "123 at 3"); // the restore reports the old versions
   x.nodes.check_replicas();
 }
 
@@ -191,8 +191,8 @@ CAF_TEST(an older node neither starts nor joins) {
   x.nodes.start_all();
   x.nodes.stop(3);
   x.versions[2] = 1;
-  auto refused = x.nodes.start(3);
-  CAF_CHECK(!refused && names_version_2(refused.error().message));
+  auto rejected = x.nodes.start(3);
+  CAF_CHECK(!rejected && names_version_2(rejected.error().message));
 
   CAF_REQUIRE(x.nodes.start(x.nodes.add_node()).ok());
   x.nodes.scheduler.run_for(20s);
@@ -218,13 +218,13 @@ CAF_TEST(a node that is downgraded before the raise stops and applies nothing un
     x.upgrade({2}, 2);
     x.nodes.wait_until([&] { return x.write().ends_with("2"); }, "the version rises");
     x.nodes.scheduler.run_for(10s);
-    if (x.nodes.is_up(3)) { // the members have refused it before it has learnt the version
+    if (x.nodes.is_up(3)) { // the members have rejected it before it has learnt the version
       CAF_CHECK(x.nodes.call(3, get_partition_status{p})->machine_version == 1u);
       x.nodes.stop(3);
     } else {
       ++stops;
-      auto refused = x.nodes.start(3);
-      CAF_CHECK(!refused && names_version_2(refused.error().message));
+      auto rejected = x.nodes.start(3);
+      CAF_CHECK(!rejected && names_version_2(rejected.error().message));
     }
     x.nodes.lose<>();
     x.versions[2] = 2;

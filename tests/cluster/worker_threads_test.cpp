@@ -18,8 +18,8 @@ constexpr partition_id p{1};
 worker_actor::behavior_type echo() {
   return {[](const worker_task& task) {
     if (task.payload.empty())
-      throw refused{"there is nothing to repeat"};
-    return worker_answer{task.payload};
+      throw rejection{"there is nothing to repeat"};
+    return worker_response{task.payload};
   }};
 }
 
@@ -55,11 +55,11 @@ CAF_TEST(another process reaches a worker through the client port) {
   auto remote = connect(other, *port, 10s).value();
   auto check = [](const auto& through) {
     auto by_key = call(through, worker_request{.name = "echo", .payload = bytes{"a"}, .key = "k"});
-    CAF_CHECK(by_key && by_key->answer.view() == "a");
+    CAF_CHECK(by_key && by_key->response.view() == "a");
     auto by_partition = call(through, worker_request{p, "echo", bytes{"b"}});
-    CAF_CHECK(by_partition && by_partition->answer.view() == "b");
+    CAF_CHECK(by_partition && by_partition->response.view() == "b");
     auto empty = call(through, worker_request{p, "echo"});
-    CAF_CHECK(empty.error().code == status::refused && empty.error().message == "there is nothing to repeat");
+    CAF_CHECK(empty.error().code == status::rejected && empty.error().message == "there is nothing to repeat");
     CAF_CHECK(call(through, worker_request{.name = "echo"}).error().code == status::invalid_argument);
     CAF_CHECK(call(through, worker_request{partition_id{9}, "echo"}).error().code == status::unknown_partition);
   };

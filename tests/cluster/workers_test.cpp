@@ -14,7 +14,7 @@ using kommander::test::contains;
 
 namespace {
 
-/// One life of a worker.
+/// One incarnation of a worker.
 struct life {
   std::size_t node = 0;
   worker_context here;
@@ -33,38 +33,38 @@ struct record {
   bool ignores_exit = false;
 };
 
-/// The payload selects the behavior. Other payloads are the answer. A `bool` makes it answer the held tasks.
+/// The payload selects the behavior; other payloads are echoed. A `bool` makes it respond to the held tasks.
 caf::behavior probe(caf::event_based_actor* self, const worker_context& here, record* seen) {
   if (seen->ignores_exit)
     self->set_exit_handler([](caf::exit_msg&) {});
-  auto answer_held = [=](bool) {
+  auto response_held = [=](bool) {
     for (auto& promise : std::exchange(seen->held, {}))
-      promise.deliver(worker_answer{});
+      promise.deliver(worker_response{});
   };
-  auto work = [=](const worker_task& task) -> caf::result<worker_answer> {
+  auto work = [=](const worker_task& task) -> caf::result<worker_response> {
     std::string what{task.payload.view().substr(0, 20)};
     ++seen->tasks[what];
     seen->misdirected += task.key && !here.serves(task.key) ? 1 : 0;
-    if (what == "refuse")
-      throw refused{"not today"};
+    if (what == "reject")
+      throw rejection{"not today"};
     if (what == "throw")
       throw std::runtime_error{"out of ink"};
-    if (what == "refuse by error")
-      return error_of({status::refused, "not tomorrow"});
+    if (what == "reject by error")
+      return error_of({status::rejected, "not tomorrow"});
     if (what == "lie")
       return error_of({status::node_is_not_leader, "try again"});
     if (what == "large")
-      return worker_answer{bytes{std::string(answer_bytes_max + 1, 'x')}};
+      return worker_response{bytes{std::string(response_bytes_max + 1, 'x')}};
     if (what == "crash")
       self->quit(error_of({status::errored, "a wheel is off"}));
     if (what == "finish")
       self->quit();
     if (!what.starts_with("hold") && what != "crash")
-      return worker_answer{task.payload};
+      return worker_response{task.payload};
     seen->held.push_back(self->make_response_promise());
-    return caf::delegated<worker_answer>{};
+    return caf::delegated<worker_response>{};
   };
-  return {work, answer_held};
+  return {work, response_held};
 }
 
 /// Throws at the entry "poison".
@@ -128,13 +128,13 @@ struct workshop : record, test_cluster {
   }
 
   worker_result task(std::size_t number, const std::string& payload) {
-    return answer(number, worker_request{p, "probe", bytes{payload}});
+    return respond(number, worker_request{p, "probe", bytes{payload}});
   }
 
   /// Returns the texts of the findings about workers.
   std::string findings() {
     std::string text;
-    for (const auto& each : answer(up().front(), get_diagnosis{}).findings)
+    for (const auto& each : respond(up().front(), get_diagnosis{}).findings)
       text += each.code == finding_code::worker_failing ? each.text : "";
     return text;
   }
@@ -153,7 +153,7 @@ std::string key_within(const hash_range& range) {
 
 } // namespace
 
-// -- lives ----------------------------------------------------------------------------------------------------------
+// -- lifecycle ------------------------------------------------------------------------------------------------------
 
 CAF_TEST(a worker follows the leadership through a transfer a crash and a stop) {
   workshop x;
@@ -196,7 +196,7 @@ CAF_TEST(each generation of a split and a merge has its own worker and keys) {
   for (const auto& each : x.lives) // also the worker during the fence
     CAF_CHECK(&each == &first || each.here.keys == (each.here.partition == p ? low : high));
   CAF_CHECK(x.write_as(first, key_within(low)).error().code == status::partition_moved);
-  CAF_CHECK(x.answer(1, worker_request{p, "probe", {}, key_within(high)}).code == status::partition_moved);
+  CAF_CHECK(x.respond(1, worker_request{p, "probe", {}, key_within(high)}).code == status::partition_moved);
   CAF_REQUIRE(x.call(1, merge_partitions{p, split->partition}));
   x.scheduler.run_for(1s);
   CAF_CHECK(x.only().here.keys == hash_range{} && x.running(split->partition).empty());
@@ -228,7 +228,7 @@ CAF_TEST(a worker that crashes or does not start returns and the diagnosis says 
   CAF_CHECK(early.code == status::no_worker && contains(early.reason, "its factory has thrown: no parts"));
   CAF_CHECK(contains(x.findings(), "no parts"));
   x.only();
-  CAF_CHECK(x.task(x.follower(), "hello").answer.view() == "hello");
+  CAF_CHECK(x.task(x.follower(), "hello").response.view() == "hello");
   x.wait_until([&] { return x.findings().empty(); }, "the finding ends");
   CAF_CHECK(x.tasks["crash"] == 1 && x.tasks["early"] == 0);
 }
@@ -240,7 +240,7 @@ CAF_TEST(a worker that ends normally returns only in the next term) {
   auto asked = x.task(first.node, "hello");
   CAF_CHECK(asked.code == status::no_worker && contains(asked.reason, "has ended normally"));
   auto patient =
-    x.answer(first.node, worker_request{.partition = p, .name = "probe", .timeout = std::chrono::hours{24}});
+    x.respond(first.node, worker_request{.partition = p, .name = "probe", .timeout = std::chrono::hours{24}});
   CAF_CHECK(patient.code == status::no_worker); // the kit waits for ten minutes
   CAF_CHECK(x.running().empty() && x.findings().empty());
   CAF_REQUIRE(x.call(first.node, step_down{p}));
@@ -270,7 +270,7 @@ CAF_TEST(registrations run side by side and end one by one) {
   auto twin = spawn_on_leader(x.node(1), p, x.factory(1), "other");
   CAF_REQUIRE(other && twin && spawn_on_leader(x.node(1), p, x.factory(1)));
   CAF_CHECK(x.call(1, worker_request{p, "other"}));
-  CAF_CHECK(x.answer(1, worker_request{partition_id{2}, "other"}).code == status::no_worker);
+  CAF_CHECK(x.respond(1, worker_request{partition_id{2}, "other"}).code == status::no_worker);
   CAF_CHECK(x.running().size() == 3 && contains(x.findings(), "an earlier registration has the same name"));
   twin->end();
   other->end();
@@ -292,9 +292,9 @@ CAF_TEST(a worker does not keep its node alive) {
   CAF_CHECK(late->error && failure_of(*late->error).code == status::stopping);
 }
 
-CAF_TEST(each of 1000 partitions has a worker and rests) {
+CAF_TEST(each of 1000 partitions has a worker and quiesces) {
   workshop x{{.nodes = 1, .partitions = 1000}};
-  x.wait_until([&] { return x.answer(1, get_status{.brief = true}).resting.size() >= 1000; }, "the partitions rest");
+  x.wait_until([&] { return x.respond(1, get_status{.brief = true}).quiesced.size() >= 1000; }, "the partitions rest");
   CAF_CHECK(x.lives.size() == 1000 && std::ranges::all_of(x.lives, &life::runs));
   auto before = x.scheduler.steps();
   x.scheduler.run_for(10s);
@@ -310,11 +310,11 @@ CAF_TEST(wrong registrations and requests get a clear error) {
   CAF_CHECK(contains(spawn_on_leader(x.node(1), p, nullptr).error().message, "factory"));
   CAF_CHECK(contains(spawn_on_leader(x.node(1), p, make, std::string(256, 'x')).error().message, "255"));
   CAF_CHECK(contains(spawn_on_leader({}, p, make).error().message, "spawn_raft"));
-  CAF_CHECK(x.answer(1, worker_request{.name = "probe"}).code == status::invalid_argument);
-  CAF_CHECK(x.answer(1, worker_request{system_partition, "probe"}).code == status::invalid_argument);
-  CAF_CHECK(x.answer(1, worker_request{p}).code == status::invalid_argument);
-  CAF_CHECK(x.answer(1, worker_request{partition_id{9}, "probe"}).code == status::unknown_partition);
-  CAF_CHECK(contains(x.answer(1, worker_request{p, "porbe"}).reason, "\"porbe\" of partition 1 is not registered"));
+  CAF_CHECK(x.respond(1, worker_request{.name = "probe"}).code == status::invalid_argument);
+  CAF_CHECK(x.respond(1, worker_request{system_partition, "probe"}).code == status::invalid_argument);
+  CAF_CHECK(x.respond(1, worker_request{p}).code == status::invalid_argument);
+  CAF_CHECK(x.respond(1, worker_request{partition_id{9}, "probe"}).code == status::unknown_partition);
+  CAF_CHECK(contains(x.respond(1, worker_request{p, "porbe"}).reason, "\"porbe\" of partition 1 is not registered"));
   CAF_CHECK(x.task(1, std::string(x.config_of(1).payload_bytes_max + 1, 'x')).code == status::payload_too_large);
   auto foreign = x.ask<query_result>(x.only().here.log, query{system_partition});
   x.scheduler.settle();
@@ -322,7 +322,7 @@ CAF_TEST(wrong registrations and requests get a clear error) {
   CAF_CHECK(x.tasks.empty());
 }
 
-CAF_TEST(a refusal or an exception costs one request) {
+CAF_TEST(a rejection or an exception fails only one request) {
   workshop x;
   const auto& worker = x.only();
   for (auto number : x.up()) {
@@ -330,22 +330,22 @@ CAF_TEST(a refusal or an exception costs one request) {
       auto result = x.task(number, payload);
       return result.code == code && contains(result.reason, words) && result.leader.id == raft_id{worker.node};
     };
-    CAF_CHECK(ends_with("refuse", status::refused, "not today"));
-    CAF_CHECK(ends_with("refuse by error", status::refused, "not tomorrow"));
+    CAF_CHECK(ends_with("reject", status::rejected, "not today"));
+    CAF_CHECK(ends_with("reject by error", status::rejected, "not tomorrow"));
     CAF_CHECK(ends_with("throw", status::worker_failed, "out of ink"));
     CAF_CHECK(ends_with("lie", status::worker_failed, "try again"));
-    CAF_CHECK(ends_with("large", status::result_lost, "answer in parts"));
+    CAF_CHECK(ends_with("large", status::result_lost, "respond in parts"));
     CAF_CHECK(ends_with("hello", status::success, ""));
   }
   CAF_CHECK(worker.runs && std::ranges::all_of(x.tasks, [](const auto& each) { return each.second == 3; }));
-  CAF_CHECK(x.answer(x.follower(), worker_request{p, "probe", {}, {}, false}).code == status::node_is_not_leader);
+  CAF_CHECK(x.respond(x.follower(), worker_request{p, "probe", {}, {}, false}).code == status::node_is_not_leader);
 }
 
-CAF_TEST(a request waits for an election but is not repeated after a lost answer) {
+CAF_TEST(a request waits for an election but is not retried after a lost response) {
   workshop x;
   auto from = x.follower();
   x.only();
-  x.lose<node_answer>();
+  x.lose<node_response>();
   CAF_CHECK(x.task(from, "lost").code == status::proposal_timeout);
   x.lose<>();
   auto held = x.ask<worker_result>(x.node(from), worker_request{p, "probe", bytes{"hold"}});
@@ -358,13 +358,13 @@ CAF_TEST(a request waits for an election but is not repeated after a lost answer
   CAF_CHECK(x.tasks["lost"] == 1 && x.tasks["hold"] == 1 && x.tasks["early"] == 1);
 }
 
-CAF_TEST(a worker that does not answer has a bounded mailbox) {
+CAF_TEST(a worker that does not respond has a bounded mailbox) {
   workshop x{{.nodes = 1}};
   x.only();
   auto open = x.crowd(1, worker_tasks_max + 1, worker_request{p, "probe", bytes{"hold"}});
   CAF_CHECK_EQUAL(x.count(open, status::proposal_timeout), worker_tasks_max);
   CAF_CHECK(x.task(1, "hello").code == status::proposal_queue_full);
-  CAF_CHECK(contains(x.findings(), "has not answered a request"));
+  CAF_CHECK(contains(x.findings(), "has not responded to a request"));
   caf::anon_send(x.only().actor, true);
   x.scheduler.settle();
   CAF_CHECK(x.task(1, "hello").code == status::success && x.findings().empty());
@@ -380,9 +380,9 @@ CAF_TEST(the workers of a node share a limit) {
     auto open = x.crowd(1, 16, worker_request{partition_id{id}, "probe", large, {}, false});
     CAF_CHECK_EQUAL(open.back()->done(), id == 17);
   }
-  CAF_CHECK(contains(x.task(1, "hello").reason, "has 16 unanswered requests"));
+  CAF_CHECK(contains(x.task(1, "hello").reason, "has 16 pending requests"));
   CAF_CHECK(
-    contains(x.answer(1, worker_request{partition_id{17}, "probe", large}).reason, "the workers of the leader"));
+    contains(x.respond(1, worker_request{partition_id{17}, "probe", large}).reason, "the workers of the leader"));
 }
 
 namespace {
@@ -424,10 +424,10 @@ void check_once_under_faults(std::uint64_t seed, std::map<proposal_outcome, int>
     CAF_REQUIRE(open[i]->done());
     auto result = open[i]->value ? outcome(open[i]->value->code) : proposal_outcome::unknown;
     auto arrivals = x.tasks[std::to_string(i)];
-    auto is_right = result == proposal_outcome::applied
-                      ? arrivals == 1 && open[i]->value->answer.view() == std::to_string(i)
-                      : arrivals <= (result == proposal_outcome::unknown ? 1 : 0);
-    if (!is_right)
+    auto is_permission = result == proposal_outcome::applied
+                           ? arrivals == 1 && open[i]->value->response.view() == std::to_string(i)
+                           : arrivals <= (result == proposal_outcome::unknown ? 1 : 0);
+    if (!is_permission)
       CAF_ERROR("seed " << seed << ": request " << i << " has arrived " << arrivals << " times");
     ++outcomes[result];
   }
@@ -438,7 +438,7 @@ void check_once_under_faults(std::uint64_t seed, std::map<proposal_outcome, int>
 
 } // namespace
 
-CAF_TEST(each request arrives at most once under faults and its outcome is true) {
+CAF_TEST(each request arrives at most once under faults and its outcome is accurate) {
   std::map<proposal_outcome, int> outcomes;
   const auto* more = std::getenv("KOMMANDER_WORKER_SEEDS");
   for (std::uint64_t seed = 1; seed <= (more != nullptr ? std::stoull(more) : 10); ++seed)

@@ -30,8 +30,8 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   kommander_fuzzer(frames SOURCES net/codec/frame.cpp net/codec/message_codec.cpp net/middleman/packet_filter.cpp
                    net/middleman/basp_${kommander_basp}.cpp ${encoding}
                    LINK fuzz_caf OpenSSL::Crypto xxHash::xxhash)
-  kommander_fuzzer(http SOURCES net/http/access.cpp net/http/problem.cpp net/http/route_table.cpp net/http/schemas.cpp
-                   net/http/values.cpp net/http/wire.cpp net/security/credentials.cpp net/security/certificate.cpp
+  kommander_fuzzer(http SOURCES net/http/server/access.cpp net/http/server/problem.cpp net/http/server/route_table.cpp net/http/api/schemas.cpp
+                   net/http/api/json.cpp net/http/server/wire.cpp net/security/credentials.cpp net/security/certificate.cpp
                    net/security/openssl.cpp actors/common/audit.cpp
                    net/security/keys.cpp actors/caf/messages.cpp actors/common/address.cpp actors/common/base64.cpp
                    actors/common/config.cpp actors/common/config_text.cpp actors/common/diagnosis.cpp actors/common/partition_map.cpp ${encoding}
@@ -40,7 +40,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   kommander_fuzzer(handshake SOURCES net/security/openssl.cpp net/security/certificate.cpp net/security/tls_verifier.cpp
                    net/security/tls_context.cpp net/security/tls_channel.cpp net/security/tls_factory.cpp
                    net/security/secret_channel.cpp net/security/keys.cpp net/security/records.cpp net/security/greeting.cpp
-                   net/log.cpp actors/common/address.cpp actors/common/config.cpp actors/common/config_text.cpp actors/common/heard_names.cpp
+                   net/log.cpp actors/common/address.cpp actors/common/config.cpp actors/common/config_text.cpp actors/common/node_name_cache.cpp
                    actors/common/escape.cpp actors/common/log.cpp
                    tests/support/certificates.cpp ${encoding}
                    LINK OpenSSL::SSL spdlog::spdlog xxHash::xxhash)

@@ -1,4 +1,4 @@
-/// Changes valid inputs in ways that reveal errors in decoders.
+/// Mutates valid inputs to expose decoder bugs.
 #pragma once
 
 #include <random>

@@ -52,7 +52,7 @@ frame random_frame(message_generator& generator) {
   if (x.kind == frame_kind::hello || x.kind == frame_kind::welcome)
     x.body = bytes{encode_introduction({"10.0.0.1", 4000},
                                        {x.sender, generator.number(), generator.number(), {generator.number()}})};
-  if (x.kind == frame_kind::refusal)
+  if (x.kind == frame_kind::rejection)
     x.body = bytes{std::string(generator.random()() % 40, 'r')};
   if (x.kind == frame_kind::fragment) {
     x.fragment_offset = generator.number() >> 2;
@@ -68,7 +68,7 @@ bool is_sound(const frame& x) {
 
 } // namespace
 
-CAF_TEST(a million changed bodies are errors or encode to the same bytes) {
+CAF_TEST(a million mutated bodies are errors or encode to the same bytes) {
   message_generator generator{1};
   mutator spoiler{2};
   std::size_t errors = 0;
@@ -90,7 +90,7 @@ CAF_TEST(a million changed bodies are errors or encode to the same bytes) {
   CAF_CHECK_LESS(largest_allocation(), allocation_bytes_max);
 }
 
-CAF_TEST(a million changed frames are errors or valid frames) {
+CAF_TEST(a million mutated frames are errors or valid frames) {
   network_config config;
   caf::actor_system system{config};
   basp_writer writer{system};
@@ -115,7 +115,7 @@ CAF_TEST(a million changed frames are errors or valid frames) {
   CAF_CHECK_LESS(largest_allocation(), allocation_bytes_max);
 }
 
-CAF_TEST(a million changed packets pass the filter only as frames for the gateway) {
+CAF_TEST(a million mutated packets pass the filter only as frames for the gateway) {
   network_config config;
   caf::actor_system system{config};
   basp_writer writer{system};
@@ -130,8 +130,8 @@ CAF_TEST(a million changed packets pass the filter only as frames for the gatewa
   packet_filter greeted{system, limits, true, {}};
   cafx::byte_buffer content;
   cafx::append(content, std::span{handshake}.subspan(packet_header_bytes));
-  CAF_REQUIRE(greeted.take_header(std::span<const char, packet_header_bytes>{handshake.data(), packet_header_bytes}));
-  CAF_REQUIRE(greeted.take_payload(content) == packet_verdict::pass);
+  CAF_REQUIRE(greeted.on_header(std::span<const char, packet_header_bytes>{handshake.data(), packet_header_bytes}));
+  CAF_REQUIRE(greeted.on_payload(content) == packet_verdict::pass);
   std::size_t passed = 0;
   std::size_t held_back = 0;
   std::size_t foreign = 0;
@@ -148,8 +148,8 @@ CAF_TEST(a million changed packets pass the filter only as frames for the gatewa
     packet_filter filter{greeted};
     cafx::byte_buffer payload;
     cafx::append(payload, std::span{input}.subspan(packet_header_bytes));
-    if (!filter.take_header(std::span<const char, packet_header_bytes>{input.data(), packet_header_bytes})
-        || filter.take_payload(payload) != packet_verdict::pass) {
+    if (!filter.on_header(std::span<const char, packet_header_bytes>{input.data(), packet_header_bytes})
+        || filter.on_payload(payload) != packet_verdict::pass) {
       ++held_back;
       continue;
     }

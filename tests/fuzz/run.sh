@@ -36,7 +36,7 @@ work="$root/build/$preset"
 mkdir -p "$work/findings"
 for target in $targets; do
   mkdir -p "$work/corpus/$target"
-  # A length that is believed shows as a large allocation, an endless loop as a time-out.
+  # A length that the decoder trusts shows up as a large allocation, an endless loop as a timeout.
   "$work/tests/fuzz/fuzz-$target" -max_total_time="$seconds" -timeout=20 -rss_limit_mb=1024 -malloc_limit_mb=16 -max_len=4096 \
     -print_final_stats=1 -artifact_prefix="$work/findings/$target-" "$work/corpus/$target" \
     "$root/tests/fuzz/corpus/$target" >"$work/$target.log" 2>&1 &

@@ -60,7 +60,7 @@ end:
        disk[d].runs -> disk[d].runs = false; link = (link == d -> NONE : link) }
   :: d_step { /* it renews its record */
        disk[d].runs && disk[d].renewals[disk[d].start] < RENEWALS -> disk[d].renewals[disk[d].start]++ }
-  :: d_step { /* it shows its card */
+  :: d_step { /* it presents its identity */
        disk[d].runs ->
        if
        :: IS_OLDER -> assert(is_copy); link = (link == d -> NONE : link)

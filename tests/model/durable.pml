@@ -3,7 +3,7 @@
  *
  * A batch, a hint, an acknowledgement, a list of due rows or a step may be delivered at any time after its sender could have
  * sent it, any number of times, or never. One of these options selects the work:
- *   -DREQUESTS  a gateway sends reads and writes to the second actor. With -DOTHER_GATEWAY, another one writes its table
+ *   -DREQUESTS  a client sends reads and writes to the second actor. With -DOTHER_GATEWAY, another one writes its table
  *   -DMESSAGES  the first actor sends messages to the second one. Both keep no state, so their records come and go
  *   -DTIMER     the second actor sets and replaces a timer */
 
@@ -31,17 +31,17 @@ typedef rows {
   bit record;
   unsigned state : 3;                   /* In the record: set of the handled writes. */
   unsigned last_number : 2;             /* In the record. */
-  bit size;                             /* In the record: number of rows in the table, which another gateway writes. */
+  bit size;                             /* In the record: number of rows in the table, which another client writes. */
   bit table;
   unsigned receipt : 2;                 /* Number of the last batch, which is also its deadline. */
-  unsigned answer : 3;                  /* In the receipt. */
+  unsigned response : 3;                  /* In the receipt. */
   unsigned outbox : 3;                  /* Set of messages. */
   unsigned inbox : 2;                   /* Last handled message. */
   unsigned timer : 2;
   bit has_deadline                      /* 1: the index of deadlines has the timer. */
 }
 
-/* Places of hosts. The last two only hold a step: that of a crashed host, or a late copy. It passes the present fence. */
+/* Places of hosts. The last two only hold a step: that of a crashed host, or a late copy. It passes the current fence. */
 #define present(a) (a)
 #define former(a) (2 + (a))
 #define orphan(a) (4 + (a))
@@ -64,12 +64,12 @@ typedef rows {
 
 /* Phases of a pull. */
 #define asked 1
-#define answered 2
+#define responded 2
 
 typedef host {
   unsigned phase : 3;
   unsigned version : 2;
-  unsigned batch : 2;                   /* Batch that waits for its answer. */
+  unsigned batch : 2;                   /* Batch that waits for its response. */
   unsigned deadline : 2;                /* Deadline of the batch in the step. 0: none. */
   unsigned makes : 2;                   /* Message or timer that the step creates. */
   unsigned handles : 3;                 /* Set of the writes, messages or timers that the step handles. */
@@ -99,7 +99,7 @@ byte latest;                            /* The last one that has taken effect. *
 
 byte reads;                             /* Set of the batches that only read. */
 byte unknown_until[COUNT + 1];          /* By batch: the last earlier one with an unknown outcome. */
-bit waits;                              /* 1: the gateway waits for the answer to batch `made`. */
+bit waits;                              /* 1: the client waits for the response to batch `made`. */
 
 byte number_of[COUNT + 1];              /* Place of a message in the outbox. */
 byte acknowledged;                      /* Set of the sent acknowledgements. */
@@ -109,7 +109,7 @@ byte due;                               /* Set of the timers that have reached t
 
 inline copy_rows(to, from) {
   to.record = from.record; to.state = from.state; to.last_number = from.last_number; to.size = from.size;
-  to.table = from.table; to.receipt = from.receipt; to.answer = from.answer; to.outbox = from.outbox; to.inbox = from.inbox;
+  to.table = from.table; to.receipt = from.receipt; to.response = from.response; to.outbox = from.outbox; to.inbox = from.inbox;
   to.timer = from.timer; to.has_deadline = from.has_deadline
 }
 
@@ -146,7 +146,7 @@ inline begin_round(h) {
   if :: at[h].phase == idle -> look(h) :: else fi;
   at[h].phase = stepping;
   next[h].record = 1;
-  next[h].table = replica(h).table; next[h].receipt = replica(h).receipt; next[h].answer = replica(h).answer;
+  next[h].table = replica(h).table; next[h].receipt = replica(h).receipt; next[h].response = replica(h).response;
   next[h].outbox = replica(h).outbox; next[h].inbox = replica(h).inbox;
   next[h].timer = replica(h).timer; next[h].has_deadline = replica(h).has_deadline
 }
@@ -210,8 +210,8 @@ inline commit(h) {
   at[h].version = own
 }
 
-/* The gateway has one open batch. So a linearizable answer has exactly the committed writes. */
-inline give_answer(number, value) {
+/* The client has one open batch. So a linearizable response has exactly the committed writes. */
+inline respond(number, value) {
   if
   :: waits && number == made ->
      assert(value == handled);
@@ -222,11 +222,11 @@ inline give_answer(number, value) {
   fi
 }
 
-/* An unknown outcome changes nothing at the host, which repeats its step. */
+/* An unknown outcome changes nothing at the host, which retries its step. */
 #define is_certain(h) (at[h].phase == stepping && (!version_fits(h) || !passes_fence(h)))
 
 inline conclude(h) {
-  if :: at[h].version == own && at[h].batch != 0 -> give_answer(at[h].batch, next[h].answer) :: else fi;
+  if :: at[h].version == own && at[h].batch != 0 -> respond(at[h].batch, next[h].response) :: else fi;
   end_round(h)
 }
 
@@ -248,7 +248,7 @@ inline barrier_ends(h) {
 
 inline look_again(h) {
   if
-  :: read_holds(h) -> assert(next[h].size == next[h].table); give_answer(at[h].batch, next[h].state)
+  :: read_holds(h) -> assert(next[h].size == next[h].table); respond(at[h].batch, next[h].state)
   :: else
   fi;
   end_round(h)
@@ -272,7 +272,7 @@ inline remove_record(h) {
 inline run_batch(h, n) {
   begin_round(h);
   if
-  :: next[h].receipt == n -> give_answer(n, next[h].answer); end_round(h)
+  :: next[h].receipt == n -> respond(n, next[h].response); end_round(h)
   :: next[h].receipt > n || (next[h].receipt < n && clock >= n) -> end_round(h)
   :: else ->
      at[h].batch = n;
@@ -283,11 +283,11 @@ inline run_batch(h, n) {
      :: else
      fi;
      if
-     :: at[h].handles || follows_unknown(n) -> at[h].deadline = n; next[h].receipt = n; next[h].answer = next[h].state
+     :: at[h].handles || follows_unknown(n) -> at[h].deadline = n; next[h].receipt = n; next[h].response = next[h].state
      :: else -> at[h].phase = at_barrier
      fi;
-#ifdef ANSWER_BEFORE_COMMIT
-     give_answer(n, next[h].state)
+#ifdef RESPONSE_BEFORE_COMMIT
+     respond(n, next[h].state)
 #endif
   fi
 }
@@ -299,10 +299,10 @@ inline run_batch(h, n) {
 #endif
 
 inline drop_receipt(h) {
-  begin_round(h); next[h].receipt = 0; next[h].answer = 0
+  begin_round(h); next[h].receipt = 0; next[h].response = 0
 }
 
-/* The gateway gives up on a batch that still waits: its outcome is unknown. */
+/* The client gives up on a batch that still waits: its outcome is unknown. */
 inline send_batch(is_read) {
   made++;
   reads = reads | (is_read -> bit_of(made) : 0);
@@ -339,9 +339,9 @@ inline find_mark(r, id) {
   skip
 }
 
-inline answer_pull(h, r) {
+inline serve_pull(h, r) {
   find_mark(r, at[h].pull_handled);
-  at[h].pull = answered;
+  at[h].pull = responded;
   at[h].has_handled = found != 0;
   at[h].letters = r.outbox & ~up_to(found)
 }
@@ -358,14 +358,14 @@ inline answer_pull(h, r) {
 #define may_drop_inbox(h) (!at[h].has_handled)
 #endif
 
-/* A round may end after the first letter. */
+/* A round may end after the first envelope. */
 inline run_letters(h, takes_all) {
   begin_round(h);
   if
   :: pull_fits(h) && at[h].letters != 0 ->
      at[h].handles = (takes_all -> at[h].letters : bit_of(lowest(at[h].letters)));
      next[h].inbox = highest(at[h].handles);
-#ifdef ANSWER_BEFORE_COMMIT
+#ifdef RESPONSE_BEFORE_COMMIT
      acknowledged = acknowledged | bit_of(next[h].inbox)
 #endif
   :: pull_fits(h) && at[h].letters == 0 && next[h].inbox != 0 && may_drop_inbox(h) -> next[h].inbox = 0
@@ -453,7 +453,7 @@ inline replica_changes(a) {
 /* Begins the work that a row with a deadline causes. */
 inline do_due_work(h) {
   if
-  :: at[h].pull == answered -> run_letters(h, 0)
+  :: at[h].pull == responded -> run_letters(h, 0)
   :: else ->
      if
      :: replica(h).outbox & acknowledged -> run_acknowledgement(h, highest(replica(h).outbox & acknowledged))
@@ -465,7 +465,7 @@ inline do_due_work(h) {
   fi
 }
 
-/* From each state: all messages on their way are lost, the faults end, and time passes. The deadlines alone must then finish all work. */
+/* From each state: all messages in flight are lost, the faults end, and time passes. The deadlines alone must then finish all work. */
 hidden byte place;
 inline settle() {
   end_former(sender); end_former(receiver); end_round(orphan(sender)); end_round(orphan(receiver));
@@ -481,7 +481,7 @@ inline settle() {
     if :: may_commit(place) -> commit(place) :: else fi;
     if :: at[place].phase > looked -> end_round(place) :: else fi;
     if :: may_pull(place) && (store[sender].outbox || store[receiver].inbox) -> begin_pull(place) :: else fi;
-    if :: at[place].pull == asked -> answer_pull(place, store[sender]) :: else fi;
+    if :: at[place].pull == asked -> serve_pull(place, store[sender]) :: else fi;
     do_due_work(place)
   };
 #ifdef REQUESTS
@@ -523,13 +523,13 @@ end:
 #ifdef MESSAGES
   :: d_step { may_run(me) && actor(me) == sender && made < COUNT -> send_message(me) }
   :: d_step { may_pull(me) && made > 0 -> begin_pull(me) }
-  :: d_step { at[me].pull == asked -> answer_pull(me, store[sender]) }
+  :: d_step { at[me].pull == asked -> serve_pull(me, store[sender]) }
 #ifdef STALE_PULL
-  :: d_step { at[me].pull == asked && at[former(sender)].phase != stopped -> answer_pull(me, store[former(sender)]) }
+  :: d_step { at[me].pull == asked && at[former(sender)].phase != stopped -> serve_pull(me, store[former(sender)]) }
 #endif
   :: d_step { at[me].pull != 0 -> copy_pull(at[me], no_host) }                 /* the query fails */
-  :: d_step { may_run(me) && at[me].pull == answered -> run_letters(me, 0) }
-  :: d_step { may_run(me) && at[me].pull == answered -> run_letters(me, 1) }
+  :: d_step { may_run(me) && at[me].pull == responded -> run_letters(me, 0) }
+  :: d_step { may_run(me) && at[me].pull == responded -> run_letters(me, 1) }
   for_ids(is_acknowledged, run_acknowledgement)
 #endif
 #ifdef TIMER
@@ -538,7 +538,7 @@ end:
 #endif
   :: d_step { is_former(me) && at[me].phase != stopped -> replica_changes(actor(me)) }
   :: d_step { is_former(me) -> end_former(actor(me)) }
-  /* The host crashes with an open step, or a copy of its step remains on its way. */
+  /* The host crashes with an open step, or a copy of its step remains in flight. */
   :: d_step { !is_former(me) && may_fail && at[me].phase == stepping -> leave_step(me); end_host(me) }
   :: d_step { !is_former(me) && may_fail && may_commit(me) -> leave_step(me); commit(me) }
   :: d_step { !is_former(me) && may_commit(orphan(me)) -> commit(orphan(me)); end_round(orphan(me)) }

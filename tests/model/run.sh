@@ -1,5 +1,5 @@
 #!/bin/sh
-# Checks the models exhaustively: run.sh [founding | disks | split | durable]. Without an argument: all.
+# Checks the models exhaustively: run.sh [bootstrap | disks | split | durable]. Without an argument: all.
 # Needs spin and a C compiler. Prints the number of states. Fails if an assertion can fail, or if a seeded bug is not
 # found.
 set -eu
@@ -47,9 +47,9 @@ check_fails() { # name, model, options
   echo "$name: found"
 }
 
-if [ "${1:-founding}" = founding ]; then
-  check "founding" founding
-  check_fails "founding, seeded bug: an order with any ticket" founding -DANY_TICKET
+if [ "${1:-bootstrap}" = bootstrap ]; then
+  check "bootstrap" bootstrap
+  check_fails "bootstrap, seeded bug: an order with any ticket" bootstrap -DANY_TICKET
 fi
 if [ "${1:-disks}" = disks ]; then
   check "disks" disks
@@ -76,7 +76,7 @@ if [ "${1:-durable}" = durable ]; then
   check "three messages, two faults" durable -DMESSAGES -DCOUNT=3 -DSURVIVOR=neither
   check "three timers, two faults" durable -DTIMER -DCOUNT=3
   compiler_options="-O0 -DNOREDUCE"
-  for bug in NO_VERSION_CHECK ANSWER_BEFORE_COMMIT RECEIPT_DROPPED_EARLY HOST_OUTLIVES_GENERATION NO_BARRIER NO_SECOND_LOOK \
+  for bug in NO_VERSION_CHECK RESPONSE_BEFORE_COMMIT RECEIPT_DROPPED_EARLY HOST_OUTLIVES_GENERATION NO_BARRIER NO_SECOND_LOOK \
     UNKNOWN_ENDS_BY_CLOCK STEP_OUTLIVES_BATCH; do
     check_fails "durable requests, seeded bug $bug" durable -DREQUESTS -DFAULTS=1 -DOTHER_GATEWAY -D$bug
   done

@@ -35,14 +35,14 @@ bit commit_sent[OPERATIONS + 1];
 /* Attempts, as their leaders of partition 0 know them. */
 byte attempts;
 byte operation_of[ATTEMPTS + 1];
-byte taken[ATTEMPTS + 1];               /* Number of parts that the source has answered. */
+byte taken[ATTEMPTS + 1];               /* Number of parts that the source has served. */
 byte confirmed[ATTEMPTS + 1];           /* Number of parts that the target has confirmed. */
 bit has_last[ATTEMPTS + 1];             /* 1: the last taken part completes the import. */
 byte data[(ATTEMPTS + 1) * PARTS];
 #define part(a, n) ((a) * PARTS + (n))
 
 /* The source's log. */
-byte fence;                             /* Operation with the present fence. 0: none. */
+byte fence;                             /* Operation with the current fence. 0: none. */
 byte source_over;                       /* Last operation that has ended in the source. */
 bit owns = 1;
 byte source_content;                    /* A bit for each write. */
@@ -53,8 +53,8 @@ byte exports;                           /* Its attempt. 0: none. */
 bit is_named;                           /* 1: the cursor of the attempt names this export. */
 byte served;                            /* Number of parts that the state machine has given. */
 byte changed;                           /* Writes behind its cursor since the last part. */
-byte answer;                            /* The last part, for a repeated request. */
-bit answer_is_last;
+byte response;                            /* The last part, for a retried request. */
+bit response_is_last;
 
 /* Logs of the targets, one per operation. */
 byte attempt[OPERATIONS + 1];
@@ -83,7 +83,7 @@ inline check() {
 }
 
 inline end_export() {
-  exports = 0; is_named = 0; served = 0; changed = 0; answer = 0; answer_is_last = 0
+  exports = 0; is_named = 0; served = 0; changed = 0; response = 0; response_is_last = 0
 }
 
 /* -- partition 0: an entry takes effect only in the phase that it names -- */
@@ -137,11 +137,11 @@ inline leader_changes() {
 #endif
 
 inline machine_exports() {
-  answer = changed | (served == 0 -> machine & half(exports) : (served == 1 -> machine & ~half(exports) : 0));
+  response = changed | (served == 0 -> machine & half(exports) : (served == 1 -> machine & ~half(exports) : 0));
 #ifdef LAST_WITHOUT_FENCE
-  answer_is_last = served > 0;
+  response_is_last = served > 0;
 #else
-  answer_is_last = served > 0 && is_fenced;
+  response_is_last = served > 0 && is_fenced;
 #endif
   changed = 0;
   served++
@@ -160,13 +160,13 @@ inline export_begins(a) {
 }
 
 inline export_continues(a) {
-  fits(a) && taken[a] >= served && served < PARTS && !answer_is_last -> machine_exports()
+  fits(a) && taken[a] >= served && served < PARTS && !response_is_last -> machine_exports()
 }
 
-/* An answer may be lost. A repeated request gets the same one. */
-inline answer_arrives(a) {
+/* A response may be lost. A retried request gets the same one. */
+inline response_arrives(a) {
   exports == a && taken[a] + 1 == served && (taken[a] == 0 || fits(a)) ->
-  data[part(a, taken[a])] = answer; has_last[a] = answer_is_last; taken[a]++; is_named = 1
+  data[part(a, taken[a])] = response; has_last[a] = response_is_last; taken[a]++; is_named = 1
 }
 
 inline request_repeats(a) {
@@ -204,7 +204,7 @@ inline target_imports(a, o) {
 #define attempt_steps(a) \
   :: d_step { export_begins(a) } \
   :: d_step { export_continues(a) } \
-  :: d_step { answer_arrives(a) } \
+  :: d_step { response_arrives(a) } \
   :: d_step { request_repeats(a) } \
   :: d_step { target_imports(a, operation_of[a]) }
 

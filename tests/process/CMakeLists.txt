@@ -12,15 +12,15 @@ target_include_directories(process_harness PUBLIC "${PROJECT_SOURCE_DIR}")
 target_compile_definitions(process_harness PRIVATE KOMMANDER_SERVER="$<TARGET_FILE:kommander-server>"
                            KOMMANDER_CTL="$<TARGET_FILE:kommanderctl>")
 kommander_compile_as(process_harness actor_test)
-kommander_compile_together(process_harness MOST 20 ACROSS_FOLDERS)
+kommander_compile_together(process_harness MOST 20 ACROSS_DIRECTORIES)
 add_dependencies(process_harness kommander-server kommanderctl)
 
 kommander_tests(process_checker SOURCES history_test.cpp harness/history.cpp LINK kommander_flags)
 kommander_tests(process_links SOURCES links_test.cpp harness/network.cpp harness/port.cpp
                 LINK kommander_flags REAL_TIME)
 kommander_tests(process SOURCES identity_test.cpp network_test.cpp eviction_test.cpp pause_test.cpp crash_test.cpp
-                linearizability_test.cpp store_history_test.cpp trouble_test.cpp full_disk_test.cpp members_test.cpp disks_test.cpp split_test.cpp
-                counter_test.cpp refusals_test.cpp recover_test.cpp backup_test.cpp reseed_test.cpp page_test.cpp harness/browser.cpp security_test.cpp
+                linearizability_test.cpp store_history_test.cpp io_faults_test.cpp full_disk_test.cpp members_test.cpp disks_test.cpp split_test.cpp
+                counter_test.cpp rejections_test.cpp recover_test.cpp backup_test.cpp reseed_test.cpp page_test.cpp harness/browser.cpp security_test.cpp
                 "${PROJECT_SOURCE_DIR}/tests/support/certificates.cpp" placement_test.cpp discovery_test.cpp
                 store_test.cpp data_dir_test.cpp bank_test.cpp
                 LINK process_harness kommander_kv kommander kommander_linearizability OpenSSL::SSL CppHttplib::CppHttplib)

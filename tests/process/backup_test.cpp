@@ -20,7 +20,7 @@ using namespace process_test;
 namespace {
 
 cluster_options with_http(std::size_t nodes) {
-  auto options = patient_options(2);
+  auto options = long_timeout_options(2);
   options.nodes = nodes;
   std::vector<std::string> ports;
   for (std::size_t i = 0; i < nodes; ++i)
@@ -37,25 +37,25 @@ finished_program ctl(const cluster& servers, const std::vector<std::string>& wor
 
 } // namespace
 
-CAF_TEST(a backup under load begins a cluster of another size) {
+CAF_TEST(a backup taken under load restores into a cluster of another size) {
   with_cluster(with_http(3), [](cluster& servers, client& user) {
-    auto folder = servers.scratch() / "backup";
+    auto directory = servers.scratch() / "backup";
     user.run();
     user.await_progress(200);
-    auto saved = ctl(servers, {"backup", "create", folder});
+    auto saved = ctl(servers, {"backup", "create", directory});
     CAF_REQUIRE(saved.end == ending{});
     user.await_progress(100);
     CAF_CHECK_EQUAL(user.verdict(), "");
-    CAF_CHECK(ctl(servers, {"backup", "create", folder}).says("is not empty"));
-    CAF_CHECK(ctl(servers, {"backup", "check", folder}).says("is complete"));
+    CAF_CHECK(ctl(servers, {"backup", "create", directory}).says("is not empty"));
+    CAF_CHECK(ctl(servers, {"backup", "check", directory}).says("is complete"));
     CAF_CHECK(ctl(servers, {"check"}).says("was not compared")); // the ledger exports nothing
 
     cluster restored{with_http(1)};
     auto first = cluster::name_of(0) + "@" + to_string(restored.raft_address(0));
-    auto created = ctl(servers, {"backup", "restore", folder, first, "--data-dir", restored.data_dir(0)});
+    auto created = ctl(servers, {"backup", "restore", directory, first, "--data-dir", restored.data_dir(0)});
     CAF_REQUIRE(created.end == ending{});
     CAF_CHECK(
-      ctl(servers, {"backup", "restore", folder, first, "--data-dir", restored.data_dir(0)}).says("is not empty"));
+      ctl(servers, {"backup", "restore", directory, first, "--data-dir", restored.data_dir(0)}).says("is not empty"));
     restored.start(0);
     client other{restored};
     other.await_ready(0);
@@ -70,7 +70,7 @@ CAF_TEST(a backup under load begins a cluster of another size) {
   });
 }
 
-CAF_TEST(the tools work on each kind of folder and end with a status on each wrong one) {
+CAF_TEST(the tools work on each kind of directory and exit with an error on each wrong one) {
   namespace fs = std::filesystem;
   small_disk volume; // a mount point, if this machine allows it
   with_cluster(with_http(1), [&](cluster& servers, client& user) {
@@ -110,8 +110,8 @@ CAF_TEST(the tools work on each kind of folder and end with a status on each wro
         {"disk", "recover", "n1", "--yes", "--reason", "x", "--data-dir", wrong},
         {"disk", "copy", "--data-dir", wrong}};
       for (const auto& command : commands) {
-        auto refused = run_ctl(servers, {0}, command);
-        CAF_CHECK((refused.end == ending{1, 0} || refused.end == ending{2, 0}));
+        auto rejected = run_ctl(servers, {0}, command);
+        CAF_CHECK((rejected.end == ending{1, 0} || rejected.end == ending{2, 0}));
       }
     }
     CAF_CHECK(!fs::exists(in / "unused"));

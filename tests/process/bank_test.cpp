@@ -27,7 +27,7 @@ using example::bank::transfer;
 
 constexpr std::uint32_t bank_partitions = 2;
 
-/// Customers in a client process. They repeat each request with its key until the outcome is certain, and keep books.
+/// Customers in a client process. They retry each request with its key until the outcome is certain, and keep books.
 class customers {
 public:
   explicit customers(cluster& servers) : servers_{servers}, bank{connect_to(servers)} {
@@ -41,37 +41,37 @@ public:
     threads_.clear();
   }
 
-  /// Waits until each thread has got more answers. Throws the error of a thread.
+  /// Waits until each thread has got more responses. Throws the error of a thread.
   void await_progress() {
     for (std::size_t i = 0; i < threads_.size(); ++i) {
       auto wanted = results_[i] + 20;
       auto has_ended = [&] { return threads_[i].wait_for(0s) == std::future_status::ready; };
       if (!eventually([&] { return results_[i] >= wanted || has_ended(); }))
-        throw test_failure{"a customer gets no answers\n" + servers_.describe()};
+        throw test_failure{"a customer gets no responses\n" + servers_.describe()};
       if (has_ended())
         threads_[i].get();
     }
   }
 
-  /// Returns the answer or the refusal.
+  /// Returns the response or the rejection.
   template <class T = account, class Message>
   auto insist(const std::string& name, const Message& message) {
     auto handle = bank.actor<T>(name, idempotency_key{std::to_string(++keys_)});
-    auto end = std::chrono::steady_clock::now() + patience;
+    auto end = std::chrono::steady_clock::now() + timeout;
     for (;; ++repetitions_) {
-      auto answer = call(handle, message);
-      if (answer || answer.error().code == status::refused)
-        return answer;
+      auto response = call(handle, message);
+      if (response || response.error().code == status::rejected)
+        return response;
       if (gives_up_ || std::chrono::steady_clock::now() > end)
-        throw test_failure{"a request to " + name + " fails each time: " + answer.error().message};
-      std::this_thread::sleep_for(20ms); // leaves the processor to the nodes
+        throw test_failure{"a request to " + name + " fails each time: " + response.error().message};
+      std::this_thread::sleep_for(20ms); // leaves the CPU to the nodes
     }
   }
 
   void pay_in(const std::string& name) {
     auto cents = ++amounts_; // each deposit has its own amount, which identifies its mail
-    if (auto answer = insist(name, deposit{cents}); !answer)
-      throw test_failure{"a deposit is refused: " + answer.error().message};
+    if (auto response = insist(name, deposit{cents}); !response)
+      throw test_failure{"a deposit is rejected: " + response.error().message};
     std::lock_guard lock{mutex_};
     owned_[name] += cents;
   }
@@ -153,7 +153,7 @@ private:
   std::atomic<std::int64_t> keys_{0}, amounts_{0}, repetitions_{0};
   std::array<std::atomic<std::uint64_t>, 4> results_{};
   std::mutex mutex_;
-  std::map<std::string, std::int64_t> owned_; ///< Cents of each account, by the answers.
+  std::map<std::string, std::int64_t> owned_; ///< Cents of each account, by the responses.
   std::vector<std::future<void>> threads_;
 };
 
@@ -239,10 +239,11 @@ CAF_TEST(the bank keeps each cent in a rolling upgrade in which the old release 
     lead_all(user, 1);
     auto fails_as_unknown = [&](const auto& handle, const auto& message, const std::string& word) {
       return eventually([&] {
-        auto answer = call(handle, message);
-        if (answer)
+        auto response = call(handle, message);
+        if (response)
           throw test_failure{"the old release has handled what it does not know"};
-        return outcome(answer.error().code) == proposal_outcome::not_applied && contains(answer.error().message, word);
+        return outcome(response.error().code) == proposal_outcome::not_applied
+               && contains(response.error().message, word);
       });
     };
     CAF_CHECK(fails_as_unknown(load.bank.actor<account>("ann"), transfer{"ann", 1}, "newer release"));

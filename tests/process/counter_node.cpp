@@ -1,5 +1,5 @@
 // Node with the counters of tests/support/counter.hpp. It runs until a signal ends it.
-// Arguments: name, first members, client port, folder.
+// Arguments: name, initial members, client port, directory.
 #include <iostream>
 
 #include "kommander/kommander.hpp"
@@ -19,7 +19,8 @@ int main(int argc, char** argv) {
   settings.log_tail_bytes_max = 0;
   application_config config;
   caf::actor_system system{config}; // its destructor waits for the node
-  auto machine = test::spawn_map<test::counters>(system, {.folder = settings.data_dir + "/counters", .save_every = 7});
+  auto machine =
+    test::spawn_map<test::counters>(system, {.directory = settings.data_dir + "/counters", .save_every = 7});
   auto node = spawn_raft(system, settings, std::move(machine));
   if (!node)
     std::cerr << node.error().message << std::endl;

@@ -50,38 +50,39 @@ public:
     return all;
   }
 
-  /// Returns the answer of a node, or the reason why there is none. `link`: the caller's last connection to this node.
+  /// Returns the response of a node, or the reason why there is none. `link`: the caller's last connection to this node.
   template <class Request>
-  failure_or<answer_of<Request>> ask(std::size_t node, raft_actor& link, const Request& request) {
+  failure_or<response_of<Request>> ask(std::size_t node, raft_actor& link, const Request& request) {
     if (!link) {
       auto connected = connect(system_, {own_address(), client_ports_[node]}, 1s);
       if (!connected)
         return connected.error();
       link = *connected;
     }
-    auto answer = call_unchecked(link, request, 1s);
-    if (!answer)
+    auto response = call_unchecked(link, request, 1s);
+    if (!response)
       link = raft_actor{};
-    return answer;
+    return response;
   }
 
-  /// Asks one node after the other, until an answer is `wanted`.
+  /// Asks one node after the other, until a response is `wanted`.
   template <class Request, class Wanted>
-  answer_of<Request> insist(const Request& request, Wanted wanted) {
-    answer_of<Request> found;
+  response_of<Request> insist(const Request& request, Wanted wanted) {
+    response_of<Request> found;
     std::size_t node = 0;
-    auto is_answered = [&] {
+    auto has_response = [&] {
       raft_actor link;
-      auto answer = ask(++node % 3, link, request);
-      return answer && wanted(found = *answer);
+      auto response = ask(++node % 3, link, request);
+      return response && wanted(found = *response);
     };
-    if (!eventually(is_answered))
+    if (!eventually(has_response))
       throw test_failure{"no node gives the wanted answer: " + failure_of(found).message};
     return found;
   }
 
   std::size_t leader() {
-    auto found = insist(is_leader{first_partition}, [](const auto& answer) { return answer.code == status::success; });
+    auto found =
+      insist(is_leader{first_partition}, [](const auto& response) { return response.code == status::success; });
     for (std::size_t i = 0;; ++i)
       if (i == 2 || cluster::id_of(i) == found.leader.id)
         return i;
@@ -96,7 +97,7 @@ private:
   caf::actor_system system_{config_};
 };
 
-/// A thread for each client. A third of its requests are repetitions.
+/// A thread for each client. A third of its requests are retries.
 class counter_load {
 public:
   counter_load(counter_nodes& nodes, std::vector<test::counter_client>& clients) : results_(clients.size()) {
@@ -133,10 +134,10 @@ private:
     while (!ends_) {
       auto node = random() % 3;
       auto request = client.request(random() % 3 == 0 ? 1 + random() % 16 : 0);
-      if (auto answer = nodes.ask(node, links[node], request); answer && client.take(request, *answer))
+      if (auto response = nodes.ask(node, links[node], request); response && client.take(request, *response))
         ++results_[number];
       else
-        std::this_thread::sleep_for(10ms); // leaves the processor to the nodes that start
+        std::this_thread::sleep_for(10ms); // leaves the CPU to the nodes that start
     }
   }
 
@@ -149,7 +150,7 @@ private:
 void change_with_kill(counter_nodes& nodes, change_partitions change, bool splits) {
   change.wait = false;
   auto victim = nodes.leader();
-  auto has_begun = [](const change_result& answer) { return static_cast<bool>(answer.operation); };
+  auto has_begun = [](const change_result& response) { return static_cast<bool>(response.operation); };
   auto is_settled = [](const partition_map& map) {
     return std::ranges::all_of(map.operations, is_over, &operation_info::phase);
   };
@@ -206,12 +207,12 @@ CAF_TEST(a counter returns each number exactly once through kills and a split an
     for (auto& client : clients)
       for (std::uint64_t back = 0; back <= 32; ++back) {
         auto request = client.request(back);
-        nodes.insist(request, [&](const propose_result& answer) { return client.take(request, answer); });
+        nodes.insist(request, [&](const propose_result& response) { return client.take(request, response); });
       }
     for (const auto& client : clients) {
       auto found = nodes.insist(query{.payload = bytes{client.key}, .key = client.key},
-                                [](const query_result& answer) { return answer.code == status::success; });
-      test::check_numbers(clients, client.key, found.answer.view());
+                                [](const query_result& response) { return response.code == status::success; });
+      test::check_numbers(clients, client.key, found.response.view());
       CAF_MESSAGE(client.numbers.size() << " numbers, " << client.repetitions << " repetitions");
       CAF_CHECK(client.numbers.size() > 50 && client.repetitions > 50);
     }

@@ -35,7 +35,7 @@ CAF_TEST(leaders are killed under load one after the other and nothing is lost) 
 }
 
 CAF_TEST(a follower is killed under load and its leader continues) {
-  with_cluster(patient_options(1), [](cluster& servers, client& user) {
+  with_cluster(long_timeout_options(1), [](cluster& servers, client& user) {
     user.run();
     user.await_progress(100);
     auto before = user.leader_of(1, 0);
@@ -49,7 +49,7 @@ CAF_TEST(a follower is killed under load and its leader continues) {
       CAF_CHECK(user.leader_of(1, follower) == before);
     }
     auto all = user.drain();
-    CAF_CHECK_EQUAL(all[1].unknown + all[1].refused, 0u);
+    CAF_CHECK_EQUAL(all[1].unknown + all[1].rejected, 0u);
     CAF_CHECK_EQUAL(user.verdict(), "");
   });
 }
@@ -80,7 +80,7 @@ CAF_TEST(a leader that is killed while its partitions are quiescent is replaced)
 }
 
 CAF_TEST(without a majority no write is acknowledged and with one all writes are) {
-  with_cluster(patient_options(4), [](cluster& servers, client& user) {
+  with_cluster(long_timeout_options(4), [](cluster& servers, client& user) {
     user.run();
     user.await_progress(100);
     auto survivor = user.leader_of(1, 0).node;
@@ -92,7 +92,7 @@ CAF_TEST(without a majority no write is acknowledged and with one all writes are
     user.run();
     CAF_CHECK(eventually([&] {
       auto now = user.count()[1];
-      return now.unknown + now.refused >= alone[1].unknown + alone[1].refused + 50;
+      return now.unknown + now.rejected >= alone[1].unknown + alone[1].rejected + 50;
     }));
     auto still_alone = user.drain();
     for (const auto& [p, count] : still_alone)
@@ -123,7 +123,7 @@ CAF_TEST(all nodes are killed at once and return with all acknowledged entries) 
   });
 }
 
-CAF_TEST(nodes that receive a stop answer all requests and end by themselves) {
+CAF_TEST(stopping nodes respond to all requests and exit by themselves) {
   with_cluster({}, [](cluster& servers, client& user) {
     user.run();
     user.await_progress(100);

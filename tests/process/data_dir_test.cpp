@@ -1,4 +1,4 @@
-/// The data directory of a server: its two halves, its state machine, and the commands for a stopped node.
+/// A server's data directory: its log and store, its state machine, and the commands for a stopped node.
 #define CAF_SUITE process_data_dir
 
 #include "kommander/kommander.hpp"
@@ -44,8 +44,8 @@ std::vector<std::string> line_with(const cluster& servers, const std::string& op
   return line;
 }
 
-/// True if a start and `--check` both end with status 1, and with all `words` in their output.
-bool is_refused(const cluster& servers, std::vector<std::string> line, const std::vector<std::string>& words) {
+/// True if a start and `--check` both exit with status 1, and with all `words` in their output.
+bool is_rejected(const cluster& servers, std::vector<std::string> line, const std::vector<std::string>& words) {
   auto good = true;
   for (auto round = 0; round < 2; ++round) {
     auto result = run_program(servers.scratch(), line);
@@ -58,24 +58,24 @@ bool is_refused(const cluster& servers, std::vector<std::string> line, const std
 
 } // namespace
 
-CAF_TEST(a directory in use or of another layout or with one half missing is refused) {
+CAF_TEST(a directory in use or with another layout or without its log or store is rejected) {
   cluster one{serving(true)};
   start_with_ann(one);
   auto line = one.command_line(0);
-  CAF_CHECK(is_refused(one, line, {one.data_dir(0), "locked by another process"}));
+  CAF_CHECK(is_rejected(one, line, {one.data_dir(0), "locked by another process"}));
   CAF_CHECK(run_ctl(one, {}, {"disk", "copy", "--data-dir", one.data_dir(0)}).says("locked by another process"));
   CAF_REQUIRE(one.terminate(0) == ending{});
   for (const auto& half : {one.wal_path(0), one.store_path(0)})
-    CAF_CHECK(is_refused(one, line_with(one, "--data-dir", half), {half, "the directory above"}));
+    CAF_CHECK(is_rejected(one, line_with(one, "--data-dir", half), {half, "the directory above"}));
 
   auto aside = one.scratch() / "aside";
   for (const auto& [half, words] : {std::pair{one.wal_path(0), "it has a store, but no log"},
-                                    std::pair{one.store_path(0), "it has a log, but no folder"}}) {
+                                    std::pair{one.store_path(0), "it has a log, but no directory"}}) {
     fs::rename(half, aside);
-    CAF_CHECK(is_refused(one, line, {half, words}));
+    CAF_CHECK(is_rejected(one, line, {half, words}));
     CAF_CHECK(!fs::exists(half));
     fs::create_directory_symlink(one.scratch() / "unmounted", half);
-    CAF_CHECK(is_refused(one, line, {one.data_dir(0)}));
+    CAF_CHECK(is_rejected(one, line, {one.data_dir(0)}));
     fs::remove(half);
     fs::rename(aside, half);
   }
@@ -83,7 +83,7 @@ CAF_TEST(a directory in use or of another layout or with one half missing is ref
   CAF_CHECK(has_ann(one));
 }
 
-CAF_TEST(an empty folder for a lost store is filled again) {
+CAF_TEST(an empty directory for a lost store is filled again) {
   cluster one{serving(true)};
   start_with_ann(one);
   one.kill(0);
@@ -141,8 +141,8 @@ CAF_TEST(a log and its restored backup start only with their own state machine) 
     auto first = "n1@" + to_string(restored.raft_address(0));
     CAF_REQUIRE(tool_succeeds(one, {"backup", "restore", backup, first, "--data-dir", restored.data_dir(0)}));
     for (auto* each : {&one, &restored}) {
-      CAF_CHECK(is_refused(*each, line_with(*each, "--machine", store ? "ledger" : "kv"),
-                           {"\"kv\"", "\"ledger\"", store ? "--machine kv" : "--machine ledger"}));
+      CAF_CHECK(is_rejected(*each, line_with(*each, "--machine", store ? "ledger" : "kv"),
+                            {"\"kv\"", "\"ledger\"", store ? "--machine kv" : "--machine ledger"}));
       CAF_CHECK(store || !fs::exists(each->store_path(0) + "/CURRENT"));
       each->start(0);
       client{*each}.await_ready(0);
@@ -166,7 +166,7 @@ CAF_TEST(a recovered survivor starts with its store) {
   CAF_CHECK(client{two}.await_voters(1, {0, 1}));
 }
 
-CAF_TEST(a ledger that joins a store is refused and both log the two machines) {
+CAF_TEST(a ledger that joins a store is rejected and both log the two machines) {
   cluster servers{serving(true)};
   start_with_ann(servers);
   auto added = servers.add_node();

@@ -59,7 +59,7 @@ std::string multicast_problem() {
 
 } // namespace
 
-CAF_TEST(a server that knows a name joins through a member with its address) {
+CAF_TEST(a server joins through a member that it resolves by name) {
   check_joins({.partitions = 2}, [](cluster& servers) {
     auto member = servers.raft_address(1);
     return std::vector<std::string>{"--discovery=dns", "--discovery-name=" + member.host,
@@ -67,7 +67,7 @@ CAF_TEST(a server that knows a name joins through a member with its address) {
   });
 }
 
-CAF_TEST(a server joins through a member that it hears) {
+CAF_TEST(a server joins through a member that it discovers by multicast) {
   if (skipped("multicast", multicast_problem()))
     return;
   auto group = own_group();

@@ -22,9 +22,9 @@ std::size_t count(const std::string& text, const std::string& words) {
   return result;
 }
 
-/// Waits until `observer` knows a later record of the start of `node` than now.
+/// Waits until `observer` knows a newer start record of `node`.
 void await_renewal(const cluster& servers, std::size_t observer, std::size_t node) {
-  auto words = to_string(servers.raft_address(node)) + ": it has renewed the record of its start";
+  auto words = to_string(servers.raft_address(node)) + ": it has renewed its start record";
   auto before = count(servers.output_of(observer), words);
   if (!eventually([&] { return count(servers.output_of(observer), words) > before + 1; }))
     throw test_failure{"the start was not renewed\n" + servers.describe()};
@@ -38,7 +38,7 @@ void restart(cluster& servers, client& user, std::size_t node) {
 
 } // namespace
 
-CAF_TEST(a clone of a running member is refused and the member keeps its place) {
+CAF_TEST(a clone of a running member is rejected and the member keeps its place) {
   cluster_options options{.partitions = 2};
   options.arguments = {"--start-record-interval=300", "--log-level=debug"};
   with_cluster(options, [](cluster& servers, client& user) {
@@ -99,7 +99,7 @@ CAF_TEST(a volume moves to another host while its old process hangs) {
     servers.pause(moved);
     auto old_process = std::move(servers.process(moved));
     auto volume = servers.scratch() / "volume";
-    copy_disk(servers.data_dir(moved), volume); // the old process keeps its lock on the old folder
+    copy_disk(servers.data_dir(moved), volume); // the old process keeps its lock on the old directory
     servers.data_dir(moved) = volume;
     servers.applied_path(moved) = servers.scratch() / "applied-elsewhere";
     servers.change_host(moved);
@@ -152,7 +152,7 @@ CAF_TEST(a copy that the first member has accepted loses nothing when the old le
   });
 }
 
-CAF_TEST(a single server with a cut log fails its check and its start until it is recovered) {
+CAF_TEST(a single server with a truncated log fails its check and its start until it is recovered) {
   with_cluster({.nodes = 1, .partitions = 1}, [](cluster& servers, client& user) {
     user.run();
     user.await_progress(60);
@@ -162,8 +162,8 @@ CAF_TEST(a single server with a cut log fails its check and its start until it i
     std::filesystem::resize_file(file, read_file(file).find_last_not_of('\0') - 1000);
     auto line = servers.command_line(0);
     for (auto words : {"recover --force", "has lost its end"}) {
-      auto refused = run_program(servers.scratch(), line);
-      CAF_CHECK(refused.end && refused.end != ending{} && refused.says(words));
+      auto rejected = run_program(servers.scratch(), line);
+      CAF_CHECK(rejected.end && rejected.end != ending{} && rejected.says(words));
       line.push_back("--check");
     }
     auto recovered = run_ctl(

@@ -39,12 +39,12 @@ CAF_TEST(a compaction within the reserve frees space without further writes) {
     auto log = factory().value();
     CAF_REQUIRE(append(*log, 2, 1, 100)); // an idle partition in the oldest file
     std::uint64_t last = 0;
-    while (log->space().room_bytes >= 10 * mib)
+    while (log->space().available_bytes >= 10 * mib)
       CAF_REQUIRE(append(*log, 1, ++last, mib / 4));
     CAF_CHECK(last > 100);
     CAF_REQUIRE(log->compact(partition_id{1}, {log_index{last - 1}, raft_term{1}}).ok());
     CAF_MESSAGE(last / 4 << " MiB written; then " << log->space().free_bytes / mib << " MiB free");
-    CAF_CHECK(log->space().room_bytes > 50 * mib);
+    CAF_CHECK(log->space().available_bytes > 50 * mib);
     if (adapter != "sqlite") // its file never shrinks
       CAF_CHECK(log->space().free_bytes > 50 * mib);
     log.reset();
@@ -60,7 +60,7 @@ CAF_TEST(a server without a reserve continues by itself when its full disk has s
     small_disk disk;
     if (skipped("the right to mount", disk.problem()))
       return;
-    auto options = patient_options(1);
+    auto options = long_timeout_options(1);
     options.nodes = 1;
     options.wal_adapter = adapter;
     options.arguments.push_back("--disk-reserve-bytes=0");

@@ -1,4 +1,4 @@
-/// The checker must reject a history with one mistake, as the process tests look for.
+/// The checker must reject each kind of anomaly that the process tests look for.
 #include "tests/process/harness/history.hpp"
 
 #include <fstream>
@@ -13,8 +13,9 @@ namespace {
 
 struct history {
   std::vector<proposal> proposals{
-    {"a", 1, 0, fate::acknowledged, 2, 0}, {"b", 3, 5, fate::acknowledged, 5, 2}, {"c", 1, 0, fate::refused, 0, 5},
-    {"d", 2, 0, fate::unknown, 0, 5},      {"e", 1, 0, fate::unknown, 0, 5},      {"f", 1, 0, fate::acknowledged, 9, 5},
+    {"a", 1, 0, write_outcome::acknowledged, 2, 0}, {"b", 3, 5, write_outcome::acknowledged, 5, 2},
+    {"c", 1, 0, write_outcome::rejected, 0, 5},     {"d", 2, 0, write_outcome::unknown, 0, 5},
+    {"e", 1, 0, write_outcome::unknown, 0, 5},      {"f", 1, 0, write_outcome::acknowledged, 9, 5},
   };
   std::map<std::string, replica> replicas;
 
@@ -95,10 +96,10 @@ CAF_TEST(a duplicate is rejected) {
   CAF_CHECK(twice_at_one_index.rejected_for("was applied after 9"));
 }
 
-CAF_TEST(an entry that was refused or never proposed is rejected) {
-  history refused;
-  refused.everywhere([](replica& y) { y.push_back({10, "c/0+0"}); });
-  CAF_CHECK(refused.rejected_for("refused proposal c is there"));
+CAF_TEST(an entry that was rejected or never proposed is rejected) {
+  history rejected;
+  rejected.everywhere([](replica& y) { y.push_back({10, "c/0+0"}); });
+  CAF_CHECK(rejected.rejected_for("rejected proposal c is there"));
   history invented;
   invented.everywhere([](replica& y) { y.push_back({10, "z/0+0"}); });
   CAF_CHECK(invented.rejected_for("no proposal has \"z/0+0\""));
@@ -119,9 +120,9 @@ CAF_TEST(an entry below one that was acknowledged before it is rejected) {
   CAF_CHECK(x.rejected_for("although 9 was acknowledged before it was sent"));
 }
 
-CAF_TEST(a proposal without an answer is rejected) {
+CAF_TEST(a proposal without a response is rejected) {
   history x;
-  x.proposals[4].known = fate::in_flight;
+  x.proposals[4].known = write_outcome::in_flight;
   CAF_CHECK(x.rejected_for("the proposal e was never answered"));
 }
 
@@ -132,7 +133,7 @@ CAF_TEST(a check without replicas is rejected) {
 }
 
 CAF_TEST(payloads differ in their names) {
-  proposal x{"id", 2, 3, fate::in_flight, 0, 0};
+  proposal x{"id", 2, 3, write_outcome::in_flight, 0, 0};
   CAF_CHECK_EQUAL(payload_of(x, 1), "id/1...");
   CAF_CHECK_EQUAL(shorten(payload_of(x, 1)), name_of(x, 1));
   CAF_CHECK_EQUAL(shorten("id/1"), "id/1+0");

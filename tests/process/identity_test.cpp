@@ -43,7 +43,7 @@ CAF_TEST(all disks of a cluster are replaced one after the other under load) {
   });
 }
 
-CAF_TEST(an empty server with the name of a running one is refused and learns why) {
+CAF_TEST(an empty server with the name of a running one is rejected and learns why) {
   with_cluster({.partitions = 2}, [](cluster& servers, client& user) {
     user.run();
     user.await_progress(50);
@@ -87,7 +87,7 @@ CAF_TEST(two clusters with the same settings do not mix if one names an address 
   with_cluster({.partitions = 2}, [](cluster& servers, client& user) {
     outsider alone{servers, 0, "alone"};
     alone.start({});
-    CAF_REQUIRE(eventually([&] { return alone.says("alone is up"); })); // it has founded its cluster
+    CAF_REQUIRE(eventually([&] { return alone.says("alone is up"); })); // it has bootstrapped its cluster
     CAF_REQUIRE(alone.terminate() == ending{});
     user.run();
     user.await_progress(50);
@@ -103,7 +103,7 @@ CAF_TEST(two clusters with the same settings do not mix if one names an address 
   });
 }
 
-CAF_TEST(a new cluster waits for its last first member and names it) {
+CAF_TEST(a new cluster waits for the last initial member and names it) {
   try {
     cluster servers{{.partitions = 2}};
     client user{servers};
@@ -165,7 +165,7 @@ CAF_TEST(disks are lost after a member has left for good and while another one i
     CAF_REQUIRE(user.await_voters(leaver, {0, 1, 2, leaver}));
     user.await_progress(100);
     servers.process(leaver).signal(SIGUSR2);
-    CAF_CHECK(servers.process(leaver).await_end(patience) == ending{});
+    CAF_CHECK(servers.process(leaver).await_end(timeout) == ending{});
     CAF_CHECK(user.await_voters(0, {0, 1, 2}));
     replace_disk(servers, user, 2);
     servers.kill(1);

@@ -1,4 +1,4 @@
-/// Registers on a real cluster while nodes are killed and stopped. The answers to clients must be linearizable.
+/// Registers on a real cluster while nodes are killed and stopped. The responses to clients must be linearizable.
 #define CAF_SUITE process_linearizability
 
 #include "kommander/kommander.hpp"
@@ -31,7 +31,7 @@ void judge(cluster& servers, client& user, register_clients& registers) {
     reads += x.what == lin::action::read ? 1 : 0;
     open += x.is_open() ? 1 : 0;
   }
-  CAF_MESSAGE(history.size() << " operations, " << reads << " reads, " << open << " without an answer");
+  CAF_MESSAGE(history.size() << " operations, " << reads << " reads, " << open << " without a response");
   CAF_CHECK(reads > 0 && reads < history.size());
   auto found = lin::check(history);
   CAF_CHECK_EQUAL(found.why, "");
@@ -44,10 +44,10 @@ CAF_TEST(reads writes and swaps are linearizable while leaders are killed) {
   with_cluster({}, [](cluster& servers, client& user) {
     register_clients registers{servers, clients, 1};
     for (auto round = 0; round < 4; ++round) {
-      CAF_CHECK(registers.await_answers(200));
+      CAF_CHECK(registers.await_responses(200));
       auto leader = user.leader_of(1, 0).node;
       servers.kill(leader);
-      CAF_CHECK(registers.await_answers(200));
+      CAF_CHECK(registers.await_responses(200));
       registers.start(leader);
       user.await_ready(leader);
     }
@@ -59,12 +59,12 @@ CAF_TEST(reads writes and swaps are linearizable while leaders stop and continue
   with_cluster({}, [](cluster& servers, client& user) {
     register_clients registers{servers, clients, 2};
     for (auto round = 0; round < 4; ++round) {
-      CAF_CHECK(registers.await_answers(200));
+      CAF_CHECK(registers.await_responses(200));
       auto leader = user.leader_of(1, 0);
       auto witness = other_than(leader.node, leader.node);
       servers.pause(leader.node);
       CAF_CHECK(eventually([&] { return user.leader_of(1, witness).term > leader.term; }));
-      CAF_CHECK(registers.await_answers(200));
+      CAF_CHECK(registers.await_responses(200));
       servers.resume(leader.node);
     }
     judge(servers, user, registers);

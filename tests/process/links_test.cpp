@@ -48,7 +48,7 @@ public:
   /// Returns the next datagram. Empty: none arrives.
   std::string hear() {
     pollfd readable{socket_.number(), POLLIN, 0};
-    if (::poll(&readable, 1, static_cast<int>(std::chrono::milliseconds{patience}.count())) != 1)
+    if (::poll(&readable, 1, static_cast<int>(std::chrono::milliseconds{timeout}.count())) != 1)
       return {};
     std::array<char, 64> text{};
     auto n = ::recv(socket_.number(), text.data(), text.size(), 0);
@@ -133,7 +133,7 @@ CAF_TEST(a slow link holds a limited number of frames) {
   CAF_CHECK_EQUAL(word, "through");
 }
 
-CAF_TEST(a narrow link takes time for each byte) {
+CAF_TEST(a link with limited bandwidth takes time for each byte) {
   network net{2};
   if (skipped("network namespaces", net.problem()))
     return;

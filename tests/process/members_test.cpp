@@ -25,22 +25,22 @@ CAF_TEST(a server joins and another one leaves under load) {
     user.await_progress(300);
     servers.start(newcomer);
     CAF_CHECK(user.await_voters(newcomer, {0, 1, 2, 3}));
-    // The first attempt of a joining node is always refused, which is no reason for a warning.
+    // The first attempt of a joining node is always rejected, which is no reason for a warning.
     auto first = cluster::name_of(0) + " at " + to_string(servers.raft_address(0));
     auto has_logged = [&](std::size_t i, const std::string& text) {
       return servers.output_of(i).find(text) != std::string::npos;
     };
-    auto refusal = "[info] " + first + ": n4 is refused there, because n4 is not a member";
-    CAF_CHECK(eventually([&] { return has_logged(newcomer, refusal); }));
-    // A node logs one refusal in five seconds, so the line may name a first member that has connected too early.
-    CAF_CHECK(eventually([&] { return has_logged(0, "[info] refused a frame: n"); }));
-    CAF_CHECK(!has_logged(0, "[warning] refused a frame"));
+    auto rejection = "[info] " + first + ": n4 is rejected there, because n4 is not a member";
+    CAF_CHECK(eventually([&] { return has_logged(newcomer, rejection); }));
+    // A node logs one rejection in five seconds, so the line may name an initial member that has connected too early.
+    CAF_CHECK(eventually([&] { return has_logged(0, "[info] rejected a frame: n"); }));
+    CAF_CHECK(!has_logged(0, "[warning] rejected a frame"));
     user.await_progress(300);
     auto leaves = user.leader_of(1, 0).node;
     if (leaves == newcomer)
       leaves = 0;
     servers.process(leaves).signal(SIGUSR2);
-    CAF_CHECK(servers.process(leaves).await_end(patience) == ending{});
+    CAF_CHECK(servers.process(leaves).await_end(timeout) == ending{});
     std::set<std::size_t> others{0, 1, 2, 3};
     others.erase(leaves);
     CAF_CHECK(user.await_voters(newcomer, others));

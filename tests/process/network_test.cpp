@@ -1,5 +1,5 @@
 /// Servers in separate network namespaces, with links that are disconnected, also in one direction, slow or lossy.
-/// Needs the right to create namespaces, and TAP devices.
+/// Needs permission to create namespaces, and TAP devices.
 #define CAF_SUITE process_network
 
 #include "kommander/kommander.hpp"
@@ -60,14 +60,14 @@ std::size_t acknowledged(client& user, std::uint64_t partition, std::size_t firs
   auto all = user.proposals_of(partition);
   auto begin = all.begin() + static_cast<std::ptrdiff_t>(first);
   return static_cast<std::size_t>(std::count_if(begin, begin + static_cast<std::ptrdiff_t>(count),
-                                                [](const auto& x) { return x.known == fate::acknowledged; }));
+                                                [](const auto& x) { return x.known == write_outcome::acknowledged; }));
 }
 
-/// Opinions of the nodes about each other, polled repeatedly.
+/// The nodes' views of each other's liveness, polled repeatedly.
 class beliefs {
 public:
   beliefs(cluster& servers, client& user) : servers_{servers}, user_{user} {
-    // Each member tells its client port after its start, which raises the version.
+    // Each member reports its client port after its start, which raises the version.
     auto has_told = [](const kommander::member_info& member) { return member.client.port != 0; };
     CAF_CHECK(eventually([&] {
       auto roster = user.members(0).roster;
@@ -156,7 +156,7 @@ std::optional<std::chrono::seconds> long_run() {
 
 // -- cut ------------------------------------------------------------------------------------------------------------
 
-CAF_TEST(a leader that is cut off acknowledges nothing and follows its successor when it is back) {
+CAF_TEST(an isolated leader acknowledges nothing and follows its successor when it is back) {
   constexpr std::size_t late = 20;
   with_network({.partitions = 3}, [](network& net, cluster&, client& user) {
     user.run();
@@ -178,8 +178,8 @@ CAF_TEST(a leader that is cut off acknowledges nothing and follows its successor
   });
 }
 
-CAF_TEST(a leader that hears no node steps down though all hear it and its successor stays) {
-  with_network(patient_options(1), [](network& net, cluster& servers, client& user) {
+CAF_TEST(a leader that can send but not receive steps down and its successor stays) {
+  with_network(long_timeout_options(1), [](network& net, cluster& servers, client& user) {
     user.run();
     user.await_progress(100);
     auto old = user.leader_of(1, 0);
@@ -202,8 +202,8 @@ CAF_TEST(a leader that hears no node steps down though all hear it and its succe
   });
 }
 
-CAF_TEST(followers that hear no node or are heard by none depose no leader) {
-  with_network(patient_options(1), [](network& net, cluster& servers, client& user) {
+CAF_TEST(followers that cannot receive or cannot send depose no leader) {
+  with_network(long_timeout_options(1), [](network& net, cluster& servers, client& user) {
     user.run();
     user.await_progress(100);
     auto before = user.leader_of(1, 0);
@@ -229,7 +229,7 @@ CAF_TEST(followers that hear no node or are heard by none depose no leader) {
 }
 
 CAF_TEST(a leader and a follower that reach each other only through a third cause no election) {
-  with_network(patient_options(1), [](network& net, cluster& servers, client& user) {
+  with_network(long_timeout_options(1), [](network& net, cluster& servers, client& user) {
     user.run();
     user.await_progress(100);
     auto before = user.leader_of(1, 0);
@@ -269,7 +269,7 @@ CAF_TEST(a node leads if all others reach only this one) {
 // -- slow -----------------------------------------------------------------------------------------------------------
 
 CAF_TEST(slow links need no election) {
-  with_network(patient_options(1), [](network& net, cluster& servers, client& user) {
+  with_network(long_timeout_options(1), [](network& net, cluster& servers, client& user) {
     user.run();
     user.await_progress(100);
     auto before = user.leader_of(1, 0);
@@ -284,7 +284,7 @@ CAF_TEST(slow links need no election) {
   });
 }
 
-CAF_TEST(a follower slower than its election time outs delays no node and gets all entries in the end) {
+CAF_TEST(a follower slower than its election timeout delays no node and eventually gets all entries) {
   cluster_options options{.partitions = 1};
   options.election_min = 600ms;
   options.election_max = 1000ms;
@@ -333,8 +333,8 @@ CAF_TEST(where every tenth packet is lost no entry is lost and no node is declar
     CAF_MESSAGE(seen.describe());
     CAF_MESSAGE("term of partition 1: " << before.term << " before, " << user.leader_of(1, 0).term << " after");
     for (const auto& [partition, x] : all)
-      CAF_MESSAGE("partition " << partition << ": " << x.acknowledged << " acknowledged, " << x.refused << " refused, "
-                               << x.unknown << " unknown");
+      CAF_MESSAGE("partition " << partition << ": " << x.acknowledged << " acknowledged, " << x.rejected
+                               << " rejected, " << x.unknown << " unknown");
     auto frames = net.count();
     CAF_MESSAGE("frames from node to node: " << frames.sent << ", of which were lost: " << frames.lost);
     CAF_CHECK(frames.lost > 0);

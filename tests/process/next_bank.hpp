@@ -28,7 +28,7 @@ struct account {
 
   std::int64_t on(const transfer& order, kommander::context& here) {
     if (order.cents > balance + overdraft)
-      throw kommander::refused{"not enough money"};
+      throw kommander::rejection{"not enough money"};
     here.send<account>(order.to, credit{order.cents});
     return balance -= order.cents;
   }

@@ -36,7 +36,7 @@ struct desk {
 
   void on(const letter&) {
     if (!is_open)
-      throw refused{"the desk is <b>closed</b>"};
+      throw rejection{"the desk is <b>closed</b>"};
     ++letters;
   }
 
@@ -58,7 +58,7 @@ bool lacks_browser() {
 }
 
 cluster_options with_http(std::uint32_t partitions) {
-  auto options = patient_options(partitions);
+  auto options = long_timeout_options(partitions);
   options.serves_http = true;
   return options;
 }
@@ -166,7 +166,7 @@ void see_dead_node(browser& page, cluster& servers) {
   CAF_CHECK_EQUAL(page.value_of("all('dialog input, dialog button.main').length"), "0");
   page.press("Escape");
   page.go("/partitions/1");
-  page.await_text("#replicas", "n3 No answer");
+  page.await_text("#replicas", "n3 No response");
   page.await_text("#events", " leads");
   check_phone(page);
   page.click("nav a", "Events");
@@ -196,7 +196,7 @@ void see_outage(browser& page, cluster& servers) {
 
 void see_lost_contact(browser& page, cluster& servers) {
   servers.pause(0); // its connections stay open
-  page.await_text(".lost", "Node n1 does not answer");
+  page.await_text(".lost", "Node n1 does not respond");
   page.await_text("#top", "No contact");
   page.await_text("#verdict", "Last known:");
   CAF_CHECK_EQUAL(page.value_of("getComputedStyle(all('.content')[0]).filter"), "grayscale(1)");
@@ -295,7 +295,7 @@ void cancel_a_split(browser& page, cluster& servers, client& user) {
   page.await_text("#operations", "Cancelled");
 }
 
-// -- keys and rights --------------------------------------------------------------------------------------------------
+// -- keys and permissions --------------------------------------------------------------------------------------------------
 
 void create_key(browser& page, const std::string& key, const std::string& value, const std::string& report = "Done.") {
   page.go("/keys");
@@ -399,14 +399,14 @@ CAF_TEST(each action on nodes and partitions asks first and reports its end) {
   });
 }
 
-CAF_TEST(the console offers keys and actions by the right of the token and shows hostile names as text) {
+CAF_TEST(the console offers keys and actions by the permission of the token and shows hostile names as text) {
   if (lacks_browser())
     return;
-  temporary_directory folder;
+  temporary_directory directory;
   auto others = test::credential_line("admin", "administer", test::token_of("admin")) + "* read\n";
   auto file = test::write_credentials(
-    folder / "credentials", others + test::credential_line("watcher", "monitor", test::token_of("watcher"))
-                              + test::credential_line("shop", "read", test::token_of("shop"), "prefix=shop/"));
+    directory / "credentials", others + test::credential_line("watcher", "monitor", test::token_of("watcher"))
+                                 + test::credential_line("shop", "read", test::token_of("shop"), "prefix=shop/"));
   auto options = with_http(2);
   options.nodes = 1;
   options.serves_store = true;
@@ -423,7 +423,7 @@ CAF_TEST(the console offers keys and actions by the right of the token and shows
     page.await_text("#caller", "admin · administer");
     browse_keys(page);
     page.go("/events?show=audit");
-    page.await_text("#events", "Refused GET /v1/whoami");
+    page.await_text("#events", "Rejected GET /v1/whoami");
 
     page.click("#caller button", "Sign out");
     page.click("#caller button", "Sign in");
@@ -438,7 +438,7 @@ CAF_TEST(the console offers keys and actions by the right of the token and shows
     page.click("#caller button", "Sign out");
     page.click("#caller button", "Sign in");
     sign_in(page, test::token_of("watcher"));
-    page.await_text("main", "your credential has no right to it");
+    page.await_text("main", "your credential lacks the permission for it");
     CAF_CHECK_EQUAL(page.value_of("all('nav a').map(text)"), "Overview,Nodes,Partitions,Events");
     for (const auto* view : {"/nodes/n1", "/partitions/1"}) {
       page.go(view);
@@ -497,7 +497,7 @@ CAF_TEST(ten thousand partitions sort and open by the keyboard) {
 CAF_TEST(the console shows durable actors and retries and deletes dead letters) {
   if (lacks_browser())
     return;
-  temporary_directory folder;
+  temporary_directory directory;
   test::middleman_config config;
   caf::actor_system system{config};
   auto settings = raft_config::quick();
@@ -505,12 +505,12 @@ CAF_TEST(the console shows durable actors and retries and deletes dead letters) 
   settings.host = own_address();
   settings.port = next_port();
   settings.http_port = next_port();
-  settings.data_dir = folder / "data";
+  settings.data_dir = directory / "data";
   auto desks = spawn_durable<office::desk>(system, settings).value();
   try {
     CAF_CHECK(static_cast<bool>(call(desks.actor<office::desk>("front"), office::forward{hostile})));
     browser page{"http://" + settings.host + ":" + std::to_string(settings.http_port) + "/"};
-    page.await_text("#figures-durable", "desk");
+    page.await_text("#metrics-durable", "desk");
     page.await_text("#findings", "ead letter");
     check_phone(page);
     page.click("#nodes a", "<b>n1");

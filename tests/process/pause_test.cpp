@@ -10,7 +10,7 @@
 using namespace process_test;
 
 CAF_TEST(a leader that was stopped follows its successor and causes no election) {
-  with_cluster(patient_options(4), [](cluster& servers, client& user) {
+  with_cluster(long_timeout_options(4), [](cluster& servers, client& user) {
     user.run();
     user.await_progress(100);
     auto old = user.leaders(0);
@@ -35,14 +35,14 @@ CAF_TEST(a leader that was stopped follows its successor and causes no election)
     user.drain();
     auto proposals = user.proposals_of(1);
     for (auto i = first_late; i < first_late + 20; ++i)
-      CAF_CHECK(proposals.at(i).known == fate::refused || proposals.at(i).known == fate::unknown);
+      CAF_CHECK(proposals.at(i).known == write_outcome::rejected || proposals.at(i).known == write_outcome::unknown);
     CAF_CHECK(is_modest(servers, victim, witness));
     CAF_CHECK_EQUAL(user.verdict(), "");
   });
 }
 
 CAF_TEST(a stopped follower costs its leader neither memory nor leadership and catches up) {
-  with_cluster(patient_options(1), [](cluster& servers, client& user) {
+  with_cluster(long_timeout_options(1), [](cluster& servers, client& user) {
     user.run({true, 16, large_bytes});
     user.await_progress(100);
     auto before = user.leader_of(1, 0);
@@ -64,15 +64,15 @@ CAF_TEST(a stopped follower costs its leader neither memory nor leadership and c
   });
 }
 
-CAF_TEST(a node ends by itself while a peer is stopped and the others answer its open requests) {
-  with_cluster(patient_options(1), [](cluster& servers, client& user) {
+CAF_TEST(a node exits while a peer is paused and the others respond to its pending requests) {
+  with_cluster(long_timeout_options(1), [](cluster& servers, client& user) {
     user.run({true, 16, large_bytes});
     user.await_progress(100);
     auto leader = user.leader_of(1, 0).node;
     auto still = other_than(leader, leader);
     servers.pause(still);
     user.await_progress(1000);
-    // If the server has not stopped after five seconds, its alarm ends it with a signal.
+    // If the server has not stopped after five seconds, SIGALRM kills it.
     CAF_CHECK(servers.terminate(leader) == ending{});
     servers.resume(still);
     user.await_progress(200);

@@ -1,4 +1,4 @@
-/// Two of three servers are lost for good. The third one continues alone, refuses an old log, and accepts empty ones.
+/// Two of three servers are lost for good. The third one continues alone, rejects an old log, and accepts empty ones.
 #define CAF_SUITE process_recover
 
 #include "kommander/kommander.hpp"
@@ -62,7 +62,7 @@ void return_empty(cluster& servers, client& user, std::size_t node, const std::s
 } // namespace
 
 CAF_TEST(the last of three servers continues alone and the others return with empty logs) {
-  with_cluster(patient_options(3), [](cluster& servers, client& user) {
+  with_cluster(long_timeout_options(3), [](cluster& servers, client& user) {
     user.run();
     user.await_progress(200);
     CAF_CHECK_EQUAL(user.verdict(), ""); // now the survivor has all acknowledged entries
@@ -99,7 +99,7 @@ CAF_TEST(the last of three servers continues alone and the others return with em
     user.run();
     user.await_progress(200);
     CAF_CHECK_EQUAL(user.verdict(), ""); // also for entries that were acknowledged before
-    // A server with its old log is refused, and learns why.
+    // A server with its old log is rejected, and learns why.
     servers.start(0);
     CAF_CHECK(eventually([&] {
       auto output = servers.output_of(0);
@@ -151,7 +151,7 @@ CAF_TEST(a partition that was only on a lost disk is named in the log and remove
 }
 
 CAF_TEST(placed partitions get new replicas after a recovery) {
-  auto options = patient_options(2);
+  auto options = long_timeout_options(2);
   options.arguments.push_back("--replication-factor=3");
   with_cluster(options, [](cluster& servers, client& user) {
     user.run();

@@ -19,9 +19,9 @@ using namespace process_test;
 namespace {
 
 /// Changes the text "right" to "wrong" in all records of a stopped node's store. Returns their number.
-int spoil_store(const std::string& folder) {
+int spoil_store(const std::string& directory) {
   rocksdb::DB* opened = nullptr;
-  CAF_REQUIRE_EQUAL(rocksdb::DB::Open({}, folder, &opened).ToString(), "OK");
+  CAF_REQUIRE_EQUAL(rocksdb::DB::Open({}, directory, &opened).ToString(), "OK");
   std::unique_ptr<rocksdb::DB> db{opened};
   std::unique_ptr<rocksdb::Iterator> each{db->NewIterator({})};
   auto changed = 0;
@@ -34,7 +34,7 @@ int spoil_store(const std::string& folder) {
 } // namespace
 
 CAF_TEST(check names the replica that differs and its reseed makes all replicas equal) {
-  auto options = patient_options(1);
+  auto options = long_timeout_options(1);
   options.serves_store = true;
   const std::vector http_ports{next_port(), next_port(), next_port()};
   options.security = [=](std::size_t node) {
@@ -73,9 +73,9 @@ CAF_TEST(check names the replica that differs and its reseed makes all replicas 
 
     httplib::Client web{servers.client_address(1).host, http_ports[1]};
     web.set_read_timeout(std::chrono::minutes{2});
-    auto answer = web.Post("/v1/partitions/1/reseed", "{}", "application/json");
-    CAF_REQUIRE(static_cast<bool>(answer));
-    CAF_CHECK_EQUAL(answer->status, 200);
+    auto response = web.Post("/v1/partitions/1/reseed", "{}", "application/json");
+    CAF_REQUIRE(static_cast<bool>(response));
+    CAF_CHECK_EQUAL(response->status, 200);
     servers.kill(1);
     servers.start(1);
     user.await_all_ready();

@@ -22,9 +22,9 @@ namespace {
 
 constexpr std::size_t members = 3;
 
-/// Runs three servers. A leader is killed and returns, and a fourth server has no valid identity. `refusal`: message of
+/// Runs three servers. A leader is killed and returns, and a fourth server has no valid identity. `rejection`: message of
 /// the others about it.
-void check_cluster(const cluster_options& options, const std::string& refusal) {
+void check_cluster(const cluster_options& options, const std::string& rejection) {
   try {
     cluster servers{options};
     servers.start_all();
@@ -37,17 +37,17 @@ void check_cluster(const cluster_options& options, const std::string& refusal) {
     servers.kill(old.node);
     CAF_CHECK(eventually([&] { return user.leader_of(1, survivor).term > old.term; }));
     user.await_progress(100);
-    auto stranger = servers.add_node();
-    servers.start(stranger);
-    CAF_CHECK(eventually([&] { return servers.output_of(survivor).find(refusal) != std::string::npos; }));
+    auto outsider = servers.add_node();
+    servers.start(outsider);
+    CAF_CHECK(eventually([&] { return servers.output_of(survivor).find(rejection) != std::string::npos; }));
     servers.start(old.node);
     user.await_ready(old.node);
     user.await_progress(100);
-    CAF_CHECK(servers.process(stranger).alive()); // it still tries to connect
+    CAF_CHECK(servers.process(outsider).alive()); // it still tries to connect
     CAF_CHECK(user.await_voters(survivor, {0, 1, 2}));
     for (std::uint64_t partition = 1; partition <= options.partitions; ++partition)
-      CAF_CHECK(servers.applied(stranger, partition).empty());
-    servers.kill(stranger);
+      CAF_CHECK(servers.applied(outsider, partition).empty());
+    servers.kill(outsider);
     CAF_CHECK_EQUAL(user.verdict(), "");
   } catch (const std::exception& x) {
     CAF_ERROR(x.what());
@@ -62,7 +62,7 @@ cluster_options with_certificates(const certificate_office& office) {
       return {};
     auto x = office.for_node(cluster::name_of(node));
     return {"--node-auth-mode=mutual-tls", "--certificate=" + x.certificate_file, "--private-key=" + x.private_key_file,
-            "--authorities=" + x.authorities_file};
+            "--ca-file=" + x.ca_file};
   };
   options.clients.security = office.for_client();
   options.clients.cluster_id = options.cluster_id;
@@ -71,7 +71,7 @@ cluster_options with_certificates(const certificate_office& office) {
 
 } // namespace
 
-CAF_TEST(servers with a secret elect and write and refuse a server without it) {
+CAF_TEST(servers with a secret elect and write and reject a server without it) {
   temporary_directory files;
   const std::string secret = "the secret of the servers has 32+";
   const std::string client_secret = "and this one is that of clients.";
@@ -90,7 +90,7 @@ CAF_TEST(servers with a secret elect and write and refuse a server without it) {
   check_cluster(options, "it does not begin with a greeting");
 }
 
-CAF_TEST(servers with certificates elect and write and refuse a server without one) {
+CAF_TEST(servers with certificates elect and write and reject a server without one) {
   certificate_office office;
   check_cluster(with_certificates(office), ": TLS: ");
 }
@@ -112,7 +112,7 @@ CAF_TEST(the certificate of a removed node lets it join only after its admission
   with_cluster(options, [&](cluster& servers, client& user) {
     auto administer = [&](std::vector<std::string> words) {
       words.insert(words.end(), {"--certificate", own.certificate_file, "--private-key", own.private_key_file,
-                                 "--authorities", own.authorities_file, "--token-file", files / "token"});
+                                 "--ca-file", own.ca_file, "--token-file", files / "token"});
       auto ran = run_ctl(servers, {0}, words);
       CAF_CHECK_EQUAL(ran.end == ending{} ? "" : ran.output, "");
     };
@@ -125,7 +125,7 @@ CAF_TEST(the certificate of a removed node lets it join only after its admission
     std::filesystem::remove_all(servers.data_dir(2));
     servers.start_all();
     CAF_CHECK(eventually([&] { return logs(2, "the cluster does not accept this node: n3 was removed"); }));
-    CAF_CHECK(eventually([&] { return logs(0, "refused the join") || logs(1, "refused the join"); }));
+    CAF_CHECK(eventually([&] { return logs(0, "rejected the join") || logs(1, "rejected the join"); }));
     CAF_CHECK(user.await_voters(0, {0, 1}));
     administer({"member", "admit", "n3"});
     CAF_CHECK(user.await_voters(0, {0, 1, 2}));
@@ -161,7 +161,7 @@ CAF_TEST(a server keeps its certificate instead of an expired or foreign one and
     auto logs = [&](const std::string& words) {
       return eventually([&] { return servers.output_of(0).find(words) != std::string::npos; });
     };
-    auto is_refused = [&](const kommander::security_config& files, const std::string& reason) {
+    auto is_rejected = [&](const kommander::security_config& files, const std::string& reason) {
       write_text(own.certificate_file, read_file(files.certificate_file));
       write_text(own.private_key_file, read_file(files.private_key_file));
       servers.process(0).signal(SIGHUP);
@@ -170,7 +170,7 @@ CAF_TEST(a server keeps its certificate instead of an expired or foreign one and
       return logs(reason)
              && run_ctl(servers, {0},
                         {"metrics", "--certificate=" + tool.certificate_file, "--private-key=" + tool.private_key_file,
-                         "--authorities=" + tool.authorities_file})
+                         "--ca-file=" + tool.ca_file})
                     .end
                   == ending{};
     };
@@ -178,11 +178,11 @@ CAF_TEST(a server keeps its certificate instead of an expired or foreign one and
     kommander::test::certificate_request request;
     request.begin = hours{-2};
     request.end = hours{-1};
-    CAF_CHECK(is_refused(office.for_node(name, request), "has expired on"));
+    CAF_CHECK(is_rejected(office.for_node(name, request), "has expired on"));
     CAF_CHECK(logs("finding certificate_not_loaded: n1 still uses its previous certificate"));
     certificate_office other;
-    CAF_CHECK(is_refused(other.for_node(name), "no authority of authorities_file"));
-    CAF_CHECK(is_refused(office.for_node("n9"), "names n9"));
+    CAF_CHECK(is_rejected(other.for_node(name), "no CA in ca_file"));
+    CAF_CHECK(is_rejected(office.for_node("n9"), "names n9"));
     request.end = hours{100};
     office.for_node(name, request);
     servers.process(0).signal(SIGHUP);
@@ -209,24 +209,24 @@ CAF_TEST(an old certificate and few descriptors have findings until they are ren
     CAF_REQUIRE_EQUAL(::prlimit(pid, RLIMIT_NOFILE, nullptr, &usual), 0);
     const rlimit few{user.status(0).descriptors + 2, usual.rlim_max};
     renew(900);
-    CAF_CHECK(logs("finding certificate_near_end: The certificate of n1 expires in 4 days"));
+    CAF_CHECK(logs("finding certificate_expiring: The certificate of n1 expires in 4 days"));
     renew(1);
     CAF_REQUIRE(eventually([&] { return user.status(0).certificate_seconds_left > 900 * 3600; }));
     CAF_REQUIRE_EQUAL(::prlimit(pid, RLIMIT_NOFILE, &few, nullptr), 0);
-    CAF_CHECK(logs("finding certificate_near_end has ended"));
+    CAF_CHECK(logs("finding certificate_expiring has ended"));
     CAF_CHECK(logs("finding descriptors_near_limit: n1 uses"));
     CAF_REQUIRE_EQUAL(::prlimit(pid, RLIMIT_NOFILE, &usual, nullptr), 0);
     CAF_CHECK(logs("finding descriptors_near_limit has ended"));
   });
 }
 
-CAF_TEST(the status names a member with a certificate of another authority) {
+CAF_TEST(the status names a member with a certificate of another CA) {
   certificate_office office;
   certificate_office other;
   auto options = with_certificates(office);
   auto is_wrong = false;
-  options.security = [&, right = options.security, wrong = with_certificates(other).security](std::size_t node) {
-    return is_wrong ? wrong(node) : right(node);
+  options.security = [&, permission = options.security, wrong = with_certificates(other).security](std::size_t node) {
+    return is_wrong ? wrong(node) : permission(node);
   };
   with_cluster(options, [&](cluster& servers, client& user) {
     auto restart = [&] {
@@ -236,11 +236,11 @@ CAF_TEST(the status names a member with a certificate of another authority) {
     };
     restart();
     CAF_CHECK(eventually([&] {
-      auto refusals = user.status(0).refusals;
-      return refusals.size() == 1 && refusals[0].starts_with("n3 runs, but has no connection to n1: TLS");
+      auto rejections = user.status(0).rejections;
+      return rejections.size() == 1 && rejections[0].starts_with("n3 runs, but has no connection to n1: TLS");
     }));
     restart();
     user.await_ready(2);
-    CAF_CHECK(eventually([&] { return user.status(0).refusals.empty(); }));
+    CAF_CHECK(eventually([&] { return user.status(0).rejections.empty(); }));
   });
 }

@@ -15,7 +15,7 @@ using kommander::status;
 
 namespace {
 
-constexpr std::chrono::seconds patience{60};
+constexpr std::chrono::seconds timeout{60};
 
 kommander::change_partitions by_itself(kommander::change_partitions x) {
   x.application_moves_data = true;
@@ -24,7 +24,7 @@ kommander::change_partitions by_itself(kommander::change_partitions x) {
 
 } // namespace
 
-CAF_TEST(a split continues when the leader of the map stops and a merge when it dies) {
+CAF_TEST(a split continues when the map leader stops and a merge when it dies) {
   with_cluster({.partitions = 2}, [](cluster& servers, client& user) {
     user.run();
     user.await_progress(100);
@@ -33,7 +33,7 @@ CAF_TEST(a split continues when the leader of the map stops and a merge when it 
     auto split = user.change(asked, by_itself(kommander::split_partition(partition_id{1})));
     CAF_REQUIRE(split.code == status::success);
     servers.pause(still);
-    CAF_CHECK(user.change(asked, kommander::await_operation(split.operation, patience)).code == status::success);
+    CAF_CHECK(user.change(asked, kommander::await_operation(split.operation, timeout)).code == status::success);
     servers.resume(still);
     user.await_progress(100);
     auto dies = user.leader_of(0, asked).node;
@@ -41,7 +41,7 @@ CAF_TEST(a split continues when the leader of the map stops and a merge when it 
     auto merge = user.change(asked, by_itself(kommander::merge_partitions(partition_id{1}, split.partition)));
     CAF_REQUIRE(merge.code == status::success);
     servers.kill(dies);
-    CAF_CHECK(user.change(asked, kommander::await_operation(merge.operation, patience)).code == status::success);
+    CAF_CHECK(user.change(asked, kommander::await_operation(merge.operation, timeout)).code == status::success);
     servers.start(dies);
     user.await_ready(dies);
     user.await_progress(100);
@@ -57,7 +57,7 @@ CAF_TEST(a created partition exists after all servers were killed and a removed 
     CAF_REQUIRE(gone.code == status::success);
     auto removal = user.change(2, kommander::remove_partition(gone.partition));
     CAF_REQUIRE(removal.code == status::success);
-    CAF_REQUIRE(user.change(0, kommander::await_operation(removal.operation, patience)).code == status::success);
+    CAF_REQUIRE(user.change(0, kommander::await_operation(removal.operation, timeout)).code == status::success);
     user.run();
     user.await_progress(100);
     for (std::size_t i = 0; i < servers.size(); ++i)

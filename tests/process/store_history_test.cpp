@@ -21,7 +21,7 @@ namespace lin = kommander::linearizability;
 
 namespace {
 
-/// Each key is a register in a folder of its own. All written values differ, so an ETag stands for one value.
+/// Each key is a register in a key group of its own. All written values differ, so an ETag stands for one value.
 class http_registers {
 public:
   explicit http_registers(const std::vector<kommander::endpoint>& ports) {
@@ -30,8 +30,8 @@ public:
         [this, seed, port = ports[seed % ports.size()]](const std::stop_token& stop) { run(port, seed, stop); });
   }
 
-  bool await_answers(std::size_t more) {
-    return eventually([this, goal = answered_ + more] { return answered_ >= goal; });
+  bool await_responses(std::size_t more) {
+    return eventually([this, goal = responded_ + more] { return responded_ >= goal; });
   }
 
   lin::history finish() {
@@ -63,11 +63,11 @@ private:
       auto what = std::array{lin::action::read, lin::action::read, lin::action::write,
                              lin::action::compare_and_set}[random() % 4];
       if (!carry_out(node, {.key = key, .what = what, .invoked = now()}, last[key]))
-        std::this_thread::sleep_for(100ms); // each write without an answer widens the checker's search
+        std::this_thread::sleep_for(100ms); // each write without a response widens the checker's search
     }
   }
 
-  /// Returns false without a definite answer.
+  /// Returns false without a definite response.
   bool carry_out(httplib::Client& node, lin::operation x, seen& last) {
     auto path = "/v1/kv/registers/" + std::to_string(x.key) + "/value";
     auto is_read = x.what == lin::action::read;
@@ -77,19 +77,20 @@ private:
       headers.emplace(last.tag.empty() ? "If-None-Match" : "If-Match", last.tag.empty() ? "*" : last.tag);
     }
     x.value = ++last_value_;
-    auto answer = is_read ? node.Get(path + "?raw") : node.Put(path, headers, std::to_string(x.value), "text/plain");
-    auto status = answer ? answer->status : 0;
+    auto response = is_read ? node.Get(path + "?raw") : node.Put(path, headers, std::to_string(x.value), "text/plain");
+    auto status = response ? response->status : 0;
     auto is_definite = status == 200 || status == 201 || status == (is_read ? 404 : 412);
     if (is_definite) {
-      x.answered = now();
+      x.responded = now();
       x.swapped = status != 412;
       if (is_read)
-        x.value = status == 200 ? std::stoull(answer->body) : 0;
+        x.value = status == 200 ? std::stoull(response->body) : 0;
       if (x.swapped)
-        last = {x.value, answer->get_header_value("ETag")};
-      ++answered_;
+        last = {x.value, response->get_header_value("ETag")};
+      ++responded_;
     }
-    auto has_no_effect = answer ? contains(answer->body, "not_applied") : answer.error() == httplib::Error::Connection;
+    auto has_no_effect =
+      response ? contains(response->body, "not_applied") : response.error() == httplib::Error::Connection;
     std::lock_guard guard{mutex_};
     if (is_definite || (!is_read && !has_no_effect))
       history_.push_back(x);
@@ -97,7 +98,7 @@ private:
   }
 
   std::atomic<lin::register_value> last_value_{0};
-  std::atomic<std::size_t> answered_{0};
+  std::atomic<std::size_t> responded_{0};
   std::mutex mutex_;
   lin::history history_;
   std::vector<std::jthread> threads_;
@@ -117,9 +118,9 @@ void split_and_merge(cluster& servers, client& user, http_registers& registers,
     CAF_REQUIRE_EQUAL(begun.operation ? "" : begun.reason, "");
     other = splits ? begun.partition : other;
     auto repair = fault(victim);
-    auto ended = user.change(other_than(victim, victim), kommander::await_operation(begun.operation, patience));
+    auto ended = user.change(other_than(victim, victim), kommander::await_operation(begun.operation, timeout));
     CAF_REQUIRE_EQUAL(std::string{to_string(ended.phase)} + ended.reason, "done");
-    CAF_CHECK(registers.await_answers(300));
+    CAF_CHECK(registers.await_responses(300));
     repair();
     for (std::size_t node = 0; node < servers.size(); ++node)
       user.await_ready(node);
@@ -140,12 +141,12 @@ void check_history(const network* net, Fault fault) {
     for (std::size_t node = 0; node < servers.size(); ++node)
       addresses.push_back({servers.client_address(node).host, ports[node]});
     http_registers registers{addresses};
-    CAF_CHECK(registers.await_answers(300));
+    CAF_CHECK(registers.await_responses(300));
     for (auto round = 0; round < 2; ++round)
       split_and_merge(servers, user, registers, [&](std::size_t node) { return fault(servers, node); });
     auto history = registers.finish();
     CAF_MESSAGE(history.size() << " operations, " << std::ranges::count_if(history, &lin::operation::is_open)
-                               << " without an answer");
+                               << " without a response");
     CAF_CHECK(std::ranges::any_of(history, [](const auto& x) { return !x.swapped; }));
     auto found = lin::check(history);
     CAF_CHECK_EQUAL(found.why, "");

@@ -41,12 +41,13 @@ struct store_user {
   /// Returns an absent key as an item without a revision.
   [[nodiscard]] failure_or<kv::item> find(const std::string& key) const {
     auto found = store.get(key);
-    return !found && kv::refusal_of(found.error()) == kv::refusal::missing ? failure_or<kv::item>{kv::item{key}}
-                                                                           : found;
+    return !found && kv::rejection_of(found.error()) == kv::rejection_code::missing
+             ? failure_or<kv::item>{kv::item{key}}
+             : found;
   }
 
   [[nodiscard]] failure_or<kv::committed> swap(const kv::item& seen, std::string value) const {
-    return store.commit(kv::transaction{}.expect(seen.key, seen.changed).put(seen.key, std::move(value)));
+    return store.commit(kv::transaction{}.expect(seen.key, seen.mod_revision).put(seen.key, std::move(value)));
   }
 
   test::middleman_config config;
@@ -64,16 +65,16 @@ public:
     auto found = user.find("counter/x");
     if (!found)
       return false;
-    auto value = found->changed ? std::stoull(found->value) : 0;
+    auto value = found->mod_revision ? std::stoull(found->value) : 0;
     note(linearizability::read(0, value, invoked, ++now_));
     auto swap = linearizability::swap(0, value, value + 1, ++now_);
     auto written = user.swap(*found, std::to_string(value + 1));
-    auto is_answered = written || written.error().code == status::refused;
-    if (is_answered) {
+    auto has_response = written || written.error().code == status::rejected;
+    if (has_response) {
       swap.swapped = written.ok();
-      swap.answered = ++now_;
+      swap.responded = ++now_;
     }
-    if (is_answered || outcome(written.error().code) == proposal_outcome::unknown)
+    if (has_response || outcome(written.error().code) == proposal_outcome::unknown)
       note(swap);
     return written.ok();
   }
@@ -99,10 +100,10 @@ std::pair<std::uint64_t, std::uint64_t> file_limits_of(const child& process) {
 
 } // namespace
 
-CAF_TEST(a server without options serves the tool and HTTP and stops with open watches) {
+CAF_TEST(a server without options serves kommanderctl and HTTP and stops with open watches) {
   namespace fs = std::filesystem;
   if (skipped("the ports 7101 and 7201",
-              find_listening({{raft_id{1}, {"127.0.0.1", 7101}}, {raft_id{2}, {"127.0.0.1", 7201}}}, patience).empty()
+              find_listening({{raft_id{1}, {"127.0.0.1", 7101}}, {raft_id{2}, {"127.0.0.1", 7201}}}, timeout).empty()
                 ? ""
                 : "another process listens there"))
     return;
@@ -115,17 +116,17 @@ CAF_TEST(a server without options serves the tool and HTTP and stops with open w
   CAF_CHECK(soft >= std::min<std::uint64_t>(hard, 65'536));
   CAF_CHECK(run_program(in, {ctl_path(), "put", "users/ann", "Ann"}).end == ending{});
   httplib::Client web{"127.0.0.1", 7201};
-  web.set_read_timeout(patience);
+  web.set_read_timeout(timeout);
   auto found = web.Get("/v1/kv/users/ann");
   CAF_CHECK(found && found->status == 200 && found->body.find("Ann") != std::string::npos);
-  for (const auto* folder : {"kommander-data", "kommander-data/log", "kommander-data/store"})
-    CAF_CHECK(fs::status(in / folder).permissions() == fs::perms::owner_all);
+  for (const auto* directory : {"kommander-data", "kommander-data/log", "kommander-data/store"})
+    CAF_CHECK(fs::status(in / directory).permissions() == fs::perms::owner_all);
 
   child tool{{{ctl_path(), "watch", "users/"}, in / "watched"}};
   std::atomic<bool> has_event{false};
   auto stream = std::async(std::launch::async, [&] {
     httplib::Client own{"127.0.0.1", 7201};
-    own.set_read_timeout(patience);
+    own.set_read_timeout(timeout);
     own.Get("/v1/watch?prefix=users/", [&](const char* data, std::size_t size) {
       has_event = has_event || std::string_view{data, size}.find("users/bob") != std::string::npos;
       return true;
@@ -136,7 +137,7 @@ CAF_TEST(a server without options serves the tool and HTTP and stops with open w
     return has_event && read_file(in / "watched").find("Bob") != std::string::npos;
   }));
   server.signal(SIGTERM);
-  CAF_CHECK(server.await_end(patience) == ending{});
+  CAF_CHECK(server.await_end(timeout) == ending{});
   CAF_MESSAGE(read_file(in / "output"));
 }
 
@@ -189,7 +190,7 @@ CAF_TEST(the store is linearizable while each server is paused in turn) {
     auto interrupted = count_at(paused);
     servers.process(paused).signal(SIGSTOP);
     CAF_CHECK(count_at(paused + 1).get());
-    auto late = count_at(paused); // a former leader must not answer it from its old state
+    auto late = count_at(paused); // a former leader must not serve it from stale state
     CAF_CHECK(count_at(paused + 2).get());
     servers.resume(paused);
     CAF_CHECK(interrupted.get() && late.get());
@@ -201,7 +202,7 @@ CAF_TEST(a call to a paused server ends after the timeout of its request) {
   with_cluster(store_servers(1), [](cluster& servers, client&) {
     test::middleman_config config;
     caf::actor_system system{config};
-    auto node = connect(system, servers.client_address(0), patience).value();
+    auto node = connect(system, servers.client_address(0), timeout).value();
     servers.pause(0);
     CAF_CHECK(call(node, query{.timeout = std::chrono::milliseconds{1}}).error().code == status::proposal_timeout);
     servers.resume(0);
@@ -217,7 +218,7 @@ CAF_TEST(an idle client finds a new member before its only node leaves) {
   servers.start(servers.add_node());
   test::middleman_config config;
   caf::actor_system system{config};
-  auto first = connect(system, servers.client_address(0), patience).value();
+  auto first = connect(system, servers.client_address(0), timeout).value();
   CAF_CHECK(eventually([&] { return call(first, get_membership{})->roster.in_role(member_role::voter).size() == 2; }));
   CAF_CHECK(call(first, leave_cluster()).ok());
   servers.kill(0);
@@ -225,22 +226,22 @@ CAF_TEST(an idle client finds a new member before its only node leaves) {
   CAF_CHECK_EQUAL(found ? found->value : found.error().message, "Ann");
 }
 
-// The store's actor ends with its last answer. With CAF 1.x, an operation in this moment once stopped all later ones.
-CAF_TEST(an operation that begins while the last one ends gets its answer) {
+// The store's actor ends with its last response. With CAF 1.x, an operation in this moment once stopped all later ones.
+CAF_TEST(an operation that begins while the last one ends gets its response) {
   test::plain_config config;
   caf::actor_system system{config};
-  auto refusing = system.spawn([]() -> caf::behavior {
+  auto rejecting = system.spawn([]() -> caf::behavior {
     return {[](const client_query&) -> caf::result<client_query_result> { return caf::sec::runtime_error; }};
   });
-  kv::store store{system, caf::actor_cast<client_actor>(refusing)};
-  auto answers = std::make_shared<std::atomic<int>>(0);
+  kv::store store{system, caf::actor_cast<client_actor>(rejecting)};
+  auto responses = std::make_shared<std::atomic<int>>(0);
   constexpr int rounds = 20'000;
-  for (auto begun = 0; begun < rounds && *answers == begun; ++begun) {
-    store.get("key", [answers](const failure_or<kv::item>&) { ++*answers; });
-    auto deadline = std::chrono::steady_clock::now() + patience;
-    while (*answers == begun && std::chrono::steady_clock::now() < deadline)
+  for (auto begun = 0; begun < rounds && *responses == begun; ++begun) {
+    store.get("key", [responses](const failure_or<kv::item>&) { ++*responses; });
+    auto deadline = std::chrono::steady_clock::now() + timeout;
+    while (*responses == begun && std::chrono::steady_clock::now() < deadline)
       std::this_thread::yield(); // a thread that sleeps would wake too late
   }
-  CAF_CHECK_EQUAL(answers->load(), rounds);
-  caf::anon_send_exit(refusing, caf::exit_reason::user_shutdown);
+  CAF_CHECK_EQUAL(responses->load(), rounds);
+  caf::anon_send_exit(rejecting, caf::exit_reason::user_shutdown);
 }

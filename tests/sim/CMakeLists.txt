@@ -7,7 +7,7 @@ add_library(kommander_sim STATIC ${sim_sources})
 target_include_directories(kommander_sim PUBLIC "${PROJECT_SOURCE_DIR}" "${PROJECT_SOURCE_DIR}/include")
 target_link_libraries(kommander_sim PRIVATE kommander_flags kommander_linearizability PUBLIC kommander_core)
 kommander_compile_as(kommander_sim core)
-kommander_compile_together(kommander_sim MOST 50 ACROSS_FOLDERS)
+kommander_compile_together(kommander_sim MOST 50 ACROSS_DIRECTORIES)
 
 add_executable(kommander-sim main.cpp)
 target_link_libraries(kommander-sim PRIVATE kommander_flags kommander_sim)
@@ -47,10 +47,10 @@ add_custom_command(
   COMMENT "Seeding bugs into copies of the code that changes partitions"
   VERBATIM)
 
-# The other files of these folders are compiled again, so that the linker uses no file of them from the library.
+# The other files of these directories are compiled again, so that the linker uses no file of them from the library.
 set(sound_sources "")
-foreach(folder raft replicated coordinator node)
-  get_target_property(names kommander_${folder}_core SOURCES)
+foreach(directory raft replicated coordinator node)
+  get_target_property(names kommander_${directory}_core SOURCES)
   list(REMOVE_ITEM names ${map_names})
   list(APPEND sound_sources ${names})
 endforeach()
@@ -59,7 +59,7 @@ list(REMOVE_ITEM sound_sources ${core_inputs})
 add_library(kommander_sim_seeded OBJECT bugs/seeded_bugs.cpp ${core_copies} "${seeded}/core_bugs.inc" ${map_copies}
             "${seeded}/map/map_bugs.inc" ${sound_sources})
 kommander_compile_as(kommander_sim_seeded core)
-kommander_compile_together(kommander_sim_seeded MOST 50 ACROSS_FOLDERS)
+kommander_compile_together(kommander_sim_seeded MOST 50 ACROSS_DIRECTORIES)
 target_include_directories(kommander_sim_seeded PRIVATE "${seeded}" "${seeded}/map")
 target_link_libraries(kommander_sim_seeded PRIVATE kommander_flags PUBLIC kommander_sim)
 

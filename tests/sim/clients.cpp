@@ -140,7 +140,7 @@ linearizability::operation request_book::draw_operation(partition_id partition, 
   x.key = register_key(partition, operations_random_.below(register_count));
   x.what = static_cast<linearizability::action>(operations_random_.below(3));
   x.value = id.value();
-  // Most compare-and-set operations expect the present value, and some expect a value that never existed.
+  // Most compare-and-set operations expect the current value, and some expect a value that never existed.
   x.expected = operations_random_.chance(0.9) ? last_told_[x.key] : id.value();
   x.invoked = ++now_;
   return x;
@@ -160,20 +160,20 @@ std::optional<linearizability::operation> request_book::operation_of(const entry
   return result;
 }
 
-void request_book::carried_out(raft_id node, proposal_id id, const linearizability::operation& with_answer) noexcept {
+void request_book::carried_out(raft_id node, proposal_id id, const linearizability::operation& with_response) noexcept {
   auto* x = find(id);
-  if (x == nullptr || x->node != node || x->answered)
-    return; // this node answers its caller
+  if (x == nullptr || x->node != node || x->responded)
+    return; // this node responds to its caller
   x->carried_out = true;
-  x->on_register.value = with_answer.value;
-  x->on_register.swapped = with_answer.swapped;
+  x->on_register.value = with_response.value;
+  x->on_register.swapped = with_response.swapped;
 }
 
 void request_book::told_success(client_request& x) noexcept {
   if (!x.carried_out)
-    return; // the node received the effect in a snapshot, so the caller gets no answer
+    return; // the node received the effect in a snapshot, so the caller gets no response
   auto& done = x.on_register;
-  done.answered = ++now_;
+  done.responded = ++now_;
   if (done.swapped)
     last_told_[done.key] = done.value;
 }
@@ -183,11 +183,11 @@ linearizability::history request_book::history_of(partition_id partition) const 
   for (const auto& x : requests_) {
     if (x.kind != request_kind::proposal || x.partition != partition)
       continue;
-    if (x.answered && outcome(x.answer) == proposal_outcome::not_applied)
+    if (x.responded && outcome(x.response) == proposal_outcome::not_applied)
       continue;
     result.push_back(x.on_register);
     if (result.back().is_open())
-      result.back().swapped = true; // no client has received an answer
+      result.back().swapped = true; // no client has received a response
   }
   return result;
 }

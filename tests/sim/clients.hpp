@@ -1,4 +1,4 @@
-/// Requests of clients, and all answers to them.
+/// Requests of clients, and all responses to them.
 #pragma once
 
 #include <algorithm>
@@ -32,17 +32,17 @@ struct client_request {
   request_kind kind = request_kind::proposal;
   partition_id partition;
   raft_id node;                        ///< Node that received it.
-  std::uint64_t life = 0;              ///< Life of this node.
+  std::uint64_t life = 0;              ///< Incarnation of this node.
   time_point asked{};                  ///< Time by that node's clock.
   std::vector<std::uint64_t> contents; ///< Hash of each entry of a proposal.
   hlc_timestamp ticket;                ///< Time of a proposal's first entry.
   log_index first;                     ///< Index of a proposal's first entry. 0: not appended yet.
   raft_term term;                      ///< Term of this entry.
   log_index committed;                 ///< For a read: last entry that was committed on any node at the request.
-  bool answered = false;
-  status answer = status::pending;
+  bool responded = false;
+  status response = status::pending;
   bool carried_out = false;               ///< True if the state machine of the node has executed the operation.
-  linearizability::operation on_register; ///< Operation of a proposal, with its answer if known.
+  linearizability::operation on_register; ///< Operation of a proposal, with its response if known.
 };
 
 /// Returns a hash over all parts of an entry that the proposer determines, without its position.
@@ -94,12 +94,12 @@ public:
   [[nodiscard]] std::optional<linearizability::operation> operation_of(const entry& x) const noexcept;
 
   /// The state machine of `node` has executed the operation of the proposal `id`.
-  void carried_out(raft_id node, proposal_id id, const linearizability::operation& with_answer) noexcept;
+  void carried_out(raft_id node, proposal_id id, const linearizability::operation& with_response) noexcept;
 
   /// The caller of a proposal receives "success".
   void told_success(client_request& x) noexcept;
 
-  /// Returns the operations of all clients of a partition. Refused ones are omitted, and open ones are included.
+  /// Returns the operations of all clients of a partition. Rejected ones are omitted, and open ones are included.
   [[nodiscard]] linearizability::history history_of(partition_id partition) const;
 
 private:
@@ -110,7 +110,7 @@ private:
   const plan& plan_;
   random_source random_;
   random_source operations_random_;
-  linearizability::moment now_ = 0;                        ///< Number of requests and answers.
+  linearizability::moment now_ = 0;                        ///< Number of requests and responses.
   std::vector<linearizability::register_value> last_told_; ///< Last value that a client has received, by key.
   std::vector<client_request> requests_;
   std::vector<ticket_source> clocks_; ///< Clocks by node.

@@ -357,7 +357,7 @@ void sim_cluster::give_up(const std::string& what) {
 void sim_cluster::revive() {
   auto begin = tick_;
   auto election = settings_.election_ticks();
-  auto unsuspected = settings_.core.enable_quiescence ? sleep_watch::patience_max(settings_) : 0;
+  auto unsuspected = settings_.core.enable_quiescence ? sleep_watch::timeout_max(settings_) : 0;
   std::uint64_t mark = 0;
   auto moved = tick_;
   auto now = stage::leaders;
@@ -423,7 +423,7 @@ const raft_core* sim_cluster::ready_leader(partition_id partition) const {
   return nullptr;
 }
 
-/// Returns an empty text if each partition has a ready leader, and otherwise the state of the possible leaders of the
+/// Returns an empty string if each partition has a ready leader, and otherwise the state of the possible leaders of the
 /// first partition without one.
 std::string sim_cluster::leaderless() const {
   for (auto p = settings_.first_partition(); p <= settings_.partitions; ++p) {
@@ -477,9 +477,9 @@ bool sim_cluster::all_written() {
   const auto& all = book_.all();
   for (auto i = fresh_from_; i < all.size(); ++i) {
     auto& x = found[all[i].partition.value()];
-    if (all[i].answered && all[i].answer == status::success)
+    if (all[i].responded && all[i].response == status::success)
       x = fresh::done;
-    else if (!all[i].answered && x == fresh::none)
+    else if (!all[i].responded && x == fresh::none)
       x = fresh::waits;
   }
   for (std::uint64_t p = 1; p <= settings_.partitions; ++p) {
@@ -492,7 +492,7 @@ bool sim_cluster::all_written() {
   return std::all_of(found.begin() + 1, found.end(), [](fresh x) { return x == fresh::done; });
 }
 
-/// Returns an empty text if all replicas of each group are equal, and otherwise the first difference.
+/// Returns an empty string if all replicas of each group are equal, and otherwise the first difference.
 std::string sim_cluster::inequality() const {
   for (auto p = settings_.first_partition(); p <= settings_.partitions; ++p)
     if (!lost_groups_[p] && is_kept(partition_id{p}))

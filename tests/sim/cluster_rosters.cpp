@@ -88,7 +88,7 @@ void sim_cluster::choose_survivors() {
   begin_peace();
 }
 
-/// Returns true if each group has at least three voters and can elect a leader without the node, also after all pending
+/// Returns true if each group has at least three voters and can elect a leader without the node, even after all pending
 /// changes.
 bool sim_cluster::can_do_without(raft_id id) {
   const auto& map = *elastic_facts_.map();
@@ -158,7 +158,7 @@ std::string sim_cluster::describe_rosters() const {
   return text;
 }
 
-/// Returns an empty text if all members have joined, and each group has its intended voters and all read-only members.
+/// Returns an empty string if all members have joined, and each group has its intended voters and all read-only members.
 std::string sim_cluster::unrest() const {
   const auto& map = *elastic_facts_.map();
   for (const auto& x : map.roster.members)
@@ -174,7 +174,7 @@ std::string sim_cluster::unrest() const {
   return unrest_of_versions();
 }
 
-/// Returns an empty text if the map and all replicas have the lowest version of the members.
+/// Returns an empty string if the map and all replicas have the lowest version of the members.
 std::string sim_cluster::unrest_of_versions() const {
   const auto& map = *elastic_facts_.map();
   auto lowest = ~std::uint32_t{0};
@@ -197,7 +197,7 @@ std::string sim_cluster::unrest_of(const partition_info& x) const {
   const auto& map = *elastic_facts_.map();
   auto name = "partition " + to_string(x.id);
   auto voters = map.roster.in_role(member_role::voter);
-  auto wanted = x.id ? replicas_wanted(map, x.placement, voters.size()) : 0;
+  auto wanted = x.id ? target_replica_count(map, x.placement, voters.size()) : 0;
   if (x.placement.phase != placement_phase::settled)
     return name + " is " + std::string{to_string(x.placement.phase)};
   if (wanted != (x.placement.is_placed() ? x.placement.replicas.size() : 0))

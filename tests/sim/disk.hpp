@@ -43,7 +43,7 @@ struct disk_image {
     return index && index <= last() ? log[index.value() - 1].term : raft_term{};
   }
 
-  /// Returns true if `x` fits: its entries are contiguous and continue the log after the cut.
+  /// Returns true if `x` fits: its entries are contiguous and continue the log after the truncation.
   [[nodiscard]] bool accepts(const partition_write& x) const noexcept;
 
   /// Throws `violation` if `write` does not fit.
@@ -72,7 +72,7 @@ public:
   /// Compacts the entries of `partition` at once.
   void compact(partition_id partition, log_position boundary);
 
-  /// Replaces the kept state of `partition` at once.
+  /// Replaces the state record of `partition` at once.
   void keep(partition_id partition, state_snapshot x) {
     images_[partition.value()].kept = std::move(x);
   }

@@ -15,7 +15,7 @@ enum class fault : std::uint8_t {
   duplicate,      ///< Messages arrive twice.
   delay,          ///< Messages have long, random delays, so their order changes.
   clog,           ///< One direction of a link delivers nothing for a while.
-  stale,          ///< Old messages arrive again, also from an earlier life of the sender.
+  stale,          ///< Old messages arrive again, also from an earlier incarnation of the sender.
   partition,      ///< Groups of nodes are disconnected from each other.
   one_way,        ///< Single directions of links are disconnected.
   crash,          ///< Nodes die between two turns.
@@ -30,7 +30,7 @@ enum class fault : std::uint8_t {
   drift,          ///< Clocks run fast or slow.
   clock_jump,     ///< Clocks jump forward.
   clock_freeze,   ///< Clocks stop.
-  transfer,       ///< Clients request transfers of leadership.
+  transfer,       ///< Clients request leadership transfers.
   step_down,      ///< Clients request leaders to step down.
   burst,          ///< Clients send more than the queues accept.
   membership,     ///< Clients change the members of groups: learners, voters, leaders, all at once.
@@ -39,11 +39,11 @@ enum class fault : std::uint8_t {
   bit_flip,       ///< Records on disk change.
   lost_sync,      ///< Power failure; one disk loses data that it had reported as synced.
   compact,        ///< Logs are compacted often, so replicas that lag need snapshots.
-  no_export,      ///< State machines export nothing, or refuse imports.
+  no_export,      ///< State machines export nothing, or reject imports.
   flipped_chunk,  ///< Bits of snapshots change on the way.
   maintenance,    ///< The maintenance of random nodes begins and ends.
-  upgrade,        ///< Nodes restart with another version of the state machine.
-  reseed,         ///< Followers want the leader's state, or withdraw this wish.
+  upgrade,        ///< Nodes restart with another state machine version.
+  reseed,         ///< Followers request a reseed, or withdraw the request.
 };
 
 inline constexpr std::size_t fault_count = static_cast<std::size_t>(fault::reseed) + 1;
@@ -65,9 +65,9 @@ struct dose {
   std::uint64_t restarts = 0;         ///< Recoveries of one replica.
   std::uint64_t elections = 0;        ///< Leaders seen.
   std::uint64_t proposals = 0;        ///< Proposals to cores.
-  std::uint64_t acknowledged = 0;     ///< Proposals with the answer "success".
-  std::uint64_t refused = 0;          ///< Proposals with the answer "not appended".
-  std::uint64_t unknown = 0;          ///< Proposals with the answer "unknown".
+  std::uint64_t acknowledged = 0;     ///< Proposals with the response "success".
+  std::uint64_t rejected = 0;         ///< Proposals with the response "not appended".
+  std::uint64_t unknown = 0;          ///< Proposals with the response "unknown".
   std::uint64_t committed = 0;        ///< Committed entries.
   std::uint64_t operations = 0;       ///< Register operations in checked histories.
   std::uint64_t leader_reads = 0;     ///< Successful reads on leaders.
@@ -80,12 +80,12 @@ struct dose {
   std::uint64_t false_suspicions = 0; ///< Suspicions of healthy nodes.
   std::uint64_t compactions = 0;      ///< Compactions of logs.
   std::uint64_t chunks = 0;           ///< Stored chunks of snapshots.
-  std::uint64_t chunks_ahead = 0;     ///< Chunks that were read while earlier ones had no answer.
+  std::uint64_t chunks_ahead = 0;     ///< Chunks that were read while earlier ones had no response.
   std::uint64_t overlaps = 0;         ///< Attempts for reads that began before the end of the previous one.
   std::uint64_t imports = 0;          ///< Imported snapshots.
   std::uint64_t installs = 0;         ///< Written boundaries after an import.
   std::uint64_t kept_tails = 0;       ///< Boundaries among them that kept later entries.
-  std::uint64_t refusals = 0;         ///< Appends that saturated followers refused.
+  std::uint64_t rejections = 0;       ///< Appends that saturated followers rejected.
   std::uint64_t stalls = 0;           ///< Stalled disks that owners detected.
   std::uint64_t hangs = 0;            ///< Hanging state machines that owners detected.
   std::uint64_t ahead = 0;            ///< Starts with a state machine ahead of its log.
@@ -101,14 +101,14 @@ struct dose {
   std::uint64_t roll_backs = 0;
   std::uint64_t steps = 0;            ///< Steps of operations in the logs of partitions.
   std::uint64_t calls = 0;            ///< Calls between nodes.
-  std::uint64_t changes_taken = 0;    ///< Successful changes of the map.
-  std::uint64_t changes_refused = 0;  ///< Refused changes of the map.
+  std::uint64_t changes_taken = 0;    ///< Successful map changes.
+  std::uint64_t changes_rejected = 0; ///< Rejected map changes.
   std::uint64_t drops = 0;            ///< Dropped logs of removed partitions.
   std::uint64_t key_acknowledged = 0; ///< Successful operations on keys.
   std::uint64_t key_moved = 0;        ///< Attempts at a partition without the key.
   std::uint64_t key_fenced = 0;       ///< Writes that have expected a former term.
   std::uint64_t results_repeated = 0; ///< Results that a client has received after several attempts.
-  std::uint64_t results_lost = 0;     ///< Answers with `result_lost`.
+  std::uint64_t results_lost = 0;     ///< Responses with `result_lost`.
   std::uint64_t key_given_up = 0;     ///< Operations that their client has abandoned.
 
   // Clusters with a roster.
@@ -123,10 +123,10 @@ struct dose {
   std::uint64_t moves_done = 0;
   std::uint64_t replicas_gone = 0;   ///< Logs that were dropped because their partition had moved.
   std::uint64_t replicas_back = 0;   ///< Replicas that returned after that.
-  std::uint64_t stale_goals = 0;     ///< Refused goals for groups.
+  std::uint64_t stale_goals = 0;     ///< Rejected membership targets.
   std::uint64_t deaths = 0;          ///< Deaths that a failure detector reported.
   std::uint64_t read_only_joins = 0; ///< Read-only members that have caught up.
-  std::uint64_t read_only_reads = 0; ///< Linearizable reads that such members have answered.
+  std::uint64_t read_only_reads = 0; ///< Linearizable reads that such members have served.
 
   void hit(fault x) noexcept {
     ++faults[static_cast<std::size_t>(x)];

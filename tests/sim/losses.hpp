@@ -1,7 +1,7 @@
 /// Storage faults that remove synced data: a bit changes, or a disk lied about its syncs.
 ///
 /// A core cannot detect such a lie by itself. So it stays unnoticed only if the group can tolerate it: each committed entry
-/// remains on a majority without this disk, and no lost vote can have an effect when it is repeated. Other lies and
+/// remains on a majority without this disk, and no lost vote can have an effect when it is cast again. Other lies and
 /// changed bits are detected. They may occur at any time, as long as a majority of the disks has never been affected. The quarantine of
 /// the core must handle them.
 #pragma once

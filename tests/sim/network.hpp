@@ -20,7 +20,7 @@ public:
   /// Returns the messages that arrive at `tick`, in order. Must be called once per tick.
   std::vector<raft_message> arrivals(std::uint64_t tick);
 
-  /// Begins the network faults of this tick, and repeats old messages.
+  /// Begins the network faults of this tick, and replays old messages.
   void disturb(std::uint64_t tick);
 
   // -- links ----------------------------------------------------------------------------------------------------------

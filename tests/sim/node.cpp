@@ -48,7 +48,7 @@ sim_node::sim_node(node_context context, raft_id id)
     hold();
 }
 
-// -- life -----------------------------------------------------------------------------------------------------------
+// -- lifecycle ------------------------------------------------------------------------------------------------------
 
 void sim_node::start(std::uint64_t tick) {
   up_ = true;
@@ -94,12 +94,12 @@ void sim_node::start(replica& x, std::uint64_t tick) {
                         .seed = random_.next(),
                         .incomplete = incomplete,
                         .verify = true,
-                        .question_base = life_ << 32};
+                        .read_request_base = life_ << 32};
   x.core = std::make_unique<raft_core>(std::move(options), std::move(begin));
   if (elastic_)
-    x.core->step(machine_holds_input{elastic_->replica(x.partition).durable()});
+    x.core->step(machine_index_input{elastic_->replica(x.partition).durable()});
   x.core->step(maintenance_input{maintenance_});
-  x.watch = disk_watch{tick_length * static_cast<time_span::rep>(context_.settings.stall_after)};
+  x.watch = disk_stall_detector{tick_length * static_cast<time_span::rep>(context_.settings.stall_after)};
   x.machine = {tick_length * static_cast<time_span::rep>(context_.settings.machine_stall_after), clock_.now()};
   context_.facts.started(id_, x.partition, *x.core, applied, recovered);
   if (context_.trace.on())
@@ -210,7 +210,7 @@ void sim_node::end_writes(std::uint64_t tick) {
       if (!x.core || seeded("durable-before-sync"))
         return;
       x.durable = done.sequence;
-      x.watch.ended(done.sequence, clock_.now());
+      x.watch.on_write_durable(done.sequence, clock_.now());
       unquiesce(x);
       x.core->step(durable_input{done.sequence});
       touched(x, tick);
@@ -280,7 +280,7 @@ void sim_node::take_messages(std::uint64_t tick) {
       context_.trace.line(id_, x.partition, "<- n" + to_string(message.from) + " " + to_text(message));
     unquiesce(x);
     x.core->step(write_pressure_input{is_full()});
-    count_refusals(message);
+    count_rejections(message);
     x.core->step(message);
     touched(x, tick);
   }
@@ -351,7 +351,7 @@ void sim_node::tell_time(replica& x, std::uint64_t tick) {
   if (ignores_timeout(*x.core, now))
     throw violation{"node " + to_string(id_) + ": a follower does nothing at the end of its election timeout"};
   watch_disk(x);
-  if (context_.settings.stall_after != 0 && x.watch.ask_for_probe())
+  if (context_.settings.stall_after != 0 && x.watch.try_start_probe())
     x.core->step(disk_probe_input{});
   watch_machine(x);
   if (x.core->has_output())
@@ -370,7 +370,7 @@ void sim_node::touched(replica& x, std::uint64_t tick) {
 void sim_node::drain(replica& x, std::uint64_t tick, bool may_hold) {
   x.touched = false;
   context_.facts.sleeps(id_, x.partition, *x.core);
-  if (context_.settings.seed % 2 == 0 && x.core->holds_reads()) { // half of the runs, like distant nodes
+  if (context_.settings.seed % 2 == 0 && x.core->has_deferred_reads()) { // half of the runs, like distant nodes
     ++context_.counts.overlaps;
     x.core->step(overlap_reads_input{});
   }
@@ -419,13 +419,13 @@ bool sim_node::is_full() const {
   return sum >= context_.settings.node_queue_entries;
 }
 
-void sim_node::count_refusals(const raft_message& message) {
+void sim_node::count_rejections(const raft_message& message) {
   const auto* reply = std::get_if<append_reply>(&message.body);
-  context_.counts.refusals += reply != nullptr && reply->saturated ? 1 : 0;
+  context_.counts.rejections += reply != nullptr && reply->saturated ? 1 : 0;
 }
 
 void sim_node::watch_disk(replica& x) {
-  if (context_.settings.stall_after == 0 || !x.watch.look(clock_.now()))
+  if (context_.settings.stall_after == 0 || !x.watch.update(clock_.now()))
     return;
   if (context_.trace.on())
     context_.trace.line(id_, x.partition, x.watch.stalled() ? "finds its disk stalled" : "finds its disk well");
@@ -436,18 +436,18 @@ void sim_node::watch_disk(replica& x) {
 
 void sim_node::watch_machine(replica& x) {
   if (context_.settings.machine_stall_after == 0
-      || !x.machine.look(x.core->applied_index(), x.core->commit_index(), clock_.now()))
+      || !x.machine.update(x.core->applied_index(), x.core->commit_index(), clock_.now()))
     return;
   if (context_.trace.on())
-    context_.trace.line(id_, x.partition, x.machine.hangs() ? "finds its machine hanging" : "finds its machine well");
-  context_.counts.hangs += x.machine.hangs() ? 1 : 0;
+    context_.trace.line(id_, x.partition, x.machine.stalled() ? "finds its machine hanging" : "finds its machine well");
+  context_.counts.hangs += x.machine.stalled() ? 1 : 0;
   unquiesce(x);
-  x.core->step(machine_input{x.machine.hangs()});
+  x.core->step(machine_input{x.machine.stalled()});
 }
 
 void sim_node::write(replica& x, raft_output& out, std::uint64_t tick) {
   x.written = out.write;
-  x.watch.began(out.write, clock_.now());
+  x.watch.on_write_started(out.write, clock_.now());
   disk_write job{
     out.write, {x.partition, out.state, out.truncate_from, std::move(out.append), out.commit, out.install, {}}, {}};
   if (elastic_)
@@ -465,7 +465,7 @@ void sim_node::read(replica& x, const log_read& what, std::uint64_t tick) {
   pending_read job{disk_.due(tick, context_.settings.disk_latency_max), what, {}};
   if (random_.chance(0.5))
     job.early = disk_.read(x.partition, what.first, what.last, what.bytes_max);
-  // Some answers are late enough to belong to an earlier leadership.
+  // Some responses are late enough to belong to an earlier leadership.
   if (!repaired_ && context_.settings.is_on(fault::slow_disk) && random_.chance(0.1))
     job.due += random_.log_between(10, 1000);
   x.reads.push_back(std::move(job));

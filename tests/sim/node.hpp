@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "actors/raft/disk_watch.hpp"
-#include "actors/raft/machine_watch.hpp"
+#include "actors/raft/apply_stall_detector.hpp"
+#include "actors/raft/disk_stall_detector.hpp"
 #include "actors/raft/raft_core.hpp"
 #include "tests/sim/checker/checker.hpp"
 #include "tests/sim/clients.hpp"
@@ -62,7 +62,7 @@ public:
   /// Returns true if the node runs and may have a turn.
   [[nodiscard]] bool has_turn(std::uint64_t tick) const noexcept;
 
-  // -- what arrives ---------------------------------------------------------------------------------------------------
+  // -- inputs ---------------------------------------------------------------------------------------------------------
 
   void deliver(raft_message message);
   void request(arriving_request x);
@@ -177,8 +177,8 @@ private:
     register_machine registers; ///< State machine. Its applied state survives the death of the node.
     bool touched = false;
     write_sequence written, durable; ///< Last write to the disk, and last durable write.
-    disk_watch watch{time_span{0}};
-    machine_watch machine{time_span{0}, time_point{}};
+    disk_stall_detector watch{time_span{0}};
+    apply_stall_detector machine{time_span{0}, time_point{}};
   };
 
   replica& replica_of(partition_id partition) {
@@ -201,12 +201,12 @@ private:
   void tell_suspicions(replica& x, std::uint64_t tick);
   void tell_time(replica& x, std::uint64_t tick);
 
-  /// Carries out the output after an input, at once or at the end of the turn.
+  /// Executes the output after an input, at once or at the end of the turn.
   void touched(replica& x, std::uint64_t tick);
   void watch_disk(replica& x);
   void watch_machine(replica& x);
   [[nodiscard]] bool is_full() const;
-  void count_refusals(const raft_message& message);
+  void count_rejections(const raft_message& message);
   void drain(replica& x, std::uint64_t tick, bool may_hold = true);
   void carry_out(replica& x, raft_output out, std::uint64_t tick);
   void write(replica& x, raft_output& out, std::uint64_t tick);

@@ -135,7 +135,7 @@ void sim_node::take_elastic(std::uint64_t tick) {
       elastic_->replica(x.partition).pass(tick);
 }
 
-/// Handles the results of this turn's answers.
+/// Handles the results of this turn's responses.
 void sim_node::settle_elastic(std::uint64_t tick) {
   constexpr int rounds_max = 4;
   auto more = true;

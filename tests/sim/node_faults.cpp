@@ -42,8 +42,8 @@ void sim_node::repair(std::uint64_t tick) {
   disk_.repair();
   clock_.repair();
   paused_until_ = slow_until_ = 0;
-  // A pending change of members may name voters that are missing from now on. It could leave the group without a
-  // possible leader, and the survivors depend on the present configurations.
+  // A pending membership change may name voters that are missing from now on. It could leave the group without a
+  // possible leader, and the survivors depend on the current configurations.
   std::erase_if(requests_, [](const auto& x) { return x.kind == request_kind::change; });
   if (!up_ && !is_held())
     restart_at_ = tick;

@@ -25,7 +25,7 @@ void sim_node::compact(replica& x, std::uint64_t tick) {
 
 /// After the repair, a reseed with a leader must end by itself. Any other one is withdrawn, as the partition's actor does.
 void sim_node::reseed(replica& x, std::uint64_t tick) {
-  auto wants = x.core->wants_state();
+  auto wants = x.core->wants_snapshot();
   auto is_due =
     repaired_ ? wants && (x.core->is_leader() || !x.core->leader_id()) : random_.chance(context_.settings.reseed);
   if (!is_due || (!wants && x.core->is_leader()))
@@ -93,7 +93,7 @@ void sim_node::export_part(replica& x, const snapshot_read& what) {
   auto offset = std::min<std::size_t>(what.offset, all.content.size());
   auto data = all.content.substr(offset, what.bytes_max);
   auto last = offset + data.size() == all.content.size();
-  context_.counts.chunks_ahead += x.core->snapshots_sent().parts_of(what.peer) > 0 ? 1 : 0;
+  context_.counts.chunks_ahead += x.core->snapshots_sent().buffered_chunks(what.peer) > 0 ? 1 : 0;
   x.core->step(snapshot_chunk_input{what.peer, what.session, all.index, what.offset, bytes{std::move(data)}, last});
 }
 
@@ -121,7 +121,7 @@ bool sim_node::store_part(replica& x, snapshot_job& job, std::uint64_t tick) {
   if (ok) {
     auto index = part.position.index;
     auto chain = elastic_ ? elastic_replica::chain_of(x.received) : register_machine::chain_of(x.received);
-    context_.facts.imported(id_, x.partition, index, chain, x.core->wants_state());
+    context_.facts.imported(id_, x.partition, index, chain, x.core->wants_snapshot());
     if (elastic_)
       elastic_->replica(x.partition).import_state(index, x.received);
     else

@@ -138,7 +138,7 @@ void draw_reads(plan& x, random_source& random) {
     x.core.waiting_reads_max = random.between(1, 16);
 }
 
-/// Members change only with pre-vote and check-quorum. Otherwise a removed node may disturb the group without end
+/// Members change only with pre-vote and check-quorum. Otherwise a removed node may disturb the group forever
 /// (thesis, section 4.2.3).
 void draw_members(plan& x, random_source& random) {
   x.membership = random.log_uniform(0.0005, 0.02);
@@ -165,7 +165,7 @@ void draw_sleep(plan& x) {
   x.suspect_after = random.log_between(20, 500);
   x.false_suspicion = random.log_uniform(0.0001, 0.005);
   x.ticks_asleep = random.chance(0.3);
-  // A question wakes a leader. If it came at once, no leader could remain quiescent during its replacement.
+  // A request wakes a leader. If it came at once, no leader could remain quiescent during its replacement.
   x.rivals = 0.03;
   // A quiescent group learns of losses on a disk only when it receives the report of the restart.
   x.tells_restarts = x.is_on(fault::bit_flip) || x.is_on(fault::lost_sync);
@@ -198,7 +198,7 @@ void draw_machines(plan& x) {
 }
 
 /// Makes a third of the seeds elastic. Their other choices remain, except for limits that are too small for entries of
-/// the library, and changes of members.
+/// the library, and membership changes.
 void draw_elastic(plan& x, const plan_overrides& overrides) {
   random_source random{x.seed, elastic_stream};
   x.elastic = overrides.elastic.value_or(random.chance(1.0 / 3));
@@ -220,7 +220,7 @@ void draw_elastic(plan& x, const plan_overrides& overrides) {
   x.call_timeout = ticks(random.log_between(50, 500));
   x.key_operations = random.log_uniform(0.02, 0.2);
   x.map_changes = random.log_uniform(0.002, 0.03);
-  x.client_patience = random.log_between(50, 500);
+  x.client_timeout = random.log_between(50, 500);
   x.partitions_wanted = random.between(2, 8);
   x.group_max = std::max<std::uint64_t>(x.group_max, 16);
   x.core.proposal_queue_bytes_max = std::max<std::size_t>(x.core.proposal_queue_bytes_max, 100'000);
@@ -244,7 +244,7 @@ void draw_detector(plan& x, random_source& random) {
   swim.gossip_fanout = static_cast<std::uint32_t>(random.between(1, 3));
 }
 
-/// Adds a roster to half of the elastic seeds. As with other changes of members, nodes know of all losses on their
+/// Adds a roster to half of the elastic seeds. As with other membership changes, nodes know of all losses on their
 /// disks.
 void draw_rosters(plan& x, const plan_overrides& overrides) {
   random_source random{x.seed, roster_stream};
@@ -279,7 +279,7 @@ void draw_rosters(plan& x, const plan_overrides& overrides) {
   x.placement.replica_balancer_interval = ticks(random.log_between(50, 500));
   x.placement.replica_moves_max = random.between(1, 4);
   x.placement.requests_max = random.log_between(1, 16);
-  x.member.unheard_max = ticks(random.log_between(100, 500));
+  x.member.leaderless_timeout = ticks(random.log_between(100, 500));
   x.member.backoff_min = ticks(random.log_between(5, 50));
   x.member.backoff_max = 10 * x.member.backoff_min;
   x.core.enable_pre_vote = x.core.enable_check_quorum = true;
@@ -295,7 +295,7 @@ void draw_maintenance(plan& x, const plan_overrides& overrides) {
   x.maintenance = random.log_uniform(0.0005, 0.02);
 }
 
-/// Adds versions of the state machine to half of the seeds with a roster.
+/// Adds state machine versions to half of the seeds with a roster.
 void draw_upgrades(plan& x, const plan_overrides& overrides) {
   constexpr auto upgrade = static_cast<std::size_t>(fault::upgrade);
   random_source random{x.seed, upgrade_stream};

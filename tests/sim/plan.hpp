@@ -8,7 +8,7 @@
 #include <optional>
 #include <string>
 
-#include "actors/coordinator/members/own_membership.hpp"
+#include "actors/coordinator/members/local_membership.hpp"
 #include "actors/coordinator/members/roster_manager.hpp"
 #include "actors/coordinator/placement/placement_core.hpp"
 #include "actors/coordinator/split_merge/driver.hpp"
@@ -63,7 +63,7 @@ struct plan {
   double no_export = 0, flipped_chunk = 0, reseed = 0;
 
   // -- owners and clients -------------------------------------------------------------------------------------------
-  std::uint64_t tick_every = 1;  ///< Ticks between two times that an owner tells its cores.
+  std::uint64_t tick_every = 1;  ///< Simulator ticks between two ticks of an owner's cores.
   bool batch_inputs = false;     ///< True if an owner takes outputs once per turn, and not after each input.
   std::uint64_t stall_after = 0; ///< Duration of a write after which an owner considers the disk stalled. 0: never.
   /// Time without an applied entry after which an owner considers the state machine hanging. 0: never.
@@ -77,7 +77,7 @@ struct plan {
   double transfer = 0, step_down = 0, burst = 0;
   double leader_reads = 0, follower_reads = 0; ///< Chances per tick and partition.
 
-  // -- sleep --------------------------------------------------------------------------------------------------------
+  // -- quiescence ---------------------------------------------------------------------------------------------------
   double idle = 0; ///< Chance per tick that all clients are silent for a while.
   std::uint64_t idle_max = 0;
   bool idle_end = false;           ///< True if clients are also silent at the end.
@@ -90,16 +90,16 @@ struct plan {
   // -- elastic clusters ---------------------------------------------------------------------------------------------
   bool elastic = false; ///< True if partition 0 has a map, and partitions are created, split, merged and removed.
   coordinator_options coordinator;
-  time_span call_timeout{};            ///< Timeout of calls between nodes.
-  double key_operations = 0;           ///< Chance per tick.
-  double map_changes = 0;              ///< Chance per tick.
-  std::uint64_t client_patience = 300; ///< Ticks after which a client repeats an unanswered request.
-  double upgrades = 0;    ///< Chance per tick that a random node restarts with another version of the state machine.
+  time_span call_timeout{};           ///< Timeout of calls between nodes.
+  double key_operations = 0;          ///< Chance per tick.
+  double map_changes = 0;             ///< Chance per tick.
+  std::uint64_t client_timeout = 300; ///< Ticks after which a client retries a pending request.
+  double upgrades = 0;    ///< Chance per tick that a random node restarts with another state machine version.
   double maintenance = 0; ///< Chance per tick that the maintenance of a random node begins or ends.
   std::uint64_t partitions_wanted = 6; ///< Number of partitions above which most changes are merges.
 
   // -- rosters: elastic clusters with changing members and placed partitions -----------------------------------------
-  bool rosters = false; ///< True if the first voters are the initial members, and the other nodes may join.
+  bool rosters = false; ///< True if the initial voters are the initial members, and the other nodes may join.
   /// Chance per tick that a node joins, leaves or is away for long, or that the replication factor changes.
   double roster_changes = 0;
   std::uint64_t away_max = 0;     ///< Maximum absence of a node, in ticks.

@@ -1,5 +1,5 @@
 /// Use of the replicated log in the simulator: the state machine of each replica has a few registers, and each proposal
-/// is an operation on one of them. The answers to clients must be linearizable.
+/// is an operation on one of them. The responses to clients must be linearizable.
 #pragma once
 
 #include <algorithm>
@@ -27,7 +27,7 @@ constexpr std::uint64_t register_key(partition_id partition, std::uint64_t which
 /// state.
 class register_machine {
 public:
-  /// Executes `x`, the operation of the entry at `index`. Returns it with its answer.
+  /// Executes `x`, the operation of the entry at `index`. Returns it with its response.
   linearizability::operation apply(log_index index, linearizability::operation x);
 
   /// Records that everything up to `index` is applied.
@@ -49,7 +49,7 @@ public:
   /// Returns a random recent index, for a compaction.
   [[nodiscard]] log_index any_reached(random_source& random) const;
 
-  /// Returns the present state. `chain`: hash over all applied entries.
+  /// Returns the current state. `chain`: hash over all applied entries.
   [[nodiscard]] std::string export_state(std::uint64_t chain) const;
 
   /// Returns the chain in a result of `export_state`, and a wrong number if any part has changed.

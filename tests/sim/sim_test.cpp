@@ -66,13 +66,13 @@ CAF_TEST(all invariants hold for a fixed series of seeds and every fault occurs)
   for (std::size_t i = 0; i < fault_count; ++i)
     if (counts.faults[i] == 0)
       CAF_ERROR("a fault never struck: " << std::string{to_string(static_cast<fault>(i))});
-  CAF_CHECK(counts.acknowledged > 0 && counts.unknown > 0 && counts.refused > 0);
+  CAF_CHECK(counts.acknowledged > 0 && counts.unknown > 0 && counts.rejected > 0);
   CAF_CHECK(counts.lost_writes > 0 && counts.damage_found > 0 && counts.reads > 0);
   CAF_CHECK(counts.sleeps > 100 && counts.wakes > 100 && counts.suspicions > 0 && counts.false_suspicions > 0);
   CAF_CHECK(counts.compactions > 0 && counts.chunks > counts.imports && counts.imports > 0);
   CAF_CHECK(counts.installs > counts.kept_tails);
   CAF_CHECK(counts.chunks_ahead > 0 && counts.overlaps > 0);
-  CAF_CHECK(counts.stalls > 0 && counts.hangs > 0 && counts.refusals > 0);
+  CAF_CHECK(counts.stalls > 0 && counts.hangs > 0 && counts.rejections > 0);
   CAF_CHECK(counts.elastic_runs > 0);
   if (seeds < 500)
     return;
@@ -98,7 +98,7 @@ CAF_TEST(all regression seeds hold) {
   run_all(jobs, counts);
 }
 
-CAF_TEST(without faults each accepted proposal gets an answer) {
+CAF_TEST(without faults each accepted proposal gets a response) {
   plan_overrides calm;
   calm.off.set();
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {

@@ -33,15 +33,15 @@ bool sleep_watch::clients_are_silent(std::uint64_t tick) {
 void sleep_watch::observe_pair(sim_node& a, const sim_node& b, std::uint64_t tick, bool lost) {
   auto& x = contacts_[a.id().value() * (context_.settings.nodes + 1) + b.id().value()];
   if (!lost) {
-    // The answer to a ping reports a restart. The other node then no longer leads its former groups.
+    // The response to a ping reports a restart. The other node then no longer leads its former groups.
     if (context_.settings.tells_restarts && x.life != 0 && x.life != b.life())
       a.suspect(b.id());
     x = {0, 0, b.life()};
     return;
   }
   if (x.lost_since == 0)
-    x = {tick, draw_patience(a.id()), x.life};
-  if (tick - x.lost_since >= x.patience)
+    x = {tick, draw_timeout(a.id()), x.life};
+  if (tick - x.lost_since >= x.timeout)
     a.suspect(b.id());
 }
 
@@ -55,10 +55,10 @@ void sleep_watch::ask_detectors() {
 
 /// Some nodes detect failures early and others late. So a leader may remain quiescent while unreachable nodes elect
 /// another one.
-std::uint64_t sleep_watch::draw_patience(raft_id observer) {
+std::uint64_t sleep_watch::draw_timeout(raft_id observer) {
   auto after = context_.settings.suspect_after;
   auto is_quick = mix(context_.settings.seed + observer.value()) % 2 == 0;
-  return is_quick ? random_.between(after, 2 * after) : random_.between(5 * after, patience_max(context_.settings));
+  return is_quick ? random_.between(after, 2 * after) : random_.between(5 * after, timeout_max(context_.settings));
 }
 
 void sleep_watch::suspect_wrongly() {

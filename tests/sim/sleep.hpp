@@ -15,14 +15,14 @@ public:
   sleep_watch(node_context context, const std::vector<std::unique_ptr<sim_node>>& nodes);
 
   /// Returns the maximum time until all nodes suspect a dead node, in ticks.
-  static std::uint64_t patience_max(const plan& settings) {
+  static std::uint64_t timeout_max(const plan& settings) {
     return 6 * settings.suspect_after;
   }
 
   /// Returns true if all clients are silent in this tick. Must be called once per tick.
   bool clients_are_silent(std::uint64_t tick);
 
-  /// Informs each node of its present suspicions. `reach` returns whether two nodes can communicate.
+  /// Informs each node of its current suspicions. `reach` returns whether two nodes can communicate.
   template <class Reach>
   void observe(std::uint64_t tick, Reach reach) {
     if (!context_.settings.core.enable_quiescence)
@@ -41,7 +41,7 @@ public:
   /// Lets a node suspect a healthy one.
   void suspect_wrongly();
 
-  /// If several nodes consider themselves leaders, clients send a question to each of them.
+  /// If several nodes consider themselves leaders, clients send a request to each of them.
   void ask_rivals();
 
   /// Must be called once per tick in the second phase, with the surviving nodes. Throws if one of them remains
@@ -60,11 +60,11 @@ private:
   /// Knowledge of a node about another one.
   struct contact {
     std::uint64_t lost_since = 0; ///< Tick of the last contact. 0: the contact exists.
-    std::uint64_t patience = 0;
-    std::uint64_t life = 0; ///< Life of the other node at the last contact. 0: there was none.
+    std::uint64_t timeout = 0;
+    std::uint64_t life = 0; ///< Incarnation of the other node at the last contact. 0: there was none.
   };
 
-  std::uint64_t draw_patience(raft_id observer);
+  std::uint64_t draw_timeout(raft_id observer);
   void observe_pair(sim_node& a, const sim_node& b, std::uint64_t tick, bool lost);
   void check_replica(const sim_node& node, partition_id partition, bool both_survive);
 

@@ -23,7 +23,7 @@ std::string body_text(const vote_request& x) {
 }
 
 std::string body_text(const vote_reply& x) {
-  return std::string{x.pre_vote ? "pre-vote " : "vote "} + (x.granted ? "granted" : "refused");
+  return std::string{x.pre_vote ? "pre-vote " : "vote "} + (x.granted ? "granted" : "rejected");
 }
 
 std::string body_text(const append_request& x) {
@@ -44,7 +44,7 @@ std::string body_text(const heartbeat& x) {
 std::string body_text(const heartbeat_reply& x) {
   return "heartbeat reply " + std::to_string(x.round) + (x.quiesced ? ", quiesced" : "")
          + (x.saturated ? ", saturated" : "") + (x.quarantined ? ", quarantined" : "")
-         + (x.machine_hangs ? ", machine hangs" : "") + (x.wants_state ? ", wants the state" : "");
+         + (x.machine_hangs ? ", machine hangs" : "") + (x.wants_snapshot ? ", wants the state" : "");
 }
 
 std::string body_text(const timeout_now&) {
@@ -74,16 +74,16 @@ std::string body_text(const snapshot_chunk& x) {
 
 std::string body_text(const snapshot_reply& x) {
   auto text = "snapshot " + std::to_string(x.session);
-  if (x.answer == snapshot_answer::wants)
+  if (x.response == snapshot_response::wants)
     return text + " wants " + std::to_string(x.offset);
-  return text + (x.answer == snapshot_answer::refused ? " refused" : " installed up to " + to_string(x.index));
+  return text + (x.response == snapshot_response::rejected ? " rejected" : " installed up to " + to_string(x.index));
 }
 
 std::string body_text(const node_call& x) {
   return "call " + std::to_string(x.id);
 }
 
-std::string body_text(const node_answer& x) {
+std::string body_text(const node_response& x) {
   return "answer " + std::to_string(x.id);
 }
 

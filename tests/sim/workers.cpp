@@ -17,7 +17,7 @@ namespace kommander::sim {
 
 namespace {
 
-/// Processor time after which a seed counts as hanging. A worker with a low priority may wait much longer than this.
+/// CPU time after which a seed counts as hanging. A worker with a low priority may wait much longer than this.
 constexpr itimerval seed_time_max{{0, 0}, {300, 0}};
 
 /// Result of one seed, small enough for one atomic write to a pipe.

@@ -1,4 +1,5 @@
-# All nodes start on copies of their disks. They answer each other, and elect the most complete log without an operator.
+# All nodes start on copies of their disks. They respond to each other, and elect the most complete log without an
+# operator.
 > silently nodes 1 2 3
 > silently time_out 1
 > silently settle

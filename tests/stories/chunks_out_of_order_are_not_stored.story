@@ -1,5 +1,5 @@
-# An earlier chunk of the session arrives late. The follower does not store it, and answers with the next position. The
-# leader ignores this answer, because it is outdated.
+# An earlier chunk of the session arrives late. The follower does not store it, and responds with the next position. The
+# leader ignores this response, because it is outdated.
 
 > silently nodes 1 2 3 snapshot_chunk=4
 > silently time_out 1

@@ -1,4 +1,4 @@
-# A proposal is committed before its leader steps down. It is still answered with success when it is applied.
+# A proposal is committed before its leader steps down. It still succeeds when it is applied.
 
 > silently nodes 1 2 3
 > silently time_out 1

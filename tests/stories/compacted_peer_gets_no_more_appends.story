@@ -1,5 +1,5 @@
 # A follower needs compacted entries. The leader notices this once, and then sends only heartbeats and a snapshot, not a
-# series of appends that would be refused.
+# series of appends that would be rejected.
 
 > nodes 1 2 voters=1,2,3 boundary=10/3 log=3x2 term=3
   1 is follower term=3

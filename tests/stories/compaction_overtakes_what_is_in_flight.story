@@ -1,4 +1,4 @@
-# Appends to a peer are lost, its window is full, and the missing entries are compacted. The next answer of the peer
+# Appends to a peer are lost, its window is full, and the missing entries are compacted. The next response of the peer
 # shows that it needs a snapshot.
 
 > silently nodes 1 2 3 inflight=1

@@ -1,5 +1,5 @@
 # The entry that made node 3 a member is compacted. Its configuration is part of the snapshot, and takes effect on node
-# 3 together with the boundary, also after a restart.
+# 3 together with the boundary, even after a restart.
 
 > silently nodes 1 2 voters=1,2 snapshot_chunk=4
 > silently time_out 1

@@ -1,4 +1,4 @@
-# A refusal names the conflicting term and its first entry, so the leader skips a whole term per round trip, not one
+# A rejection names the conflicting term and its first entry, so the leader skips a whole term per round trip, not one
 # entry.
 # Raft paper, end of section 5.3. The follower is f of figure 7.
 

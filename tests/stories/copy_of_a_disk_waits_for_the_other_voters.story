@@ -1,5 +1,5 @@
-# Node 1 leads, and its disk is copied. The old process commits entry 2 with node 2. The copy starts and reaches only node 3.
-# Both lack the entry, and would elect a leader. The copy takes no part until node 2 has answered too.
+# Node 1 leads, and its disk is copied. The old process commits entry 2 with node 2. The copy starts and reaches only
+# node 3. Both lack the entry, and would elect a leader. The copy takes no part until node 2 has responded too.
 > silently nodes 1 2 3
 > silently time_out 1
 > silently settle
@@ -20,7 +20,7 @@
   1 is follower term=1 vote=1 last=1/1 durable=1 commit=0 applied=0
 > state 3
   3 is pre_candidate term=1 vote=1 last=1/1 durable=1 commit=1 applied=1
-# Node 2 answers and fails again. The copy knows the end of its log now, and gives node 3 no vote.
+# Node 2 responds and fails again. The copy knows the end of its log now, and gives node 3 no vote.
 > silently restart 2
 > silently run 200
 > silently crash 2

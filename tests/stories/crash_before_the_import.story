@@ -1,5 +1,5 @@
-# The follower crashes before the import and loses the received chunks. It refuses to continue in the middle, and the
-# leader begins a new session.
+# The follower crashes before the import and loses the received chunks. It cannot resume in the middle, so the leader
+# begins a new session.
 
 > silently nodes 1 2 3 snapshot_chunk=4
 > silently time_out 1

@@ -25,7 +25,7 @@
   3->2 vote
     2 is follower term=9 quarantined
     2 writes #2: term=9 vote=0 incomplete
-    2->3 vote_reply term=9 refused
+    2->3 vote_reply term=9 rejected
 > state 2
   2 is follower term=9 quarantined last=2/1 durable=2 commit=1 applied=1
 > silently run 3s

@@ -8,7 +8,7 @@
 > silently propose 1 a
 > silently settle
 > disk 1 stalled
-> propose 1 refused
+> propose 1 rejected
   1 answers p2: transfer_in_progress
 > disk 1 well
 > silently heal

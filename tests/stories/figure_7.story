@@ -17,7 +17,7 @@
 > nodes 7 log=1x3,2x3,3x5 term=3 voters=1,2,3,4,5,6,7
   7 is follower term=3
 
-# c and d refuse their votes, because their logs are more up to date. The others are a majority.
+# c and d deny their votes, because their logs are more up to date. The others are a majority.
 > time_out 1
   1 is pre_candidate term=7
   1->2 pre_vote term=8 last=10/6
@@ -41,11 +41,11 @@
   1->4 vote
     4 is follower term=8
     4 writes #1: term=8 vote=0
-    4->1 vote_reply term=8 refused
+    4->1 vote_reply term=8 rejected
   1->5 vote
     5 is follower term=8
     5 writes #1: term=8 vote=0
-    5->1 vote_reply term=8 refused
+    5->1 vote_reply term=8 rejected
   1->6 vote
     6 is follower term=8 vote=1
     6 writes #1: term=8 vote=1

@@ -79,7 +79,7 @@
   5->2 vote
     2 is follower term=5
     2 writes #3: term=5 vote=0
-    2->5 vote_reply term=5 refused
+    2->5 vote_reply term=5 rejected
   5->3 vote
     3 is follower term=5 vote=5
     3 writes #3: term=5 vote=5

@@ -1,4 +1,4 @@
-# A follower repeats a waiting read request to each new leader, and ignores answers of the old term. A follower that
+# A follower resends a waiting read request to each new leader, and ignores responses of the old term. A follower that
 # becomes leader confirms the read itself.
 
 > nodes 1 2 3

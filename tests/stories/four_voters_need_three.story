@@ -8,7 +8,7 @@
 > quietly deliver 1->2
 > quietly deliver 2->1
 
-# Two of four are no majority.
+# Two of four are not a majority.
 > state 1
   1 is leader term=1 vote=1 ready last=2/1 durable=2 commit=1 applied=1
 > quietly deliver 1->3

@@ -1,4 +1,4 @@
-# The partitions of node 2 together have reached the limit of its write queue. A partition without open writes still
+# The partitions of node 2 together have reached the limit of its write queue. A partition without pending writes still
 # accepts entries.
 
 > silently nodes 1 2 3

@@ -1,4 +1,4 @@
-# Without check-quorum, leader and followers adopt the higher term of a vote request, even if they refuse the vote. No
+# Without check-quorum, leader and followers adopt the higher term of a vote request, even if they reject the vote. No
 # follower then acknowledges entries of the old leader.
 # Raft paper, section 5.1.
 
@@ -20,12 +20,12 @@
   3->2 vote
     2 is follower term=2
     2 writes #5: term=2 vote=0
-    2->3 vote_reply term=2 refused
+    2->3 vote_reply term=2 rejected
 > deliver 3->1
   3->1 vote
     1 is follower term=2
     1 writes #5: term=2 vote=0
-    1->3 vote_reply term=2 refused
+    1->3 vote_reply term=2 rejected
 > settle
   2->3 vote_reply
   1->3 vote_reply

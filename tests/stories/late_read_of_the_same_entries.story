@@ -1,5 +1,5 @@
 # A leader reads entries for a peer, loses its leadership and leads again. The result of the old read is not sent, even
-# if it is part of the log: it may end within a proposal now. Only the answer to the last request is sent.
+# if it is part of the log: it may end within a proposal now. Only the response to the last request is sent.
 
 > nodes 1 voters=1,2,3 log=1x3 term=1 pre_vote=off cache_bytes=0
   1 is follower term=1

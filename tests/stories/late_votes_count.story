@@ -1,5 +1,5 @@
-# On a busy machine, answers take longer than an election timeout. A candidate without a refusal resends its requests in
-# the same term, and late answers to the first requests count.
+# On a busy machine, responses take longer than an election timeout. A candidate without a rejection resends its
+# requests in the same term, and late responses to the first requests count.
 
 > silently nodes 1 2 3
 > silently delay vote

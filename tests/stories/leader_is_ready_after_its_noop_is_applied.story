@@ -1,5 +1,5 @@
-# A new leader accepts requests only when its no-op is committed and everything before it is applied. Before that, its
-# state machine may lack entries that the previous leader has answered.
+# A new leader accepts requests only when its no-op is committed and everything before it is applied. Until then, its
+# state machine may lack entries that the previous leader has acknowledged.
 # Raft paper, section 8.
 
 > silently nodes 1 2 3

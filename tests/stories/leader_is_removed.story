@@ -1,5 +1,5 @@
-# A removed leader continues until its removal is committed, without counting itself. Then it informs the peers, hands
-# over to the most complete voter, and steps down (thesis, section 4.2.2). It does not campaign again.
+# A removed leader continues until its removal is committed, without counting itself. Then it informs the peers,
+# transfers leadership to the most complete voter, and steps down (thesis, section 4.2.2). It does not campaign again.
 
 > silently nodes 1 2 3
 > silently time_out 1

@@ -24,7 +24,7 @@
   2 is follower term=1 vote=1 leader=1 last=2/1 durable=2 commit=2 applied=1
   3 is follower term=1 vote=1 leader=1 last=2/1 durable=2 commit=2 applied=1
 
-# One state machine answers before the others. The leadership moves to its node.
+# One state machine responds before the others. The leadership moves to its node.
 > silently release applies 3
 > machine 3 answers
 > quietly run 500

@@ -1,5 +1,5 @@
 # A crash between an import and the write of the boundary leaves the state machine ahead of its log. The node has
-# acknowledged none of the imported entries, but knows that they are committed: it refuses a log without them. It catches
+# acknowledged none of the imported entries, but knows that they are committed: it rejects a log without them. It catches
 # up by entries or by a snapshot, and applies no entry twice.
 
 > silently nodes 1 2 3 snapshot_chunk=4
@@ -30,7 +30,7 @@
   2->3 vote
     3 is follower term=2
     3 writes #1: term=2 vote=0
-    3->2 vote_reply term=2 refused
+    3->2 vote_reply term=2 rejected
 > silently crash 3
 > silently restart 3
 > silently run 300

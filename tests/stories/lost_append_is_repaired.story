@@ -1,4 +1,4 @@
-# An append is lost between two others. The follower refuses the later one, and the leader returns to probing and
+# An append is lost between two others. The follower rejects the later one, and the leader returns to probing and
 # resends the entries. The follower's log never has a hole.
 # Raft paper, section 5.3.
 

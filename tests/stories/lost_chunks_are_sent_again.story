@@ -1,5 +1,5 @@
-# Chunks and answers are lost or duplicated. The leader resends its chunk when the peer answers a later heartbeat,
-# with growing pauses. The follower stores each chunk once, and answers a duplicate with the next position.
+# Chunks and responses are lost or duplicated. The leader resends its chunk when the peer responds to a later heartbeat,
+# with increasing backoff. The follower stores each chunk once, and responds to a duplicate with the next position.
 
 > silently nodes 1 2 3 snapshot_chunk=4
 > silently time_out 1

@@ -1,4 +1,4 @@
-# The last append is lost. The answer to the next heartbeat shows the gap, so it is closed although the group is idle.
+# The last append is lost. The response to the next heartbeat shows the gap, so it is closed although the group is idle.
 
 > silently nodes 1 2 3
 > silently time_out 1

@@ -1,5 +1,5 @@
-# A node returns with a higher term, as after campaigns without pre-vote. It refuses the leader's messages. The leader
-# adopts the term from the answer and steps down, and all nodes accept the next leader.
+# A node returns with a higher term, as after campaigns without pre-vote. It rejects the leader's messages. The leader
+# adopts the term from the response and steps down, and all nodes accept the next leader.
 # Thesis, section 6.2: with check-quorum, such a node could otherwise never return to the group.
 
 > nodes 1 2 voters=1,2,3

@@ -1,5 +1,5 @@
-# Only one follower suspects the dead leader. Its pre-vote request wakes the other follower, which first refuses,
-# because the leader may still answer. One election timeout later, the two elect a new leader.
+# Only one follower suspects the dead leader. Its pre-vote request wakes the other follower, which first rejects,
+# because the leader may still respond. One election timeout later, the two elect a new leader.
 
 > silently nodes 1 2 3 sleep_after=500
 > silently time_out 1

@@ -14,7 +14,7 @@
   1 is follower term=1 vote=2
 > send 3->1 vote term=1 last=0/0
   3->1 vote
-    1->3 vote_reply term=1 refused
+    1->3 vote_reply term=1 rejected
 > send 2->1 vote term=1 last=0/0
   2->1 vote
     1->2 vote_reply term=1 granted

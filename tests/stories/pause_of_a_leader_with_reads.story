@@ -1,5 +1,5 @@
-# A leader was stopped for longer than an election takes. It steps down when it continues, and refuses its reads, even
-# if answers to its last round wait in its mailbox.
+# A leader was stopped for longer than an election takes. It steps down when it continues, and rejects its reads, even
+# if responses to its last round wait in its mailbox.
 
 > nodes 1 2 3
   1 is follower term=0

@@ -5,10 +5,10 @@
   1 is follower term=2
 > send 2->1 pre_vote term=3 last=9/1
   2->1 pre_vote
-    1->2 pre_vote_reply term=2 refused
+    1->2 pre_vote_reply term=2 rejected
 > send 2->1 pre_vote term=3 last=4/2
   2->1 pre_vote
-    1->2 pre_vote_reply term=2 refused
+    1->2 pre_vote_reply term=2 rejected
 > send 2->1 pre_vote term=3 last=5/2
   2->1 pre_vote
     1->2 pre_vote_reply term=3 granted

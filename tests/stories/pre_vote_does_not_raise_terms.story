@@ -1,4 +1,4 @@
-# A node that cannot reach the others repeats its pre-vote requests in the same term. It does not depose a healthy
+# A node that cannot reach the others retries its pre-vote requests in the same term. It does not depose a healthy
 # leader when it returns.
 # Thesis, section 9.6.
 

@@ -1,4 +1,4 @@
-# The number of uncommitted entries is limited. A proposal above the limit is refused as a whole. Further proposals are
+# The number of uncommitted entries is limited. A proposal above the limit is rejected as a whole. Further proposals are
 # accepted after the next commit.
 
 > silently nodes 1 2 3 queue=3

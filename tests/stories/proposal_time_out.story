@@ -1,5 +1,5 @@
-# A proposal that is not committed in time is answered with "unknown". It may be committed later, without a further
-# answer. New proposals are still accepted.
+# A proposal that is not committed in time gets the outcome "unknown". It may be committed later, without a second
+# response. New proposals are still accepted.
 
 > silently nodes 1 2 3 check_quorum=off proposal_timeout=3s
 > silently time_out 1

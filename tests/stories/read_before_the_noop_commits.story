@@ -1,5 +1,5 @@
 # A new leader does not know the commit index before its no-op is committed (thesis, section 6.4, step 1). The read
-# waits, although a majority has answered the heartbeats.
+# waits, although a majority has responded to the heartbeats.
 
 > nodes 1 2 3 log=1x2 term=1 commit=1
   1 is follower term=1

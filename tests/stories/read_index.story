@@ -1,4 +1,4 @@
-# A read on the leader is confirmed by a round of heartbeats that begins after its arrival. The answer is the commit
+# A read on the leader is confirmed by a heartbeat round that begins after its arrival. The response is the commit
 # index, without an entry or a write (thesis, section 6.4; design rule 10).
 
 > nodes 1 2 3

@@ -1,4 +1,4 @@
-# A leader is deposed while a read waits. The answer is that it does not lead. The outcome of a read is never unknown.
+# A leader is deposed while a read waits. The response is that it does not lead. The outcome of a read is never unknown.
 
 > nodes 1 2 3
   1 is follower term=0

@@ -1,4 +1,4 @@
-# A follower asks its leader, which proves its leadership and answers with its commit index. The follower answers the
+# A follower asks its leader, which proves its leadership and responds with its commit index. The follower serves the
 # read when it has applied this index. Reads that arrive during the request share the next one.
 
 > nodes 1 2 3

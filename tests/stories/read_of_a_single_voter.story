@@ -1,4 +1,4 @@
-# A leader that is the only voter needs no answers, but its no-op must be committed.
+# A leader that is the only voter needs no responses, but its no-op must be committed.
 
 > nodes 1
   1 is follower term=0

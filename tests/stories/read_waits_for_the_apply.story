@@ -1,4 +1,4 @@
-# A confirmed read is answered when its index is applied on this node.
+# A confirmed read is served when its index is applied on this node.
 
 > nodes 1 2 3
   1 is follower term=0

@@ -32,6 +32,6 @@
 > propose 1 a
   1 answers p2: node_is_not_leader
 
-# The no-op of the present term:
+# The no-op of the current term:
 > applied 1
   1 is leader term=2 vote=1 ready

@@ -1,4 +1,4 @@
-# The number of waiting reads and their waiting time are limited. An answered read makes room for the next one.
+# The number of waiting reads and their waiting time are limited. A completed read frees capacity for the next one.
 
 > nodes 1 2 3 reads=2 proposal_timeout=1s
   1 is follower term=0

@@ -1,5 +1,5 @@
-# Reads that arrive together share a round of heartbeats. Reads that arrive during a round share the next one, which
-# begins when the first is answered. A round confirms no later reads.
+# Reads that arrive together share a heartbeat round. Reads that arrive during a round share the next one, which
+# begins when the first gets a response. A round confirms no later reads.
 
 > nodes 1 2 3
   1 is follower term=0

@@ -1,6 +1,6 @@
 # A leader dies with its own removal only on its own disk. The other voter cannot win, because its log is shorter. The
-# removed node therefore campaigns without counting itself, commits its removal, hands over and steps down (thesis,
-# section 4.2.2).
+# removed node therefore campaigns without counting itself, commits its removal, transfers leadership and steps down
+# (thesis, section 4.2.2).
 
 > silently nodes 1 2
 > silently time_out 1

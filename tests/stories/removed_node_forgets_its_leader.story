@@ -1,4 +1,4 @@
-# A removed node hears of no later leader. It forgets the last one after an election timeout, also without quiescence.
+# A removed node hears of no later leader. It forgets the last one after an election timeout, even without quiescence.
 # Otherwise its node would send all requests for the partition there, even if that node is dead.
 
 > silently nodes 1 2 3

@@ -27,7 +27,7 @@
     2 is follower term=1 vote=1 leader=1
     2->1 heartbeat_reply term=1 round=8
   1->3 heartbeat
-    3->1 heartbeat_reply term=1 round=8 machine_hangs wants_state
+    3->1 heartbeat_reply term=1 round=8 machine_hangs wants_snapshot
   2->1 heartbeat_reply
   3->1 heartbeat_reply
     1 exports for 3 from 0

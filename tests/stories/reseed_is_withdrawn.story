@@ -1,4 +1,4 @@
-# The leader exports nothing. The follower withdraws its wish, and applies the entries that have waited.
+# The leader exports nothing. The follower withdraws its reseed request and applies the waiting entries.
 
 > silently nodes 1 2 3
 > silently time_out 1

@@ -16,7 +16,7 @@
 > settle
   1->2 heartbeat is lost
   1->3 heartbeat
-    3->1 heartbeat_reply term=1 round=4 machine_hangs wants_state
+    3->1 heartbeat_reply term=1 round=4 machine_hangs wants_snapshot
   3->1 heartbeat_reply
     1 exports for 3 from 0
     1->3 snapshot term=1 session=1 at=2/1 offset=0 data=a

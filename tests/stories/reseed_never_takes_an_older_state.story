@@ -22,7 +22,7 @@
   1->2 heartbeat
     2->1 heartbeat_reply term=1 round=6
   1->3 heartbeat
-    3->1 heartbeat_reply term=1 round=6 machine_hangs wants_state
+    3->1 heartbeat_reply term=1 round=6 machine_hangs wants_snapshot
   2->1 heartbeat_reply
   3->1 heartbeat_reply
     1 exports for 3 from 0

@@ -27,5 +27,5 @@
 > settle
   2->1 heartbeat is lost
   2->3 heartbeat
-    3->2 heartbeat_reply term=3 round=60 machine_hangs wants_state
+    3->2 heartbeat_reply term=3 round=60 machine_hangs wants_snapshot
   3->2 heartbeat_reply

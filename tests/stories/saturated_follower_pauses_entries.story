@@ -1,4 +1,4 @@
-# A follower with a slow disk accepts entries up to its limit, and refuses the rest. Its leader sends only heartbeats
+# A follower with a slow disk accepts entries up to its limit, and rejects the rest. Its leader sends only heartbeats
 # until a reply reports free space. It then continues after the follower's last durable entry.
 
 > silently nodes 1 2 3 wal_queue=2

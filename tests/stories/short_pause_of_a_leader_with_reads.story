@@ -1,4 +1,4 @@
-# After a short pause, the answers to a round that began after the read are still a proof: no later leader can have
+# After a short pause, the responses to a round that began after the read are still a proof: no later leader can have
 # committed an entry before that round began.
 
 > nodes 1 2 3

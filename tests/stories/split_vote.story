@@ -31,22 +31,22 @@
     4 writes #1: term=1 vote=2
     4->2 vote_reply term=1 granted
 
-# Each candidate refuses the other.
+# Each candidate rejects the other.
 > settle
   1->2 heartbeat_reply
     2->1 vote term=1 last=0/0
   1->2 vote
-    2->1 vote_reply term=1 refused
+    2->1 vote_reply term=1 rejected
   1->4 vote
-    4->1 vote_reply term=1 refused
+    4->1 vote_reply term=1 rejected
   2->1 vote
-    1->2 vote_reply term=1 refused
+    1->2 vote_reply term=1 rejected
   2->3 vote
-    3->2 vote_reply term=1 refused
+    3->2 vote_reply term=1 rejected
   3->1 vote_reply
   4->2 vote_reply
   2->1 vote
-    1->2 vote_reply term=1 refused
+    1->2 vote_reply term=1 rejected
   2->1 vote_reply
   4->1 vote_reply
     1 is follower term=1 vote=1

@@ -1,6 +1,6 @@
-# A leader was cut off while the others elected a new one. It learns of the newer term from the first answer, steps
+# A leader was cut off while the others elected a new one. It learns of the newer term from the first response, steps
 # down, and loses its uncommitted entry.
-# Raft paper, section 5.1. A follower must answer with its own term, or the old leader never learns of it.
+# Raft paper, section 5.1. A follower must respond with its own term, or the old leader never learns of it.
 
 > silently nodes 1 2 3 check_quorum=off
 > silently time_out 1

@@ -1,5 +1,5 @@
 # A leader steps down on request. The outcome of waiting proposals is unknown, and the group elects a new leader. A
-# follower refuses the request.
+# follower rejects the request.
 
 > silently nodes 1 2 3
 > silently time_out 1

@@ -1,4 +1,4 @@
-# A leader with a failed disk answers its callers and stops. The others elect a new leader.
+# A leader with a failed disk responds to its callers and stops. The others elect a new leader.
 # The result of a failed write is unknown, so the partition stops. The process continues.
 
 > silently nodes 1 2 3

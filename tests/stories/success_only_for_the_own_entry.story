@@ -1,5 +1,5 @@
 # Another leader's entry replaces a proposal at the same index. The caller does not get success for it, and each caller
-# gets one answer.
+# gets one response.
 # Raft paper, section 8; a client must know the entry (index and term) that it waits for.
 
 > silently nodes 1 2 3 check_quorum=off

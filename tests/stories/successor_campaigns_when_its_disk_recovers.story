@@ -25,7 +25,7 @@
     2 applies [2/2 noop]
     2 is leader term=2 vote=2 ready
 
-# The request expires, because the leader does not wait without end.
+# The request expires, because the leader does not wait forever.
 > disk 3 stalled
 > transfer 2 3
   2->3 timeout_now term=2

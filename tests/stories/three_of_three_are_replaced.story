@@ -1,6 +1,6 @@
 # A change of several voters uses a joint configuration, which needs the old and the new majority for commits and votes.
-# When it is committed, its leader appends the final configuration. Here, the leader is not part of it: it hands over
-# and steps down (Raft paper, section 6; thesis, section 4.3).
+# When it is committed, its leader appends the final configuration. Here, the leader is not part of it: it transfers
+# leadership and steps down (Raft paper, section 6; thesis, section 4.3).
 
 > silently nodes 1 2 3
 > silently nodes 4 5 6 voters=-

@@ -1,4 +1,4 @@
-# A stopped candidate restarts its timer when it continues, and waits for the answers to its requests.
+# A stopped candidate restarts its timer when it continues, and waits for the responses to its requests.
 
 > silently nodes 1 2 3
 > silently time_out 1

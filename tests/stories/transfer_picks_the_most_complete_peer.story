@@ -1,4 +1,4 @@
-# Without a target, the leadership goes to a follower with all committed entries, even if another one answers first.
+# Without a target, leadership goes to a follower with all committed entries, even if another one responds first.
 
 > silently nodes 1 2 3
 > silently time_out 1

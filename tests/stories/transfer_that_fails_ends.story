@@ -1,4 +1,4 @@
-# The target does not answer. After an election timeout, the transfer ends with an error, and the leader accepts
+# The target does not respond. After an election timeout, the transfer ends with an error, and the leader accepts
 # proposals again.
 # Thesis, section 3.10: the prior leader "aborts the transfer and resumes accepting client requests".
 

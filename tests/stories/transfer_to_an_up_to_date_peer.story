@@ -8,7 +8,7 @@
 > transfer 1 3
   1->3 timeout_now term=1
 
-# The leader refuses proposals during the transfer.
+# The leader rejects proposals during the transfer.
 > propose 1 a
   1 answers p2: transfer_in_progress
 > deliver timeout_now

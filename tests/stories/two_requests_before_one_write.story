@@ -12,4 +12,4 @@
   3->1 vote
 > release writes 1
   1->2 vote_reply term=1 granted
-  1->3 vote_reply term=1 refused
+  1->3 vote_reply term=1 rejected

@@ -1,4 +1,4 @@
-# A node that lags behind may not know the present leader, or a candidate that needs its vote. It follows the leader of
+# A node that lags behind may not know the current leader, or a candidate that needs its vote. It follows the leader of
 # a later term, and votes for an unknown node with a complete log (Raft paper, end of section 6). Before that, it must
 # have heard no leader for twice the longest election timeout. It never accepts an absurdly high term.
 

@@ -1,4 +1,4 @@
-# A caller gets "unknown" when its leader steps down, and the next leader still commits the entry. The answer "no" would
+# A caller gets "unknown" when its leader steps down, and the next leader still commits the entry. The response "no" would
 # therefore be wrong.
 
 > silently nodes 1 2 3

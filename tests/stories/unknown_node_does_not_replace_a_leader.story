@@ -1,4 +1,4 @@
-# An unknown node claims to lead, in the present term and in later ones. The leader and the followers that hear it
+# An unknown node claims to lead, in the current term and in later ones. The leader and the followers that hear it
 # ignore this claim, and vote requests with any log (design rule 5).
 
 > silently nodes 1 2 3

@@ -1,5 +1,5 @@
 # Messages of unknown nodes that could not win an election have no effect in any term. The same applies to messages for
-# another partition or node, and to messages from the node itself. Answers of unknown nodes never count.
+# another partition or node, and to messages from the node itself. Responses of unknown nodes never count.
 # A removed or misconfigured node must not disturb the group (thesis, section 4.2.3).
 
 > silently nodes 1 2 3

@@ -1,4 +1,4 @@
-# The answer to a vote request is sent only when the vote is durable. A crash before that revokes the vote, which no
+# The response to a vote request is sent only when the vote is durable. A crash before that revokes the vote, which no
 # node has seen.
 # Raft paper, section 5.2 and figure 2 ("updated on stable storage before responding").
 
@@ -10,7 +10,7 @@
     1 is follower term=1 vote=2
     1 writes #1: term=1 vote=2
 
-# No answer was sent. The node crashes before the write.
+# No response was sent. The node crashes before the write.
 > crash 1
 > restart 1
   1 is follower term=0
@@ -40,6 +40,6 @@
   1 is follower term=2 vote=2
 > send 3->1 vote term=2 last=0/0
   3->1 vote
-    1->3 vote_reply term=2 refused
+    1->3 vote_reply term=2 rejected
 > state 1
   1 is follower term=2 vote=2 last=0/0 durable=0 commit=0 applied=0

@@ -1,5 +1,5 @@
 # A node votes only for a log that is at least as up to date as its own: first by the last term, then by the length. It
-# adopts the higher term even if it refuses, so it acknowledges no entries of an older leader.
+# adopts the higher term even if it rejects, so it acknowledges no entries of an older leader.
 # Raft paper, sections 5.1 and 5.4.1.
 
 > nodes 1 log=1x3,2x2 term=2 voters=1,2,3,4,5
@@ -10,21 +10,21 @@
   2->1 vote
     1 is follower term=3
     1 writes #1: term=3 vote=0
-    1->2 vote_reply term=3 refused
+    1->2 vote_reply term=3 rejected
 
 # The same last term, but a shorter log:
 > send 3->1 vote term=4 last=4/2
   3->1 vote
     1 is follower term=4
     1 writes #2: term=4 vote=0
-    1->3 vote_reply term=4 refused
+    1->3 vote_reply term=4 rejected
 
 # An empty log:
 > send 4->1 vote term=5 last=0/0
   4->1 vote
     1 is follower term=5
     1 writes #3: term=5 vote=0
-    1->4 vote_reply term=5 refused
+    1->4 vote_reply term=5 rejected
 
 # The leader of term 4 learns of the higher term.
 > send 3->1 append term=4 prev=5/2 commit=5 [6/4 noop]

@@ -125,8 +125,8 @@ security_config write_settings(const std::string& directory, const std::string& 
   std::string all;
   for (const auto* authority : authorities)
     all += authority->certificate_text();
-  x.authorities_file = directory + "/" + name + "-authorities.pem";
-  write_text(x.authorities_file, all);
+  x.ca_file = directory + "/" + name + "-authorities.pem";
+  write_text(x.ca_file, all);
   return x;
 }
 

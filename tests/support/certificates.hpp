@@ -15,7 +15,7 @@ namespace kommander::test {
 struct certificate_request {
   std::string subject = "a node";
   std::vector<std::string> names = {"IP:127.0.0.1"}; ///< Subject alternative names as OpenSSL's configuration has them.
-  std::chrono::hours begin{-1};                      ///< Relative to the present time.
+  std::chrono::hours begin{-1};                      ///< Relative to the current time.
   std::chrono::hours end{24 * 365};
   bool authority = false;
   std::string usage; ///< Extended key usage; empty: any.
@@ -39,7 +39,7 @@ struct credentials {
 /// Signed by `issuer`, or by itself. Throws `std::runtime_error`.
 credentials issue(const certificate_request& request, const credentials* issuer = nullptr);
 
-/// An authority that has signed itself.
+/// A self-signed CA.
 credentials make_authority(const std::string& subject = "an authority");
 
 void write_text(const std::string& path, const std::string& text);

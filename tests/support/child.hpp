@@ -11,7 +11,7 @@
 
 namespace kommander::test {
 
-/// End of a process.
+/// Exit status of a process.
 struct ending {
   int code = 0;   ///< Exit code, if no signal ended it.
   int signal = 0; ///< Signal that ended the process. 0: none.
@@ -44,7 +44,7 @@ public:
     return pid_;
   }
 
-  /// Returns true if the process has not ended, also while it is stopped.
+  /// Returns true if the process has not ended, even while it is stopped.
   [[nodiscard]] bool alive() const;
 
   void signal(int number) const;

@@ -1,4 +1,4 @@
-/// Counters that answer with their next number, and clients that check that each number has exactly one owner.
+/// Counters that respond with their next number, and clients that check that each number has exactly one owner.
 #pragma once
 
 #include <algorithm>
@@ -13,13 +13,13 @@
 
 namespace kommander::test {
 
-/// The type of an entry names a counter. The payload "next" raises it. Any other payload is refused with its value.
+/// The type of an entry names a counter. The payload "next" raises it. Any other payload is rejected with its value.
 struct counters : map_rules {
   bytes apply(const entry& next) override {
     auto found = values.find(next.type);
     auto now = found != values.end() ? std::stoull(found->second) : 0;
     if (next.payload.view() != "next")
-      throw refused{"the counter is at " + std::to_string(now)};
+      throw rejection{"the counter is at " + std::to_string(now)};
     return bytes{values[next.type] = std::to_string(now + 1)};
   }
 };
@@ -31,7 +31,7 @@ inline std::string counter_key(std::uint32_t quarter) {
       return key;
 }
 
-/// Client of one counter, with a session of its own. Its requests have the numbers 1, 2, …, and every fifth one is refused.
+/// Client of one counter, with a session of its own. Its requests have the numbers 1, 2, …, and every fifth one is rejected.
 class counter_client {
 public:
   counter_client(std::string name, std::uint64_t id) : key{std::move(name)}, id_{id} {}
@@ -43,16 +43,16 @@ public:
       .type = key, .payloads = sequence % 5 == 0 ? "none" : "next", .key = key, .client = id_, .sequence = sequence};
   }
 
-  /// Returns false if the request must be repeated. Throws if its result is lost, or differs from the first one.
+  /// Returns false if the request must be retried. Throws if its result is lost, or differs from the first one.
   bool take(const propose& sent, const propose_result& got) {
-    auto text = std::string{to_string(got.code)} + " " + std::string{got.answer.view()} + got.reason;
+    auto text = std::string{to_string(got.code)} + " " + std::string{got.response.view()} + got.reason;
     auto wrong = [&](const std::string& why) {
       return std::runtime_error{"request " + std::to_string(sent.sequence) + " of client " + to_string(id_)
                                 + " has got \"" + text + "\"" + why};
     };
     if (retry_of(got.code) != retry::never && got.code != status::session_expired)
       return false;
-    if (got.code != (sent.sequence % 5 == 0 ? status::refused : status::success))
+    if (got.code != (sent.sequence % 5 == 0 ? status::rejected : status::success))
       throw wrong("");
     if (sent.sequence <= results_.size()) {
       if (text != results_[sent.sequence - 1])
@@ -61,7 +61,7 @@ public:
     } else {
       results_.push_back(text);
       if (got.code == status::success)
-        numbers.push_back(std::stoull(std::string{got.answer.view()}));
+        numbers.push_back(std::stoull(std::string{got.response.view()}));
     }
     return true;
   }

@@ -1,4 +1,4 @@
-/// Files of credentials for tests.
+/// Credentials files for tests.
 #pragma once
 
 #include <filesystem>
@@ -15,9 +15,9 @@ inline std::string token_of(const std::string& name) {
 }
 
 /// Returns the line of a credential with one token. `more`: further proofs and limits.
-inline std::string credential_line(const std::string& name, const std::string& right, const std::string& token,
+inline std::string credential_line(const std::string& name, const std::string& permission, const std::string& token,
                                    const std::string& more = {}) {
-  return name + " " + right + " token-sha256=" + net::token_hash(token) + " " + more + "\n";
+  return name + " " + permission + " token-sha256=" + net::token_hash(token) + " " + more + "\n";
 }
 
 /// Replaces the file in one step, and returns its path.

@@ -1,4 +1,4 @@
-/// A divisible state machine with one text for each key, in memory. A test derives the rules for its entries from `map_rules`.
+/// A divisible state machine with one string for each key, in memory. A test derives the rules for its entries from `map_rules`.
 #pragma once
 
 #include <cstdint>
@@ -47,7 +47,7 @@ struct map_rules {
 };
 
 struct map_options {
-  std::string folder = {};           ///< Folder for a `saved_map` of each partition. Empty: no files and no snapshots.
+  std::string directory = {}; ///< Directory for a `saved_map` of each partition. Empty: no files and no snapshots.
   std::uint64_t save_every = 10'000; ///< Entries between two writes of a file.
   bool detached = true;              ///< False in virtual time.
 };
@@ -64,7 +64,7 @@ struct saved_map {
     byte_writer out{all};
     out(index, cluster, pairs, results.after);
     for (const auto& each : results.results)
-      out(each.index, each.answer, each.refused);
+      out(each.index, each.response, each.rejected);
     if (!(std::ofstream{path + ".new", std::ios::binary} << all << std::flush))
       throw std::runtime_error{"cannot write " + path};
     std::filesystem::rename(path + ".new", path);
@@ -79,7 +79,7 @@ struct saved_map {
     in(found.index, found.cluster, found.pairs, found.results.after);
     while (in.ok() && in.remaining() > 0) {
       auto& each = found.results.results.emplace_back();
-      in(each.index, each.answer, each.refused);
+      in(each.index, each.response, each.rejected);
     }
     return found;
   }
@@ -150,7 +150,7 @@ struct map_partition {
 
   applied apply(const apply_entries& committed, std::uint64_t save_every) {
     rules->version_in_effect = committed.version;
-    auto answer = apply_each(committed, [&](const entry& next) {
+    auto response = apply_each(committed, [&](const entry& next) {
       if (next.index <= now.index) // an import has overtaken this message
         return bytes{};
       now.index = next.index;
@@ -158,13 +158,13 @@ struct map_partition {
       return rules->apply(next);
     });
     if (!path.empty())
-      now.results.add(answer.results, committed.results_kept);
-    if (answer.stop)
-      now.index = answer.stop->rest.front().index - 1;
+      now.results.add(response.results, committed.results_kept);
+    if (response.stop)
+      now.index = response.stop->rest.front().index - 1;
     else
-      answer.durable_index = save(save_every).durable_index;
-    answer.state_bytes = now.pairs.size();
-    return answer;
+      response.durable_index = save(save_every).durable_index;
+    response.state_bytes = now.pairs.size();
+    return response;
   }
 
   import_result take(const import_state& part, const map_maker& make) {
@@ -189,28 +189,28 @@ inline divisible_state_machine::behavior_type map_machine(divisible_state_machin
   auto all = std::make_shared<std::map<partition_id, map_partition>>();
   auto make = std::make_shared<map_maker>(maker); // it may have a state
   auto path_of = [=](partition_id id) {
-    return options.folder.empty() ? "" : options.folder + "/partition-" + to_string(id);
+    return options.directory.empty() ? "" : options.directory + "/partition-" + to_string(id);
   };
   return {
     [=](const get_durable_index& x) {
       auto& own = (*all)[x.partition] = {(*make)(x.partition), path_of(x.partition), {{}, x.cluster}};
       if (!own.path.empty())
-        std::filesystem::create_directories(options.folder);
+        std::filesystem::create_directories(options.directory);
       auto found = saved_map::read(own.path);
       own.now = found.value_or(own.now);
       own.durable = own.now.index;
       map_partition::load(*own.rules, own.now.pairs);
-      return durable_state{own.durable, found ? found->cluster : 0, own.now.pairs.size(), options.folder,
+      return durable_state{own.durable, found ? found->cluster : 0, own.now.pairs.size(), options.directory,
                            own.now.results};
     },
     [=](const apply_entries& x) { return all->at(x.partition).apply(x, options.save_every); },
     [=](const machine_query& x) {
       auto& rules = *all->at(x.partition).rules;
       rules.version_in_effect = x.version;
-      return machine_answer{rules.query(x.payload)};
+      return machine_response{rules.query(x.payload)};
     },
     [=](const export_state& x) {
-      if (options.folder.empty())
+      if (options.directory.empty())
         throw std::logic_error{"the data are only in memory, and the log is complete"};
       return all->at(x.partition).give(x, {});
     },
@@ -222,7 +222,7 @@ inline divisible_state_machine::behavior_type map_machine(divisible_state_machin
     [=](const abort_import& x) { all->at(x.partition).arriving.clear(); },
     [=](const drop_partition& x) {
       all->erase(x.partition);
-      if (!options.folder.empty())
+      if (!options.directory.empty())
         std::filesystem::remove(path_of(x.partition));
     },
     [=](const export_range& x) {

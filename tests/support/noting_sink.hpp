@@ -1,4 +1,4 @@
-/// A sink of the application for lines of the library.
+/// An application sink for the library's log lines.
 #pragma once
 
 #include <functional>

@@ -1,4 +1,4 @@
-/// Compares real answers of an HTTP port with its `/openapi.json`.
+/// Compares real responses of an HTTP port with its `/openapi.json`.
 #pragma once
 
 #include <algorithm>
@@ -19,7 +19,7 @@ public:
 
   explicit openapi(const std::string& document) : document_(json::parse(document)) {}
 
-  /// Returns the first difference between an answer and the document; empty: none. `target` may have a query.
+  /// Returns the first difference between a response and the document; empty: none. `target` may have a query.
   std::string check(std::string method, const std::string& target, int status, const std::string& type,
                     const std::string& body) {
     auto place = method + " " + target + " -> " + std::to_string(status) + ": ";

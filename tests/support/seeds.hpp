@@ -1,4 +1,4 @@
-/// Dose of the long seeded tests.
+/// Number of seeds for the long seeded tests.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-/// Commands of the shell.
+/// Runs shell commands.
 #pragma once
 
 #include <array>

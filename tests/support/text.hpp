@@ -1,4 +1,4 @@
-/// Texts, and files as texts.
+/// String and file helpers.
 #pragma once
 
 #include <fstream>

@@ -1,4 +1,4 @@
-/// Keys of the records of a log on disk. See wal/format/record.hpp for the format.
+/// Record keys of the on-disk logs. See wal/format/record.hpp for the format.
 #pragma once
 
 #include <array>
@@ -15,7 +15,7 @@ class Slice;
 
 namespace kommander::wal_keys {
 
-/// Key with its bytes in place, because a write must not allocate memory for keys.
+/// Stores its bytes inline, so that writes do not allocate for keys.
 class key {
 public:
   key(wal_record::tag what, partition_id partition) noexcept {
@@ -50,7 +50,7 @@ private:
   std::size_t size_ = 0;
 };
 
-/// Keys from `from` to before `to`.
+/// The half-open key range [from, to).
 struct range {
   range(std::string_view first, std::string_view end) : from{first}, to{end} {
     // nop
@@ -103,13 +103,13 @@ inline log_index index_of(std::string_view entry_key) noexcept {
   return log_index{read_big_endian(entry_key.substr(std::min(partition_prefix_bytes, entry_key.size())))};
 }
 
-/// Returns the key of a value of the node.
+/// Returns the key of a node metadata value.
 inline std::string of_metadata(std::string_view name) {
   return static_cast<char>(wal_record::tag::metadata) + std::string{name};
 }
 
-/// Name and content of the value with the format version. It is plain text and not a record, so that each later version
-/// can read it.
+/// Metadata name and value of the format version. Stored as plain text, not as a record, so that any version can read
+/// it.
 inline constexpr const char* format_name = "kommander.format";
 inline constexpr const char* format_value = "1";
 

@@ -16,7 +16,7 @@ std::uint64_t checksum_of(std::string_view body) noexcept {
   return XXH3_64bits(body.data(), body.size());
 }
 
-/// Appends `version tag partition`, what `put_content` puts, and the checksum over all of it.
+/// Appends `version tag partition`, the output of `put_content`, and a checksum over all of it.
 template <class F>
 void encode_record(std::string& out, tag what, partition_id partition, F put_content) {
   auto start = out.size();
@@ -36,8 +36,8 @@ verdict verify_checksum(std::string_view record) {
   return read_little_endian(record.substr(body.size())) == checksum_of(body) ? verdict::good : verdict::bad_checksum;
 }
 
-/// Verifies what all records have in common, then lets `get_content` read the rest of the body. Its result is false if
-/// the content belongs to another key. Changes `value` only if the record is good.
+/// Verifies the common fields, then calls `get_content`, which reads the rest of the body and returns false if it
+/// belongs to another key. Changes `value` only if the record is good.
 template <class T, class F>
 verdict decode_record(const bytes& record, tag what, partition_id partition, T& value, F get_content) {
   if (auto v = verify_checksum(record.view()); v != verdict::good)

@@ -1,4 +1,4 @@
-/// Records of a log on disk: format, encoding, and detection of damage. All adapters on disk use them.
+/// Log record format, encoding and corruption detection. Shared by all on-disk adapters.
 ///
 /// Format
 /// ------
@@ -11,19 +11,19 @@
 ///                                                         [steady time,] type, payload
 ///   's'   term and vote            's' partition          current_term, voted_for (varints), 1: incomplete + 2: unconfirmed
 ///   'c'   commit hint              'c' partition          index (varint)
-///   'b'   boundary of compaction   'b' partition          index, term (varints)
+///   'b'   compaction boundary      'b' partition          index, term (varints)
 ///   'e'   copy of a config entry   'g' partition index    the same entry; remains after compaction, or is a snapshot's
-///   'k'   kept state               'k' partition          index (varint), data (byte run)
-///   'm'   value of the node        'm' name               name, value (byte runs); the partition is 0
+///   'k'   replica state             'k' partition          index (varint), data (byte string)
+///   'm'   node metadata            'm' name               name, value (byte strings); the partition is 0
 ///
-/// Partition and index in keys have 8 bytes each, big-endian, so that keys sort as the log does. Varints and byte runs
-/// are those of kommander/detail/encoding.hpp. The body repeats the key, so a record under another key does not verify.
+/// Partition and index are 8 big-endian bytes each in keys, so that keys sort in log order. Varints and byte strings
+/// are defined in kommander/detail/encoding.hpp. The body repeats the key, so a misplaced record fails verification.
 ///
 /// States after a crash
 /// --------------------
-/// All records of one `wal::write` are one atomic write of the database below:
+/// All records of one `wal::write` form one atomic write to the underlying database:
 ///   crash before the database wrote its log file    nothing of the write, which was never acknowledged
-///   crash during this write or before its sync      all or nothing: the database removes an incomplete last write
+///   crash during this write or before its sync      all or nothing: the database removes a torn last write
 ///   crash after the sync                            all
 /// Everything else is damage. The log reports it and removes nothing:
 ///   invalid entry record                            recovery stops before it: `damaged_at`
@@ -57,7 +57,7 @@ enum class tag : std::uint8_t {
   config = 'g', ///< In keys only.
 };
 
-/// Result of the verification of a record.
+/// Result of verifying a record.
 enum class verdict : std::uint8_t {
   good,
   too_short, ///< Shorter than any record.

@@ -1,5 +1,5 @@
-// An iterator reads table files on the thread that moves it. So the file system can see each error that RocksDB may drop: a failed
-// read, a short one, a wrong block checksum, and a table that does not open. That needs no further I/O.
+// An iterator reads table files on the calling thread, so a file system wrapper can catch, without extra I/O, every
+// error that RocksDB may swallow: failed or short reads, bad block checksums, and tables that fail to open.
 #include "kommander/detail/checked_iterator.hpp"
 
 #include <rocksdb/db.h>
@@ -24,19 +24,19 @@ static_assert(rocksdb_version < std::tuple{8, 1, 0} || rocksdb_version >= std::t
 /// All releases from 8.6 on have upstream's fixes (pull requests 11782 and 11786), and may use other block checksums.
 constexpr bool drops_errors = rocksdb_version < std::tuple{8, 6, 0};
 
-/// What the file system has seen on behalf of one iterator.
+/// Errors that the file system has observed on behalf of one iterator.
 struct read_watch {
   rocksdb::Status error;
   const void* opening =
     nullptr; ///< File that RocksDB has not yet accepted as a table. Its reads are not single blocks.
 
-  void note(const rocksdb::Status& outcome) {
+  void record(const rocksdb::Status& outcome) {
     if (error.ok())
       error = outcome;
   }
 };
 
-/// Set while this thread moves a checked iterator.
+/// Set while this thread advances a checked iterator.
 thread_local read_watch* active_watch = nullptr;
 
 /// A block ends with its compression type (1 byte) and its checksum (4), into which the table format mixes that type.
@@ -58,7 +58,7 @@ public:
 
   ~watched_table() override {
     if (active_watch != nullptr && active_watch->opening == this)
-      active_watch->note(rocksdb::Status::Corruption("damaged table metadata in " + path_));
+      active_watch->record(rocksdb::Status::Corruption("damaged table metadata in " + path_));
   }
 
   rocksdb::IOStatus Read(std::uint64_t offset, std::size_t size, const rocksdb::IOOptions& options,
@@ -67,9 +67,9 @@ public:
     if (active_watch == nullptr)
       return outcome;
     if (!outcome.ok())
-      active_watch->note(outcome);
+      active_watch->record(outcome);
     else if (active_watch->opening != this && (result->size() != size || !is_intact_block(result->ToStringView())))
-      active_watch->note(
+      active_watch->record(
         rocksdb::Status::Corruption("damaged block in " + path_ + " at offset " + std::to_string(offset)));
     return outcome;
   }
@@ -102,7 +102,7 @@ public:
     if (outcome.ok())
       *file = std::make_unique<watched_table>(std::move(*file), path);
     if (active_watch != nullptr) {
-      active_watch->note(outcome);
+      active_watch->record(outcome);
       active_watch->opening = file->get();
     }
     return outcome;
@@ -121,7 +121,7 @@ class watched_iterator final : public rocksdb::Iterator {
 public:
   watched_iterator(rocksdb::DB& db, rocksdb::ReadOptions& options) {
     options.readahead_size = 0; // each read is then one block, and the kernel reads ahead
-    options.table_filter = [this](const rocksdb::TableProperties&) { // follows each successful opening
+    options.table_filter = [this](const rocksdb::TableProperties&) { // called after each table is opened successfully
       watch_.opening = nullptr;
       return true;
     };

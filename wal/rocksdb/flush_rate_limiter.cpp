@@ -8,43 +8,43 @@ namespace {
 
 using std::chrono::microseconds;
 
-constexpr microseconds full_after{1 + 1'000'000 * pace_account::piece_bytes / pace_account::bytes_per_second_min};
+constexpr microseconds refill_time{1 + 1'000'000 * flush_budget::burst_bytes / flush_budget::bytes_per_second_min};
 
 constexpr std::int64_t bytes_in(microseconds time) noexcept {
-  return pace_account::bytes_per_second_min * time.count() / 1'000'000;
+  return flush_budget::bytes_per_second_min * time.count() / 1'000'000;
 }
 
 } // namespace
 
-bool pace_account::logged(std::int64_t bytes) noexcept {
-  auto more = bytes * bytes_per_logged_byte;
-  saved_ = std::max(saved_, std::min(saved_ + more, std::max(saved_bytes_max, more)));
-  return saved_ >= piece_bytes;
+bool flush_budget::on_log_write(std::int64_t bytes) noexcept {
+  auto credit = bytes * bytes_per_logged_byte;
+  available_ = std::max(available_, std::min(available_ + credit, std::max(credit_bytes_max, credit)));
+  return available_ >= burst_bytes;
 }
 
-microseconds pace_account::take(std::int64_t bytes, time_point now) noexcept {
-  auto passed = std::chrono::duration_cast<microseconds>(now - then_);
-  if (passed > microseconds{0}) {
-    then_ += passed;
-    saved_ = std::max(saved_, std::min(saved_ + bytes_in(std::min(passed, full_after)), piece_bytes));
+microseconds flush_budget::take(std::int64_t bytes, time_point now) noexcept {
+  auto elapsed = std::chrono::duration_cast<microseconds>(now - last_refill_);
+  if (elapsed > microseconds{0}) {
+    last_refill_ += elapsed;
+    available_ = std::max(available_, std::min(available_ + bytes_in(std::min(elapsed, refill_time)), burst_bytes));
   }
-  auto wanted = std::min(bytes, piece_bytes);
-  if (wanted > saved_)
-    return microseconds{1 + (wanted - saved_) * 1'000'000 / bytes_per_second_min};
-  saved_ -= wanted;
+  auto needed = std::min(bytes, burst_bytes);
+  if (needed > available_)
+    return microseconds{1 + (needed - available_) * 1'000'000 / bytes_per_second_min};
+  available_ -= needed;
   return microseconds{0};
 }
 
-void flush_rate_limiter::logged(std::size_t bytes) {
+void flush_rate_limiter::on_log_write(std::size_t bytes) {
   std::lock_guard guard{mutex_};
-  if (account_.logged(static_cast<std::int64_t>(bytes)))
-    more_.notify_one();
+  if (budget_.on_log_write(static_cast<std::int64_t>(bytes)))
+    refilled_.notify_one();
 }
 
 void flush_rate_limiter::set_enabled(bool enabled) {
   std::lock_guard guard{mutex_};
   enabled_ = enabled;
-  more_.notify_all();
+  refilled_.notify_all();
 }
 
 void flush_rate_limiter::Request(std::int64_t bytes, rocksdb::Env::IOPriority priority, rocksdb::Statistics*) {
@@ -54,10 +54,10 @@ void flush_rate_limiter::Request(std::int64_t bytes, rocksdb::Env::IOPriority pr
     return;
   std::unique_lock guard{mutex_};
   while (enabled_) {
-    auto wait = account_.take(bytes, std::chrono::steady_clock::now());
+    auto wait = budget_.take(bytes, std::chrono::steady_clock::now());
     if (wait == microseconds{0})
       return;
-    more_.wait_for(guard, wait);
+    refilled_.wait_for(guard, wait);
   }
 }
 

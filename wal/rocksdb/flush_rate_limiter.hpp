@@ -12,38 +12,38 @@
 
 namespace kommander {
 
-/// Number of bytes that table files may receive now. It grows with time and with the bytes written to the log, so that
-/// flushes and compactions keep up with any load. The caller passes the time.
-class pace_account {
+/// Token bucket for table file writes. It refills with time and with the bytes written to the log, so that flushes and
+/// compactions keep up with any load. The caller supplies the time.
+class flush_budget {
 public:
   using time_point = std::chrono::steady_clock::time_point;
 
   /// Rate that is always allowed.
   static constexpr std::int64_t bytes_per_second_min = std::int64_t{16} << 20;
 
-  /// Bytes for table files per byte in the log. A flush writes each byte once, and compactions two or three times more.
+  /// Budget per logged byte. A flush writes each byte once, and compactions two or three more times.
   static constexpr std::int64_t bytes_per_logged_byte = 4;
 
-  /// Maximum bytes per request, and of the budget that grows with time. A sync waits for little more than this.
-  static constexpr std::int64_t piece_bytes = std::int64_t{256} << 10;
+  /// Caps both a single request and the time-based budget. A sync waits for little more than this.
+  static constexpr std::int64_t burst_bytes = std::int64_t{256} << 10;
 
-  /// Maximum budget from writes to the log. A single larger write may exceed it.
-  static constexpr std::int64_t saved_bytes_max = std::int64_t{1} << 20;
+  /// Caps the budget earned by log writes. A single larger write may exceed it.
+  static constexpr std::int64_t credit_bytes_max = std::int64_t{1} << 20;
 
-  explicit pace_account(time_point now) noexcept : then_{now} {
+  explicit flush_budget(time_point now) noexcept : last_refill_{now} {
     // nop
   }
 
-  /// Adds the budget for one write of `bytes` to the log. Returns true if the budget allows a whole piece.
-  bool logged(std::int64_t bytes) noexcept;
+  /// Credits a log write of `bytes`. Returns true if the budget now covers a full burst.
+  bool on_log_write(std::int64_t bytes) noexcept;
 
-  /// Takes `bytes`, but at most `piece_bytes`, from the budget. Returns 0 if the budget was sufficient, and otherwise
-  /// the time until it is, if the log does not grow.
+  /// Takes `bytes`, capped at `burst_bytes`, from the budget. Returns 0 on success, and otherwise how long to wait if
+  /// the log does not grow.
   std::chrono::microseconds take(std::int64_t bytes, time_point now) noexcept;
 
 private:
-  std::int64_t saved_ = piece_bytes;
-  time_point then_;
+  std::int64_t available_ = burst_bytes;
+  time_point last_refill_;
 };
 
 /// Delays RocksDB's flushes and compactions until the budget allows them. Requests with the priority `IO_USER` never
@@ -51,9 +51,9 @@ private:
 class flush_rate_limiter final : public rocksdb::RateLimiter {
 public:
   /// Reports one write of `bytes` to the log.
-  void logged(std::size_t bytes);
+  void on_log_write(std::size_t bytes);
 
-  /// Enables or disables the limit. It is off at first, because a log must open and close at full speed.
+  /// The limit is initially off, because a log must open and close at full speed.
   void set_enabled(bool enabled);
 
   using RateLimiter::Request;
@@ -61,7 +61,7 @@ public:
   void Request(std::int64_t bytes, rocksdb::Env::IOPriority priority, rocksdb::Statistics*) override;
 
   [[nodiscard]] std::int64_t GetSingleBurstBytes() const override {
-    return pace_account::piece_bytes;
+    return flush_budget::burst_bytes;
   }
 
   [[nodiscard]] std::int64_t GetTotalBytesThrough(rocksdb::Env::IOPriority) const override {
@@ -73,20 +73,20 @@ public:
   }
 
   [[nodiscard]] std::int64_t GetBytesPerSecond() const override {
-    return pace_account::bytes_per_second_min;
+    return flush_budget::bytes_per_second_min;
   }
 
   void SetBytesPerSecond(std::int64_t) override {
-    // nop: the load of the log determines the rate
+    // nop: the write load determines the rate
   }
 
 private:
   std::atomic<std::int64_t> bytes_{0};
   std::atomic<std::int64_t> requests_{0};
   std::mutex mutex_; ///< Protects the fields below.
-  std::condition_variable more_;
+  std::condition_variable refilled_;
   bool enabled_ = false;
-  pace_account account_{std::chrono::steady_clock::now()};
+  flush_budget budget_{std::chrono::steady_clock::now()};
 };
 
 } // namespace kommander

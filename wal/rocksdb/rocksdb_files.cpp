@@ -23,11 +23,10 @@ namespace kommander {
 
 namespace {
 
-/// Bytes that are filled with zeros at once. More slow down the sync that writes them, and fewer need more such syncs.
-constexpr std::size_t zeros_bytes = std::size_t{512} << 10;
+/// Zero-fill chunk size. Larger chunks slow down the sync that writes them; smaller ones cause more such syncs.
+constexpr std::size_t zero_fill_bytes = std::size_t{512} << 10;
 
-/// Log file with zeros behind its data. A second descriptor writes them. If this fails, the file continues without
-/// them.
+/// Log file that is zero-filled ahead of its data through a second descriptor. If that fails, writes go on without it.
 class zeroed_ahead_file final : public rocksdb::FSWritableFileOwnerWrapper {
 public:
   zeroed_ahead_file(std::unique_ptr<rocksdb::FSWritableFile> target, const std::string& path)
@@ -41,7 +40,7 @@ public:
     stop_filling();
   }
 
-  /// One step must not take the rest of a small disk.
+  /// A single preallocation must not use up a small disk.
   void SetPreallocationBlockSize(std::size_t size) override {
     auto share = disk_.disk_bytes == 0 ? size : static_cast<std::size_t>(disk_.free_bytes / 16);
     FSWritableFileOwnerWrapper::SetPreallocationBlockSize(std::min(size, share));
@@ -51,7 +50,7 @@ public:
 
   rocksdb::IOStatus Append(const rocksdb::Slice& data, const rocksdb::IOOptions& options,
                            rocksdb::IODebugContext* context) override {
-    fill_behind(end_ + data.size());
+    zero_fill_from(end_ + data.size());
     auto appended = FSWritableFileOwnerWrapper::Append(data, options, context);
     end_ += data.size();
     return appended;
@@ -60,7 +59,7 @@ public:
   rocksdb::IOStatus Append(const rocksdb::Slice& data, const rocksdb::IOOptions& options,
                            const rocksdb::DataVerificationInfo& verification,
                            rocksdb::IODebugContext* context) override {
-    fill_behind(end_ + data.size());
+    zero_fill_from(end_ + data.size());
     auto appended = FSWritableFileOwnerWrapper::Append(data, options, verification, context);
     end_ += data.size();
     return appended;
@@ -72,13 +71,13 @@ public:
   }
 
 private:
-  void fill_behind(std::size_t end) {
-    static const std::vector<char> zeros(zeros_bytes);
+  void zero_fill_from(std::size_t end) {
+    static const std::vector<char> zeros(zero_fill_bytes);
     if (descriptor_ < 0 || end <= filled_)
       return;
     if (::pwrite(descriptor_, zeros.data(), zeros.size(), static_cast<off_t>(end)) < 0)
       stop_filling();
-    filled_ = end + zeros_bytes;
+    filled_ = end + zero_fill_bytes;
   }
 
   void stop_filling() {
@@ -88,7 +87,7 @@ private:
   }
 
   int descriptor_;
-  wal_space disk_;         ///< As of the creation of the file.
+  wal_space disk_;         ///< Measured when the file was created.
   std::size_t end_ = 0;    ///< End of the data.
   std::size_t filled_ = 0; ///< End of the zeros.
 };
@@ -133,7 +132,7 @@ public:
     return opened;
   }
 
-  /// RocksDB deletes the newest of its unneeded log files first. After a crash, the rest would look like lost writes.
+  /// RocksDB deletes obsolete log files newest first. After a crash, the resulting gap would look like lost writes.
   rocksdb::IOStatus DeleteFile(const std::string& path, const rocksdb::IOOptions& options,
                                rocksdb::IODebugContext* context) override {
     if (!path.ends_with(".log"))
@@ -205,7 +204,7 @@ std::uint32_t crc32c(std::string_view data) noexcept {
   return ~crc;
 }
 
-/// Most of a log file may be zeros. The comparison with itself takes many bytes at once.
+/// A log file may be mostly zeros. Comparing the data with itself, shifted by one, checks many bytes at a time.
 bool is_zeros(std::string_view data) noexcept {
   return data.empty() || (data.front() == 0 && data.substr(1) == data.substr(0, data.size() - 1));
 }
@@ -215,7 +214,7 @@ struct fragment {
   std::string_view payload;
 };
 
-/// Returns the fragment at the start of `rest`, the rest of a block. Unset: no intact one.
+/// Returns the fragment at the start of `rest`, the remainder of a block, if it is intact.
 std::optional<fragment> fragment_at(std::string_view rest) noexcept {
   if (rest.size() < header_bytes)
     return std::nullopt;
@@ -238,9 +237,9 @@ public:
     std::uint64_t offset = 0;
   };
 
-  /// Continues with the next file. Returns the first gap that is proven. Unset: none.
+  /// Scans the next file. Returns the first proven gap, if any.
   std::optional<gap> scan(const std::filesystem::path& file) {
-    break_ = {};
+    first_invalid_ = {};
     pending_ = {};
     std::ifstream in{file, std::ios::binary};
     std::string buffer(read_blocks * block_bytes, '\0');
@@ -251,23 +250,23 @@ public:
         if (!scan_block(file, offset + at, read.substr(at, block_bytes)))
           return gap_;
     }
-    if (pending_ && !break_)
-      break_ = gap{file, pending_->offset};
-    if (break_ && !before_)
-      before_ = break_;
+    if (pending_ && !first_invalid_)
+      first_invalid_ = gap{file, pending_->offset};
+    if (first_invalid_ && !earlier_invalid_)
+      earlier_invalid_ = first_invalid_;
     garbled_before_ = garbled_before_ || garbled_;
     return std::nullopt;
   }
 
-  /// Returns the first invalid place of the last file.
+  /// Returns the first invalid position in the last file.
   [[nodiscard]] const std::optional<gap>& tail() const noexcept {
-    return break_;
+    return first_invalid_;
   }
 
 private:
   struct pending_record {
     std::string header;               ///< Header of its batch, as far as it was read.
-    std::optional<std::uint64_t> end; ///< Number of the operation after it. Unset: the header is incomplete.
+    std::optional<std::uint64_t> end; ///< Next sequence number. Unset while the header is incomplete.
     std::uint64_t offset = 0;
     std::uint64_t gap_offset = 0; ///< Start of a gap before it.
   };
@@ -277,13 +276,13 @@ private:
     for (std::size_t at = 0; at + header_bytes <= block.size();) {
       auto rest = block.substr(at);
       if (auto found = fragment_at(rest)) {
-        if (!take(file, offset + at, *found))
+        if (!on_fragment(file, offset + at, *found))
           return false;
         at += header_bytes + found->payload.size();
         continue;
       }
-      if (!break_)
-        break_ = gap{file, pending_ ? pending_->offset : offset + at};
+      if (!first_invalid_)
+        first_invalid_ = gap{file, pending_ ? pending_->offset : offset + at};
       pending_.reset();
       if (is_zeros(rest))
         return true;
@@ -293,7 +292,7 @@ private:
     return true;
   }
 
-  bool take(const std::filesystem::path& file, std::uint64_t offset, const fragment& next) {
+  bool on_fragment(const std::filesystem::path& file, std::uint64_t offset, const fragment& next) {
     if (next.type == full || next.type == first)
       pending_ = pending_record{{}, std::nullopt, offset, pending_ ? pending_->offset : offset};
     if (!pending_)
@@ -306,7 +305,7 @@ private:
         return false;
     }
     if (next.type == full || next.type == last) {
-      next_ = record.end ? record.end : next_;
+      next_sequence_ = record.end ? record.end : next_sequence_;
       pending_.reset();
     }
     return true;
@@ -316,22 +315,22 @@ private:
   bool begin(const std::filesystem::path& file, pending_record& record) {
     auto sequence = read_little_endian(record.header.substr(0, 8));
     auto count = read_little_endian(record.header.substr(8, 4));
-    // The first intact record has no expected number, but RocksDB never writes behind an incomplete record. The
-    // exception is the empty record with which it ends a recovery, before it deletes the old files.
-    if (next_ ? sequence > *next_ : break_ || (garbled_before_ && count > 0)) {
-      gap_ = break_ ? *break_ : before_ ? *before_ : gap{file, record.gap_offset};
+    // The first intact record has no expected sequence number, but RocksDB never writes after a torn record. The
+    // exception is the empty record that ends a recovery, before the old files are deleted.
+    if (next_sequence_ ? sequence > *next_sequence_ : first_invalid_ || (garbled_before_ && count > 0)) {
+      gap_ = first_invalid_ ? *first_invalid_ : earlier_invalid_ ? *earlier_invalid_ : gap{file, record.gap_offset};
       return false;
     }
     record.end = sequence + count;
     return true;
   }
 
-  std::optional<std::uint64_t> next_;     ///< Number of the next operation. Unset: no intact record yet.
-  std::optional<pending_record> pending_; ///< Record without its last fragment.
-  std::optional<gap> break_;              ///< First invalid place of this file.
-  std::optional<gap> before_;             ///< First invalid place of earlier files.
-  bool garbled_ = false;                  ///< True if an invalid place has other bytes than zeros.
-  bool garbled_before_ = false;           ///< `garbled_` of earlier files.
+  std::optional<std::uint64_t> next_sequence_; ///< Expected sequence number. Unset before the first intact record.
+  std::optional<pending_record> pending_;      ///< Record that still lacks its last fragment.
+  std::optional<gap> first_invalid_;           ///< First invalid position in this file.
+  std::optional<gap> earlier_invalid_;         ///< First invalid position in earlier files.
+  bool garbled_ = false;                       ///< True if an invalid region contains non-zero bytes.
+  bool garbled_before_ = false;                ///< `garbled_` of earlier files.
   gap gap_;
 };
 
@@ -349,18 +348,18 @@ failure_or<done> check_log_files(const std::string& directory) {
       "the log in '" + directory + "' is damaged: " + what
         + "; move the directory away and let the other nodes bring this one up to date, or restore a copy"};
   };
-  if (auto damage = detail::damage_in_manifest(directory); !damage.empty())
+  if (auto damage = detail::find_manifest_corruption(directory); !damage.empty())
     return damaged(damage);
   log_file_scan scan;
-  std::vector<log_file_scan::gap> endless_tails;
+  std::vector<log_file_scan::gap> tails_to_truncate;
   for (const auto& file : files) {
     if (auto gap = scan.scan(file))
       return damaged("file '" + gap->file + "' at offset " + std::to_string(gap->offset)
                      + ": an acknowledged write is missing there, but a later one is intact");
     if (scan.tail() && detail::has_recycled_fragment(file))
-      endless_tails.push_back(*scan.tail());
+      tails_to_truncate.push_back(*scan.tail());
   }
-  for (const auto& tail : endless_tails)
+  for (const auto& tail : tails_to_truncate)
     if (std::filesystem::resize_file(tail.file, tail.offset, error); error)
       return failure{status::storage_failed,
                      "the incomplete last write in '" + tail.file + "' cannot be removed: " + error.message()};

@@ -1,4 +1,4 @@
-// Opens the RocksDB log: directory, settings of the database, and format version.
+// Opens the RocksDB log: directory, database options and format version.
 #include <rocksdb/db.h>
 #include <rocksdb/env.h>
 #include <rocksdb/listener.h>
@@ -31,7 +31,7 @@ public:
   using Logger::Logv;
 
   void Logv(const char*, std::va_list) override {
-    // nop: lines without a level are RocksDB's settings, at each start
+    // nop: lines without a level are RocksDB's option dump at startup
   }
 
   void Logv(const rocksdb::InfoLogLevel level, const char* format, std::va_list arguments) override {
@@ -72,7 +72,7 @@ public:
   }
 };
 
-/// Sets what makes synced writes fast and table files cheap. Entries are written once, in order, and rarely read.
+/// Tunes for fast synced writes and cheap table files. Entries are written once, in order, and rarely read.
 void tune(rocksdb::Options& tuned, const rocksdb_wal_options& options) {
   tuned.write_buffer_size = options.write_buffer_bytes;
   tuned.write_buffer_manager = options.write_buffer_manager;
@@ -84,17 +84,17 @@ void tune(rocksdb::Options& tuned, const rocksdb_wal_options& options) {
   tuned.allow_concurrent_memtable_write = false; // with one or two writers, the locks cost more than they save
   tuned.enable_write_thread_adaptive_yield = false;
   tuned.memtable_insert_with_hint_prefix_extractor = std::make_shared<entries_in_order>();
-  tuned.compression = rocksdb::kNoCompression; // processor time is scarcer than disk space
+  tuned.compression = rocksdb::kNoCompression; // CPU time is scarcer than disk space
   tuned.level0_file_num_compaction_trigger = 8;
   tuned.level0_slowdown_writes_trigger = 40;
   tuned.level0_stop_writes_trigger = 60;
   tuned.max_bytes_for_level_base = std::uint64_t{1} << 30;
-  // A quarter of the descriptors of the process, but at least 20, which is RocksDB's minimum.
+  // A quarter of the process's descriptor limit, but at least RocksDB's minimum of 20.
   tuned.max_open_files = static_cast<int>(std::clamp<std::size_t>(raise_descriptor_limit(0).now / 4, 20, 256));
-  tuned.max_file_opening_threads = 1; // a start opens few tables, but would begin 15 threads for them
+  tuned.max_file_opening_threads = 1; // startup opens few tables, but would spawn 15 threads for them
   tuned.max_manifest_file_size = std::size_t{16} << 20;
   tuned.manifest_preallocation_size = std::size_t{64} << 10;
-  tuned.avoid_flush_during_shutdown = true; // the log files have everything, and a stop must be fast
+  tuned.avoid_flush_during_shutdown = true; // the log files have everything, and shutdown must be fast
   tuned.stats_dump_period_sec = 0;
   tuned.stats_persist_period_sec = 0;
   rocksdb::BlockBasedTableOptions table;
@@ -112,10 +112,10 @@ rocksdb::Options database_options(const std::string& path, const rocksdb_wal_opt
   all.create_if_missing = true;
   all.paranoid_checks = true; // a failed write or flush stops all later ones
   all.max_bgerror_resume_count = 0;
-  // `check_log_files` has refused damage before the last write. This mode only removes an incomplete last write.
-  // `kTolerateCorruptedTailRecords` would refuse one with preallocated zeros behind it, as after a power failure. It
-  // would also drop the content behind a damaged length in the last block of a file. Recycled files are excluded,
-  // because their old content looks like damage.
+  // `check_log_files` has ruled out damage before the last write, so this mode only removes a torn last write.
+  // `kTolerateCorruptedTailRecords` would reject one followed by preallocated zeros, as after a power failure, and
+  // would drop data after a damaged length in a file's last block. Log files are not recycled, because their old
+  // content looks like damage.
   all.wal_recovery_mode = rocksdb::WALRecoveryMode::kPointInTimeRecovery;
   all.info_log = std::make_shared<forwarding_logger>(path);
   all.info_log_level = rocksdb::WARN_LEVEL;
@@ -124,8 +124,8 @@ rocksdb::Options database_options(const std::string& path, const rocksdb_wal_opt
   return all;
 }
 
-/// Checks the log files under the lock of the database.
-failure_or<done> check_unused(const std::string& path, rocksdb::Env& env) {
+/// Checks the log files while holding the database lock.
+failure_or<done> lock_and_check(const std::string& path, rocksdb::Env& env) {
   auto file = path + "/LOCK";
   rocksdb::FileLock* lock = nullptr;
   if (auto locked = env.LockFile(file, &lock); !locked.ok())
@@ -144,31 +144,30 @@ failure_or<std::unique_ptr<wal>> rocksdb_log::open(const std::string& path, cons
   try {
     if (auto prepared = prepare_directory(path); !prepared)
       return prepared.error();
-    if (auto alone = refuse_other_log(path, "rocksdb"); !alone)
-      return alone.error();
+    if (auto compatible = check_adapter(path, "rocksdb"); !compatible)
+      return compatible.error();
     if (!files)
       files = rocksdb::FileSystem::Default();
-    auto patient = std::make_shared<patient_files>(preallocate_log_files(std::move(files)), path);
-    std::shared_ptr<rocksdb::Env> env = detail::checked_env(nullptr, patient);
-    if (auto checked = check_unused(path, *env); !checked)
+    auto retrying = std::make_shared<retrying_file_system>(preallocate_log_files(std::move(files)), path);
+    std::shared_ptr<rocksdb::Env> env = detail::checked_env(nullptr, retrying);
+    if (auto checked = lock_and_check(path, *env); !checked)
       return checked.error();
-    auto is_new = adapter_in(path).empty();
+    auto is_new = detect_adapter(path).empty();
     rocksdb::DB* opened = nullptr;
     auto limiter = std::make_shared<flush_rate_limiter>();
-    auto status_of_open = rocksdb::DB::Open(database_options(path, options, env.get(), limiter), path, &opened);
+    auto open_status = rocksdb::DB::Open(database_options(path, options, env.get(), limiter), path, &opened);
     std::unique_ptr<rocksdb::DB> database{opened};
-    if (!status_of_open.ok())
-      return failure{status::storage_failed,
-                     "the log in '" + path + "' cannot be opened: " + status_of_open.ToString()};
-    std::unique_ptr<rocksdb_log> log{new rocksdb_log{path, std::move(patient), std::move(env), std::move(limiter),
+    if (!open_status.ok())
+      return failure{status::storage_failed, "the log in '" + path + "' cannot be opened: " + open_status.ToString()};
+    std::unique_ptr<rocksdb_log> log{new rocksdb_log{path, std::move(retrying), std::move(env), std::move(limiter),
                                                      std::move(database), options.sync_writes}};
     if (auto checked = log->check_format(); !checked)
       return checked.error();
-    if (auto marked = log->mark_.open(path, {is_new, log->database_->GetLatestSequenceNumber()}); !marked)
+    if (auto marked = log->end_mark_.open(path, {is_new, log->database_->GetLatestSequenceNumber()}); !marked)
       return marked.error();
     detail::record_manifest_size(*log->database_);
     if (!options.sync_writes)
-      warn_about_missing_syncs(path);
+      warn_sync_disabled(path);
     return std::unique_ptr<wal>{std::move(log)};
   } catch (const std::exception& error) {
     return failure{status::storage_failed, "the log in '" + path + "' cannot be opened: " + error.what()};

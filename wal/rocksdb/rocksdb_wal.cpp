@@ -15,11 +15,10 @@ namespace {
 
 using wal_record::tag;
 
-/// Number of entries from which a cut deletes a range. Below it, single keys are deleted, which do not slow down later
-/// reads.
+/// Longer truncations use a range deletion. Shorter ones use point deletions, which do not slow down later reads.
 constexpr std::uint64_t point_deletions_max = 1024;
 
-/// Maximum size of a batch that is kept for later writes, in bytes.
+/// Larger write buffers are freed instead of reused.
 constexpr std::size_t scratch_bytes_max = std::size_t{16} << 20;
 
 void delete_range(rocksdb::WriteBatch& batch, const wal_keys::range& keys) {
@@ -61,9 +60,9 @@ void stage_install(rocksdb::WriteBatch& batch, partition_id partition, const sna
 
 } // namespace
 
-rocksdb_log::rocksdb_log(std::string path, std::shared_ptr<patient_files> files, std::shared_ptr<rocksdb::Env> env,
-                         std::shared_ptr<flush_rate_limiter> limiter, std::unique_ptr<rocksdb::DB> database,
-                         bool sync_writes)
+rocksdb_log::rocksdb_log(std::string path, std::shared_ptr<retrying_file_system> files,
+                         std::shared_ptr<rocksdb::Env> env, std::shared_ptr<flush_rate_limiter> limiter,
+                         std::unique_ptr<rocksdb::DB> database, bool sync_writes)
   : disk_log{std::move(path)},
     files_{std::move(files)},
     env_{std::move(env)},
@@ -71,101 +70,101 @@ rocksdb_log::rocksdb_log(std::string path, std::shared_ptr<patient_files> files,
     database_{std::move(database)},
     sync_writes_{sync_writes} {
   limiter_->set_enabled(true);
-  files_->set_patient(true);
+  files_->set_retrying(true);
 }
 
 rocksdb_log::~rocksdb_log() {
   limiter_->set_enabled(false);
-  files_->set_patient(false);
+  files_->set_retrying(false);
   database_->Close().PermitUncheckedError(); // all acknowledged writes are synced
 }
 
-failure rocksdb_log::failed(const std::string& action, const rocksdb::Status& why) const {
-  return {status::storage_failed, "the log in '" + path_ + "' could not " + action + ": " + why.ToString()};
+failure rocksdb_log::failed(const std::string& action, const rocksdb::Status& reason) const {
+  return {status::storage_failed, "the log in '" + path_ + "' could not " + action + ": " + reason.ToString()};
 }
 
 // -- writing ------------------------------------------------------------------------------------------------------
 
 failure_or<done> rocksdb_log::write(std::span<const partition_write> writes) {
   return guarded([&]() -> failure_or<done> {
-    auto own = take_scratch();
-    auto written = write(writes, *own);
-    give_back(std::move(own));
+    auto buffers = acquire_scratch();
+    auto written = write(writes, *buffers);
+    release_scratch(std::move(buffers));
     return written;
   });
 }
 
-failure_or<done> rocksdb_log::write(std::span<const partition_write> writes, scratch& with) {
+failure_or<done> rocksdb_log::write(std::span<const partition_write> writes, scratch& buffers) {
   for (const auto& part : writes) {
-    auto tail = tail_in(with.tails, part.partition);
-    if (!tail)
-      return tail.error();
-    if (auto staged = stage(with, part, **tail); !staged)
+    auto bounds = bounds_in(buffers.staged_bounds, part.partition);
+    if (!bounds)
+      return bounds.error();
+    if (auto staged = stage(buffers, part, **bounds); !staged)
       return staged;
   }
-  if (with.batch.Count() == 0)
+  if (buffers.batch.Count() == 0)
     return done{};
-  if (auto committed = commit(with.batch); !committed)
+  if (auto committed = commit(buffers.batch); !committed)
     return committed;
   if (sync_writes_)
     syncs_.fetch_add(1, std::memory_order_relaxed);
   std::lock_guard guard{mutex_};
-  for (const auto& [partition, tail] : with.tails)
-    tails_[partition] = tail;
+  for (const auto& [partition, bounds] : buffers.staged_bounds)
+    bounds_[partition] = bounds;
   return done{};
 }
 
-failure_or<done> rocksdb_log::stage(scratch& with, const partition_write& part, log_tail& tail) {
-  auto after = tail_after(tail, part);
+failure_or<done> rocksdb_log::stage(scratch& buffers, const partition_write& part, log_bounds& bounds) {
+  auto after = bounds_after(bounds, part);
   if (!after)
     return after.error();
   auto partition = part.partition;
   auto put = [&](const wal_keys::key& key, const auto& value) {
-    with.record.clear();
-    wal_record::encode(with.record, partition, value);
-    with.batch.Put(key, with.record);
+    buffers.record.clear();
+    wal_record::encode(buffers.record, partition, value);
+    buffers.batch.Put(key, buffers.record);
   };
   if (part.install)
-    stage_install(with.batch, partition, *part.install);
+    stage_install(buffers.batch, partition, *part.install);
   if (part.truncate_from) {
-    // Entries that are replaced need no deletion, because the last operation on a key is valid.
-    delete_entries(with.batch, partition, std::max(part.truncate_from, after->last + 1), tail.last);
-    delete_range(with.batch, wal_keys::configs_from(partition, part.truncate_from));
+    // Overwritten entries need no deletion, because the last operation on a key wins.
+    delete_entries(buffers.batch, partition, std::max(part.truncate_from, after->last + 1), bounds.last);
+    delete_range(buffers.batch, wal_keys::configs_from(partition, part.truncate_from));
   }
   for (const auto& added : part.entries) {
     put(wal_keys::of_entry(partition, added.index), added);
     if (added.kind == entry_kind::config)
-      with.batch.Put(wal_keys::of_config(partition, added.index), with.record);
+      buffers.batch.Put(wal_keys::of_config(partition, added.index), buffers.record);
   }
   if (part.state)
     put({tag::hard_state, partition}, *part.state);
   if (part.kept)
     put({tag::kept, partition}, *part.kept);
-  auto changed = encode_commit(with.record, *this, part, tail, *after);
+  auto changed = encode_commit(buffers.record, *this, part, bounds, *after);
   if (!changed)
     return changed.error();
-  if (*changed && with.record.empty())
-    with.batch.Delete(wal_keys::key{tag::commit, partition});
+  if (*changed && buffers.record.empty())
+    buffers.batch.Delete(wal_keys::key{tag::commit, partition});
   else if (*changed)
-    with.batch.Put(wal_keys::key{tag::commit, partition}, with.record);
-  tail = *after;
+    buffers.batch.Put(wal_keys::key{tag::commit, partition}, buffers.record);
+  bounds = *after;
   return done{};
 }
 
-failure_or<done> rocksdb_log::commit(rocksdb::WriteBatch& batch, bool is_value) {
+failure_or<done> rocksdb_log::commit(rocksdb::WriteBatch& batch, bool is_metadata) {
   if (auto running = check_running(); !running)
     return running;
   rocksdb::WriteOptions options;
   options.sync = sync_writes_;
   rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable); // for this thread: counting each comparison is expensive
   auto written = database_->Write(options, &batch);
-  limiter_->logged(batch.GetDataSize());
-  if (written.ok()) // RocksDB publishes the number of a write after its sync
-    return mark(database_->GetLatestSequenceNumber(), is_value);
+  limiter_->on_log_write(batch.GetDataSize());
+  if (written.ok()) // RocksDB publishes a write's sequence number after its sync
+    return advance_end_mark(database_->GetLatestSequenceNumber(), is_metadata);
   return stop(failed("be written", written));
 }
 
-std::unique_ptr<rocksdb_log::scratch> rocksdb_log::take_scratch() {
+std::unique_ptr<rocksdb_log::scratch> rocksdb_log::acquire_scratch() {
   {
     std::lock_guard guard{mutex_};
     if (!scratch_.empty()) {
@@ -177,11 +176,11 @@ std::unique_ptr<rocksdb_log::scratch> rocksdb_log::take_scratch() {
   return std::make_unique<scratch>();
 }
 
-void rocksdb_log::give_back(std::unique_ptr<scratch> used) {
+void rocksdb_log::release_scratch(std::unique_ptr<scratch> used) {
   if (used->batch.GetDataSize() > scratch_bytes_max || used->record.capacity() > scratch_bytes_max)
     return;
   used->batch.Clear();
-  used->tails.clear();
+  used->staged_bounds.clear();
   std::lock_guard guard{mutex_};
   scratch_.push_back(std::move(used));
 }
@@ -202,22 +201,22 @@ std::uint64_t rocksdb_log::property(const std::string& name) const {
   return database_->GetIntProperty(name, &value) ? value : 0;
 }
 
-/// The entries in memory need their space a second time, for their table file.
+/// Entries in memtables will need disk space a second time when they are flushed.
 wal_space rocksdb_log::space() {
   auto found = measure_disk(path_);
-  found.room_bytes -= std::min(found.room_bytes, property(rocksdb::DB::Properties::kCurSizeAllMemTables));
+  found.available_bytes -= std::min(found.available_bytes, property(rocksdb::DB::Properties::kCurSizeAllMemTables));
   return found;
 }
 
-/// RocksDB frees removed entries only in the course of later writes, and a node with a full disk refuses them. So a tight
-/// disk gets a compaction of the database at once, if it has room for the remaining entries.
+/// RocksDB frees deleted entries only as a side effect of later writes, which a node with a full disk rejects. So when
+/// space is low, compact the database right away, provided that the live entries fit.
 void rocksdb_log::reclaim(partition_id partition, const wal_keys::range& removed) {
   auto disk = space();
-  if (!is_tight(disk))
+  if (!is_low_on_space(disk))
     return;
   // Errors need no check: after a failed flush or compaction, the next write fails.
   limiter_->set_enabled(false);
-  if (disk.room_bytes > 0 && property(rocksdb::DB::Properties::kCurSizeAllMemTables) >= worthwhile_bytes(disk))
+  if (disk.available_bytes > 0 && property(rocksdb::DB::Properties::kCurSizeAllMemTables) >= reclaim_threshold(disk))
     database_->Flush({}).PermitUncheckedError();
   rocksdb::Range keys{removed.from, removed.to};
   std::uint64_t size = 0;
@@ -230,7 +229,7 @@ void rocksdb_log::reclaim(partition_id partition, const wal_keys::range& removed
   guard.unlock();
   auto all = property(rocksdb::DB::Properties::kLiveSstFilesSize);
   auto live = all - std::min(all, dead);
-  if (dead >= std::max(worthwhile_bytes(disk), live / 4) && live + live / 4 < space().room_bytes) {
+  if (dead >= std::max(reclaim_threshold(disk), live / 4) && live + live / 4 < space().available_bytes) {
     rocksdb::CompactRangeOptions rewrite; // by default, RocksDB may only move the files to another level
     rewrite.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
     database_->CompactRange(rewrite, nullptr, nullptr).PermitUncheckedError();
@@ -250,7 +249,7 @@ failure_or<done> rocksdb_log::drop(partition_id partition) {
     auto dropped = commit(batch);
     if (!dropped)
       return dropped;
-    remember(partition, {});
+    cache_bounds(partition, {});
     reclaim(partition, wal_keys::entries_from(partition, log_index{}));
     return dropped;
   });
@@ -295,15 +294,15 @@ failure_or<std::optional<std::pair<std::string, bytes>>> rocksdb_log::last(const
   return found{{it->key().ToString(), bytes::copy(it->value().ToStringView())}};
 }
 
-failure_or<done> rocksdb_log::scan(const wal_keys::range& keys, const take_record& take, std::size_t bytes_wanted) {
+failure_or<done> rocksdb_log::scan(const wal_keys::range& keys, const scan_callback& visit, std::size_t size_hint) {
   rocksdb::Slice to{keys.to};
   rocksdb::ReadOptions options;
   options.iterate_upper_bound = &to;
   options.fill_cache = false;
-  options.readahead_size = bytes_wanted == all_records ? std::size_t{2} << 20 : 0; // 0: RocksDB decides
+  options.readahead_size = size_hint == all_records ? std::size_t{2} << 20 : 0; // 0: RocksDB decides
   auto it = detail::checked_iterator(*database_, options);
   for (it->Seek(keys.from); it->Valid(); it->Next())
-    if (!take(it->key().ToStringView(), bytes::copy(it->value().ToStringView())))
+    if (!visit(it->key().ToStringView(), bytes::copy(it->value().ToStringView())))
       return done{};
   if (!it->status().ok())
     return failed("be read", it->status());

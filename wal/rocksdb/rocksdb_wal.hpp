@@ -13,7 +13,7 @@
 
 #include "wal/disk_log.hpp"
 #include "wal/rocksdb/flush_rate_limiter.hpp"
-#include "wal/rocksdb/patient_files.hpp"
+#include "wal/rocksdb/retrying_file_system.hpp"
 
 namespace kommander {
 
@@ -23,8 +23,7 @@ inline wal_keys::key::operator rocksdb::Slice() const noexcept {
 
 class rocksdb_log final : public disk_log, private record_map {
 public:
-  /// Opens or creates the database; see `rocksdb_wal`. `files`: file system of a test that injects faults. Null: the
-  /// system's.
+  /// Opens or creates the database; see `rocksdb_wal`. Tests pass `files` to inject faults; null selects the default.
   static failure_or<std::unique_ptr<wal>> open(const std::string& path, const rocksdb_wal_options& options,
                                                std::shared_ptr<rocksdb::FileSystem> files = nullptr);
 
@@ -36,26 +35,26 @@ public:
   wal_space space() override;
 
 private:
-  /// Memory of a write, reused by later ones.
+  /// Buffers that are reused across writes.
   struct scratch {
     rocksdb::WriteBatch batch;
     std::string record;
-    tail_map tails;
+    bounds_map staged_bounds;
   };
 
-  rocksdb_log(std::string path, std::shared_ptr<patient_files> files, std::shared_ptr<rocksdb::Env> env,
+  rocksdb_log(std::string path, std::shared_ptr<retrying_file_system> files, std::shared_ptr<rocksdb::Env> env,
               std::shared_ptr<flush_rate_limiter> limiter, std::unique_ptr<rocksdb::DB> database, bool sync_writes);
 
   failure_or<done> check_format();
 
-  failure_or<done> write(std::span<const partition_write> writes, scratch& with);
-  failure_or<done> stage(scratch& with, const partition_write& part, log_tail& tail);
-  failure_or<done> commit(rocksdb::WriteBatch& batch, bool is_value = false);
+  failure_or<done> write(std::span<const partition_write> writes, scratch& buffers);
+  failure_or<done> stage(scratch& buffers, const partition_write& part, log_bounds& bounds);
+  failure_or<done> commit(rocksdb::WriteBatch& batch, bool is_metadata = false);
   void reclaim(partition_id partition, const wal_keys::range& removed);
   [[nodiscard]] std::uint64_t property(const std::string& name) const;
   failure_or<done> store_boundary(partition_id partition, log_position boundary, bool is_last) override;
-  std::unique_ptr<scratch> take_scratch();
-  void give_back(std::unique_ptr<scratch> used);
+  std::unique_ptr<scratch> acquire_scratch();
+  void release_scratch(std::unique_ptr<scratch> used);
 
   record_access access_to(partition_id) override {
     return {this, {}};
@@ -63,16 +62,16 @@ private:
 
   failure_or<std::optional<bytes>> get(std::string_view key) override;
   failure_or<std::optional<std::pair<std::string, bytes>>> last(const wal_keys::range& keys) override;
-  failure_or<done> scan(const wal_keys::range& keys, const take_record& take, std::size_t bytes_wanted) override;
+  failure_or<done> scan(const wal_keys::range& keys, const scan_callback& visit, std::size_t size_hint) override;
 
-  [[nodiscard]] failure failed(const std::string& action, const rocksdb::Status& why) const;
+  [[nodiscard]] failure failed(const std::string& action, const rocksdb::Status& reason) const;
 
-  std::shared_ptr<patient_files> files_;
+  std::shared_ptr<retrying_file_system> files_;
   std::shared_ptr<rocksdb::Env> env_; ///< Must outlive the database.
   std::shared_ptr<flush_rate_limiter> limiter_;
   std::unique_ptr<rocksdb::DB> database_;
   bool sync_writes_;
-  std::vector<std::unique_ptr<scratch>> scratch_; ///< Unused ones. Protected by `mutex_`.
+  std::vector<std::unique_ptr<scratch>> scratch_; ///< Free list. Protected by `mutex_`.
   std::map<partition_id, std::uint64_t>
     removed_bytes_; ///< Removed entries that still take space. Protected by `mutex_`.
 };

@@ -11,7 +11,7 @@ namespace kommander {
 
 namespace {
 
-/// Has room for an aligned buffer. The rest is never used, so it takes no memory.
+/// Large enough to contain an aligned buffer. The rest is never touched, so it takes no memory.
 constexpr std::size_t mapping_bytes = 2 * direct_appender::buffer_bytes;
 
 } // namespace
@@ -40,7 +40,7 @@ bool direct_appender::map_buffer() noexcept {
     return false;
   mapping_ = memory;
   buffer_ = static_cast<char*>(std::align(buffer_bytes, buffer_bytes, memory, size));
-  ::madvise(buffer_, buffer_bytes, MADV_HUGEPAGE); // small pages are only slower
+  ::madvise(buffer_, buffer_bytes, MADV_HUGEPAGE); // best effort: small pages are merely slower
   return true;
 }
 
@@ -61,7 +61,7 @@ int direct_appender::append(std::span<const iovec> parts, std::size_t zeros) {
   return error;
 }
 
-/// Adds `content` to the buffer, and writes the buffer if it overflows. Null: adds zeros.
+/// Adds `content`, or zeros if it is null, to the buffer, and flushes on overflow.
 int direct_appender::put(const char* content, std::size_t size) {
   for (std::size_t taken = 0; taken < size;) {
     if (auto error = filled_ == buffer_bytes ? flush() : 0; error != 0)

@@ -1,5 +1,5 @@
-/// Appends batches to a segment without the page cache (`O_DIRECT`). The disk reads them from one piece of memory, and a
-/// busy log does not push the application's files out of the cache. The caller still syncs the file.
+/// Appends batches to a segment with `O_DIRECT`. The disk reads them from one contiguous buffer, and a busy log does
+/// not evict the application's files from the page cache. The caller must still sync the file.
 ///
 /// Each write consists of whole blocks: the unchanged end of the last batch, the new batch, and zeros.
 #pragma once
@@ -14,7 +14,7 @@ namespace kommander {
 
 class direct_appender {
 public:
-  /// Maximum size of one write. It is the size of a huge page, so the disk gets few pieces.
+  /// Maximum size of one write: one huge page, so that the I/O is barely fragmented.
   static constexpr std::size_t buffer_bytes = std::size_t{2} << 20;
 
   explicit direct_appender(segment_disk& disk) noexcept : disk_{disk} {}
@@ -22,7 +22,7 @@ public:
   direct_appender& operator=(const direct_appender&) = delete;
   ~direct_appender();
 
-  /// Continues at the end of `target`, which must be synced. If the system does not allow that, `is_open` stays false.
+  /// Starts appending to `target`, which must be synced. If direct I/O is unavailable, `is_open` stays false.
   void open(const segment& target);
 
   void close() noexcept {
@@ -33,8 +33,8 @@ public:
     return file_ != nullptr;
   }
 
-  /// Writes `parts`, and at least `zeros` zeros behind them. The next call continues at the end of `parts`. Returns 0 or
-  /// the `errno` of a failure, after which no call may follow.
+  /// Writes `parts` followed by at least `zeros` zero bytes. The next call continues at the end of `parts`. Returns 0
+  /// or an `errno`; no further call is allowed after an error.
   int append(std::span<const iovec> parts, std::size_t zeros);
 
 private:
@@ -44,12 +44,12 @@ private:
 
   segment_disk& disk_;
   file_ptr file_;
-  void* mapping_ = nullptr; ///< Null until the first use, so a quiet log has no buffer.
+  void* mapping_ = nullptr; ///< Mapped on first use, so a quiet log has no buffer.
   char* buffer_ = nullptr;  ///< Aligned part of the mapping.
   std::size_t filled_ = 0;
-  std::size_t zeros_from_ = 0; ///< The rest of the buffer has only zeros, so `put` need not write them.
-  std::uint64_t offset_ = 0;   ///< Position of the buffer in the file.
-  std::string last_block_;     ///< Bytes of the last batches in their incomplete block.
+  std::size_t zeros_from_ = 0; ///< The buffer is already zero from here on, so `put` need not clear it.
+  std::uint64_t offset_ = 0;   ///< File offset of the buffer.
+  std::string last_block_;     ///< Content of the partially filled last block.
 };
 
 } // namespace kommander

@@ -15,7 +15,7 @@ namespace kommander {
 
 namespace {
 
-/// Some file systems accept `O_DIRECT`, and then refuse or emulate the writes. Linux tells the difference since 6.1.
+/// Some file systems accept `O_DIRECT`, and then reject or emulate the writes. Linux tells the difference since 6.1.
 bool supports_direct_writes([[maybe_unused]] const open_file& file) noexcept {
 #ifdef STATX_DIOALIGN
   struct statx found {};
@@ -44,7 +44,7 @@ int segment_disk::open(const std::string& path, bool is_new, file_ptr& file) {
 int segment_disk::open_direct(const open_file& file, file_ptr& direct) {
   if (!supports_direct_writes(file))
     return EOPNOTSUPP;
-  // Not by its path, where another file may be by now.
+  // Reopen by descriptor, because the path may refer to another file by now.
   auto name = "/proc/thread-self/fd/" + std::to_string(file.descriptor());
   auto descriptor = ::open(name.c_str(), O_WRONLY | O_CLOEXEC | O_DIRECT);
   if (descriptor < 0)
@@ -110,7 +110,7 @@ int segment_disk::read(const open_file& file, std::uint64_t offset, std::size_t 
   return 0;
 }
 
-int segment_disk::fetch(const open_file& file, std::uint64_t offset, std::size_t size) {
+int segment_disk::prefetch(const open_file& file, std::uint64_t offset, std::size_t size) {
   return ::posix_fadvise(file.descriptor(), static_cast<off_t>(offset), static_cast<off_t>(size), POSIX_FADV_WILLNEED);
 }
 
@@ -130,7 +130,7 @@ failure disk_failure(const std::string& file, const std::string& action, int err
   return {status::storage_failed, "the log file '" + file + "' cannot be " + action + ": " + std::strerror(error)};
 }
 
-bool is_full_disk(int error) noexcept {
+bool is_disk_full_errno(int error) noexcept {
   return error == ENOSPC || error == EDQUOT;
 }
 
@@ -151,7 +151,7 @@ failure_or<std::string_view> file_window::view(std::uint64_t offset, std::size_t
     auto step = std::clamp(2 * content_.size(), step_min, step_max);
     auto end = begin_ + content_.size();
     auto gap =
-      offset > end && offset - end < content_.size() ? offset - end : 0; // a jump would end the system's read-ahead
+      offset > end && offset - end < content_.size() ? offset - end : 0; // a seek would stop the kernel's read-ahead
     if (auto error = disk_.read(*file_, offset - gap, std::max<std::size_t>(gap + size, step), content_); error != 0) {
       content_.clear();
       return disk_failure(file_->path(), "read", error);

@@ -1,4 +1,4 @@
-/// Files of the segment log, and the system calls on them. Tests replace the calls to record them and to inject faults.
+/// System call layer of the segment log. Tests override it to record calls and inject faults.
 #pragma once
 
 #include <sys/uio.h>
@@ -40,24 +40,24 @@ private:
 
 using file_ptr = std::shared_ptr<open_file>;
 
-/// Positions, sizes and addresses of direct writes are multiples of this size.
+/// Alignment of offsets, sizes and addresses for direct writes.
 inline constexpr std::size_t direct_block_bytes = 4096;
 
-/// Each function returns 0 or the `errno` of its failure.
+/// Functions return 0 on success, or an `errno`.
 class segment_disk {
 public:
   virtual ~segment_disk() = default;
 
-  /// Opens a file for reads and writes. `is_new`: creates it; it must not exist.
+  /// Opens a file for reading and writing. With `is_new`, creates it and fails if it exists.
   virtual int open(const std::string& path, bool is_new, file_ptr& file);
 
-  /// Opens `file` again, for writes without the page cache. Fails unless the file system reports that it supports them.
+  /// Reopens `file` for direct writes. Fails unless the file system reports that it supports them.
   virtual int open_direct(const open_file& file, file_ptr& direct);
 
   /// Reserves space, so that writes below `size` cannot fail for lack of it.
   virtual int allocate(const open_file& file, std::uint64_t size);
 
-  /// Writes all `parts`, one after the other, from `offset` on. Changes `parts`.
+  /// Writes all `parts` consecutively, starting at `offset`. Modifies `parts`.
   virtual int write(const open_file& file, std::span<iovec> parts, std::uint64_t offset);
 
   /// Makes the content durable (`fdatasync`).
@@ -66,8 +66,8 @@ public:
   /// Reads up to `size` bytes. `into` is shorter if the file ends.
   virtual int read(const open_file& file, std::uint64_t offset, std::size_t size, std::string& into);
 
-  /// Asks the system to load a part of the file into the page cache, and does not wait.
-  virtual int fetch(const open_file& file, std::uint64_t offset, std::size_t size);
+  /// Asynchronously loads part of the file into the page cache.
+  virtual int prefetch(const open_file& file, std::uint64_t offset, std::size_t size);
 
   virtual int rename(const std::string& from, const std::string& to);
   virtual int remove(const std::string& path);
@@ -80,12 +80,12 @@ public:
 failure disk_failure(const std::string& file, const std::string& action, int error);
 
 /// True if `error` means that the disk or the quota is full.
-bool is_full_disk(int error) noexcept;
+bool is_disk_full_errno(int error) noexcept;
 
-/// Returns an offset behind which the file has only space that was never written. `UINT64_MAX`: unknown.
+/// Returns an offset beyond which the file was never written, or `UINT64_MAX` if unknown.
 std::uint64_t end_of_data(const open_file& file) noexcept;
 
-/// Reads a file in order, in steps that grow. Many files are small, and cleaning needs only a part of one.
+/// Sequential reader with a growing buffer, because many files are small and cleaning needs only part of one.
 class file_window {
 public:
   file_window(segment_disk& disk, file_ptr file) : disk_{disk}, file_{std::move(file)} {

@@ -13,19 +13,19 @@ namespace {
 
 using segment_format::header_bytes;
 
-constexpr std::string_view name_begin = "segment-";
-constexpr std::string_view name_end = ".log";
+constexpr std::string_view segment_prefix = "segment-";
+constexpr std::string_view segment_suffix = ".log";
 
 /// Returns the numbers of all segment files, ascending.
 std::vector<std::uint64_t> segment_files_in(const std::string& path) {
   std::vector<std::uint64_t> numbers;
   for (const auto& file : std::filesystem::directory_iterator{path}) {
     auto name = file.path().filename().string();
-    if (!name.starts_with(name_begin) || !name.ends_with(name_end))
+    if (!name.starts_with(segment_prefix) || !name.ends_with(segment_suffix))
       continue;
     std::uint64_t number = 0;
-    const auto* end = name.data() + name.size() - name_end.size();
-    auto [rest, error] = std::from_chars(name.data() + name_begin.size(), end, number);
+    const auto* end = name.data() + name.size() - segment_suffix.size();
+    auto [rest, error] = std::from_chars(name.data() + segment_prefix.size(), end, number);
     if (error == std::errc{} && rest == end)
       numbers.push_back(number);
   }
@@ -33,7 +33,7 @@ std::vector<std::uint64_t> segment_files_in(const std::string& path) {
   return numbers;
 }
 
-/// Opens a file and reads its header. Generation 0: the header is invalid.
+/// Opens a file and reads its header. An invalid header yields generation 0.
 failure_or<segment_ptr> open_segment(segment_disk& disk, const std::string& name) {
   auto found = std::make_shared<segment>();
   if (auto error = disk.open(name, false, found->file); error != 0)
@@ -48,7 +48,7 @@ failure_or<segment_ptr> open_segment(segment_disk& disk, const std::string& name
   return found;
 }
 
-/// Sorts the files of a log into its segments and unused ones, and replays the segments.
+/// Separates a log's segments from its unused files, and replays the segments.
 class segment_loader {
 public:
   segment_loader(segment_disk& disk, const std::string& path, std::uint64_t log) : disk_{disk}, path_{path}, log_{log} {
@@ -129,8 +129,8 @@ private:
     return done{};
   }
 
-  /// The header of a segment is durable before its first batch. So a batch behind an invalid or older header proves that
-  /// the header of the newest segment is lost.
+  /// A segment's header is durable before its first batch, so a batch after an invalid or older header proves that the
+  /// newest segment's header was lost.
   failure_or<done> check_unused() {
     auto number = loaded_.segments.back()->header.generation + 1;
     for (auto& file : loaded_.unused) {
@@ -161,7 +161,7 @@ private:
 } // namespace
 
 std::string segment_file_name(const std::string& path, std::uint64_t number) {
-  return path + "/" + std::string{name_begin} + std::to_string(number) + std::string{name_end};
+  return path + "/" + std::string{segment_prefix} + std::to_string(number) + std::string{segment_suffix};
 }
 
 failure_or<loaded_segments> load_segments(segment_disk& disk, const std::string& path, std::uint64_t log) {

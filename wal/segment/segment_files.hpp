@@ -1,4 +1,4 @@
-/// Segment files on disk, and the state that they contain when a log is opened.
+/// Finds and loads the segment files when a log is opened.
 #pragma once
 
 #include <chrono>
@@ -17,12 +17,12 @@ namespace kommander {
 struct segment {
   file_ptr file;
   segment_format::header header;
-  std::uint64_t salt = 0;    ///< `place` of offset 0.
+  std::uint64_t salt = 0;    ///< Checksum seed at offset 0.
   std::uint64_t size = 0;    ///< Size of the file.
   std::uint64_t end = 0;     ///< End of the last batch.
-  std::uint64_t written = 0; ///< Bytes that have been written since the file exists. A sync of new ones takes longer.
-  /// For each part of the file, the time until which reads do not fetch it again. Needs the lock of the store.
-  std::vector<std::chrono::steady_clock::time_point> fetched_until;
+  std::uint64_t written = 0; ///< High-water mark over the file's lifetime. Syncing beyond it is slower.
+  /// Per file chunk, the time until which it is not prefetched again. Protected by the store's lock.
+  std::vector<std::chrono::steady_clock::time_point> prefetched_until;
 };
 
 using segment_ptr = std::shared_ptr<segment>;
@@ -33,17 +33,17 @@ std::string segment_file_name(const std::string& path, std::uint64_t number);
 /// Content of a log.
 struct loaded_segments {
   std::deque<segment_ptr> segments; ///< Ascending, without gaps.
-  std::vector<segment_ptr> unused;  ///< Files for later segments.
+  std::vector<segment_ptr> unused;  ///< Files available for recycling.
   segment_index index;
   std::uint64_t next_sequence = 1; ///< Of the next batch.
   std::uint64_t next_file = 1;     ///< Number of the next new file.
 };
 
-/// Reads the log with the id `log` in `path`. An incomplete last batch does not count. Everything else that is missing or
-/// invalid is an error with file and offset, except invalid records, which the index contains.
+/// Loads the log with id `log` from `path`, ignoring a torn last batch. Invalid records are still indexed. Anything
+/// else that is missing or invalid is an error that names the file and offset.
 failure_or<loaded_segments> load_segments(segment_disk& disk, const std::string& path, std::uint64_t log);
 
-/// Removes the files of a log whose creation was interrupted. An error names a file with content.
+/// Removes the files of a log whose creation was interrupted. Fails if one of them has content.
 failure_or<done> remove_unfinished_segments(segment_disk& disk, const std::string& path);
 
 } // namespace kommander

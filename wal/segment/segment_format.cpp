@@ -22,7 +22,7 @@ bool has_index(action what) noexcept {
 }
 
 bool has_record(action what) noexcept {
-  return what != action::truncate && what != action::clear_log && what != action::forget_commit && what != action::drop;
+  return what != action::truncate && what != action::clear_log && what != action::clear_commit && what != action::drop;
 }
 
 bool is_known(std::uint8_t tag) noexcept {
@@ -59,20 +59,20 @@ std::uint64_t salt_of(std::uint64_t log, std::uint64_t number) {
   return XXH3_64bits(both.data(), both.size());
 }
 
-std::string encode(const batch_head& head, std::uint64_t place) {
+std::string encode(const batch_head& head, std::uint64_t seed) {
   std::string rest;
   byte_writer writer{rest};
   writer.put_fixed64(head.sequence);
   writer.put_fixed64(std::uint64_t{head.records_size} << 32 | head.directory_size);
   writer.put_fixed64(head.directory_checksum);
   std::string out;
-  byte_writer{out}.put_fixed64(XXH3_64bits_withSeed(rest.data(), rest.size(), place));
+  byte_writer{out}.put_fixed64(XXH3_64bits_withSeed(rest.data(), rest.size(), seed));
   return out + rest;
 }
 
-std::optional<batch_head> decode_head(std::string_view file, std::uint64_t place) {
+std::optional<batch_head> decode_head(std::string_view file, std::uint64_t seed) {
   if (file.size() < head_bytes
-      || number_at(file, 0) != XXH3_64bits_withSeed(file.data() + number_bytes, head_bytes - number_bytes, place))
+      || number_at(file, 0) != XXH3_64bits_withSeed(file.data() + number_bytes, head_bytes - number_bytes, seed))
     return std::nullopt;
   auto sizes = number_at(file, 16);
   return batch_head{number_at(file, 8), static_cast<std::uint32_t>(sizes), static_cast<std::uint32_t>(sizes >> 32),
@@ -83,8 +83,8 @@ std::uint64_t sequence_in(std::string_view file) {
   return number_at(file, number_bytes);
 }
 
-std::uint64_t directory_checksum(std::string_view directory, std::uint64_t place) {
-  return XXH3_64bits_withSeed(directory.data(), directory.size(), place);
+std::uint64_t directory_checksum(std::string_view directory, std::uint64_t seed) {
+  return XXH3_64bits_withSeed(directory.data(), directory.size(), seed);
 }
 
 // -- directory ------------------------------------------------------------------------------------------------------
@@ -124,24 +124,24 @@ bool directory_reader::next(change& into) {
 
 // -- records --------------------------------------------------------------------------------------------------------
 
-void toggle_place(char* record, std::size_t size, std::uint64_t place) {
+void toggle_seed(char* record, std::size_t size, std::uint64_t seed) {
   auto at = size - number_bytes;
-  write_little_endian({record + at, number_bytes}, number_at({record, size}, at) ^ place);
+  write_little_endian({record + at, number_bytes}, number_at({record, size}, at) ^ seed);
 }
 
-void toggle_places(std::span<const std::uint32_t> sizes, std::string& records, std::uint64_t place) {
+void toggle_seeds(std::span<const std::uint32_t> sizes, std::string& records, std::uint64_t seed) {
   std::size_t at = 0;
   for (auto size : sizes) {
-    toggle_place(records.data() + at, size, place + at);
+    toggle_seed(records.data() + at, size, seed + at);
     at += size;
   }
 }
 
-bool is_intact(std::string_view record, std::uint64_t place) {
+bool is_intact(std::string_view record, std::uint64_t seed) {
   if (record.size() < number_bytes)
     return false;
   auto body = record.size() - number_bytes;
-  return (number_at(record, body) ^ place) == XXH3_64bits(record.data(), body);
+  return (number_at(record, body) ^ seed) == XXH3_64bits(record.data(), body);
 }
 
 } // namespace kommander::segment_format

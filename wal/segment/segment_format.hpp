@@ -1,8 +1,8 @@
-/// Format of the segment log, version 1: segment files with batches of records. README.md has the states after a crash.
+/// Segment log format, version 1: segment files with batches of records. See README.md for the states after a crash.
 ///
-/// Numbers are little-endian. Varints and byte runs are those of kommander/detail/encoding.hpp.
+/// Integers are little-endian. Varints and byte strings are defined in kommander/detail/encoding.hpp.
 ///
-///   segment   := header batch* rest          rest: zeros, or an earlier use of the file
+///   segment   := header batch* rest          rest: zeros, or stale data in a recycled file
 ///   header    := "kommander segment log 1\n"   24 bytes of text; the number is the format version
 ///                log                         8 bytes: random id of the log
 ///                generation                  8 bytes: number of the segment, from 1 without gaps
@@ -11,10 +11,10 @@
 ///                size                        8 bytes: size of the file
 ///                XXH3-64 of the above        8 bytes
 ///   batch     := head directory records pad  begins at a multiple of 8; padded with zeros
-///   head      := XXH3-64 of the rest of the head, with the seed `place`   8 bytes
+///   head      := XXH3-64 of the rest of the head, using `seed`   8 bytes
 ///                sequence                    8 bytes: number of the batch, from 1 without gaps over all segments
 ///                directory size, records size   4 bytes each
-///                XXH3-64 of the directory, with the seed `place`          8 bytes
+///                XXH3-64 of the directory, using `seed`          8 bytes
 ///   directory := change*                     in this order; a record has its bytes at the same position in `records`
 ///   change    := tag fields                  tag: 1 byte; numbers are varints
 ///
@@ -22,16 +22,16 @@
 ///   'e'   partition index size      stores an entry
 ///   'g'   partition index size      stores the copy of a `config` entry
 ///   'b'   partition index size      stores a boundary, and removes the entries up to `index`
-///   's' 'c' 'k'   partition size    stores term and vote, the commit hint, or the kept state
-///   'm'   name size                 stores a value of the node
+///   's' 'c' 'k'   partition size    stores term and vote, the commit hint, or the replica state record
+///   'm'   name size                 stores node metadata
 ///   't'   partition index           removes the entries and configurations from `index` on
 ///   'l'   partition                 removes all entries and configurations, and the commit hint
 ///   'h'   partition                 removes the commit hint
 ///   'd'   partition                 removes the partition
 ///
-/// A record is that of wal/format/record.hpp, with `place` of its first byte XORed to its checksum. `place` is the offset
-/// in the file plus XXH3-64 of (log, generation). A generation is never used twice, so old content of a file, and
-/// content in a wrong place, do not verify.
+/// Records are as in wal/format/record.hpp, with the `seed` of their first byte XORed into the checksum. `seed` is the
+/// file offset plus XXH3-64 of (log, generation). Generations are never reused, so stale or misplaced data fails
+/// verification.
 #pragma once
 
 #include <cstdint>
@@ -49,7 +49,7 @@ namespace kommander::segment_format {
 inline constexpr std::size_t header_bytes = 72;
 inline constexpr std::size_t head_bytes = 32;
 inline constexpr std::size_t alignment = 8;
-/// Maximum size of a batch without its head. Positions in a file have 32 bits.
+/// Maximum size of a batch without its head. File offsets are 32 bits wide.
 inline constexpr std::uint64_t batch_bytes_max = (std::uint64_t{1} << 32) - 4096;
 
 struct header {
@@ -62,10 +62,10 @@ struct header {
 
 std::string encode(const header& segment);
 
-/// Returns the header at the beginning of `file`. Unset: it is invalid.
+/// Returns the header at the start of `file`, if it is valid.
 std::optional<header> decode_header(std::string_view file);
 
-/// Returns the `place` of offset 0 in segment `number`.
+/// Returns the `seed` at offset 0 of segment `number`.
 std::uint64_t salt_of(std::uint64_t log, std::uint64_t number);
 
 struct batch_head {
@@ -81,15 +81,15 @@ struct batch_head {
   }
 };
 
-std::string encode(const batch_head& head, std::uint64_t place);
+std::string encode(const batch_head& head, std::uint64_t seed);
 
-/// Returns the head at the beginning of `file`. Unset: it is invalid.
-std::optional<batch_head> decode_head(std::string_view file, std::uint64_t place);
+/// Returns the batch head at the start of `file`, if it is valid.
+std::optional<batch_head> decode_head(std::string_view file, std::uint64_t seed);
 
-/// Returns the sequence in a head that may be invalid. `file` has at least `head_bytes`.
+/// Returns the sequence number from an unverified head. `file` must hold at least `head_bytes`.
 std::uint64_t sequence_in(std::string_view file);
 
-std::uint64_t directory_checksum(std::string_view directory, std::uint64_t place);
+std::uint64_t directory_checksum(std::string_view directory, std::uint64_t seed);
 
 /// Kind of a change. Part of the disk format.
 enum class action : std::uint8_t {
@@ -102,7 +102,7 @@ enum class action : std::uint8_t {
   metadata = 'm',
   truncate = 't',
   clear_log = 'l',
-  forget_commit = 'h',
+  clear_commit = 'h',
   drop = 'd',
 };
 
@@ -110,20 +110,20 @@ struct change {
   action what = action::drop;
   partition_id partition;
   log_index index;
-  std::string_view name;  ///< Of a value of the node.
-  std::uint32_t size = 0; ///< Size of the record. 0: the change has none.
+  std::string_view name;  ///< Metadata key.
+  std::uint32_t size = 0; ///< Record size, or 0 if the change has no record.
 };
 
 void encode(std::string& directory, const change& next);
 
-/// Reads the changes of a directory.
+/// Iterates over the changes in a batch directory.
 class directory_reader {
 public:
   explicit directory_reader(std::string_view directory) noexcept : in_{byte_reader::borrowing(directory)} {
     // nop
   }
 
-  /// Returns false at the end, and if the directory is invalid.
+  /// Returns false at the end, or if the directory is invalid.
   bool next(change& into);
 
   [[nodiscard]] bool ok() const noexcept {
@@ -134,13 +134,13 @@ private:
   byte_reader in_;
 };
 
-/// Adds `place` to the checksum of a record, or removes it.
-void toggle_place(char* record, std::size_t size, std::uint64_t place);
+/// XORs `seed` into a record's checksum. A second call undoes it.
+void toggle_seed(char* record, std::size_t size, std::uint64_t seed);
 
-/// The same for all records of a batch. `place`: that of the first one.
-void toggle_places(std::span<const std::uint32_t> sizes, std::string& records, std::uint64_t place);
+/// Applies `toggle_seed` to all records of a batch. `seed` belongs to the first one.
+void toggle_seeds(std::span<const std::uint32_t> sizes, std::string& records, std::uint64_t seed);
 
-/// True if the checksum of a record in its place is correct.
-bool is_intact(std::string_view record, std::uint64_t place);
+/// Verifies the checksum of a record that was stored with `seed`.
+bool is_intact(std::string_view record, std::uint64_t seed);
 
 } // namespace kommander::segment_format

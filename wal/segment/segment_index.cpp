@@ -29,23 +29,23 @@ partition_id partition_of(std::string_view key) {
 
 } // namespace
 
-record_range typed(const wal_keys::range& keys) {
+record_range decode_range(const wal_keys::range& keys) {
   return {static_cast<action>(keys.from.front()), partition_of(keys.from), bound_of(keys.from), bound_of(keys.to)};
 }
 
 // -- changes --------------------------------------------------------------------------------------------------------
 
 bool segment_index::apply(std::string_view directory, std::uint32_t number, std::uint64_t offset) {
-  batch_at_ = static_cast<std::uint32_t>(offset - directory.size() - segment_format::head_bytes);
+  batch_offset_ = static_cast<std::uint32_t>(offset - directory.size() - segment_format::head_bytes);
   segment_format::directory_reader reader{directory};
   for (change next; reader.next(next); offset += next.size)
     apply(next, {number, static_cast<std::uint32_t>(offset), next.size});
   return reader.ok();
 }
 
-void segment_index::apply(const change& next, record_place place) {
+void segment_index::apply(const change& next, record_location location) {
   if (next.what == action::metadata) {
-    put(values_.try_emplace(std::string{next.name}).first->second, place);
+    put(metadata_.try_emplace(std::string{next.name}).first->second, location);
     return;
   }
   if (next.what == action::drop) {
@@ -57,28 +57,28 @@ void segment_index::apply(const change& next, record_place place) {
   }
   auto& in = partitions_[next.partition];
   switch (next.what) {
-    case action::entry: return put_entry(in, next.index, place);
-    case action::config: return put(in.configs[next.index], place);
-    case action::boundary: put(in.boundary, place); return remove_up_to(in, next.index);
-    case action::hard_state: return put(in.state, place);
-    case action::commit: return put(in.commit, place);
-    case action::kept: return put(in.kept, place);
+    case action::entry: return put_entry(in, next.index, location);
+    case action::config: return put(in.configs[next.index], location);
+    case action::boundary: put(in.boundary, location); return remove_up_to(in, next.index);
+    case action::hard_state: return put(in.state, location);
+    case action::commit: return put(in.commit, location);
+    case action::kept: return put(in.kept, location);
     case action::truncate: return remove_from(in, next.index);
     case action::clear_log: remove_from(in, {}); [[fallthrough]];
-    case action::forget_commit: return put(in.commit, {});
+    case action::clear_commit: return put(in.commit, {});
     case action::metadata:
     case action::drop: return;
   }
 }
 
-void segment_index::put(record_place& old, record_place next) {
+void segment_index::put(record_location& old, record_location next) {
   if (next) {
     auto& in = live_[next.generation];
     auto part = next.offset / part_bytes;
     if (part >= in.parts.size())
       in.parts.resize(part + 1);
     if (in.parts[part].records++ == 0)
-      in.parts[part].first_batch = batch_at_;
+      in.parts[part].first_batch = batch_offset_;
     in.bytes += next.size;
     live_sum_ += next.size;
   }
@@ -93,8 +93,8 @@ void segment_index::put(record_place& old, record_place next) {
   old = next;
 }
 
-/// The index may be below the first entry, or leave a gap: cleaning stores old entries again, behind newer ones.
-void segment_index::put_entry(partition_records& in, log_index index, record_place place) {
+/// The index may precede the first entry or leave a gap, because cleaning rewrites old entries after newer ones.
+void segment_index::put_entry(partition_records& in, log_index index, record_location location) {
   if (in.entries.empty())
     in.first = index;
   if (index < in.first) {
@@ -104,7 +104,7 @@ void segment_index::put_entry(partition_records& in, log_index index, record_pla
   auto position = distance(in.first, index);
   if (position > in.entries.size())
     in.entries.resize(position);
-  put(position == in.entries.size() ? in.entries.emplace_back() : in.entries[position], place);
+  put(position == in.entries.size() ? in.entries.emplace_back() : in.entries[position], location);
 }
 
 void segment_index::remove_up_to(partition_records& in, log_index last) {
@@ -138,7 +138,7 @@ void segment_index::remove_all(partition_records& in) {
 
 // -- look-up --------------------------------------------------------------------------------------------------------
 
-const record_place* segment_index::single(const partition_records& in, action what) {
+const record_location* segment_index::single(const partition_records& in, action what) {
   switch (what) {
     case action::hard_state: return &in.state;
     case action::commit: return &in.commit;
@@ -148,22 +148,22 @@ const record_place* segment_index::single(const partition_records& in, action wh
   }
 }
 
-record_place segment_index::find(std::string_view key) const {
-  change wanted;
-  wanted.what = static_cast<action>(key.front());
-  if (wanted.what == action::metadata) {
-    wanted.name = key.substr(tag_bytes);
+record_location segment_index::find(std::string_view key) const {
+  change lookup;
+  lookup.what = static_cast<action>(key.front());
+  if (lookup.what == action::metadata) {
+    lookup.name = key.substr(tag_bytes);
   } else {
-    wanted.partition = partition_of(key);
-    wanted.index = bound_of(key);
+    lookup.partition = partition_of(key);
+    lookup.index = bound_of(key);
   }
-  return find(wanted);
+  return find(lookup);
 }
 
-record_place segment_index::find(const change& next) const {
+record_location segment_index::find(const change& next) const {
   if (next.what == action::metadata) {
-    auto value = values_.find(next.name);
-    return value == values_.end() ? record_place{} : value->second;
+    auto value = metadata_.find(next.name);
+    return value == metadata_.end() ? record_location{} : value->second;
   }
   auto found = partitions_.find(next.partition);
   if (found == partitions_.end())
@@ -171,14 +171,14 @@ record_place segment_index::find(const change& next) const {
   const auto& in = found->second;
   if (next.what == action::config) {
     auto config = in.configs.find(next.index);
-    return config == in.configs.end() ? record_place{} : config->second;
+    return config == in.configs.end() ? record_location{} : config->second;
   }
   if (next.what != action::entry) {
     const auto* record = single(in, next.what);
-    return record == nullptr ? record_place{} : *record;
+    return record == nullptr ? record_location{} : *record;
   }
   auto position = distance(in.first, next.index);
-  return next.index < in.first || position >= in.entries.size() ? record_place{} : in.entries[position];
+  return next.index < in.first || position >= in.entries.size() ? record_location{} : in.entries[position];
 }
 
 log_index segment_index::last(const record_range& keys) const {
@@ -212,7 +212,7 @@ std::vector<segment_index::found_record> segment_index::list(const record_range&
           {in.entries.size() - position, distance(keys.first, keys.end), bytes_max / next->size + 1}));
       auto& added = records.emplace_back();
       added.index = in.first + position;
-      added.place = *next;
+      added.location = *next;
       sum += next->size;
     }
   return records;

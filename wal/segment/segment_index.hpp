@@ -1,4 +1,4 @@
-/// Positions of all valid records of the segment log, in memory.
+/// In-memory index of all live records in the segment log.
 #pragma once
 
 #include <cstdint>
@@ -13,8 +13,8 @@
 
 namespace kommander {
 
-/// Position of a record. Generation 0: there is none.
-struct record_place {
+/// Where a record is stored. Generation 0 means that there is none.
+struct record_location {
   std::uint32_t generation = 0;
   std::uint32_t offset = 0;
   std::uint32_t size = 0;
@@ -23,10 +23,10 @@ struct record_place {
     return generation != 0;
   }
 
-  friend bool operator==(const record_place&, const record_place&) = default;
+  friend bool operator==(const record_location&, const record_location&) = default;
 };
 
-/// Keys in typed form: all records of `what` in a partition from `first` to before `end`.
+/// A decoded key range: a partition's records of kind `what` in [first, end).
 struct record_range {
   segment_format::action what;
   partition_id partition;
@@ -34,8 +34,8 @@ struct record_range {
   log_index end;
 };
 
-/// Returns the typed form of a range of wal/format/keys.hpp.
-record_range typed(const wal_keys::range& keys);
+/// Decodes a range from wal/format/keys.hpp.
+record_range decode_range(const wal_keys::range& keys);
 
 class segment_index {
 public:
@@ -43,29 +43,29 @@ public:
   /// is invalid.
   bool apply(std::string_view directory, std::uint32_t number, std::uint64_t offset);
 
-  /// Returns the position of the record that `key` names, or that `next` would replace.
-  [[nodiscard]] record_place find(std::string_view key) const;
-  [[nodiscard]] record_place find(const segment_format::change& next) const;
+  /// Locates the record under `key`, or the one that `next` would replace.
+  [[nodiscard]] record_location find(std::string_view key) const;
+  [[nodiscard]] record_location find(const segment_format::change& next) const;
 
-  /// Returns the index of the last record in the range. 0: none.
+  /// Returns the index of the last record in the range, or 0.
   [[nodiscard]] log_index last(const record_range& keys) const;
 
   struct found_record {
     log_index index;
-    record_place place;
+    record_location location;
   };
 
-  /// Returns the first records in the range, up to `bytes_max` together, but at least one.
+  /// Returns the first records in the range, up to a total of `bytes_max`, but at least one.
   [[nodiscard]] std::vector<found_record> list(const record_range& keys, std::uint64_t bytes_max) const;
 
-  /// Returns the size of all valid records in a segment, and in all segments.
+  /// Return the size of the live records in one segment, or in all.
   [[nodiscard]] std::uint64_t live_bytes(std::uint64_t number) const;
   [[nodiscard]] std::uint64_t live_bytes() const noexcept {
     return live_sum_;
   }
 
-  /// Returns the position of a batch in a segment, such that the batches from `from` to before it have no valid records.
-  /// `from` is the position of a batch. `UINT64_MAX`: no later batch has any.
+  /// Skips batches without live records, starting with the batch at offset `from`. Returns the offset of the next batch
+  /// that may have any, or `UINT64_MAX` if there is none.
   [[nodiscard]] std::uint64_t next_live_batch(std::uint64_t number, std::uint64_t from) const;
 
 private:
@@ -73,10 +73,10 @@ private:
 
   static constexpr std::uint32_t part_bytes = 64 << 10;
 
-  /// Valid records that begin in one part of a segment.
+  /// The live records that start in one chunk of a segment.
   struct live_part {
     std::uint32_t records = 0;
-    std::uint32_t first_batch = 0; ///< No batch with such a record begins before this position.
+    std::uint32_t first_batch = 0; ///< Lower bound for the offsets of their batches.
   };
 
   struct live_segment {
@@ -85,28 +85,28 @@ private:
   };
 
   struct partition_records {
-    record_place state;
-    record_place commit;
-    record_place boundary;
-    record_place kept;
-    log_index first;                  ///< Index of `entries.front()`.
-    std::deque<record_place> entries; ///< Missing ones have no place.
-    std::map<log_index, record_place> configs;
+    record_location state;
+    record_location commit;
+    record_location boundary;
+    record_location kept;
+    log_index first;                     ///< Index of `entries.front()`.
+    std::deque<record_location> entries; ///< Gaps have an empty location.
+    std::map<log_index, record_location> configs;
   };
 
-  void apply(const segment_format::change& next, record_place place);
-  void put(record_place& old, record_place next);
-  void put_entry(partition_records& in, log_index index, record_place place);
+  void apply(const segment_format::change& next, record_location location);
+  void put(record_location& old, record_location next);
+  void put_entry(partition_records& in, log_index index, record_location location);
   void remove_up_to(partition_records& in, log_index last);
   void remove_from(partition_records& in, log_index first);
   void remove_all(partition_records& in);
-  static const record_place* single(const partition_records& in, action what);
+  static const record_location* single(const partition_records& in, action what);
 
   std::map<partition_id, partition_records> partitions_;
-  std::map<std::string, record_place, std::less<>> values_;
-  std::map<std::uint64_t, live_segment> live_; ///< Valid records by generation.
+  std::map<std::string, record_location, std::less<>> metadata_;
+  std::map<std::uint64_t, live_segment> live_; ///< Keyed by generation.
   std::uint64_t live_sum_ = 0;
-  std::uint32_t batch_at_ = 0; ///< Position of the batch that is being applied.
+  std::uint32_t batch_offset_ = 0; ///< Offset of the batch being applied.
 };
 
 } // namespace kommander

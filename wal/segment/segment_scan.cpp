@@ -17,12 +17,12 @@ failure_or<done> segment_scan::replay_up_to(std::uint64_t end) {
     if (auto applied = apply(**head); !applied)
       return applied;
   }
-  segment_.end = at_;
+  segment_.end = offset_;
   return done{};
 }
 
 failure_or<done> segment_scan::replay_last() {
-  auto last = at_;
+  auto last = offset_;
   while (true) {
     auto head = next_batch();
     if (!head)
@@ -32,24 +32,24 @@ failure_or<done> segment_scan::replay_last() {
       return complete.error();
     if (!*complete)
       break;
-    last = at_;
+    last = offset_;
     if (auto applied = apply(**head); !applied)
       return applied;
   }
-  auto later = has_later_batch(at_ + alignment, segment_.size);
+  auto later = has_later_batch(offset_ + alignment, segment_.size);
   if (!later)
     return later.error();
   if (*later)
     return damage("an acknowledged write is invalid there, but a later one is intact");
-  segment_.end = at_;
-  return write_again(last, at_);
+  segment_.end = offset_;
+  return rewrite_and_sync(last, offset_);
 }
 
-/// Searches at each possible position, because the size of an invalid batch is unknown. The sequence excludes nearly all
-/// positions before a checksum is calculated.
+/// Tries every aligned offset, because the size of an invalid batch is unknown. The sequence number rules out nearly
+/// all of them before a checksum is computed.
 failure_or<bool> segment_scan::has_later_batch(std::uint64_t from, std::uint64_t end) {
   constexpr std::size_t step = std::size_t{1} << 20;
-  end = std::min(end, end_of_data(*segment_.file)); // most of a new file is only reserved
+  end = std::min(end, end_of_data(*segment_.file)); // most of a new file is only preallocated
   for (; from < end; from += step) {
     auto piece = window_.view(from, std::min<std::uint64_t>(step, end - from) + head_bytes);
     if (!piece)
@@ -64,7 +64,7 @@ failure_or<bool> segment_scan::has_later_batch(std::uint64_t from, std::uint64_t
   return false;
 }
 
-/// Returns the head of batch `sequence` at `offset`. Unset: there is none.
+/// Returns the head of batch `sequence`, if it is at `offset`.
 failure_or<std::optional<segment_format::batch_head>> segment_scan::head_at(std::uint64_t offset,
                                                                             std::uint64_t sequence) {
   using found = std::optional<batch_head>;
@@ -75,30 +75,30 @@ failure_or<std::optional<segment_format::batch_head>> segment_scan::head_at(std:
   return head && head->sequence == sequence && offset + head->size() <= segment_.size ? head : found{};
 }
 
-/// Returns the head of the next batch, and reads its directory. Unset: one of them is invalid.
+/// Returns the next batch's head and reads its directory. Unset if either is invalid.
 failure_or<std::optional<segment_format::batch_head>> segment_scan::next_batch() {
-  auto head = head_at(at_, sequence_);
+  auto head = head_at(offset_, sequence_);
   if (!head || !*head)
     return head;
-  auto directory = window_.view(at_ + head_bytes, (*head)->directory_size);
+  auto directory = window_.view(offset_ + head_bytes, (*head)->directory_size);
   if (!directory)
     return directory.error();
   directory_ = *directory;
-  if (segment_format::directory_checksum(directory_, segment_.salt + at_) != (*head)->directory_checksum)
+  if (segment_format::directory_checksum(directory_, segment_.salt + offset_) != (*head)->directory_checksum)
     return std::optional<batch_head>{};
   return head;
 }
 
-/// True if the batch was written completely. This is certain if another one follows. Its records may be invalid then.
+/// True if the batch was fully written. A following batch proves that, even if this one's records are invalid.
 failure_or<bool> segment_scan::is_complete(const batch_head& head) {
-  auto following = head_at(at_ + head.size(), sequence_ + 1);
+  auto following = head_at(offset_ + head.size(), sequence_ + 1);
   if (!following)
     return following.error();
   return *following ? failure_or<bool>{true} : has_intact_records(head);
 }
 
 failure_or<bool> segment_scan::has_intact_records(const batch_head& head) {
-  auto offset = at_ + head_bytes + head.directory_size;
+  auto offset = offset_ + head_bytes + head.directory_size;
   segment_format::directory_reader reader{directory_};
   for (segment_format::change next; reader.next(next); offset += next.size) {
     if (next.size == 0)
@@ -114,14 +114,14 @@ failure_or<bool> segment_scan::has_intact_records(const batch_head& head) {
 
 failure_or<done> segment_scan::apply(const batch_head& head) {
   auto number = static_cast<std::uint32_t>(segment_.header.generation);
-  if (!index_.apply(directory_, number, at_ + head_bytes + head.directory_size))
+  if (!index_.apply(directory_, number, offset_ + head_bytes + head.directory_size))
     return damage("this version of the library does not know a change there");
-  at_ += head.size();
+  offset_ += head.size();
   ++sequence_;
   return done{};
 }
 
-failure_or<done> segment_scan::write_again(std::uint64_t from, std::uint64_t end) {
+failure_or<done> segment_scan::rewrite_and_sync(std::uint64_t from, std::uint64_t end) {
   constexpr std::uint64_t step = std::uint64_t{1} << 20;
   auto write = [&](std::uint64_t offset, std::uint64_t size) {
     std::string content;
@@ -141,7 +141,7 @@ failure_or<done> segment_scan::write_again(std::uint64_t from, std::uint64_t end
 
 failure segment_scan::damage(const std::string& what) const {
   return {status::storage_failed, "the log in '" + path_ + "' is damaged: file '" + segment_.file->path()
-                                    + "' at offset " + std::to_string(at_) + ": " + what};
+                                    + "' at offset " + std::to_string(offset_) + ": " + what};
 }
 
 } // namespace kommander

@@ -12,25 +12,26 @@ namespace kommander {
 /// Applies the batches of a segment to the index, and sets the end of the segment.
 class segment_scan {
 public:
-  /// `sequence`: number of the first batch. Counted up with each applied batch.
-  segment_scan(segment_disk& disk, const std::string& path, segment& of, segment_index& index, std::uint64_t& sequence)
+  /// `sequence` is the number of the first batch, and is incremented for each applied batch.
+  segment_scan(segment_disk& disk, const std::string& path, segment& target, segment_index& index,
+               std::uint64_t& sequence)
     : disk_{disk},
       path_{path},
-      segment_{of},
+      segment_{target},
       index_{index},
       sequence_{sequence},
-      window_{disk, of.file} {
+      window_{disk, target.file} {
     // nop
   }
 
-  /// Applies the batches before `end`, which begins the next segment. All of them were durable before.
+  /// Applies the batches before sequence `end`, where the next segment starts. All of them are known to be durable.
   failure_or<done> replay_up_to(std::uint64_t end);
 
-  /// Applies the batches of the newest segment. An incomplete last one does not count. Then makes the last batch durable,
-  /// because a killed process, or one with a failed sync, leaves it in the memory of the operating system only.
+  /// Applies the newest segment's batches, ignoring a torn last one. Then makes the last batch durable, because after a
+  /// process crash or a failed sync it may exist only in the page cache.
   failure_or<done> replay_last();
 
-  /// True if the intact head of a batch, which is next or later, begins in [from, end).
+  /// True if an intact head of the next or a later batch starts in [from, end).
   failure_or<bool> has_later_batch(std::uint64_t from, std::uint64_t end);
 
 private:
@@ -41,7 +42,7 @@ private:
   failure_or<bool> has_intact_records(const batch_head& head);
   failure_or<bool> is_complete(const batch_head& head);
   failure_or<done> apply(const batch_head& head);
-  failure_or<done> write_again(std::uint64_t from, std::uint64_t end);
+  failure_or<done> rewrite_and_sync(std::uint64_t from, std::uint64_t end);
   [[nodiscard]] failure damage(const std::string& what) const;
 
   segment_disk& disk_;
@@ -50,8 +51,8 @@ private:
   segment_index& index_;
   std::uint64_t& sequence_;
   file_window window_;
-  std::string directory_;                           ///< Of the next batch.
-  std::uint64_t at_ = segment_format::header_bytes; ///< Position of the next batch.
+  std::string directory_;                               ///< Of the next batch.
+  std::uint64_t offset_ = segment_format::header_bytes; ///< Offset of the next batch.
 };
 
 } // namespace kommander

@@ -18,37 +18,37 @@ namespace {
 
 using segment_format::header_bytes;
 
-/// Files that wait for their next use. Further ones are removed.
+/// Limit on files kept for recycling. Any others are deleted.
 constexpr std::size_t spare_files_max = 4;
 
-/// Zeros that are written behind new data in a new file. The next syncs then change no metadata of the file system. The
-/// amount varies from half of this to all, because the replicas would otherwise have their slow writes in the same round.
+/// A new file is zero-filled ahead of the data, so that the next syncs change no file system metadata. The amount
+/// varies between half and all of this, so that replicas do not all hit their slow write in the same round.
 constexpr std::uint64_t zeros_ahead = std::uint64_t{768} << 10;
 
-/// Larger batches get no zeros: a second write of each byte would cost more than the metadata.
+/// Larger batches skip the zero fill: writing every byte twice would cost more than the metadata updates.
 constexpr std::uint64_t small_batch_bytes = std::uint64_t{64} << 10;
 
-/// Size of the files, in segments, beyond twice the valid records before records of the oldest segment move.
+/// Cleaning starts when the files exceed twice the live data by this many segments.
 constexpr std::uint64_t unclean_segments_max = 4;
 
-/// Minimum limits for a step of this. Larger batches move more.
+/// Minimum copy and read budgets of a cleaning step. Larger batches get more.
 constexpr std::uint64_t copied_bytes_min = std::uint64_t{64} << 10;
 constexpr std::uint64_t read_bytes_min = std::uint64_t{1} << 20;
 
-/// Size of a new file for the first segment after a start. It is no larger than the records that the batches of a start move
-/// out of the oldest segment, so repeated starts do not fill the disk.
-constexpr std::uint64_t first_bytes = std::uint64_t{256} << 10;
+/// Size of a new file for the first segment after startup. It is no more than the startup batches clean out of the
+/// oldest segment, so repeated restarts do not fill the disk.
+constexpr std::uint64_t initial_segment_bytes = std::uint64_t{256} << 10;
 
-/// A new file, and all spare files together, take at most this part of the free space. Other users of the disk, such as
-/// the state machine, then see it fill in small steps.
-constexpr std::uint64_t free_space_parts = 8;
+/// A new file, and all spare files together, take at most the free space divided by this. Other users of the disk, such
+/// as the state machine, then see it fill in small steps.
+constexpr std::uint64_t free_space_divisor = 8;
 
-/// Bytes that one batch of `reclaim` moves, and the maximum number of these batches. Other writes wait for them.
+/// Bytes moved per `reclaim` batch, and the limit on such batches, which block other writes.
 constexpr std::uint64_t reclaimed_bytes_min = std::uint64_t{4} << 20;
 constexpr int reclaiming_batches_max = 64;
 
-/// Memory that a batch keeps for the next one.
-constexpr std::size_t kept_memory_max = std::size_t{16} << 20;
+/// Capacity that a cleared batch may retain.
+constexpr std::size_t retained_capacity_max = std::size_t{16} << 20;
 
 iovec part_of(std::string& text) {
   return {text.data(), text.size()};
@@ -64,11 +64,11 @@ void segment_batch::add(const segment_batch& later) {
 
 void segment_batch::clear() {
   sizes.clear();
-  if (records.capacity() > kept_memory_max)
+  if (records.capacity() > retained_capacity_max)
     sizes.shrink_to_fit();
   for (auto* part : {&directory, &records}) {
     part->clear();
-    if (part->capacity() > kept_memory_max)
+    if (part->capacity() > retained_capacity_max)
       part->shrink_to_fit();
   }
 }
@@ -110,8 +110,8 @@ failure_or<done> segment_store::load() {
   return done{};
 }
 
-/// A crash may leave the block with the header of a new file without the file's size. The first batch follows their sync.
-std::string segment_store::shortened_file() const {
+/// A crash may persist a new file's header block but not its size. The first batch is written after both are synced.
+std::string segment_store::describe_truncation() const {
   constexpr std::uint64_t block_bytes = 4096;
   const auto& newest = *segments_.back();
   if (newest.size >= newest.header.size || (newest.size <= block_bytes && newest.end == header_bytes))
@@ -124,22 +124,22 @@ std::string segment_store::shortened_file() const {
 // -- writing --------------------------------------------------------------------------------------------------------
 
 failure_or<done> segment_store::commit(segment_batch& batch) {
-  add_old_records(batch);
+  relocate_live_records(batch);
   auto content = std::uint64_t{batch.directory.size()} + batch.records.size();
   if (content > segment_format::batch_bytes_max)
-    return failure{status::payload_too_large, "the log in '" + path_ + "' refused a write of " + std::to_string(content)
-                                                + " bytes; at most " + std::to_string(segment_format::batch_bytes_max)
-                                                + " fit"};
+    return failure{status::payload_too_large, "the log in '" + path_ + "' rejected a write of "
+                                                + std::to_string(content) + " bytes; at most "
+                                                + std::to_string(segment_format::batch_bytes_max) + " fit"};
   segment_format::batch_head head{next_sequence_, static_cast<std::uint32_t>(batch.directory.size()),
                                   static_cast<std::uint32_t>(batch.records.size()), 0};
   if (!active_ || active_->end + head.size() > active_->size)
     if (auto started = start_segment(head.size()); !started)
       return started;
   auto records_at = active_->end + segment_format::head_bytes + batch.directory.size();
-  segment_format::toggle_places(batch.sizes, batch.records, active_->salt + records_at);
-  auto place = active_->salt + active_->end;
-  head.directory_checksum = segment_format::directory_checksum(batch.directory, place);
-  if (auto written = write(batch, encode(head, place), head.size()); !written)
+  segment_format::toggle_seeds(batch.sizes, batch.records, active_->salt + records_at);
+  auto seed = active_->salt + active_->end;
+  head.directory_checksum = segment_format::directory_checksum(batch.directory, seed);
+  if (auto written = write(batch, encode(head, seed), head.size()); !written)
     return written;
   {
     std::lock_guard guard{mutex_};
@@ -148,17 +148,17 @@ failure_or<done> segment_store::commit(segment_batch& batch) {
     ++next_sequence_;
     release_segments();
   }
-  room_ = active_->size - active_->end + unused_bytes();
+  free_in_files_ = active_->size - active_->end + unused_bytes();
   if (!std::exchange(copied_damage_, false))
     return done{};
-  // A start would take a last batch with a damaged record for an incomplete write. A batch behind it proves the opposite.
+  // Recovery would mistake a last batch with a damaged record for a torn write. An empty batch after it prevents that.
   segment_batch proof;
   auto proven = commit(proof);
   has_failed_ = has_failed_ || !proven;
   return proven;
 }
 
-/// Writes a batch of `size` bytes, and zeros behind it if the file is new there.
+/// Writes a batch of `size` bytes, and zero-fills ahead if that part of the file was never written.
 failure_or<done> segment_store::write(segment_batch& batch, std::string head, std::uint64_t size) {
   static std::array<char, zeros_ahead + segment_format::alignment> zeros; // never changed, so it takes no memory
   auto end = active_->end + size;
@@ -170,15 +170,15 @@ failure_or<done> segment_store::write(segment_batch& batch, std::string head, st
     direct_.open(*active_);
   iovec rest{zeros.data(), unused + (direct_.is_open() ? 0 : extra)};
   std::array<iovec, 4> parts{part_of(head), part_of(batch.directory), part_of(batch.records), rest};
-  auto begun = std::chrono::steady_clock::now();
+  auto started_at = std::chrono::steady_clock::now();
   if (auto error = direct_.is_open() ? direct_.append(parts, extra) : disk_->write(*active_->file, parts, active_->end);
       error != 0)
     return failed(*active_->file, "written", error);
-  if (!direct_.is_open()) // a direct write waits for the disk, so it counts as a part of the sync
-    begun = std::chrono::steady_clock::now();
+  if (!direct_.is_open()) // a direct write waits for the disk, so it counts as sync time
+    started_at = std::chrono::steady_clock::now();
   if (auto error = options_.sync_writes ? disk_->sync(*active_->file) : 0; error != 0)
     return failed(*active_->file, "synced", error);
-  sync_time_ = sync_time() + std::chrono::ceil<time_span>(std::chrono::steady_clock::now() - begun);
+  sync_time_ = sync_time() + std::chrono::ceil<time_span>(std::chrono::steady_clock::now() - started_at);
   active_->written = written;
   return done{};
 }
@@ -190,10 +190,10 @@ failure segment_store::failed(const open_file& file, const std::string& action, 
 
 // -- segments -------------------------------------------------------------------------------------------------------
 
-/// Begins the next segment. Its header is durable before its first batch, so an old file is never overwritten while the
-/// log on disk still refers to it.
+/// The new segment's header is durable before its first batch, so a recycled file is never overwritten while the
+/// on-disk log still refers to it.
 failure_or<done> segment_store::start_segment(std::uint64_t batch_size) {
-  auto file = take_file(header_bytes + batch_size);
+  auto file = acquire_file(header_bytes + batch_size);
   if (!file)
     return file.error();
   auto& next = **file;
@@ -213,26 +213,28 @@ failure_or<done> segment_store::start_segment(std::uint64_t batch_size) {
   may_open_direct_ = options_.sync_writes;
   {
     std::lock_guard guard{mutex_};
-    active_->fetched_until.clear();
+    active_->prefetched_until.clear();
     segments_.push_back(active_);
   }
   remove_spare_files();
   return done{};
 }
 
-/// Returns an unused file that no thread reads, or a new one.
-failure_or<segment_ptr> segment_store::take_file(std::uint64_t size) {
-  auto wanted = std::max<std::uint64_t>(size, options_.segment_bytes);
-  auto fits = [&](const segment_ptr& x) { return x.use_count() == 1 && x->size == wanted; };
+/// Recycles an unused file that has no readers, or creates a new one.
+failure_or<segment_ptr> segment_store::acquire_file(std::uint64_t size) {
+  auto file_bytes = std::max<std::uint64_t>(size, options_.segment_bytes);
+  auto fits = [&](const segment_ptr& x) { return x.use_count() == 1 && x->size == file_bytes; };
   auto is_first = !std::exchange(has_started_, true);
   auto unused = std::ranges::find_if(unused_, fits);
   auto disk = disk_->space(path_);
-  auto share = disk.disk_bytes == 0 ? UINT64_MAX : disk.free_bytes / free_space_parts / first_bytes * first_bytes;
-  auto new_bytes =
-    std::min<std::uint64_t>(is_first ? first_bytes : std::max(share, first_bytes), options_.segment_bytes);
+  auto share = disk.disk_bytes == 0
+                 ? UINT64_MAX
+                 : disk.free_bytes / free_space_divisor / initial_segment_bytes * initial_segment_bytes;
+  auto new_bytes = std::min<std::uint64_t>(is_first ? initial_segment_bytes : std::max(share, initial_segment_bytes),
+                                           options_.segment_bytes);
   new_bytes = std::max(new_bytes, size);
-  // After `reclaim`, a large file must go back to the file system. On a full disk, it is the only place for the header.
-  if (unused == unused_.end() || (reclaims_ && disk.free_bytes >= 2 * new_bytes))
+  // `reclaim` must free large files rather than recycle them, unless a full disk leaves no other place for the header.
+  if (unused == unused_.end() || (is_reclaiming_ && disk.free_bytes >= 2 * new_bytes))
     return create_file(new_bytes);
   auto found = std::move(*unused);
   unused_.erase(unused);
@@ -254,21 +256,21 @@ failure_or<segment_ptr> segment_store::create_file(std::uint64_t size) {
   }
   if (created->file)
     disk_->remove(name);
-  if (!is_full_disk(error)) // nothing of the batch was written
+  if (!is_disk_full_errno(error)) // on a full disk, nothing of the batch was written
     has_failed_ = true;
   return disk_failure(name, "created", error);
 }
 
 /// Waits for a file descriptor if the process has none, because a failed write would stop partitions.
 int segment_store::open_new(const std::string& name, file_ptr& file) {
-  constexpr std::chrono::milliseconds pause{20};
+  constexpr std::chrono::milliseconds delay{20};
   auto error = disk_->open(name, true, file);
   if (error == EMFILE || error == ENFILE)
     storage_logger()->error("the log in '{}' waits: the process has no free file descriptor. Start it with a higher "
                             "limit (ulimit -n, LimitNOFILE)",
                             path_);
   for (; error == EMFILE || error == ENFILE; error = disk_->open(name, true, file))
-    std::this_thread::sleep_for(pause);
+    std::this_thread::sleep_for(delay);
   return error;
 }
 
@@ -279,11 +281,12 @@ void segment_store::release_segments() {
   }
 }
 
-/// Removes files that the header of the newest segment no longer needs.
+/// Deletes files that the newest segment's header no longer refers to.
 void segment_store::remove_spare_files() {
   std::size_t kept = 0;
   auto disk = disk_->space(path_);
-  auto kept_max = is_tight(disk) ? disk.free_bytes / free_space_parts / options_.segment_bytes : spare_files_max;
+  auto kept_max =
+    is_low_on_space(disk) ? disk.free_bytes / free_space_divisor / options_.segment_bytes : spare_files_max;
   std::erase_if(unused_, [&](const segment_ptr& x) {
     if (x->header.generation >= active_->header.oldest)
       return false;
@@ -297,7 +300,7 @@ void segment_store::remove_spare_files() {
 
 wal_space segment_store::space() const {
   auto found = disk_->space(path_);
-  found.room_bytes += room_;
+  found.available_bytes += free_in_files_;
   return found;
 }
 
@@ -308,29 +311,29 @@ std::uint64_t segment_store::unused_bytes() const noexcept {
   return sum;
 }
 
-/// Without this, files would shrink only with later writes, and a node with a full disk refuses them.
+/// Otherwise the files would shrink only with later writes, which a node with a full disk rejects.
 failure_or<done> segment_store::reclaim() {
   auto disk = disk_->space(path_);
-  if (!is_tight(disk))
+  if (!is_low_on_space(disk))
     return done{};
   std::uint64_t used = 0;
   for (const auto& next : segments_)
     used += next == active_ ? next->end : next->size;
   auto live = index_.live_bytes();
-  auto moves = used >= live + std::max(worthwhile_bytes(disk), live / 4);
-  reclaims_ = true;
+  auto moves = used >= live + std::max(reclaim_threshold(disk), live / 4);
+  is_reclaiming_ = true;
   auto outcome = moves ? start_small_segment() : done{};
   auto first_new = segments_.back()->header.generation;
   for (auto i = 0; moves && outcome && i < reclaiming_batches_max; ++i) {
     auto oldest = segments_.front()->header.generation;
     if (oldest >= first_new || index_.live_bytes(oldest) > disk_->space(path_).free_bytes / 2)
       break;
-    segment_batch only_old_records;
-    outcome = commit(only_old_records);
+    segment_batch cleaning_batch;
+    outcome = commit(cleaning_batch);
   }
-  if (outcome && unused_bytes() >= worthwhile_bytes(disk))
+  if (outcome && unused_bytes() >= reclaim_threshold(disk))
     outcome = start_small_segment(); // its header no longer refers to the unused files
-  reclaims_ = false;
+  is_reclaiming_ = false;
   return has_failed_ ? outcome : done{};
 }
 
@@ -338,15 +341,15 @@ failure_or<done> segment_store::start_small_segment() {
   has_started_ = false;
   auto started = start_segment(0);
   if (started)
-    room_ = active_->size - active_->end + unused_bytes();
+    free_in_files_ = active_->size - active_->end + unused_bytes();
   return started;
 }
 
 bool segment_store::needs_cleaning() const {
   if (segments_.size() < 2 || segments_.front() == active_)
     return false;
-  auto few = std::min<std::uint64_t>(copied_bytes_min, options_.segment_bytes / 16);
-  if (reclaims_ || index_.live_bytes(segments_.front()->header.generation) <= few)
+  auto threshold = std::min<std::uint64_t>(copied_bytes_min, options_.segment_bytes / 16);
+  if (is_reclaiming_ || index_.live_bytes(segments_.front()->header.generation) <= threshold)
     return true;
   std::uint64_t used = 0;
   for (const auto& next : segments_)
@@ -354,19 +357,18 @@ bool segment_store::needs_cleaning() const {
   return used > 2 * index_.live_bytes() + unclean_segments_max * options_.segment_bytes;
 }
 
-/// Stores some valid records of the oldest segment again. They come before the other changes of the batch, which may
-/// replace them.
-void segment_store::add_old_records(segment_batch& batch) {
+/// Rewrites some live records of the oldest segment. They precede the batch's own changes, which may supersede them.
+void segment_store::relocate_live_records(segment_batch& batch) {
   if (!needs_cleaning())
     return;
   auto& oldest = *segments_.front();
-  // The second condition is true if a batch with copies was refused, for example because the disk was full.
+  // The second condition is true if a batch with copies was rejected, for example because the disk was full.
   if (cleaned_generation_ != oldest.header.generation || cleaned_up_to_ >= oldest.end) {
     cleaned_generation_ = oldest.header.generation;
     cleaned_up_to_ = header_bytes;
   }
-  auto copied_max = reclaims_ ? reclaimed_bytes_min : copied_bytes_min + 2 * batch.records.size();
-  auto read_max = reclaims_ ? 4 * reclaimed_bytes_min : read_bytes_min + 4 * batch.records.size();
+  auto copied_max = is_reclaiming_ ? reclaimed_bytes_min : copied_bytes_min + 2 * batch.records.size();
+  auto read_max = is_reclaiming_ ? 4 * reclaimed_bytes_min : read_bytes_min + 4 * batch.records.size();
   segment_batch copies;
   std::optional<file_window> window;
   for (std::uint64_t scanned = 0; scanned < read_max && copies.records.size() < copied_max;) {
@@ -384,17 +386,17 @@ void segment_store::add_old_records(segment_batch& batch) {
   std::swap(batch, copies);
 }
 
-/// Copies the valid records of the next batch. An invalid record remains invalid. Returns false if the batch cannot be
-/// read: the segment then stays, and the next start reports the damage.
+/// Copies the next batch's live records; a damaged record stays damaged. Returns false if the batch is unreadable. The
+/// segment is then kept, and the next startup reports the damage.
 bool segment_store::copy_batch(file_window& from, const segment& oldest, segment_batch& into) {
-  auto place = oldest.salt + cleaned_up_to_;
+  auto seed = oldest.salt + cleaned_up_to_;
   auto text = from.view(cleaned_up_to_, segment_format::head_bytes);
-  auto head = text ? segment_format::decode_head(*text, place) : std::nullopt;
+  auto head = text ? segment_format::decode_head(*text, seed) : std::nullopt;
   if (!head)
     return false;
   auto offset = cleaned_up_to_ + segment_format::head_bytes;
   text = from.view(offset, head->directory_size);
-  if (!text || segment_format::directory_checksum(*text, place) != head->directory_checksum)
+  if (!text || segment_format::directory_checksum(*text, seed) != head->directory_checksum)
     return false;
   std::string directory{*text}; // the window moves on
   offset += head->directory_size;
@@ -402,7 +404,7 @@ bool segment_store::copy_batch(file_window& from, const segment& oldest, segment
   auto number = static_cast<std::uint32_t>(oldest.header.generation);
   segment_batch copies;
   for (segment_format::change next; reader.next(next); offset += next.size) {
-    record_place here{number, static_cast<std::uint32_t>(offset), next.size};
+    record_location here{number, static_cast<std::uint32_t>(offset), next.size};
     if (next.size == 0 || index_.find(next) != here)
       continue;
     auto record = from.view(offset, next.size);
@@ -411,7 +413,7 @@ bool segment_store::copy_batch(file_window& from, const segment& oldest, segment
     copied_damage_ = copied_damage_ || !segment_format::is_intact(*record, oldest.salt + offset);
     auto at = copies.records.size();
     copies.put(next, [&](std::string& out) { out += *record; });
-    segment_format::toggle_place(copies.records.data() + at, next.size, oldest.salt + offset);
+    segment_format::toggle_seed(copies.records.data() + at, next.size, oldest.salt + offset);
   }
   into.add(copies);
   cleaned_up_to_ += head->size();

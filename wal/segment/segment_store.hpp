@@ -1,9 +1,8 @@
 /// Records in a chain of segment files. Each batch is one write and one sync at the end of the newest segment.
 ///
-/// *Space.* A segment without valid records is used again, the oldest first. If few records remain in the oldest
-/// segment, or the files are more than twice as large as all valid records, each batch also stores some of these
-/// records again. So a partition without writes does not keep old segments, and each written byte is copied about once
-/// at most.
+/// *Cleaning.* Segments without live records are recycled, oldest first. If the oldest segment has few live records, or
+/// the files take more than twice the size of the live data, each batch also rewrites some of that segment's records.
+/// So an idle partition does not pin old segments, and each written byte is copied at most about once.
 #pragma once
 
 #include <atomic>
@@ -27,7 +26,7 @@ struct segment_batch {
   std::string records;
   std::vector<std::uint32_t> sizes; ///< Size of each record.
 
-  /// Adds a change with a record, which `encode` appends to a string.
+  /// Adds a change whose record `encode_record` appends to a string.
   template <class F>
   void put(segment_format::change next, F encode_record) {
     auto before = records.size();
@@ -44,7 +43,7 @@ struct segment_batch {
   /// Adds the changes of another batch.
   void add(const segment_batch& later);
 
-  /// Keeps its memory, unless it is large.
+  /// Keeps the capacity, unless it is large.
   void clear();
 };
 
@@ -59,44 +58,44 @@ public:
   /// Loads the segments of an existing log.
   failure_or<done> load();
 
-  /// Makes a batch durable. One thread at a time. If it fails and `has_failed` is false, nothing was written, and a later
-  /// batch can succeed.
+  /// Makes a batch durable. Calls must be serialized. If it fails while `has_failed` stays false, nothing was written
+  /// and a later batch may succeed.
   failure_or<done> commit(segment_batch& batch);
 
-  /// Returns the space of removed records to the file system, if the disk is tight. The same thread as for `commit`.
+  /// If disk space is low, returns the space of deleted records to the file system. Writer thread only.
   failure_or<done> reclaim();
 
-  /// Any thread may call it.
+  /// Thread-safe.
   [[nodiscard]] wal_space space() const;
 
-  /// Returns the number of the last durable batch. Only for the writing thread.
+  /// Returns the sequence number of the last durable batch. Writer thread only.
   [[nodiscard]] std::uint64_t last_batch() const noexcept {
     return next_sequence_ - 1;
   }
 
-  /// Describes the newest file if it is shorter than its header says. Empty: it is complete. Call it after `load`.
-  [[nodiscard]] std::string shortened_file() const;
+  /// Describes the newest file if it is shorter than its header says, else returns an empty string. Call after `load`.
+  [[nodiscard]] std::string describe_truncation() const;
 
-  /// True if the content of the disk is uncertain.
+  /// True if the on-disk state is unknown.
   [[nodiscard]] bool has_failed() const noexcept {
     return has_failed_;
   }
 
-  /// Returns the time in the syncs of all batches. Any thread may call it.
+  /// Returns the total time spent syncing batches. Thread-safe.
   [[nodiscard]] time_span sync_time() const noexcept {
     return sync_time_.load(std::memory_order_relaxed);
   }
 
   failure_or<std::optional<bytes>> get(std::string_view key) override;
   failure_or<std::optional<std::pair<std::string, bytes>>> last(const wal_keys::range& keys) override;
-  failure_or<done> scan(const wal_keys::range& keys, const take_record& take, std::size_t bytes_wanted) override;
+  failure_or<done> scan(const wal_keys::range& keys, const scan_callback& visit, std::size_t size_hint) override;
 
 private:
   // -- writing ------------------------------------------------------------------------------------------------------
 
   failure_or<done> open_directory();
   failure_or<done> start_segment(std::uint64_t batch_size);
-  failure_or<segment_ptr> take_file(std::uint64_t size);
+  failure_or<segment_ptr> acquire_file(std::uint64_t size);
   failure_or<segment_ptr> create_file(std::uint64_t size);
   int open_new(const std::string& name, file_ptr& file);
   failure_or<done> write(segment_batch& batch, std::string head, std::uint64_t size);
@@ -109,16 +108,16 @@ private:
   [[nodiscard]] bool needs_cleaning() const;
   failure_or<done> start_small_segment();
   [[nodiscard]] std::uint64_t unused_bytes() const noexcept;
-  void add_old_records(segment_batch& batch);
+  void relocate_live_records(segment_batch& batch);
   bool copy_batch(file_window& from, const segment& oldest, segment_batch& into);
 
   // -- reading ------------------------------------------------------------------------------------------------------
 
-  /// Returns the segment of a place. Call it under the lock.
-  [[nodiscard]] const segment_ptr& segment_of(const record_place& place) const;
-  void fetch_around(segment& in, std::uint32_t offset);
-  failure_or<bool> take_records(const segment& in, partition_id partition,
-                                std::span<const segment_index::found_record> records, const take_record& take);
+  /// Requires `mutex_`.
+  [[nodiscard]] const segment_ptr& segment_of(const record_location& location) const;
+  void prefetch_around(segment& in, std::uint32_t offset);
+  failure_or<bool> visit_records(const segment& in, partition_id partition,
+                                 std::span<const segment_index::found_record> records, const scan_callback& visit);
 
   const std::string path_;
   const std::uint64_t log_;
@@ -126,21 +125,21 @@ private:
   const std::shared_ptr<segment_disk> disk_;
   file_ptr directory_;
   std::atomic<time_span> sync_time_{};
-  segment_ptr active_;             ///< Segment for the next batch. Null: the next batch begins a new one.
-  direct_appender direct_{*disk_}; ///< If it is open, it takes all further batches of that segment.
-  bool may_open_direct_ = false;   ///< True until the one attempt for that segment.
+  segment_ptr active_;             ///< Segment for the next batch. If null, that batch starts a new one.
+  direct_appender direct_{*disk_}; ///< Once open, writes all further batches of that segment.
+  bool may_open_direct_ = false;   ///< Opening is attempted only once per segment.
   std::vector<segment_ptr> unused_;
   std::uint64_t next_sequence_ = 1;
   std::uint64_t next_file_ = 1;
-  std::uint64_t cleaned_generation_ = 0; ///< Segment that is being cleaned.
-  std::uint64_t cleaned_up_to_ = 0;      ///< Position in it. All valid records before it are stored again.
-  bool reclaims_ = false;                ///< True while `reclaim` moves records.
-  std::atomic<std::uint64_t> room_{0};   ///< Space in the files for further batches, as of the last batch.
+  std::uint64_t cleaned_generation_ = 0;        ///< Segment that is being cleaned.
+  std::uint64_t cleaned_up_to_ = 0;             ///< All live records before this offset have been rewritten.
+  bool is_reclaiming_ = false;                  ///< True while `reclaim` moves records.
+  std::atomic<std::uint64_t> free_in_files_{0}; ///< Free space inside the files, as of the last batch.
   std::atomic<bool> has_failed_{false};
-  bool has_started_ = true;    ///< False until the first segment after the log was opened.
-  bool copied_damage_ = false; ///< True if the next batch has a damaged record of an old segment.
+  bool has_started_ = true;    ///< False from opening the log until the first new segment.
+  bool copied_damage_ = false; ///< True if the next batch contains a copy of a damaged record.
 
-  mutable std::mutex mutex_; ///< Protects the next fields from changes. Only the writing thread changes them.
+  mutable std::mutex mutex_; ///< Protects the fields below. Only the writer thread modifies them.
   std::deque<segment_ptr> segments_;
   segment_index index_;
 };

@@ -35,14 +35,14 @@ void put_snapshot(segment_batch& batch, partition_id partition, const snapshot_b
 
 failure_or<done> segment_log::write(std::span<const partition_write> writes) {
   return guarded([&]() -> failure_or<done> {
-    std::lock_guard guard{writing_};
+    std::lock_guard guard{write_mutex_};
     batch_.clear();
-    written_tails_.clear();
+    staged_bounds_.clear();
     for (const auto& part : writes) {
-      auto tail = tail_in(written_tails_, part.partition);
-      if (!tail)
-        return tail.error();
-      if (auto staged = stage(part, **tail); !staged)
+      auto bounds = bounds_in(staged_bounds_, part.partition);
+      if (!bounds)
+        return bounds.error();
+      if (auto staged = stage(part, **bounds); !staged)
         return staged;
     }
     if (batch_.directory.empty())
@@ -50,20 +50,20 @@ failure_or<done> segment_log::write(std::span<const partition_write> writes) {
     if (auto committed = commit(); !committed)
       return committed;
     syncs_.fetch_add(1, std::memory_order_relaxed);
-    for (const auto& [partition, tail] : written_tails_)
-      remember(partition, tail);
+    for (const auto& [partition, bounds] : staged_bounds_)
+      cache_bounds(partition, bounds);
     return done{};
   });
 }
 
-failure_or<done> segment_log::stage(const partition_write& part, log_tail& tail) {
-  auto after = tail_after(tail, part);
+failure_or<done> segment_log::stage(const partition_write& part, log_bounds& bounds) {
+  auto after = bounds_after(bounds, part);
   if (!after)
     return after.error();
   auto partition = part.partition;
   if (part.install)
     put_snapshot(batch_, partition, *part.install);
-  if (part.truncate_from && part.truncate_from <= tail.last)
+  if (part.truncate_from && part.truncate_from <= bounds.last)
     batch_.put(of_partition(action::truncate, partition, part.truncate_from));
   for (const auto& added : part.entries) {
     put_entry(batch_, action::entry, partition, added);
@@ -76,23 +76,23 @@ failure_or<done> segment_log::stage(const partition_write& part, log_tail& tail)
   if (part.kept)
     batch_.put(of_partition(action::kept, partition),
                [&](std::string& out) { wal_record::encode(out, partition, *part.kept); });
-  auto changed = encode_commit(record_, *store_, part, tail, *after);
+  auto changed = encode_commit(record_, *store_, part, bounds, *after);
   if (!changed)
     return changed.error();
   if (*changed && record_.empty())
-    batch_.put(of_partition(action::forget_commit, partition));
+    batch_.put(of_partition(action::clear_commit, partition));
   else if (*changed)
     batch_.put(of_partition(action::commit, partition), [&](std::string& out) { out += record_; });
-  tail = *after;
+  bounds = *after;
   return done{};
 }
 
-failure_or<done> segment_log::commit(bool is_value) {
+failure_or<done> segment_log::commit(bool is_metadata) {
   if (auto running = check_running(); !running)
     return running;
   auto committed = store_->commit(batch_);
   if (committed)
-    return mark(store_->last_batch(), is_value);
+    return advance_end_mark(store_->last_batch(), is_metadata);
   return !store_->has_failed() ? committed : stop(committed.error());
 }
 
@@ -104,29 +104,29 @@ failure_or<done> segment_log::commit_removal() {
 }
 
 failure_or<done> segment_log::store_boundary(partition_id partition, log_position boundary, bool is_last) {
-  std::lock_guard guard{writing_};
+  std::lock_guard guard{write_mutex_};
   batch_.clear();
   put_boundary(batch_, partition, boundary);
   if (is_last)
-    batch_.put(of_partition(action::forget_commit, partition)); // everything up to the boundary is committed
+    batch_.put(of_partition(action::clear_commit, partition)); // everything up to the boundary is committed
   return commit_removal();
 }
 
 failure_or<done> segment_log::drop(partition_id partition) {
   return guarded([&]() -> failure_or<done> {
-    std::lock_guard guard{writing_};
+    std::lock_guard guard{write_mutex_};
     batch_.clear();
     batch_.put(of_partition(action::drop, partition));
     auto dropped = commit_removal();
     if (dropped)
-      remember(partition, {});
+      cache_bounds(partition, {});
     return dropped;
   });
 }
 
 failure_or<done> segment_log::set_metadata(const std::string& key, const std::string& value) {
   return guarded([&]() -> failure_or<done> {
-    std::lock_guard guard{writing_};
+    std::lock_guard guard{write_mutex_};
     batch_.clear();
     batch_.put({action::metadata, {}, {}, key, 0},
                [&](std::string& out) { wal_record::encode_metadata(out, key, value); });

@@ -12,12 +12,12 @@
 
 namespace kommander {
 
-/// File that marks the directory of a segment log. It contains the format version and the id of the log, in plain text.
+/// Marks a directory as a segment log. Contains the format version and the log id in plain text.
 inline constexpr const char* segment_log_file = "segment-log";
 
 class segment_log final : public disk_log {
 public:
-  /// Opens or creates the log; see `segment_wal`. `disk`: system calls of a test that injects faults. Null: the system's.
+  /// Opens or creates the log; see `segment_wal`. Tests pass `disk` to inject faults; null selects the real calls.
   static failure_or<std::unique_ptr<wal>> open(const std::string& path, const segment_wal_options& options,
                                                std::shared_ptr<segment_disk> disk = nullptr);
 
@@ -39,13 +39,13 @@ private:
   }
 
   failure_or<done> open_store(const segment_wal_options& options, std::shared_ptr<segment_disk> disk);
-  failure_or<done> stage(const partition_write& part, log_tail& tail);
+  failure_or<done> stage(const partition_write& part, log_bounds& bounds);
   failure_or<done> store_boundary(partition_id partition, log_position boundary, bool is_last) override;
 
-  /// Makes the batch durable. After a failure with an uncertain result, the log accepts no further batch.
-  failure_or<done> commit(bool is_value = false);
+  /// Makes the batch durable. After a failure with an unknown outcome, the log accepts no further batch.
+  failure_or<done> commit(bool is_metadata = false);
 
-  /// The same for a batch that removes records. A tight disk then gets their space back.
+  /// Commits a batch that deletes records, and reclaims their space if the disk is low.
   failure_or<done> commit_removal();
 
   record_access access_to(partition_id) override {
@@ -54,10 +54,10 @@ private:
 
   directory_lock lock_;
   std::unique_ptr<segment_store> store_;
-  std::mutex writing_;  ///< Protects the next fields. Held for the duration of a write.
-  segment_batch batch_; ///< Empty between two writes.
+  std::mutex write_mutex_; ///< Protects the fields below. Held for the duration of a write.
+  segment_batch batch_;    ///< Empty between two writes.
   std::string record_;
-  tail_map written_tails_;
+  bounds_map staged_bounds_;
 };
 
 } // namespace kommander

@@ -14,8 +14,8 @@ namespace kommander {
 
 namespace {
 
-/// Number of pages (16 MiB) after which SQLite moves the write-ahead file into the database file and starts again at
-/// its beginning. A sync of reused space is faster, because the size of the file does not change.
+/// Checkpoint and restart the write-ahead file after this many pages (16 MiB). Syncing reused space is faster, because
+/// the file size does not change.
 constexpr const char* checkpoint_pages = "PRAGMA wal_autocheckpoint=4096";
 
 /// Not named `bind`: the compiler would prefer `std::bind` for a `std::string`, and nothing would be bound.
@@ -30,17 +30,17 @@ std::string_view column(sqlite3_stmt* statement, int number) {
               : std::string_view{};
 }
 
-/// Resets a statement at the end of a call.
-class in_use {
+/// Resets a statement on scope exit.
+class statement_guard {
 public:
-  explicit in_use(sqlite3_stmt* statement) : statement_{statement} {
+  explicit statement_guard(sqlite3_stmt* statement) : statement_{statement} {
     // nop
   }
 
-  in_use(const in_use&) = delete;
-  in_use& operator=(const in_use&) = delete;
+  statement_guard(const statement_guard&) = delete;
+  statement_guard& operator=(const statement_guard&) = delete;
 
-  ~in_use() {
+  ~statement_guard() {
     sqlite3_reset(statement_);
     sqlite3_clear_bindings(statement_);
   }
@@ -49,7 +49,7 @@ private:
   sqlite3_stmt* statement_;
 };
 
-/// Refuses a database without checksums in its pages.
+/// Rejects a database without page checksums.
 failure_or<done> check_header(const std::string& file) {
   std::array<char, 100> header{};
   std::ifstream in{file, std::ios::binary};
@@ -120,18 +120,18 @@ failure_or<done> sqlite_database::set_up(access mode, bool sync_writes) {
     if (sqlite3_step(journal->get()) != SQLITE_ROW || column(journal->get(), 0) != "wal")
       return failed("be put into write-ahead mode");
     journal->reset();
-    if (auto made = run("CREATE TABLE IF NOT EXISTS log(key BLOB PRIMARY KEY, record BLOB NOT NULL) WITHOUT ROWID");
-        !made)
-      return made;
-    // Moves the content of the write-ahead file into the database file with syncs. The previous process may have failed
-    // to sync it, so it may only be in the system's memory.
+    if (auto created = run("CREATE TABLE IF NOT EXISTS log(key BLOB PRIMARY KEY, record BLOB NOT NULL) WITHOUT ROWID");
+        !created)
+      return created;
+    // Checkpoint with syncs: the previous process may have failed to sync the write-ahead file, leaving it only in the
+    // page cache.
     if (sqlite3_wal_checkpoint_v2(database_.get(), nullptr, SQLITE_CHECKPOINT_TRUNCATE, nullptr, nullptr) != SQLITE_OK)
-      return failed("be moved into its database file");
+      return failed("be checkpointed");
   }
   return prepare(mode);
 }
 
-/// Refuses the database of another program.
+/// Rejects the database of another program.
 failure_or<done> sqlite_database::check_tables() {
   auto others = compile("SELECT count(*) FROM sqlite_master WHERE name NOT IN ('log', 'sqlite_autoindex_log_1')");
   if (!others)
@@ -186,37 +186,37 @@ failure_or<done> sqlite_database::run(const char* sql) {
 
 failure sqlite_database::failed(const std::string& action) const {
   auto* database = database_.get();
-  std::string why = sqlite3_errmsg(database);
+  std::string reason = sqlite3_errmsg(database);
   if (auto code = sqlite3_extended_errcode(database); code != SQLITE_OK)
-    why += " (SQLite's code " + std::to_string(code) + ")";
+    reason += " (SQLite's code " + std::to_string(code) + ")";
   if (auto system = sqlite3_system_errno(database); system != 0)
-    why += std::string{", "} + std::strerror(system);
-  return {status::storage_failed, "the log in '" + file_ + "' could not " + action + ": " + why};
+    reason += std::string{", "} + std::strerror(system);
+  return {status::storage_failed, "the log in '" + file_ + "' could not " + action + ": " + reason};
 }
 
 // -- writing --------------------------------------------------------------------------------------------------------
 
 failure_or<done> sqlite_database::run(const statement& compiled) {
-  in_use guard{compiled.get()};
+  statement_guard guard{compiled.get()};
   return sqlite3_step(compiled.get()) == SQLITE_DONE ? failure_or<done>{done{}} : failed("be written");
 }
 
 void sqlite_database::change(const statement& compiled, std::string_view first, std::string_view second) {
-  if (!changed_)
+  if (!transaction_result_)
     return;
   bind_value(compiled.get(), 1, first);
   if (sqlite3_bind_parameter_count(compiled.get()) > 1)
     bind_value(compiled.get(), 2, second);
-  changed_ = run(compiled);
+  transaction_result_ = run(compiled);
 }
 
 failure_or<done> sqlite_database::begin() {
-  changed_ = done{};
+  transaction_result_ = done{};
   return run(begin_);
 }
 
 failure_or<done> sqlite_database::commit() {
-  return changed_ ? run(commit_) : changed_;
+  return transaction_result_ ? run(commit_) : transaction_result_;
 }
 
 void sqlite_database::rollback() noexcept {
@@ -239,10 +239,10 @@ void sqlite_database::erase(const wal_keys::range& keys) {
 }
 
 std::uint64_t sqlite_database::unused_bytes() {
-  auto asked = compile("SELECT freelist_count * page_size FROM pragma_freelist_count, pragma_page_size");
-  if (!asked || sqlite3_step(asked->get()) != SQLITE_ROW)
+  auto query = compile("SELECT freelist_count * page_size FROM pragma_freelist_count, pragma_page_size");
+  if (!query || sqlite3_step(query->get()) != SQLITE_ROW)
     return 0;
-  return static_cast<std::uint64_t>(sqlite3_column_int64(asked->get(), 0));
+  return static_cast<std::uint64_t>(sqlite3_column_int64(query->get(), 0));
 }
 
 std::int64_t sqlite_database::changes() const noexcept {
@@ -252,7 +252,7 @@ std::int64_t sqlite_database::changes() const noexcept {
 // -- reading --------------------------------------------------------------------------------------------------------
 
 failure_or<std::optional<bytes>> sqlite_database::get(std::string_view key) {
-  in_use guard{get_.get()};
+  statement_guard guard{get_.get()};
   bind_value(get_.get(), 1, key);
   switch (sqlite3_step(get_.get())) {
     case SQLITE_ROW: return std::optional<bytes>{bytes::copy(column(get_.get(), 0))};
@@ -261,14 +261,14 @@ failure_or<std::optional<bytes>> sqlite_database::get(std::string_view key) {
   }
 }
 
-failure_or<done> sqlite_database::scan(const wal_keys::range& keys, const take_record& take, std::size_t) {
-  in_use guard{scan_.get()};
+failure_or<done> sqlite_database::scan(const wal_keys::range& keys, const scan_callback& visit, std::size_t) {
+  statement_guard guard{scan_.get()};
   bind_value(scan_.get(), 1, keys.from);
   bind_value(scan_.get(), 2, keys.to);
   for (;;)
     switch (sqlite3_step(scan_.get())) {
       case SQLITE_ROW:
-        if (!take(column(scan_.get(), 0), bytes::copy(column(scan_.get(), 1))))
+        if (!visit(column(scan_.get(), 0), bytes::copy(column(scan_.get(), 1))))
           return done{};
         break;
       case SQLITE_DONE: return done{};
@@ -278,7 +278,7 @@ failure_or<done> sqlite_database::scan(const wal_keys::range& keys, const take_r
 
 failure_or<std::optional<std::pair<std::string, bytes>>> sqlite_database::last(const wal_keys::range& keys) {
   using found = std::optional<std::pair<std::string, bytes>>;
-  in_use guard{last_.get()};
+  statement_guard guard{last_.get()};
   bind_value(last_.get(), 1, keys.from);
   bind_value(last_.get(), 2, keys.to);
   switch (sqlite3_step(last_.get())) {

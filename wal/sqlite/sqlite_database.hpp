@@ -20,9 +20,9 @@ class sqlite_database final : public record_map {
 public:
   enum class access { write, read };
 
-  /// Opens the file, or creates it with mode 0600 (owner only) and checksums in its pages. With `access::write`, checks
-  /// the files of the previous process, and refuses the database of another program. `vfs`: SQLite's name of the file
-  /// system below. Null: the default one.
+  /// Opens the file, or creates it with mode 0600 (owner only) and page checksums. With `access::write`, also verifies
+  /// the files left by the previous process and rejects a foreign database. `vfs` names the underlying SQLite VFS; null
+  /// selects the default.
   static failure_or<std::unique_ptr<sqlite_database>> open(const std::string& file, access mode, bool sync_writes,
                                                            const char* vfs);
 
@@ -30,8 +30,7 @@ public:
 
   failure_or<done> begin();
 
-  /// Returns after the sync. Returns the error if a change has failed. After an error, the content of the disk is
-  /// uncertain.
+  /// Returns after the sync. Fails if any change in the transaction did. After an error, the on-disk state is unknown.
   failure_or<done> commit();
   void rollback() noexcept;
 
@@ -42,15 +41,15 @@ public:
   /// Returns the number of changed records since the database was opened.
   [[nodiscard]] std::int64_t changes() const noexcept;
 
-  /// Returns the size of the pages that SQLite uses again before the file grows. 0 after an error.
+  /// Returns the size of the free pages, which SQLite reuses before growing the file. 0 on error.
   [[nodiscard]] std::uint64_t unused_bytes();
 
   // -- reading ------------------------------------------------------------------------------------------------------
 
   failure_or<std::optional<bytes>> get(std::string_view key) override;
   failure_or<std::optional<std::pair<std::string, bytes>>> last(const wal_keys::range& keys) override;
-  failure_or<done> scan(const wal_keys::range& keys, const take_record& take,
-                        std::size_t bytes_wanted = all_records) override;
+  failure_or<done> scan(const wal_keys::range& keys, const scan_callback& visit,
+                        std::size_t size_hint = all_records) override;
 
 private:
   struct close_connection {
@@ -85,8 +84,8 @@ private:
 
   std::string file_;
   connection database_;
-  statement begin_, commit_, rollback_, put_, erase_one_, erase_range_, get_, scan_, last_; ///< End before `database_`.
-  failure_or<done> changed_ = done{}; ///< First error of the transaction's changes.
+  statement begin_, commit_, rollback_, put_, erase_one_, erase_range_, get_, scan_, last_; ///< Destroyed first.
+  failure_or<done> transaction_result_ = done{}; ///< First error in the current transaction.
 };
 
 } // namespace kommander

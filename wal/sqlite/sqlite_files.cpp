@@ -68,14 +68,14 @@ public:
   }
 
   struct frame {
-    /// True if SQLite has written the frame since it last started again at the beginning of the file. Older frames have
-    /// other random salts. One byte of the salts may be damaged.
-    bool is_of_this_round = false;
+    /// True if the frame was written since SQLite last restarted the file. Older frames have different random salts.
+    /// Tolerates one damaged salt byte.
+    bool has_current_salt = false;
     bool is_intact = false; ///< True if the checksum, which continues that of the previous frame, matches.
     bool ends_transaction = false;
   };
 
-  /// Returns the next frame. Unset: end of the file.
+  /// Returns the next frame, or nothing at the end of the file.
   std::optional<frame> next() {
     if (!read(frame_.data(), frame_.size()))
       return std::nullopt;
@@ -117,7 +117,7 @@ failure_or<done> check_write_ahead_file(const std::string& file) {
   if (!frames.is_valid())
     return done{};
   std::optional<std::size_t> damaged_at;
-  auto ended_since = false; // true if a transaction ended at the damaged frame or behind it
+  auto ended_since = false; // true if a transaction ended at or after the damaged frame
   auto at = wal_header_bytes;
   for (auto frame = frames.next(); frame; frame = frames.next(), at += frames.frame_bytes()) {
     if (damaged_at && ended_since && frame->is_intact)
@@ -126,7 +126,7 @@ failure_or<done> check_write_ahead_file(const std::string& file) {
                                                + ": an acknowledged write is invalid there, but a later one is intact"};
     if (!damaged_at && !frame->is_intact)
       damaged_at = at;
-    if (damaged_at && frame->is_of_this_round && frame->ends_transaction)
+    if (damaged_at && frame->has_current_salt && frame->ends_transaction)
       ended_since = true;
   }
   return done{};

@@ -11,15 +11,15 @@ namespace {
 
 constexpr std::uint32_t shards_max = 64;
 
-/// Name of the value with the number of the shard and the number of shards, in plain text.
+/// Metadata key for the shard number and the shard count, stored as plain text.
 constexpr const char* shard_name = "kommander.shard";
 
 std::string file_of(const std::string& path, std::uint32_t number) {
   return path + "/shard-" + std::to_string(number) + ".sqlite";
 }
 
-failure refusal(const std::string& path, const std::string& why) {
-  return {status::storage_failed, "the log in '" + path + "' cannot be opened: " + why};
+failure open_failure(const std::string& path, const std::string& reason) {
+  return {status::storage_failed, "the log in '" + path + "' cannot be opened: " + reason};
 }
 
 /// SQLite would replace a lost database file by an empty one, and delete its write-ahead file.
@@ -32,11 +32,11 @@ failure_or<done> check_lost_files(const std::string& path, std::uint32_t shards)
     if (auto file = file_of(path, i);
         !has_content(file)
         && ((was_complete && (i == 0 || std::filesystem::exists(file))) || has_content(file + "-wal")))
-      return refusal(path, "it is damaged: its file '" + file + "' is missing or empty, but '"
-                             + (was_complete && i == 0 ? file_of(path, 1)
-                                : was_complete         ? path + "/" + end_mark_file
-                                                       : file + "-wal")
-                             + "' shows that the log was in use");
+      return open_failure(path, "it is damaged: its file '" + file + "' is missing or empty, but '"
+                                  + (was_complete && i == 0 ? file_of(path, 1)
+                                     : was_complete         ? path + "/" + end_mark_file
+                                                            : file + "-wal")
+                                  + "' shows that the log was in use");
   return done{};
 }
 
@@ -50,8 +50,8 @@ failure_or<std::unique_ptr<wal>> sqlite_log::open(const std::string& path, const
                                                  + "; it must be 1 to " + std::to_string(shards_max)};
     if (auto prepared = prepare_directory(path); !prepared)
       return prepared.error();
-    if (auto alone = refuse_other_log(path, "sqlite"); !alone)
-      return alone.error();
+    if (auto compatible = check_adapter(path, "sqlite"); !compatible)
+      return compatible.error();
     auto lock = directory_lock::acquire(path);
     if (!lock)
       return lock.error();
@@ -61,18 +61,18 @@ failure_or<std::unique_ptr<wal>> sqlite_log::open(const std::string& path, const
     if (auto opened = log->open_shards(options, vfs); !opened)
       return opened.error();
     if (!options.sync_writes)
-      warn_about_missing_syncs(path);
+      warn_sync_disabled(path);
     return std::unique_ptr<wal>{std::move(log)};
   } catch (const std::exception& error) {
-    return refusal(path, error.what());
+    return open_failure(path, error.what());
   }
 }
 
-/// Creates the first file last. If it exists, all files were complete, and a missing one is lost.
+/// Creates shard 0 last. If it exists, all files were once complete, so a missing one has been lost.
 failure_or<done> sqlite_log::open_shards(const sqlite_wal_options& options, const char* vfs) {
   std::error_code ignored;
   auto is_new = true;
-  auto has_files = !adapter_in(path_).empty(); // an emptied file looks new, but its mark knows better
+  auto has_files = !detect_adapter(path_).empty(); // an emptied file looks new, but the end mark shows otherwise
   if (std::filesystem::exists(file_of(path_, 0), ignored)) {
     auto first = sqlite_database::open(file_of(path_, 0), sqlite_database::access::write, options.sync_writes, vfs);
     if (!first)
@@ -85,15 +85,15 @@ failure_or<done> sqlite_log::open_shards(const sqlite_wal_options& options, cons
   for (std::uint32_t i = 0; i < options.shards; ++i) {
     shards_.push_back(std::make_unique<shard>());
     if (!is_new && !std::filesystem::exists(file_of(path_, i), ignored))
-      return refusal(path_, "its file '" + file_of(path_, i) + "' is missing");
+      return open_failure(path_, "its file '" + file_of(path_, i) + "' is missing");
   }
   if (std::filesystem::exists(file_of(path_, options.shards), ignored) && !is_new)
-    return refusal(path_, "it has more than " + std::to_string(options.shards) + " shards, see file '"
-                            + file_of(path_, options.shards) + "'; their number cannot be changed");
+    return open_failure(path_, "it has more than " + std::to_string(options.shards) + " shards, see file '"
+                                 + file_of(path_, options.shards) + "'; their number cannot be changed");
   for (auto i = options.shards; i > 0; --i)
     if (auto opened = open_shard(i - 1, options, is_new, vfs); !opened)
       return opened;
-  if (auto marked = mark_.open(path_, {!has_files, transactions_.load(), {}, options.shards == 1}); !marked)
+  if (auto marked = end_mark_.open(path_, {!has_files, transactions_.load(), {}, options.shards == 1}); !marked)
     return marked;
   return is_new ? sync_directory(path_) : done{};
 }
@@ -136,19 +136,19 @@ failure_or<done> sqlite_log::check_format(sqlite_database& database, const std::
   if (*format && !is_new) {
     if (*stored && (*stored)->view() == name)
       return done{};
-    return refusal(path_, "its file '" + file + "' is shard " + std::string{*stored ? (*stored)->view() : "none"}
-                            + ", not " + name + "; the number of shards cannot be changed");
+    return open_failure(path_, "its file '" + file + "' is shard " + std::string{*stored ? (*stored)->view() : "none"}
+                                 + ", not " + name + "; the number of shards cannot be changed");
   }
   // Before the first file is complete, no shard can have other records.
-  auto holds_more = !is_new;
+  auto has_other_records = !is_new;
   for (const auto& keys : {wal_keys::range{"", format_key}, {shard_key + '\0', "\xff"}}) {
     auto other = database.last(keys);
     if (!other)
       return other.error();
-    holds_more = holds_more || *other;
+    has_other_records = has_other_records || *other;
   }
-  if (holds_more)
-    return refusal(path_, "its file '" + file + "' is no complete shard of a log of this library");
+  if (has_other_records)
+    return open_failure(path_, "its file '" + file + "' is no complete shard of a log of this library");
   if (auto begun = database.begin(); !begun)
     return begun;
   database.put(shard_key, name);

@@ -9,16 +9,16 @@ namespace {
 
 using wal_record::tag;
 
-/// Limits for the compacted entries that one transaction erases. Later writes wait for it.
+/// Limits on how much compacted data one transaction erases, because it blocks later writes.
 constexpr std::uint64_t compacted_entries_max = 5000;
 constexpr std::size_t compacted_bytes_max = std::size_t{8} << 20;
 
-/// Refuses values of 10^9 bytes or more, which SQLite cannot store.
+/// Rejects values of 10^9 bytes or more, which SQLite cannot store.
 failure_or<done> check_sizes(const partition_write& part) {
   constexpr std::size_t payload_bytes_max = 999'000'000;
   for (const auto& added : part.entries)
     if (added.payload.size() > payload_bytes_max)
-      return failure{status::payload_too_large, "write to partition " + to_string(part.partition) + " refused: entry "
+      return failure{status::payload_too_large, "write to partition " + to_string(part.partition) + " rejected: entry "
                                                   + to_string(added.index) + " has a payload of "
                                                   + std::to_string(added.payload.size()) + " bytes; at most "
                                                   + std::to_string(payload_bytes_max) + " fit"};
@@ -86,28 +86,28 @@ failure_or<done> sqlite_log::write(std::span<const partition_write> writes) {
       if (auto committed = commit(*shards_[number], store_all, true); !committed)
         return committed;
       for (const auto& next : parts)
-        remember(next.part->partition, next.after);
+        cache_bounds(next.part->partition, next.after);
     }
     return done{};
   });
 }
 
-/// Checks all parts before anything is written, and sorts them by shard.
+/// Validates all parts before anything is written, and groups them by shard.
 failure_or<std::map<std::size_t, std::vector<sqlite_log::checked_write>>> sqlite_log::check(
   std::span<const partition_write> writes) {
   std::map<std::size_t, std::vector<checked_write>> checked;
-  tail_map tails;
+  bounds_map staged_bounds;
   for (const auto& part : writes) {
-    auto tail = tail_in(tails, part.partition);
-    if (!tail)
-      return tail.error();
-    auto after = tail_after(**tail, part);
+    auto bounds = bounds_in(staged_bounds, part.partition);
+    if (!bounds)
+      return bounds.error();
+    auto after = bounds_after(**bounds, part);
     if (!after)
       return after.error();
     if (auto fits = check_sizes(part); !fits)
       return fits.error();
-    checked[part.partition.value() % shards_.size()].push_back({&part, **tail, *after});
-    **tail = *after;
+    checked[part.partition.value() % shards_.size()].push_back({&part, **bounds, *after});
+    **bounds = *after;
   }
   return checked;
 }
@@ -151,8 +151,8 @@ failure_or<done> sqlite_log::store(sqlite_database& into, const checked_write& c
   return erase_compacted(into, partition, checked.after.boundary, 2 * part.entries.size() + 100);
 }
 
-failure_or<done> sqlite_log::commit(shard& in, const work& changes, bool counts, bool is_value) {
-  std::lock_guard writer{in.writing};
+failure_or<done> sqlite_log::commit(shard& in, const transaction_body& changes, bool counts_as_sync, bool is_metadata) {
+  std::lock_guard writer{in.write_mutex};
   if (auto running = check_running(); !running)
     return running;
   auto before = in.writer->changes();
@@ -170,10 +170,10 @@ failure_or<done> sqlite_log::commit(shard& in, const work& changes, bool counts,
   }
   if (!has_changes)
     return done{};
-  if (counts)
+  if (counts_as_sync)
     syncs_.fetch_add(1, std::memory_order_relaxed);
   ++in.transactions;
-  return mark(++transactions_, is_value);
+  return advance_end_mark(++transactions_, is_metadata);
 }
 
 failure_or<done> sqlite_log::store_boundary(partition_id partition, log_position boundary, bool is_last) {
@@ -183,27 +183,27 @@ failure_or<done> sqlite_log::store_boundary(partition_id partition, log_position
       into.erase(wal_keys::key{tag::commit, partition}.view()); // everything up to the boundary is committed
     return stored;
   });
-  // Later writes erase the rest, but a node with a full disk refuses them. Small transactions need little space.
-  auto has_rest = committed && is_tight(measure_disk(path_));
-  while (committed && has_rest)
+  // Later writes would erase the rest, but a node with a full disk rejects them. Small transactions need little space.
+  auto has_more = committed && is_low_on_space(measure_disk(path_));
+  while (committed && has_more)
     committed = commit(shard_of(partition), [&](sqlite_database& into) {
       auto before = into.changes();
       auto erased = erase_compacted(into, partition, boundary.index, compacted_entries_max);
-      has_rest = into.changes() != before;
+      has_more = into.changes() != before;
       return erased;
     });
   return committed;
 }
 
-/// A file never shrinks, and its unused pages serve only its own partitions. So the shard with the fewest counts.
+/// Files never shrink, and free pages serve only their own shard, so the shard with the fewest sets the limit.
 wal_space sqlite_log::space() {
   auto found = measure_disk(path_);
   auto unused = UINT64_MAX;
   for (const auto& each : shards_) {
-    std::lock_guard guard{each->reading};
+    std::lock_guard guard{each->read_mutex};
     unused = std::min(unused, each->reader->unused_bytes());
   }
-  found.room_bytes += unused * shards_.size();
+  found.available_bytes += unused * shards_.size();
   return found;
 }
 
@@ -217,7 +217,7 @@ failure_or<done> sqlite_log::drop(partition_id partition) {
       return done{};
     });
     if (dropped)
-      remember(partition, {});
+      cache_bounds(partition, {});
     return dropped;
   });
 }
@@ -241,10 +241,10 @@ failure_or<std::vector<entry>> sqlite_log::read(partition_id partition, log_inde
   return guarded([&]() -> failure_or<std::vector<entry>> {
     if (auto checked = check_range(partition, first, last); !checked)
       return checked.error();
-    auto tail = tail_of(partition);
-    if (!tail)
-      return tail.error();
-    if (first <= tail->boundary) // the entry may still exist, see `erase_compacted`
+    auto bounds = bounds_of(partition);
+    if (!bounds)
+      return bounds.error();
+    if (first <= bounds->boundary) // the entry may still exist, see `erase_compacted`
       return damaged_record(path_, wal_keys::describe_entry(partition, first), "it is missing");
     return disk_log::read(partition, first, last, bytes_max);
   });

@@ -1,8 +1,8 @@
 /// Log in SQLite databases. Each shard is one file with the keys and records of wal/format/record.hpp in one table.
 ///
-/// Partition `p` is in shard `p % shards`, and the node's values are in shard 0. SQLite transactions are atomic within
-/// one file only. So a `write` over several shards is atomic per partition only: after a crash, the parts of some
-/// shards may be missing. An invalid part still refuses the whole call before anything is written.
+/// Partition `p` lives in shard `p % shards`, and node metadata in shard 0. SQLite transactions are atomic only within
+/// one file, so a `write` across shards is atomic only per partition: after a crash, some shards' parts may be missing.
+/// An invalid part still fails the whole call before anything is written.
 #pragma once
 
 #include <functional>
@@ -21,8 +21,7 @@ namespace kommander {
 
 class sqlite_log final : public disk_log {
 public:
-  /// Opens or creates the databases; see `sqlite_wal`. `vfs`: SQLite's name of the file system of a test that injects
-  /// faults. Null: the default one.
+  /// Opens or creates the databases; see `sqlite_wal`. Tests name a `vfs` to inject faults; null selects the default.
   static failure_or<std::unique_ptr<wal>> open(const std::string& path, const sqlite_wal_options& options,
                                                const char* vfs = nullptr);
 
@@ -36,17 +35,17 @@ public:
 private:
   /// One file with a connection for writes and one for reads, so that reads do not wait for syncs.
   struct shard {
-    std::mutex writing;
+    std::mutex write_mutex;
     std::unique_ptr<sqlite_database> writer;
-    std::uint64_t transactions = 0; ///< Number of its transactions with changes. Each one stores it.
-    std::mutex reading;
+    std::uint64_t transactions = 0; ///< Number of non-empty transactions. Each one persists the new count.
+    std::mutex read_mutex;
     std::unique_ptr<sqlite_database> reader;
   };
 
   struct checked_write {
     const partition_write* part;
-    log_tail before;
-    log_tail after;
+    log_bounds before;
+    log_bounds after;
   };
 
   sqlite_log(const std::string& path, directory_lock lock) : disk_log{path}, lock_{std::move(lock)} {
@@ -58,20 +57,21 @@ private:
   failure_or<done> check_format(sqlite_database& database, const std::string& file, const std::string& name,
                                 bool is_new);
 
-  /// Name of the value with `shard::transactions`, in plain text.
+  /// Metadata key for `shard::transactions`, stored as plain text.
   static constexpr const char* transactions_name = "kommander.transactions";
 
-  using work = std::function<failure_or<done>(sqlite_database&)>;
+  using transaction_body = std::function<failure_or<done>(sqlite_database&)>;
 
   /// Runs `changes` in one transaction of `in`. After a failure, no shard accepts further writes.
-  failure_or<done> commit(shard& in, const work& changes, bool counts = false, bool is_value = false);
+  failure_or<done> commit(shard& in, const transaction_body& changes, bool counts_as_sync = false,
+                          bool is_metadata = false);
   failure_or<std::map<std::size_t, std::vector<checked_write>>> check(std::span<const partition_write> writes);
   static failure_or<done> store(sqlite_database& into, const checked_write& checked);
   failure_or<done> store_boundary(partition_id partition, log_position boundary, bool is_last) override;
 
   record_access access_to(partition_id partition) override {
     auto& in = shard_of(partition);
-    return {in.reader.get(), std::unique_lock{in.reading}};
+    return {in.reader.get(), std::unique_lock{in.read_mutex}};
   }
 
   shard& shard_of(partition_id partition) {
@@ -80,7 +80,7 @@ private:
 
   directory_lock lock_;
   std::vector<std::unique_ptr<shard>> shards_;
-  std::atomic<std::uint64_t> transactions_{0}; ///< Sum of the durable ones of all shards.
+  std::atomic<std::uint64_t> transactions_{0}; ///< Durable transactions across all shards.
 };
 
 } // namespace kommander

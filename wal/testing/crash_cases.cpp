@@ -1,4 +1,4 @@
-// A process is killed between two calls. All calls that had returned are complete.
+// The process is killed between two calls. Every call that had returned must be durable.
 #include "wal/testing/subject.hpp"
 
 namespace kommander::conformance {
@@ -12,19 +12,19 @@ void kill_after_a_write(subject& log) {
   log.write(w);
   if (!log.kill())
     return;
-  log.expect_holds(1, make_entries(1, 5, 2));
+  log.expect_entries(1, make_entries(1, 5, 2));
   log.expect_state(1, 2, 1);
   log.expect_commit(1, 4);
 }
 
-void kill_after_a_cut(subject& log) {
+void kill_after_truncation(subject& log) {
   log.write(append(1, 1, 50, 1));
   log.write(replacing(1, 20, make_entries(20, 21, 2)));
   if (!log.kill())
     return;
-  log.expect_holds(1, make_entries(1, 19, 1) + make_entries(20, 21, 2));
+  log.expect_entries(1, make_entries(1, 19, 1) + make_entries(20, 21, 2));
   log.write(append(1, 22, 22, 2));
-  log.now_and_later([&] { log.expect_holds(1, make_entries(1, 19, 1) + make_entries(20, 22, 2)); });
+  log.before_and_after_reopen([&] { log.expect_entries(1, make_entries(1, 19, 1) + make_entries(20, 22, 2)); });
 }
 
 void kill_after_a_vote(subject& log) {
@@ -42,7 +42,7 @@ void kill_after_compaction(subject& log) {
   if (!log.kill())
     return;
   log.expect_boundary(1, at(1500, 1));
-  log.expect_holds(1, make_entries(1501, 2000, 1));
+  log.expect_entries(1, make_entries(1501, 2000, 1));
 }
 
 void kill_after_a_snapshot_boundary(subject& log) {
@@ -51,7 +51,7 @@ void kill_after_a_snapshot_boundary(subject& log) {
   if (!log.kill())
     return;
   log.expect_boundary(1, at(40, 3));
-  log.expect_holds(1, {});
+  log.expect_entries(1, {});
 }
 
 void kill_after_a_drop(subject& log) {
@@ -60,16 +60,16 @@ void kill_after_a_drop(subject& log) {
   if (!log.kill())
     return;
   log.expect_unknown(1);
-  log.expect_holds(2, make_entries(1, 1, 1));
+  log.expect_entries(2, make_entries(1, 1, 1));
 }
 
-void kill_after_a_value(subject& log) {
+void kill_after_metadata(subject& log) {
   log.set("node", "17");
   if (log.kill())
     log.expect(log.get("node") == "17", "a value is missing");
 }
 
-void kill_again_and_again(subject& log) {
+void repeated_kills(subject& log) {
   for (std::uint64_t i = 1; i <= 8; ++i) {
     log.write(append(1, 3 * i - 2, 3 * i, i), append(2, i, i, i));
     if (!log.kill())
@@ -83,14 +83,14 @@ void kill_again_and_again(subject& log) {
 
 std::vector<case_row> crash_cases() {
   return {
-    {"killed", "a write survives the end of the process", kill_after_a_write},
-    {"killed", "a cut survives the end of the process", kill_after_a_cut},
-    {"killed", "each vote survives the end of the process", kill_after_a_vote},
-    {"killed", "a compaction survives the end of the process", kill_after_compaction},
-    {"killed", "a snapshot boundary survives the end of the process", kill_after_a_snapshot_boundary},
-    {"killed", "a drop survives the end of the process", kill_after_a_drop},
-    {"killed", "a value of the node survives the end of the process", kill_after_a_value},
-    {"killed", "a log survives many killed processes", kill_again_and_again},
+    {"killed", "a write survives a process crash", kill_after_a_write},
+    {"killed", "a truncation survives a process crash", kill_after_truncation},
+    {"killed", "each vote survives a process crash", kill_after_a_vote},
+    {"killed", "a compaction survives a process crash", kill_after_compaction},
+    {"killed", "a snapshot boundary survives a process crash", kill_after_a_snapshot_boundary},
+    {"killed", "a drop survives a process crash", kill_after_a_drop},
+    {"killed", "node metadata survives a process crash", kill_after_metadata},
+    {"killed", "a log survives many killed processes", repeated_kills},
   };
 }
 

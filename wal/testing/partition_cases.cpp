@@ -1,4 +1,4 @@
-// Many partitions in one log, dropped partitions, and the node's values.
+// Many partitions in one log, dropped partitions, and node metadata.
 #include "wal/testing/subject.hpp"
 
 namespace kommander::conformance {
@@ -19,17 +19,17 @@ void an_unknown_partition_is_empty(subject& log) {
   log.expect_unknown(0);
   log.expect_unknown(largest);
   log.write(append(1, 1, 3, 1), vote(1, 1, 1));
-  log.now_and_later([&] { log.expect_unknown(99); });
+  log.before_and_after_reopen([&] { log.expect_unknown(99); });
 }
 
 void a_log_that_was_never_written(subject& log) {
-  log.now_and_later([&] {
+  log.before_and_after_reopen([&] {
     log.expect_unknown(1);
-    log.expect(log.get("node").empty(), "a value of the node is set");
+    log.expect(log.get("node").empty(), "a metadata value is set");
   });
 }
 
-void neighbours_are_apart(subject& log) {
+void neighbours_are_isolated(subject& log) {
   std::vector<partition_write> group;
   for (std::size_t i = 0; i < neighbours().size(); ++i) {
     group.push_back(append(neighbours()[i], 1, 3 + i, 1 + i));
@@ -37,9 +37,9 @@ void neighbours_are_apart(subject& log) {
     group.back().commit = log_index{1 + i};
   }
   log.expect(log->write(group).ok(), "a write of many partitions failed");
-  log.now_and_later([&] {
+  log.before_and_after_reopen([&] {
     for (std::size_t i = 0; i < neighbours().size(); ++i) {
-      log.expect_holds(neighbours()[i], make_entries(1, 3 + i, 1 + i));
+      log.expect_entries(neighbours()[i], make_entries(1, 3 + i, 1 + i));
       log.expect_state(neighbours()[i], 100 + i, i);
       log.expect_commit(neighbours()[i], 1 + i);
     }
@@ -63,23 +63,23 @@ void neighbours_are_not_touched(subject& log) {
       if (k <= i) {
         log.expect_unknown(neighbours()[k]);
       } else {
-        log.expect_holds(neighbours()[k], make_entries(1, 5 + k, 1));
+        log.expect_entries(neighbours()[k], make_entries(1, 5 + k, 1));
         log.expect_state(neighbours()[k], 100 + k, k);
       }
   }
 }
 
-void a_dropped_partition_is_forgotten(subject& log) {
+void dropped_partition_is_empty(subject& log) {
   auto w = append(1, 1, 200, 1);
   w.state = hard_state{raft_term{3}, raft_id{2}};
   w.commit = log_index{150};
   log.write(w, append(2, 1, 3, 1));
   log.compact(1, at(100, 1));
   log.drop(1);
-  log.now_and_later([&] {
+  log.before_and_after_reopen([&] {
     log.expect_unknown(1);
     log.expect_unreadable(1, 150, 150);
-    log.expect_holds(2, make_entries(1, 3, 1));
+    log.expect_entries(2, make_entries(1, 3, 1));
   });
 }
 
@@ -87,20 +87,20 @@ void a_dropped_partition_is_created_again(subject& log) {
   log.write(append(1, 1, 20, 5), vote(1, 5, 1), hint(1, 20));
   log.drop(1);
   log.write(append(1, 1, 2, 1));
-  log.now_and_later([&] {
-    log.expect_holds(1, make_entries(1, 2, 1));
+  log.before_and_after_reopen([&] {
+    log.expect_entries(1, make_entries(1, 2, 1));
     log.expect_state(1, 0, 0);
     log.expect_commit(1, 0);
   });
 }
 
-void dropping_what_never_was(subject& log) {
+void drop_unknown_partition(subject& log) {
   log.drop(77);
   log.write(append(1, 1, 1, 1));
   log.drop(77);
-  log.now_and_later([&] {
+  log.before_and_after_reopen([&] {
     log.expect_unknown(77);
-    log.expect_holds(1, make_entries(1, 1, 1));
+    log.expect_entries(1, make_entries(1, 1, 1));
   });
 }
 
@@ -111,7 +111,7 @@ void many_partitions_many_times(subject& log) {
       group.push_back(append(p, 2 * round + 1, 2 * round + 2, round + 1));
     log.expect(log->write(group).ok(), "a write of a hundred partitions failed");
   }
-  log.now_and_later([&] {
+  log.before_and_after_reopen([&] {
     for (std::uint64_t p = 0; p < 100; p += 9)
       log.expect_equal(log.all(p).size(), 20, "the number of entries of a partition");
   });
@@ -121,29 +121,29 @@ void many_small_writes(subject& log) {
   constexpr std::uint64_t rounds = 200;
   for (std::uint64_t i = 0; i < rounds; ++i)
     log.write(append(1, i * 50 + 1, i * 50 + 50, 1 + i / 100), append(2, i + 1, i + 1, 1));
-  log.now_and_later([&] {
+  log.before_and_after_reopen([&] {
     log.expect_equal(log.recover().last.value(), rounds * 50, "the last entry");
     log.expect_equal(log.recover().terms.size(), 2, "the number of runs");
     log.expect_equal(log.all().size(), rounds * 50, "the number of entries");
-    log.expect_holds(2, make_entries(1, rounds, 1));
+    log.expect_entries(2, make_entries(1, rounds, 1));
   });
 }
 
-// -- the node's own values ----------------------------------------------------------------------------------------
+// -- node metadata ------------------------------------------------------------------------------------------------
 
-void values_are_kept(subject& log) {
+void metadata_round_trip(subject& log) {
   log.expect(log.get("node").empty(), "a value exists that was not set");
   log.set("node", "1");
   log.set("node", "17");
-  log.now_and_later([&] { log.expect(log.get("node") == "17", "a value has changed"); });
+  log.before_and_after_reopen([&] { log.expect(log.get("node") == "17", "a value has changed"); });
 }
 
-void names_of_values_are_apart(subject& log) {
+void similar_metadata_keys(subject& log) {
   log.set("node", "long");
   log.set("nod", "short");
   log.set("nodes", "longer");
   log.set("node.x", "dotted");
-  log.now_and_later([&] {
+  log.before_and_after_reopen([&] {
     log.expect(log.get("nod") == "short" && log.get("node") == "long" && log.get("nodes") == "longer"
                  && log.get("node.x") == "dotted",
                "values with similar names are mixed up");
@@ -151,26 +151,26 @@ void names_of_values_are_apart(subject& log) {
   });
 }
 
-void values_may_be_any_bytes(subject& log) {
+void binary_metadata(subject& log) {
   const std::string binary("\0\xff'\"\0", 5);
   log.set("binary", binary);
   log.set("large", std::string(100'000, 'x'));
   log.set("emptied", "full");
   log.set("emptied", "");
-  log.now_and_later([&] {
+  log.before_and_after_reopen([&] {
     log.expect(log.get("binary") == binary, "a value with arbitrary bytes has changed");
     log.expect_equal(log.get("large").size(), 100'000, "the size of a large value");
     log.expect(log.get("emptied").empty(), "an emptied value is not empty");
   });
 }
 
-void values_and_partitions_are_apart(subject& log) {
+void metadata_survives_drop(subject& log) {
   log.set("0", "zero");
   log.set("1", "one");
   log.write(append(0, 1, 3, 1), append(1, 1, 3, 1));
   log.drop(0);
   log.drop(1);
-  log.now_and_later([&] {
+  log.before_and_after_reopen([&] {
     log.expect(log.get("0") == "zero" && log.get("1") == "one", "a dropped partition has removed a value");
     log.expect_unknown(0);
   });
@@ -182,17 +182,17 @@ std::vector<case_row> partition_cases() {
   return {
     {"partitions", "an unknown partition is empty and no error", an_unknown_partition_is_empty},
     {"partitions", "a new log is empty", a_log_that_was_never_written},
-    {"partitions", "partitions with neighbouring ids are separate", neighbours_are_apart},
+    {"partitions", "partitions with neighbouring ids are separate", neighbours_are_isolated},
     {"partitions", "changes of a partition do not affect its neighbours", neighbours_are_not_touched},
-    {"drop", "a dropped partition is empty", a_dropped_partition_is_forgotten},
+    {"drop", "a dropped partition is empty", dropped_partition_is_empty},
     {"drop", "a dropped partition can be created again", a_dropped_partition_is_created_again},
-    {"drop", "an unknown partition can be dropped", dropping_what_never_was},
+    {"drop", "an unknown partition can be dropped", drop_unknown_partition},
     {"partitions", "a hundred partitions can be written many times", many_partitions_many_times},
     {"partitions", "many small writes are kept", many_small_writes},
-    {"metadata", "values of the node are kept", values_are_kept},
-    {"metadata", "values with similar names are separate", names_of_values_are_apart},
-    {"metadata", "values of the node may have any bytes", values_may_be_any_bytes},
-    {"metadata", "values of the node and partitions are separate", values_and_partitions_are_apart},
+    {"metadata", "metadata values are kept", metadata_round_trip},
+    {"metadata", "values with similar names are separate", similar_metadata_keys},
+    {"metadata", "metadata values may have any bytes", binary_metadata},
+    {"metadata", "metadata values and partitions are separate", metadata_survives_drop},
   };
 }
 

@@ -26,7 +26,7 @@ struct model_partition {
     return entries.empty() ? boundary.term.value() : entries.back().term.value();
   }
 
-  void cut_from(std::uint64_t index) {
+  void truncate_suffix(std::uint64_t index) {
     while (last() >= index)
       entries.pop_back();
   }
@@ -56,8 +56,8 @@ public:
       log_.expect(found.state == m.state, "term or vote" + name + " differs from the model's");
       log_.expect(found.boundary == m.boundary, "the boundary" + name + " differs from the model's");
       log_.expect(found.commit == m.commit, "the commit hint" + name + " differs from the model's");
-      log_.expect(found.kept == m.kept, "the kept state" + name + " differs from the model's");
-      log_.expect_holds(partition, found, m.entries);
+      log_.expect(found.kept == m.kept, "the state record" + name + " differs from the model's");
+      log_.expect_entries(partition, found, m.entries);
     }
   }
 
@@ -78,7 +78,7 @@ private:
     if (pick(0, 3) == 0 && !m.entries.empty()) {
       auto uncommitted = std::max(m.commit, m.boundary.index).value() + 1;
       next.truncate_from = log_index{pick(uncommitted, std::max(uncommitted, m.last()))};
-      m.cut_from(next.truncate_from.value());
+      m.truncate_suffix(next.truncate_from.value());
     }
     auto term = m.last_term() + pick(0, 2);
     for (auto n = pick(0, 9) == 0 ? pick(1000, 1200) : pick(0, 6); n > 0; --n)

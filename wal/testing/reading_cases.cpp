@@ -1,4 +1,4 @@
-// Reading: ranges, bounds in bytes, proposals that stay together, several threads.
+// Reads: ranges, size limits, whole proposals and concurrency.
 #include <thread>
 
 #include "wal/testing/subject.hpp"
@@ -26,20 +26,20 @@ entries proposed_together(entries all, std::uint64_t time) {
 
 void a_range_in_the_middle(subject& log) {
   fill(log);
-  log.now_and_later(
+  log.before_and_after_reopen(
     [&] { log.expect(log.read(1, 3, 7) == make_entries(3, 7, 1, payload), "wrong entries were read"); });
 }
 
 void both_ends(subject& log) {
   fill(log);
-  log.now_and_later([&] {
+  log.before_and_after_reopen([&] {
     log.expect(log.read(1, 1, 1) == make_entries(1, 1, 1, payload), "the first entry is wrong");
     log.expect(log.read(1, 10, 10) == make_entries(10, 10, 1, payload), "the last entry is wrong");
     log.expect(log.read(1, 1, 10) == make_entries(1, 10, 1, payload), "the whole log is wrong");
   });
 }
 
-void bytes_end_a_read(subject& log) {
+void read_honours_size_limit(subject& log) {
   fill(log);
   log.expect_equal(log.read(1, 3, 7, 2 * weight()).size(), 2, "the number of entries in the bytes of two");
   log.expect_equal(log.read(1, 3, 7, 3 * weight() - 1).size(), 2,
@@ -47,7 +47,7 @@ void bytes_end_a_read(subject& log) {
   log.expect_equal(log.read(1, 3, 7, 3 * weight()).size(), 3, "the number of entries in the bytes of three");
 }
 
-void the_first_entry_always_comes(subject& log) {
+void read_returns_first_entry(subject& log) {
   fill(log);
   for (std::size_t bytes_max : {std::size_t{0}, std::size_t{1}, weight() - 1})
     log.expect(log.read(1, 3, 7, bytes_max) == make_entries(3, 3, 1, payload),
@@ -58,7 +58,7 @@ void a_proposal_is_read_whole(subject& log) {
   auto all = make_entries(1, 1, 1, payload) + proposed_together(make_entries(2, 6, 1, payload), 77)
              + make_entries(7, 8, 1, payload);
   log.write(appending(1, all));
-  log.now_and_later([&] {
+  log.before_and_after_reopen([&] {
     log.expect_equal(log.read(1, 2, 8, 0).size(), 5, "the entries read of a proposal of five");
     log.expect_equal(log.read(1, 1, 8, weight()).size(), 1, "the entries read before a proposal");
     log.expect_equal(log.read(1, 1, 8, 2 * weight()).size(), 6, "the entries read when a proposal has begun");
@@ -66,7 +66,7 @@ void a_proposal_is_read_whole(subject& log) {
   });
 }
 
-void neighbouring_proposals_are_apart(subject& log) {
+void read_ends_between_proposals(subject& log) {
   auto all =
     proposed_together(make_entries(1, 2, 1, payload), 5) + proposed_together(make_entries(3, 4, 1, payload), 6);
   log.write(appending(1, all));
@@ -82,20 +82,20 @@ void one_ticket_in_two_terms_is_two_proposals(subject& log) {
 
 void read_beyond_the_end(subject& log) {
   fill(log);
-  log.now_and_later([&] {
+  log.before_and_after_reopen([&] {
     log.expect_unreadable(1, 9, 11, status::storage_failed, "entry 11 of partition 1");
     log.expect_unreadable(1, 11, 11, status::storage_failed, "entry 11 of partition 1");
     log.expect_unreadable(3, 1, 1, status::storage_failed, "entry 1 of partition 3");
   });
 }
 
-void no_range(subject& log) {
+void read_invalid_range(subject& log) {
   fill(log);
   log.expect_unreadable(1, 0, 3, status::invalid_argument);
   log.expect_unreadable(1, 5, 4, status::invalid_argument);
 }
 
-void a_bound_in_bytes_before_what_is_missing(subject& log) {
+void size_limit_before_missing_entry(subject& log) {
   fill(log);
   log.expect_equal(log.read(1, 9, 12, weight()).size(), 1, "the entries read before the end");
 }
@@ -109,13 +109,13 @@ void reading_changes_nothing(subject& log) {
     log.recover(9);
   }
   log.expect_equal(log->sync_count(), syncs, "the number of syncs after reads");
-  log.now_and_later([&] {
-    log.expect_holds(1, make_entries(1, 10, 1, payload));
+  log.before_and_after_reopen([&] {
+    log.expect_entries(1, make_entries(1, 10, 1, payload));
     log.expect_unknown(9);
   });
 }
 
-void what_was_read_outlives_a_cut(subject& log) {
+void read_result_survives_truncation(subject& log) {
   fill(log);
   auto before = log.read(1, 1, 10);
   log.write(replacing(1, 1, make_entries(1, 10, 9)));
@@ -147,9 +147,9 @@ void threads_write_and_read(subject& log) {
     }
     return true;
   });
-  log.now_and_later([&] {
+  log.before_and_after_reopen([&] {
     for (std::uint64_t p = 1; p <= 4; ++p)
-      log.expect_holds(p, make_entries(1, rounds * 3, 1));
+      log.expect_entries(p, make_entries(1, rounds * 3, 1));
   });
 }
 
@@ -166,7 +166,7 @@ void threads_read_one_partition_while_it_grows(subject& log) {
       }
     return true;
   });
-  log.now_and_later([&] { log.expect_holds(1, make_entries(1, 90, 1)); });
+  log.before_and_after_reopen([&] { log.expect_entries(1, make_entries(1, 90, 1)); });
 }
 
 } // namespace
@@ -175,16 +175,16 @@ std::vector<case_row> reading_cases() {
   return {
     {"read", "a read returns exactly the requested range", a_range_in_the_middle},
     {"read", "the first and the last entry can be read", both_ends},
-    {"read", "a read returns at most the requested bytes", bytes_end_a_read},
-    {"read", "a read returns at least the first entry", the_first_entry_always_comes},
+    {"read", "a read returns at most the requested bytes", read_honours_size_limit},
+    {"read", "a read returns at least the first entry", read_returns_first_entry},
     {"read", "a read never ends within a proposal", a_proposal_is_read_whole},
-    {"read", "a read may end between two proposals", neighbouring_proposals_are_apart},
+    {"read", "a read may end between two proposals", read_ends_between_proposals},
     {"read", "entries with one ticket in two terms are two proposals", one_ticket_in_two_terms_is_two_proposals},
     {"read", "a read of a missing entry returns an error that names it", read_beyond_the_end},
-    {"read", "a range from 0 or with its end below its beginning is invalid", no_range},
-    {"read", "a read that ends before a missing entry succeeds", a_bound_in_bytes_before_what_is_missing},
+    {"read", "a range from 0 or with its end below its beginning is invalid", read_invalid_range},
+    {"read", "a read that ends before a missing entry succeeds", size_limit_before_missing_entry},
     {"read", "reads and recovery change nothing", reading_changes_nothing},
-    {"read", "a cut does not change entries that were read before", what_was_read_outlives_a_cut},
+    {"read", "a truncation does not change entries that were read before", read_result_survives_truncation},
     {"threads", "several threads can write and read different partitions", threads_write_and_read},
     {"threads", "several threads can read a partition while it grows", threads_read_one_partition_while_it_grows},
   };

@@ -72,11 +72,11 @@ void subject::reopen() {
 }
 
 bool subject::kill() {
-  if (!fixture_.remember_as_killed || !fixture_.bring_back)
+  if (!fixture_.capture_crash_image || !fixture_.restore_crash_image)
     return false;
-  fixture_.remember_as_killed();
+  fixture_.capture_crash_image();
   log_.reset();
-  fixture_.bring_back();
+  fixture_.restore_crash_image();
   open();
   return true;
 }
@@ -147,11 +147,11 @@ void subject::expect_equal(std::uint64_t found, std::uint64_t expected, const st
   expect(found == expected, what + " is " + std::to_string(found) + ", not " + std::to_string(expected));
 }
 
-void subject::expect_holds(std::uint64_t partition, const entries& expected) {
-  expect_holds(partition, recover(partition), expected);
+void subject::expect_entries(std::uint64_t partition, const entries& expected) {
+  expect_entries(partition, recover(partition), expected);
 }
 
-void subject::expect_holds(std::uint64_t partition, const recovered_partition& recovered, const entries& expected) {
+void subject::expect_entries(std::uint64_t partition, const recovered_partition& recovered, const entries& expected) {
   auto name = "partition " + std::to_string(partition);
   auto found = all(partition, recovered);
   expect_equal(found.size(), expected.size(), "the number of entries of " + name);
@@ -176,13 +176,13 @@ void subject::expect_boundary(std::uint64_t partition, log_position boundary) {
   expect_equal(found.term.value(), boundary.term.value(), "the term of the boundary");
 }
 
-void subject::expect_kept(std::uint64_t partition, std::uint64_t index, const std::string& data) {
+void subject::expect_state_record(std::uint64_t partition, std::uint64_t index, const std::string& data) {
   auto found = recover(partition).kept;
-  expect(found.has_value() == (index > 0), index > 0 ? "the kept state is missing" : "an unexpected state is kept");
+  expect(found.has_value() == (index > 0), index > 0 ? "the state record is missing" : "an unexpected state is kept");
   if (!found)
     return;
-  expect_equal(found->index.value(), index, "the index of the kept state");
-  expect(found->data.view() == data, "the kept state has a wrong content");
+  expect_equal(found->index.value(), index, "the index of the state record");
+  expect(found->data.view() == data, "the state record has a wrong content");
 }
 
 void subject::expect_unknown(std::uint64_t partition) {
@@ -205,9 +205,9 @@ void subject::expect_unreadable(std::uint64_t partition, std::uint64_t first, st
          "the error does not contain \"" + part + "\": " + found.error().message);
 }
 
-void subject::expect_refused(const failure_or<done>& call, status code, const std::string& part) {
+void subject::expect_rejected(const failure_or<done>& call, status code, const std::string& part) {
   expect(!call.ok(), "an invalid call succeeded");
-  expect(call.error().code == code, "refused with a wrong status: " + call.error().message);
+  expect(call.error().code == code, "rejected with a wrong status: " + call.error().message);
   expect(call.error().message.find(part) != std::string::npos,
          "the error does not contain \"" + part + "\": " + call.error().message);
 }
@@ -219,7 +219,7 @@ namespace kommander {
 std::vector<wal_conformance_case> wal_conformance_cases() {
   using namespace conformance;
   std::vector<wal_conformance_case> all;
-  for (auto rows : {writing_cases, cutting_cases, refusal_cases, reading_cases, compaction_cases, snapshot_cases,
+  for (auto rows : {writing_cases, truncation_cases, rejection_cases, reading_cases, compaction_cases, snapshot_cases,
                     partition_cases, crash_cases, random_cases})
     for (const auto& row : rows()) {
       auto run = [check = row.check](const wal_conformance_fixture& fixture) -> std::string {

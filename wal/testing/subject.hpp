@@ -1,4 +1,4 @@
-/// Tools for the conformance cases: a log under test, entries, writes, and checks.
+/// Helpers for the conformance cases: the log under test, entries, writes and checks.
 #pragma once
 
 #include <memory>
@@ -10,7 +10,7 @@
 
 namespace kommander::conformance {
 
-/// Failed check. `wal_conformance_cases` catches it and returns the text.
+/// A failed check. `wal_conformance_cases` catches it and returns the message.
 struct violation {
   std::string what;
 };
@@ -19,7 +19,7 @@ struct violation {
 
 using entries = std::vector<entry>;
 
-/// Returns an entry with a content that depends on its position, so that wrong entries are detected.
+/// Returns an entry whose content depends on its position, so that mix-ups are detected.
 entry make_entry(std::uint64_t index, std::uint64_t term, std::size_t size = 20);
 entries make_entries(std::uint64_t first, std::uint64_t last, std::uint64_t term, std::size_t size = 20);
 entries operator+(entries first, const entries& second);
@@ -34,7 +34,7 @@ log_position at(std::uint64_t index, std::uint64_t term);
 
 // -- the log under test -------------------------------------------------------------------------------------------
 
-/// Log of one case. An unexpected failure ends the case.
+/// The log of one case. An unexpected failure aborts the case.
 class subject {
 public:
   explicit subject(const wal_conformance_fixture& fixture) : fixture_{fixture} {
@@ -51,12 +51,12 @@ public:
 
   void reopen();
 
-  /// Opens the log as after the end of a killed process. Returns false if the fixture does not support this.
+  /// Reopens the log as if its process had been killed. Returns false if the fixture does not support this.
   bool kill();
 
-  /// Runs `check` now, and again after the log was closed and opened.
+  /// Runs `check` now, and again after reopening the log.
   template <class F>
-  void now_and_later(F check) {
+  void before_and_after_reopen(F check) {
     check();
     reopen();
     check();
@@ -91,21 +91,21 @@ public:
 
   static void expect(bool holds, const std::string& what);
   static void expect_equal(std::uint64_t found, std::uint64_t expected, const std::string& what);
-  void expect_holds(std::uint64_t partition, const entries& expected);
-  /// The same with the result of a recovery, which reads the whole log.
-  void expect_holds(std::uint64_t partition, const recovered_partition& recovered, const entries& expected);
+  void expect_entries(std::uint64_t partition, const entries& expected);
+  /// Overload that reuses a recovery result, because recovery reads the whole log.
+  void expect_entries(std::uint64_t partition, const recovered_partition& recovered, const entries& expected);
   void expect_state(std::uint64_t partition, std::uint64_t term, std::uint64_t voted_for);
   void expect_commit(std::uint64_t partition, std::uint64_t commit);
   void expect_boundary(std::uint64_t partition, log_position boundary);
-  /// `index` 0: expects no kept state.
-  void expect_kept(std::uint64_t partition, std::uint64_t index, const std::string& data = {});
-  /// Expects that the log has nothing of `partition`.
+  /// With `index` 0, expects no state record.
+  void expect_state_record(std::uint64_t partition, std::uint64_t index, const std::string& data = {});
+  /// Expects no trace of `partition` in the log.
   void expect_unknown(std::uint64_t partition);
   /// Expects an error with this status, and `part` in its message.
   void expect_unreadable(std::uint64_t partition, std::uint64_t first, std::uint64_t last,
                          status code = status::storage_failed, const std::string& part = {});
-  static void expect_refused(const failure_or<done>& call, status code = status::invalid_argument,
-                             const std::string& part = {});
+  static void expect_rejected(const failure_or<done>& call, status code = status::invalid_argument,
+                              const std::string& part = {});
 
 private:
   void open();
@@ -130,8 +130,8 @@ struct case_row {
 };
 
 std::vector<case_row> writing_cases();
-std::vector<case_row> cutting_cases();
-std::vector<case_row> refusal_cases();
+std::vector<case_row> truncation_cases();
+std::vector<case_row> rejection_cases();
 std::vector<case_row> reading_cases();
 std::vector<case_row> compaction_cases();
 std::vector<case_row> snapshot_cases();

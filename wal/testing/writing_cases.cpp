@@ -1,27 +1,27 @@
-// Written entries, votes and commit hints can be read.
+// Entries, votes and commit hints read back as written.
 #include "wal/testing/subject.hpp"
 
 namespace kommander::conformance {
 
 namespace {
 
-void an_entry_comes_back(subject& log) {
+void entry_round_trip(subject& log) {
   log.write(append(1, 1, 1, 1));
-  log.now_and_later([&] { log.expect_holds(1, make_entries(1, 1, 1)); });
+  log.before_and_after_reopen([&] { log.expect_entries(1, make_entries(1, 1, 1)); });
 }
 
-void many_entries_come_back(subject& log) {
+void many_entries_round_trip(subject& log) {
   log.write(append(1, 1, 500, 2));
-  log.now_and_later([&] { log.expect_holds(1, make_entries(1, 500, 2)); });
+  log.before_and_after_reopen([&] { log.expect_entries(1, make_entries(1, 500, 2)); });
 }
 
-void writes_follow_each_other(subject& log) {
+void consecutive_writes(subject& log) {
   for (std::uint64_t i = 1; i <= 20; ++i)
     log.write(append(1, i, i, 1));
-  log.now_and_later([&] { log.expect_holds(1, make_entries(1, 20, 1)); });
+  log.before_and_after_reopen([&] { log.expect_entries(1, make_entries(1, 20, 1)); });
 }
 
-void writes_follow_each_other_over_restarts(subject& log) {
+void writes_across_restarts(subject& log) {
   for (std::uint64_t i = 1; i <= 5; ++i) {
     log.write(append(1, i, i, i));
     log.reopen();
@@ -29,23 +29,23 @@ void writes_follow_each_other_over_restarts(subject& log) {
   }
 }
 
-void all_fields_come_back(subject& log) {
+void all_fields_round_trip(subject& log) {
   auto e = make_entry(1, 3);
   e.time = {123'456'789'012, 77};
   e.type = std::string(255, 'q');
   log.write(appending(1, {e}));
-  log.now_and_later([&] { log.expect_holds(1, {e}); });
+  log.before_and_after_reopen([&] { log.expect_entries(1, {e}); });
 }
 
-void all_kinds_come_back(subject& log) {
+void all_kinds_round_trip(subject& log) {
   auto all = make_entries(1, 6, 1);
   for (std::size_t i = 0; i < all.size(); ++i)
     all[i].kind = static_cast<entry_kind>(i);
   log.write(appending(1, all));
-  log.now_and_later([&] { log.expect_holds(1, all); });
+  log.before_and_after_reopen([&] { log.expect_entries(1, all); });
 }
 
-void binary_content_comes_back(subject& log) {
+void binary_content_round_trip(subject& log) {
   auto all = make_entries(1, 2, 1);
   std::string every_byte;
   for (int i = 0; i < 512; ++i)
@@ -53,28 +53,28 @@ void binary_content_comes_back(subject& log) {
   all[0].payload = bytes{every_byte};
   all[1].type = std::string("\0'\xff\"", 4);
   log.write(appending(1, all));
-  log.now_and_later([&] { log.expect_holds(1, all); });
+  log.before_and_after_reopen([&] { log.expect_entries(1, all); });
 }
 
-void empty_content_comes_back(subject& log) {
+void empty_content_round_trip(subject& log) {
   auto all = make_entries(1, 2, 1, 0);
   all[0].type = {};
   log.write(appending(1, all));
-  log.now_and_later([&] { log.expect_holds(1, all); });
+  log.before_and_after_reopen([&] { log.expect_entries(1, all); });
 }
 
-void large_payloads_come_back(subject& log) {
+void large_payloads_round_trip(subject& log) {
   auto all = make_entries(1, 2, 1, std::size_t{3} << 20) + make_entries(3, 3, 1);
   log.write(appending(1, all));
-  log.now_and_later([&] { log.expect_holds(1, all); });
+  log.before_and_after_reopen([&] { log.expect_entries(1, all); });
 }
 
-void payloads_of_many_sizes_come_back(subject& log) {
+void payload_sizes_round_trip(subject& log) {
   entries all;
   for (std::size_t size : {1, 127, 128, 900, 1023, 1024, 4000, 4096, 4097, 16384, 65535, 65536, 70000})
     all.push_back(make_entry(all.size() + 1, 1, size));
   log.write(appending(1, all));
-  log.now_and_later([&] { log.expect_holds(1, all); });
+  log.before_and_after_reopen([&] { log.expect_entries(1, all); });
 }
 
 void payloads_outlive_their_writer(subject& log) {
@@ -83,104 +83,105 @@ void payloads_outlive_their_writer(subject& log) {
     log.write(appending(1, all));
   }
   log.write(append(2, 1, 50, 9));
-  log.now_and_later([&] { log.expect_holds(1, make_entries(1, 50, 1, 2000)); });
+  log.before_and_after_reopen([&] { log.expect_entries(1, make_entries(1, 50, 1, 2000)); });
 }
 
-void terms_come_back_as_runs(subject& log) {
+void recovers_term_runs(subject& log) {
   log.write(append(1, 1, 4, 1), append(1, 5, 5, 3), append(1, 6, 9, 3), append(1, 10, 11, 8));
-  log.now_and_later([&] {
+  log.before_and_after_reopen([&] {
     std::vector<term_run> expected{
       {log_index{1}, raft_term{1}}, {log_index{5}, raft_term{3}}, {log_index{10}, raft_term{8}}};
     log.expect(log.recover().terms == expected, "the runs of terms are wrong");
   });
 }
 
-void runs_of_one_term_over_writes_are_one(subject& log) {
+void term_run_spans_writes(subject& log) {
   log.write(append(1, 1, 2, 4));
   log.reopen();
   log.write(append(1, 3, 4, 4));
-  log.now_and_later([&] {
+  log.before_and_after_reopen([&] {
     log.expect(log.recover().terms == std::vector<term_run>{{log_index{1}, raft_term{4}}},
                "more than one run of one term");
   });
 }
 
-void large_terms_come_back(subject& log) {
+void large_terms_round_trip(subject& log) {
   constexpr auto highest = ~std::uint64_t{0};
   log.write(append(1, 1, 1, highest - 1), append(1, 2, 2, highest));
   log.write(vote(1, highest, highest));
-  log.now_and_later([&] {
-    log.expect_holds(1, make_entries(1, 1, highest - 1) + make_entries(2, 2, highest));
+  log.before_and_after_reopen([&] {
+    log.expect_entries(1, make_entries(1, 1, highest - 1) + make_entries(2, 2, highest));
     log.expect_state(1, highest, highest);
   });
 }
 
-void a_vote_alone_comes_back(subject& log) {
+void vote_round_trip(subject& log) {
   log.write(vote(1, 7, 2));
-  log.now_and_later([&] {
+  log.before_and_after_reopen([&] {
     log.expect_state(1, 7, 2);
-    log.expect_holds(1, {});
+    log.expect_entries(1, {});
   });
 }
 
-void a_later_vote_replaces_the_one_before(subject& log) {
+void later_vote_wins(subject& log) {
   log.write(vote(1, 1, 1));
   log.write(vote(1, 2, 0));
   log.write(vote(1, 2, 3));
-  log.now_and_later([&] { log.expect_state(1, 2, 3); });
+  log.before_and_after_reopen([&] { log.expect_state(1, 2, 3); });
 }
 
-void the_later_of_two_votes_in_one_call_holds(subject& log) {
+void last_vote_in_call_wins(subject& log) {
   log.write(vote(1, 4, 1), vote(1, 5, 2));
-  log.now_and_later([&] { log.expect_state(1, 5, 2); });
+  log.before_and_after_reopen([&] { log.expect_state(1, 5, 2); });
 }
 
 void entries_leave_the_vote_alone(subject& log) {
   log.write(vote(1, 3, 2));
   log.write(append(1, 1, 9, 3));
   log.write(replacing(1, 5, make_entries(5, 6, 4)));
-  log.now_and_later([&] { log.expect_state(1, 3, 2); });
+  log.before_and_after_reopen([&] { log.expect_state(1, 3, 2); });
 }
 
-void what_the_disk_lost_is_remembered(subject& log) {
+void incomplete_flag_round_trip(subject& log) {
   for (auto incomplete : {true, false}) {
     auto w = vote(1, 3, 2);
     w.state->incomplete = incomplete;
     log.write(w);
-    log.now_and_later([&] { log.expect(log.recover().state == *w.state, "the loss in the hard state has changed"); });
+    log.before_and_after_reopen(
+      [&] { log.expect(log.recover().state == *w.state, "the loss in the hard state has changed"); });
   }
 }
 
-void a_vote_entries_and_a_hint_ride_together(subject& log) {
+void combined_write(subject& log) {
   auto w = append(1, 1, 20, 2);
   w.state = hard_state{raft_term{2}, raft_id{3}};
   w.commit = log_index{15};
   log.write(w);
-  log.now_and_later([&] {
-    log.expect_holds(1, make_entries(1, 20, 2));
+  log.before_and_after_reopen([&] {
+    log.expect_entries(1, make_entries(1, 20, 2));
     log.expect_state(1, 2, 3);
     log.expect_commit(1, 15);
   });
 }
 
-void a_hint_alone_comes_back(subject& log) {
+void hint_round_trip(subject& log) {
   log.write(append(1, 1, 3, 1));
   log.write(hint(1, 2));
-  log.now_and_later([&] { log.expect_commit(1, 2); });
+  log.before_and_after_reopen([&] { log.expect_commit(1, 2); });
 }
 
-void no_hint_leaves_the_one_before(subject& log) {
+void write_without_hint(subject& log) {
   log.write(append(1, 1, 3, 1), hint(1, 2));
   log.write(append(1, 4, 6, 1));
   log.write(vote(1, 2, 1));
-  log.now_and_later([&] { log.expect_commit(1, 2); });
+  log.before_and_after_reopen([&] { log.expect_commit(1, 2); });
 }
 
 void a_hint_is_never_above_the_end(subject& log) {
   auto w = append(1, 1, 3, 1);
   w.commit = log_index{10};
   log.write(w);
-  log.now_and_later([&] { log.expect_commit(1, 3); });
+  log.before_and_after_reopen([&] { log.expect_commit(1, 3); });
 }
 
 void a_hint_above_the_end_does_not_rise_by_itself(subject& log) {
@@ -188,14 +189,14 @@ void a_hint_above_the_end_does_not_rise_by_itself(subject& log) {
   w.commit = log_index{10};
   log.write(w);
   log.write(append(1, 4, 9, 1));
-  log.now_and_later([&] { log.expect_commit(1, 3); });
+  log.before_and_after_reopen([&] { log.expect_commit(1, 3); });
 }
 
-void nothing_is_a_write_too(subject& log) {
+void empty_write(subject& log) {
   log.write(append(1, 1, 2, 1));
   log.write();
   log.write(appending(1, {}));
-  log.now_and_later([&] { log.expect_holds(1, make_entries(1, 2, 1)); });
+  log.before_and_after_reopen([&] { log.expect_entries(1, make_entries(1, 2, 1)); });
 }
 
 void a_call_is_one_sync(subject& log) {
@@ -205,7 +206,7 @@ void a_call_is_one_sync(subject& log) {
     all.push_back(append(p, 1, 20, 1));
   log.expect(log->write(all).ok(), "a write of fifty partitions failed");
   auto needed = log->sync_count() - before;
-  log.expect(needed >= 1 && needed <= log.fixture().syncs_a_write_max,
+  log.expect(needed >= 1 && needed <= log.fixture().syncs_per_write_max,
              "a write of fifty partitions took " + std::to_string(needed) + " syncs");
 }
 
@@ -221,32 +222,32 @@ void a_call_of_one_partition_is_one_sync(subject& log) {
 
 std::vector<case_row> writing_cases() {
   return {
-    {"write", "a written entry can be read", an_entry_comes_back},
-    {"write", "many entries of one call can be read", many_entries_come_back},
-    {"write", "consecutive writes extend the log", writes_follow_each_other},
-    {"write", "the log continues after a restart", writes_follow_each_other_over_restarts},
-    {"write", "every field of an entry is kept", all_fields_come_back},
-    {"write", "entries of every kind are kept", all_kinds_come_back},
-    {"write", "payloads and types of any bytes are kept", binary_content_comes_back},
-    {"write", "an empty payload and an empty type are kept", empty_content_comes_back},
-    {"write", "payloads of megabytes are kept", large_payloads_come_back},
-    {"write", "payloads around the size of a page are kept", payloads_of_many_sizes_come_back},
+    {"write", "a written entry can be read", entry_round_trip},
+    {"write", "many entries of one call can be read", many_entries_round_trip},
+    {"write", "consecutive writes extend the log", consecutive_writes},
+    {"write", "the log continues after a restart", writes_across_restarts},
+    {"write", "every field of an entry is kept", all_fields_round_trip},
+    {"write", "entries of every kind are kept", all_kinds_round_trip},
+    {"write", "payloads and types of any bytes are kept", binary_content_round_trip},
+    {"write", "an empty payload and an empty type are kept", empty_content_round_trip},
+    {"write", "payloads of megabytes are kept", large_payloads_round_trip},
+    {"write", "payloads around the size of a page are kept", payload_sizes_round_trip},
     {"write", "the log owns its payloads after a write", payloads_outlive_their_writer},
-    {"write", "recovery returns terms as runs", terms_come_back_as_runs},
-    {"write", "several writes of one term are one run", runs_of_one_term_over_writes_are_one},
-    {"write", "the largest terms and node ids are kept", large_terms_come_back},
-    {"vote", "a write may consist of a vote", a_vote_alone_comes_back},
-    {"vote", "a later vote replaces the previous one", a_later_vote_replaces_the_one_before},
-    {"vote", "the last of two votes in one call is valid", the_later_of_two_votes_in_one_call_holds},
-    {"vote", "entries and cuts do not change term and vote", entries_leave_the_vote_alone},
-    {"vote", "the loss that a node has recorded is kept with its vote", what_the_disk_lost_is_remembered},
-    {"write", "one write can have a vote, entries and a commit hint", a_vote_entries_and_a_hint_ride_together},
-    {"hint", "a write may consist of a commit hint", a_hint_alone_comes_back},
-    {"hint", "a write without a hint keeps the previous hint", no_hint_leaves_the_one_before},
+    {"write", "recovery returns terms as runs", recovers_term_runs},
+    {"write", "several writes of one term are one run", term_run_spans_writes},
+    {"write", "the largest terms and node ids are kept", large_terms_round_trip},
+    {"vote", "a write may consist of a vote", vote_round_trip},
+    {"vote", "a later vote replaces the previous one", later_vote_wins},
+    {"vote", "the last of two votes in one call is valid", last_vote_in_call_wins},
+    {"vote", "entries and truncations do not change term and vote", entries_leave_the_vote_alone},
+    {"vote", "the loss that a node has recorded is kept with its vote", incomplete_flag_round_trip},
+    {"write", "one write can have a vote, entries and a commit hint", combined_write},
+    {"hint", "a write may consist of a commit hint", hint_round_trip},
+    {"hint", "a write without a hint keeps the previous hint", write_without_hint},
     {"hint", "a commit hint is never above the last entry", a_hint_is_never_above_the_end},
     {"hint", "a hint above the last entry does not rise with later entries",
      a_hint_above_the_end_does_not_rise_by_itself},
-    {"write", "an empty call changes nothing", nothing_is_a_write_too},
+    {"write", "an empty call changes nothing", empty_write},
     {"sync", "a write of many partitions needs one sync", a_call_is_one_sync},
     {"sync", "a write of one partition needs one sync", a_call_of_one_partition_is_one_sync},
   };

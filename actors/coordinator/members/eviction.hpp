@@ -9,22 +9,23 @@
 
 namespace kommander {
 
-struct eviction_rule {
-  raft_id self;             ///< This node, which always counts as alive.
-  time_span grace{0};       ///< Time after which a dead member is evicted. 0: never.
-  time_point leads_since{}; ///< Start of this node's leadership, and of the grace: earlier beliefs may be old.
-  std::map<raft_id, time_point> answered = {}; ///< Time of each node's last direct answer, which restarts its grace.
-  std::size_t voters_min = 1;                  ///< Minimum number of live voters after the eviction of a voter.
+struct eviction_policy {
+  raft_id self;              ///< This node, which always counts as alive.
+  time_span grace{0};        ///< How long a member may be dead before it is evicted. 0 disables eviction.
+  time_point leader_since{}; ///< The grace period starts no earlier, because older liveness data may be stale.
+  /// Each node's last direct response, which restarts its grace period.
+  std::map<raft_id, time_point> last_contact = {};
+  std::size_t voters_min = 1; ///< Live voters that must remain after evicting a voter.
 };
 
-/// Returns the member that has been dead longest, and at least for the grace. Members in maintenance may be down. Unset
-/// if an evicted member has not left yet. Also unset unless a majority of the other voters is alive, because their groups
-/// could not remove the member, and one of them may lead. Suspected and unknown nodes do not count as alive. A voter
-/// stays if too few others would remain: with its intact disk, it may be the one that saves the majority later.
-std::optional<raft_id> whom_to_evict(const cluster_roster& roster, const liveness_view& view, const eviction_rule& rule,
-                                     time_point now);
+/// Returns the member that has been dead longest, once its grace period is over and no other eviction is in progress.
+/// Members in maintenance are exempt. A majority of the other voters must be alive (not suspect or unknown) and one of
+/// them eligible to lead, or the groups could not remove the member. A voter also stays if too few others would remain:
+/// its intact disk may be what saves the majority later.
+std::optional<raft_id> eviction_candidate(const cluster_roster& roster, const liveness_view& view,
+                                          const eviction_policy& policy, time_point now);
 
-/// True if `view` has the node as suspected or dead.
-bool is_in_doubt(const liveness_view& view, raft_id id) noexcept;
+/// False for a node that is not in `view`.
+bool is_suspect_or_dead(const liveness_view& view, raft_id id) noexcept;
 
 } // namespace kommander

@@ -1,6 +1,6 @@
-/// Events for the application of a node that joins. Pure.
+/// Produces the join progress events for the application. Pure.
 ///
-/// While the node catches up, the leader of partition 0 is asked for its progress every `ask_interval`.
+/// While the node catches up, it polls the leader of partition 0 for its progress every `poll_interval`.
 #pragma once
 
 #include <optional>
@@ -13,69 +13,69 @@
 namespace kommander {
 
 /// State of the replicas on this node.
-struct own_votes {
-  bool are_complete = false; ///< True if each replica votes that should.
+struct local_voting_state {
+  bool are_complete = false; ///< True if every replica that should vote does.
   bool has_failure = false;  ///< True if a replica has stopped.
 
-  friend bool operator==(const own_votes&, const own_votes&) = default;
+  friend bool operator==(const local_voting_state&, const local_voting_state&) = default;
 };
 
 constexpr bool has_joined(member_role role) noexcept {
   return role == member_role::voter || role == member_role::read_only;
 }
 
-/// True if the voter `node` of the roster votes in the partition now, and after a change in progress.
-bool is_present_voter(const partition_placement& placement, raft_id node);
+/// True if `node`, a roster voter, votes in the partition both now and after any change in progress.
+bool is_current_voter(const partition_placement& placement, raft_id node);
 
-/// True if `node` has joined the roster, its former disk has left, and no further replica is due to it.
-bool has_its_replicas(const partition_map& map, raft_id node);
+/// True if `node` has joined the roster, its previous disk has left, and it is not waiting for further replicas.
+bool has_assigned_replicas(const partition_map& map, raft_id node);
 
 class join_tracker {
 public:
-  static constexpr time_span ask_interval = std::chrono::milliseconds{500};
+  static constexpr time_span poll_interval = std::chrono::milliseconds{500};
 
-  /// Time without progress after which the event names the cause.
+  /// After this long without progress, the event includes the cause.
   static constexpr std::chrono::seconds idle_max{10};
 
   /// `joins`: true if the node is not an initial member of the cluster.
   explicit join_tracker(bool joins) : joins_{joins} {}
 
-  /// Takes the node's role. Unset: not in the known roster. Not to be called while the node leaves on request.
-  /// `is_complete`: true if the node votes in all partitions that it should have. Only then a join ends.
-  void role(std::optional<member_role> member, bool is_complete = true);
+  /// Sets the node's role, or none if it is not in the known roster. Do not call this during a requested leave. The
+  /// join finishes only with `is_complete`: the node votes in all partitions assigned to it.
+  void set_role(std::optional<member_role> member, bool is_complete = true);
 
-  /// Takes the last error of the request to join. Empty: none.
-  void trouble(const std::string& error);
+  /// Sets the last error of the join request. An empty string clears it.
+  void set_last_error(const std::string& error);
 
-  /// Takes the reason why this node cannot catch up. Empty: it can.
-  void hindrance(std::string reason) {
-    hindrance_ = std::move(reason);
+  /// Sets why this node cannot catch up. An empty string clears it.
+  void set_blocker(std::string reason) {
+    blocker_ = std::move(reason);
   }
 
-  void answered(const progress_report& report);
+  void on_response(const progress_report& report);
 
-  /// True if the leader of partition 0 is to be asked now. After that, it stays false until `answered`.
-  [[nodiscard]] bool take_question(time_point now);
+  /// True if the caller should poll the leader of partition 0 now. It then stays false until `on_response`.
+  [[nodiscard]] bool start_poll(time_point now);
 
-  /// True if `take_question` must be called regularly.
+  /// True if `start_poll` must be called regularly.
   [[nodiscard]] bool is_busy() const noexcept {
-    return joins_ && now_is_.phase == join_phase::catching_up;
+    return joins_ && progress_.phase == join_phase::catching_up;
   }
 
-  [[nodiscard]] const join_progress& present() const noexcept {
-    return now_is_;
+  [[nodiscard]] const join_progress& progress() const noexcept {
+    return progress_;
   }
 
   /// Returns the progress if it has changed since the last call.
-  std::optional<join_progress> take_news();
+  std::optional<join_progress> take_update();
 
 private:
   bool joins_;
-  bool asks_ = false; ///< True if a question is open.
-  time_point next_question_{};
-  join_progress now_is_;
-  std::string hindrance_;
-  std::optional<join_progress> told_; ///< Last event.
+  bool in_flight_ = false; ///< True while a poll is outstanding.
+  time_point next_poll_{};
+  join_progress progress_;
+  std::string blocker_;
+  std::optional<join_progress> last_reported_;
 };
 
 } // namespace kommander

@@ -1,7 +1,7 @@
-/// Decides whether a member may leave, from the replicas of partition 0. Pure.
+/// Prevents the member with the last copy of partition 0's application data from leaving. Pure.
 ///
-/// A node can join without the application's data of partition 0, if no state machine exports them. The last member
-/// with these data must then stay. A member that does not answer may always be removed.
+/// If no state machine exports that data, nodes join without it, so the last member that has it must stay. An
+/// unresponsive member may always be removed.
 #pragma once
 
 #include <optional>
@@ -12,9 +12,9 @@
 
 namespace kommander {
 
-/// State of the application's data of partition 0 on one node.
+/// Whether a node has partition 0's application data.
 enum class system_data : std::uint8_t {
-  unknown, ///< The node does not answer, or its replica does not run.
+  unknown, ///< The node is unresponsive, or its replica is not running.
   present,
   missing,
 };
@@ -22,33 +22,33 @@ enum class system_data : std::uint8_t {
 class last_copy_check {
 public:
   /// `voters`: the voters that stay.
-  last_copy_check(raft_id leaving, std::set<raft_id> voters) : leaving_{leaving}, open_{std::move(voters)} {
-    is_safe_ = open_.empty(); // the roster refuses the leave of the last voter
-    open_.insert(leaving);
+  last_copy_check(raft_id leaving, std::set<raft_id> voters) : leaving_{leaving}, pending_{std::move(voters)} {
+    is_safe_ = pending_.empty(); // the roster itself stops the last voter from leaving
+    pending_.insert(leaving);
   }
 
-  /// Returns the nodes that have not answered yet.
-  [[nodiscard]] const std::set<raft_id>& open() const noexcept {
-    return open_;
+  /// Returns the nodes that have not responded yet.
+  [[nodiscard]] const std::set<raft_id>& pending() const noexcept {
+    return pending_;
   }
 
-  void answered(raft_id node, system_data data) {
-    open_.erase(node);
+  void on_response(raft_id node, system_data data) {
+    pending_.erase(node);
     is_safe_ = is_safe_ || (node == leaving_ ? data != system_data::present : data == system_data::present);
     is_missing_ = is_missing_ || data == system_data::missing;
   }
 
-  /// Unset: further answers are necessary.
+  /// Unset until enough nodes have responded.
   [[nodiscard]] std::optional<bool> may_leave() const noexcept {
-    if (!is_safe_ && !open_.empty())
+    if (!is_safe_ && !pending_.empty())
       return std::nullopt;
     return is_safe_ || !is_missing_;
   }
 
 private:
   raft_id leaving_;
-  std::set<raft_id> open_;
-  bool is_safe_ = false;    ///< True if a staying voter has the data, or the leaving node has none.
+  std::set<raft_id> pending_;
+  bool is_safe_ = false;    ///< True if a remaining voter has the data, or the leaving node does not.
   bool is_missing_ = false; ///< True if a node has reported that it lacks the data.
 };
 

@@ -1,8 +1,8 @@
-/// Decides whether a member may begin to leave. Pure.
+/// Decides whether a member may start to leave. Pure.
 ///
-/// Each round asks the diagnosis whether all partitions keep a majority without the member, and asks the voters for
-/// their data of partition 0. A round belongs to one version of the roster, and the roster accepts the leave only in
-/// this version. So of two leaves at the same time, the second one is checked again, without the first member.
+/// Each round uses a diagnosis to check that every partition keeps a majority without the member, and asks the voters
+/// whether they have partition 0's data. The result holds for one roster version, and the roster accepts the leave only
+/// at that version. So the second of two concurrent leaves is rechecked without the first member.
 #pragma once
 
 #include <optional>
@@ -15,76 +15,76 @@
 namespace kommander {
 
 enum class leave_decision : std::uint8_t {
-  open,        ///< Answers are missing, or an election may still change them.
+  undecided,   ///< Responses are outstanding, or an election may still change them.
   allowed,     ///< The leave may be proposed for `version()`.
-  no_majority, ///< A partition would lose its majority; see `obstacle()`.
-  last_copy,   ///< Only this member has the application's data of partition 0.
+  no_majority, ///< A partition would lose its majority; see `blocker()`.
+  last_copy,   ///< Only this member has partition 0's application data.
 };
 
 class leave_check {
 public:
-  /// Pause between two rounds.
-  static constexpr time_span pause = std::chrono::milliseconds{200};
+  /// Delay between rounds.
+  static constexpr time_span retry_delay = std::chrono::milliseconds{200};
 
-  /// Version that no roster has. A leave with it only continues one that has begun.
+  /// Matches no roster version, so it can only continue a leave that has already started.
   static constexpr roster_version unchecked{UINT64_MAX};
 
-  /// `patience`: time for which a missing majority may return, before the leave is refused.
-  leave_check(raft_id leaving, time_span patience) : leaving_{leaving}, patience_{patience} {}
+  /// `timeout`: how long to wait for a missing majority before rejecting the leave.
+  leave_check(raft_id leaving, time_span timeout) : leaving_{leaving}, timeout_{timeout} {}
 
-  /// Begins a round if one is due. True if the owner must now ask the diagnosis, and the nodes of `copies()`.
+  /// Starts a round if one is due. If true, the owner must request a diagnosis and query the `pending_nodes()`.
   [[nodiscard]] bool begin_round(const cluster_roster& roster, time_point now) {
     if (!next_round_ || now < *next_round_)
       return false;
     next_round_.reset();
     ++round_;
     const auto* member = roster.find(leaving_);
-    auto staying = roster.in_role(member_role::voter);
-    std::erase(staying, leaving_);
-    auto begins = member != nullptr && member->role != member_role::leaving;
-    version_ = begins ? roster.version : unchecked;
-    is_safe_ = !begins || staying.empty(); // the roster refuses the leave of the last voter
-    copies_ = last_copy_check{leaving_, is_safe_ ? std::set<raft_id>{} : std::set(staying.begin(), staying.end())};
+    auto remaining = roster.in_role(member_role::voter);
+    std::erase(remaining, leaving_);
+    auto is_new_leave = member != nullptr && member->role != member_role::leaving;
+    version_ = is_new_leave ? roster.version : unchecked;
+    is_safe_ = !is_new_leave || remaining.empty(); // the roster itself stops the last voter from leaving
+    copies_ = last_copy_check{leaving_, is_safe_ ? std::set<raft_id>{} : std::set(remaining.begin(), remaining.end())};
     return !is_safe_;
   }
 
-  /// Take the answers. Those of an earlier round have no effect.
-  void judged(std::uint64_t round, const stop_verdict& verdict, time_point now) {
+  /// Response handlers. Responses from earlier rounds are ignored.
+  void on_verdict(std::uint64_t round, const stop_verdict& verdict, time_point now) {
     if (round != round_)
       return;
     is_safe_ = verdict.safe;
-    obstacle_ = verdict.reason;
+    blocker_ = verdict.reason;
     if (is_safe_)
       return unsafe_since_.reset();
     unsafe_since_ = unsafe_since_.value_or(now);
-    is_refused_ = now - *unsafe_since_ >= patience_;
-    next_round_ = now + pause;
+    is_rejected_ = now - *unsafe_since_ >= timeout_;
+    next_round_ = now + retry_delay;
   }
 
-  void answered(std::uint64_t round, raft_id node, system_data data) {
+  void on_response(std::uint64_t round, raft_id node, system_data data) {
     if (round == round_)
-      copies_.answered(node, data);
+      copies_.on_response(node, data);
   }
 
-  /// The roster has refused the leave for `version`, because it has changed since.
-  void outdated(roster_version version, time_point now) {
+  /// The leave was rejected because the roster has moved past `version`.
+  void on_stale_version(roster_version version, time_point now) {
     if (version != version_ || !is_safe_)
       return;
     is_safe_ = false;
-    next_round_ = now + pause;
+    next_round_ = now + retry_delay;
   }
 
   [[nodiscard]] leave_decision decision() const noexcept {
-    if (is_refused_)
+    if (is_rejected_)
       return leave_decision::no_majority;
     if (copies_.may_leave() == false)
       return leave_decision::last_copy;
-    return is_safe_ && copies_.may_leave() == true ? leave_decision::allowed : leave_decision::open;
+    return is_safe_ && copies_.may_leave() == true ? leave_decision::allowed : leave_decision::undecided;
   }
 
-  /// Returns the reason of the last verdict. Empty: it was safe, or there is none yet.
-  [[nodiscard]] const std::string& obstacle() const noexcept {
-    return obstacle_;
+  /// Returns why the last verdict was unsafe, or an empty string.
+  [[nodiscard]] const std::string& blocker() const noexcept {
+    return blocker_;
   }
 
   [[nodiscard]] std::uint64_t round() const noexcept {
@@ -95,22 +95,22 @@ public:
     return version_;
   }
 
-  /// Returns the nodes that have not told their data of partition 0 in this round.
-  [[nodiscard]] const std::set<raft_id>& copies() const noexcept {
-    return copies_.open();
+  /// Returns the nodes that have not yet reported on partition 0's data in this round.
+  [[nodiscard]] const std::set<raft_id>& pending_nodes() const noexcept {
+    return copies_.pending();
   }
 
 private:
   raft_id leaving_;
-  time_span patience_;
+  time_span timeout_;
   std::uint64_t round_ = 0;
-  std::optional<time_point> next_round_ = time_point::min(); ///< Unset: the present round is open, or has allowed it.
-  roster_version version_;                                   ///< Version of the roster in the present round.
+  std::optional<time_point> next_round_ = time_point::min(); ///< Unset during a round, or once allowed.
+  roster_version version_;                                   ///< Roster version of the current round.
   last_copy_check copies_{leaving_, {}};
   bool is_safe_ = false;
-  bool is_refused_ = false;
+  bool is_rejected_ = false;
   std::optional<time_point> unsafe_since_;
-  std::string obstacle_;
+  std::string blocker_;
 };
 
 } // namespace kommander

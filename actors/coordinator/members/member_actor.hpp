@@ -1,10 +1,10 @@
-/// Actor of each node for its own membership, and for requests here to change other members.
+/// Per-node actor that manages the node's own membership and handles local requests to change other members.
 #pragma once
 
 #include <memory>
 
 #include "actors/coordinator/members/join_tracker.hpp"
-#include "actors/coordinator/members/own_membership.hpp"
+#include "actors/coordinator/members/local_membership.hpp"
 #include "actors/partition/partition_actor.hpp"
 #include "actors/peers/node_caller_actor.hpp"
 #include "actors/swim/liveness_message.hpp"
@@ -14,30 +14,30 @@ namespace kommander {
 
 struct system_leader_known {
   bool known = false;       ///< True if this node knows a leader of partition 0.
-  std::string failure = {}; ///< Why this node's replica of partition 0 has stopped. Empty: it runs.
+  std::string failure = {}; ///< Why the local replica of partition 0 has stopped. Empty while it runs.
 };
 
-/// Answered when this node is a voter in the cluster and in its partitions, or after this time without progress.
+/// Completes when this node votes in the cluster and in its partitions, or after `timeout` without progress.
 struct await_voter {
   std::chrono::milliseconds timeout{60'000};
 };
 
-struct join_hindered {
+struct join_blocked {
   partition_id partition;
-  bool hindered = false; ///< True if the partition needs a snapshot that its leader's state machine cannot export.
+  bool blocked = false; ///< True if the partition needs a snapshot that its leader's state machine cannot export.
 };
 
-/// Sent to itself while a caller waits or a request is necessary.
+/// Timer message, sent while a caller is waiting or a request is needed.
 struct member_tick {};
 
 using join_observer = cafx::typed<void(join_progress)>;
 
-/// The answer to `change_membership` comes when the roster has the change, or after the time-out.
+/// Responds to `change_membership` when the roster reflects the change or the request times out.
 using member_actor = cafx::typed<membership_result(change_membership), membership_result(await_voter), void(map_update),
-                                 void(system_leader_known), void(join_hindered), void(liveness_changed),
-                                 void(own_votes), void(wal_metadata_set), void(member_tick)>;
+                                 void(system_leader_known), void(join_blocked), void(liveness_changed),
+                                 void(local_voting_state), void(wal_metadata_set), void(member_tick)>;
 
-/// Key in the log of a node that has left its cluster, and must not start again with this log.
+/// Metadata key that marks the log of a node that has left its cluster. The node must not restart from that log.
 inline constexpr const char* left_cluster_key = "left_cluster";
 
 struct member_parts {
@@ -48,13 +48,13 @@ struct member_parts {
   caf::weak_actor_ptr observer; ///< A `join_observer` and `status_actor`. Weak, because it owns this actor.
 };
 
-/// The actor ends with an exit message, and answers all callers before.
+/// On an exit message, the actor responds to all waiting callers and quits.
 member_actor spawn_member(caf::actor_system& system, member_parts parts);
 
 } // namespace kommander
 
 KOMMANDER_LOCAL_MESSAGE(20'300, kommander::system_leader_known)
 KOMMANDER_LOCAL_MESSAGE(20'301, kommander::await_voter)
-KOMMANDER_LOCAL_MESSAGE(20'302, kommander::join_hindered)
+KOMMANDER_LOCAL_MESSAGE(20'302, kommander::join_blocked)
 KOMMANDER_LOCAL_MESSAGE(20'303, kommander::member_tick)
-KOMMANDER_LOCAL_MESSAGE(20'304, kommander::own_votes)
+KOMMANDER_LOCAL_MESSAGE(20'304, kommander::local_voting_state)

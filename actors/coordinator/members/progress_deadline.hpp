@@ -1,4 +1,4 @@
-/// End of a request that waits for a join or a leave. Only the time without progress counts. Pure.
+/// Deadline for a request that waits for a join or leave. Any progress extends it. Pure.
 #pragma once
 
 #include <algorithm>
@@ -12,42 +12,42 @@ class progress_deadline {
 public:
   progress_deadline(time_span timeout, time_point now)
     : timeout_{timeout},
-      end_{now + timeout},
-      next_question_{now + ask_interval()} {}
+      deadline_{now + timeout},
+      next_poll_{now + poll_interval()} {}
 
-  /// True if the leader of partition 0 is to be asked now. After that, it stays false until `answered`.
-  [[nodiscard]] bool take_question(time_point now) {
-    if (now < next_question_)
+  /// True if the caller should poll the leader of partition 0 now. It then stays false until `on_response`.
+  [[nodiscard]] bool start_poll(time_point now) {
+    if (now < next_poll_)
       return false;
-    next_question_ = time_point::max();
+    next_poll_ = time_point::max();
     return true;
   }
 
-  void answered(const progress_report& report, time_point now) {
-    next_question_ = now + ask_interval();
+  void on_response(const progress_report& report, time_point now) {
+    next_poll_ = now + poll_interval();
     if (report.code != status::success)
       return;
-    cause_ = report.hindrance;
-    end_ = std::max(end_, now + timeout_ - std::min<time_span>(report.idle, timeout_));
+    cause_ = report.blocker;
+    deadline_ = std::max(deadline_, now + timeout_ - std::min<time_span>(report.idle, timeout_));
   }
 
   [[nodiscard]] bool has_passed(time_point now) const noexcept {
-    return now >= end_;
+    return now >= deadline_;
   }
 
-  /// Returns what the work waits for. Empty: not known.
+  /// Returns what blocks progress, or an empty string if unknown.
   [[nodiscard]] const std::string& cause() const noexcept {
     return cause_;
   }
 
 private:
-  [[nodiscard]] time_span ask_interval() const noexcept {
+  [[nodiscard]] time_span poll_interval() const noexcept {
     return std::min<time_span>(timeout_ / 4, std::chrono::seconds{1});
   }
 
   time_span timeout_;
-  time_point end_;
-  time_point next_question_;
+  time_point deadline_;
+  time_point next_poll_;
   std::string cause_;
 };
 

@@ -7,60 +7,60 @@ namespace kommander {
 
 namespace {
 
-/// Time after an unanswered request in which the node can be evicted without another one.
-constexpr time_span silence_counts_for = std::chrono::seconds{10};
+/// How long a failed probe justifies an eviction before the node must be probed again.
+constexpr time_span failed_probe_ttl = std::chrono::seconds{10};
 
 } // namespace
 
-// -- answers --------------------------------------------------------------------------------------------------------
+// -- responses ------------------------------------------------------------------------------------------------------
 
-void roster_manager::answered(std::uint64_t number, const group_report& report) {
-  finish(number, status::errored, status::errored, report);
+void roster_manager::on_response(std::uint64_t request_id, const group_report& report) {
+  finish(request_id, status::errored, status::errored, report);
 }
 
-void roster_manager::answered(std::uint64_t number, const control_result& result) {
-  finish(number, result.code, status::errored, {});
+void roster_manager::on_response(std::uint64_t request_id, const control_result& result) {
+  finish(request_id, result.code, status::errored, {});
 }
 
-void roster_manager::answered(std::uint64_t number, const load_report& report) {
-  finish(number, status::errored, report.code, {});
+void roster_manager::on_response(std::uint64_t request_id, const load_report& report) {
+  finish(request_id, status::errored, report.code, {});
 }
 
-/// Takes the outcome for each kind of request. An answer of another kind is an error.
-void roster_manager::finish(std::uint64_t number, status change, status probe, const group_report& report) {
-  auto request = requests_.take(number);
+/// Has one outcome parameter per request kind, so that a response of the wrong kind counts as an error.
+void roster_manager::finish(std::uint64_t request_id, status change, status probe, const group_report& report) {
+  auto request = requests_.take(request_id);
   if (!request)
     return;
-  if (request->what == asked::change)
-    changed(change);
-  else if (request->what == asked::probe)
-    probed(probe);
+  if (request->what == request_kind::change)
+    on_change_result(change);
+  else if (request->what == request_kind::probe)
+    on_probe_result(probe);
   else
-    reported(*request, report);
+    on_group_report(*request, report);
   pump();
 }
 
 bool roster_manager::is_busy() const noexcept {
-  if (!drives())
+  if (!is_active())
     return false;
   if (unsettled_ > 0 || !learners_.empty() || !leaving_.empty() || requests_.size() > 0)
     return true;
-  auto may_die = [this](const member_info& member) { return is_in_doubt(*view_, member.id); };
+  auto is_suspect = [this](const member_info& member) { return is_suspect_or_dead(*view_, member.id); };
   return view_ && options_.dead_member_eviction_grace > time_span{0}
-         && std::ranges::any_of(map_->roster.members, may_die);
+         && std::ranges::any_of(map_->roster.members, is_suspect);
 }
 
 std::vector<learner_progress> roster_manager::progress() const {
   std::vector<learner_progress> result;
   for (const auto& [id, node] : learners_)
-    result.push_back({id, node.close, groups_of(node)});
+    result.push_back({id, node.caught_up, group_count(node)});
   return result;
 }
 
 // -- the map --------------------------------------------------------------------------------------------------------
 
-void roster_manager::forget() {
-  goal_ = {};
+void roster_manager::reset_state() {
+  target_ = {};
   version_ = {};
   leaving_.clear();
   groups_.clear();
@@ -69,26 +69,26 @@ void roster_manager::forget() {
   watched_ = 0;
   others_may_change_ = false;
   system_is_last_ = false;
-  system_as_is_.reset();
+  system_config_.reset();
   learners_.clear();
   change_ = {};
   probe_ = {};
-  answered_.clear();
+  last_contact_.clear();
   requests_.clear();
 }
 
-void roster_manager::follow_map() {
-  if (!drives())
+void roster_manager::on_map_changed() {
+  if (!is_active())
     return;
-  follow_partitions();
-  follow_roster();
+  sync_partitions();
+  sync_roster();
   for (auto& [id, node] : learners_) // the number of groups may have changed
-    update_run(node);
-  end_with_system();
+    update_streak(node);
+  maybe_finish_system_group();
 }
 
-/// The voters of a new partition may be those of an earlier roster, so its group gets a request as well.
-void roster_manager::follow_partitions() {
+/// A new partition's voters may stem from an older roster, so its group is reconciled too.
+void roster_manager::sync_partitions() {
   auto add = [this](partition_id id, bool is_watched) {
     if (auto found = groups_.find(id); found != groups_.end() && found->second.is_watched != is_watched)
       drop_group(id);
@@ -102,7 +102,7 @@ void roster_manager::follow_partitions() {
   add(system_partition, false);
   auto watches = std::ranges::any_of(map_->roster.members, joins_read_only);
   for (auto next = groups_.begin(); next != groups_.end();)
-    if (auto id = (next++)->first; map_->was_removed(id)) // the map may have forgotten it
+    if (auto id = (next++)->first; map_->was_removed(id)) // the map may have pruned it
       drop_group(id);
   for (const auto& partition : map_->partitions) {
     if (partition.state == partition_state::removed || (partition.placement.is_placed() && !watches))
@@ -117,52 +117,52 @@ void roster_manager::drop_group(partition_id id) {
   if (found == groups_.end())
     return;
   auto& dropped = found->second;
-  forget_close(dropped);
+  clear_caught_up(dropped);
   set_settled(dropped, true);
   set_due(id, dropped, std::nullopt);
-  requests_.drop(dropped.number);
+  requests_.drop(dropped.request_id);
   watched_ -= dropped.is_watched ? 1 : 0;
   groups_.erase(found);
 }
 
-void roster_manager::follow_roster() {
+void roster_manager::sync_roster() {
   const auto& roster = map_->roster;
   leaving_ = roster.in_role(member_role::leaving);
   auto is_new = roster.version != version_;
   version_ = roster.version;
-  if (is_new) { // the open change has happened, or is refused from now on
-    requests_.drop(change_.number);
+  if (is_new) { // the in-flight change has either been applied or will be rejected
+    requests_.drop(change_.request_id);
     change_ = {};
   }
   auto joining = roster.in_role(member_role::learner);
-  group_goal goal{goal_.number + 1, roster.in_role(member_role::voter),
-                  united(joining, roster.in_role(member_role::read_only)), joining};
-  if (goal.voters != goal_.voters || goal.learners != goal_.learners || goal.joining != goal_.joining)
-    return begin_goal(std::move(goal));
-  // Late goals of earlier leaders may still add a leaving member to partition 0's group. The group refuses them when it
-  // has followed the roster from which that member is removed.
+  target_config target{target_.version + 1, roster.in_role(member_role::voter),
+                       union_of(joining, roster.in_role(member_role::read_only)), joining};
+  if (target.voters != target_.voters || target.learners != target_.learners || target.joining != target_.joining)
+    return set_target(std::move(target));
+  // A delayed request from an earlier leader could still add a leaving member back to partition 0's group. The group
+  // rejects such requests once it has seen the roster version from which that member is removed.
   auto& system = groups_.at(system_partition);
   if (!is_new || leaving_.empty() || !system.is_settled)
     return;
   set_settled(system, false);
-  if (system.number == 0)
+  if (system.request_id == 0)
     set_due(system_partition, system, now_);
 }
 
-/// A group with an open request gets the new goal after its answer.
-void roster_manager::begin_goal(group_goal goal) {
-  std::erase_if(learners_, [&](const auto& entry) { return !std::ranges::binary_search(goal.joining, entry.first); });
-  for (auto id : goal.joining)
+/// A group with a request in flight gets the new target after it responds.
+void roster_manager::set_target(target_config target) {
+  std::erase_if(learners_, [&](const auto& entry) { return !std::ranges::binary_search(target.joining, entry.first); });
+  for (auto id : target.joining)
     learners_[id].read_only = map_->roster.is_read_only(id);
-  goal_ = std::move(goal);
+  target_ = std::move(target);
   others_may_change_ = false;
   system_is_last_ = false;
-  system_as_is_.reset();
+  system_config_.reset();
   for (auto& [id, each] : groups_) {
-    std::erase_if(each.close, [this](const auto& entry) { return !learners_.contains(entry.first); });
+    std::erase_if(each.caught_up, [this](const auto& entry) { return !learners_.contains(entry.first); });
     set_settled(each, each.is_watched);
     each.failures = 0;
-    if (each.number == 0)
+    if (each.request_id == 0)
       set_due(id, each, now_);
   }
 }
@@ -170,85 +170,87 @@ void roster_manager::begin_goal(group_goal goal) {
 // -- groups ---------------------------------------------------------------------------------------------------------
 
 void roster_manager::pump() {
-  if (!drives() || goal_.voters.empty()) // a group without voters could not commit anything
+  if (!is_active() || target_.voters.empty()) // a group without voters could not commit anything
     return;
   pump_change();
   if (!others_may_change_) {
     auto& system = groups_.at(system_partition);
-    if (system.due && *system.due <= now_ && has_room())
-      ask(system_partition, system);
+    if (system.due && *system.due <= now_ && has_capacity())
+      send_group_request(system_partition, system);
     return;
   }
-  while (!due_.empty() && due_.begin()->first <= now_ && has_room()) {
+  while (!due_.empty() && due_.begin()->first <= now_ && has_capacity()) {
     auto id = due_.begin()->second;
-    ask(id, groups_.at(id));
+    send_group_request(id, groups_.at(id));
   }
 }
 
-void roster_manager::ask(partition_id id, group& asked_group) {
-  set_due(id, asked_group, std::nullopt);
-  auto what = asked::all;
-  group_request request{id, true, goal_.voters, goal_.learners, version_};
+void roster_manager::send_group_request(partition_id id, group& state) {
+  set_due(id, state, std::nullopt);
+  auto what = request_kind::reconfigure;
+  group_request request{id, true, target_.voters, target_.learners, version_};
   if (id == system_partition && !leaving_.empty() && !system_is_last_) {
-    if (system_as_is_) {
-      auto first = first_goal();
-      what = asked::first;
-      // This goal leads to the present roster. A group that has followed that roster refuses it, even if it comes late.
+    if (system_config_) {
+      auto first = interim_target();
+      what = request_kind::interim;
+      // This step precedes the current roster, so a group that has reached that roster rejects it if it arrives late.
       request.version = roster_version{version_.value() - 1};
       request.voters = std::move(first.voters);
       request.learners = std::move(first.learners);
     } else {
-      what = asked::look;
+      what = request_kind::inspect;
       request = {id, false, {}, {}, {}};
     }
-  } else if (asked_group.is_watched) {
+  } else if (state.is_watched) {
     request = {id, false, {}, {}, {}};
   }
-  asked_group.number = requests_.send({what, id, goal_.number, version_}, std::move(request));
+  state.request_id = requests_.send({what, id, target_.version, version_}, std::move(request));
 }
 
-/// Returns the goal with the leaving nodes that are still in partition 0's group.
-roster_manager::group_goal roster_manager::first_goal() const {
-  return {goal_.number, united(goal_.voters, common(leaving_, system_as_is_->voters)),
-          united(goal_.learners, common(leaving_, system_as_is_->learners))};
+/// Returns the target plus the leaving nodes that are still in partition 0's group.
+roster_manager::target_config roster_manager::interim_target() const {
+  return {target_.version, union_of(target_.voters, intersection_of(leaving_, system_config_->voters)),
+          union_of(target_.learners, intersection_of(leaving_, system_config_->learners))};
 }
 
-void roster_manager::reported(const purpose& request, const group_report& report) {
+void roster_manager::on_group_report(const request_context& request, const group_report& report) {
   auto& reporter = groups_.at(request.partition);
-  reporter.number = 0;
-  if (request.goal != goal_.number) // the goal has changed since
+  reporter.request_id = 0;
+  if (request.target != target_.version) // the target has changed since
     return set_due(request.partition, reporter, now_);
   if (reporter.is_watched)
-    return watched(request.partition, reporter, report);
-  auto is_like = [&](const group_goal& goal) {
-    return report.voters == goal.voters && report.learners == goal.learners;
+    return on_watched_report(request.partition, reporter, report);
+  auto matches = [&](const target_config& target) {
+    return report.voters == target.voters && report.learners == target.learners;
   };
-  auto is_as_asked = request.what == asked::look || is_like(request.what == asked::first ? first_goal() : goal_);
-  if (report.code != status::success || !report.settled || !is_as_asked) {
-    if (report.code == status::success && request.what == asked::all)
+  auto is_as_requested = request.what == request_kind::inspect
+                         || matches(request.what == request_kind::interim ? interim_target() : target_);
+  if (report.code != status::success || !report.settled || !is_as_requested) {
+    if (report.code == status::success && request.what == request_kind::reconfigure)
       set_settled(reporter, false);
     // Another leader has already removed the leaving nodes from partition 0's group.
-    system_is_last_ = system_is_last_ || (report.code == status::stale_membership && request.what == asked::first);
-    forget_close(reporter);
+    system_is_last_ =
+      system_is_last_ || (report.code == status::stale_membership && request.what == request_kind::interim);
+    clear_caught_up(reporter);
     return set_due(request.partition, reporter,
-                   now_ + back_off(options_.backoff_min, options_.backoff_max, reporter.failures++));
+                   now_ + exponential_backoff(options_.backoff_min, options_.backoff_max, reporter.failures++));
   }
-  note_learners(request.partition, reporter, report);
-  if (request.what == asked::look) {
-    system_as_is_ = {goal_.number, report.voters, report.learners};
-    others_may_change_ = is_like(first_goal());
+  update_learners(request.partition, reporter, report);
+  if (request.what == request_kind::inspect) {
+    system_config_ = {target_.version, report.voters, report.learners};
+    others_may_change_ = matches(interim_target());
     if (!others_may_change_)
       set_due(system_partition, reporter, now_);
   } else {
-    others_may_change_ = true; // partition 0's group is the first with a request
-    if (request.what == asked::all) {
+    others_may_change_ = true; // partition 0's group always goes first
+    if (request.what == request_kind::reconfigure) {
       if (request.partition != system_partition || leaving_.empty() || request.version == version_)
         set_settled(reporter, true);
       else
-        set_due(system_partition, reporter, now_); // see `follow_roster`
+        set_due(system_partition, reporter, now_); // see `sync_roster`
     }
   }
-  end_with_system();
+  maybe_finish_system_group();
 }
 
 void roster_manager::set_settled(group& updated, bool is_settled) {
@@ -257,14 +259,14 @@ void roster_manager::set_settled(group& updated, bool is_settled) {
   updated.is_settled = is_settled;
 }
 
-/// When all other groups are settled, partition 0's group releases the leaving nodes.
-void roster_manager::end_with_system() {
+/// Once all other groups have settled, partition 0's group removes the leaving nodes.
+void roster_manager::maybe_finish_system_group() {
   auto& system = groups_.at(system_partition);
   if (unsettled_ != 1 || system.is_settled || !others_may_change_ || system_is_last_
       || std::ranges::any_of(leaving_, [this](raft_id id) { return has_replicas(id); }))
     return;
   system_is_last_ = true;
-  if (system.number == 0)
+  if (system.request_id == 0)
     set_due(system_partition, system, now_);
 }
 
@@ -278,96 +280,96 @@ void roster_manager::set_due(partition_id id, group& updated, std::optional<time
 
 // -- learners -------------------------------------------------------------------------------------------------------
 
-std::size_t roster_manager::groups_of(const learner& node) const {
+std::size_t roster_manager::group_count(const learner& node) const {
   return groups_.size() - (node.read_only ? 0 : watched_);
 }
 
-void roster_manager::watched(partition_id id, group& reporter, const group_report& report) {
+void roster_manager::on_watched_report(partition_id id, group& reporter, const group_report& report) {
   if (report.code == status::success)
-    return note_learners(id, reporter, report);
-  forget_close(reporter);
-  set_due(id, reporter, now_ + back_off(options_.backoff_min, options_.backoff_max, reporter.failures++));
+    return update_learners(id, reporter, report);
+  clear_caught_up(reporter);
+  set_due(id, reporter, now_ + exponential_backoff(options_.backoff_min, options_.backoff_max, reporter.failures++));
 }
 
-void roster_manager::note_learners(partition_id id, group& reporter, const group_report& report) {
+void roster_manager::update_learners(partition_id id, group& reporter, const group_report& report) {
   reporter.failures = 0;
   for (const auto& [member, node] : learners_)
     if (node.read_only || !reporter.is_watched)
-      note_close(reporter, member, has_caught_up(report, member, options_.learner_promotion_lag));
+      set_caught_up(reporter, member, has_caught_up(report, member, options_.learner_promotion_lag));
   if (learners_.empty())
     return;
   auto rounds = static_cast<std::int64_t>(groups_.size() / options_.requests_max);
   set_due(id, reporter, now_ + std::max(options_.poll_interval, options_.backoff_min * rounds));
 }
 
-/// The positions of learners are unknown until the group answers again.
-void roster_manager::forget_close(group& silent) {
-  while (!silent.close.empty())
-    note_close(silent, silent.close.begin()->first, false);
+/// The learners' lag is unknown until the group responds again.
+void roster_manager::clear_caught_up(group& state) {
+  while (!state.caught_up.empty())
+    set_caught_up(state, state.caught_up.begin()->first, false);
 }
 
-void roster_manager::note_close(group& reporter, raft_id id, bool is_close) {
+void roster_manager::set_caught_up(group& reporter, raft_id id, bool is_caught_up) {
   auto& node = learners_.at(id);
-  auto known = reporter.close.find(id);
-  if (is_close && known == reporter.close.end()) {
-    reporter.close.emplace(id, 0);
-    ++node.close;
-  } else if (is_close && node.run_since && known->second != node.run
-             && now_ - *node.run_since >= options_.learner_promotion_stable_window) {
-    known->second = node.run;
+  auto known = reporter.caught_up.find(id);
+  if (is_caught_up && known == reporter.caught_up.end()) {
+    reporter.caught_up.emplace(id, 0);
+    ++node.caught_up;
+  } else if (is_caught_up && node.streak_since && known->second != node.streak
+             && now_ - *node.streak_since >= options_.learner_promotion_stable_window) {
+    known->second = node.streak;
     ++node.confirmed;
-  } else if (!is_close && known != reporter.close.end()) {
-    if (node.run_since && known->second == node.run)
+  } else if (!is_caught_up && known != reporter.caught_up.end()) {
+    if (node.streak_since && known->second == node.streak)
       --node.confirmed;
-    reporter.close.erase(known);
-    --node.close;
+    reporter.caught_up.erase(known);
+    --node.caught_up;
   }
-  update_run(node);
+  update_streak(node);
 }
 
-void roster_manager::update_run(learner& node) {
-  if (node.close < groups_of(node)) {
-    node.run_since.reset();
-  } else if (!node.run_since) {
-    node.run_since = now_;
-    node.run = ++last_run_;
+void roster_manager::update_streak(learner& node) {
+  if (node.caught_up < group_count(node)) {
+    node.streak_since.reset();
+  } else if (!node.streak_since) {
+    node.streak_since = now_;
+    node.streak = ++last_streak_;
     node.confirmed = 0;
   }
 }
 
 // -- the roster -----------------------------------------------------------------------------------------------------
 
-/// Each change names the present version of the roster, because its reasons may not hold in a later one.
+/// Each change is conditional on the current roster version, because its reasons may not hold in a later one.
 void roster_manager::pump_change() {
-  if (probe_.number != 0 && now_ - probe_.asked_at >= options_.probe_timeout) {
-    requests_.drop(probe_.number);
-    probed(status::proposal_timeout);
+  if (probe_.request_id != 0 && now_ - probe_.sent_at >= options_.probe_timeout) {
+    requests_.drop(probe_.request_id);
+    on_probe_result(status::proposal_timeout);
   }
-  if (change_.number != 0 || change_.not_before > now_ || !has_room())
+  if (change_.request_id != 0 || change_.not_before > now_ || !has_capacity())
     return;
   auto change = next_change();
   if (!change)
     return;
   auto is_probed = probe_.node == change->node;
-  auto is_silent = is_probed && probe_.unanswered && now_ - probe_.asked_at < silence_counts_for;
-  if (change->evicted && !is_silent) {
-    if (probe_.number != 0 && is_probed)
+  auto probe_failed = is_probed && probe_.timed_out && now_ - probe_.sent_at < failed_probe_ttl;
+  if (change->evicted && !probe_failed) {
+    if (probe_.request_id != 0 && is_probed)
       return;
-    requests_.drop(probe_.number);
-    auto number = requests_.send({asked::probe, {}, 0, {}}, leader_load_request{}, change->node);
-    probe_ = {change->node, number, now_, false};
+    requests_.drop(probe_.request_id);
+    auto request_id = requests_.send({request_kind::probe, {}, 0, {}}, leader_load_request{}, change->node);
+    probe_ = {change->node, request_id, now_, false};
     return;
   }
   change->expected = version_;
   change_.what = *change;
-  change_.number = requests_.send({}, control_proposal{system_partition, encode(map_command{*change})});
+  change_.request_id = requests_.send({}, control_proposal{system_partition, encode(map_command{*change})});
 }
 
 std::optional<member_change> roster_manager::next_change() const {
   auto has_left = [this](raft_id id) { return unsettled_ == 0 && !has_replicas(id); };
   auto may_promote = [this](const auto& entry) {
     const auto& [id, node] = entry;
-    return node.run_since && node.confirmed == groups_of(node) && !(view_ && is_in_doubt(*view_, id));
+    return node.streak_since && node.confirmed == group_count(node) && !(view_ && is_suspect_or_dead(*view_, id));
   };
   member_change result;
   if (auto gone = std::ranges::find_if(leaving_, has_left); gone != leaving_.end()) {
@@ -376,7 +378,7 @@ std::optional<member_change> roster_manager::next_change() const {
   } else if (auto ready = std::ranges::find_if(learners_, may_promote); ready != learners_.end()) {
     result.what = member_step::promote;
     result.node = ready->first;
-  } else if (auto dead = to_evict()) {
+  } else if (auto dead = next_eviction()) {
     result.what = member_step::leave;
     result.node = *dead;
     result.evicted = true;
@@ -392,45 +394,45 @@ bool roster_manager::has_replicas(raft_id id) const {
   });
 }
 
-std::optional<raft_id> roster_manager::to_evict() const {
+std::optional<raft_id> roster_manager::next_eviction() const {
   if (!view_)
     return std::nullopt;
-  return whom_to_evict(
+  return eviction_candidate(
     map_->roster, *view_,
-    {self_, options_.dead_member_eviction_grace, leads_since_, answered_, options_.eviction_voters_min}, now_);
+    {self_, options_.dead_member_eviction_grace, leader_since_, last_contact_, options_.eviction_voters_min}, now_);
 }
 
-std::optional<raft_id> roster_manager::spared() const {
-  if (!drives() || !view_ || to_evict())
+std::optional<raft_id> roster_manager::blocked_eviction() const {
+  if (!is_active() || !view_ || next_eviction())
     return std::nullopt;
-  return whom_to_evict(map_->roster, *view_, {self_, options_.dead_member_eviction_grace, leads_since_, answered_, 1},
-                       now_);
+  return eviction_candidate(map_->roster, *view_,
+                            {self_, options_.dead_member_eviction_grace, leader_since_, last_contact_, 1}, now_);
 }
 
 /// The map will show the change. If it does not, the entry had no effect.
-void roster_manager::changed(status code) {
-  change_.number = 0;
-  auto pause = back_off(options_.backoff_min, options_.backoff_max, change_.failures++);
-  change_.not_before = now_ + (code == status::success ? options_.backoff_max : pause);
+void roster_manager::on_change_result(status code) {
+  change_.request_id = 0;
+  auto delay = exponential_backoff(options_.backoff_min, options_.backoff_max, change_.failures++);
+  change_.not_before = now_ + (code == status::success ? options_.backoff_max : delay);
 }
 
-void roster_manager::probed(status code) {
-  auto is_alive_after_all = code == status::success || code == status::restore_in_progress; // its roster is old
-  probe_.number = 0;
-  if (is_alive_after_all)
-    answered_[probe_.node] = now_;
-  probe_.unanswered = !is_alive_after_all && code != status::proposal_queue_full; // which means: not sent
+void roster_manager::on_probe_result(status code) {
+  auto is_reachable = code == status::success || code == status::restore_in_progress; // its roster is stale
+  probe_.request_id = 0;
+  if (is_reachable)
+    last_contact_[probe_.node] = now_;
+  probe_.timed_out = !is_reachable && code != status::proposal_queue_full; // queue full: the probe was never sent
 }
 
-/// Stops the eviction of a node that is alive after all.
-void roster_manager::follow_view() {
-  if (probe_.node && to_evict() != probe_.node) {
-    requests_.drop(probe_.number);
+/// Cancels the eviction of a node that turns out to be alive.
+void roster_manager::on_liveness_changed() {
+  if (probe_.node && next_eviction() != probe_.node) {
+    requests_.drop(probe_.request_id);
     probe_ = {};
   }
-  if (change_.number == 0 || change_.what.what != member_step::leave || to_evict() == change_.what.node)
+  if (change_.request_id == 0 || change_.what.what != member_step::leave || next_eviction() == change_.what.node)
     return;
-  requests_.drop(change_.number);
+  requests_.drop(change_.request_id);
   change_ = {};
 }
 

@@ -2,7 +2,7 @@
 
 namespace kommander {
 
-void balance_core::answered(std::uint64_t number, const load_report& report) {
+void balance_core::on_response(std::uint64_t number, const load_report& report) {
   auto request = requests_.take(number);
   if (!request)
     return;
@@ -13,7 +13,7 @@ void balance_core::answered(std::uint64_t number, const load_report& report) {
     plan();
 }
 
-void balance_core::answered(std::uint64_t number, const control_result& result) {
+void balance_core::on_response(std::uint64_t number, const control_result& result) {
   auto move = requests_.take(number);
   if (!move)
     return;
@@ -21,65 +21,66 @@ void balance_core::answered(std::uint64_t number, const control_result& result) 
     ++counters_.moved;
     avoided_.erase(move->to);
   } else {
-    ++counters_.refused;
-    // With these codes, the leader has tried, and the target did not take over. Other refusals concern the group only.
+    ++counters_.rejected;
+    // These codes mean that the leader tried and the target failed to take over. Others concern only the group.
     if (result.code == status::proposal_timeout || result.code == status::replication_failed) {
       auto& target = avoided_[move->to];
-      target.until =
-        now_ + back_off(options_.leader_balancer_cooldown, 32 * options_.leader_balancer_cooldown, target.failures++);
+      target.until = now_
+                     + exponential_backoff(options_.leader_balancer_cooldown, 32 * options_.leader_balancer_cooldown,
+                                           target.failures++);
     }
   }
   start_transfers();
 }
 
 std::optional<time_point> balance_core::due() const noexcept {
-  return calm_since_ && requests_.size() == 0 ? std::optional{next_round_} : std::nullopt;
+  return stable_since_ && requests_.size() == 0 ? std::optional{next_round_} : std::nullopt;
 }
 
-void balance_core::forget() {
-  calm_since_.reset();
-  rests_.clear();
+void balance_core::reset_state() {
+  stable_since_.reset();
+  cooldowns_.clear();
   avoided_.clear();
   end_round();
   requests_.clear();
 }
 
-/// Begins a round when it is time, and ends it when the cluster is no longer stable.
+/// Starts a round when one is due, and abandons it if the cluster becomes unstable.
 void balance_core::pump() {
   auto is_settled = [](const partition_info& partition) {
     return partition.placement.phase == placement_phase::settled;
   };
-  if (!options_.enable_leader_balancer || !drives() || map_->roster.members.size() < 2 || !is_stable()
+  if (!options_.enable_leader_balancer || !is_active() || map_->roster.members.size() < 2 || !is_stable()
       || !std::ranges::all_of(map_->partitions, is_settled)) {
-    calm_since_.reset();
+    stable_since_.reset();
     return end_round();
   }
-  if (!calm_since_ || version_ != map_->roster.version) {
+  if (!stable_since_ || version_ != map_->roster.version) {
     end_round();
     version_ = map_->roster.version;
-    calm_since_ = now_;
+    stable_since_ = now_;
   }
   if (now_ < next_round_ || requests_.size() > 0 || !moves_.empty())
     return;
   next_round_ = now_ + options_.leader_balancer_interval;
-  is_asking_ = true;
+  is_polling_ = true;
   for (const auto& member : map_->roster.members)
     if (!member.maintenance && !member.read_only)
       requests_.send({{}, member.id, {}}, leader_load_request{}, member.id);
 }
 
-/// Transfers that have begun continue.
+/// Transfers already in flight continue.
 void balance_core::end_round() {
-  if (std::exchange(is_asking_, false))
+  if (std::exchange(is_polling_, false))
     requests_.clear();
   reports_.clear();
   moves_.clear();
   next_round_ = now_ + options_.leader_balancer_interval;
 }
 
-/// The leaders know whether a successor has enough of the log. This plan only excludes nodes that must not lead.
+/// Only excludes nodes that must not lead. The leaders themselves check that a successor has caught up.
 void balance_core::plan() {
-  is_asking_ = false;
+  is_polling_ = false;
   std::vector<raft_id> nodes, successors;
   for (const auto& [id, report] : reports_) {
     nodes.push_back(id);
@@ -98,17 +99,16 @@ void balance_core::plan() {
         return to == leader || (partition != nullptr && !partition->placement.votes(to));
       });
       if (partition != nullptr)
-        follow_preference(led.back(), id, map_->preference_of(*partition));
-      if (partition != nullptr
-          && map_->running_at(load.partition) != nullptr) // a new leader would begin the copy again
+        apply_preference(led.back(), id, map_->preference_of(*partition));
+      if (partition != nullptr && map_->running_at(load.partition) != nullptr) // a new leader would restart the copy
         led.back().successors.clear();
     }
   }
-  std::erase_if(rests_, [this](const auto& entry) { return entry.second <= now_; });
-  std::set<partition_id> resting;
-  for (const auto& [id, until] : rests_)
-    resting.insert(id);
-  moves_ = plan_balance(nodes, view, resting, {.moves_max = options_.leader_balancer_moves_max});
+  std::erase_if(cooldowns_, [this](const auto& entry) { return entry.second <= now_; });
+  std::set<partition_id> cooling_down;
+  for (const auto& [id, until] : cooldowns_)
+    cooling_down.insert(id);
+  moves_ = plan_balance(nodes, view, cooling_down, {.moves_max = options_.leader_balancer_moves_max});
   std::ranges::reverse(moves_);
   counters_.planned += moves_.size();
   reports_.clear();
@@ -116,18 +116,18 @@ void balance_core::plan() {
 }
 
 /// Restricts the successors to preferred nodes. If none of them can lead now, the partition moves like any other.
-void balance_core::follow_preference(led_partition& led, raft_id leader, const leader_preference& preferred) const {
+void balance_core::apply_preference(led_partition& led, raft_id leader, const leader_preference& preferred) const {
   auto is_preferred = [&](raft_id id) {
     const auto* member = map_->roster.find(id);
     return preferred.node ? is_same_node(id, preferred.node) : member != nullptr && member->zone == preferred.zone;
   };
   if (!preferred.is_set())
     return;
-  auto is_well_led = is_preferred(leader);
-  if (!is_well_led && std::ranges::none_of(led.successors, is_preferred))
+  auto has_preferred_leader = is_preferred(leader);
+  if (!has_preferred_leader && std::ranges::none_of(led.successors, is_preferred))
     return;
   std::erase_if(led.successors, [&](raft_id id) { return !is_preferred(id); });
-  led.misplaced = !is_well_led;
+  led.misplaced = !has_preferred_leader;
 }
 
 void balance_core::start_transfers() {
@@ -136,8 +136,8 @@ void balance_core::start_transfers() {
     moves_.pop_back();
     if (is_avoided(move.to))
       continue;
-    rests_[move.partition] = now_ + options_.leader_balancer_cooldown;
-    requests_.send(move, handover_request{move.partition, move.to});
+    cooldowns_[move.partition] = now_ + options_.leader_balancer_cooldown;
+    requests_.send(move, leader_transfer_request{move.partition, move.to});
   }
   if (moves_.empty() && requests_.size() == 0)
     next_round_ = now_ + options_.leader_balancer_interval;

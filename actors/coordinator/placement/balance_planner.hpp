@@ -1,6 +1,6 @@
-/// Plans transfers of leadership, so that the nodes lead about as many partitions, with about as much load. Pure.
+/// Plans leadership transfers that even out leader counts and load across nodes. Pure.
 ///
-/// A wrong plan costs only a refused transfer.
+/// A wrong plan costs only a rejected transfer.
 #pragma once
 
 #include <cstdint>
@@ -12,25 +12,25 @@
 
 namespace kommander {
 
-/// Partition, as its leader reports it.
+/// A partition as reported by its leader.
 struct led_partition {
   partition_id partition;
   double operations_per_second = 0;
   time_span led_for{0};            ///< Time under this leader.
-  std::vector<raft_id> successors; ///< Nodes that may lead it instead, ascending.
-  bool misplaced = false;          ///< True if one of them should lead it, whatever the balance.
+  std::vector<raft_id> successors; ///< Nodes that could take over, sorted.
+  bool misplaced = false;          ///< True if one of them should lead it, regardless of balance.
 
   friend bool operator==(const led_partition&, const led_partition&) = default;
 };
 
-/// Led partitions of each voter that has reported them.
+/// The partitions led by each voter that has reported.
 using leaders_view = std::map<raft_id, std::vector<led_partition>>;
 
 struct balance_options {
   std::uint64_t count_deadband = 1;                ///< Tolerated difference in the number of leaders.
-  double load_imbalance_max = 0.25;                ///< Tolerated difference in load, as a part of the mean.
+  double load_imbalance_max = 0.25;                ///< Tolerated difference in load, as a fraction of the mean.
   double load_difference_min = 100;                ///< Tolerated difference in load, in operations per second.
-  time_span led_for_min = std::chrono::seconds{5}; ///< Time for which a new leader stays.
+  time_span led_for_min = std::chrono::seconds{5}; ///< Minimum tenure before a leader is moved again.
   std::size_t moves_max = 0;                       ///< Maximum number of transfers in one plan.
 };
 
@@ -42,10 +42,9 @@ struct leader_move {
   friend bool operator==(const leader_move&, const leader_move&) = default;
 };
 
-/// Returns transfers between `nodes`, the most useful ones first: of misplaced partitions, then for the number of
-/// leaders, and then for the load. Partitions in `resting` stay. Empty unless the view contains all `nodes`. Equal views
-/// have equal plans.
+/// Returns transfers between `nodes` in priority order: misplaced partitions, then leader count, then load. Partitions
+/// in `cooling_down` do not move. The plan is deterministic, and empty unless the view covers all `nodes`.
 std::vector<leader_move> plan_balance(const std::vector<raft_id>& nodes, const leaders_view& view,
-                                      const std::set<partition_id>& resting, const balance_options& options);
+                                      const std::set<partition_id>& cooling_down, const balance_options& options);
 
 } // namespace kommander

@@ -7,94 +7,94 @@
 
 namespace kommander {
 
-// -- answers --------------------------------------------------------------------------------------------------------
+// -- responses ------------------------------------------------------------------------------------------------------
 
-void placement_core::answered(std::uint64_t number, const group_report& report) {
-  if (auto id = take(number))
-    reported(*map_->find(*id), slots_.at(*id), report);
+void placement_core::on_response(std::uint64_t request_id, const group_report& report) {
+  if (auto id = take(request_id))
+    on_group_report(*map_->find(*id), moves_.at(*id), report);
   pump();
 }
 
 /// The map will show the step. If it does not, the step is proposed again.
-void placement_core::answered(std::uint64_t number, const control_result& result) {
-  if (auto id = take(number)) {
-    auto& changing = slots_.at(*id);
+void placement_core::on_response(std::uint64_t request_id, const control_result& result) {
+  if (auto id = take(request_id)) {
+    auto& progress = moves_.at(*id);
     if (result.code == status::success) {
-      set_due(*id, changing, now_ + options_.backoff_max);
+      set_due(*id, progress, now_ + options_.backoff_max);
     } else {
       planned_.erase(*id);
-      plan_is_old_ = true;
-      again_later(*id, changing);
+      plan_is_stale_ = true;
+      schedule_retry(*id, progress);
     }
   }
   pump();
 }
 
-void placement_core::measured(replica_sizes sizes) {
+void placement_core::set_sizes(replica_sizes sizes) {
   sizes_ = std::move(sizes);
   pump();
 }
 
 std::optional<time_point> placement_core::due() const noexcept {
-  if (!drives())
+  if (!is_active())
     return std::nullopt;
   std::optional<time_point> result;
-  auto note = [&](time_point when) { result = std::min(result.value_or(when), when); };
+  auto consider = [&](time_point when) { result = std::min(result.value_or(when), when); };
   if (!due_.empty() && requests_.size() < options_.requests_max)
-    note(due_.begin()->first);
-  if (plan_is_old_)
-    note(plan_not_before_);
+    consider(due_.begin()->first);
+  if (plan_is_stale_)
+    consider(plan_not_before_);
   if (auto balance = balance_due())
-    note(std::max(*balance, plan_not_before_));
+    consider(std::max(*balance, plan_not_before_));
   return result;
 }
 
 // -- the map --------------------------------------------------------------------------------------------------------
 
-void placement_core::forget() {
-  slots_.clear();
+void placement_core::reset_state() {
+  moves_.clear();
   due_.clear();
-  known_.clear();
+  confirmed_.clear();
   requests_.clear();
   planned_.clear();
-  calm_since_.reset();
+  stable_since_.reset();
   sizes_ = {};
-  plan_is_old_ = false;
+  plan_is_stale_ = false;
 }
 
-void placement_core::follow_map() {
-  if (!drives())
+void placement_core::on_map_changed() {
+  if (!is_active())
     return;
-  plan_is_old_ = true;
+  plan_is_stale_ = true;
   if (std::exchange(roster_, map_->roster.version) != roster_ || sizes_.bytes.empty())
-    calm_since_.reset();
+    stable_since_.reset();
   std::erase_if(planned_, [this](const auto& entry) {
     const auto* partition = map_->find(entry.first);
     return partition == nullptr || partition->placement.version != entry.second;
   });
-  for (auto next = known_.begin(); next != known_.end();)
-    if (auto id = (next++)->first; map_->was_removed(id)) // the map may have forgotten it
+  for (auto next = confirmed_.begin(); next != confirmed_.end();)
+    if (auto id = (next++)->first; map_->was_removed(id)) // the map may have pruned it
       drop(id);
   for (const auto& partition : map_->partitions)
-    look_at(partition);
+    track_partition(partition);
 }
 
-void placement_core::follow_view() {
-  plan_is_old_ = true;
+void placement_core::on_liveness_changed() {
+  plan_is_stale_ = true;
 }
 
-void placement_core::look_at(const partition_info& partition) {
+void placement_core::track_partition(const partition_info& partition) {
   const auto& placement = partition.placement;
   if (partition.state == partition_state::removed || (!placement.is_placed() && !planned_.contains(partition.id)))
     return drop(partition.id);
   if (!placement.is_placed())
     return; // until the planned step is applied
-  auto is_new = known_[partition.id] != placement.version;
-  auto found = slots_.find(partition.id);
-  if (found == slots_.end()) {
-    // Each leader checks each settled placement once: read-only members change it, and so may late requests of an
-    // earlier leader. If some replicas are not on voters, the partition will move, and this request could make the group
-    // wait for lost nodes.
+  auto is_new = confirmed_[partition.id] != placement.version;
+  auto found = moves_.find(partition.id);
+  if (found == moves_.end()) {
+    // Every leader verifies each settled placement once: read-only members change it, and so may an earlier leader's
+    // delayed requests. Skip the check if a replica is on a non-voter. The partition will move anyway, and the request
+    // could leave the group waiting for lost nodes.
     auto is_on_voter = [this](raft_id id) {
       const auto* member = map_->roster.find(id);
       return member != nullptr && member->role == member_role::voter;
@@ -102,32 +102,32 @@ void placement_core::look_at(const partition_info& partition) {
     if (placement.phase == placement_phase::settled
         && (!is_new || !std::ranges::all_of(placement.replicas, is_on_voter)))
       return;
-    found = slots_.emplace(partition.id, slot{}).first;
+    found = moves_.emplace(partition.id, move_state{}).first;
   }
-  auto& changing = found->second;
-  if (changing.version == placement.version)
+  auto& progress = found->second;
+  if (progress.version == placement.version)
     return;
-  changing.version = placement.version;
-  changing.is_reached = false;
-  changing.failures = 0;
-  requests_.drop(std::exchange(changing.number, 0));
-  set_due(partition.id, changing, now_);
+  progress.version = placement.version;
+  progress.phase_complete = false;
+  progress.failures = 0;
+  requests_.drop(std::exchange(progress.request_id, 0));
+  set_due(partition.id, progress, now_);
 }
 
 void placement_core::drop(partition_id id) {
-  known_.erase(id);
-  auto found = slots_.find(id);
-  if (found == slots_.end())
+  confirmed_.erase(id);
+  auto found = moves_.find(id);
+  if (found == moves_.end())
     return;
-  requests_.drop(found->second.number);
+  requests_.drop(found->second.request_id);
   set_due(id, found->second, std::nullopt);
-  slots_.erase(found);
+  moves_.erase(found);
 }
 
-void placement_core::set_due(partition_id id, slot& changing, std::optional<time_point> when) {
-  if (changing.due)
-    due_.erase({*changing.due, id});
-  changing.due = when;
+void placement_core::set_due(partition_id id, move_state& progress, std::optional<time_point> when) {
+  if (progress.due)
+    due_.erase({*progress.due, id});
+  progress.due = when;
   if (when)
     due_.emplace(*when, id);
 }
@@ -135,30 +135,30 @@ void placement_core::set_due(partition_id id, slot& changing, std::optional<time
 // -- groups ---------------------------------------------------------------------------------------------------------
 
 void placement_core::pump() {
-  if (!drives())
+  if (!is_active())
     return;
   plan();
   while (!due_.empty() && due_.begin()->first <= now_ && requests_.size() < options_.requests_max) {
     auto id = due_.begin()->second;
-    drive(id, slots_.at(id));
+    drive(id, moves_.at(id));
   }
 }
 
-void placement_core::drive(partition_id id, slot& changing) {
+void placement_core::drive(partition_id id, move_state& progress) {
   const auto& partition = *map_->find(id);
   if (!partition.placement.is_placed()) { // the planned step had no effect
     planned_.erase(id);
-    plan_is_old_ = true;
+    plan_is_stale_ = true;
     return drop(id);
   }
-  if (!changing.is_reached)
-    return send(id, changing, goal_of(partition));
+  if (!progress.phase_complete)
+    return send(id, progress, target_of(partition));
   auto is_adding = partition.placement.phase == placement_phase::adding;
-  propose(changing,
+  propose(progress,
           {id, partition.placement.version, is_adding ? placement_phase::switching : placement_phase::settled, {}});
 }
 
-group_request placement_core::goal_of(const partition_info& partition) {
+group_request placement_core::target_of(const partition_info& partition) {
   const auto& placement = partition.placement;
   group_request result{partition.id, true, placement.replicas, placement.read_only, {}, placement.version};
   if (placement.phase != placement_phase::adding)
@@ -166,94 +166,95 @@ group_request placement_core::goal_of(const partition_info& partition) {
   result.voters = placement.former;
   std::vector<raft_id> added;
   std::ranges::set_difference(placement.replicas, placement.former, std::back_inserter(added));
-  result.learners = united(added, placement.read_only);
+  result.learners = union_of(added, placement.read_only);
   return result;
 }
 
-void placement_core::reported(const partition_info& partition, slot& changing, const group_report& report) {
-  auto goal = goal_of(partition);
-  if (report.code != status::success || !report.settled || report.voters != goal.voters
-      || report.learners != goal.learners)
-    return again_later(partition.id, changing);
-  changing.failures = 0;
+void placement_core::on_group_report(const partition_info& partition, move_state& progress,
+                                     const group_report& report) {
+  auto target = target_of(partition);
+  if (report.code != status::success || !report.settled || report.voters != target.voters
+      || report.learners != target.learners)
+    return schedule_retry(partition.id, progress);
+  progress.failures = 0;
   if (partition.placement.phase == placement_phase::settled) {
-    known_[partition.id] = partition.placement.version;
-    slots_.erase(partition.id);
+    confirmed_[partition.id] = partition.placement.version;
+    moves_.erase(partition.id);
     return;
   }
   // Only `adding` waits for learners. In `switching`, the new voters are enough.
-  auto is_close = [&](raft_id id) {
+  auto is_caught_up = [&](raft_id id) {
     return map_->roster.is_read_only(id) || has_caught_up(report, id, options_.learner_promotion_lag);
   };
-  changing.is_reached = std::ranges::all_of(goal.learners, is_close);
-  set_due(partition.id, changing, changing.is_reached ? now_ : now_ + options_.poll_interval);
+  progress.phase_complete = std::ranges::all_of(target.learners, is_caught_up);
+  set_due(partition.id, progress, progress.phase_complete ? now_ : now_ + options_.poll_interval);
 }
 
 // -- plans ----------------------------------------------------------------------------------------------------------
 
-/// A measurement from before the last move or split would cause another one for the same reason.
+/// Waits for fresh sizes: a measurement that predates the last move or split would trigger a redundant move.
 std::optional<time_point> placement_core::balance_due() const noexcept {
-  if (!calm_since_ || !slots_.empty() || (!sizes_.bytes.empty() && sizes_.version != map_->version))
+  if (!stable_since_ || !moves_.empty() || (!sizes_.bytes.empty() && sizes_.version != map_->version))
     return std::nullopt;
-  return std::max(*calm_since_ + options_.replica_balancer_interval, paused_until_);
+  return std::max(*stable_since_ + options_.replica_balancer_interval, paused_until_);
 }
 
 void placement_core::plan() {
   auto is_voter_in_maintenance = [](const member_info& member) { return member.maintenance && !member.read_only; };
-  if (!options_.enable_replica_balancer || known_.empty() || (!slots_.empty() && sizes_.bytes.empty()) || !is_stable()
-      || std::ranges::any_of(map_->roster.members, is_voter_in_maintenance)) {
-    calm_since_.reset();
+  if (!options_.enable_replica_balancer || confirmed_.empty() || (!moves_.empty() && sizes_.bytes.empty())
+      || !is_stable() || std::ranges::any_of(map_->roster.members, is_voter_in_maintenance)) {
+    stable_since_.reset();
   } else {
-    calm_since_ = calm_since_.value_or(now_);
+    stable_since_ = stable_since_.value_or(now_);
   }
-  auto balances = balance_due().value_or(time_point::max()) <= now_;
-  if ((!plan_is_old_ && !balances) || now_ < plan_not_before_)
+  auto should_balance = balance_due().value_or(time_point::max()) <= now_;
+  if ((!plan_is_stale_ && !should_balance) || now_ < plan_not_before_)
     return;
-  plan_is_old_ = false;
+  plan_is_stale_ = false;
   plan_not_before_ = now_ + options_.backoff_min;
   std::vector<raft_id> alive;
   for (const auto& member : map_->roster.members)
     if (is_alive(member.id))
       alive.push_back(member.id);
-  auto steps = plan_placement(*map_, alive, {options_.replica_moves_max, balances}, sizes_);
-  if (balances && (steps.empty() || sizes_.bytes.empty()))
-    calm_since_ = now_; // the next interval begins
+  auto steps = plan_placement(*map_, alive, {options_.replica_moves_max, should_balance}, sizes_);
+  if (should_balance && (steps.empty() || sizes_.bytes.empty()))
+    stable_since_ = now_; // the next interval begins
   for (auto& step : steps) {
     if (planned_.contains(step.partition))
       continue;
-    auto& changing = slots_[step.partition];
-    if (changing.number != 0) {
-      plan_is_old_ = true; // the step follows after the answer
+    auto& progress = moves_[step.partition];
+    if (progress.request_id != 0) {
+      plan_is_stale_ = true; // replan after the response
       continue;
     }
-    changing.version = step.expected;
-    known_.try_emplace(step.partition);
+    progress.version = step.expected;
+    confirmed_.try_emplace(step.partition);
     planned_.emplace(step.partition, step.expected);
-    propose(changing, std::move(step));
+    propose(progress, std::move(step));
   }
 }
 
 // -- requests -------------------------------------------------------------------------------------------------------
 
-void placement_core::propose(slot& changing, map_place step) {
-  send(step.partition, changing, control_proposal{system_partition, encode(map_command{std::move(step)})});
+void placement_core::propose(move_state& progress, map_place step) {
+  send(step.partition, progress, control_proposal{system_partition, encode(map_command{std::move(step)})});
 }
 
-void placement_core::send(partition_id id, slot& changing, node_request what) {
-  set_due(id, changing, std::nullopt);
-  changing.number = requests_.send(id, std::move(what));
+void placement_core::send(partition_id id, move_state& progress, node_request what) {
+  set_due(id, progress, std::nullopt);
+  progress.request_id = requests_.send(id, std::move(what));
 }
 
-std::optional<partition_id> placement_core::take(std::uint64_t number) {
-  auto id = requests_.take(number);
+std::optional<partition_id> placement_core::take(std::uint64_t request_id) {
+  auto id = requests_.take(request_id);
   if (id)
-    slots_.at(*id).number = 0;
+    moves_.at(*id).request_id = 0;
   return id;
 }
 
-void placement_core::again_later(partition_id id, slot& changing) {
-  changing.is_reached = false;
-  set_due(id, changing, now_ + back_off(options_.backoff_min, options_.backoff_max, changing.failures++));
+void placement_core::schedule_retry(partition_id id, move_state& progress) {
+  progress.phase_complete = false;
+  set_due(id, progress, now_ + exponential_backoff(options_.backoff_min, options_.backoff_max, progress.failures++));
 }
 
 } // namespace kommander

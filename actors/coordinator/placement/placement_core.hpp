@@ -1,93 +1,93 @@
 /// Moves the replicas of partitions with their own placement. The others belong to roster_manager. Pure.
 ///
-/// The replicas of a partition change in three phases, each an entry of partition 0. In each phase, the leader of the
-/// group is asked for the members that the phase requires:
-///  - `adding`: the new nodes are learners of the group until each of them has nearly the whole log. Lost ones are
+/// A move has three phases, each recorded by an entry in partition 0. In each phase, the group's leader is asked to
+/// adopt that phase's configuration:
+///  - `adding`: the new nodes are learners until all of them have nearly caught up. Lost nodes are
 ///    replaced.
-///  - `switching`: the group changes its voters in one joint step.
-///  - `settled`: the step is committed. Only now the former nodes may drop the partition.
+///  - `switching`: the group changes its voters through joint consensus.
+///  - `settled`: the change is committed. Only now may the former nodes drop the partition.
 ///
 /// Read-only members are learners in each phase, and no phase waits for them.
 ///
-/// Without sizes, each change of the map delays the moves for balance. With sizes, a cluster that grows changes its map all
-/// the time. Only a new roster or an unstable cluster then delays them, and one round follows the other.
+/// Without size data, every map change postpones rebalancing. With size data, a growing cluster changes its map
+/// constantly, so only a roster change or an unstable cluster postpones it, and rounds run back to back.
 #pragma once
 
 #include <set>
 
-#include "actors/coordinator/duty.hpp"
+#include "actors/coordinator/coordinator_task.hpp"
 #include "actors/replicated/map_command.hpp"
-#include "actors/replicated/replica_choice.hpp"
+#include "actors/replicated/replica_selector.hpp"
 #include "kommander/config.hpp"
 
 namespace kommander {
 
 struct placement_options : coordinator_settings {
   raft_id self = {};             ///< This node, which always counts as alive.
-  std::size_t requests_max = 32; ///< Maximum number of open requests. A partition has at most one.
-  time_span poll_interval = std::chrono::milliseconds{250}; ///< Pause between two questions for the lag of learners.
+  std::size_t requests_max = 32; ///< Limit on in-flight requests. A partition has at most one.
+  time_span poll_interval = std::chrono::milliseconds{250}; ///< How often learner lag is polled.
   time_span backoff_min = std::chrono::milliseconds{50};
   time_span backoff_max = std::chrono::seconds{1};
 };
 
-/// Its requests are `group_request`, and `control_proposal` with a `map_place`.
-class placement_core : public duty {
+/// Sends `group_request`, and `control_proposal` with a `map_place`.
+class placement_core : public coordinator_task {
 public:
-  explicit placement_core(const placement_options& options) : duty{options.self}, options_{options} {}
+  explicit placement_core(const placement_options& options) : coordinator_task{options.self}, options_{options} {}
 
-  /// Takes an answer. Without effect if the request was dropped.
-  void answered(std::uint64_t number, const group_report& report);
-  void answered(std::uint64_t number, const control_result& result);
+  /// Responses to dropped requests are ignored.
+  void on_response(std::uint64_t request_id, const group_report& report);
+  void on_response(std::uint64_t request_id, const control_result& result);
 
-  /// Takes the latest measurement.
-  void measured(replica_sizes sizes);
+  /// Sets the latest size measurement.
+  void set_sizes(replica_sizes sizes);
 
-  std::vector<duty_request> take_requests() {
-    return requests_.take_new();
+  std::vector<task_request> take_requests() {
+    return requests_.take_unsent();
   }
 
-  /// Returns the time of the next necessary `tick`. Unset: none before another call.
+  /// Returns when `tick` is next needed. Unset if nothing is due until further input.
   [[nodiscard]] std::optional<time_point> due() const noexcept;
 
 private:
-  /// Partition with replicas that change, or with a group that was not checked yet.
-  struct slot {
-    map_version version;           ///< Version of the placement.
-    std::uint64_t number = 0;      ///< Number of the open request. 0: none.
-    unsigned failures = 0;         ///< Failures in a row.
-    std::optional<time_point> due; ///< Time of the next request. Unset: a request is open.
-    bool is_reached = false;       ///< True if the group has the members of this phase, so that the next one can begin.
+  /// A partition whose replicas are moving, or whose group has not been checked yet.
+  struct move_state {
+    map_version version;           ///< Placement version.
+    std::uint64_t request_id = 0;  ///< In-flight request, or 0.
+    unsigned failures = 0;         ///< Consecutive failures.
+    std::optional<time_point> due; ///< When to send the next request. Unset while one is in flight.
+    bool phase_complete = false;   ///< True once the group has this phase's members, so the next phase can start.
   };
 
-  void forget() override;
-  void follow_map() override;
-  void follow_view() override;
+  void reset_state() override;
+  void on_map_changed() override;
+  void on_liveness_changed() override;
   void pump() override;
-  void drive(partition_id id, slot& changing);
-  void look_at(const partition_info& partition);
+  void drive(partition_id id, move_state& progress);
+  void track_partition(const partition_info& partition);
   void drop(partition_id id);
-  void set_due(partition_id id, slot& changing, std::optional<time_point> when);
+  void set_due(partition_id id, move_state& progress, std::optional<time_point> when);
   [[nodiscard]] std::optional<time_point> balance_due() const noexcept;
   void plan();
-  [[nodiscard]] static group_request goal_of(const partition_info& partition);
-  void reported(const partition_info& partition, slot& changing, const group_report& report);
-  void propose(slot& changing, map_place step);
-  void send(partition_id id, slot& changing, node_request what);
-  std::optional<partition_id> take(std::uint64_t number);
-  void again_later(partition_id id, slot& changing);
+  [[nodiscard]] static group_request target_of(const partition_info& partition);
+  void on_group_report(const partition_info& partition, move_state& progress, const group_report& report);
+  void propose(move_state& progress, map_place step);
+  void send(partition_id id, move_state& progress, node_request what);
+  std::optional<partition_id> take(std::uint64_t request_id);
+  void schedule_retry(partition_id id, move_state& progress);
 
   placement_options options_;
-  std::map<partition_id, slot> slots_;
-  std::set<std::pair<time_point, partition_id>> due_; ///< The `due` of all slots.
-  /// Placed partitions, each with the last settled placement that its group has confirmed. 0: none.
-  std::map<partition_id, map_version> known_;
+  std::map<partition_id, move_state> moves_;
+  std::set<std::pair<time_point, partition_id>> due_; ///< Moves ordered by `due`.
+  /// For each placed partition, the last settled placement version that its group has confirmed, or 0.
+  std::map<partition_id, map_version> confirmed_;
   std::map<partition_id, map_version> planned_; ///< Proposed moves that the map does not show yet.
-  bool plan_is_old_ = false;
+  bool plan_is_stale_ = false;
   time_point plan_not_before_{};
-  std::optional<time_point> calm_since_; ///< Time since which nothing has changed. Unset: something changes now.
-  roster_version roster_;                ///< Version of the roster in the last map.
+  std::optional<time_point> stable_since_; ///< Unset while something is changing.
+  roster_version roster_;                  ///< Roster version of the last map.
   replica_sizes sizes_;
-  duty_requests<partition_id> requests_;
+  task_requests<partition_id> requests_;
 };
 
 } // namespace kommander

@@ -16,10 +16,10 @@ public:
       limits_{limits},
       sizes_{sizes},
       voters_{map.roster.in_role(member_role::voter)},
-      nodes_{map, common(alive, voters_), sizes} {
+      nodes_{map, intersection_of(alive, voters_), sizes} {
     for (const auto& partition : map_.partitions) {
       auto is_settled = partition.placement.phase == placement_phase::settled;
-      changing_ += partition.state != partition_state::removed && !is_settled && can_decide(partition) ? 1 : 0;
+      changing_ += partition.state != partition_state::removed && !is_settled && can_commit(partition) ? 1 : 0;
     }
   }
 
@@ -27,7 +27,7 @@ public:
     auto is_complete = true;
     for (auto urgent : {true, false})
       for (const auto& partition : map_.partitions)
-        is_complete = !mend(partition, urgent) && is_complete;
+        is_complete = !repair(partition, urgent) && is_complete;
     if (is_complete && limits_.balance && changing_ == 0)
       for (const auto* partition : largest_first())
         improve(*partition);
@@ -35,7 +35,7 @@ public:
   }
 
 private:
-  /// Few moves of large partitions gain as much as many of small ones.
+  /// Moving a few large partitions achieves as much as moving many small ones.
   [[nodiscard]] std::vector<const partition_info*> largest_first() const {
     std::vector<const partition_info*> all;
     for (const auto& partition : map_.partitions)
@@ -50,11 +50,11 @@ private:
   }
 
   [[nodiscard]] bool have_majority(const std::vector<raft_id>& group) const {
-    return group.empty() || 2 * common(group, alive_).size() > group.size();
+    return group.empty() || 2 * intersection_of(group, alive_).size() > group.size();
   }
 
   /// True if the partition's group can commit the next step.
-  [[nodiscard]] bool can_decide(const partition_info& partition) const {
+  [[nodiscard]] bool can_commit(const partition_info& partition) const {
     const auto& placement = partition.placement;
     return (placement.phase == placement_phase::adding || have_majority(placement.replicas))
            && have_majority(placement.former);
@@ -62,31 +62,31 @@ private:
 
   /// True if the new voters of a switch have lost their majority. The group does not switch to them; see
   /// `next_members`.
-  [[nodiscard]] bool must_turn_back(const partition_placement& placement) const {
+  [[nodiscard]] bool must_revert(const partition_placement& placement) const {
     return placement.phase == placement_phase::switching && !have_majority(placement.replicas)
            && have_majority(placement.former);
   }
 
-  /// Moves a partition with a wrong number of replicas, or with `urgent`, with replicas on nodes that do not vote.
-  /// Returns true if it must move, now or later.
-  bool mend(const partition_info& partition, bool urgent) {
+  /// Moves a partition that has the wrong replica count or, if `urgent`, replicas on non-voters. Returns true if it
+  /// must move, now or later.
+  bool repair(const partition_info& partition, bool urgent) {
     const auto& placement = partition.placement;
-    auto wanted = replicas_wanted(map_, placement, voters_.size());
-    if (partition.state == partition_state::removed || wanted == 0)
+    auto target_count = target_replica_count(map_, placement, voters_.size());
+    if (partition.state == partition_state::removed || target_count == 0)
       return false;
-    const auto& now = placement.is_placed() ? placement.replicas : voters_;
-    auto keep = common(now, voters_);
-    if ((keep.size() < now.size()) != urgent)
+    const auto& current = placement.is_placed() ? placement.replicas : voters_;
+    auto keep = intersection_of(current, voters_);
+    if ((keep.size() < current.size()) != urgent)
       return false;
-    if (keep.size() == wanted && keep.size() == now.size() && placement.is_placed())
+    if (keep.size() == target_count && keep.size() == current.size() && placement.is_placed())
       return false;
-    if (urgent && must_turn_back(placement))
+    if (urgent && must_revert(placement))
       move(partition, placement.former);
     if (!may_move(partition))
       return true;
-    if (!can_decide(partition))
+    if (!can_commit(partition))
       return false; // until its nodes return
-    auto next = nodes_.choose(wanted, keep, sizes_.of(partition.id));
+    auto next = nodes_.choose(target_count, keep, sizes_.of(partition.id));
     if (next.empty() || next == placement.replicas)
       return false; // there are no other nodes
     move(partition, next);
@@ -95,18 +95,18 @@ private:
 
   void improve(const partition_info& partition) {
     const auto& placement = partition.placement;
-    if (!may_move(partition) || !placement.is_placed() || !has_room(partition) || !can_decide(partition))
+    if (!may_move(partition) || !placement.is_placed() || !has_capacity(partition) || !can_commit(partition))
       return;
     if (auto next = nodes_.improve(placement.replicas, sizes_.of(partition.id)); !next.empty())
       move(partition, next);
   }
 
-  [[nodiscard]] bool has_room(const partition_info& partition) const {
+  [[nodiscard]] bool has_capacity(const partition_info& partition) const {
     return partition.placement.phase != placement_phase::settled || changing_ < limits_.moves_max;
   }
 
   void move(const partition_info& partition, const std::vector<raft_id>& next) {
-    if (!has_room(partition))
+    if (!has_capacity(partition))
       return;
     const auto& placement = partition.placement;
     nodes_.place(placement.replicas, next, sizes_.of(partition.id));
@@ -119,8 +119,8 @@ private:
   placement_limits limits_;
   const replica_sizes& sizes_;
   std::vector<raft_id> voters_;
-  replica_choice nodes_;
-  std::size_t changing_ = 0; ///< Number of partitions with replicas that change.
+  replica_selector nodes_;
+  std::size_t changing_ = 0; ///< Number of partitions whose replicas are moving.
   std::vector<map_place> plan_;
 };
 

@@ -1,28 +1,26 @@
-/// Plans moves of replicas. Pure: equal maps, nodes and sizes have equal plans.
+/// Plans replica moves. Pure and deterministic.
 ///
-/// Partitions with replicas on nodes that do not vote come first, then those with a wrong number of replicas. Moves for
-/// an even distribution follow only when no other move is necessary. A partition without a live majority cannot move,
-/// and does not delay others.
+/// Partitions with replicas on non-voters come first, then those with the wrong replica count. Rebalancing happens only
+/// when no other move is needed. A partition without a live majority cannot move, and does not hold up others.
 #pragma once
 
 #include <cstddef>
 #include <vector>
 
 #include "actors/replicated/map_command.hpp"
-#include "actors/replicated/replica_choice.hpp"
+#include "actors/replicated/replica_selector.hpp"
 #include "kommander/partition_map.hpp"
 
 namespace kommander {
 
 struct placement_limits {
-  /// Maximum number of partitions that change at a time, including present changes. Those without a live majority do
-  /// not count.
+  /// Limit on concurrent moves, including those in progress. Partitions without a live majority do not count.
   std::size_t moves_max = 0;
-  bool balance = false; ///< True if replicas also move for an even distribution.
+  bool balance = false; ///< Whether to rebalance as well.
 };
 
-/// Returns steps to `adding`. `alive` has live members, ascending. Only voters among them receive new replicas.
-/// Partitions with an operation in progress stay as they are.
+/// Returns steps into the `adding` phase. `alive` lists the live members, sorted; only its voters receive new replicas.
+/// Partitions with an operation in progress do not move.
 std::vector<map_place> plan_placement(const partition_map& map, const std::vector<raft_id>& alive,
                                       const placement_limits& limits, const replica_sizes& sizes = {});
 

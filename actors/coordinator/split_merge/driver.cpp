@@ -4,16 +4,16 @@ namespace kommander {
 
 namespace {
 
-constexpr unsigned attempt_bits = 20; ///< Size of the counter below the term.
+constexpr unsigned attempt_bits = 20; ///< Width of the counter below the term in an attempt id.
 
-/// Maximum age of the last part before the fence. After a slower import, writes have changed too much, so the copy goes on.
-constexpr time_span fresh_part_time = std::chrono::milliseconds{400};
+/// Maximum age of the latest part when fencing. After a slower import, too many writes have piled up, so keep copying.
+constexpr time_span part_age_max = std::chrono::milliseconds{400};
 
-/// Maximum number of such delays in an attempt, because all imports may be slow.
-constexpr unsigned late_ends_max = 3;
+/// Limit on such deferrals per attempt, because every import may be slow.
+constexpr unsigned fence_deferrals_max = 3;
 
-/// True if a repeated request would get the same answer.
-bool is_refusal(status code) {
+/// True if a retry would fail the same way.
+bool is_permanent_error(status code) {
   switch (code) {
     case status::invalid_argument:
     case status::snapshot_required:
@@ -23,7 +23,7 @@ bool is_refusal(status code) {
   }
 }
 
-std::string text_of(status code, const std::string& reason) {
+std::string step_error_text(status code, const std::string& reason) {
   return reason.empty() ? std::string{to_string(code)} : reason;
 }
 
@@ -33,56 +33,57 @@ bool can_roll_back(operation_phase phase) {
 
 } // namespace
 
-// -- answers --------------------------------------------------------------------------------------------------------
+// -- responses ------------------------------------------------------------------------------------------------------
 
-void split_merge_driver::answered(std::uint64_t number, const control_result& result) {
+void split_merge_driver::on_response(std::uint64_t number, const control_result& result) {
   auto request = requests_.take(number);
   if (!request)
     return;
   if (request->what == request_kind::initialize) {
-    again_later(initializing_); // unless the map arrives first
+    schedule_retry(initializing_); // unless the map arrives first
     return pump();
   }
-  auto& progress = drives_.at(request->operation);
+  auto& progress = operations_.at(request->operation);
   switch (request->what) {
     case request_kind::advance:
       // The map will show the new phase. If it does not, the entry had no effect.
       if (result.code != status::success)
-        progress.last_trouble = text_of(result.code, result.reason);
-      again_later(progress.control);
+        progress.last_error = step_error_text(result.code, result.reason);
+      schedule_retry(progress.control);
       if (result.code == status::success)
         progress.control.not_before = now_ + options_.backoff_max;
       break;
-    case request_kind::export_part: export_lost(progress, "the answer does not belong to an export"); break;
+    case request_kind::export_part: on_export_lost(progress, "the response does not belong to an export"); break;
     default:
       if (result.code != status::success)
-        failed(progress, result);
+        on_step_failed(progress, result);
       else if (request->what == request_kind::import)
-        imported(progress);
+        on_imported(progress);
       else {
         progress.control = {};
-        ++progress.steps_taken;
-        progress.moved_at = now_;
-        progress.last_trouble.clear();
+        ++progress.steps_done;
+        progress.last_progress = now_;
+        progress.last_error.clear();
       }
   }
   pump();
 }
 
-void split_merge_driver::answered(std::uint64_t number, const range_part& part) {
+void split_merge_driver::on_response(std::uint64_t number, const range_part& part) {
   auto request = requests_.take(number);
   if (!request)
     return;
   if (request->what == request_kind::export_part)
-    exported(drives_.at(request->operation), part);
-  else // the answer does not belong to a proposal
-    again_later(request->what == request_kind::initialize ? initializing_ : drives_.at(request->operation).control);
+    on_exported(operations_.at(request->operation), part);
+  else // the response does not belong to a proposal
+    schedule_retry(request->what == request_kind::initialize ? initializing_
+                                                             : operations_.at(request->operation).control);
   pump();
 }
 
-std::size_t split_merge_driver::bytes_kept() const noexcept {
+std::size_t split_merge_driver::buffered_bytes() const noexcept {
   std::size_t sum = 0;
-  for (const auto& [id, progress] : drives_)
+  for (const auto& [id, progress] : operations_)
     for (const auto* part : {&progress.data.next, &progress.data.part})
       sum += *part ? (*part)->library.size() + (*part)->data.size() + (*part)->cursor.size() : 0;
   return sum;
@@ -90,16 +91,16 @@ std::size_t split_merge_driver::bytes_kept() const noexcept {
 
 // -- operations -----------------------------------------------------------------------------------------------------
 
-void split_merge_driver::forget() {
-  drives_.clear();
+void split_merge_driver::reset_state() {
+  operations_.clear();
   requests_.clear();
   initializing_ = {};
 }
 
-void split_merge_driver::follow_map() {
+void split_merge_driver::on_map_changed() {
   if (!term_ || !map_)
     return;
-  std::erase_if(drives_, [this](const auto& entry) {
+  std::erase_if(operations_, [this](const auto& entry) {
     const auto* operation = map_->find(entry.first);
     auto has_ended = operation == nullptr || is_over(operation->phase);
     if (has_ended)
@@ -109,63 +110,64 @@ void split_merge_driver::follow_map() {
   for (const auto& operation : map_->operations) {
     if (is_over(operation.phase))
       continue;
-    auto [known, is_new] = drives_.try_emplace(operation.id);
-    auto& progress = known->second;
+    auto [found, is_new] = operations_.try_emplace(operation.id);
+    auto& progress = found->second;
     if (!is_new && progress.phase == operation.phase)
       continue;
     drop_requests(progress);
-    auto has_turn = can_roll_back(operation.phase) && progress.has_turn;
-    auto data = operation.phase == operation_phase::fencing ? std::move(progress.data) : copy_of_range{};
+    auto has_copy_slot = can_roll_back(operation.phase) && progress.has_copy_slot;
+    auto data = operation.phase == operation_phase::fencing ? std::move(progress.data) : range_copy{};
     progress = {};
     progress.data = std::move(data); // the same attempt continues under the fence
     progress.data.wants_fence = false;
     progress.phase = operation.phase;
     progress.copies = copies_state(operation);
-    progress.has_turn = has_turn;
-    progress.moved_at = now_;
+    progress.has_copy_slot = has_copy_slot;
+    progress.last_progress = now_;
   }
 }
 
 void split_merge_driver::pump() {
   if (!term_)
     return;
-  if (may_begin_cluster() && may_send(initializing_))
-    initializing_.number = requests_.send(
-      {},
-      control_proposal{system_partition,
-                       encode(map_initialize{options_.initial_partitions, options_.initial_members,
-                                             options_.replication_factor, options_.cluster, first_machine_version_})});
-  // Fenced keys accept no writes, so operations that have fenced come first.
+  if (may_initialize_map() && may_send(initializing_))
+    initializing_.number =
+      requests_.send({}, control_proposal{system_partition,
+                                          encode(map_initialize{options_.initial_partitions, options_.initial_members,
+                                                                options_.replication_factor, options_.cluster,
+                                                                initial_machine_version_})});
+  // Fenced keys accept no writes, so fencing operations go first.
   for (auto fencing : {true, false})
-    for (auto& [id, progress] : drives_)
+    for (auto& [id, progress] : operations_)
       if ((progress.phase == operation_phase::fencing) == fencing)
         drive(*map_->find(id), progress);
 }
 
 void split_merge_driver::drive(const operation_info& operation, operation_progress& progress) {
   if (can_roll_back(progress.phase)) {
-    if (!has_its_turn(progress))
+    if (!acquire_copy_slot(progress))
       return;
-    if (progress.roll_back.empty() && now_ - progress.moved_at >= options_.operation_timeout)
-      give_up(progress, "the operation made no progress for operation_timeout: " + obstacle_of(operation, progress));
-    // No operator watches it, and the next one follows by itself.
-    if (progress.roll_back.empty() && operation.automatic && progress.phase == operation_phase::fencing
+    if (progress.rollback_reason.empty() && now_ - progress.last_progress >= options_.operation_timeout)
+      start_rollback(progress,
+                     "the operation made no progress for operation_timeout: " + blocker_of(operation, progress));
+    // No operator is waiting for an automatic operation, and it will be retried anyway.
+    if (progress.rollback_reason.empty() && operation.automatic && progress.phase == operation_phase::fencing
         && progress.data.attempt == 0)
-      give_up(progress,
-              "a change of leaders or an error has ended the copy, and writes would wait for all of the next one"
-                + (progress.last_trouble.empty() ? "" : "; last error: " + progress.last_trouble));
-    if (!progress.roll_back.empty())
+      start_rollback(progress,
+                     "a change of leaders or an error has ended the copy, and writes would wait for all of the next one"
+                       + (progress.last_error.empty() ? "" : "; last error: " + progress.last_error));
+    if (!progress.rollback_reason.empty())
       return advance(operation, progress, operation_phase::rolling_back);
   }
   auto steps = steps_of(operation);
   // A partition that was removed by force accepts no entries.
-  while (progress.steps_taken < steps.size() && is_removed(steps[progress.steps_taken].where)) {
+  while (progress.steps_done < steps.size() && is_removed(steps[progress.steps_done].where)) {
     drop_requests(progress);
     progress.control = {};
-    ++progress.steps_taken;
+    ++progress.steps_done;
   }
-  if (progress.steps_taken < steps.size()) {
-    const auto& step = steps[progress.steps_taken];
+  if (progress.steps_done < steps.size()) {
+    const auto& step = steps[progress.steps_done];
     if (may_send(progress.control))
       progress.control.number =
         requests_.send({request_kind::step, operation.id},
@@ -177,43 +179,43 @@ void split_merge_driver::drive(const operation_info& operation, operation_progre
   }
 }
 
-/// The fence follows the last import before it, so that a slow target does not make writes wait.
+/// Fences only after pending imports have finished, so that a slow target does not block writes.
 bool split_merge_driver::has_data_to_copy(const operation_progress& progress) noexcept {
   const auto& data = progress.data;
   return can_roll_back(progress.phase) && progress.copies && !data.is_imported
          && (!data.wants_fence || data.part || data.next);
 }
 
-/// Returns what the operation waits for.
-std::string split_merge_driver::obstacle_of(const operation_info& operation, const operation_progress& progress) {
-  auto error = progress.last_trouble.empty() ? "" : "; last error: " + progress.last_trouble;
+/// Describes what the operation is waiting for.
+std::string split_merge_driver::blocker_of(const operation_info& operation, const operation_progress& progress) {
+  auto error = progress.last_error.empty() ? "" : "; last error: " + progress.last_error;
   auto steps = steps_of(operation);
-  if (!progress.roll_back.empty() || (progress.steps_taken >= steps.size() && !has_data_to_copy(progress)))
+  if (!progress.rollback_reason.empty() || (progress.steps_done >= steps.size() && !has_data_to_copy(progress)))
     return "partition 0 does not commit its next phase" + error;
-  if (progress.steps_taken < steps.size())
-    return "partition " + to_string(steps[progress.steps_taken].where) + " does not commit its step" + error
+  if (progress.steps_done < steps.size())
+    return "partition " + to_string(steps[progress.steps_done].where) + " does not commit its step" + error
            + (operation.kind == operation_kind::remove
                 ? ". If a majority of the partition's disks is lost for good, remove it by force"
                 : "");
   auto waits_for_import = progress.data.part && !progress.data.part->data.empty();
-  return "the copy stands still after " + std::to_string(progress.data.offset) + " bytes" + error
+  return "the copy has stalled after " + std::to_string(progress.data.offset) + " bytes" + error
          + (waits_for_import ? ". Check import_range of partition " + to_string(operation.target)
-                             : ". Check export_range of partition " + to_string(moving_of(operation).source));
+                             : ". Check export_range of partition " + to_string(moving_state_of(operation).source));
 }
 
-std::vector<stalled_work> split_merge_driver::open_work() const {
+std::vector<stalled_work> split_merge_driver::work_in_progress() const {
   time_point last_copied{};
-  for (const auto& [id, progress] : drives_)
-    if (progress.has_turn && progress.copies)
-      last_copied = std::max(last_copied, progress.moved_at);
+  for (const auto& [id, progress] : operations_)
+    if (progress.has_copy_slot && progress.copies)
+      last_copied = std::max(last_copied, progress.last_progress);
   std::vector<stalled_work> result;
-  for (const auto& [id, progress] : drives_) {
+  for (const auto& [id, progress] : operations_) {
     const auto& operation = *map_->find(id);
-    auto is_queued = can_roll_back(progress.phase) && !progress.has_turn;
-    auto since = is_queued ? std::max(last_copied, progress.moved_at) : progress.moved_at;
+    auto is_queued = can_roll_back(progress.phase) && !progress.has_copy_slot;
+    auto since = is_queued ? std::max(last_copied, progress.last_progress) : progress.last_progress;
     auto cause = "operation " + to_string(id) + " (" + std::string{to_string(operation.kind)} + " of partition "
                  + to_string(operation.source) + ") waits in phase " + std::string{to_string(progress.phase)} + ": "
-                 + (is_queued ? "the copies of other operations must end first" : obstacle_of(operation, progress));
+                 + (is_queued ? "the copies of other operations must end first" : blocker_of(operation, progress));
     result.push_back({work_kind::operation,
                       id,
                       operation.source,
@@ -230,27 +232,28 @@ bool split_merge_driver::is_removed(partition_id id) const noexcept {
 }
 
 /// A node that joins a cluster does not know its members, so it has no initial members.
-bool split_merge_driver::may_begin_cluster() const noexcept {
+bool split_merge_driver::may_initialize_map() const noexcept {
   return (!map_ || !map_->version) && !options_.initial_members.empty();
 }
 
 void split_merge_driver::advance(const operation_info& operation, operation_progress& progress, operation_phase to) {
   if (may_send(progress.control))
-    progress.control.number = requests_.send(
-      {request_kind::advance, operation.id},
-      control_proposal{system_partition, encode(map_advance{operation.id, progress.phase, to, progress.roll_back})});
+    progress.control.number =
+      requests_.send({request_kind::advance, operation.id},
+                     control_proposal{system_partition,
+                                      encode(map_advance{operation.id, progress.phase, to, progress.rollback_reason})});
 }
 
-/// An operation keeps its turn until it ends.
-bool split_merge_driver::has_its_turn(operation_progress& progress) const noexcept {
-  auto is_copying = [](const auto& entry) { return entry.second.copies && entry.second.has_turn; };
-  if (!progress.has_turn
+/// An operation does not give up its slot for another one.
+bool split_merge_driver::acquire_copy_slot(operation_progress& progress) const noexcept {
+  auto is_copying = [](const auto& entry) { return entry.second.copies && entry.second.has_copy_slot; };
+  if (!progress.has_copy_slot
       && (!progress.copies
-          || static_cast<std::size_t>(std::ranges::count_if(drives_, is_copying)) < options_.copies_max)) {
-    progress.has_turn = true;
-    progress.moved_at = now_;
+          || static_cast<std::size_t>(std::ranges::count_if(operations_, is_copying)) < options_.copies_max)) {
+    progress.has_copy_slot = true;
+    progress.last_progress = now_;
   }
-  return progress.has_turn;
+  return progress.has_copy_slot;
 }
 
 // -- the copy -------------------------------------------------------------------------------------------------------
@@ -259,12 +262,12 @@ bool split_merge_driver::has_its_turn(operation_progress& progress) const noexce
 void split_merge_driver::pump_copy(const operation_info& operation, operation_progress& progress) {
   auto& data = progress.data;
   if (data.attempt == 0) {
-    // The number is above those of all earlier attempts, because earlier leaders had lower terms.
+    // Higher than any earlier attempt id, because earlier leaders had lower terms.
     if (std::exchange(last_term_, *term_) != *term_)
       copies_ = 0;
-    auto begun = data.begun + 1;
+    auto attempts = data.attempts + 1;
     data = {};
-    data.begun = begun;
+    data.attempts = attempts;
     data.attempt = (last_term_.value() << attempt_bits) + ++copies_;
   }
   if (!data.part && data.next)
@@ -274,14 +277,14 @@ void split_merge_driver::pump_copy(const operation_info& operation, operation_pr
   if (!data.is_exported && !data.wants_fence && !data.next && may_send(progress.exporting))
     progress.exporting.number =
       requests_.send({request_kind::export_part, operation.id},
-                     range_export{moving_of(operation), data.attempt, data.cursor, options_.part_bytes});
+                     range_export{moving_state_of(operation), data.attempt, data.cursor, options_.part_bytes});
 }
 
 void split_merge_driver::import_part(const operation_info& operation, operation_progress& progress) {
   const auto& part = *progress.data.part;
   ownership_change change;
   change.step = ownership_step::import;
-  change.what = moving_of(operation);
+  change.what = moving_state_of(operation);
   change.attempt = progress.data.attempt;
   change.number = progress.data.number;
   change.offset = progress.data.offset;
@@ -293,23 +296,23 @@ void split_merge_driver::import_part(const operation_info& operation, operation_
     requests_.send({request_kind::import, operation.id}, control_proposal{operation.target, encode(change)});
 }
 
-void split_merge_driver::exported(operation_progress& progress, const range_part& part) {
+void split_merge_driver::on_exported(operation_progress& progress, const range_part& part) {
   if (part.code != status::success) {
-    auto why = text_of(part.code, part.reason);
-    progress.last_trouble = why;
-    if (is_refusal(part.code))
-      give_up(progress, why);
+    auto reason = step_error_text(part.code, part.reason);
+    progress.last_error = reason;
+    if (is_permanent_error(part.code))
+      start_rollback(progress, reason);
     else if (part.code == status::errored || part.code == status::partition_moved)
-      export_lost(progress, why);
+      on_export_lost(progress, reason);
     else
-      again_later(progress.exporting);
+      schedule_retry(progress.exporting);
   } else if (!part.last && !part.wants_fence && part.cursor.empty()) {
-    export_lost(progress, "the export has neither a next part nor an end");
+    on_export_lost(progress, "the export has neither a next part nor an end");
   } else {
     auto& data = progress.data;
     data.wants_fence = part.wants_fence && progress.phase == operation_phase::copying;
-    if (part.wants_fence && !data.wants_fence) // a repeated answer, or that of a former leader
-      again_later(progress.exporting);
+    if (part.wants_fence && !data.wants_fence) // a duplicate response, or one from a former leader
+      schedule_retry(progress.exporting);
     else
       progress.exporting = {};
     if (!part.last && part.cursor.empty())
@@ -321,53 +324,54 @@ void split_merge_driver::exported(operation_progress& progress, const range_part
   }
 }
 
-void split_merge_driver::imported(operation_progress& progress) {
+void split_merge_driver::on_imported(operation_progress& progress) {
   auto& data = progress.data;
   progress.control = {};
   data.is_imported = data.part->last;
   ++data.number;
   data.offset += data.part->data.size();
-  if (!data.part->data.empty() || data.is_imported) { // an export may return empty parts without end
-    progress.moved_at = now_;
-    progress.last_trouble.clear();
+  if (!data.part->data.empty() || data.is_imported) { // an export may return empty parts forever
+    progress.last_progress = now_;
+    progress.last_error.clear();
   }
   data.part.reset();
-  if (data.wants_fence && !data.next && now_ - data.exported_at > fresh_part_time && data.late_ends++ < late_ends_max)
+  if (data.wants_fence && !data.next && now_ - data.exported_at > part_age_max
+      && data.fence_deferrals++ < fence_deferrals_max)
     data.wants_fence = false;
 }
 
 /// The first part of the next attempt replaces all parts that the target has received.
-void split_merge_driver::export_lost(operation_progress& progress, const std::string& why) {
-  progress.last_trouble = why;
-  if (progress.data.begun >= options_.attempts_max)
-    return give_up(progress,
-                   "the copy has failed " + std::to_string(progress.data.begun) + " times; last error: " + why);
+void split_merge_driver::on_export_lost(operation_progress& progress, const std::string& reason) {
+  progress.last_error = reason;
+  if (progress.data.attempts >= options_.attempts_max)
+    return start_rollback(progress, "the copy has failed " + std::to_string(progress.data.attempts)
+                                      + " times; last error: " + reason);
   drop_requests(progress);
   progress.data.attempt = 0;
   progress.data.wants_fence = false;
   progress.control = {};
-  again_later(progress.exporting);
+  schedule_retry(progress.exporting);
 }
 
 // -- requests -------------------------------------------------------------------------------------------------------
 
-void split_merge_driver::failed(operation_progress& progress, const control_result& result) {
-  progress.last_trouble = text_of(result.code, result.reason);
-  // An entry with an index was appended, and every replica refuses it.
-  auto is_final = is_refusal(result.code) || (result.code == status::errored && result.index);
+void split_merge_driver::on_step_failed(operation_progress& progress, const control_result& result) {
+  progress.last_error = step_error_text(result.code, result.reason);
+  // An index means that the entry was appended and every replica rejects it.
+  auto is_final = is_permanent_error(result.code) || (result.code == status::errored && result.index);
   if (is_final && can_roll_back(progress.phase))
-    give_up(progress, progress.last_trouble);
+    start_rollback(progress, progress.last_error);
   else
-    again_later(progress.control);
+    schedule_retry(progress.control);
 }
 
-/// Open requests may still have an effect. The partitions refuse them after the rollback.
-void split_merge_driver::give_up(operation_progress& progress, std::string why) {
+/// In-flight requests may still take effect. The partitions reject them after the rollback.
+void split_merge_driver::start_rollback(operation_progress& progress, std::string reason) {
   drop_requests(progress);
   progress.control = {};
   progress.exporting = {};
   progress.data = {};
-  progress.roll_back = std::move(why);
+  progress.rollback_reason = std::move(reason);
 }
 
 void split_merge_driver::drop_requests(const operation_progress& progress) {
@@ -375,13 +379,13 @@ void split_merge_driver::drop_requests(const operation_progress& progress) {
   requests_.drop(progress.exporting.number);
 }
 
-bool split_merge_driver::may_send(const repeated_request& request) const noexcept {
+bool split_merge_driver::may_send(const retry_state& request) const noexcept {
   return request.number == 0 && request.not_before <= now_ && requests_.size() < options_.requests_max;
 }
 
-void split_merge_driver::again_later(repeated_request& request) const {
+void split_merge_driver::schedule_retry(retry_state& request) const {
   request.number = 0;
-  request.not_before = now_ + back_off(options_.backoff_min, options_.backoff_max, request.failures++);
+  request.not_before = now_ + exponential_backoff(options_.backoff_min, options_.backoff_max, request.failures++);
 }
 
 } // namespace kommander

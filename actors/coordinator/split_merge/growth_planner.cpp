@@ -9,15 +9,15 @@ namespace kommander {
 
 namespace {
 
-/// Larger reports count as this size, so that no sum of sizes overflows.
+/// Reported sizes are capped at this value, so that their sums cannot overflow.
 constexpr std::uint64_t counted_bytes_max = std::uint64_t{1} << 46;
 
-std::string size_in_words(std::uint64_t size) {
+std::string format_partition_size(std::uint64_t size) {
   return size >= std::uint64_t{10} << 20 ? std::to_string(size >> 20) + " MiB" : std::to_string(size >> 10) + " KiB";
 }
 
 /// True if a copy would add to the problem, or would probably fail.
-bool holds_growth_back(finding_code code) {
+bool blocks_resizing(finding_code code) {
   switch (code) {
     case finding_code::few_voters:
     case finding_code::compaction_stalled:
@@ -28,9 +28,9 @@ bool holds_growth_back(finding_code code) {
     case finding_code::disk_near_limit:
     case finding_code::sessions_near_limit:
     case finding_code::descriptors_near_limit:
-    case finding_code::certificate_near_end:
+    case finding_code::certificate_expiring:
     case finding_code::certificate_not_loaded:
-    case finding_code::credentials_refused:
+    case finding_code::credentials_rejected:
     case finding_code::credentials_differ:
     case finding_code::clock_skew:
     case finding_code::client_limit:
@@ -48,24 +48,24 @@ struct sized_partition {
   split_basis basis;
 };
 
-struct growth_obstacle {
+struct growth_blocker {
   std::string cause;
   std::string remedy;
-  bool is_lasting = true; ///< False: it usually ends by itself, so only a far too large partition has a finding.
+  bool is_persistent = true; ///< Transient blockers produce a finding only for a greatly oversized partition.
 };
 
 class growth_planner {
 public:
-  growth_planner(const partition_map& map, const diagnosis& judged, std::uint64_t split_bytes,
+  growth_planner(const partition_map& map, const diagnosis& report, std::uint64_t split_bytes,
                  const growth_history& history)
     : map_{map},
-      judged_{judged},
+      diagnosis_{report},
       split_bytes_{split_bytes},
       history_{history},
-      sizes_{sizes_in(judged, map, split_bytes)},
+      sizes_{replica_sizes_from(report, map, split_bytes)},
       nodes_{map, map.roster.in_role(member_role::voter), sizes_},
-      unwell_{find_unwell()} {
-    for (const auto& each : judged.partitions)
+      cluster_blocker_{find_cluster_blocker()} {
+    for (const auto& each : report.partitions)
       if (const auto* info = map.find(each.partition);
           info != nullptr && info->routed && info->state == partition_state::active && each.state_bytes != 0)
         partitions_.push_back({info, sizes_.of(info->id), each.basis});
@@ -86,7 +86,7 @@ public:
 private:
   // -- the cluster ------------------------------------------------------------------------------------------------
 
-  /// No majority counts on a read-only member, or on a new replica that still catches up.
+  /// No majority depends on a read-only member, or on a new replica that is still catching up.
   [[nodiscard]] bool concerns_voters(const finding& found) const {
     auto is_read_only = [&](const member_info& x) { return x.read_only && is_same_node(x.id, found.node); };
     auto moves = [this](partition_id id) {
@@ -97,9 +97,9 @@ private:
            && !(found.code == finding_code::replica_behind && std::ranges::all_of(found.partitions, moves));
   }
 
-  [[nodiscard]] std::optional<growth_obstacle> find_unwell() const {
-    for (const auto& found : judged_.findings)
-      if (holds_growth_back(found.code) && concerns_voters(found))
+  [[nodiscard]] std::optional<growth_blocker> find_cluster_blocker() const {
+    for (const auto& found : diagnosis_.findings)
+      if (blocks_resizing(found.code) && concerns_voters(found))
         return {{"the cluster has the finding " + std::string{to_string(found.code)},
                  "Correct that finding. The split then follows by itself.", false}};
     for (const auto& member : map_.roster.members)
@@ -114,18 +114,18 @@ private:
 
   [[nodiscard]] bool may_begin() const {
     auto has_ended = [](const operation_info& x) { return is_over(x.phase); };
-    return !plan_.next && !unwell_ && std::ranges::all_of(map_.operations, has_ended);
+    return !plan_.next && !cluster_blocker_ && std::ranges::all_of(map_.operations, has_ended);
   }
 
-  /// Returns a node that cannot take a copy of this size. No `replicas`: all voters. 0: there is none.
-  [[nodiscard]] raft_id without_room(const std::vector<raft_id>& replicas, std::uint64_t size) const {
+  /// Returns a node without space for a copy of this size, or 0. Empty `replicas` means all voters.
+  [[nodiscard]] raft_id node_without_space(const std::vector<raft_id>& replicas, std::uint64_t size) const {
     for (auto id : replicas.empty() ? map_.roster.in_role(member_role::voter) : replicas)
       if (!sizes_.fits(id, size))
         return id;
     return {};
   }
 
-  static bool is_present(const sized_partition& partition) {
+  static bool is_current(const sized_partition& partition) {
     return partition.basis.current == partition.info->current;
   }
 
@@ -135,13 +135,13 @@ private:
   }
 
   /// Reports a failed attempt. Returns true if the next one must wait.
-  bool backs_off(partition_id id, const std::string& operation) {
+  bool check_backoff(partition_id id, const std::string& operation) {
     auto failed = history_.failures.find(id);
     if (failed == history_.failures.end())
       return false;
     block(id, "{is|are} due for a " + operation + ", but the last attempt was rolled back: " + failed->second.reason,
-          "Correct this cause. The cluster tries again after growing pauses, of at most an hour.");
-    return !failed->second.may_repeat;
+          "Correct this cause. The cluster retries with a backoff of up to an hour.");
+    return !failed->second.may_retry;
   }
 
   // -- splits -----------------------------------------------------------------------------------------------------
@@ -153,7 +153,7 @@ private:
                                       : partition.bytes - std::min(partition.bytes, middle.bytes_below);
   }
 
-  [[nodiscard]] bool has_two_parts(const sized_partition& partition) const {
+  [[nodiscard]] bool has_split_point(const sized_partition& partition) const {
     const auto& range = partition.info->range;
     auto boundary = partition.basis.middle.key_hash;
     auto moving = moving_bytes(partition);
@@ -161,81 +161,83 @@ private:
            && std::min(moving, partition.bytes - moving) >= split_bytes_ / 8;
   }
 
-  /// Returns the voters of the new partition. Empty: it has no placement of its own.
+  /// Returns the new partition's voters. Empty if it has no placement of its own.
   [[nodiscard]] std::vector<raft_id> nodes_for_target(const sized_partition& source) const {
     partition_placement placement;
     placement.factor = source.info->placement.factor;
-    auto wanted = replicas_wanted(map_, placement, map_.roster.in_role(member_role::voter).size());
-    return nodes_.choose(wanted, {}, moving_bytes(source));
+    auto replica_count = target_replica_count(map_, placement, map_.roster.in_role(member_role::voter).size());
+    return nodes_.choose(replica_count, {}, moving_bytes(source));
   }
 
-  [[nodiscard]] std::optional<growth_obstacle> obstacle_to_split(const sized_partition& partition) const {
-    if (!is_present(partition))
-      return unwell_.value_or(growth_obstacle{"the leader has not reported the present size",
-                                              "Wait. The leader reports it after the last split or merge.", false});
+  [[nodiscard]] std::optional<growth_blocker> split_blocker(const sized_partition& partition) const {
+    if (!is_current(partition))
+      return cluster_blocker_.value_or(growth_blocker{"the leader has not reported the current size",
+                                                      "Wait. The leader reports it after the last split or merge.",
+                                                      false});
     if (!partition.basis.divisible)
       return {{"the state machine is not a divisible_state_machine",
                "Use a state machine that exports and imports ranges of keys, or set split_bytes to 0.", false}};
-    if (!has_two_parts(partition))
+    if (!has_split_point(partition))
       return {{"one key hash has nearly all the data",
-               "Keys with the same part before their last / stay together. Spread these data over several such "
-               "folders, delete some, or raise split_bytes."}};
-    if (judged_.partitions.size() > automatic_partitions_max) // with partition 0
+               "Keys with the same part before their last / stay together. Spread the data over several such "
+               "key groups, delete some, or raise split_bytes."}};
+    if (diagnosis_.partitions.size() > automatic_partitions_max) // the count includes partition 0
       return {{"the cluster has " + std::to_string(automatic_partitions_max)
                  + " partitions, the maximum for automatic splits",
                "Raise split_bytes on all nodes, or merge or remove partitions."}};
-    if (auto full = without_room(nodes_for_target(partition), moving_bytes(partition)))
-      return {{"the disk of " + member_name(map_.roster, full) + " has no room for the copy",
+    if (auto full = node_without_space(nodes_for_target(partition), moving_bytes(partition)))
+      return {{"the disk of " + member_name(map_.roster, full) + " has no space for the copy",
                "Free space there, or enlarge the disk. With a replication factor, another node also helps."}};
-    if (!unwell_ && partition.info->placement.phase != placement_phase::settled)
+    if (!cluster_blocker_ && partition.info->placement.phase != placement_phase::settled)
       return {{"replicas move", "Wait. The split follows the move.", false}};
-    return unwell_;
+    return cluster_blocker_;
   }
 
   void consider_split(const sized_partition& partition) {
     auto id = partition.info->id;
-    if (auto found = obstacle_to_split(partition)) {
-      if (found->is_lasting || partition.bytes / 2 > split_bytes_)
+    if (auto found = split_blocker(partition)) {
+      if (found->is_persistent || partition.bytes / 2 > split_bytes_)
         block(id, "{is|are} larger than split_bytes, and not split: " + found->cause, found->remedy);
       return;
     }
-    if (backs_off(id, "split") || !may_begin())
+    if (check_backoff(id, "split") || !may_begin())
       return;
     auto& split = begin(operation_kind::split, id);
     split.routed = true;
     split.boundary = partition.basis.middle.key_hash;
     split.replicas = nodes_for_target(partition);
-    plan_.why = "partition " + to_string(id) + " is split, because its " + size_in_words(partition.bytes)
-                + " exceed split_bytes (" + size_in_words(split_bytes_) + "). About "
-                + size_in_words(moving_bytes(partition)) + " move";
+    plan_.reason = "partition " + to_string(id) + " is split, because its " + format_partition_size(partition.bytes)
+                   + " exceed split_bytes (" + format_partition_size(split_bytes_) + "). About "
+                   + format_partition_size(moving_bytes(partition)) + " move";
   }
 
   // -- merges -----------------------------------------------------------------------------------------------------
 
   [[nodiscard]] bool may_merge(const sized_partition& partition) const {
-    return is_present(partition) && partition.basis.divisible && history_.long_small.contains(partition.info->id)
+    return is_current(partition) && partition.basis.divisible && history_.merge_candidates.contains(partition.info->id)
            && partition.info->placement.phase == placement_phase::settled;
   }
 
-  /// A merge keeps each boundary, factor and preferred leader that an operator has chosen.
-  static bool belong_together(const partition_info& lower, const partition_info& upper) {
+  /// A merge must preserve any boundary, replication factor or preferred leader that an operator chose.
+  static bool are_mergeable(const partition_info& lower, const partition_info& upper) {
     return lower.range.last + 1 == upper.range.first && upper.automatic_boundary
            && lower.placement.factor == upper.placement.factor && lower.preferred == upper.preferred;
   }
 
   void consider_merge(const sized_partition& lower, const sized_partition& upper) {
-    if (!belong_together(*lower.info, *upper.info) || !may_merge(lower) || !may_merge(upper)
+    if (!are_mergeable(*lower.info, *upper.info) || !may_merge(lower) || !may_merge(upper)
         || !is_small(lower.bytes + upper.bytes, split_bytes_))
       return;
     const auto& source = lower.bytes < upper.bytes ? lower : upper;
     const auto& survivor = lower.bytes < upper.bytes ? upper : lower;
-    if (backs_off(source.info->id, "merge") || !may_begin()
-        || without_room(survivor.info->placement.replicas, source.bytes))
+    if (check_backoff(source.info->id, "merge") || !may_begin()
+        || node_without_space(survivor.info->placement.replicas, source.bytes))
       return;
     begin(operation_kind::merge, source.info->id).target = survivor.info->id;
-    plan_.why = "partition " + to_string(source.info->id) + " is merged into partition " + to_string(survivor.info->id)
-                + ", because their " + size_in_words(lower.bytes + upper.bytes)
-                + " are below a quarter of split_bytes (" + size_in_words(split_bytes_) + ")";
+    plan_.reason = "partition " + to_string(source.info->id) + " is merged into partition "
+                   + to_string(survivor.info->id) + ", because their "
+                   + format_partition_size(lower.bytes + upper.bytes) + " are below a quarter of split_bytes ("
+                   + format_partition_size(split_bytes_) + ")";
   }
 
   map_begin& begin(operation_kind kind, partition_id source) {
@@ -247,35 +249,35 @@ private:
   }
 
   const partition_map& map_;
-  const diagnosis& judged_;
+  const diagnosis& diagnosis_;
   std::uint64_t split_bytes_;
   const growth_history& history_;
   replica_sizes sizes_;
-  replica_choice nodes_;
-  std::optional<growth_obstacle> unwell_; ///< Reason why no operation begins in the whole cluster.
+  replica_selector nodes_;
+  std::optional<growth_blocker> cluster_blocker_; ///< Blocks all operations, cluster-wide.
   std::vector<sized_partition> partitions_;
   growth_plan plan_;
 };
 
 } // namespace
 
-replica_sizes sizes_in(const diagnosis& judged, const partition_map& map, std::uint64_t split_bytes) {
+replica_sizes replica_sizes_from(const diagnosis& report, const partition_map& map, std::uint64_t split_bytes) {
   replica_sizes result;
   if (split_bytes != 0)
     result.full_bytes = std::min(split_bytes, counted_bytes_max);
-  for (const auto& each : judged.partitions)
+  for (const auto& each : report.partitions)
     if (each.partition && each.state_bytes != 0)
       result.bytes.emplace_hint(result.bytes.end(), each.partition, std::min(each.state_bytes, counted_bytes_max));
   for (const auto& member : map.roster.members)
-    for (const auto& each : judged.members)
-      if (is_same_node(each.node, member.id) && each.room_bytes != UINT64_MAX)
-        result.room.emplace(member.id, each.room_bytes);
+    for (const auto& each : report.members)
+      if (is_same_node(each.node, member.id) && each.available_bytes != UINT64_MAX)
+        result.available_bytes.emplace(member.id, each.available_bytes);
   return result;
 }
 
-growth_plan plan_growth(const partition_map& map, const diagnosis& judged, std::uint64_t split_bytes,
+growth_plan plan_growth(const partition_map& map, const diagnosis& report, std::uint64_t split_bytes,
                         const growth_history& history) {
-  return growth_planner{map, judged, split_bytes, history}.run();
+  return growth_planner{map, report, split_bytes, history}.run();
 }
 
 } // namespace kommander

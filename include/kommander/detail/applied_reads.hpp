@@ -13,37 +13,37 @@
 
 namespace kommander {
 
-/// Maximum time for which a replica keeps a read without new entries open.
-inline constexpr std::chrono::milliseconds applied_wait{3000};
+/// How long a replica holds a long poll open when there are no new entries.
+inline constexpr std::chrono::milliseconds feed_poll_timeout{3000};
 
 /// Maximum size of a page, in bytes. A page has at least one entry.
 inline constexpr std::uint64_t feed_page_bytes = std::uint64_t{256} << 10;
 
-/// Index above all entries.
-inline constexpr log_index after_all{std::numeric_limits<std::uint64_t>::max()};
+/// Sentinel that is greater than every index.
+inline constexpr log_index end_of_log{std::numeric_limits<std::uint64_t>::max()};
 
 enum class cursor_stage : std::uint8_t {
   seeking = 0,  ///< The owner of the first key is not known yet.
-  starting = 1, ///< The application has named the partition. Its keys are not known yet.
+  starting = 1, ///< The application chose the partition, whose keys are not known yet.
   reading = 2,  ///< The partition owns the keys at entry `next`.
-  arriving = 3, ///< The keys have left `source`. The entry with which they arrive is not known yet.
+  arriving = 3, ///< The keys have left `source`; their arrival index is not known yet.
 };
 
-/// Place of a feed for some keys. Each key of a feed has exactly one cursor, so its entries come once and in order.
+/// A feed's position for a key range. Each key has exactly one cursor, so its entries arrive once and in order.
 struct log_cursor {
   cursor_stage stage = cursor_stage::seeking;
   partition_id partition = {};
-  /// Next entry. 0: the first one that the leader has not applied. Arriving: next entry of `source`, or `after_all`.
+  /// Next entry; 0 is the first that the leader has not applied. While arriving, an index in `source` or `end_of_log`.
   log_index next = {};
   hash_range keys = {};
-  bool keyless = true; ///< True if entries without a key count, as entries of the first key of their partition.
-  bool routed = true;  ///< False if the partition owns no keys. `keys` then only selects entries.
-  /// Arriving: operation that moves the keys. Reading: last one with a fence that no unread entry precedes.
+  bool keyless = true; ///< Whether to include keyless entries, which count as their partition's first key.
+  bool routed = true;  ///< False for an unrouted partition, where `keys` is only a filter.
+  /// While arriving, the operation that moves the keys. While reading, the last one fenced before any unread entry.
   operation_id operation = {};
   partition_id source = {};
-  std::uint64_t cluster = 0; ///< Random id of the cluster. 0: not known yet.
-  /// Orders the places of a key in different partitions: at least the operation that has brought the keys to the partition that
-  /// the cursor reads or has left, and below the one that takes them away.
+  std::uint64_t cluster = 0; ///< Random cluster id, or 0 if not known yet.
+  /// Orders a key's positions across partitions. It is at least the operation that brought the keys to the partition
+  /// that the cursor reads or has left, and below the one that moves them out.
   operation_id era = {};
 
   friend bool operator==(const log_cursor&, const log_cursor&) = default;
@@ -61,23 +61,23 @@ struct log_cursor {
 /// Asks a replica for the applied entries at a cursor.
 struct read_applied {
   log_cursor from;
-  log_index until = after_all; ///< The page ends before this entry.
+  log_index until = end_of_log; ///< The page ends before this entry.
   std::uint64_t bytes_max = feed_page_bytes;
-  std::uint64_t turn = 0; ///< Selects the replica. 0: the nearest one. Each further number selects the next one.
-  bool waits = true;      ///< True if the answer waits for an entry, at most for `applied_wait`.
+  std::uint64_t turn = 0; ///< Selects the replica round-robin; 0 is the nearest.
+  bool waits = true;      ///< Whether to wait up to `feed_poll_timeout` for an entry.
 
   friend bool operator==(const read_applied&, const read_applied&) = default;
 };
 
-/// `snapshot_required`: this replica no longer has the entries, or does not know their results. `next` may then have the first place
-/// that it can serve.
+/// `snapshot_required` means that this replica no longer has the entries or their results. `next` may then hold the
+/// first position that it can serve.
 struct applied_page {
   status code = status::errored;
   raft_id leader = {};
-  std::string reason = {};           ///< Explanation for the user; empty on success.
-  std::vector<log_cursor> next = {}; ///< Cursors that replace the one of the request.
-  bytes entries = {};                ///< Encoded entries, one after the other.
-  partition_id merged = {};          ///< Partition without keys that arrives at the end of the page. 0: none.
+  std::string reason = {};           ///< Error message; empty on success.
+  std::vector<log_cursor> next = {}; ///< Cursors that replace the request's cursor.
+  bytes entries = {};                ///< Concatenated encoded entries.
+  partition_id merged = {};          ///< Unrouted partition merged in at the end of the page, or 0.
 
   friend bool operator==(const applied_page&, const applied_page&) = default;
 };

@@ -9,7 +9,7 @@ namespace kommander {
 
 std::string to_base64(std::string_view content);
 
-/// Unset unless `text` is base64 with its padding and without blanks.
+/// Returns nothing unless `text` is padded base64 without whitespace.
 std::optional<std::string> from_base64(std::string_view text);
 
 } // namespace kommander

@@ -1,5 +1,5 @@
-/// One vocabulary for CAF 0.17 and CAF 1.x: interfaces, inspection, registration, errors and settings. Every file that
-/// uses CAF includes this header. The spellings of a generation are in caf/, and in files that end with `_v0_17` or `_v1`.
+/// Compatibility layer for CAF 0.17 and 1.x: interfaces, inspection, registration, errors and settings. Every file that
+/// uses CAF includes it. Version-specific code lives in caf/ and in files ending in `_v0_17` or `_v1`.
 #pragma once
 
 #include <functional>
@@ -17,7 +17,7 @@ namespace kommander::cafx {
 
 // -- interfaces -----------------------------------------------------------------------------------------------------
 
-/// Typed actor handle, written like functions: `typed<answer(request), void(one_way)>`.
+/// A typed actor handle with function-style signatures: `typed<response(request), void(one_way)>`.
 template <class... Fs>
 using typed = caf::typed_actor<typename signature<Fs>::type...>;
 
@@ -25,10 +25,10 @@ using typed = caf::typed_actor<typename signature<Fs>::type...>;
 template <class Handle, class... Fs>
 using extended = typename Handle::template extend<typename signature<Fs>::type...>;
 
-/// True if a `Handle` can be used as a `Wanted`: it accepts the same messages with the same answers.
-template <class Wanted, class Handle>
+/// True if `Handle` implements `Interface`: it accepts the same messages with the same responses.
+template <class Interface, class Handle>
 inline constexpr bool understands =
-  caf::detail::tl_subset_of<typename Wanted::signatures, typename Handle::signatures>::value;
+  caf::detail::tl_subset_of<typename Interface::signatures, typename Handle::signatures>::value;
 
 /// True if a `Handle` accepts a `Request` as its only argument.
 template <class Handle, class Request>
@@ -36,46 +36,46 @@ inline constexpr bool accepts = caf::response_type_unbox<typename Handle::signat
 
 // -- actors ---------------------------------------------------------------------------------------------------------
 
-/// True if no message waits for `self` after the current one. Only for handlers of `self`: a handler that collects work
-/// then carries it out; otherwise the handler of the next message does.
+/// True if no message is queued behind the current one. Call it only from a handler of `self`. A batching handler
+/// flushes when this is true, and otherwise leaves that to the next message's handler.
 template <class Self>
 bool mailbox_is_empty(Self* self) {
   return self->mailbox().empty();
 }
 
-/// Replaces CAF's four default handlers, which write to standard output and end actors, by handlers that log. Call it
+/// Replaces CAF's four default handlers, which print to stdout and terminate the actor, with ones that log. Call it
 /// first in every actor.
 void use_library_handlers(caf::scheduled_actor* self);
 
-/// Makes `on_exit` run before monitors learn of the end; CAF 1.x then calls it again. Follows `use_library_handlers`.
+/// Runs `on_exit` before monitors are notified; CAF 1.x then runs it again. Call it after `use_library_handlers`.
 void clean_up_before_monitors(caf::scheduled_actor* self);
 
 /// Puts `content` into the mailbox of `receiver`. `sender` and `context` may be null.
 void enqueue(const caf::strong_actor_ptr& receiver, caf::strong_actor_ptr sender, caf::message content,
              execution_context* context, caf::message_id id = caf::make_message_id());
 
-/// True if `actor` has ended, or is a handle of a lost connection. `actor` is not null.
+/// True if `actor` has terminated or its connection is lost. `actor` must not be null.
 bool has_ended(const caf::strong_actor_ptr& actor);
 
-/// Takes the answer to a request, or null and the error.
-using answer_handler = std::function<void(message_content* answer, const caf::error& why)>;
+/// Receives a response, or null and an error.
+using response_handler = std::function<void(message_content* response, const caf::error& error)>;
 
-/// Gives an error to the handlers of all requests that `self` has sent and that have no answer yet. `quit` would drop them.
+/// Fails all outstanding requests sent by `self`, whose handlers `quit` would silently drop.
 void fail_open_requests(caf::scheduled_actor& self);
 
-/// Refuses a `function` that waits for actors, on a thread that these actors may need. `instead`: first remedy, or empty.
+/// Fails if the blocking `function` is called on a shared actor thread. `instead` optionally suggests an alternative.
 failure_or<done> may_block(std::string_view function, std::string_view instead = {});
 
 // -- errors ---------------------------------------------------------------------------------------------------------
 
-/// Returns the text of an error.
-std::string describe(const caf::actor_system& system, const caf::error& why);
+/// Formats an error.
+std::string describe(const caf::actor_system& system, const caf::error& error);
 
 /// Returns an error of the category `kommander::status`.
 caf::error status_error(status code, const std::string& reason);
 
-/// True if `why` has this category.
-bool is_status_error(const caf::error& why) noexcept;
+/// True if `error` has the category `kommander::status`.
+bool is_status_error(const caf::error& error) noexcept;
 
 // -- bytes ----------------------------------------------------------------------------------------------------------
 
@@ -90,18 +90,17 @@ inline void append(byte_buffer& to, std::span<const char> more) {
 
 // -- configuration --------------------------------------------------------------------------------------------------
 
-/// Sets a number of CAF's own configuration. `name` lacks the prefix "caf.", for example "scheduler.max-threads".
+/// Sets a numeric CAF setting. Omit the "caf." prefix from `name`, as in "scheduler.max-threads".
 void set_number(caf::actor_system_config& config, std::string_view name, std::size_t value);
 
-/// Registers the library's errors. Applies settings against two problems of CAF: processor use when idle, and busy actors
-/// that delay others.
+/// Registers the library's errors, and tunes CAF so that it uses no CPU when idle and busy actors cannot starve others.
 void prepare(caf::actor_system_config& config);
 
-/// Target of an option that checks its values by itself. CAF keeps its address.
+/// Backing state of a self-validating option. CAF keeps a pointer to it.
 struct option {
   std::string type;                                    ///< Accepted values, for the help.
-  std::function<void(const caf::config_value&)> store; ///< Takes each value, right or wrong.
-  /// Converts and checks a text of the command line. Unset: the text is wrong.
+  std::function<void(const caf::config_value&)> store; ///< Receives every value, valid or not.
+  /// Parses and validates a command-line argument. Returns nothing if it is invalid.
   std::function<std::optional<caf::config_value>(const std::string&)> parse;
   caf::config_option::meta_state meta{};
 };
@@ -109,11 +108,11 @@ struct option {
 caf::config_option make_option(const std::string& group, const std::string& name, const std::string& text,
                                option& target);
 
-/// Returns a replacement for CAF's option --help, which prints `preface` first. CAF keeps its address.
+/// Returns a replacement for CAF's --help option that prints `preface` first. CAF keeps a pointer to `preface`.
 caf::config_option make_help_option(const caf::config_option& original, std::string& preface);
 
-/// Returns the arguments of the command line that CAF has not read.
-std::vector<std::string> unread_arguments(const caf::actor_system_config& config);
+/// Returns the command-line arguments that CAF did not consume.
+std::vector<std::string> unparsed_arguments(const caf::actor_system_config& config);
 
 // -- metrics --------------------------------------------------------------------------------------------------------
 
@@ -122,10 +121,10 @@ inline constexpr bool has_metric_registry = major_version >= 1;
 /// Copies samples in Prometheus' text format to CAF's registry, if there is one. Each gets the label `node`.
 void publish_metrics(caf::actor_system& system, const std::string& node, const std::string& text);
 
-// -- fields of messages ---------------------------------------------------------------------------------------------
+// -- message fields ---- ---------------------------------------------------------------------------------------------
 
-/// Passes the fields of a message to CAF's inspector. Those that a later release has added follow as one text. So an older
-/// program skips them, and a newer one keeps their defaults if they are missing.
+/// Passes a message's fields to a CAF inspector. Fields added in later releases are packed into one trailing string, so
+/// older programs can skip them and newer ones keep the defaults if they are absent.
 template <class Inspector, class... Added, class... Fields>
 inspect_result<Inspector> inspect_fields(Inspector& f, [[maybe_unused]] std::tuple<Added&...> added,
                                          Fields&... fields) {
@@ -135,7 +134,7 @@ inspect_result<Inspector> inspect_fields(Inspector& f, [[maybe_unused]] std::tup
   } else {
     if (!is_loading<Inspector>)
       packed = std::apply([](auto&... values) { return cafx::save(nullptr, values...); }, added);
-    // An older sender knows only the first of these fields.
+    // An older sender may know only a prefix of these fields.
     auto unpack = [&](auto&... values) {
       std::string_view rest = packed;
       auto next = [&](auto& value) {
@@ -152,8 +151,8 @@ inspect_result<Inspector> inspect_fields(Inspector& f, [[maybe_unused]] std::tup
 
 } // namespace kommander::cafx
 
-/// Declares `inspect` for a message type, in the namespace of the type. CAF needs it for each message, so only one file
-/// compiles the fields.
+/// Declares `inspect` for a message type, in the type's namespace. CAF needs it for every message; defining it out of
+/// line compiles the fields only once.
 #define KOMMANDER_INSPECTED(type)                                                                                      \
   void is_inspected(std::type_identity<type>);                                                                         \
   KOMMANDER_EACH_INSPECTOR(KOMMANDER_DECLARE_INSPECT, type)
@@ -161,7 +160,7 @@ inspect_result<Inspector> inspect_fields(Inspector& f, [[maybe_unused]] std::tup
 /// Defines it in a source file, for example `KOMMANDER_INSPECT(propose, x.partition, x.type)`; `x` is the message.
 #define KOMMANDER_INSPECT(type, ...) KOMMANDER_INSPECT_WITH(type, () __VA_OPT__(, ) __VA_ARGS__)
 
-/// The same with the fields that later releases have added: `KOMMANDER_INSPECT_WITH(propose, (x.more), x.partition)`.
+/// Variant for fields added in later releases: `KOMMANDER_INSPECT_WITH(propose, (x.more), x.partition)`.
 #define KOMMANDER_INSPECT_WITH(type, added, ...)                                                                       \
   template <class Inspector>                                                                                           \
   static auto inspect_fields(Inspector& f, [[maybe_unused]] type& x) {                                                 \

@@ -16,12 +16,12 @@ struct ReadOptions;
 
 namespace kommander::detail {
 
-/// Returns the environment with which a database must be opened for `checked_iterator`. `base` must outlive it. Null: the system's.
-/// `files`, unless null, replaces the file system of `base`.
+/// Returns the environment that a database must be opened with to use `checked_iterator`. `base` must outlive it; null
+/// selects the default. If set, `files` replaces the file system of `base`.
 std::unique_ptr<rocksdb::Env> checked_env(rocksdb::Env* base, std::shared_ptr<rocksdb::FileSystem> files = nullptr);
 
-/// Replaces `DB::NewIterator`. After a failed read, the iterator is invalid and has the error as its status, before it has shown a
-/// wrong record. The table files must have XXH3 checksums. It may override `table_filter` and `readahead_size`.
+/// Replaces `DB::NewIterator`. A failed read invalidates the iterator and sets its status before it can return a wrong
+/// record. Requires table files with XXH3 checksums. May override `table_filter` and `readahead_size`.
 std::unique_ptr<rocksdb::Iterator> checked_iterator(rocksdb::DB& db, rocksdb::ReadOptions options);
 
 } // namespace kommander::detail

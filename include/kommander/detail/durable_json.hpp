@@ -1,5 +1,5 @@
-/// JSON of the application's types, for the HTTP port and the tool (include/reference/durable-json.md). The templates only
-/// describe a type. actors/durable/json.cpp converts between its encoded bytes and JSON.
+/// JSON mapping of application types, for the HTTP port and kommanderctl (include/reference/durable-json.md). These
+/// templates only describe a type; actors/durable/ converts between encoded bytes and JSON.
 #pragma once
 
 #include <cstdint>
@@ -14,10 +14,10 @@ namespace kommander::detail {
 
 struct shape;
 
-/// Fills in the shape of one type. A shape names its parts by such functions, so a recursive type has a finite shape.
+/// Fills in a type's shape. Shapes refer to their parts through such functions, which keeps recursive types finite.
 using shape_source = void (*)(shape&);
 
-/// Decodes a value and encodes it again. The result has all fields of this release.
+/// Decodes and re-encodes a value, so that it has all fields of this release.
 using rewriter = void (*)(value_reader&, value_writer&);
 
 struct shape {
@@ -46,12 +46,12 @@ struct shape {
 
   form is = form::structure;
   const char* name = "";                        ///< Name of a struct.
-  std::int64_t min = 0;                         ///< Lowest integer. Below 0: the type is signed.
+  std::int64_t min = 0;                         ///< Lowest integer; negative for signed types.
   std::uint64_t max = 0;                        ///< Highest integer.
-  std::intmax_t numerator = 0, denominator = 0; ///< Unit of a duration, in seconds. 0: it is no duration.
+  std::intmax_t numerator = 0, denominator = 0; ///< A duration's unit in seconds; 0 for other types.
   std::vector<part> parts;
-  rewriter rewrite = nullptr; ///< Only for a struct with fields. It gives their defaults.
-  /// Only for a set or a map. Reads elements in any order, and writes the container. Returns its size.
+  rewriter rewrite = nullptr; ///< For structs with fields: supplies their defaults.
+  /// For sets and maps: reads elements in any order, writes the sorted container and returns its size.
   std::size_t (*sort)(value_reader&, std::size_t count, value_writer&) = nullptr;
 };
 
@@ -142,7 +142,7 @@ void shape_of(shape& to) {
   }
 }
 
-/// Returns the JSON of encoded data. Errors: those of `decode`.
+/// Converts encoded data to JSON. Fails like `decode`.
 failure_or<std::string> json_of_shape(shape_source type, rewriter rewrite, const bytes& data);
 
 template <class T>
@@ -150,14 +150,14 @@ failure_or<std::string> json_of_encoded(const bytes& data) {
   return detail::json_of_shape(shape_of<T>, rewrite_value<T>, data);
 }
 
-/// Message of a durable actor at the HTTP port.
+/// A durable actor message that is offered to clients.
 struct http_offer {
-  std::string type = {};    ///< Lasting name of the actor's type.
-  std::string message = {}; ///< Lasting name of the message.
+  std::string type = {};    ///< Stable name of the actor type.
+  std::string message = {}; ///< Stable name of the message type.
   bool is_read = false;
-  shape_source message_shape = nullptr; ///< Null: only the client port offers the message.
-  shape_source answer_shape = nullptr;  ///< Null: the handler returns nothing.
-  failure_or<std::string> (*answer_json)(const bytes&) = nullptr;
+  shape_source message_shape = nullptr;  ///< Null if offered only on the client port.
+  shape_source response_shape = nullptr; ///< Null if the handler returns nothing.
+  failure_or<std::string> (*response_json)(const bytes&) = nullptr;
 };
 
 template <class T, class Message>

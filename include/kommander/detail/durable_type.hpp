@@ -1,4 +1,4 @@
-/// Templates behind kommander/durable.hpp: they check the application's structs, and describe them without their types.
+/// The templates behind kommander/durable.hpp, which check the application's structs and erase their types.
 #pragma once
 
 #include <chrono>
@@ -21,9 +21,9 @@ class context;
 template <class Message>
 struct rejected;
 
-/// Full name of a durable actor.
+/// Identifies a durable actor.
 struct durable_id {
-  std::string type; ///< Name in the `KOMMANDER_FIELDS` of its struct.
+  std::string type; ///< The actor type's name in `KOMMANDER_FIELDS`.
   std::string name; ///< Name of the actor within its type; 1 to `durable_name_bytes_max` bytes.
 
   friend auto operator<=>(const durable_id&, const durable_id&) = default;
@@ -34,20 +34,20 @@ KOMMANDER_FIELDS(durable_id, type, name)
 
 namespace kommander::detail {
 
-/// Message or effect without its type.
+/// An encoded message or effect.
 struct packed {
-  std::string type; ///< Lasting name.
+  std::string type; ///< Stable type name.
   bytes payload;
 };
 KOMMANDER_FIELDS(packed, type, payload)
 
 using table_rows = std::vector<std::pair<std::string, bytes>>;
 
-/// Rounds up, and limits the delay to 10,000 years. A negative one counts as 0.
+/// Rounds up and clamps the delay to between 0 and 10,000 years.
 std::chrono::milliseconds bounded_delay(std::chrono::duration<double, std::milli> delay) noexcept;
 
-/// Surroundings of one run of a handler. Each function throws for a wrong argument.
-class turn {
+/// The runtime's side of one handler invocation. Invalid arguments throw.
+class invocation {
 public:
   [[nodiscard]] virtual const durable_id& self() const noexcept = 0;
   [[nodiscard]] virtual const std::optional<durable_id>& sender() const noexcept = 0;
@@ -59,19 +59,19 @@ public:
   virtual void emit(packed effect) = 0;
   virtual void destroy() = 0;
 
-  /// Returns the number of an empty table; never 0.
+  /// Allocates the number of a new, empty table; never 0.
   virtual std::uint64_t new_table() = 0;
   virtual void drop_table(std::uint64_t table) = 0;
   virtual std::optional<bytes> get_row(std::uint64_t table, std::string_view key) = 0;
   virtual table_rows list_rows(std::uint64_t table, std::string_view first, std::size_t limit) = 0;
-  /// `value` unset: removes the row.
+  /// An unset `value` deletes the row.
   virtual void set_row(std::uint64_t table, std::string_view key, std::optional<bytes> value) = 0;
 
-  /// Notes that `decode` has failed. The run then fails, even if the handler catches the exception.
-  virtual void note_unreadable(const failure& why) = 0;
+  /// Makes the invocation fail after a `decode` error, even if the handler catches the exception.
+  virtual void record_decode_error(const failure& error) = 0;
 
 protected:
-  ~turn() = default;
+  ~invocation() = default;
 };
 
 template <class T>
@@ -100,10 +100,10 @@ T value_or_throw(failure_or<T> found) {
 }
 
 template <class T>
-T unpack(const bytes& data, turn& in) {
+T unpack(const bytes& data, invocation& in) {
   auto found = decode<T>(data);
   if (!found)
-    in.note_unreadable(found.error());
+    in.record_decode_error(found.error());
   return value_or_throw(std::move(found));
 }
 
@@ -116,7 +116,7 @@ std::string take_ordered_text(std::string_view& in);
 
 inline constexpr std::uint64_t sign_bit = std::uint64_t{1} << 63;
 
-/// Appends bytes that compare as the keys do. All integers have eight bytes, so a later release can widen them.
+/// Appends an order-preserving key encoding. All integers take eight bytes, so a later release can widen them.
 template <class Key>
 void put_ordered(std::string& out, const Key& key) {
   if constexpr (plain_integer<Key>) {
@@ -164,15 +164,15 @@ Key from_ordered(std::string_view in) {
   return detail::take_ordered<Key>(in);
 }
 
-/// Part of a table that is stored with its actor.
+/// The table metadata stored with its actor.
 struct table_head {
-  std::uint64_t number = 0; ///< 0: the table has no rows.
+  std::uint64_t number = 0; ///< 0 if the table has no rows.
   std::uint64_t size = 0;
-  std::string floor = {}; ///< No key is below it. So a queue never walks over its removed rows again.
+  std::string floor = {}; ///< Lower bound of all keys, so a queue never rescans its deleted rows.
 };
 KOMMANDER_FIELDS(table_head, number, size, floor)
 
-/// Table of bytes. It cannot be copied or assigned, because its rows would have two owners, or none.
+/// A type-erased table. Not copyable or assignable, because its rows would end up with two owners or none.
 class table_base {
 public:
   table_base() = default;
@@ -189,7 +189,7 @@ public:
 
   void clear();
 
-  /// Returns what the actor's encoding has in the place of a field.
+  /// Returns what the actor's encoding stores for a field.
   template <class Field>
   static auto& stored_part(Field& field) {
     if constexpr (std::is_base_of_v<table_base, Field>)
@@ -198,16 +198,16 @@ public:
       return field;
   }
 
-  /// Connects a field with its rows, if it is a table.
+  /// If the field is a table, binds it to the invocation that provides its rows.
   template <class Field>
-  static void attach([[maybe_unused]] Field& field, [[maybe_unused]] turn& to) {
+  static void attach([[maybe_unused]] Field& field, [[maybe_unused]] invocation& to) {
     if constexpr (std::is_base_of_v<table_base, Field>)
-      static_cast<table_base&>(field).turn_ = &to;
+      static_cast<table_base&>(field).invocation_ = &to;
   }
 
 protected:
-  /// Throws if the table is no member of an actor in a handler.
-  [[nodiscard]] turn& in() const;
+  /// Throws unless the table is a member of an actor whose handler is running.
+  [[nodiscard]] invocation& in() const;
   [[nodiscard]] std::optional<bytes> get_row(const std::string& key) const;
   [[nodiscard]] table_rows list_rows(const std::string& first, std::size_t limit) const;
   void put_row(const std::string& key, bytes value);
@@ -215,7 +215,7 @@ protected:
 
 private:
   mutable table_head head_;
-  turn* turn_ = nullptr;
+  invocation* invocation_ = nullptr;
 };
 
 template <class T>
@@ -224,7 +224,7 @@ struct check_encoding<T> {
   static_assert(has_encoding<T>, "a table must be a direct member of a durable actor: use a std::map in other places");
 };
 
-/// An actor as it is stored: each table is only its head.
+/// The stored form of an actor, in which each table is reduced to its head.
 template <class T>
 struct stored_actor {
   T object{};
@@ -256,29 +256,29 @@ template <class T>
 using messages_of = decltype(kommander_durable_messages(fields_of<T>{}));
 
 template <class T, class Message>
-concept handles_alone = requires(T& object, const Message& message) {
+concept handles_without_context = requires(T& object, const Message& message) {
   object.on(message);
 };
 
 template <class T, class Message, class Context = context>
-concept handles_with = requires(T& object, const Message& message, Context& here) {
-  object.on(message, here);
+concept handles_with_context = requires(T& object, const Message& message, Context& ctx) {
+  object.on(message, ctx);
 };
 
 template <class T, class Message>
-concept handles = handles_alone<T, Message> || handles_with<T, Message>;
+concept handles = handles_without_context<T, Message> || handles_with_context<T, Message>;
 
 template <class T, class Message>
-concept reads = handles_alone<const T, Message> || handles_with<const T, Message, const context>;
+concept reads = handles_without_context<const T, Message> || handles_with_context<const T, Message, const context>;
 
-/// Calls the handler. A read gets a constant object.
+/// Calls the handler. Reads get a const object.
 template <class T, class Message, class Context>
-auto call_handler(T& object, const Message& message, Context& here) {
+auto call_handler(T& object, const Message& message, Context& ctx) {
   auto& target = static_cast<std::conditional_t<reads<T, Message>, const T&, T&>>(object);
-  if constexpr (handles_alone<T, Message>)
+  if constexpr (handles_without_context<T, Message>)
     return target.on(message);
-  else if constexpr (handles_with<T, Message>)
-    return target.on(message, static_cast<std::conditional_t<reads<T, Message>, const Context&, Context&>>(here));
+  else if constexpr (handles_with_context<T, Message>)
+    return target.on(message, static_cast<std::conditional_t<reads<T, Message>, const Context&, Context&>>(ctx));
 }
 
 /// Result of a handler; may be `void`.
@@ -286,39 +286,40 @@ template <class T, class Message>
 using handler_result =
   decltype(detail::call_handler(std::declval<T&>(), std::declval<const Message&>(), std::declval<context&>()));
 
-/// First mistake in a message or its handler. Later ones may follow from it.
-enum class handler_mistake { none, no_fields, has_table, no_handler, two_handlers, wrong_answer };
+/// The first error in a message or its handler. Later ones may be mere consequences.
+enum class handler_error { none, no_fields, has_table, no_handler, two_handlers, wrong_response };
 
 template <class T, class Message>
-constexpr handler_mistake mistake_of_handler() {
+constexpr handler_error handler_error_of() {
   if constexpr (!has_fields<Message>)
-    return handler_mistake::no_fields;
+    return handler_error::no_fields;
   else if constexpr (!std::is_copy_constructible_v<Message>)
-    return handler_mistake::has_table;
+    return handler_error::has_table;
   else if constexpr (!handles<T, Message>)
-    return handler_mistake::no_handler;
-  else if constexpr (handles_alone<T, Message> && handles_with<T, Message>)
-    return handler_mistake::two_handlers;
+    return handler_error::no_handler;
+  else if constexpr (handles_without_context<T, Message> && handles_with_context<T, Message>)
+    return handler_error::two_handlers;
   else if constexpr (!std::is_void_v<handler_result<T, Message>> && !has_encoding<handler_result<T, Message>>)
-    return handler_mistake::wrong_answer;
+    return handler_error::wrong_response;
   else
-    return handler_mistake::none;
+    return handler_error::none;
 }
 
-// Only the functions `report_…` have assertions. No type or constant depends on them, so a failed one causes no further errors.
-template <class T, class Message, handler_mistake Found = mistake_of_handler<T, Message>()>
+// Only the `report_…` functions assert. No type or constant depends on them, so a failure causes no follow-up errors.
+template <class T, class Message, handler_error Found = handler_error_of<T, Message>()>
 void report_handler() {
-  static_assert(Found != handler_mistake::no_fields,
+  static_assert(Found != handler_error::no_fields,
                 "this message needs KOMMANDER_FIELDS(type, members...) before KOMMANDER_DURABLE");
-  static_assert(Found != handler_mistake::has_table,
+  static_assert(Found != handler_error::has_table,
                 "this message cannot be copied: a table must be a direct member of a durable actor");
-  static_assert(Found != handler_mistake::no_handler, "this message needs a public handler: on(const Message&), or "
-                                                      "on(const Message&, kommander::context&)");
-  static_assert(Found != handler_mistake::two_handlers,
+  static_assert(Found != handler_error::no_handler, "this message needs a public handler: on(const Message&), or "
+                                                    "on(const Message&, kommander::context&)");
+  static_assert(Found != handler_error::two_handlers,
                 "this message has a handler with a context and one without: remove one");
-  static_assert(Found != handler_mistake::wrong_answer,
-                "the answer to this message has no encoding: return void, a struct with KOMMANDER_FIELDS, or a type of "
-                "include/reference/encoding.md");
+  static_assert(
+    Found != handler_error::wrong_response,
+    "the response to this message has no encoding: return void, a struct with KOMMANDER_FIELDS, or a type of "
+    "include/reference/encoding.md");
 }
 
 template <class T, class... Messages>
@@ -333,7 +334,7 @@ void report_definition() {
 template <class T>
 void report_actor() {
   static_assert(durable_struct<T>,
-                "this type is no durable actor: write KOMMANDER_DURABLE(type, messages...) after it");
+                "this type is not a durable actor: write KOMMANDER_DURABLE(type, messages...) after it");
 }
 
 template <class Receiver, class Message, bool IsListed>
@@ -344,10 +345,10 @@ void report_message() {
 template <class T, class... Messages>
 constexpr bool is_well_defined(message_list<Messages...>) {
   return has_fields<T> && std::is_default_constructible_v<T> && sizeof...(Messages) > 0
-         && ((mistake_of_handler<T, Messages>() == handler_mistake::none) && ...);
+         && ((handler_error_of<T, Messages>() == handler_error::none) && ...);
 }
 
-/// False after a mistake, which has its own error. The caller then compiles nothing that would add errors.
+/// False after an error that is reported elsewhere. The caller then skips code that would add follow-up errors.
 template <class T>
 constexpr bool check_actor() {
   if constexpr (durable_struct<T>)
@@ -368,7 +369,7 @@ constexpr bool check_message() {
 
 // -- descriptions ---------------------------------------------------------------------------------------------------
 
-/// Object of the application.
+/// A type-erased application object.
 class durable_object {
 public:
   virtual ~durable_object() = default;
@@ -376,23 +377,23 @@ public:
 };
 
 struct durable_handler {
-  std::string message;       ///< Lasting name.
+  std::string message;       ///< Stable type name.
   bool is_rejection = false; ///< True if the handler takes `rejected<Message>`.
   bool is_read = false;
-  /// Runs the handler, and returns its encoded answer, which is empty for `void`. `reason`: that of a rejection.
-  bytes (*run)(durable_object& object, const bytes& payload, const std::string& reason, turn& in) = nullptr;
-  failure_or<std::string> (*json)(const bytes& payload) = nullptr; ///< Shows the message.
+  /// Runs the handler and returns its encoded response, empty for `void`. `reason` is for `rejected` handlers.
+  bytes (*run)(durable_object& object, const bytes& payload, const std::string& reason, invocation& in) = nullptr;
+  failure_or<std::string> (*json)(const bytes& payload) = nullptr; ///< Formats the message.
 };
 
 struct durable_type {
   std::string name;
-  /// Returns the object with this state, or a default one. Its tables use `in`. Throws if it cannot read the state.
-  std::unique_ptr<durable_object> (*load)(const std::optional<bytes>& state, turn& in) = nullptr;
-  failure_or<std::string> (*json)(const bytes& state) = nullptr; ///< Shows the state.
+  /// Decodes the object, or default-constructs it, and binds its tables to `in`. Throws if decoding fails.
+  std::unique_ptr<durable_object> (*load)(const std::optional<bytes>& state, invocation& in) = nullptr;
+  failure_or<std::string> (*json)(const bytes& state) = nullptr; ///< Formats the state.
   std::vector<durable_handler> handlers = {};
   std::vector<std::string> (*fields)() = nullptr; ///< Returns the names in `KOMMANDER_FIELDS`.
 
-  /// Null: there is none.
+  /// Returns null if there is no such handler.
   [[nodiscard]] const durable_handler* find(std::string_view message, bool is_rejection = false) const noexcept;
 };
 
@@ -407,18 +408,18 @@ public:
     return encode(stored);
   }
 
-  static std::unique_ptr<durable_object> load(const std::optional<bytes>& state, turn& in) {
-    auto made = std::make_unique<object_of>();
+  static std::unique_ptr<durable_object> load(const std::optional<bytes>& state, invocation& in) {
+    auto instance = std::make_unique<object_of>();
     if (state) {
       value_reader from{state->view()};
-      detail::get_value(from, made->stored);
+      detail::get_value(from, instance->stored);
       if (auto error = from.finish()) {
-        in.note_unreadable(*error);
+        in.record_decode_error(*error);
         throw std::runtime_error{error->message};
       }
     }
-    for_each_field(made->stored.object, [&](const char*, auto& field) { table_base::attach(field, in); });
-    return made;
+    for_each_field(instance->stored.object, [&](const char*, auto& field) { table_base::attach(field, in); });
+    return instance;
   }
 
   static std::vector<std::string> fields() {
@@ -429,20 +430,20 @@ public:
   }
 
   template <class Message, class Context = context>
-  static bytes run(durable_object& object, const bytes& payload, const std::string&, turn& in) {
-    Context here{in};
+  static bytes run(durable_object& object, const bytes& payload, const std::string&, invocation& in) {
+    Context ctx{in};
     auto& own = static_cast<object_of&>(object).stored.object;
     if constexpr (std::is_void_v<handler_result<T, Message>>)
-      return detail::call_handler(own, unpack<Message>(payload, in), here), bytes{};
+      return detail::call_handler(own, unpack<Message>(payload, in), ctx), bytes{};
     else
-      return encode(detail::call_handler(own, unpack<Message>(payload, in), here));
+      return encode(detail::call_handler(own, unpack<Message>(payload, in), ctx));
   }
 
   template <class Message, class Context = context>
-  static bytes run_rejection(durable_object& object, const bytes& payload, const std::string& reason, turn& in) {
-    Context here{in};
+  static bytes run_rejection(durable_object& object, const bytes& payload, const std::string& reason, invocation& in) {
+    Context ctx{in};
     detail::call_handler(static_cast<object_of&>(object).stored.object,
-                         rejected<Message>{unpack<Message>(payload, in), reason}, here);
+                         rejected<Message>{unpack<Message>(payload, in), reason}, ctx);
     return {};
   }
 
@@ -456,12 +457,12 @@ void add_handlers(durable_type& to, message_list<Messages...>) {
    ...);
 }
 
-template <class T, class Given>
+template <class T, class Argument>
 concept accepts_argument = requires(T& object) {
-  object.on(std::declval<Given>());
+  object.on(std::declval<Argument>());
 }
-|| requires(T& object, context& here) {
-  object.on(std::declval<Given>(), here);
+|| requires(T& object, context& ctx) {
+  object.on(std::declval<Argument>(), ctx);
 };
 
 template <class T, class... Messages>
@@ -470,7 +471,7 @@ void add_rejections(durable_type& to, message_list<Messages...>) {
     static_assert(
       handles<
         T, rejected<Message>> || !(accepts_argument<T, rejected<Message>&> || accepts_argument<T, rejected<Message>&&>),
-      "the handler of a rejection takes a constant: on(const kommander::rejected<Message>&)");
+      "the handler of a rejection takes a const reference: on(const kommander::rejected<Message>&)");
     if constexpr (handles<T, rejected<Message>>) {
       durable_handler next{name_of<Message>(), true, reads<T, rejected<Message>>,
                            object_of<T>::template run_rejection<Message>, json_of_encoded<Message>};
@@ -481,7 +482,7 @@ void add_rejections(durable_type& to, message_list<Messages...>) {
   (add(std::type_identity<Messages>{}), ...);
 }
 
-/// `Receivers`: the types to which `T` may send.
+/// `Receivers` are the types that `T` may send to.
 template <class T, class... Receivers>
 durable_type describe() {
   durable_type type{name_of<T>(), object_of<T>::load, json_of_encoded<stored_actor<T>>, {}, object_of<T>::fields};

@@ -4,7 +4,7 @@
 /// length and the bytes. A reader never reads beyond its input, never allocates more than its input contains, and
 /// remembers the first error: read everything, then check `ok()`.
 ///
-/// One function describes a type for both directions. It stands in the namespace of the type:
+/// A single function in the type's namespace describes it for both reading and writing:
 ///
 ///     template <class Codec>
 ///     void fields(Codec& codec, heartbeat& beat) {
@@ -12,11 +12,11 @@
 ///       codec(beat.commit, beat.round);
 ///     }
 ///
-/// `writer(beat)` and `reader(beat)` then use it. The codec is a `byte_writer`, which changes nothing, or a
-/// `byte_reader`.
+/// `writer(beat)` and `reader(beat)` then use it. The codec is a `byte_reader`, or a `byte_writer`, which never
+/// modifies the value.
 ///
-/// A value that another release may read begins with the number of its format (formats.hpp): `writer.formatted(beat)`.
-/// A later release adds a field with `codec.since(2, beat.more)`.
+/// Values that another release may read start with a format version (formats.hpp): `writer.formatted(beat)`. A later
+/// release adds a field with `codec.since(2, beat.more)`.
 #pragma once
 
 #include <algorithm>
@@ -39,10 +39,10 @@
 
 namespace kommander {
 
-/// Appends values to a string of the caller.
+/// Appends values to a caller-owned string.
 class byte_writer {
 public:
-  /// `format`: format of the reader. `formatted` chooses it by itself.
+  /// `format` is the reader's format. `formatted` picks one automatically.
   explicit byte_writer(std::string& out, std::uint8_t format = format_min) noexcept : out_{out}, format_{format} {
     // nop
   }
@@ -72,19 +72,19 @@ public:
 
   static constexpr bool reads = false; ///< For checks that only a reader needs.
 
-  /// Writes each value by its type: integers as varints, texts with their length, other types by their `fields`.
+  /// Writes integers as varints, strings with a length prefix, and other types through their `fields`.
   template <class... Ts>
   void operator()(const Ts&... values) {
     (put_value(values), ...);
   }
 
-  /// Writes the number of the oldest format that holds the values, and then the values.
+  /// Writes the oldest format version that can represent the values, followed by the values.
   template <class... Ts>
   void formatted(const Ts&... values) {
     formatted_by([&] { (*this)(values...); });
   }
 
-  /// The same for what `put_content` writes. It may be called more than once.
+  /// Like `formatted`, for whatever `put_content` writes. May call it more than once.
   template <class F>
   void formatted_by(F put_content) {
     auto begin = out_.size();
@@ -92,7 +92,7 @@ public:
       out_.resize(begin);
   }
 
-  /// Writes fields that format `first` has added. An older format holds the value only if they are empty or 0.
+  /// Writes fields added in format `first`. An older format suffices only if they are all empty or 0.
   template <class... Ts>
   void since(std::uint8_t first, const Ts&... values) {
     if (format_ >= first)
@@ -110,13 +110,13 @@ public:
     put_byte(static_cast<std::uint8_t>(bits));
   }
 
-  /// Writes a value of an enumeration. A reader refuses values above `last`.
+  /// Writes an enum. A reader rejects values above `last`.
   template <class Enum>
   void choice(Enum value, Enum /*last*/) {
     put_byte(static_cast<std::uint8_t>(value));
   }
 
-  /// Writes a number. A reader refuses values above `max`.
+  /// Writes a number. A reader rejects values above `max`.
   template <class T>
   void number(const T& value, std::uint64_t /*max*/) {
     put_varint(value);
@@ -132,12 +132,12 @@ public:
     put_fixed64(value.value());
   }
 
-  /// Writes at most `max` bytes of a text. A reader refuses longer ones.
+  /// Writes a string, truncated to `max` bytes. A reader rejects longer ones.
   void text(std::string_view value, std::size_t max) {
     put_bytes(value.substr(0, max));
   }
 
-  /// Writes the number of elements, and each of them with `put_element`. A reader refuses more than `max` elements.
+  /// Writes the number of elements, and each of them with `put_element`. A reader rejects more than `max` elements.
   template <class List, class F>
   void list(List& elements, std::size_t /*max*/, F put_element) {
     put_varint(elements.size());
@@ -150,7 +150,7 @@ public:
     list(elements, max, [this](const auto& element) { this->put_value(element); });
   }
 
-  /// Writes the content of a variant. Its index is written before, as one byte.
+  /// Writes a variant's content. The caller has already written its index as one byte.
   template <class... Ts>
   void alternative(const std::variant<Ts...>& value, std::size_t /*index*/) {
     std::visit(*this, value);
@@ -163,7 +163,7 @@ public:
     alternative(value, value.index());
   }
 
-  /// Makes a reader refuse its input if the condition is false.
+  /// Makes a reader reject its input if the condition is false.
   void require(bool /*condition*/) const noexcept {
     // nop
   }
@@ -192,7 +192,7 @@ private:
 
   std::string& out_;
   std::uint8_t format_;
-  std::uint8_t needed_ = format_min; ///< Oldest format that holds the value, as far as it is written.
+  std::uint8_t needed_ = format_min; ///< Oldest format that can represent what was written so far.
 };
 
 /// Reads the output of a `byte_writer`. The input must stay valid. Payloads are slices of `owner`.
@@ -202,7 +202,7 @@ public:
     // nop
   }
 
-  /// Reads memory of the caller. `get_bytes` then makes copies.
+  /// Reads from caller-owned memory. `get_bytes` then makes copies.
   static byte_reader borrowing(std::string_view input) noexcept {
     byte_reader reader{bytes{}};
     reader.rest_ = input;
@@ -219,14 +219,14 @@ public:
     return next;
   }
 
-  /// Refuses values above 64 bits and encodings that are longer than necessary.
+  /// Rejects values above 64 bits and overlong encodings.
   std::uint64_t get_varint() {
     return !rest_.empty() && static_cast<std::uint8_t>(rest_.front()) < 0x80 ? get_byte() : get_long_varint();
   }
 
   std::uint64_t get_fixed64();
   std::string_view get_view(); ///< Content of a byte string; empty after an error.
-  bytes get_bytes();           ///< The same as a slice of the owner.
+  bytes get_bytes();           ///< Content of a byte string, as a slice of the owner.
 
   template <class Tag>
   tagged_number<Tag> get_number() {
@@ -267,14 +267,14 @@ public:
     (get_value(values), ...);
   }
 
-  /// Refuses formats that this release does not know.
+  /// Rejects formats that this release does not know.
   template <class... Ts>
   void formatted(Ts&... values) {
     get_format();
     (*this)(values...);
   }
 
-  /// Reads the number of a format. Later calls of `since` follow it.
+  /// Reads the format version, which governs later calls of `since`.
   std::uint8_t get_format() {
     format_ = get_byte();
     require(format_ >= format_min && format_ <= format_max());
@@ -288,7 +288,7 @@ public:
       (*this)(values...);
   }
 
-  /// Refuses other bits.
+  /// Rejects unknown bits.
   template <class... Flags>
   void flags(Flags&... values) {
     unsigned bits = get_byte();
@@ -326,7 +326,7 @@ public:
     auto count = get_varint();
     require(count <= max && count <= rest_.size()); // an element has at least one byte
     if constexpr (requires { elements.reserve(count); })
-      elements.reserve(std::min<std::uint64_t>(ok_ ? count : 0, reserved_max)); // `count` may be a lie
+      elements.reserve(std::min<std::uint64_t>(ok_ ? count : 0, reserved_max)); // `count` is untrusted
     for (; ok_ && count > 0; --count)
       get_element(elements.emplace_back());
   }
@@ -336,7 +336,7 @@ public:
     list(elements, max, [this](auto& element) { this->get_value(element); });
   }
 
-  /// Refuses keys that do not ascend. Each map has only one valid encoding.
+  /// Rejects unsorted keys, so that each map has only one valid encoding.
   template <class Map, class = typename Map::mapped_type>
   void list(Map& elements) {
     for (auto count = get_varint(); ok_ && count > 0; --count) {

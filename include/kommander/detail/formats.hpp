@@ -1,8 +1,8 @@
-/// Numbers of the formats in which nodes exchange messages and write records. Free of CAF.
+/// Versions of the wire and disk format. Free of CAF.
 ///
-/// A release that adds a field, a message or a kind of entry has the next number. `byte_writer::since` marks what is new.
-/// A node writes each value in the oldest format that holds it. New features wait until `partition_map::format` has
-/// their number, so an older release can read everything until all members can read the new format.
+/// A release that adds a field, message or entry kind takes the next version and marks the additions with
+/// `byte_writer::since`. Each value is written in the oldest format that can represent it. New features wait for
+/// `partition_map::format` to reach their version, so older releases can read everything until all members upgrade.
 #pragma once
 
 #include <cstdint>

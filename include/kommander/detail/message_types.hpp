@@ -1,5 +1,4 @@
-/// Type ids of the messages, for CAF. Part of kommander/messages.hpp, which declares the messages. Their fields are listed in
-/// actors/caf/fields.cpp.
+/// CAF type ids for the messages in kommander/messages.hpp. Their fields are listed in actors/caf/fields.cpp.
 #pragma once
 
 #include "kommander/messages.hpp"
@@ -71,11 +70,11 @@ KOMMANDER_INSPECTED(partition_load)
 KOMMANDER_INSPECTED(split_basis)
 KOMMANDER_INSPECTED(blocked_resize)
 KOMMANDER_INSPECTED(partition_status)
-KOMMANDER_INSPECTED(resting_replica)
+KOMMANDER_INSPECTED(quiesced_replica)
 KOMMANDER_INSPECTED(stalled_work)
-KOMMANDER_INSPECTED(figure_column)
-KOMMANDER_INSPECTED(figure_row)
-KOMMANDER_INSPECTED(figure_table)
+KOMMANDER_INSPECTED(metric_column)
+KOMMANDER_INSPECTED(metric_row)
+KOMMANDER_INSPECTED(metric_table)
 KOMMANDER_INSPECTED(reported_problem)
 KOMMANDER_INSPECTED(application_report)
 KOMMANDER_INSPECTED(audit_line)
@@ -90,7 +89,7 @@ KOMMANDER_INSPECTED(log_cursor)
 KOMMANDER_INSPECTED(read_applied)
 KOMMANDER_INSPECTED(applied_page)
 
-/// Makes these types known to CAF. `setup` calls it.
+/// Registers these types with CAF. Called by `setup`.
 void register_messages(caf::actor_system_config& config);
 
 } // namespace kommander
@@ -113,8 +112,8 @@ KOMMANDER_LOCAL_MESSAGE(20'790, kommander::get_clock)
 KOMMANDER_LOCAL_MESSAGE(20'791, kommander::hybrid_clock)
 
 // The library uses the type ids 20000 to 20999. An application's own ids begin at `caf::first_custom_type_id`.
-// Messages between processes have the ids up to 20199, which never change: add new types at the end. Local messages have
-// those up to 20899. With CAF 1.x, the messages of durable actors get free ids from 19999 downwards.
+// Remote messages use ids up to 20199, which must never change, so append new types. Local messages use ids up to
+// 20899. With CAF 1.x, durable actor messages get free ids from 19999 downwards.
 CAF_BEGIN_TYPE_ID_BLOCK(kommander_messages, 20'000)
 CAF_ADD_TYPE_ID(kommander_messages, (kommander::propose))
 CAF_ADD_TYPE_ID(kommander_messages, (kommander::propose_result))

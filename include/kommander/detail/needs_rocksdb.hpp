@@ -1,4 +1,4 @@
-/// Marks the functions that a build with `KOMMANDER_ROCKSDB=OFF` lacks. A call then gets a clear error from the compiler.
+/// Marks functions that are unavailable with `KOMMANDER_ROCKSDB=OFF`, so that calling one gives a clear compiler error.
 #pragma once
 
 #ifdef KOMMANDER_WITHOUT_ROCKSDB // from the CMake target, or from pkg-config

@@ -10,10 +10,10 @@
 
 namespace kommander {
 
-/// Requests a vote (Raft paper, section 5.2), or with `pre_vote` asks for the vote's outcome (thesis, section 9.6).
+/// Requests a vote (Raft paper, section 5.2) or a pre-vote (thesis, section 9.6).
 struct vote_request {
   bool pre_vote = false;
-  bool transfer = false; ///< True if the leader hands over by this election. Leader stickiness does not apply.
+  bool transfer = false; ///< True for a leadership transfer, which bypasses leader stickiness.
   log_position last;     ///< Last entry of the candidate.
 
   friend bool operator==(const vote_request&, const vote_request&) = default;
@@ -22,7 +22,7 @@ struct vote_request {
 struct vote_reply {
   bool pre_vote = false;
   bool granted = false;
-  /// Wall clock of the sender in milliseconds since 1970. 0: unknown. Affects only the clock of the log, not votes.
+  /// The sender's wall clock in milliseconds since 1970, or 0 if unknown. Affects only the log clock, not votes.
   std::uint64_t clock = 0;
 
   friend bool operator==(const vote_reply&, const vote_reply&) = default;
@@ -39,32 +39,32 @@ struct append_request {
 
 struct append_reply {
   bool rejected = false;
-  /// Accepted: last index that matches the leader's log and is durable here. Rejected: the `previous.index` that did
-  /// not match.
+  /// If accepted, the last index that matches the leader's log and is durable here. If rejected, the mismatched
+  /// `previous.index`.
   log_index index;
-  /// Rejected: position for the next attempt. Term of the entry at `previous.index`, or of the last entry if the log is
-  /// shorter, and first index of that term. Both are 0 if there is none.
+  /// If rejected, a hint for the next attempt: the term at `previous.index`, or the last term if the log is shorter,
+  /// and that term's first index. Both are 0 if there is none.
   log_position conflict;
-  /// Rejected: last index in the log of the sender.
+  /// If rejected, the sender's last index.
   log_index last;
-  /// True if the sender refused the entries only because its disk queue is full. The leader then waits until a
+  /// True if the sender rejected the entries only because its disk queue is full. The leader then waits until a
   /// heartbeat reply is no longer `saturated`. `index` is meaningless.
   bool saturated = false;
-  /// True if feeds read the sender. The leader then tells the commit of its last entry at once, not with the next heartbeat.
+  /// True if feeds read from the sender. The leader then announces its last entry's commit without awaiting a
+  /// heartbeat.
   bool awaits_commit = false;
 
   friend bool operator==(const append_reply&, const append_reply&) = default;
 };
 
-/// Shows that the leader is alive. `commit` is the lower one of the leader's commit index and the receiver's match
-/// index, with the entry's term. The receiver commits only if its log contains this entry, so a disk that lost
-/// acknowledged entries cannot commit others.
+/// Asserts leadership. `commit` is the minimum of the leader's commit index and the receiver's match index, with that
+/// entry's term. The receiver commits only if its log contains this entry, so a disk that lost acknowledged entries
+/// cannot commit different ones.
 struct heartbeat {
   log_position commit;
-  std::uint64_t round = 0; ///< Returned in the reply.
-  bool sleep = false;      ///< True if the log ends at `commit`. A receiver with the same log may become quiescent.
-  /// True if the receiver needs compacted entries, but the sender's state machine does not export its state. Only for
-  /// display.
+  std::uint64_t round = 0; ///< Echoed in the reply.
+  bool sleep = false;      ///< True if the log ends at `commit`. A receiver with the same log may quiesce.
+  /// True if the receiver needs compacted entries but the sender's state machine cannot export. Informational only.
   bool snapshot_required = false;
   /// Last entry that no peer needs from the sender's log. The receiver keeps later ones, because it may lead next.
   log_index unneeded = {};
@@ -72,28 +72,27 @@ struct heartbeat {
   friend bool operator==(const heartbeat&, const heartbeat&) = default;
 };
 
-/// Answer to a heartbeat. Round 0 is not an answer: it says that the sender is awake.
+/// Response to a heartbeat. Round 0 is unsolicited and announces that the sender is no longer quiesced.
 struct heartbeat_reply {
   std::uint64_t round = 0;
-  bool quiesced = false;      ///< True if the sender needs no further heartbeats.
-  bool saturated = false;     ///< True if the sender's disk queue is full, so that it refuses entries.
-  bool quarantined = false;   ///< True if the sender's log may lack acknowledged entries, and it has not caught up.
-  bool machine_hangs = false; ///< True if the sender's state machine hangs, has thrown, or still restores.
-  bool disk_full = false;     ///< True if the sender has used up the room on its disk, except for the reserve.
-  bool wants_state = false;   ///< True if the sender wants a snapshot, although it may have all entries.
+  bool quiesced = false;       ///< True if the sender needs no further heartbeats.
+  bool saturated = false;      ///< True if the sender's disk queue is full, so that it rejects entries.
+  bool quarantined = false;    ///< True if the sender's log may lack acknowledged entries, and it has not caught up.
+  bool machine_hangs = false;  ///< True if the sender's state machine hangs, has thrown, or is still restoring.
+  bool disk_full = false;      ///< True if only the reserve is left on the sender's disk.
+  bool wants_snapshot = false; ///< True if the sender wants a snapshot even though it may have all entries.
 
   friend bool operator==(const heartbeat_reply&, const heartbeat_reply&) = default;
 };
 
-/// Tells the receiver to start an election at once, because the leader hands over (thesis, section 3.10).
+/// Tells the target of a leadership transfer to start an election immediately (thesis, section 3.10).
 struct timeout_now {
   friend bool operator==(const timeout_now&, const timeout_now&) = default;
 };
 
-/// Question of a replica with a log that may lack acknowledged entries, to its leader; see
-/// actors/raft/raft_core_quarantine.cpp.
+/// Sent to the leader by a replica whose log may lack acknowledged entries; see actors/raft/raft_core_quarantine.cpp.
 struct catch_up_request {
-  std::uint64_t nonce = 0; ///< Returned in the reply. Unique over all restarts of a node.
+  std::uint64_t nonce = 0; ///< Echoed in the reply. Unique across restarts of a node.
   log_index last;          ///< Last entry of the sender.
 
   friend bool operator==(const catch_up_request&, const catch_up_request&) = default;
@@ -109,10 +108,10 @@ struct catch_up_reply {
   friend bool operator==(const catch_up_reply&, const catch_up_reply&) = default;
 };
 
-/// A follower asks its leader for the index that it must apply before it answers its waiting reads (thesis, section
-/// 6.4). Repeated until there is an answer.
+/// Asks the leader which index a follower must apply before serving its pending reads (thesis, section 6.4).
+/// Retransmitted until there is a reply.
 struct read_index_request {
-  std::uint64_t request = 0; ///< Returned in the reply. Ascending per sender, also over restarts.
+  std::uint64_t request = 0; ///< Echoed in the reply. Increases per sender, even across restarts.
 
   friend bool operator==(const read_index_request&, const read_index_request&) = default;
 };
@@ -125,52 +124,51 @@ struct read_index_reply {
   friend bool operator==(const read_index_reply&, const read_index_reply&) = default;
 };
 
-/// Part of a leader's snapshot, for a peer that needs compacted entries; see
-/// actors/raft/snapshot_sender.hpp.
+/// A chunk of the leader's snapshot, for a peer that needs compacted entries; see actors/raft/snapshot_sender.hpp.
 struct snapshot_chunk {
-  std::uint64_t session = 0;     ///< Ascending per sender until it restarts.
+  std::uint64_t session = 0;     ///< Increases per sender until it restarts.
   log_position position;         ///< Last entry that the snapshot includes.
-  log_index configuration_index; ///< Index of the configuration as of `position`. 0: the group's first one.
+  log_index configuration_index; ///< Index of the configuration at `position`, or 0 for the initial one.
   bytes configuration;           ///< Payload of that `config` entry. Empty if the index is 0.
   std::uint64_t offset = 0;      ///< Position of `data` in the snapshot.
   bytes data;
   std::uint64_t digest = 0; ///< Digest of all data up to the end of `data`, and of the fields above except `session`;
                             ///< see `chain_digest`.
-  bool last = false;        ///< True if this is the last part.
+  bool last = false;        ///< True if this is the last chunk.
 
   friend bool operator==(const snapshot_chunk&, const snapshot_chunk&) = default;
 };
 
-enum class snapshot_answer : std::uint8_t {
-  wants,     ///< The receiver needs the part at `offset`. 0: the session starts again.
+enum class snapshot_response : std::uint8_t {
+  wants,     ///< The receiver needs the chunk at `offset`; 0 restarts the session.
   installed, ///< The receiver's log and state machine durably contain everything up to `index`.
-  refused,   ///< The receiver does not accept this snapshot.
+  rejected,  ///< The receiver does not accept this snapshot.
 };
 
 struct snapshot_reply {
   std::uint64_t session = 0;
-  snapshot_answer answer = snapshot_answer::wants;
+  snapshot_response response = snapshot_response::wants;
   std::uint64_t offset = 0;
   log_index index; ///< Installed: last entry of the snapshot.
 
   friend bool operator==(const snapshot_reply&, const snapshot_reply&) = default;
 };
 
-/// Request from one node to another, independent of partitions. The answer is a `node_answer`. Both may be lost.
+/// A node-to-node RPC, independent of partitions. Both it and its `node_response` may be lost.
 struct node_call {
-  std::uint64_t id = 0; ///< Returned in the answer. Unique over all restarts of a node.
+  std::uint64_t id = 0; ///< Echoed in the response. Unique across restarts of a node.
   bytes body;           ///< See actors/peers/node_request.hpp.
-  raft_id target = {};  ///< Node to which the receiver passes the call on. 0: the call is for the receiver.
-  raft_id origin = {};  ///< Node for which the sender passes the call on. 0: the call is the sender's own.
+  raft_id target = {};  ///< Node to relay the call to, or 0 if it is for the receiver.
+  raft_id origin = {};  ///< Node that the call is relayed for, or 0 if it is the sender's own.
 
   friend bool operator==(const node_call&, const node_call&) = default;
 };
 
-struct node_answer {
+struct node_response {
   std::uint64_t id = 0;
   bytes body;
 
-  friend bool operator==(const node_answer&, const node_answer&) = default;
+  friend bool operator==(const node_response&, const node_response&) = default;
 };
 
 /// Message between the failure detectors of two nodes, independent of partitions. It may be lost.
@@ -183,7 +181,7 @@ struct node_gossip {
 using raft_message_body =
   std::variant<vote_request, vote_reply, append_request, append_reply, heartbeat, heartbeat_reply, timeout_now,
                catch_up_request, catch_up_reply, read_index_request, read_index_reply, snapshot_chunk, snapshot_reply,
-               node_call, node_answer, node_gossip>;
+               node_call, node_response, node_gossip>;
 
 /// Message between two members of a partition's group.
 struct raft_message {
@@ -195,7 +193,7 @@ struct raft_message {
 
   friend bool operator==(const raft_message&, const raft_message&) = default;
 
-  /// Returns the size that counts against limits in bytes.
+  /// Returns the size charged against byte limits.
   [[nodiscard]] std::size_t weight() const noexcept {
     std::size_t sum = 64;
     if (const auto* append = std::get_if<append_request>(&body))
@@ -205,24 +203,24 @@ struct raft_message {
       sum += 64 + chunk->configuration.size() + chunk->data.size();
     if (const auto* call = std::get_if<node_call>(&body))
       sum += call->body.size();
-    if (const auto* answer = std::get_if<node_answer>(&body))
-      sum += answer->body.size();
+    if (const auto* response = std::get_if<node_response>(&body))
+      sum += response->body.size();
     if (const auto* gossip = std::get_if<node_gossip>(&body))
       sum += gossip->body.size();
     return sum;
   }
 
-  /// True if the message is for the node, and not for the core of a partition.
+  /// True if the message is for the node rather than a partition's core.
   [[nodiscard]] bool is_between_nodes() const noexcept {
-    return std::holds_alternative<node_call>(body) || std::holds_alternative<node_answer>(body)
+    return std::holds_alternative<node_call>(body) || std::holds_alternative<node_response>(body)
            || std::holds_alternative<node_gossip>(body);
   }
 
-  /// True if the message must not wait behind queued entries: all but appends with entries, chunks, calls and answers.
+  /// True if the message must not queue behind entries: everything except non-empty appends, chunks and RPCs.
   [[nodiscard]] bool is_control() const noexcept {
     const auto* append = std::get_if<append_request>(&body);
     return (append == nullptr || append->entries.empty()) && !std::holds_alternative<snapshot_chunk>(body)
-           && !std::holds_alternative<node_call>(body) && !std::holds_alternative<node_answer>(body);
+           && !std::holds_alternative<node_call>(body) && !std::holds_alternative<node_response>(body);
   }
 };
 

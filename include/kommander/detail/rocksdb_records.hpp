@@ -1,7 +1,7 @@
-/// Finds damage at which RocksDB would never return from `DB::Open`, or would delete data. Free of CAF and of RocksDB's headers.
+/// Detects corruption that would make RocksDB's `DB::Open` hang or delete data. Free of CAF and RocksDB headers.
 ///
-/// Its manifests and log files consist of blocks of 32 KiB with fragments: checksum (4), length (2), type (1), payload. If one flipped
-/// bit gives a fragment the type of a recycled file, RocksDB 9.10 reads this fragment again without end. The library recycles no files.
+/// Manifests and log files consist of 32 KiB blocks of fragments: checksum (4), length (2), type (1), payload. If a bit
+/// flip turns the type into a recyclable one, RocksDB 9.10 rereads that fragment forever. We never recycle files.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +12,7 @@
 
 namespace kommander::detail {
 
-/// True if a fragment of the file has a type of recycled files. An intact file has none.
+/// True if any fragment has a recyclable type, which never happens in an intact file.
 inline bool has_recycled_fragment(const std::filesystem::path& file) {
   constexpr std::size_t header_bytes = 7;
   std::ifstream in{file, std::ios::binary};
@@ -32,8 +32,8 @@ inline bool has_recycled_fragment(const std::filesystem::path& file) {
   return false;
 }
 
-/// Stores the name and the synced size of the manifest. RocksDB takes a shortened manifest for the result of a crash, and deletes
-/// the files that it no longer names. The record needs no sync, because it may lag. Its repetition reveals a torn write.
+/// Records the manifest's name and synced size. RocksDB mistakes a truncated manifest for a crash and deletes the files
+/// it no longer lists. The record may lag, so it needs no sync. It is written twice to detect torn writes.
 template <class Database>
 void record_manifest_size(Database& db) {
   std::vector<std::string> names;
@@ -51,24 +51,24 @@ void record_manifest_size(Database& db) {
     }
 }
 
-/// Returns the error for a manifest that is lost, shortened or has such a fragment. It names the file. Empty: there is none.
-inline std::string damage_in_manifest(const std::filesystem::path& folder) {
-  if (!std::filesystem::exists(folder / "CURRENT"))
-    for (const auto& file : std::filesystem::directory_iterator{folder})
+/// Returns an error naming the file if the manifest is missing, truncated or has such a fragment; otherwise empty.
+inline std::string find_manifest_corruption(const std::filesystem::path& directory) {
+  if (!std::filesystem::exists(directory / "CURRENT"))
+    for (const auto& file : std::filesystem::directory_iterator{directory})
       if (auto kind = file.path().extension();
           kind == ".sst" || kind == ".blob" || (kind == ".log" && file.path().stem().native().starts_with('0')))
-        return "Corruption: the file " + (folder / "CURRENT").string() + " is missing";
+        return "Corruption: the file " + (directory / "CURRENT").string() + " is missing";
   std::string name, recorded, recorded_again;
   std::uint64_t size = 0, size_again = 0;
-  std::ifstream{folder / "CURRENT"} >> name;
-  std::ifstream{folder / "manifest-size"} >> recorded >> size >> recorded_again >> size_again;
+  std::ifstream{directory / "CURRENT"} >> name;
+  std::ifstream{directory / "manifest-size"} >> recorded >> size >> recorded_again >> size_again;
   if (std::error_code unknown; recorded == name && recorded_again == name && size == size_again
-                               && std::filesystem::file_size(folder / name, unknown) < size)
-    return "Corruption: the file " + (folder / name).string() + " is shorter than the " + std::to_string(size)
+                               && std::filesystem::file_size(directory / name, unknown) < size)
+    return "Corruption: the file " + (directory / name).string() + " is shorter than the " + std::to_string(size)
            + " bytes that were durable";
-  if (!name.starts_with("MANIFEST-") || !has_recycled_fragment(folder / name))
+  if (!name.starts_with("MANIFEST-") || !has_recycled_fragment(directory / name))
     return {};
-  return "Corruption: the file " + (folder / name).string() + " has a record with a wrong type";
+  return "Corruption: the file " + (directory / name).string() + " has a record with a wrong type";
 }
 
 } // namespace kommander::detail

@@ -1,4 +1,4 @@
-/// The state "this node's store has failed", shared by the store, its node and the replicas. Thread-safe, and free of CAF.
+/// The failure and rebuild state of a store, shared with its node and the replicas. Thread-safe and free of CAF.
 ///
 /// actors/store/failures.md describes the transitions.
 #pragma once
@@ -17,8 +17,8 @@ namespace kommander::detail {
 class store_health {
 public:
   struct report {
-    std::string failure;        ///< First error of the current database. Empty: none.
-    std::string blocker;        ///< Why the rebuild cannot start, and the remedy. Empty: not known.
+    std::string failure;        ///< First error of the current database, if any.
+    std::string blocker;        ///< Why the rebuild cannot start and how to fix that, if known.
     bool is_rebuilding = false; ///< True while a replica may still lack its state.
     std::uint64_t rebuilds = 0; ///< Number of finished rebuilds.
   };
@@ -48,24 +48,24 @@ public:
     return !is_stopped_ && (!state_.is_rebuilding || complete_.contains(id));
   }
 
-  /// Records damage that no request has met. The store keeps serving, because it may be the last copy.
-  void note_damage(const std::string& what) {
+  /// Records corruption that no request has hit yet. The store keeps serving, because it may be the last copy.
+  void record_corruption(const std::string& what) {
     std::lock_guard guard{mutex_};
     if (state_.failure.empty())
       state_.failure = what;
   }
 
-  void stop(const std::string& why) {
-    note_damage(why);
+  void stop(const std::string& reason) {
+    record_corruption(reason);
     is_stopped_ = true;
   }
 
-  void note_blocker(const std::string& why) {
+  void record_blocker(const std::string& reason) {
     std::lock_guard guard{mutex_};
-    state_.blocker = why;
+    state_.blocker = reason;
   }
 
-  void note_replaced() {
+  void record_replacement() {
     std::lock_guard guard{mutex_};
     state_ = {{}, {}, true, state_.rebuilds};
     complete_.clear();

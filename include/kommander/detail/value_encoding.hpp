@@ -1,4 +1,4 @@
-/// Templates and macros behind kommander/encoding.hpp. include/reference/encoding.md defines the bytes, which never change.
+/// Templates and macros behind kommander/encoding.hpp. include/reference/encoding.md defines the frozen format.
 #pragma once
 
 #include <algorithm>
@@ -19,7 +19,7 @@
 #include "kommander/status.hpp"
 #include "kommander/types.hpp"
 
-// KOMMANDER_EACH(f, a, b) is f(a), f(b). Each scan of the preprocessor takes one argument.
+// KOMMANDER_EACH(f, a, b) expands to f(a), f(b). Each preprocessor rescan consumes one argument.
 #define KOMMANDER_EACH(macro, ...) KOMMANDER_SCAN_64(KOMMANDER_EACH_NEXT(macro, __VA_ARGS__))
 #define KOMMANDER_EACH_NEXT(macro, first, ...)                                                                         \
   macro(first) __VA_OPT__(, KOMMANDER_EACH_LATER KOMMANDER_CALL(macro, __VA_ARGS__))
@@ -38,7 +38,7 @@ inline constexpr std::size_t depth_max = 64;
 
 // -- types with an encoding -----------------------------------------------------------------------------------------
 
-/// Leads the look-up to the functions of `KOMMANDER_FIELDS`, in the namespace of `T`.
+/// ADL tag that finds the functions of `KOMMANDER_FIELDS` in the namespace of `T`.
 template <class T>
 struct fields_of {};
 
@@ -56,12 +56,12 @@ inline constexpr bool is_instance<Template<Arguments...>, Template> = true;
 template <class T, class... Types>
 concept one_of = (std::is_same_v<T, Types> || ...);
 
-/// Without `char`, because its sign depends on the processor.
+/// Excludes `char`, whose signedness depends on the platform.
 template <class T>
 concept plain_integer = one_of<T, signed char, unsigned char, short, unsigned short, int, unsigned, long, unsigned long,
                                long long, unsigned long long>;
 
-/// Only an enumeration with a fixed underlying type can hold each number of it.
+/// Only an enum with a fixed underlying type can hold every value of that type.
 template <class T>
 concept fixed_enum = std::is_enum_v<T> && requires {
   T{std::underlying_type_t<T>{}};
@@ -119,7 +119,7 @@ std::uint64_t largest_nominal_size(std::type_identity<std::variant<Ts...>>) {
   return std::max({detail::nominal_size<std::remove_const_t<Ts>>()...});
 }
 
-/// Returns about `sizeof(T)`, but the same number with each compiler. So all replicas refuse the same data.
+/// Approximates `sizeof(T)` independently of the compiler, so that all replicas reject the same data.
 template <class T>
 std::uint64_t nominal_size() {
   if constexpr (has_fields<T>) {
@@ -160,10 +160,10 @@ public:
     --depth_;
   }
 
-  /// Writes the number of elements of a container. `size`: their `nominal_size`.
+  /// Writes a container's element count. `size` is the `nominal_size` of an element.
   void put_count(std::size_t count, std::uint64_t size);
 
-  /// Throws if a reader would refuse the memory of the elements.
+  /// Throws if the elements would exceed a reader's memory limit.
   bytes finish();
 
 private:
@@ -224,7 +224,7 @@ void put_value(value_writer& out, const T& value) {
 /// Keeps the first error. After it, all values are 0 or empty.
 class value_reader {
 public:
-  /// Place for the text of an error. Null: outside of all structs, or of their fields.
+  /// Location for error messages. The pointers are null outside a struct or field.
   struct place {
     const char* type = nullptr;
     const char* field = nullptr;
@@ -238,10 +238,10 @@ public:
   std::uint64_t get_fixed();
   std::string_view get_text();
 
-  /// Returns a number of elements, fields or bytes. Each of them takes at least one byte of the remaining data.
+  /// Reads a count of elements, fields or bytes, each of which needs at least one byte of the remaining data.
   std::size_t get_count();
 
-  /// The same for the elements of a container, if the limit of memory allows them. `size`: their `nominal_size`.
+  /// Reads an element count and checks it against the memory limit. `size` is the `nominal_size` of an element.
   std::size_t get_count(std::uint64_t size);
 
   /// Returns the number of fields in the data, and changes `at`.
@@ -252,7 +252,7 @@ public:
   /// Fails with `unknown_fields`, unless `found <= known` or no data remain for the unknown part.
   void expect_known(const char* what, std::uint64_t found, std::size_t known);
 
-  /// Returns the error, if any. Remaining data are one.
+  /// Returns the error, if any. Trailing data is an error.
   std::optional<failure> finish();
 
   [[nodiscard]] bool ok() const noexcept {
@@ -296,7 +296,7 @@ void get_variant(value_reader& in, T& value, std::index_sequence<Indexes...>) {
   ((in.ok() && index == Indexes ? detail::get_value(in, value.template emplace<Indexes>()) : void()), ...);
 }
 
-/// Reserves no memory: the count may be a lie. Keys must ascend, so a set or a map has only one encoding.
+/// Reserves no memory, because the count is untrusted. Keys must be sorted, so a set or map has only one encoding.
 template <class T>
 void get_elements(value_reader& in, T& value) {
   value.clear();

@@ -1,5 +1,5 @@
-/// Tests of durable actors (include/reference/durable-testing.md): a whole cluster in virtual time, or one actor without any
-/// cluster. Works with any test framework: a failed check throws `cluster_failure`.
+/// Test kit for durable actors (include/reference/durable-testing.md): a whole cluster in virtual time, or a single
+/// actor on its own. Works with any test framework: a failed check throws `cluster_failure`.
 ///
 ///   kommander::testing::durable_cluster<account> bank;
 ///   bank.call<account>("ann", deposit{5});
@@ -7,7 +7,7 @@
 ///   bank.split(bank.partition_of<account>("ann"));
 ///   bank.check_replicas();
 ///
-///   kommander::testing::lone_actor<account> ann{"ann"};
+///   kommander::testing::standalone_actor<account> ann{"ann"};
 ///   auto balance = ann.call(deposit{5});
 #pragma once
 
@@ -30,49 +30,49 @@
 
 namespace kommander::testing {
 
-/// Answer of `T` to a message: the result of its handler, or `done` for a handler without one.
+/// The response type of `T` for a message: the handler's return type, or `done` for `void`.
 template <class T, class Message, class Result = detail::handler_result<T, Message>>
-using answer_to_message = std::conditional_t<std::is_void_v<Result>, done, Result>;
+using response_to_message = std::conditional_t<std::is_void_v<Result>, done, Result>;
 
-/// Returns the full name of the actor of type `T` with this name.
+/// Returns the id of the actor of type `T` with this name.
 template <class T>
 durable_id id_of_actor(std::string name) {
   return {detail::name_of<T>(), std::move(name)};
 }
 
-/// Returns the answer in `found`, decoded.
-template <class Answer>
-failure_or<Answer> decoded_answer(const failure_or<bytes>& found) {
+/// Decodes a response, or passes on the error.
+template <class Response>
+failure_or<Response> decoded_response(const failure_or<bytes>& found) {
   if (!found)
     return found.error();
-  if constexpr (std::is_same_v<Answer, done>)
+  if constexpr (std::is_same_v<Response, done>)
     return done{};
   else
-    return decode<Answer>(*found);
+    return decode<Response>(*found);
 }
 
 // -- a cluster ----------------------------------------------------------------------------------------------------------
 
-/// Code of an application, as `spawn_durable` gets it. The kit ignores `memory_bytes`.
+/// One release of an application, as passed to `spawn_durable`.
 struct durable_release {
-  std::vector<detail::durable_type> types; ///< Types of the actors. Use `release_of`.
-  durable_options options = {};            ///< As in `spawn_durable`.
+  std::vector<detail::durable_type> types; ///< The actor types. Set through `release_of`.
+  durable_options options = {};            ///< Effect handlers and other options. The kit ignores `memory_bytes`.
 };
 
-/// Returns a release for `install`. Its structs have the same names as those of other releases, in another namespace.
+/// Builds a release for `install`. Define each release's structs under the same names in a separate namespace.
 template <class... Types>
 durable_release release_of(durable_options options = {}) {
   return {detail::describe_all<Types...>(), std::move(options)};
 }
 
-/// Key and sender of a `basic_durable_cluster::call`.
+/// Options of `basic_durable_cluster::call`.
 struct call_options {
   std::optional<std::string> key = {}; ///< Idempotency key.
-  std::size_t node = 0;                ///< Running node that sends the request. 0: a client, which outlives all nodes.
+  std::size_t node = 0;                ///< Running node to send from, or 0 for a client that outlives all nodes.
 };
 
-/// `cluster` with durable actors. Its nodes run when the constructor returns. Each has a store in a temporary folder. Handlers
-/// and effects run on the test's thread, so they must not block. The test must release its clients and handles before the cluster.
+/// A `cluster` that hosts durable actors, with each node's store in a temporary directory. Handlers and effects run on
+/// the test's thread and must not block. Drop all clients and handles before destroying the cluster.
 class basic_durable_cluster : public cluster {
 public:
   /// Starts all nodes with this release. Throws if a node cannot start.
@@ -83,46 +83,47 @@ public:
 
   using cluster::call;
 
-  /// Sends a message to a durable actor, and runs until its answer or its error.
+  /// Sends a message to a durable actor and runs until it responds or fails.
   template <class T, class Message>
-  call_result<answer_to_message<T, Message>> call(std::string name, const Message& message, call_options how = {}) {
-    return await(call_later<T>(std::move(name), message, std::move(how)), longest_call);
+  call_result<response_to_message<T, Message>> call(std::string name, const Message& message,
+                                                    call_options options = {}) {
+    return await(call_async<T>(std::move(name), message, std::move(options)), call_timeout);
   }
 
-  /// The same without waiting; see `await`. An actor handles the messages with one `call_options::node` in their order.
-  template <class T, class Message, class Answer = answer_to_message<T, Message>>
-  pending_ptr<failure_or<Answer>> call_later(std::string name, const Message& message, call_options how = {}) {
-    auto open = std::make_shared<pending<failure_or<Answer>>>();
+  /// Sends a message without waiting; see `await`. Messages from the same `call_options::node` are handled in order.
+  template <class T, class Message, class Response = response_to_message<T, Message>>
+  pending_ptr<failure_or<Response>> call_async(std::string name, const Message& message, call_options options = {}) {
+    auto open = std::make_shared<pending<failure_or<Response>>>();
     if constexpr (detail::check_message<T, Message>())
-      call_packed(id_of_actor<T>(std::move(name)), detail::pack(message), std::move(how),
-                  [open](const failure_or<bytes>& found) { open->value.emplace(decoded_answer<Answer>(found)); });
+      call_packed(id_of_actor<T>(std::move(name)), detail::pack(message), std::move(options),
+                  [open](const failure_or<bytes>& found) { open->value.emplace(decoded_response<Response>(found)); });
     return open;
   }
 
-  /// The same without types. `answered` runs as soon as the answer arrives, and must not wait.
-  void call_packed(durable_id to, detail::packed message, call_options how,
-                   std::function<void(failure_or<bytes>)> answered);
+  /// Sends an already encoded message. `on_response` runs as soon as the response arrives and must not wait.
+  void call_packed(durable_id to, detail::packed message, call_options options,
+                   std::function<void(failure_or<bytes>)> on_response);
 
-  /// Returns the source of handles, for actors of the test in `system`. `number`: as `call_options::node`.
+  /// Returns a client for test actors in `system`: that of node `number`, or for 0 one that outlives all nodes.
   [[nodiscard]] durable_client client(std::size_t number = 0) const;
 
   // -- time -----------------------------------------------------------------------------------------------------------
 
-  /// Runs the cluster for this virtual time.
+  /// Runs the cluster for this much virtual time.
   void run_for(std::chrono::milliseconds time) {
     scheduler.run_for(time);
   }
 
-  /// Runs until all messages between actors are handled, and all effects are confirmed. It does not wait for timers. Throws
-  /// with the problems after `limit` of virtual time.
-  void wait_until_quiet(std::chrono::seconds limit = std::chrono::minutes{2});
+  /// Runs until all messages between actors are handled and all effects are confirmed, ignoring timers. After `limit`
+  /// of virtual time, throws with a list of the problems.
+  void wait_until_idle(std::chrono::seconds limit = std::chrono::minutes{2});
 
   // -- nodes ----------------------------------------------------------------------------------------------------------
 
-  /// Ends a node like a power failure: its store loses all that is not in its files. The log keeps its synced entries.
+  /// Simulates a power failure: the node's store loses all unflushed data, and its log keeps the synced entries.
   void cut_power(node_number number);
 
-  /// Gives a node another release, and restarts it if it runs. A node from `add_node` has the release of the constructor.
+  /// Installs a release on a node and restarts it if it is running. Nodes from `add_node` get the initial release.
   void install(node_number number, durable_release code);
 
   // -- partitions -----------------------------------------------------------------------------------------------------
@@ -147,7 +148,8 @@ public:
     return leader_of(partition_of<T>(std::move(name)));
   }
 
-  /// Splits a partition, and returns the new one when it serves. `boundary`: as in `split_partition`. Throws if the split fails.
+  /// Splits a partition at `boundary`, by default the middle, and returns the new one once it serves. Throws on
+  /// failure.
   partition_id split(partition_id source, std::uint32_t boundary = any_key);
 
   /// Splits the partition of an actor so that the actor moves, and returns its new partition.
@@ -160,19 +162,19 @@ public:
   /// Moves all actors of `source` to its neighbour `survivor`. Throws if the merge fails.
   void merge(partition_id survivor, partition_id source);
 
-  /// Returns the place of an actor among the keys.
+  /// Returns an actor's key hash.
   static std::uint32_t key_hash_of(const durable_id& actor);
 
   // -- inspection -----------------------------------------------------------------------------------------------------
-  // These functions throw if a partition does not answer.
+  // These functions throw if a partition does not respond.
 
-  /// Returns the sums over all types.
+  /// Returns the totals across all actor types.
   type_counts counts();
 
   /// Returns the problems of all actors.
   std::vector<actor_problem> problems();
 
-  /// Repeats the work of a problem now. `not_found`: the problem has ended.
+  /// Retries a problem immediately. Fails with `not_found` if it is gone.
   call_result<done> retry(const actor_problem& problem);
 
   /// Deletes the message, timer or effect of a problem.
@@ -185,7 +187,7 @@ protected:
 private:
   struct state;
 
-  static constexpr std::chrono::hours longest_call{2};
+  static constexpr std::chrono::hours call_timeout{2};
 
   basic_durable_cluster(std::shared_ptr<state> own, cluster_options options);
 
@@ -194,16 +196,16 @@ private:
   std::shared_ptr<state> state_;
 };
 
-/// Cluster with the types of `spawn_durable<Types...>`.
+/// A cluster that hosts the same types as `spawn_durable<Types...>`.
 template <class... Types>
 class durable_cluster : public basic_durable_cluster {
 public:
-  /// Starts all nodes. `application`: as in `spawn_durable`.
+  /// Starts all nodes with the `application` options. Throws if a node cannot start.
   explicit durable_cluster(cluster_options options = {}, durable_options application = {})
     : basic_durable_cluster{release_of<Types...>(std::move(application)), std::move(options)} {}
 };
 
-// -- one actor alone ----------------------------------------------------------------------------------------------------
+// -- a single actor - ----------------------------------------------------------------------------------------------------
 
 /// Message that a handler has sent.
 template <class Message>
@@ -212,20 +214,20 @@ struct sent_message {
   Message message; ///< Content of the message.
 };
 
-/// Part of `lone_actor` without types.
-class basic_lone_actor {
+/// The type-erased base of `standalone_actor`.
+class basic_standalone_actor {
 public:
-  /// Makes an actor of this type without a state.
-  basic_lone_actor(detail::durable_type type, std::string name);
-  ~basic_lone_actor();
+  /// Creates an actor of this type with no state yet.
+  basic_standalone_actor(detail::durable_type type, std::string name);
+  ~basic_standalone_actor();
 
-  basic_lone_actor(const basic_lone_actor&) = delete;
-  basic_lone_actor& operator=(const basic_lone_actor&) = delete;
+  basic_standalone_actor(const basic_standalone_actor&) = delete;
+  basic_standalone_actor& operator=(const basic_standalone_actor&) = delete;
 
-  /// Returns `context::now`. It begins at the start of the year 2030, and changes only in `run_for`.
+  /// Returns the time that handlers see. It starts on 1 January 2030 and advances only in `run_for`.
   [[nodiscard]] std::chrono::milliseconds now() const noexcept;
 
-  /// Advances the time, and fires each timer at its time. Throws if the handler of a timer fails; that timer is then gone.
+  /// Advances time and fires timers as they come due. If a timer's handler fails, drops that timer and throws.
   void run_for(std::chrono::milliseconds time);
 
   /// Returns the timers by name, each with the time until it fires.
@@ -238,20 +240,20 @@ protected:
   /// Encoded messages or effects, each with its actor.
   using outputs = std::vector<std::pair<durable_id, bytes>>;
 
-  /// Runs a handler, and returns its encoded answer. `reason`: as in `rejected`.
+  /// Runs a handler and returns its encoded response. `reason` is for `rejected` handlers.
   failure_or<bytes> run(const detail::durable_handler& handler, const bytes& payload, std::optional<durable_id> sender,
                         const std::string& reason = {});
 
-  /// Returns the handler of the message with this lasting name.
+  /// Returns the handler for this message type name.
   [[nodiscard]] const detail::durable_handler& handler_of(const char* message) const;
 
-  /// Returns the object with the present state.
+  /// Returns the object with its current state.
   [[nodiscard]] const detail::durable_object& object();
 
-  /// Removes and returns the sent messages with this lasting name.
+  /// Removes and returns the sent messages with this type name.
   outputs take_sent(const char* message);
 
-  /// Removes and returns the effects with this lasting name.
+  /// Removes and returns the effects with this type name.
   outputs take_effects(const char* effect);
 
 private:
@@ -260,38 +262,40 @@ private:
   std::unique_ptr<implementation> own_;
 };
 
-/// One durable actor in memory, without a cluster and without an actor system. As in a cluster, each handler gets the state from
-/// its encoding, an exception undoes all that the handler has done, and the limits apply. It accepts each receiver and each effect.
+/// A single in-memory durable actor that needs no cluster or actor system. As in a cluster, the state is decoded for
+/// each handler, exceptions roll back, and limits apply. It may send to any receiver and emit any effect.
 template <class T>
-class lone_actor : public basic_lone_actor {
+class standalone_actor : public basic_standalone_actor {
 public:
-  /// Makes an actor without a state. `name`: result of `context::name`.
-  explicit lone_actor(std::string name = "test") : basic_lone_actor{detail::describe_all<T>().at(0), std::move(name)} {}
+  /// Creates an actor with no state yet. `context::name` returns `name`.
+  explicit standalone_actor(std::string name = "test")
+    : basic_standalone_actor{detail::describe_all<T>().at(0), std::move(name)} {}
 
-  /// Runs the handler of a message. `sender`: for `context::sender` and `reply`. The errors are those of a handle.
-  template <class Message, class Answer = answer_to_message<T, Message>>
-  call_result<Answer> call(const Message& message, std::optional<durable_id> sender = {}) {
+  /// Runs a message's handler, with `sender` for `context::sender` and `reply`. Fails as a real handle would.
+  template <class Message, class Response = response_to_message<T, Message>>
+  call_result<Response> call(const Message& message, std::optional<durable_id> sender = {}) {
     if constexpr (detail::check_message<T, Message>())
-      return decoded_answer<Answer>(run(handler_of(detail::name_of<Message>()), encode(message), std::move(sender)));
+      return decoded_response<Response>(
+        run(handler_of(detail::name_of<Message>()), encode(message), std::move(sender)));
     else
-      return failure_or<Answer>{failure{}};
+      return failure_or<Response>{failure{}};
   }
 
-  /// Runs the handler of `rejected<Message>`, as if `receiver` had refused the message.
+  /// Runs the handler of `rejected<Message>`, as if `receiver` had rejected the message.
   template <class Message>
   call_result<done> reject(durable_id receiver, const Message& message, const std::string& reason) {
     static_assert(detail::handles<T, rejected<Message>>, "the actor has no handler on(const rejected<Message>&)");
     detail::durable_handler handler{detail::name_of<Message>(), true, detail::reads<T, rejected<Message>>,
                                     detail::object_of<T>::template run_rejection<Message>};
-    return decoded_answer<done>(run(handler, encode(message), std::move(receiver), reason));
+    return decoded_response<done>(run(handler, encode(message), std::move(receiver), reason));
   }
 
-  /// Returns the object, with tables that can be read. It is valid until the next handler runs.
+  /// Returns the object, including readable tables. Valid until the next handler runs.
   [[nodiscard]] const T& state() {
     return static_cast<const detail::object_of<T>&>(object()).stored.object;
   }
 
-  /// Removes and returns the sent messages of this type, the oldest first.
+  /// Removes and returns the sent messages of this type, oldest first.
   template <class Message>
   std::vector<sent_message<Message>> sent() {
     std::vector<sent_message<Message>> found;
@@ -300,7 +304,7 @@ public:
     return found;
   }
 
-  /// Removes and returns the effects of this type, the oldest first.
+  /// Removes and returns the effects of this type, oldest first.
   template <class Effect>
   std::vector<Effect> emitted() {
     std::vector<Effect> found;

@@ -1,4 +1,4 @@
-/// Network inside one process for tests. Its faults can change at any time.
+/// An in-process network for tests, with faults that can be changed at any time.
 #pragma once
 
 #include <chrono>
@@ -11,16 +11,16 @@
 
 namespace kommander {
 
-/// Faults of all connections. Rates are probabilities in [0, 1]. Delays are uniformly distributed in [delay_min, delay_max].
+/// Faults applied to all connections. Probabilities are in [0, 1]; delays are uniform in [delay_min, delay_max].
 struct network_faults {
   double loss = 0;        ///< Probability that a message is lost.
   double duplication = 0; ///< Probability that a message arrives twice.
   double reordering = 0;  ///< Probability of a delay of up to `delay_max`, so that later messages overtake.
-  std::chrono::milliseconds delay_min{0}; ///< Shortest delay of a message.
-  std::chrono::milliseconds delay_max{0}; ///< Longest delay of a message.
+  std::chrono::milliseconds delay_min{0}; ///< Minimum message delay.
+  std::chrono::milliseconds delay_max{0}; ///< Maximum message delay.
 };
 
-/// Connects the in-process transports that use it. All functions may be called from any thread at any time.
+/// Connects in-process transports. Thread-safe.
 class in_process_network {
 public:
   /// `seed` determines all random choices. With `encode`, messages pass through the wire format.
@@ -31,20 +31,20 @@ public:
   /// Sets the faults of all connections.
   virtual void set_faults(const network_faults& faults) = 0;
 
-  /// Cuts the direction from `from` to `to`. The opposite direction is unchanged.
+  /// Blocks traffic from `from` to `to`, in that direction only.
   virtual void cut(raft_id from, raft_id to) = 0;
 
-  /// Cuts both directions between `node` and all other nodes.
+  /// Blocks all traffic to and from `node`.
   virtual void isolate(raft_id node) = 0;
 
-  /// Cuts everything that `node` sends. It still receives.
+  /// Blocks the outgoing traffic of `node`. It still receives.
   virtual void silence(raft_id node) = 0;
 
   /// Restores all cut connections. Other faults remain.
   virtual void heal() = 0;
 
-  /// Loses the messages for which `is_lost` is true, for example those with a
-  /// `std::holds_alternative<heartbeat>(message.body)`. Called by any thread. Null: loses none.
+  /// Drops the messages that match `is_lost`, such as `std::holds_alternative<heartbeat>(message.body)`. The predicate
+  /// may run on any thread. Pass null to drop none.
   virtual void lose(std::function<bool(const raft_message& message)> is_lost) = 0;
 
   /// Returns the number of delivered messages.

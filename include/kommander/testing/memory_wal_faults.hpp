@@ -1,4 +1,4 @@
-/// Faults of the log in memory, for tests. Free of CAF.
+/// Fault injection for the in-memory log. Free of CAF.
 #pragma once
 
 #include <cstdint>
@@ -8,18 +8,18 @@
 
 namespace kommander {
 
-/// The next `successes` writes succeed. All later ones fail with `reason` until `heal`, and leave no data. May be
-/// called from any thread.
+/// Lets the next `successes` writes succeed, then fails all writes with `reason` until `heal`. Failed writes leave no
+/// data. Thread-safe.
 void fail_writes(memory_wal_store& store, std::uint64_t successes, const std::string& reason);
 
-/// The same for reads.
+/// Lets the next `successes` reads succeed, then fails all reads with `reason` until `heal`. Thread-safe.
 void fail_reads(memory_wal_store& store, std::uint64_t successes, const std::string& reason);
 
-/// Gives the log a disk of `disk_bytes`, with `free_bytes` that writes do not change. Without free bytes, each change
-/// fails with `status::disk_full`. May be called from any thread.
+/// Simulates a disk of `disk_bytes` with a constant `free_bytes`. With no free space, every change fails with
+/// `status::disk_full`. Thread-safe.
 void set_space(memory_wal_store& store, std::uint64_t disk_bytes, std::uint64_t free_bytes);
 
-/// Ends both faults.
+/// Clears the injected read and write failures.
 void heal(memory_wal_store& store);
 
 } // namespace kommander

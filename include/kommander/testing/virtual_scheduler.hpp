@@ -1,5 +1,5 @@
-/// Runs all actors of a system on the test's own thread in virtual time. A seed selects the actor that handles the next
-/// message, so runs with the same seed are equal.
+/// Runs all actors of a system on the test's thread, in virtual time. The seed decides which actor handles the next
+/// message, so it reproduces a run.
 #pragma once
 
 #include <functional>
@@ -21,17 +21,17 @@ public:
   /// Returns the virtual time since the start.
   [[nodiscard]] std::chrono::milliseconds now();
 
-  /// Lets a randomly selected actor handle one message. Returns false if no message waits.
+  /// Lets a randomly chosen actor handle one message. Returns false if none is pending.
   bool step();
 
-  /// Runs until no message waits at the current time.
+  /// Runs until no message is pending, without advancing time.
   void settle();
 
-  /// Runs until `condition` holds. Time advances when no message waits. Returns false if the condition does not hold
-  /// within `limit` of virtual time.
+  /// Runs until `condition` holds, advancing time whenever no message is pending. Returns false after `limit` of
+  /// virtual time.
   bool run_until(const std::function<bool()>& condition, caf::timespan limit);
 
-  /// Runs for this virtual time.
+  /// Runs for this much virtual time.
   void run_for(caf::timespan time);
 
   /// Returns the number of messages that the actors have handled.

@@ -1,9 +1,8 @@
-/// Required behaviour of a write-ahead log, as cases that an application can run on its own adapter, with any test
-/// framework or none:
+/// Conformance tests for a custom write-ahead log backend. They work with any test framework, or none:
 ///
 ///     for (const auto& x : kommander::wal_conformance_cases())
-///       if (auto wrong = x.run(make_fixture()); !wrong.empty())
-///         complain(x.name, wrong);
+///       if (auto error = x.run(make_fixture()); !error.empty())
+///         report(x.name, error);
 ///
 /// Free of CAF.
 #pragma once
@@ -17,30 +16,29 @@
 
 namespace kommander {
 
-/// New, empty log for one case.
+/// A new, empty log for one case.
 struct wal_conformance_fixture {
-  /// Opens the log, always the same one. A case closes it before it opens it again.
+  /// Opens the same log on every call. Cases close it before reopening it.
   wal_factory open;
 
-  /// Maximum syncs per `write`: 1, or the number of separately written parts of the log.
-  std::size_t syncs_a_write_max = 1;
+  /// Maximum syncs per `write`: 1, or the number of separately written shards.
+  std::size_t syncs_per_write_max = 1;
 
-  /// Set both or none. Without them, the cases about killed processes pass without a check. The first function runs
-  /// while the log is open, and records the files that a killed process would leave. The second one runs after the log
-  /// was closed, and restores these files.
-  std::function<void()> remember_as_killed;
-  std::function<void()> bring_back; ///< Restores the files that `remember_as_killed` has recorded.
+  /// Called while the log is open, to save the files as a killed process would leave them. Set both this and
+  /// `restore_crash_image`, or neither; without them, the crash cases pass trivially.
+  std::function<void()> capture_crash_image;
+  std::function<void()> restore_crash_image; ///< Restores those files after the log is closed.
 };
 
 /// One required behaviour of a log.
 struct wal_conformance_case {
-  std::string name;  ///< Sentence about the behaviour; unique.
-  std::string about; ///< Part of the interface: "write", "cut", "refusal", "read", …
-  /// Returns an empty text if the log passes, and otherwise the first error.
+  std::string name;  ///< Unique description of the behaviour.
+  std::string about; ///< The area under test, such as "write" or "read".
+  /// Returns the first error, or an empty string if the log passes.
   std::function<std::string(const wal_conformance_fixture&)> run;
 };
 
-/// Returns all cases, more than eighty. On a usual disk they take a few seconds.
+/// Returns all cases. There are over eighty, and they take a few seconds on a typical disk.
 std::vector<wal_conformance_case> wal_conformance_cases();
 
 } // namespace kommander

@@ -1,14 +1,14 @@
-// The one way of each action: ask for its risk, let the user confirm, carry it out, and report how it ended.
+// The flow of every action: assess the risk, ask for confirmation, execute, and report the outcome.
 //
 // An action is an object:
 //   title, verb   the heading of the dialog, and the text of its button
 //   fields        optional inputs: {name, label, value, and options, type or lines}
-//   risk(values)  the answer of /v1/risk, or an object of this form
+//   risk(values)  the response of /v1/risk, or an object of this form
 //   run(values, progress)  returns the report, or throws
 //   after(values) optional; runs after a success
-import {ask, reload, state} from './api.js';
+import {fetchJson, reload, state} from './api.js';
 import {h, queryOf, render} from './dom.js';
-import {badge, button, card, note, select, withCommands} from './parts.js';
+import {badge, button, card, note, select, withCommands} from './components.js';
 
 const dialog = document.getElementById('action');
 const verdicts = {
@@ -17,14 +17,14 @@ const verdicts = {
   dangerous: ['critical', 'Dangerous'],
   impossible: ['unknown', 'Not possible now'],
 };
-let shown = null; // the attempt in the dialog
-let reports = []; // attempts that have outlasted their dialog
+let current = null; // the attempt shown in the dialog
+let reports = []; // attempts that outlived their dialog
 
-export const riskOf = (action, query) => ask('/v1/risk' + queryOf({action, ...query}));
+export const riskOf = (action, query) => fetchJson('/v1/risk' + queryOf({action, ...query}));
 
 /** Returns the risk of a write to keys or actors. `confirm`: the word to type if it destroys data. */
 export async function riskOfWrite(effect, confirm = null, risks = []) {
-  const {takes_writes: takesWrites} = await ask('/v1/diagnosis');
+  const {takes_writes: takesWrites} = await fetchJson('/v1/diagnosis');
   if (!takesWrites) risks = [...risks, 'Some partitions take no writes, so the request may fail or stay undecided.'];
   return {verdict: confirm ? 'dangerous' : risks.length > 0 ? 'risky' : 'safe', effect, risks, confirm};
 }
@@ -32,7 +32,7 @@ export async function riskOfWrite(effect, confirm = null, risks = []) {
 export const actionButton = (text, action, attributes) =>
   button(action.run ? text + ' …' : text, () => begin(action), {disabled: state.isStale, ...attributes});
 
-/** `usual` and `destructive`: [text, explanation, action], or false. The destructive ones are folded away. */
+/** `usual` and `destructive` are lists of [text, explanation, action] or false. Destructive actions start collapsed. */
 export function actionCard(usual, destructive) {
   const list = (rows, attributes) =>
     h(
@@ -48,19 +48,19 @@ export function actionCard(usual, destructive) {
     'Actions',
     null,
     list(usual),
-    destructive.some(Boolean) && folded(list(destructive, {class: 'danger'})),
+    destructive.some(Boolean) && collapsed(list(destructive, {class: 'danger'})),
   );
 }
 
-export const folded = content => h('details.destructive', h('summary', 'Destructive actions'), content);
+export const collapsed = content => h('details.destructive', h('summary', 'Destructive actions'), content);
 
-/** Waits for the end of an operation, and returns it. */
-export async function follow(id, progress) {
+/** Polls an operation until it finishes, and returns it. */
+export async function awaitOperation(id, progress) {
   for (;;) {
-    const operation = await ask('/v1/operations/' + id).catch(error => {
+    const operation = await fetchJson('/v1/operations/' + id).catch(error => {
       throw Object.assign(error, {
         outcome: 'unknown',
-        message: `The cluster has accepted operation ${id}, but its end is not known. ${error.message}`,
+        message: `The cluster has accepted operation ${id}, but its outcome is unknown. ${error.message}`,
       });
     });
     if (operation.over) return operation;
@@ -71,45 +71,45 @@ export async function follow(id, progress) {
 
 /** Closes the dialog, and forgets all attempts. */
 export function dismissActions() {
-  shown = null;
+  current = null;
   reports = [];
   dialog.close();
   draw();
 }
 
 function begin(action) {
-  shown = {
+  current = {
     action,
     values: Object.fromEntries((action.fields ?? []).map(x => [x.name, x.value ?? x.options?.[0]?.[0] ?? ''])),
     typed: '',
   };
   render(dialog);
-  restart(shown, 0);
+  restart(current, 0);
   dialog.showModal();
 }
 
 async function assess(attempt) {
-  const question = (attempt.question = {});
+  const request = (attempt.request = {});
   const result = await attempt.action.risk({...attempt.values}).then(
     risk => ({risk, error: null}),
     error => ({risk: null, error}),
   );
-  if (attempt.question !== question) return; // the input has changed meanwhile
+  if (attempt.request !== request) return; // the input has changed meanwhile
   Object.assign(attempt, result);
   draw();
   if (result.risk?.verdict === 'impossible' || result.error?.outcome === 'unknown' || result.error?.status >= 500)
     assessLater(attempt, 3000);
 }
 
-/** An obstacle may pass, and an input may go on. */
+/** Debounces input, and retries because a blocker may be temporary. */
 function assessLater(attempt, ms) {
   clearTimeout(attempt.timer);
-  attempt.timer = setTimeout(() => shown === attempt && assess(attempt), ms);
+  attempt.timer = setTimeout(() => current === attempt && assess(attempt), ms);
 }
 
-/** Forgets the verdict and the end, and asks again. */
+/** Clears the verdict and the outcome, and reassesses. */
 function restart(attempt, ms) {
-  Object.assign(attempt, {question: null, risk: null, error: null, end: null, hasChanged: false, hasBegun: false});
+  Object.assign(attempt, {request: null, risk: null, error: null, end: null, hasChanged: false, hasBegun: false});
   assessLater(attempt, ms);
   draw();
 }
@@ -117,7 +117,7 @@ function restart(attempt, ms) {
 const isConfirmed = ({risk, typed, progress, end}) =>
   risk && risk.verdict !== 'impossible' && (!risk.confirm || typed === risk.confirm) && !progress && !end;
 
-async function carryOut(attempt) {
+async function execute(attempt) {
   const {action, values} = attempt,
     progress = text => {
       attempt.progress = text;
@@ -132,13 +132,13 @@ async function carryOut(attempt) {
     !risk ||
     (risk.verdict !== 'safe' &&
       (risk.verdict !== attempt.risk.verdict || risk.risks.length > attempt.risk.risks.length));
-  if (hasChanged || shown !== attempt) {
+  if (hasChanged || current !== attempt) {
     Object.assign(attempt, {risk, hasChanged, progress: null});
     if (!risk || risk.verdict === 'impossible') assessLater(attempt, 3000);
     return conclude(attempt);
   }
   attempt.hasBegun = true;
-  progress('The cluster carries it out …');
+  progress('The cluster is applying the change …');
   attempt.end = await action.run(values, progress).then(
     text => ({tone: 'good', title: 'Done.', text}),
     error =>
@@ -146,30 +146,30 @@ async function carryOut(attempt) {
         ? {
             tone: 'warning',
             title: 'Outcome unknown.',
-            text: error.message + ' The change may still take effect: look before you repeat it.',
+            text: error.message + ' The change may still take effect: check before you retry.',
           }
         : {tone: 'critical', title: 'Failed.', text: error.message},
   );
   attempt.progress = null;
   conclude(attempt);
-  if (shown === attempt && attempt.end.tone === 'good') action.after?.(values);
+  if (current === attempt && attempt.end.tone === 'good') action.after?.(values);
   reload();
 }
 
 function conclude(attempt) {
   draw();
-  if (shown === attempt) dialog.querySelector('.close').focus(); // the button with the focus is gone
+  if (current === attempt) dialog.querySelector('.close').focus(); // the focused button is gone
 }
 
 dialog.addEventListener('close', () => {
   if (dialog.open) return; // another action has begun
-  if (shown?.hasBegun && !shown.end) reports.push(shown);
-  shown = null;
+  if (current?.hasBegun && !current.end) reports.push(current);
+  current = null;
   draw();
 });
 
 function draw() {
-  render(dialog, shown && form(shown));
+  render(dialog, current && form(current));
   render(
     document.getElementById('reports'),
     reports.map(attempt =>
@@ -194,7 +194,7 @@ function form(attempt) {
   const {action, risk, end, progress} = attempt;
   const onsubmit = event => {
     event.preventDefault();
-    if (isConfirmed(attempt)) carryOut(attempt);
+    if (isConfirmed(attempt)) execute(attempt);
   };
   return h(
     'form',
@@ -223,7 +223,7 @@ function form(attempt) {
       ),
     h(
       '.buttons',
-      // The focus begins here, so a second Enter changes nothing.
+      // Initial focus, so pressing Enter twice changes nothing.
       button(attempt.hasBegun || !action.run ? 'Close' : 'Cancel', () => dialog.close(), {
         class: 'close',
         autofocus: true,
@@ -255,7 +255,7 @@ function assessment({risk, error, hasChanged}) {
 function field(attempt, {name, label, options, type, lines}) {
   const change = value => {
     attempt.values[name] = value;
-    if (!lines) restart(attempt, 250); // a long text is content, and does not change the risk
+    if (!lines) restart(attempt, 250); // multi-line content does not affect the risk
   };
   const common = {
     name,

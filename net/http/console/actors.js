@@ -1,17 +1,17 @@
-// The browser for durable actors: their types, names and states, and their dead letters and other problems.
-import {actionButton, folded, riskOfWrite} from './actions.js';
-import {actorPatterns, ask, may, mayRead, post, reload, watch} from './api.js';
+// Durable actor browser: types, names, states, dead letters and other problems.
+import {actionButton, collapsed, riskOfWrite} from './actions.js';
+import {actorPatterns, fetchJson, may, mayRead, post, reload, watch} from './api.js';
 import {h, linkTo, queryOf} from './dom.js';
 import * as format from './format.js';
-import {badge, button, card, choice, continued, empty, facts, heading, loaded, table} from './parts.js';
+import {badge, button, card, choice, cursorPager, empty, facts, heading, loaded, table} from './components.js';
 
 const top = ['Actors', '#/actors'];
 const pathOf = (...parts) => '/v1/actors/' + parts.map(encodeURIComponent).join('/');
 const reloadButton = () => button('Reload', reload);
 
-// The pages after the first have the node's own query, because a name may have bytes that are not UTF-8.
+// Later pages reuse the node's query string verbatim, because names may not be valid UTF-8.
 const pageOf = (path, first, after) => watch(path + (after ? '?' + after : queryOf({...first, limit: 50})));
-const nextOf = ({next}) => continued(next && next.slice(next.indexOf('?') + 1));
+const nextOf = ({next}) => cursorPager(next && next.slice(next.indexOf('?') + 1));
 const textOf = value => (typeof value === 'string' ? value : `base64 ${value.base64}`);
 const actorLink = ({type, name}, text) =>
   typeof name === 'string' ? h('a', {href: linkTo(['actors', type, name])}, text) : text;
@@ -145,11 +145,11 @@ function problemItem(problem) {
     title: `Delete the ${kind}`,
     verb: 'Delete',
     risk: () =>
-      riskOfWrite(`"${problem.message}" is deleted for good.`, 'delete', [
+      riskOfWrite(`"${problem.message}" is deleted permanently.`, 'delete', [
         'No actor learns of it. A transfer that has left its sender never arrives.',
       ]),
     run: async () => {
-      await ask(path, {method: 'DELETE'});
+      await fetchJson(path, {method: 'DELETE'});
       return `The ${kind} is deleted.`;
     },
   };
@@ -160,7 +160,7 @@ function problemItem(problem) {
     h(
       '.kind',
       badge('warning', format.words(problem.kind)),
-      h('span.dim', format.moment(problem.time_ms || null), ', ', format.counted(problem.attempts, 'attempt')),
+      h('span.dim', format.dateTime(problem.time_ms || null), ', ', format.pluralize(problem.attempts, 'attempt')),
     ),
     h(
       'div',
@@ -174,7 +174,7 @@ function problemItem(problem) {
       h('p', textOf(problem.reason)),
       problem.content && h('pre', JSON.stringify(problem.content)),
       may('write') &&
-        h('.tools', actionButton('Retry', retry), folded(actionButton('Delete', remove, {class: 'danger'}))),
+        h('.tools', actionButton('Retry', retry), collapsed(actionButton('Delete', remove, {class: 'danger'}))),
     ),
   );
 }

@@ -2,18 +2,18 @@
 import {redraw} from './dom.js';
 
 export const state = {
-  me: null, // answer of /v1/whoami
+  me: null, // response of /v1/whoami
   routes: new Set(), // paths of /openapi.json
-  cluster: null, // last answer of /v1/cluster
-  isStale: false, // true while that answer is old
+  cluster: null, // last response of /v1/cluster
+  isStale: false, // true while that response is out of date
 };
 
-const rights = ['monitor', 'read', 'write', 'administer'];
-export const may = right => rights.indexOf(state.me?.right) >= rights.indexOf(right);
+const permissions = ['monitor', 'read', 'write', 'administer'];
+export const may = permission => permissions.indexOf(state.me?.permission) >= permissions.indexOf(permission);
 export const prefixes = () => state.me?.prefixes ?? [];
 export const actorPatterns = () => state.me?.actors ?? [];
 export const limits = () => [...prefixes(), ...actorPatterns()];
-// A limited credential reads only the kind of data that its limits name.
+// A scoped credential can read only the kind of data that its limits name.
 export const mayRead = ownLimits => may('read') && (limits().length === 0 || ownLimits.length > 0);
 
 export const token = {
@@ -27,43 +27,43 @@ function parseExactly(text) {
   return JSON.parse(/\d{16}/.test(text) ? text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g, quoted) : text);
 }
 
-/** Returns the JSON of the answer. An error has the fields of the node's problem; without an answer, it has no `status`. */
-export async function ask(path, {method = 'GET', body, headers = {}, seconds = 25} = {}) {
+/** Returns the parsed response. Errors carry the node's problem fields; `status` is missing if there was no response. */
+export async function fetchJson(path, {method = 'GET', body, headers = {}, seconds = 25} = {}) {
   if (/\/\.\.?(\/|\?|$)/.test(path))
-    // the browser would resolve the dots, and ask for another path
+    // the browser would resolve the dots and request a different path
     throw Object.assign(new Error('A browser cannot ask for the names "." and "..": use kommanderctl.'), {status: 400});
   if (token.get()) headers = {...headers, Authorization: 'Bearer ' + token.get()};
-  let answer, content;
+  let response, content;
   try {
-    answer = await fetch(path, {method, body, headers, signal: AbortSignal.timeout(seconds * 1000)});
-    content = parseExactly(await answer.text());
+    response = await fetch(path, {method, body, headers, signal: AbortSignal.timeout(seconds * 1000)});
+    content = parseExactly(await response.text());
   } catch {
-    throw Object.assign(new Error('The node does not answer.'), {outcome: 'unknown'});
+    throw Object.assign(new Error('The node does not respond.'), {outcome: 'unknown'});
   }
-  if (answer.ok) return content;
-  throw Object.assign(new Error(sentence(content.reason ?? 'the node has refused the request')), content, {
-    status: answer.status,
+  if (response.ok) return content;
+  throw Object.assign(new Error(sentence(content.reason ?? 'the node has rejected the request')), content, {
+    status: response.status,
   });
 }
 
-/** The node ends each change within a minute. */
+/** The node responds to every change within a minute. */
 export const post = (path, fields = {}) =>
-  ask(path, {method: 'POST', body: JSON.stringify(fields), headers: {'Content-Type': 'application/json'}, seconds: 75});
+  fetchJson(path, {method: 'POST', body: JSON.stringify(fields), headers: {'Content-Type': 'application/json'}, seconds: 75});
 
 const sentence = text =>
   text.replace(/^[a-z]+\b(?![\d_-])/, x => x[0].toUpperCase() + x.slice(1)) + (text.endsWith('.') ? '' : '.');
 
-// -- data of the present view -----------------------------------------------------------------------------------------
+// -- data of the current view -----------------------------------------------------------------------------------------
 
 const resources = new Map();
 
-/** Returns {data, error} of a path, and asks again after `seconds` while a view draws it. An answer causes a redraw. */
+/** Returns {data, error} for a path, and refetches every `seconds` while a view uses it. Responses trigger a redraw. */
 export function watch(path, seconds = Infinity) {
   if (!resources.has(path)) resources.set(path, {due: 0});
   const resource = Object.assign(resources.get(path), {isUsed: true});
   if (performance.now() >= resource.due && !state.isStale && !document.hidden) {
     resource.due = Infinity;
-    ask(path)
+    fetchJson(path)
       .then(
         data => ({data, error: null}),
         error => ({error}),
@@ -77,7 +77,7 @@ export function watch(path, seconds = Infinity) {
   return resource;
 }
 
-/** Ends the watches that no view has drawn since the last call. */
+/** Drops the watches that no view has used since the last call. */
 export function dropUnwatched() {
   for (const [path, resource] of resources) {
     if (!resource.isUsed) resources.delete(path);
@@ -85,7 +85,7 @@ export function dropUnwatched() {
   }
 }
 
-/** Asks for all data again. The old data stay until the answers arrive. */
+/** Refetches everything, keeping the old data until the responses arrive. */
 export function reload() {
   for (const [path, {data}] of resources) resources.set(path, {data, due: 0});
   redraw();

@@ -1,8 +1,8 @@
-// Charts of the last hour, on uPlot. A missing value is a gap, and a time in which partitions took no writes is shaded.
+// uPlot charts of the last hour. Missing values are gaps, and write outages are shaded.
 import {state, watch} from './api.js';
 import {h, redraw} from './dom.js';
 import * as format from './format.js';
-import {card, choice, loaded} from './parts.js';
+import {card, choice, loaded} from './components.js';
 
 const charts = [
   {title: 'Throughput', unit: format.rate, meaning: 'committed entries', least: 4, lines: [['rate', '']]},
@@ -19,7 +19,7 @@ const charts = [
 ];
 
 const plots = new Map(); // by element
-let pointedTime = null; // all charts show the values of this time; null: the latest ones
+let hoverTime = null; // all charts show the values at this time; null: the latest ones
 
 export function chartCard() {
   const [minutes, buttons] = choice('minutes', 'Time of the charts', [
@@ -48,8 +48,8 @@ export function chartCard() {
 }
 
 function figure(chart, history, range) {
-  const pointed = history.time_ms.indexOf(pointedTime),
-    at = pointed >= 0 ? pointed : history.time_ms.length - 1;
+  const hovered = history.time_ms.indexOf(hoverTime),
+    at = hovered >= 0 ? hovered : history.time_ms.length - 1;
   const value = ([column, name], i) =>
     h(
       'span',
@@ -74,7 +74,7 @@ function figure(chart, history, range) {
     'figure',
     h(
       'figcaption',
-      h('.title', h('h3', chart.title), h('span.dim', pointed >= 0 && 'at ' + format.clock(pointedTime))),
+      h('.title', h('h3', chart.title), h('span.dim', hovered >= 0 && 'at ' + format.clock(hoverTime))),
       h('.values', chart.lines.map(value)),
     ),
     h('.plot', {
@@ -92,35 +92,35 @@ function figure(chart, history, range) {
 }
 
 function point(time) {
-  if (time === pointedTime) return;
-  pointedTime = time;
+  if (time === hoverTime) return;
+  hoverTime = time;
   redraw();
 }
 
 function paint(element, chart, history, range) {
   const style = getComputedStyle(element),
     colour = name => style.getPropertyValue('--' + name);
-  const looks = [element.clientWidth, colour('accent'), colour('dim')].join();
+  const styleKey = [element.clientWidth, colour('accent'), colour('dim')].join();
   for (const [other, old] of plots)
-    if (!other.isConnected || (other === element && old.looks !== looks)) {
+    if (!other.isConnected || (other === element && old.styleKey !== styleKey)) {
       old.plot.destroy();
       plots.delete(other);
     }
   if (!plots.has(element)) {
-    const shown = {looks, history: {time_ms: []}, range};
-    shown.plot = new uPlot(optionsOf(chart, element, shown, colour), [[], ...chart.lines.map(() => [])], element);
-    plots.set(element, shown);
+    const entry = {styleKey, history: {time_ms: []}, range};
+    entry.plot = new uPlot(optionsOf(chart, element, entry, colour), [[], ...chart.lines.map(() => [])], element);
+    plots.set(element, entry);
   }
-  const shown = plots.get(element),
-    {plot} = shown;
-  if (shown.history !== history || shown.range[0] !== range[0]) {
-    Object.assign(shown, {history, range});
+  const entry = plots.get(element),
+    {plot} = entry;
+  if (entry.history !== history || entry.range[0] !== range[0]) {
+    Object.assign(entry, {history, range});
     plot.batch(() => plot.setData([history.time_ms, ...chart.lines.map(([column]) => history[column])]));
   }
-  plot.setCursor({left: history.time_ms.includes(pointedTime) ? plot.valToPos(pointedTime, 'x') : -10, top: 0});
+  plot.setCursor({left: history.time_ms.includes(hoverTime) ? plot.valToPos(hoverTime, 'x') : -10, top: 0});
 }
 
-function optionsOf(chart, element, shown, colour) {
+function optionsOf(chart, element, entry, colour) {
   const axis = {
     stroke: colour('dim'),
     font: '11px system-ui, sans-serif',
@@ -148,7 +148,7 @@ function optionsOf(chart, element, shown, colour) {
       ),
     },
     scales: {
-      x: {range: () => shown.range},
+      x: {range: () => entry.range},
       y: {range: (_, low, high) => [0, Math.max(chart.least, (high ?? 0) * 1.1)]},
     },
     axes: [
@@ -172,7 +172,7 @@ function optionsOf(chart, element, shown, colour) {
         points,
       })),
     ],
-    hooks: {drawClear: [plot => shadeOutages(plot, shown.history, colour('critical-mark') + '30')]},
+    hooks: {drawClear: [plot => shadeOutages(plot, entry.history, colour('critical-mark') + '30')]},
   };
 }
 

@@ -1,5 +1,5 @@
-// Draws descriptions of elements, and reads and changes the address.
-// A string always becomes a text node, so no text from the cluster can become markup.
+// A minimal virtual DOM, and hash routing.
+// Strings always become text nodes, so cluster data can never inject markup.
 
 /** Describes an element, for example h('a.button', {href}, 'Open'). The object with the attributes is optional.
  * `on…`: a listener. `key`: the identity among siblings. `paint`: a function that owns the content of the element. */
@@ -7,23 +7,23 @@ export function h(selector, ...rest) {
   const [tag, ...classes] = selector.split('.');
   const attributes = rest[0]?.constructor === Object ? rest.shift() : {};
   const names = [...classes, attributes.class].filter(Boolean).join(' ');
-  return new Description(tag || 'div', {...attributes, class: names || null}, rest);
+  return new VirtualNode(tag || 'div', {...attributes, class: names || null}, rest);
 }
 
-class Description {
+class VirtualNode {
   constructor(tag, attributes, children) {
     Object.assign(this, {tag, attributes, children});
     this.identity = `${tag} ${attributes.key ?? attributes.id ?? ''}`;
   }
 }
 
-// These characters are invisible, or reverse the text after them. So one name could pass for another.
+// Invisible and bidirectional control characters, which would let one name spoof another.
 const deceptive = /[\0-\x08\x0b-\x1f\x7f-\x9f\u200b\u200e\u200f\u202a-\u202e\u2066-\u2069]/g;
 const visible = text => text.replace(deceptive, x => '\\u' + x.charCodeAt(0).toString(16).padStart(4, '0'));
 
 const drawn = new WeakMap();
 
-/** Makes the content of `parent` equal to the descriptions. Elements stay, with their focus, selection and input. */
+/** Patches `parent` to match the virtual nodes. Elements are reused, which preserves focus, selection and input. */
 export function render(parent, ...content) {
   const focused = document.activeElement;
   const painters = [];
@@ -33,13 +33,13 @@ export function render(parent, ...content) {
 }
 
 function patchChildren(parent, content, painters) {
-  // An absent child keeps its place in the count, so the children after it keep their elements.
-  const wanted = flattened(content, '');
+  // An absent child still occupies its index, so later siblings keep their elements.
+  const desired = flattened(content, '');
   const old = new Map([...parent.childNodes].map(node => [drawn.get(node)?.place ?? node, node]));
-  const places = new Set(wanted.map(([place]) => place));
+  const places = new Set(desired.map(([place]) => place));
   for (const [place, node] of old) if (!places.has(place)) node.remove();
-  wanted.forEach(([place, child], position) => {
-    const isElement = child instanceof Description;
+  desired.forEach(([place, child], position) => {
+    const isElement = child instanceof VirtualNode;
     const node = old.get(place) ?? (isElement ? document.createElement(child.tag) : document.createTextNode(''));
     old.delete(place);
     if (parent.childNodes[position] !== node) parent.insertBefore(node, parent.childNodes[position] ?? null);
@@ -47,7 +47,7 @@ function patchChildren(parent, content, painters) {
     else if (node.data !== visible(String(child))) node.data = visible(String(child));
     drawn.set(node, {place, attributes: child.attributes});
   });
-  while (parent.childNodes.length > wanted.length) parent.lastChild.remove(); // equal keys
+  while (parent.childNodes.length > desired.length) parent.lastChild.remove(); // duplicate keys
 }
 
 function flattened(content, path) {
@@ -94,12 +94,12 @@ export function queryOf(values) {
 
 export const linkTo = (parts, query = {}) => '#/' + parts.map(encodeURIComponent).join('/') + queryOf(query);
 
-/** Changes the query, so a reload and a copied address show the same. */
-export function choose(changes) {
+/** Stores view state in the query, so it survives a reload or a copied link. */
+export function setQuery(changes) {
   const {path, query} = address();
   history.replaceState(null, '', '#/' + path + queryOf({...query, ...changes}));
   redraw();
 }
 
-/** Asks main.js to draw the console. It does so later, because `render` itself causes events, such as the loss of the focus. */
+/** Schedules a redraw in main.js. Deferred, because `render` itself fires events such as blur. */
 export const redraw = () => queueMicrotask(() => dispatchEvent(new Event('redraw')));

@@ -1,8 +1,8 @@
-// The events that this node has noticed, with the audit lines of all members among them.
+// Events observed by this node, merged with the audit lines of all members.
 import {may, watch} from './api.js';
-import {choose, h} from './dom.js';
+import {setQuery, h} from './dom.js';
 import * as format from './format.js';
-import {badge, card, choice, empty, heading, loaded, nodeLink, note, paged, partitionLink, table} from './parts.js';
+import {badge, card, choice, empty, heading, loaded, nodeLink, note, paged, partitionLink, table} from './components.js';
 
 export function eventsView(_, query) {
   const readsAudit = may('administer');
@@ -12,11 +12,11 @@ export function eventsView(_, query) {
     ...(readsAudit ? [['audit', 'Audit']] : []),
   ]);
   const audit = readsAudit ? watch('/v1/audit', 5) : {},
-    wanted = (query.text ?? '').toLowerCase();
-  const fits = x =>
+    search = (query.text ?? '').toLowerCase();
+  const matches = x =>
     (show === 'all' ||
       (show === 'audit' ? x.kind === 'audit' : x.severity === 'warning' || x.severity === 'critical')) &&
-    [x.text, x.node, x.caller].join(' ').toLowerCase().includes(wanted);
+    [x.text, x.node, x.caller].join(' ').toLowerCase().includes(search);
   return [
     heading([], 'Events'),
     h(
@@ -27,19 +27,19 @@ export function eventsView(_, query) {
         placeholder: 'Search',
         'aria-label': 'Text in the event',
         value: query.text ?? '',
-        oninput: event => choose({text: event.target.value, page: null}),
+        oninput: event => setQuery({text: event.target.value, page: null}),
       }),
     ),
     audit.error && note('warning', 'The audit lines are missing or old. ', audit.error.message),
     audit.data?.missing.length > 0 &&
-      note('warning', `The list lacks the audit lines of nodes that do not answer: ${audit.data.missing.join(', ')}.`),
+      note('warning', `The list lacks the audit lines of nodes that do not respond: ${audit.data.missing.join(', ')}.`),
     card(
       'events',
       null,
       null,
       loaded(watch('/v1/timeline', 2), ({events}) => {
         const [shown, pager] = paged(
-          [...events, ...(audit.data?.lines ?? []).map(auditEvent)].filter(fits).sort((x, y) => y.time_ms - x.time_ms),
+          [...events, ...(audit.data?.lines ?? []).map(auditEvent)].filter(matches).sort((x, y) => y.time_ms - x.time_ms),
         );
         return [eventTable(shown), pager];
       }),
@@ -47,7 +47,7 @@ export function eventsView(_, query) {
     h(
       'p.dim',
       'A node keeps only its recent events, and loses them at a restart. Its log has all findings and audit lines.',
-      !readsAudit && ' The console shows audit lines only with the right "administer".',
+      !readsAudit && ' The console shows audit lines only with the permission "administer".',
     ),
   ];
 }
@@ -55,7 +55,7 @@ export function eventsView(_, query) {
 const auditEvent = x => ({
   time_ms: x.time_ms,
   kind: 'audit',
-  severity: x.refused ? 'warning' : 'notice',
+  severity: x.rejected ? 'warning' : 'notice',
   node: x.node,
   partition: null,
   text: `${x.request}: ${x.result}`,
@@ -69,7 +69,7 @@ export function eventTable(events) {
     x.kind !== 'audit'
       ? badge(x.severity, words[x.severity])
       : x.severity === 'warning'
-        ? badge('warning', 'Refused')
+        ? badge('warning', 'Rejected')
         : h('span.badge.unknown', 'Audit');
   return events.length === 0
     ? empty('There are no events to show.')
@@ -79,7 +79,7 @@ export function eventTable(events) {
           {
             title: 'Time',
             class: 'narrow',
-            cell: x => h('time', {title: new Date(x.time_ms).toISOString()}, format.moment(x.time_ms)),
+            cell: x => h('time', {title: new Date(x.time_ms).toISOString()}, format.dateTime(x.time_ms)),
           },
           {title: 'Kind', class: 'narrow', cell: kind},
           {title: 'Event', class: 'text', cell: x => [x.text, x.caller && h('span.dim', ' · ', x.caller)]},

@@ -1,4 +1,4 @@
-// Numbers, sizes and times as texts. A value that is not known is a dash, never 0.
+// Formats numbers, sizes and times. An unknown value is a dash, never 0.
 
 const known = text => value => (value === null || value === undefined ? '–' : text(value));
 const [whole, tenths, thousandths] = [0, 1, 3].map(
@@ -17,7 +17,7 @@ export const short = known(x => scaled(x, 1000, ['', 'k', 'M', 'G']));
 export const rate = known(x => short(x) + '/s');
 export const size = known(x => scaled(x, 1024, [' B', ' KiB', ' MiB', ' GiB', ' TiB', ' PiB']));
 export const latency = known(us => scaled(us, 1000, [' µs', ' ms', ' s']));
-export const counted = (count, noun, plural = noun + 's') => `${number(count)} ${count === 1 ? noun : plural}`;
+export const pluralize = (count, noun, plural = noun + 's') => `${number(count)} ${count === 1 ? noun : plural}`;
 export const words = name => name[0].toUpperCase() + name.slice(1).replaceAll('_', ' ');
 
 export const duration = known(ms => {
@@ -31,14 +31,14 @@ export const duration = known(ms => {
 
 const two = x => String(x).padStart(2, '0');
 
-/** Time of the day in the browser's zone. */
+/** Time of day in the browser's time zone. */
 export function clock(ms) {
   const time = new Date(ms);
   return [time.getHours(), time.getMinutes(), time.getSeconds()].map(two).join(':');
 }
 
-/** The same, with the date unless it is today. */
-export const moment = known(ms => {
+/** Time of day, plus the date unless it is today. */
+export const dateTime = known(ms => {
   const time = new Date(ms),
     isToday = time.toDateString() === new Date().toDateString();
   return (isToday ? '' : `${time.getFullYear()}-${two(time.getMonth() + 1)}-${two(time.getDate())} `) + clock(ms);

@@ -1,11 +1,11 @@
-// The map of the partitions: a canvas, because 10,000 elements would be slow.
+// The partition grid. It uses a canvas, because 10,000 elements would be slow.
 import {state} from './api.js';
 import {h, linkTo, redraw} from './dom.js';
 import * as format from './format.js';
-import {card, choice, empty, healthOf, leaderOf, nameOf} from './parts.js';
+import {card, choice, empty, healthOf, leaderOf, nameOf} from './components.js';
 
-let layout = {columns: 1, cell: 10}; // of the last picture
-let pointed = null; // id of the partition under the pointer or the keyboard's mark
+let layout = {columns: 1, cell: 10}; // as last painted
+let pointed = null; // id of the partition under the pointer or the keyboard cursor
 
 // Blue to violet only: green, amber and red mean health.
 const leaderColour = member => `hsl(${[212, 275, 245, 200, 305][member % 5]} 55% ${[50, 76, 38][member % 3]}%)`;
@@ -107,7 +107,7 @@ function legend(rows, view) {
         h(
           'span',
           h('canvas.swatch', {
-            paint: canvas => paintCell(prepare(canvas, 12, 12), lookOf(canvas, view)(row), 0, 0, 12),
+            paint: canvas => paintCell(prepare(canvas, 12, 12), styleOf(canvas, view)(row), 0, 0, 12),
           }),
           h('strong', format.number(count)),
           ' ',
@@ -125,22 +125,22 @@ function legend(rows, view) {
 }
 
 /** Returns a function from a row to the colours and the tone of its cell. */
-function lookOf(canvas, view) {
+function styleOf(canvas, view) {
   const style = getComputedStyle(canvas),
     {leader} = state.cluster.partitions,
-    looks = {};
+    styles = {};
   for (const tone of ['good', 'notice', 'warning', 'critical', 'unknown'])
-    looks[tone] = {tone, fill: style.getPropertyValue(`--${tone}-cell`), ink: style.getPropertyValue(`--${tone}-ink`)};
+    styles[tone] = {tone, fill: style.getPropertyValue(`--${tone}-cell`), ink: style.getPropertyValue(`--${tone}-ink`)};
   const led = state.cluster.members.map((_, i) => ({fill: leaderColour(i), ink: i % 3 === 1 ? '#111' : '#fff'}));
-  return row => (state.isStale ? looks.unknown : (view === 'leader' && led[leader[row]]) || looks[healthOf(row)[0]]);
+  return row => (state.isStale ? styles.unknown : (view === 'leader' && led[leader[row]]) || styles[healthOf(row)[0]]);
 }
 
 function prepare(canvas, width, height) {
   Object.assign(canvas, {width: width * devicePixelRatio, height: height * devicePixelRatio});
   canvas.style.height = height + 'px';
-  const pen = canvas.getContext('2d');
-  pen.scale(devicePixelRatio, devicePixelRatio);
-  return pen;
+  const context = canvas.getContext('2d');
+  context.scale(devicePixelRatio, devicePixelRatio);
+  return context;
 }
 
 const cornerOf = position => [
@@ -151,21 +151,21 @@ const cornerOf = position => [
 function paint(canvas, rows, view) {
   const {id} = state.cluster.partitions,
     width = canvas.clientWidth,
-    looks = rows.map(lookOf(canvas, view));
-  const picture = [width, devicePixelRatio, rows.map(row => id[row]), looks.map(x => x.fill)].join();
-  if (layout.canvas === canvas && layout.picture === picture) return;
+    styles = rows.map(styleOf(canvas, view));
+  const paintKey = [width, devicePixelRatio, rows.map(row => id[row]), styles.map(x => x.fill)].join();
+  if (layout.canvas === canvas && layout.paintKey === paintKey) return;
   const cell = Math.max(6, Math.min(44, Math.floor(Math.sqrt((width * 200) / rows.length))));
   layout = {
     canvas,
-    picture,
+    paintKey,
     cell,
     columns: Math.max(1, Math.floor(width / cell)),
     size: cell - (cell > 24 ? 4 : cell > 10 ? 2 : 1),
   };
-  const pen = prepare(canvas, width, Math.ceil(rows.length / layout.columns) * cell);
-  Object.assign(pen, {font: '500 12px system-ui, sans-serif', textAlign: 'center', textBaseline: 'middle'});
+  const context = prepare(canvas, width, Math.ceil(rows.length / layout.columns) * cell);
+  Object.assign(context, {font: '500 12px system-ui, sans-serif', textAlign: 'center', textBaseline: 'middle'});
   rows.forEach((row, position) =>
-    paintCell(pen, looks[position], ...cornerOf(position), layout.size, cell >= 32 ? id[row] : null),
+    paintCell(context, styles[position], ...cornerOf(position), layout.size, cell >= 32 ? id[row] : null),
   );
 }
 
@@ -175,31 +175,31 @@ function place(mark, position) {
 }
 
 /** Each problem also has a shape: a dot, a triangle or a cross. */
-function paintCell(pen, {tone, fill, ink}, x, y, size, label = null) {
-  pen.fillStyle = fill;
-  pen.beginPath();
-  if (size > 8) pen.roundRect(x, y, size, size, size > 20 ? 5 : 2);
-  else pen.rect(x, y, size, size);
-  pen.fill();
+function paintCell(context, {tone, fill, ink}, x, y, size, label = null) {
+  context.fillStyle = fill;
+  context.beginPath();
+  if (size > 8) context.roundRect(x, y, size, size, size > 20 ? 5 : 2);
+  else context.rect(x, y, size, size);
+  context.fill();
   if (label === null && !['notice', 'warning', 'critical'].includes(tone)) return;
-  Object.assign(pen, {fillStyle: ink, strokeStyle: ink, lineWidth: size > 8 ? 1.5 : 1});
-  if (label !== null) pen.fillText(label, x + size / 2, y + size / 2 + 1, size - 4);
+  Object.assign(context, {fillStyle: ink, strokeStyle: ink, lineWidth: size > 8 ? 1.5 : 1});
+  if (label !== null) context.fillText(label, x + size / 2, y + size / 2 + 1, size - 4);
   const side = label === null ? size / 2 : 6,
     left = x + (label === null ? size / 4 : size - 10),
     top = y + (label === null ? size / 4 : 4);
-  pen.beginPath();
-  if (tone === 'notice') pen.arc(left + side / 2, top + side / 2, side / 2, 0, 2 * Math.PI);
+  context.beginPath();
+  if (tone === 'notice') context.arc(left + side / 2, top + side / 2, side / 2, 0, 2 * Math.PI);
   if (tone === 'warning')
     [
       [0.5, 0],
       [1, 1],
       [0, 1],
-    ].forEach(([i, j]) => pen.lineTo(left + i * side, top + j * side));
+    ].forEach(([i, j]) => context.lineTo(left + i * side, top + j * side));
   if (tone === 'critical')
     [0, side].forEach(i => {
-      pen.moveTo(left + i, top);
-      pen.lineTo(left + side - i, top + side);
+      context.moveTo(left + i, top);
+      context.lineTo(left + side - i, top + side);
     });
-  if (tone === 'critical') pen.stroke();
-  else pen.fill();
+  if (tone === 'critical') context.stroke();
+  else context.fill();
 }

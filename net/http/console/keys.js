@@ -1,16 +1,16 @@
-// The browser for the keys of the store. A list asks each partition, so it loads only on request.
+// Key browser for the store. Listing queries every partition, so it loads only on demand.
 import {actionButton, actionCard, riskOfWrite} from './actions.js';
-import {ask, may, prefixes, reload, watch} from './api.js';
+import {fetchJson, may, prefixes, reload, watch} from './api.js';
 import {h, linkTo, queryOf} from './dom.js';
 import * as format from './format.js';
-import {button, card, continued, empty, facts, heading, loaded, note, table} from './parts.js';
+import {button, card, cursorPager, empty, facts, heading, loaded, note, table} from './components.js';
 
 const previewBytes = 64 * 1024;
 const pathOf = key => '/v1/kv/' + encodeURIComponent(key);
-const folderOf = key => key.slice(0, key.lastIndexOf('/') + 1);
+const parentOf = key => key.slice(0, key.lastIndexOf('/') + 1);
 
-/** Returns [text, link] of each folder above a key. */
-function trailOf(key) {
+/** Returns [text, link] for each parent prefix of a key. */
+function breadcrumbsOf(key) {
   const parts = key.split('/').slice(0, -1);
   return [
     ['Keys', '#/keys'],
@@ -26,9 +26,9 @@ export function keysView(_, {key, prefix = '', after}) {
   };
   return [
     heading(
-      prefix ? trailOf(prefix.replace(/\/$/, '')) : [],
+      prefix ? breadcrumbsOf(prefix.replace(/\/$/, '')) : [],
       prefix || 'Keys',
-      may('write') && actionButton('New key', create(folderOf(prefix) || prefixes()[0])),
+      may('write') && actionButton('New key', create(parentOf(prefix) || prefixes()[0])),
       button('Reload', reload),
     ),
     h(
@@ -50,14 +50,14 @@ export function keysView(_, {key, prefix = '', after}) {
       null,
       null,
       loaded(watch('/v1/kv' + queryOf({prefix, after, shallow: true, keys_only: true, limit: 50})), page =>
-        keyList(page, folderOf(prefix)),
+        keyList(page, parentOf(prefix)),
       ),
     ),
   ];
 }
 
-function keyList({folders = [], items, next}, folder) {
-  const rows = [...folders.map(key => ({key, isFolder: true})), ...items];
+function keyList({prefixes: children = [], items, next}, parent) {
+  const rows = [...children.map(key => ({key, isPrefix: true})), ...items];
   return [
     rows.length === 0
       ? empty(next ? 'This page is empty. Further keys may follow.' : 'There is no such key.')
@@ -67,30 +67,30 @@ function keyList({folders = [], items, next}, folder) {
             {
               title: 'Name',
               class: 'text',
-              cell: ({key, isFolder}) =>
+              cell: ({key, isPrefix}) =>
                 h(
                   'a',
-                  {class: isFolder && 'folder', href: linkTo(['keys'], isFolder ? {prefix: key} : {key})},
-                  key.slice(folder.length) || key,
+                  {class: isPrefix && 'prefix', href: linkTo(['keys'], isPrefix ? {prefix: key} : {key})},
+                  key.slice(parent.length) || key,
                 ),
             },
             {
               title: 'Kind',
               class: 'narrow',
-              cell: x => h('span.dim', x.isFolder ? 'folder' : x.lease ? 'key with a lease' : 'key'),
+              cell: x => h('span.dim', x.isPrefix ? 'prefix' : x.lease ? 'key with a lease' : 'key'),
             },
             {title: 'Revision', class: 'number narrow wide', cell: x => x.revision},
           ],
           rows,
         ),
-    continued(next),
+    cursorPager(next),
   ];
 }
 
 function keyPage(key) {
   const found = watch(pathOf(key) + queryOf({preview: previewBytes}));
   return [
-    heading(trailOf(key), key.slice(folderOf(key).length) || key, button('Reload', reload)),
+    heading(breadcrumbsOf(key), key.slice(parentOf(key).length) || key, button('Reload', reload)),
     card(
       'key',
       null,
@@ -105,8 +105,8 @@ function keyPage(key) {
         h(
           '.inset.value',
           item.value_base64 !== undefined &&
-            note('unknown', 'The value is no text. These are its bytes in hexadecimal.'),
-          item.cut &&
+            note('unknown', 'The value is not text. These are its bytes in hexadecimal.'),
+          item.truncated &&
             note('unknown', `This is only the first ${format.size(previewBytes)}. Run kommanderctl get for all of it.`),
           h('pre', {tabindex: 0}, item.value ?? hexadecimal(item.value_base64)),
         ),
@@ -118,25 +118,25 @@ function keyPage(key) {
 
 const hexadecimal = base64 => [...atob(base64)].map(x => x.charCodeAt(0).toString(16).padStart(2, '0')).join(' ');
 
-function create(folder = '') {
+function create(parent = '') {
   return {
     title: 'New key',
     verb: 'Create',
     fields: [
-      {name: 'key', label: 'Key', value: folder},
+      {name: 'key', label: 'Key', value: parent},
       {name: 'value', label: 'Value', lines: 6},
     ],
     risk: async ({key}) =>
-      key === folder || key === ''
+      key === parent || key === ''
         ? Promise.reject(new Error('Enter the name of the key.'))
         : riskOfWrite('The store creates the key, unless it exists.'),
     run: async ({key, value}) =>
-      `The key has the revision ${(await ask(pathOf(key), {method: 'PUT', body: value, headers: {'If-None-Match': '*'}})).revision}.`,
+      `The key has the revision ${(await fetchJson(pathOf(key), {method: 'PUT', body: value, headers: {'If-None-Match': '*'}})).revision}.`,
     after: ({key}) => (location.hash = linkTo(['keys'], {key})),
   };
 }
 
-function keyActions({key, value, cut, revision, lease}) {
+function keyActions({key, value, truncated, revision, lease}) {
   const headers = {'If-Match': `"${revision}"`};
   const edit = {
     title: 'Change ' + key,
@@ -144,7 +144,7 @@ function keyActions({key, value, cut, revision, lease}) {
     fields: [{name: 'value', label: 'Value', lines: 10, value}],
     risk: () => riskOfWrite('The store replaces the value, unless it has changed since the console has read it.'),
     run: async ({value}) =>
-      `The key has the revision ${(await ask(pathOf(key) + queryOf({lease}), {method: 'PUT', body: value, headers})).revision}.`,
+      `The key has the revision ${(await fetchJson(pathOf(key) + queryOf({lease}), {method: 'PUT', body: value, headers})).revision}.`,
   };
   const remove = {
     title: 'Delete ' + key,
@@ -152,14 +152,14 @@ function keyActions({key, value, cut, revision, lease}) {
     risk: () =>
       riskOfWrite('The store deletes the key, unless it has changed since the console has read it.', 'delete'),
     run: async () => {
-      await ask(pathOf(key), {method: 'DELETE', headers});
+      await fetchJson(pathOf(key), {method: 'DELETE', headers});
       return 'The key is deleted.';
     },
-    after: () => (location.hash = linkTo(['keys'], {prefix: folderOf(key)})),
+    after: () => (location.hash = linkTo(['keys'], {prefix: parentOf(key)})),
   };
-  const isEditable = value !== undefined && !cut && !value.includes('\r'); // a text area would drop carriage returns
+  const isEditable = value !== undefined && !truncated && !value.includes('\r'); // a text area would drop carriage returns
   return actionCard(
-    [isEditable && ['Change', 'Edits the value as a text.', edit]],
+    [isEditable && ['Change', 'Edits the value as text.', edit]],
     [['Delete', 'Removes the key with its value.', remove]],
   );
 }

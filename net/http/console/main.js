@@ -1,7 +1,7 @@
-// The frame of the console: sign-in, navigation, and the contact with the node.
+// Application shell: sign-in, navigation, and polling the node.
 import {dismissActions} from './actions.js';
 import {actorsView} from './actors.js';
-import {actorPatterns, ask, dropUnwatched, limits, mayRead, prefixes, state, token} from './api.js';
+import {actorPatterns, fetchJson, dropUnwatched, limits, mayRead, prefixes, state, token} from './api.js';
 import {address, h, render} from './dom.js';
 import {eventsView} from './events.js';
 import * as format from './format.js';
@@ -9,7 +9,7 @@ import {keysView} from './keys.js';
 import {nodesView} from './nodes.js';
 import {clusterHealth, overview} from './overview.js';
 import {partitionsView} from './partitions.js';
-import {badge, button, consoleLink, empty, heading, icon, nameOf, note} from './parts.js';
+import {badge, button, consoleLink, empty, heading, icon, nameOf, note} from './components.js';
 
 const views = [
   {path: '', title: 'Overview', draw: overview},
@@ -26,47 +26,47 @@ const views = [
 ];
 
 const staleAfterMs = 8000;
-const whoamiEveryMs = 5000; // the file of credentials can change at any time
+const whoamiEveryMs = 5000; // the credentials file can change at any time
 const main = document.getElementById('view');
 
-let refusal = null; // the error that asks for a token
-let trouble = null; // the error of the last poll
-let heardAt = Date.now(); // arrival of the last new data
+let rejection = null; // the error that triggered the sign-in form
+let lastError = null; // the error of the last poll
+let lastUpdateAt = Date.now(); // when new data last arrived
 let identifiedAt = 0;
-let round = {}; // the latest poll; an earlier one has no effect
+let latestPoll = {}; // results of earlier polls are ignored
 
 // -- contact ----------------------------------------------------------------------------------------------------------
 
 async function poll() {
-  clearTimeout(round.timer);
-  const own = (round = {});
+  clearTimeout(latestPoll.timer);
+  const thisPoll = (latestPoll = {});
   try {
-    const isDue = !state.me || trouble || Date.now() - identifiedAt > whoamiEveryMs;
-    const me = isDue ? await ask('/v1/whoami', {seconds: 10}) : state.me;
+    const isDue = !state.me || lastError || Date.now() - identifiedAt > whoamiEveryMs;
+    const me = isDue ? await fetchJson('/v1/whoami', {seconds: 10}) : state.me;
     const routes =
-      state.me && !trouble ? state.routes : new Set(Object.keys((await ask('/openapi.json', {seconds: 10})).paths));
-    const cluster = await ask('/v1/cluster', {seconds: 10});
-    if (round !== own) return;
+      state.me && !lastError ? state.routes : new Set(Object.keys((await fetchJson('/openapi.json', {seconds: 10})).paths));
+    const cluster = await fetchJson('/v1/cluster', {seconds: 10});
+    if (latestPoll !== thisPoll) return;
     if (isDue) identifiedAt = Date.now();
-    if (cluster.time_ms !== state.cluster?.time_ms) heardAt = Date.now();
+    if (cluster.time_ms !== state.cluster?.time_ms) lastUpdateAt = Date.now();
     for (const member of cluster.members)
-      // a member that is down now may be the one that answers later
+      // keep the address: a member that is down now may later be the only one up
       member.http_address ??= state.cluster?.members.find(x => x.id === member.id)?.http_address;
     Object.assign(state, {me, routes, cluster});
-    trouble = refusal = null;
+    lastError = rejection = null;
   } catch (error) {
-    if (round !== own) return;
-    // No further poll follows a refusal, because each one would be an audit line.
+    if (latestPoll !== thisPoll) return;
+    // Stop polling after a rejection, because every attempt would add an audit line.
     if (error.status === 401 || error.status === 403) return askForToken(error);
-    trouble = error;
-    refusal = null;
+    lastError = error;
+    rejection = null;
   }
-  own.timer = setTimeout(poll, document.hidden ? 15_000 : trouble ? 2000 : state.cluster.interval_ms);
+  thisPoll.timer = setTimeout(poll, document.hidden ? 15_000 : lastError ? 2000 : state.cluster.interval_ms);
   draw();
 }
 
 function askForToken(error) {
-  refusal = {text: token.get() || error.status === 403 ? error.message : null, isOptional: !error.status};
+  rejection = {text: token.get() || error.status === 403 ? error.message : null, isOptional: !error.status};
   signIn(null);
   draw();
   document.getElementById('token').focus();
@@ -74,9 +74,9 @@ function askForToken(error) {
 
 function signIn(text) {
   token.set(text);
-  clearTimeout(round.timer);
-  round = {};
-  heardAt = Date.now();
+  clearTimeout(latestPoll.timer);
+  latestPoll = {};
+  lastUpdateAt = Date.now();
   Object.assign(state, {me: null, cluster: null});
   dismissActions();
 }
@@ -86,17 +86,17 @@ function signIn(text) {
 function draw() {
   const {cluster} = state,
     {parts, query} = address();
-  state.isStale = Boolean(cluster) && (Boolean(trouble) || Date.now() - heardAt > staleAfterMs);
+  state.isStale = Boolean(cluster) && (Boolean(lastError) || Date.now() - lastUpdateAt > staleAfterMs);
   document.body.classList.toggle('stale', state.isStale);
-  const offered = cluster && !refusal ? views.filter(x => x.isOffered?.() ?? true) : [];
+  const offered = cluster && !rejection ? views.filter(x => x.isOffered?.() ?? true) : [];
   const view = offered.find(x => x.path === parts[0]);
   const health = !cluster ? null : state.isStale ? ['unknown', 'No contact'] : clusterHealth();
   document.title = [health && health[0] !== 'good' && '⚠ ' + health[1], view?.title, cluster?.name, 'Kommander']
     .filter(Boolean)
     .join(' · ');
   render(document.getElementById('top'), topBar(offered, view, health));
-  if (refusal) render(main, signInForm());
-  else if (!cluster) render(main, trouble ? lostContact() : empty('Loading …'));
+  if (rejection) render(main, signInForm());
+  else if (!cluster) render(main, lastError ? lostContact() : empty('Loading …'));
   else
     render(
       main,
@@ -106,7 +106,7 @@ function draw() {
         {key: parts.join('/')},
         view
           ? view.draw(parts.slice(1), query)
-          : [heading([], 'No such view'), empty('This node lacks the view, or your credential has no right to it.')],
+          : [heading([], 'No such view'), empty('This node lacks the view, or your credential lacks the permission for it.')],
       ),
     );
   dropUnwatched();
@@ -142,7 +142,7 @@ function topBar(offered, view, health) {
           {title: limits().join(' ') || null},
           h('strong', me.name.replace(/^\*/, '')),
           ' · ',
-          me.right,
+          me.permission,
           limits().length > 0 && ' in ' + limits().join(', '),
         ),
         button(token.get() ? 'Sign out' : me.name.startsWith('*') ? 'Sign in' : 'Use a token', change, {
@@ -161,13 +161,13 @@ function lostContact() {
     icon('critical'),
     h(
       'div',
-      h('h2', cluster ? 'Node ' + cluster.node : 'The node', trouble?.status ? ' sends no data' : ' does not answer'),
-      trouble?.status && h('p', trouble.message),
+      h('h2', cluster ? 'Node ' + cluster.node : 'The node', lastError?.status ? ' sends no data' : ' does not respond'),
+      lastError?.status && h('p', lastError.message),
       h(
         'p',
         'The state of the cluster is not known. ',
-        cluster && `The data below are from ${format.moment(heardAt)}. `,
-        'The console keeps asking.',
+        cluster && `The data below are from ${format.dateTime(lastUpdateAt)}. `,
+        'The console keeps retrying.',
       ),
       others.length > 0 &&
         h(
@@ -198,10 +198,10 @@ function signInForm() {
       h('code', 'kommanderctl credential add'),
       ' makes one. Only this tab keeps it.',
     ),
-    h('div', {role: 'alert'}, refusal.text && note('critical', refusal.text)),
+    h('div', {role: 'alert'}, rejection.text && note('critical', rejection.text)),
     h('label', h('span', 'Token'), h('input', {id: 'token', name: 'token', type: 'password', autocomplete: 'off'})),
     h('button.main', 'Sign in'),
-    refusal.isOptional && button('Continue without a token', poll),
+    rejection.isOptional && button('Continue without a token', poll),
   );
 }
 
@@ -216,7 +216,7 @@ addEventListener('hashchange', () => {
 addEventListener('redraw', draw);
 addEventListener('resize', draw);
 matchMedia('(prefers-color-scheme: dark)').addEventListener('change', draw);
-document.addEventListener('visibilitychange', () => document.hidden || refusal || poll());
-setInterval(() => document.hidden || Date.now() - heardAt < staleAfterMs || refusal || draw(), 1000); // a request may hang
+document.addEventListener('visibilitychange', () => document.hidden || rejection || poll());
+setInterval(() => document.hidden || Date.now() - lastUpdateAt < staleAfterMs || rejection || draw(), 1000); // a request may hang
 draw();
 poll();

@@ -1,4 +1,4 @@
-// The list of the nodes, and the page of one node with its actions.
+// The node list, and the node detail page with its actions.
 import {actionButton, actionCard, riskOf} from './actions.js';
 import {may, post, state, watch} from './api.js';
 import {h, linkTo, queryOf} from './dom.js';
@@ -18,7 +18,7 @@ import {
   nodeLink,
   since,
   table,
-} from './parts.js';
+} from './components.js';
 
 export function nodesView([name]) {
   if (!name) return [heading([], 'Nodes'), card('nodes', null, null, nodeTable())];
@@ -44,7 +44,7 @@ const uptime = member =>
     ? format.duration(member.uptime_ms)
     : member.down_since_ms
       ? `${member.health} ${since(member.down_since_ms)}`
-      : `not heard since the start of ${state.cluster.node}`;
+      : `no contact since the start of ${state.cluster.node}`;
 
 function diskMeter({disk}) {
   if (!disk) return '–';
@@ -109,11 +109,11 @@ function nodePage(member) {
         member.disk && ['Size of the disk', format.size(member.disk.bytes)],
         [
           'Replicas',
-          h('a', {href: linkTo(['partitions'], {node: name})}, format.counted(member.replicas, 'partition')),
+          h('a', {href: linkTo(['partitions'], {node: name})}, format.pluralize(member.replicas, 'partition')),
         ],
-        ['Leads', h('a', {href: linkTo(['partitions'], {leader: name})}, format.counted(member.leads, 'partition'))],
+        ['Leads', h('a', {href: linkTo(['partitions'], {leader: name})}, format.pluralize(member.leads, 'partition'))],
         ['Load', format.rate(member.rate)],
-        ['Unanswered proposals', format.number(status?.queued_entries)],
+        ['Pending proposals', format.number(status?.queued_entries)],
         ['Waiting for the disk', format.size(status?.wal_queue_bytes)],
         ['No connection to', status ? status.disconnected.join(', ') || 'none' : '–'],
         ['Address', member.address],
@@ -182,14 +182,14 @@ function nodeActions(member) {
           'Drain',
           'drain',
           {},
-          x => `${name} has transferred ${format.counted(x.transferred, 'leadership')}.`,
+          x => `${name} has transferred ${format.pluralize(x.transferred, 'leadership')}.`,
         ),
       ],
     ],
     [
       [
         'Remove',
-        'The node leaves the cluster for good.',
+        'The node leaves the cluster permanently.',
         {
           ...action(
             'remove_member',

@@ -1,4 +1,4 @@
-// The first screen: does the cluster work, how many failures can it take, and what must the operator do?
+// The landing page: is the cluster working, how many failures can it tolerate, and what must the operator do?
 import {state} from './api.js';
 import {chartCard} from './charts.js';
 import {h} from './dom.js';
@@ -6,7 +6,7 @@ import * as format from './format.js';
 import {gridCard} from './grid.js';
 import {nodeTable} from './nodes.js';
 import {operationCard} from './partitions.js';
-import {card, findingList, icon, table} from './parts.js';
+import {card, findingList, icon, table} from './components.js';
 
 const clusterStates = {
   healthy: ['good', 'Healthy'],
@@ -16,11 +16,11 @@ const clusterStates = {
   no_cluster: ['critical', 'No cluster'],
 };
 
-/** Returns the tone and the word. */
+/** Returns [tone, label]. */
 export const clusterHealth = () => clusterStates[state.cluster.summary.state];
 
 export function overview() {
-  const {findings, members, partitions, figures, operations} = state.cluster;
+  const {findings, members, partitions, metrics, operations} = state.cluster;
   return [
     verdict(),
     findings.length > 0 && card('findings', 'What to do', null, findingList(findings)),
@@ -30,15 +30,15 @@ export function overview() {
       gridCard('Partitions', [...partitions.id.keys()]),
       operationCard(operations.filter(x => !x.over)),
     ],
-    figures.filter(x => x.rows.length > 0).map(figureCard),
+    metrics.filter(x => x.rows.length > 0).map(metricsCard),
   ];
 }
 
 function verdict() {
   const {summary, findings, versions, node} = state.cluster,
     [tone] = clusterHealth();
-  const figure = (id, tone, name, value, text) =>
-    h('.figure', {id, class: tone}, h('h2', name), h('strong', value), h('p', tone && icon(tone), text));
+  const stat = (id, tone, name, value, text) =>
+    h('.stat', {id, class: tone}, h('h2', name), h('strong', value), h('p', tone && icon(tone), text));
   const partitions =
     summary.unavailable > 0
       ? ['critical', `${format.number(summary.unavailable)} without writes`]
@@ -66,22 +66,22 @@ function verdict() {
     ),
     summary.members > 0 &&
       h(
-        '.figures',
-        figure(
+        '.stats',
+        stat(
           'tolerance',
           summary.tolerates === null ? 'critical' : summary.tolerates === 0 && summary.members > 1 ? 'warning' : '',
           'Failures it can take',
           summary.tolerates ?? 0,
           summary.tolerance.replace(/\.$/, ''),
         ),
-        figure(
+        stat(
           'nodes-up',
           down > 0 && (summary.unavailable > 0 ? 'critical' : 'warning'),
           'Nodes up',
           [summary.members_up, h('small', ' of ', summary.members)],
-          down > 0 ? `${down} ${down === 1 ? 'is' : 'are'} missing` : 'All answer',
+          down > 0 ? `${down} ${down === 1 ? 'is' : 'are'} missing` : 'All respond',
         ),
-        figure(
+        stat(
           'writable',
           partitions[0],
           'Writable partitions',
@@ -95,11 +95,11 @@ function verdict() {
   );
 }
 
-/** A table of the application, with the sums over the members. */
-function figureCard({name, label, columns, rows}) {
+/** A table of application metrics, summed over the members. */
+function metricsCard({name, label, columns, rows}) {
   return card(
-    'figures-' + name,
-    `Figures of "${name}"`,
+    'metrics-' + name,
+    `Metrics of "${name}"`,
     null,
     table(
       'stacked',

@@ -1,7 +1,7 @@
-// The table of the partitions, the page of one partition with its actions, and the operations.
-import {actionButton, actionCard, follow, riskOf} from './actions.js';
+// The partition table, the partition detail page with its actions, and operations.
+import {actionButton, actionCard, awaitOperation, riskOf} from './actions.js';
 import {may, post, state, watch} from './api.js';
-import {choose, h, linkTo} from './dom.js';
+import {setQuery, h, linkTo} from './dom.js';
 import * as format from './format.js';
 import {gridCard} from './grid.js';
 import {
@@ -23,7 +23,7 @@ import {
   partitionLink,
   select,
   table,
-} from './parts.js';
+} from './components.js';
 
 export function partitionsView([id], query) {
   if (id) return partitionPage(id);
@@ -44,7 +44,7 @@ export function partitionsView([id], query) {
   );
   const byNode = (name, label, all, word) =>
     select(label, query[name] ?? '', [['', all], ...members.map(x => [nameOf(x), word + nameOf(x)])], value =>
-      choose({[name]: value, page: null}),
+      setQuery({[name]: value, page: null}),
     );
   return [
     heading([], 'Partitions', may('administer') && actionButton('Replication factor', replication(null, factor))),
@@ -59,10 +59,10 @@ export function partitionsView([id], query) {
         placeholder: 'Number',
         'aria-label': 'Number of the partition',
         value: query.number ?? '',
-        oninput: event => choose({number: event.target.value, page: null}),
+        oninput: event => setQuery({number: event.target.value, page: null}),
       }),
     ),
-    gridCard(format.counted(rows.length, 'partition'), rows),
+    gridCard(format.pluralize(rows.length, 'partition'), rows),
     rows.length > 0 && card('partitions', null, null, partitionTable(rows, query)),
     operationCard(operations),
   ];
@@ -95,7 +95,7 @@ function partitionTable(rows, query) {
     head: h(
       'th',
       {scope: 'col', class: kind, 'aria-sort': name !== sort ? null : ascends ? 'ascending' : 'descending'},
-      button(title, () => choose({sort: name, reverse: name === sort && !query.reverse ? 1 : null, page: null})),
+      button(title, () => setQuery({sort: name, reverse: name === sort && !query.reverse ? 1 : null, page: null})),
     ),
   });
   const [shown, pager] = paged(sorted);
@@ -134,13 +134,13 @@ function partitionPage(text) {
   const {partitions: all, findings, operations} = state.cluster,
     row = all.id.findIndex(x => String(x) === text),
     id = all.id[row];
-  const trail = [['Partitions', '#/partitions']];
-  if (row < 0) return [heading(trail, 'Partition ' + text), empty('The cluster has no partition with this number.')];
+  const breadcrumbs = [['Partitions', '#/partitions']];
+  if (row < 0) return [heading(breadcrumbs, 'Partition ' + text), empty('The cluster has no partition with this number.')];
   const details = watch('/v1/partitions/' + id, 2),
     own = findings.filter(x => x.partitions.includes(id)),
     range = details.data?.range;
   return [
-    heading(trail, [h('span', 'Partition ' + id), badge(...healthOf(row))]),
+    heading(breadcrumbs, [h('span', 'Partition ' + id), badge(...healthOf(row))]),
     own.length > 0 && card('findings', 'What to do', null, findingList(own)),
     card(
       'facts',
@@ -181,7 +181,7 @@ function partitionPage(text) {
           : table(
               'events',
               [
-                {title: 'Time', class: 'narrow', cell: x => format.moment(x.time_ms)},
+                {title: 'Time', class: 'narrow', cell: x => format.dateTime(x.time_ms)},
                 {title: 'Event', class: 'text', cell: x => x.text},
               ],
               details.data.events,
@@ -203,7 +203,7 @@ function replicaTable({members}) {
         class: 'health',
         cell: x =>
           !x.role
-            ? badge('critical', 'No answer')
+            ? badge('critical', 'No response')
             : problem(x)
               ? badge('warning', format.words(x.role))
               : format.words(x.role),
@@ -221,10 +221,10 @@ function replicaTable({members}) {
   );
 }
 
-/** Sends a change of the map, and waits for its end. Throws if it fails or is cancelled. */
+/** Submits a partition map change and waits for it to finish. Throws if it fails or is cancelled. */
 async function change(path, body, progress) {
   const accepted = await post(path, body);
-  const end = accepted.operation > 0 ? await follow(accepted.operation, progress) : {phase: 'done'};
+  const end = accepted.operation > 0 ? await awaitOperation(accepted.operation, progress) : {phase: 'done'};
   if (end.phase !== 'done')
     throw new Error(`Operation ${accepted.operation} has ended as "${end.phase}". ${end.reason}`);
   return {...accepted, ...end};
@@ -278,7 +278,7 @@ function partitionActions({id, range, replication_factor: factor}, row) {
   const merge = {
     title: `Merge another partition into ${name}`,
     verb: 'Merge',
-    fields: [{name: 'source', label: 'Number of the partition that ends', type: 'number'}],
+    fields: [{name: 'source', label: 'Number of the source partition', type: 'number'}],
     risk: async ({source}) =>
       source
         ? riskOf('merge', {partition: id, source})
@@ -343,7 +343,7 @@ export function operationCard(operations) {
     risk: () => riskOf('cancel', {operation: id}),
     async run(_, progress) {
       await post(`/v1/operations/${id}/cancel`);
-      const {phase} = await follow(id, progress);
+      const {phase} = await awaitOperation(id, progress);
       if (phase === 'done') throw new Error(`The ${kind} was complete before the cancellation.`);
       return `The ${kind} is rolled back.`;
     },

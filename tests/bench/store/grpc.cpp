@@ -51,7 +51,7 @@ public:
     nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, on_close);
     nghttp2_session_client_new(&session_, callbacks, this);
     nghttp2_session_callbacks_del(callbacks);
-    constexpr std::int32_t window = 1 << 30; // flow control never delays an answer
+    constexpr std::int32_t window = 1 << 30; // flow control never delays a response
     nghttp2_settings_entry setting{NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, window};
     nghttp2_submit_settings(session_, NGHTTP2_FLAG_NONE, &setting, 1);
     nghttp2_session_set_local_window_size(session_, NGHTTP2_FLAG_NONE, 0, window);
@@ -72,7 +72,7 @@ public:
                             grpc_header(":authority", authority_),
                             grpc_header("content-type", "application/grpc"),
                             grpc_header("te", "trailers")};
-    nghttp2_data_provider body{{}, on_room};
+    nghttp2_data_provider body{{}, on_writable};
     auto id = nghttp2_submit_request(session_, nullptr, headers, std::size(headers), &body, nullptr);
     if (id < 0)
       return done(verdict::failed);
@@ -101,7 +101,7 @@ private:
     on_verdict done;
     std::string request;
     std::size_t sent = 0;
-    std::string answer = {};
+    std::string response = {};
     std::string code = {}; ///< Trailer grpc-status.
   };
 
@@ -114,8 +114,8 @@ private:
     return static_cast<grpc_channel*>(self)->calls_.at(id);
   }
 
-  static ssize_t on_room(nghttp2_session*, std::int32_t id, std::uint8_t* to, std::size_t room, std::uint32_t* flags,
-                         nghttp2_data_source*, void* self) {
+  static ssize_t on_writable(nghttp2_session*, std::int32_t id, std::uint8_t* to, std::size_t room,
+                             std::uint32_t* flags, nghttp2_data_source*, void* self) {
     auto& open = call_of(self, id);
     auto count = open.request.copy(reinterpret_cast<char*>(to), room, open.sent);
     if ((open.sent += count) == open.request.size())
@@ -133,7 +133,7 @@ private:
   static int on_data(nghttp2_session*, std::uint8_t, std::int32_t id, const std::uint8_t* data, std::size_t size,
                      void* self) {
     if (auto& open = call_of(self, id); open.work.is_get)
-      open.answer += as_text(data, size);
+      open.response += as_text(data, size);
     return 0;
   }
 
@@ -141,8 +141,8 @@ private:
     auto ended = std::move(call_of(self, id));
     static_cast<grpc_channel*>(self)->calls_.erase(id);
     if (ended.code != "0")
-      ended.done(ended.code == "8" ? verdict::refused : verdict::failed); // 8: RESOURCE_EXHAUSTED
-    else if (ended.work.is_get && ended.answer.find(ended.work.value) == std::string::npos)
+      ended.done(ended.code == "8" ? verdict::rejected : verdict::failed); // 8: RESOURCE_EXHAUSTED
+    else if (ended.work.is_get && ended.response.find(ended.work.value) == std::string::npos)
       ended.done(verdict::wrong);
     else
       ended.done(verdict::success);

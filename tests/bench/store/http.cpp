@@ -27,25 +27,26 @@ std::optional<std::string_view> header_in(std::string_view head, std::string_vie
   return std::nullopt;
 }
 
-/// Returns the head of an answer. Unset: a part of the answer is missing.
-std::optional<std::string_view> head_of_whole(std::string_view answer) {
-  auto end = answer.find("\r\n\r\n");
-  if (end == answer.npos)
+/// Returns the head of a response. Unset: a part of the response is missing.
+std::optional<std::string_view> head_of_whole(std::string_view response) {
+  auto end = response.find("\r\n\r\n");
+  if (end == response.npos)
     return std::nullopt;
-  auto head = answer.substr(0, end + 4);
+  auto head = response.substr(0, end + 4);
   auto length = header_in(head, "content-length:");
-  auto is_whole = length ? answer.size() >= head.size() + std::strtoul(length->data(), nullptr, 10)
-                         : answer.find("\r\n0\r\n", end) != answer.npos && answer.ends_with("\r\n\r\n"); // in chunks
+  auto is_whole = length
+                    ? response.size() >= head.size() + std::strtoul(length->data(), nullptr, 10)
+                    : response.find("\r\n0\r\n", end) != response.npos && response.ends_with("\r\n\r\n"); // in chunks
   return is_whole ? std::optional{head} : std::nullopt;
 }
 
-verdict verdict_of(const operation& work, std::string_view head, std::string_view answer) {
+verdict verdict_of(const operation& work, std::string_view head, std::string_view response) {
   auto code = head.substr(std::string_view{"HTTP/1.1 "}.size(), 3);
   if (code == "429" || code == "503")
-    return header_in(head, "retry-after:") ? verdict::refused_with_time : verdict::refused;
+    return header_in(head, "retry-after:") ? verdict::rejected_with_time : verdict::rejected;
   if (code != "200")
     return code == "404" ? verdict::wrong : verdict::failed;
-  return !work.is_get || answer.find(in_base64(work.value)) != answer.npos ? verdict::success : verdict::wrong;
+  return !work.is_get || response.find(in_base64(work.value)) != response.npos ? verdict::success : verdict::wrong;
 }
 
 class http_pool final : public sender {

@@ -17,9 +17,9 @@ struct store_client_config : caf::actor_system_config {
 };
 
 verdict verdict_of(const failure& why) {
-  if (kv::refusal_of(why) == kv::refusal::missing)
+  if (kv::rejection_of(why) == kv::rejection_code::missing)
     return verdict::wrong;
-  return outcome(why.code) == proposal_outcome::not_applied ? verdict::refused : verdict::failed;
+  return outcome(why.code) == proposal_outcome::not_applied ? verdict::rejected : verdict::failed;
 }
 
 class library final : public sender {

@@ -41,7 +41,7 @@ void relay::serve(int socket, bool may_end) {
 
 instant relay::deliver() {
   const auto now = instant::clock::now();
-  auto next = now + std::chrono::milliseconds{50}; // then the thread sees its end
+  auto next = now + std::chrono::milliseconds{50}; // so that the thread notices a stop request
   std::vector<int> ended;
   for (auto& [socket, self] : sides_) {
     auto& to = sides_.at(self.other).stream;

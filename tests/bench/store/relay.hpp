@@ -1,4 +1,4 @@
-/// A distance between processes of one machine, without privileges or a module of the kernel. Free of CAF.
+/// Adds network latency between local processes, without privileges or a kernel module. Free of CAF.
 #pragma once
 
 #include <deque>

@@ -50,9 +50,13 @@ const std::vector<store_row> store_rows{
    .value_bytes = 64 << 10,
    .round_trip = 20ms},
   {.name = "steady", .goal = "p99 below that of etcd", .callers = 256, .share_of_top = 0.7, .seconds = 60},
-  {.name = "overload", .goal = "share_of_top 1, and early refusals", .callers = 256, .share_of_top = 2, .seconds = 10},
+  {.name = "overload",
+   .goal = "share_of_top 1, and early rejections",
+   .callers = 256,
+   .share_of_top = 2,
+   .seconds = 10},
   {.name = "http-overload",
-   .goal = "share_of_top 1, and early refusals with Retry-After",
+   .goal = "share_of_top 1, and early rejections with Retry-After",
    .access = way::http,
    .callers = 256,
    .share_of_top = 2,
@@ -62,30 +66,30 @@ const std::vector<store_row> store_rows{
 /// Above 7,168 connections, the HTTP port would close idle ones.
 constexpr std::size_t open_loop_connections_max = 7000;
 
-/// Figures of one turn, in the order of the output. The first one is the rate.
-using named_figures = std::vector<std::pair<std::string, double>>;
+/// Statistics of one turn, in the order of the output. The first one is the rate.
+using named_stats = std::vector<std::pair<std::string, double>>;
 
 /// System in a comparison.
 struct contender {
-  std::string prefix; ///< Beginning of the names of its figures.
+  std::string prefix; ///< Beginning of the names of its statistics.
   bool is_etcd = false;
   std::uint32_t partitions = 1;
-  std::vector<named_figures> turns = {};
+  std::vector<named_stats> turns = {};
 };
 
 double quotient(double a, double b) {
   return b > 0 ? a / b : 0;
 }
 
-named_figures name_figures(const store_row& row, traffic_figures got) {
+named_stats name_stats(const store_row& row, traffic_stats got) {
   auto done = static_cast<double>(got.in_time);
-  auto refused = got.count(verdict::refused) + got.count(verdict::refused_with_time);
-  named_figures all{
+  auto rejected = got.count(verdict::rejected) + got.count(verdict::rejected_with_time);
+  named_stats all{
     {"per_second", done / got.seconds},
     {"p50_milliseconds", quantile(got.success_milliseconds, 0.5)},
     {"p99_milliseconds", quantile(got.success_milliseconds, 0.99)},
     {"successes", got.count(verdict::success)},
-    {"refusals", refused},
+    {"rejections", rejected},
     {"failures", got.count(verdict::failed)},
     {"read_back", static_cast<double>(got.read_back)},
     {"client_cpu_microseconds", quotient(got.client.cpu_seconds * 1e6, done)},
@@ -99,16 +103,16 @@ named_figures name_figures(const store_row& row, traffic_figures got) {
     all.emplace_back("p50_round_trips", all[1].second / static_cast<double>(row.round_trip.count()));
   if (row.share_of_top > 0)
     all.insert(all.end(), {{"unsent", got.count(verdict::unsent)},
-                           {"refusal_p50_milliseconds", quantile(got.refusal_milliseconds, 0.5)},
-                           {"refusal_p99_milliseconds", quantile(got.refusal_milliseconds, 0.99)}});
+                           {"rejection_p50_milliseconds", quantile(got.rejection_milliseconds, 0.5)},
+                           {"rejection_p99_milliseconds", quantile(got.rejection_milliseconds, 0.99)}});
   if (row.share_of_top > 0 && row.access != way::library)
-    all.emplace_back("share_with_retry_after", quotient(got.count(verdict::refused_with_time), refused));
+    all.emplace_back("share_with_retry_after", quotient(got.count(verdict::rejected_with_time), rejected));
   return all;
 }
 
 /// The amount of data follows from `seconds`, and stays below the size at which a partition splits.
-named_figures measure_snapshot(store_system& system, sender& to, const store_row& row, double seconds,
-                               const std::string& label) {
+named_stats measure_snapshot(store_system& system, sender& to, const store_row& row, double seconds,
+                             const std::string& label) {
   auto keys = 1 + static_cast<std::uint64_t>(std::min(seconds, 5.0) * 32e6) / row.value_bytes;
   auto megabytes = static_cast<double>(keys * row.value_bytes) / 1e6;
   fill(to, keys, row.value_bytes, row.callers);
@@ -119,8 +123,8 @@ named_figures measure_snapshot(store_system& system, sender& to, const store_row
 }
 
 /// Starts a new cluster. `rate`: that of an open loop, or 0.
-named_figures measure_once(const bench_options& options, const store_row& row, const contender& tested, double seconds,
-                           double rate) {
+named_stats measure_once(const bench_options& options, const store_row& row, const contender& tested, double seconds,
+                         double rate) {
   system_plan cluster{tested.is_etcd ? find_etcd() : options.server, options.directory + "/cluster", row.access,
                       row.round_trip, tested.partitions};
   auto system = tested.is_etcd ? start_etcd(cluster) : start_servers(cluster);
@@ -134,10 +138,10 @@ named_figures measure_once(const bench_options& options, const store_row& row, c
     plan.written_keys = 1 + static_cast<std::uint64_t>(std::min(seconds, 2.0) * 10'000);
   // Puts also begin with a few keys: then the clients have their connections, and their sessions in most partitions.
   fill(*to, std::max<std::uint64_t>(plan.written_keys, 2 * clients * tested.partitions), row.value_bytes, row.callers);
-  return name_figures(row, run_traffic(*system, *to, plan, label));
+  return name_stats(row, run_traffic(*system, *to, plan, label));
 }
 
-named_figures measure_turn(const bench_options& options, const store_row& row, const contender& tested) {
+named_stats measure_turn(const bench_options& options, const store_row& row, const contender& tested) {
   auto seconds = options.seconds > 0 ? options.seconds : row.seconds;
   if (row.share_of_top == 0)
     return measure_once(options, row, tested, seconds, 0);

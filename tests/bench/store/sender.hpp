@@ -1,4 +1,4 @@
-/// The ways of requests to a store: this library, HTTP/1.1 and gRPC. Free of CAF.
+/// Protocols for requests to a store: this library, HTTP/1.1 and gRPC. Free of CAF.
 #pragma once
 
 #include <chrono>
@@ -21,11 +21,11 @@ struct operation {
 
 enum class verdict : std::uint8_t {
   success,
-  refused,           ///< The store has too much load, and has not applied the operation.
-  refused_with_time, ///< The same, with `Retry-After`.
-  failed,            ///< Any other error, a timeout, or a lost connection.
-  wrong,             ///< A get has found no value, or another one.
-  unsent,            ///< The client has no free connection.
+  rejected,           ///< The store is overloaded and has not applied the operation.
+  rejected_with_time, ///< The same, with `Retry-After`.
+  failed,             ///< Any other error, a timeout, or a lost connection.
+  wrong,              ///< A get has found no value, or another one.
+  unsent,             ///< The client has no free connection.
 };
 
 using on_verdict = std::function<void(verdict)>;

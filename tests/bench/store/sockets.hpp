@@ -1,4 +1,4 @@
-/// TCP connections that never block, with or without TLS, and the wait for their events. Free of CAF.
+/// Non-blocking TCP connections, with or without TLS, and their event polling. Free of CAF.
 #pragma once
 
 #include <openssl/ssl.h>

@@ -15,7 +15,7 @@ namespace {
 using namespace std::chrono_literals;
 using test::own_address;
 
-constexpr auto start_patience = 120s;
+constexpr auto start_timeout = 120s;
 const std::string bench_secret = "Zq3mW8xT1vLr6KpB9dHs4NcY7gEu2JfA0oXi5RtM";
 
 /// Returns the address at which the nodes reach each other. That of a relay is outside the range of `own_address`.
@@ -29,13 +29,13 @@ relay::route route_to(std::uint16_t port, const system_plan& plan, std::chrono::
   return {{peer_host(plan), port}, {own_address(), port}, round_trip / 2};
 }
 
-/// Creates the folder of a system, and deletes it.
-struct data_folder {
-  explicit data_folder(std::string name) : path{std::move(name)} {
+/// Creates the directory of a system, and deletes it.
+struct data_directory {
+  explicit data_directory(std::string name) : path{std::move(name)} {
     std::filesystem::create_directories(path);
   }
 
-  ~data_folder() {
+  ~data_directory() {
     std::error_code ignored;
     std::filesystem::remove_all(path, ignored);
   }
@@ -55,8 +55,8 @@ class server_system final : public store_system {
 public:
   explicit server_system(const system_plan& plan)
     : plan_{plan},
-      folder_{plan.folder},
-      servers_{plan.folder, "n", arguments(), start_patience, {plan.program, peer_host(plan), token()}} {
+      directory_{plan.directory},
+      servers_{plan.directory, "n", arguments(), start_timeout, {plan.program, peer_host(plan), token()}} {
     std::vector<relay::route> routes;
     for (std::size_t node = 0; node < 3 && plan.round_trip > 0ms; ++node) {
       routes.push_back(route_to(servers_.at(node).raft_port, plan, plan.round_trip));
@@ -116,32 +116,32 @@ private:
     std::vector<std::string> all{"--initial-cluster-partitions=" + std::to_string(plan_.partitions)};
     if (plan_.access != way::https)
       return all;
-    auto files = folder_.certify();
-    test::write_text(folder_.path + "/secret", bench_secret);
+    auto files = directory_.certify();
+    test::write_text(directory_.path + "/secret", bench_secret);
     auto credentials =
-      test::write_credentials(folder_.path + "/credentials", test::credential_line("bench", "administer", token()));
+      test::write_credentials(directory_.path + "/credentials", test::credential_line("bench", "administer", token()));
     all.insert(all.end(),
-               {"--node-auth-mode=shared-secret", "--node-shared-secret-file=" + folder_.path + "/secret",
+               {"--node-auth-mode=shared-secret", "--node-shared-secret-file=" + directory_.path + "/secret",
                 "--credentials-file=" + credentials, "--require-tls=true", "--certificate=" + files.certificate_file,
-                "--private-key=" + files.private_key_file, "--authorities=" + files.authorities_file});
+                "--private-key=" + files.private_key_file, "--ca-file=" + files.ca_file});
     return all;
   }
 
   /// Returns the replicas of a node, in the order of their partitions.
   [[nodiscard]] nlohmann::json replicas(std::size_t node) const {
-    auto answer = servers_.get(node, "/v1/status");
-    return answer.is_null() ? nlohmann::json::array() : answer.at("partitions");
+    auto response = servers_.get(node, "/v1/status");
+    return response.is_null() ? nlohmann::json::array() : response.at("partitions");
   }
 
   const system_plan plan_;
-  data_folder folder_;
+  data_directory directory_;
   std::optional<relay> relay_;
   growth::servers servers_;
 };
 
 class etcd_system final : public store_system {
 public:
-  explicit etcd_system(const system_plan& plan) : plan_{plan}, folder_{plan.folder} {
+  explicit etcd_system(const system_plan& plan) : plan_{plan}, directory_{plan.directory} {
     std::vector<relay::route> routes;
     std::string list;
     for (std::size_t node = 0; node < 3; ++node) {
@@ -153,11 +153,11 @@ public:
     // The default quota of 2 GB would end the rows with large values.
     std::vector<std::string> common{plan.program, "--initial-cluster=" + list, "--quota-backend-bytes=8589934592"};
     if (plan.access == way::https) {
-      auto files = folder_.certify();
+      auto files = directory_.certify();
       for (const std::string side : {"--", "--peer-"})
         common.insert(common.end(),
                       {side + "cert-file=" + files.certificate_file, side + "key-file=" + files.private_key_file});
-      common.push_back("--peer-trusted-ca-file=" + files.authorities_file);
+      common.push_back("--peer-trusted-ca-file=" + files.ca_file);
     }
     for (std::size_t node = 0; node < 3; ++node)
       start(node, common);
@@ -175,7 +175,7 @@ public:
       }
       return true;
     };
-    if (!test::eventually(all_agree, start_patience, 50ms))
+    if (!test::eventually(all_agree, start_timeout, 50ms))
       throw std::runtime_error{"etcd has no leader:\n" + output_of(0)};
     return found;
   }
@@ -211,12 +211,12 @@ private:
   }
 
   [[nodiscard]] std::string output_of(std::size_t node) const {
-    return test::last_lines(test::read_file(folder_.path + "/" + name_of(node) + ".output"), 20);
+    return test::last_lines(test::read_file(directory_.path + "/" + name_of(node) + ".output"), 20);
   }
 
   void start(std::size_t node, std::vector<std::string> line) {
     auto& self = members_[node];
-    auto data = folder_.path + "/" + name_of(node);
+    auto data = directory_.path + "/" + name_of(node);
     line.insert(line.end(), {"--name=" + name_of(node), "--data-dir=" + data,
                              "--listen-peer-urls=" + url(own_address(), self.peer_port),
                              "--initial-advertise-peer-urls=" + url(peer_host(plan_), self.peer_port),
@@ -225,18 +225,18 @@ private:
     self.process = test::child{{line, data + ".output"}};
   }
 
-  /// Null: the member does not answer.
+  /// Null: the member does not respond.
   [[nodiscard]] nlohmann::json status_of(std::size_t node) const {
     if (!members_[node].process.alive())
       throw std::runtime_error{"etcd has ended:\n" + output_of(node)};
     httplib::Client client{url(own_address(), members_[node].client_port)};
     client.enable_server_certificate_verification(false);
-    auto answer = client.Post("/v3/maintenance/status", "{}", "application/json");
-    return answer && answer->status == 200 ? nlohmann::json::parse(answer->body) : nlohmann::json{};
+    auto response = client.Post("/v3/maintenance/status", "{}", "application/json");
+    return response && response->status == 200 ? nlohmann::json::parse(response->body) : nlohmann::json{};
   }
 
   const system_plan plan_;
-  data_folder folder_;
+  data_directory directory_;
   std::optional<relay> relay_;
   std::array<member, 3> members_;
 };
@@ -253,10 +253,10 @@ std::unique_ptr<store_system> start_etcd(const system_plan& plan) {
 
 std::string find_etcd() {
   const auto* path = std::getenv("PATH");
-  std::istringstream folders{path != nullptr ? path : ""};
-  for (std::string folder; std::getline(folders, folder, ':');)
-    if (::access((folder + "/etcd").c_str(), X_OK) == 0)
-      return folder + "/etcd";
+  std::istringstream directories{path != nullptr ? path : ""};
+  for (std::string directory; std::getline(directories, directory, ':');)
+    if (::access((directory + "/etcd").c_str(), X_OK) == 0)
+      return directory + "/etcd";
   return {};
 }
 

@@ -15,9 +15,9 @@ enum class way : std::uint8_t {
 
 struct system_plan {
   std::string program;
-  std::string folder; ///< Folder for all data. The end of the system deletes it.
+  std::string directory; ///< Data directory, deleted with the system.
   way access = way::library;
-  std::chrono::milliseconds round_trip{0}; ///< Added time between two nodes and back.
+  std::chrono::milliseconds round_trip{0}; ///< Added round-trip time between two nodes.
   std::uint32_t partitions = 1;
 };
 
@@ -41,7 +41,7 @@ public:
 std::unique_ptr<store_system> start_servers(const system_plan& plan);
 std::unique_ptr<store_system> start_etcd(const system_plan& plan);
 
-/// Returns the path of etcd. Empty: no folder of PATH has it.
+/// Returns the path of etcd. Empty: no directory of PATH has it.
 std::string find_etcd();
 
 } // namespace kommander::bench

@@ -18,7 +18,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr auto answer_patience = 60s;
+constexpr auto response_timeout = 60s;
 constexpr std::uint64_t open_operations_max = 100'000; ///< Bound of the memory of an open loop.
 constexpr std::size_t sample_size = 64;
 
@@ -29,7 +29,7 @@ std::uint64_t scatter(std::uint64_t x) {
   return x ^ x >> 31;
 }
 
-/// Returns the operation for the key with this number. Keys are in 4,096 folders, and values cannot be compressed.
+/// Returns the operation for the key with this number. Keys are in 4,096 key groups, and values cannot be compressed.
 operation operation_for(std::uint64_t number, bool is_get, std::size_t value_bytes) {
   static const auto noise = [] {
     std::string all(32 << 20, '\0');
@@ -48,7 +48,7 @@ instant after(instant begin, double seconds) {
   return begin + std::chrono::duration_cast<instant::duration>(std::chrono::duration<double>{seconds});
 }
 
-/// Repeats the operation of each key until it succeeds.
+/// Retries the operation of each key until it succeeds.
 void complete_all(sender& to, std::vector<std::uint64_t> keys, bool is_get, std::size_t value_bytes,
                   std::size_t callers) {
   struct progress {
@@ -64,7 +64,7 @@ void complete_all(sender& to, std::vector<std::uint64_t> keys, bool is_get, std:
     std::unique_lock guard{state->lock};
     if (state->is_wrong)
       throw std::runtime_error{"a get has not found the value of an acknowledged put"};
-    if (instant::clock::now() > state->last_success + answer_patience)
+    if (instant::clock::now() > state->last_success + response_timeout)
       throw std::runtime_error{"no operation has succeeded for a minute"};
     if (state->waiting.empty() && state->open == 0)
       return;
@@ -112,26 +112,26 @@ public:
 
   void begin_counting() {
     std::lock_guard guard{lock_};
-    figures_ = {};
+    stats_ = {};
     begin_ = instant::clock::now();
   }
 
   void stop() {
     std::lock_guard guard{lock_};
     has_stopped_ = true;
-    figures_.seconds = seconds_since(begin_);
+    stats_.seconds = seconds_since(begin_);
   }
 
-  /// Waits for the open operations. Returns the figures, and a sample of the keys with an acknowledged put.
-  std::pair<traffic_figures, std::vector<std::uint64_t>> finish() {
-    for (auto end = instant::clock::now() + answer_patience;; to_.run_until(instant::clock::now() + 1ms)) {
+  /// Waits for the open operations. Returns the statistics, and a sample of the keys with an acknowledged put.
+  std::pair<traffic_stats, std::vector<std::uint64_t>> finish() {
+    for (auto end = instant::clock::now() + response_timeout;; to_.run_until(instant::clock::now() + 1ms)) {
       std::lock_guard guard{lock_};
       if (has_wrong_)
         throw std::runtime_error{"a get has not found the value of an acknowledged put"};
       if (open_ > 0 && instant::clock::now() < end)
         continue;
-      figures_.verdicts[static_cast<std::size_t>(verdict::failed)] += open_;
-      return {figures_, sample_};
+      stats_.verdicts[static_cast<std::size_t>(verdict::failed)] += open_;
+      return {stats_, sample_};
     }
   }
 
@@ -153,13 +153,13 @@ private:
     auto now = instant::clock::now();
     auto milliseconds = std::chrono::duration<double, std::milli>{now - due}.count();
     std::unique_lock guard{lock_};
-    ++figures_.verdicts[static_cast<std::size_t>(result)];
+    ++stats_.verdicts[static_cast<std::size_t>(result)];
     has_wrong_ |= result == verdict::wrong;
-    if (result == verdict::refused || result == verdict::refused_with_time)
-      figures_.refusal_milliseconds.push_back(milliseconds);
+    if (result == verdict::rejected || result == verdict::rejected_with_time)
+      stats_.rejection_milliseconds.push_back(milliseconds);
     if (result == verdict::success) {
-      figures_.success_milliseconds.push_back(milliseconds);
-      figures_.in_time += has_stopped_ ? 0 : 1;
+      stats_.success_milliseconds.push_back(milliseconds);
+      stats_.in_time += has_stopped_ ? 0 : 1;
       add_to_sample(key);
     }
     --open_;
@@ -193,7 +193,7 @@ private:
   std::uint64_t open_ = 0, successes_ = 0;
   bool has_stopped_ = false, has_wrong_ = false;
   instant begin_;
-  traffic_figures figures_;
+  traffic_stats stats_;
   std::vector<std::uint64_t> sample_;
 };
 
@@ -211,7 +211,7 @@ void fill(sender& to, std::uint64_t keys, std::size_t value_bytes, std::size_t c
   complete_all(to, std::move(numbers), false, value_bytes, callers);
 }
 
-traffic_figures run_traffic(store_system& system, sender& to, const traffic_plan& plan, const std::string& label) {
+traffic_stats run_traffic(store_system& system, sender& to, const traffic_plan& plan, const std::string& label) {
   const auto first = system.leader();
   process_use client, leader, followers;
   auto add_uses = [&](double sign) {
@@ -235,14 +235,14 @@ traffic_figures run_traffic(store_system& system, sender& to, const traffic_plan
   }
   loop->stop();
   add_uses(1);
-  auto [figures, sample] = loop->finish();
+  auto [stats, sample] = loop->finish();
   if (system.leader() != first)
     std::fprintf(stderr, "%s: the leader has changed\n", label.c_str());
-  figures.client = client, figures.leader = leader, figures.followers = followers;
-  figures.read_back = sample.size();
+  stats.client = client, stats.leader = leader, stats.followers = followers;
+  stats.read_back = sample.size();
   complete_all(to, std::move(sample), true, plan.value_bytes, std::min<std::size_t>(plan.callers, 16));
-  figures.new_connections = to.opened() - opened;
-  return figures;
+  stats.new_connections = to.opened() - opened;
+  return stats;
 }
 
 } // namespace kommander::bench

@@ -1,9 +1,9 @@
-/// Clusters beyond their limits, and the tables that a long life would fill.
+/// Clusters beyond their limits, and the tables that a long uptime would fill.
 #define CAF_SUITE limits
 #include <caf/test/unit_test.hpp>
 
 #include "actors/peers/call_table.hpp"
-#include "actors/peers/remote_leaders.hpp"
+#include "actors/peers/leader_cache.hpp"
 #include "actors/replicated/map_state.hpp"
 #include "tests/cluster/limits/support.hpp"
 #include "tests/unit/replicated/rosters.hpp"
@@ -48,7 +48,7 @@ struct plain_map {
 
 } // namespace
 
-CAF_TEST(the settings allow as many first partitions as the map) {
+CAF_TEST(the settings allow as many initial partitions as the map) {
   raft_config config;
   config.initial_partitions = map_state::partitions_max;
   CAF_CHECK(config.validate().ok());
@@ -69,7 +69,7 @@ CAF_TEST(the map forgets removed partitions but not that their ids are used) {
   CAF_CHECK(!map.was_removed(system_partition) && !map.was_removed(p) && !map.was_removed(map.next_id));
   CAF_CHECK(says(x.create(old), status::errored, "partition 2 was removed, and its id cannot be used again"));
   CAF_CHECK(says(x.commit(map_replication{old, 1}), status::unknown_partition, "partition 2 was removed"));
-  CAF_CHECK(x.remove(old).code == status::success); // a late repetition
+  CAF_CHECK(x.remove(old).code == status::success); // a late retry
   CAF_CHECK(x.create({}).partition == partition_id{1002});
 }
 
@@ -91,11 +91,11 @@ CAF_TEST(a node drops a partition that the map has forgotten while the node was 
   for (auto restarts : {false, true}) {
     running_cluster x{3, [](raft_config& config) {
                         config.compact_every_operations = 10;
-                        config.log_tail_bytes_max = 0; // so the node skips all versions of the map in between
+                        config.log_tail_bytes_max = 0; // so the node skips all map versions in between
                       }};
     auto stays = x.leader_of(system_partition);
     auto away = stays % 3 + 1;
-    auto created = x.answer(stays, create_partition{});
+    auto created = x.respond(stays, create_partition{});
     auto gone = created.partition;
     auto hosts = [&] { return x.call(away, get_partition_status{gone}).ok(); };
     x.wait_until(hosts, "the node has the partition");
@@ -103,36 +103,36 @@ CAF_TEST(a node drops a partition that the map has forgotten while the node was 
     restarts ? x.crash(away) : x.isolate(away);
     CAF_REQUIRE(x.call(stays, remove_partition{gone}).ok());
     for (std::size_t i = 0; i < map_state::ended_operations_max / 2; ++i)
-      CAF_REQUIRE(x.call(stays, remove_lost(x.answer(stays, create_partition{}).partition)).ok());
-    CAF_REQUIRE(x.answer(stays, get_partition_map{}).find(gone) == nullptr);
-    auto map_log = [&] { return x.answer(stays, get_partition_status{system_partition}); };
+      CAF_REQUIRE(x.call(stays, remove_lost(x.respond(stays, create_partition{}).partition)).ok());
+    CAF_REQUIRE(x.respond(stays, get_partition_map{}).find(gone) == nullptr);
+    auto map_log = [&] { return x.respond(stays, get_partition_status{system_partition}); };
     auto forgotten_at = map_log().last;
     for (auto i = 0; i < 30; ++i) // entries without effect
       CAF_REQUIRE(x.call(stays, clear_preference()).ok());
     CAF_REQUIRE(map_log().first > forgotten_at);
-    CAF_CHECK(says(x.answer(stays, await_operation(created.operation)), status::proposal_not_found, "long ago"));
+    CAF_CHECK(says(x.respond(stays, await_operation(created.operation)), status::proposal_not_found, "long ago"));
     x.heal();
     x.start_all();
     x.wait_until([&] { return !hosts(); }, "the node drops the partition");
-    CAF_CHECK(says(x.answer(away, propose{gone, "t", bytes{"x"}}), status::unknown_partition, "was removed"));
+    CAF_CHECK(says(x.respond(away, propose{gone, "t", bytes{"x"}}), status::unknown_partition, "was removed"));
     CAF_CHECK(x.call(away, wait_for_join{}).ok()); // waits for each partition that the node knows
     CAF_CHECK(x.call(away, transfer_leadership{system_partition, raft_id{away}}).ok());
     CAF_CHECK(x.call(away, create_partition{}).ok());
   }
 }
 
-CAF_TEST(a leader that cannot hand over stops and its next start continues) {
+CAF_TEST(a leader that cannot transfer leadership stops and its next start continues) {
   running_cluster x{3};
   x.isolate(x.leader);
   CAF_CHECK(x.stop(x.leader).code == status::success);
   x.heal();
   x.start_all();
-  x.propose_surely(p, "second");
+  x.propose_with_retry(p, "second");
   x.check_replicas();
   CAF_CHECK_EQUAL(x.journal_of(x.leader).size(p), 2u);
 }
 
-CAF_TEST(more nodes than a member accepts as guests join in turn) {
+CAF_TEST(nodes beyond the limit on joining peers join in turn) {
   auto machines = [](caf::actor_system& system, std::size_t) {
     return cluster_test::spawn_machine(system, std::make_shared<cluster_test::journal>());
   };
@@ -172,13 +172,13 @@ CAF_TEST(a node forgets the calls of the peer that was silent for longest) {
 }
 
 CAF_TEST(a node forgets the leaders of other partitions when their table is full) {
-  remote_leaders leaders;
+  leader_cache leaders;
   constexpr raft_id other{2};
-  auto deny = [&](std::uint64_t id) { leaders.told(partition_id{id}, other, status::not_hosted, {}); };
-  for (std::uint64_t id = 1; id <= remote_leaders::known_max; ++id)
+  auto deny = [&](std::uint64_t id) { leaders.record_response(partition_id{id}, other, status::not_hosted, {}); };
+  for (std::uint64_t id = 1; id <= leader_cache::known_max; ++id)
     deny(id);
   CAF_CHECK(leaders.has_denied(p, other));
-  deny(remote_leaders::known_max + 1);
+  deny(leader_cache::known_max + 1);
   CAF_CHECK(!leaders.has_denied(p, other));
   deny(p.value());
   CAF_CHECK(leaders.has_denied(p, other));

@@ -1,4 +1,4 @@
-/// The starting point of the tests of limits, and checks of their answers.
+/// Fixture and response checks for the limit tests.
 #pragma once
 
 #include <algorithm>
@@ -15,11 +15,11 @@ using cluster_test::pending_ptr;
 
 inline constexpr partition_id p{1};
 
-/// True if `answer` has this status and a reason with this text.
-template <class Answer>
-bool says(const Answer& answer, status code, const std::string& text) {
-  CAF_MESSAGE(std::string{to_string(answer.code)} << ": " << answer.reason);
-  return answer.code == code && answer.reason.find(text) != std::string::npos;
+/// True if `response` has this status and a reason with this text.
+template <class Response>
+bool says(const Response& response, status code, const std::string& text) {
+  CAF_MESSAGE(std::string{to_string(response.code)} << ": " << response.reason);
+  return response.code == code && response.reason.find(text) != std::string::npos;
 }
 
 class running_cluster : public cluster_test::virtual_cluster {
@@ -28,7 +28,7 @@ public:
                            cluster_test::machine_hooks hooks = {})
     : virtual_cluster{{.nodes = nodes, .adjust = std::move(adjust), .hooks = std::move(hooks)}} {
     start_all();
-    propose_surely(p, "first");
+    propose_with_retry(p, "first");
     leader = leader_of(p);
     follower = leader % nodes + 1;
   }
@@ -37,8 +37,8 @@ public:
   std::size_t follower = 0;
 };
 
-template <class Answer>
-bool all_wait(const std::vector<pending_ptr<Answer>>& open) {
+template <class Response>
+bool all_wait(const std::vector<pending_ptr<Response>>& open) {
   return std::ranges::none_of(open, [](const auto& each) { return each->done(); });
 }
 

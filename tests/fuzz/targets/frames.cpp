@@ -44,8 +44,8 @@ struct world {
     std::vector<char> header(packet_header_bytes);
     header[0] = static_cast<char>(caf::io::basp::message_type::client_handshake);
     header[7] = static_cast<char>(payload.size());
-    demand(greeted.take_header(std::span<const char, packet_header_bytes>{header}), "a handshake's header is taken");
-    demand(greeted.take_payload(payload) == packet_verdict::pass, "a handshake is taken");
+    demand(greeted.on_header(std::span<const char, packet_header_bytes>{header}), "a handshake's header is taken");
+    demand(greeted.on_payload(payload) == packet_verdict::pass, "a handshake is taken");
   }
 };
 
@@ -78,14 +78,14 @@ void check_passed(world& in, const packet_filter& filter, cafx::byte_buffer& pay
          "only frames pass");
   if (x.match_elements<frame>() && x.get_as<frame>(0).version == protocol_version)
     demand(filter.frame_sender() == x.get_as<frame>(0).sender, "the filter and the broker read the same sender");
-  demand(basp::is_harmless(in.system, cafx::chars(payload)), "the broker survives each message that passes");
+  demand(basp::is_safe_for_broker(in.system, cafx::chars(payload)), "the broker survives each message that passes");
 }
 
 /// Reads like CAF: header, payload, header, payload, until an error.
 void try_packets(packet_filter filter, std::string_view input, world& in) {
   while (input.size() >= packet_header_bytes) {
     auto type = static_cast<caf::io::basp::message_type>(input[0]);
-    if (!filter.take_header(std::span<const char, packet_header_bytes>{input.data(), packet_header_bytes}))
+    if (!filter.on_header(std::span<const char, packet_header_bytes>{input.data(), packet_header_bytes}))
       return;
     demand(filter.payload_bytes() <= std::max(in.limits->payload_bytes_max, introduction_bytes_max),
            "lengths have a limit");
@@ -95,8 +95,8 @@ void try_packets(packet_filter filter, std::string_view input, world& in) {
     cafx::byte_buffer payload;
     cafx::append(payload, input.substr(0, filter.payload_bytes()));
     input.remove_prefix(payload.size());
-    auto verdict = payload.empty() ? packet_verdict::drop : filter.take_payload(payload);
-    if (verdict == packet_verdict::cut)
+    auto verdict = payload.empty() ? packet_verdict::drop : filter.on_payload(payload);
+    if (verdict == packet_verdict::disconnect)
       return;
     if (verdict == packet_verdict::pass && type == caf::io::basp::message_type::direct_message)
       check_passed(in, filter, payload);

@@ -1,4 +1,4 @@
-// Fuzz target: two channels, and an attacker between them that changes, drops, repeats, reflects and invents bytes.
+// Fuzz target: two channels and a man in the middle that alters, drops, replays, reflects and injects bytes.
 //
 // The first byte selects the kind of channel. Commands of three bytes follow: an action and two numbers.
 #include <memory>
@@ -78,7 +78,7 @@ struct end {
   channel_ptr channel;
   raft_id self;
   channel_bytes out;   ///< Bytes that the attacker has not taken yet.
-  channel_bytes taken; ///< Earlier bytes, for repetitions.
+  channel_bytes taken; ///< Earlier bytes, for replays.
   channel_bytes plain;
   std::string said;
   bool failed = false;
@@ -108,7 +108,7 @@ public:
           from.out[at % from.out.size()] ^= static_cast<char>(what >> 4 | 1);
         break;
       case 3: say(from, "something to keep secret " + std::to_string(at)); break;
-      case 4: // repeats earlier bytes
+      case 4: // replays earlier bytes
         receive(to, from.taken);
         break;
       case 5: // reflects bytes to their sender
@@ -128,7 +128,7 @@ public:
 private:
   void note(end& x, const failure_or<done>& good) {
     if (!good) {
-      demand(!good.error().message.empty(), "a refusal has a reason");
+      demand(!good.error().message.empty(), "a rejection has a reason");
       x.failed = true;
     }
     check(x);
@@ -141,7 +141,7 @@ private:
       demand(x.plain.size() <= other.said.size(), "a closed channel delivers no additional bytes");
     auto must_be_proved = &x == &dialing_ || kind_.dialing_is_proved;
     if (x.channel->is_open() && must_be_proved)
-      demand(x.channel->peer().proved && (!kind_.proves_nodes || x.channel->peer().node == other.self),
+      demand(x.channel->peer().authenticated && (!kind_.proves_nodes || x.channel->peer().node == other.self),
              "the peer has the proven identity");
     std::string_view heard{x.plain.data(), x.plain.size()};
     demand(other.said.starts_with(heard), "the received bytes were sent, once and in order");
@@ -150,7 +150,7 @@ private:
   void receive(end& x, const channel_bytes& wire) {
     auto before = x.out.size();
     note(x, x.channel->receive(wire, x.plain, x.out));
-    demand(x.out.size() - before <= 64 * 1024, "an answer is short");
+    demand(x.out.size() - before <= 64 * 1024, "a response is short");
   }
 
   void deliver(end& from, end& to, std::size_t n) {

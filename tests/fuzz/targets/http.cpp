@@ -1,5 +1,5 @@
 // Fuzz target: requests at the HTTP port, from the first byte to the values in their JSON. The first byte selects the
-// right that the request needs, and the size of the parts in which it arrives.
+// permission that the request needs, and the size of the parts in which it arrives.
 #include <algorithm>
 #include <tuple>
 
@@ -7,8 +7,8 @@
 #include <unistd.h>
 
 #include "actors/common/log.hpp"
-#include "net/http/route_table.hpp"
-#include "net/http/schemas.hpp"
+#include "net/http/api/schemas.hpp"
+#include "net/http/server/route_table.hpp"
 #include "tests/fuzz/targets/check.hpp"
 
 using namespace kommander;
@@ -19,12 +19,12 @@ namespace {
 
 constexpr std::size_t body_bytes_max = 4096;
 
-route_table routes_with(access_right right) {
+route_table routes_with(access_level permission) {
   std::vector<served_route> routes;
   for (const auto* method : {"GET", "POST", "PUT"})
     for (const auto* path : {"/{rest...}", "/v1/partitions/{id}/propose"})
       routes.push_back(
-        {{method, path, right,
+        {{method, path, permission,
           R"({"responses": {"200": {}}, "parameters": [{"name": "node", "in": "query"}, {"name": "partition", "in": "query"}]})",
           [](const http_request&, const std::shared_ptr<http_reply>&) {}, body_bytes_max}});
   return route_table::make(std::move(routes), named_schemas()).value();
@@ -38,11 +38,11 @@ void read_values(const http_request& request) {
   std::ignore = body.flag("flag");
   demand(body.time(std::chrono::seconds{1}).count() <= 60'000, "a request waits for at most a minute");
   for (const auto& payload : body.payloads("payload")) {
-    json answer;
-    add_payload(answer, "payload", payload);
-    text_of(answer);
+    json response;
+    add_payload(response, "payload", payload);
+    text_of(response);
   }
-  id_in_path(request.path.at(0));
+  parse_id(request.path.at(0));
 }
 
 /// The file is in memory, because a fuzzer ends without its destructors.
@@ -65,9 +65,10 @@ void serve(const route_table& routes, std::string_view rest, std::size_t part_by
   for (; !rest.empty(); rest.remove_prefix(std::min(rest.size(), part_bytes))) {
     input += rest.substr(0, part_bytes);
     if (!head && (head = reader.read_head(input))) {
-      auto right = routes.admit(*head, rules, {}).route->right;
-      demand(right == access_right::none || header_of(head->request, "authorization") == "Bearer a-token-of-the-fuzzer",
-             "a request without the token has no rights");
+      auto permission = routes.admit(*head, rules, {}).route->permission;
+      demand(permission == access_level::none
+               || header_of(head->request, "authorization") == "Bearer a-token-of-the-fuzzer",
+             "a request without the token has no permissions");
     }
     if (head && reader.read_body(input, body_bytes_max)) {
       head->request.body = std::move(reader.body());
@@ -81,17 +82,17 @@ void serve(const route_table& routes, std::string_view rest, std::size_t part_by
 } // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  static const route_table tables[] = {routes_with(access_right::none), routes_with(access_right::read),
-                                       routes_with(access_right::administer)};
+  static const route_table tables[] = {routes_with(access_level::none), routes_with(access_level::read),
+                                       routes_with(access_level::administer)};
   if (size == 0)
     return 0;
   try {
     serve(tables[data[0] % 3], {reinterpret_cast<const char*>(data + 1), size - 1},
           std::size_t{1} << (data[0] / 3 % 16));
   } catch (const problem& why) {
-    auto answer = response_of(why);
-    demand(why.http >= 400 && fault_of(answer).empty(), "an error has the status of an error");
-    demand(head_of(answer, {}, false).starts_with("HTTP/1.1 "), "an answer is one of HTTP");
+    auto response = problem_response(why);
+    demand(why.http >= 400 && validate_response(response).empty(), "an error has the status of an error");
+    demand(serialize_head(response, {}, false).starts_with("HTTP/1.1 "), "a response is one of HTTP");
   }
   return 0;
 }

@@ -2,6 +2,6 @@ if(NOT TARGET kommanderctl)
   kommander_skip(ctl "it runs kommanderctl, which KOMMANDER_EXAMPLES=ON builds")
   return()
 endif()
-kommander_tests(ctl SOURCES ctl_test.cpp usage_test.cpp answers_test.cpp help_test.cpp configuration_test.cpp
+kommander_tests(ctl SOURCES ctl_test.cpp usage_test.cpp responses_test.cpp help_test.cpp configuration_test.cpp
                 init_test.cpp "${PROJECT_SOURCE_DIR}/tests/bench/store/relay.cpp" "${PROJECT_SOURCE_DIR}/tests/bench/store/sockets.cpp"
                 READS_CHECKOUT LINK process_harness kommander OpenSSL::SSL CppHttplib::CppHttplib SQLite::SQLite3)

@@ -1,4 +1,4 @@
-/// The configuration file of kommanderctl, the right that each command needs, and texts from outside.
+/// The kommanderctl configuration file, the permission that each command needs, and untrusted strings.
 #define CAF_SUITE ctl
 
 #include "kommander/kommander.hpp"
@@ -14,7 +14,7 @@ using namespace process_test;
 
 namespace {
 
-/// Runs `status` with the home folder `home`, these variables and these options.
+/// Runs `status` with the home directory `home`, these variables and these options.
 finished_program status_at(const temporary_directory& home, const std::string& variables,
                            const std::string& options = {}) {
   auto output = home / "output";
@@ -22,7 +22,7 @@ finished_program status_at(const temporary_directory& home, const std::string& v
   auto text = "unset KOMMANDER_CONFIG KOMMANDER_NODES; HOME=\"$1\" " + variables + " exec \"$0\" status " + options;
   child process{
     {.arguments = {"/bin/bash", "-c", text, ctl_path(), home / ""}, .output = output, .without_privilege = true}};
-  auto end = process.await_end(patience);
+  auto end = process.await_end(timeout);
   CAF_MESSAGE(read_file(output));
   return {end, read_file(output)};
 }
@@ -38,7 +38,7 @@ using kommander::test::token_of;
 
 } // namespace
 
-CAF_TEST(an option outranks a variable and a variable outranks the configuration file) {
+CAF_TEST(an option overrides a variable and a variable overrides the configuration file) {
   temporary_directory home;
   auto at = [](int port) { return own_address() + ":" + std::to_string(port); };
   own_config(home, "# comment\nnode = " + at(7001) + "," + at(7002) + "\ntimeout = 5s\n");
@@ -56,38 +56,38 @@ CAF_TEST(an option outranks a variable and a variable outranks the configuration
 
 CAF_TEST(a wrong or unreadable configuration names the file and the remedy) {
   temporary_directory home;
-  auto refuses = [&](const std::string& words, const std::string& options = {}) {
+  auto rejects = [&](const std::string& words, const std::string& options = {}) {
     auto result = status_at(home, "", options);
     return result.end == ending{2, 0} && result.says(words);
   };
-  CAF_CHECK(refuses("absent.conf: No such file", "--config absent.conf"));
+  CAF_CHECK(rejects("absent.conf: No such file", "--config absent.conf"));
   own_config(home, "\nnodes = a:1\n");
-  CAF_CHECK(refuses("kommanderctl.conf:2: nodes is no option for this file. Did you mean node?"));
+  CAF_CHECK(rejects("kommanderctl.conf:2: nodes is no option for this file. Did you mean node?"));
   own_config(home, "yes = true\n");
-  CAF_CHECK(refuses("yes is no option for this file"));
+  CAF_CHECK(rejects("yes is no option for this file"));
   own_config(home, "timeout = 5\n");
-  CAF_CHECK(refuses("kommanderctl.conf:1: timeout is wrong"));
+  CAF_CHECK(rejects("kommanderctl.conf:1: timeout is wrong"));
   auto path = own_config(home, "token-file = token\n");
   auto token = home / ".config/kommander/token";
   std::ofstream{token};
-  CAF_CHECK(refuses("has no token"));
-  CAF_CHECK(refuses("--certificate: cannot read", "--certificate absent.pem"));
+  CAF_CHECK(rejects("has no token"));
+  CAF_CHECK(rejects("--certificate: cannot read", "--certificate absent.pem"));
   std::filesystem::permissions(token, std::filesystem::perms::none);
-  CAF_CHECK(refuses("kommander/token: Permission denied. Run the command with sudo"));
+  CAF_CHECK(rejects("kommander/token: Permission denied. Run the command with sudo"));
   std::filesystem::permissions(path, std::filesystem::perms::none);
-  CAF_CHECK(refuses("kommanderctl.conf: Permission denied. Run the command with sudo"));
+  CAF_CHECK(rejects("kommanderctl.conf: Permission denied. Run the command with sudo"));
   auto offline =
     run_program(home, {ctl_path(), "--config=absent.conf", "disk", "inspect", "--data-dir", home / "none"});
   CAF_CHECK(offline.says("no log in"));
 }
 
-CAF_TEST(each command works with the right in its help and names a missing right) {
-  const std::vector<std::string> rights{"none", "monitor", "read", "write", "administer"};
+CAF_TEST(each command works with the permission in its help and names a missing permission) {
+  const std::vector<std::string> permissions{"none", "monitor", "read", "write", "administer"};
   temporary_directory files;
   std::string lines;
-  for (const auto& right : rights) {
-    lines += kommander::test::credential_line("has-" + right, right, token_of(right));
-    std::ofstream{files / right} << token_of(right) << '\n';
+  for (const auto& permission : permissions) {
+    lines += kommander::test::credential_line("has-" + permission, permission, token_of(permission));
+    std::ofstream{files / permission} << token_of(permission) << '\n';
   }
   auto options = store_servers(2, 1);
   options.arguments.push_back("--credentials-file=" + kommander::test::write_credentials(files / "credentials", lines));
@@ -95,8 +95,10 @@ CAF_TEST(each command works with the right in its help and names a missing right
   with_cluster(options, [&](cluster& servers, client& user) {
     await_http_ports(servers);
     await_client_ports(user, 0);
-    auto tool = [&](const std::string& right) { return "kommanderctl --yes --token-file " + files / right + " "; };
-    // The exit status with enough rights: two members have no majority without one of them.
+    auto tool = [&](const std::string& permission) {
+      return "kommanderctl --yes --token-file " + files / permission + " ";
+    };
+    // The exit status with enough permissions: two members have no majority without one of them.
     const std::vector<std::pair<std::string, int>> commands{{"status", 0},
                                                             {"health", 0},
                                                             {"top --interval 100ms", 0},
@@ -120,13 +122,14 @@ CAF_TEST(each command works with the right in its help and names a missing right
                                                             {"partition create", 0}};
     for (const auto& [command, status] : commands) {
       auto help = run_script(servers, "kommanderctl --help " + command);
-      auto least = std::ranges::find_if(rights, [&](const auto& x) { return contains(help, "the right " + x + "."); });
-      CAF_REQUIRE(least != rights.end() && least != rights.begin());
-      if (command.starts_with("partition transfer")) // a transfer to the present leader would need no right
+      auto least =
+        std::ranges::find_if(permissions, [&](const auto& x) { return contains(help, "the permission " + x + "."); });
+      CAF_REQUIRE(least != permissions.end() && least != permissions.begin());
+      if (command.starts_with("partition transfer")) // a transfer to the current leader would need no permission
         run_script(servers, tool("administer") + "partition transfer 1 n1");
-      auto refusal = run_script(servers, tool(least[-1]) + command, 1);
-      CAF_CHECK(contains(refusal, "has-" + least[-1]) && contains(refusal, *least)
-                && contains(refusal, "--token-file"));
+      auto rejection = run_script(servers, tool(least[-1]) + command, 1);
+      CAF_CHECK(contains(rejection, "has-" + least[-1]) && contains(rejection, *least)
+                && contains(rejection, "--token-file"));
       CAF_CHECK(!contains(run_script(servers, tool(*least) + command, status), "--token-file"));
     }
     std::ofstream{files / "wrong"} << token_of("another cluster") << '\n';
@@ -136,7 +139,7 @@ CAF_TEST(each command works with the right in its help and names a missing right
   });
 }
 
-CAF_TEST(no text from outside controls a terminal and a pipe gets the exact value) {
+CAF_TEST(untrusted strings cannot control a terminal and a pipe gets the exact value) {
   with_cluster(store_servers(1, 1), [](cluster& servers, client&) {
     const std::string value = "a\x1b[2J\xc2\x9b\xe2\x80\xae\xc3\xa4";
     const std::string shown = "a\\x1b[2J\\xc2\\x9b\\xe2\\x80\\xae\xc3\xa4";

@@ -21,7 +21,7 @@ using ctl_test::json_at;
 namespace {
 
 constexpr ending done{0, 0};
-constexpr ending refused{1, 0};
+constexpr ending rejected{1, 0};
 constexpr ending wrong_usage{2, 0};
 constexpr ending outcome_unknown{3, 0};
 constexpr ending unreachable{4, 0};
@@ -37,16 +37,16 @@ std::string output_of(const cluster& servers, const std::vector<std::string>& ar
   return result.output;
 }
 
-/// Waits until the first node refuses `status` with this reason.
-bool is_refused_with(const cluster& servers, const std::string& reason, std::vector<std::string> arguments = {}) {
+/// Waits until the first node rejects `status` with this reason.
+bool is_rejected_with(const cluster& servers, const std::string& reason, std::vector<std::string> arguments = {}) {
   arguments.insert(arguments.begin(), {"status", "--json"});
   return eventually([&] {
     auto status = run_ctl(servers, {0}, arguments);
-    return status.end == refused && contains(status.output, reason);
+    return status.end == rejected && contains(status.output, reason);
   });
 }
 
-/// Returns the length of the longest line. Characters of UTF-8 count once.
+/// Returns the length of the longest line. UTF-8 characters count once.
 std::size_t width_of(const std::string& text) {
   std::istringstream in{text};
   std::size_t result = 0;
@@ -57,7 +57,7 @@ std::size_t width_of(const std::string& text) {
 
 /// Returns options for nodes with the HTTP ports `ports`.
 cluster_options with_http_ports(const std::vector<std::uint16_t>& ports) {
-  auto options = patient_options(1);
+  auto options = long_timeout_options(1);
   options.security = [ports](std::size_t node) { return std::vector{"--http-port=" + std::to_string(ports.at(node))}; };
   return options;
 }
@@ -78,7 +78,7 @@ void with_known_cluster(const cluster_options& options, Test test) {
 } // namespace
 
 CAF_TEST(one address shows the whole cluster in tables and in JSON) {
-  with_known_cluster(patient_options(4), [](cluster& servers, client&) {
+  with_known_cluster(long_timeout_options(4), [](cluster& servers, client&) {
     auto status = output_of(servers, {"status"});
     CAF_CHECK(contains(status, "3 of 3 members up, 5 of 5 partitions take writes."));
     for (std::string name : {"n1", "n2", "n3"})
@@ -94,42 +94,42 @@ CAF_TEST(one address shows the whole cluster in tables and in JSON) {
     CAF_CHECK_EQUAL(json_at(json, "$.members[2].state"), "up");
     CAF_CHECK_EQUAL(json_at(json, "$.partitions[4].partition"), "4");
     CAF_CHECK(has_little_room || json_at(json, "$.findings") == "[]");
-    CAF_CHECK_EQUAL(json_at(output_of(servers, {"partition", "list", "9", "--json"}, refused), "$.error"), "refused");
+    CAF_CHECK_EQUAL(json_at(output_of(servers, {"partition", "list", "9", "--json"}, rejected), "$.error"), "rejected");
     CAF_CHECK(contains(json_at(output_of(servers, {"stats", "--json"}, wrong_usage), "$.reason"), "no command"));
     CAF_CHECK_EQUAL(json_at(output_of(servers, {"member", "list", "--json"}), "$.members[0].name"), "n1");
     CAF_CHECK(contains(output_of(servers, {"partition", "list", "2"}), "Replicas"));
-    CAF_CHECK(contains(output_of(servers, {"partition", "list", "9"}, refused), "no partition 9"));
+    CAF_CHECK(contains(output_of(servers, {"partition", "list", "9"}, rejected), "no partition 9"));
     CAF_CHECK(contains(output_of(servers, {"settings", "n2"}), "node_name"));
     CAF_CHECK(contains(output_of(servers, {"metrics", "n3"}), "# TYPE kommander_proposals_total counter"));
     CAF_CHECK(contains(output_of(servers, {"health"}), "All partitions take writes."));
     CAF_CHECK(contains(output_of(servers, {"member", "can-stop", "--wait", "n2"}), "n2 can be stopped"));
-    CAF_CHECK_EQUAL(json_at(output_of(servers, {"member", "can-stop", "n2", "n3", "--json"}, refused), "$.can_stop"),
+    CAF_CHECK_EQUAL(json_at(output_of(servers, {"member", "can-stop", "n2", "n3", "--json"}, rejected), "$.can_stop"),
                     "0");
     CAF_CHECK(contains(output_of(servers, {"top"}), "Busiest partitions"));
-    CAF_CHECK(contains(output_of(servers, {"settings", "n9"}, refused), "The members are: "));
+    CAF_CHECK(contains(output_of(servers, {"settings", "n9"}, rejected), "The members are: "));
   });
 }
 
 CAF_TEST(an entry gets into the log and a query returns the state) {
-  with_known_cluster(patient_options(1), [](cluster& servers, client&) {
+  with_known_cluster(long_timeout_options(1), [](cluster& servers, client&) {
     auto json = output_of(servers, {"log", "propose", "1", "Said", "status", "--json"});
     CAF_CHECK(!json_at(json, "$.index").empty());
     CAF_CHECK(contains(output_of(servers, {"log", "query", "1", "digest"}), "entries 1"));
-    CAF_CHECK(contains(output_of(servers, {"log", "query", "1", "status"}, refused), "digest"));
+    CAF_CHECK(contains(output_of(servers, {"log", "query", "1", "status"}, rejected), "digest"));
     auto ticket =
       json_at(output_of(servers, {"log", "propose", "1", "Said", "later", "--manual", "--json"}), "$.ticket");
     CAF_CHECK(contains(output_of(servers, {"log", "query", "1", "digest"}), "entries 1"));
     CAF_CHECK(contains(output_of(servers, {"log", "commit", "1", ticket}), "Committed at index"));
     CAF_CHECK(contains(output_of(servers, {"log", "query", "1", "digest"}), "entries 2"));
-    CAF_CHECK(contains(output_of(servers, {"log", "rollback", "1", ticket}, refused), "was committed"));
-    CAF_CHECK(contains(output_of(servers, {"log", "propose", "7", "Said", "hello"}, refused), "no partition 7"));
+    CAF_CHECK(contains(output_of(servers, {"log", "rollback", "1", ticket}, rejected), "was committed"));
+    CAF_CHECK(contains(output_of(servers, {"log", "propose", "7", "Said", "hello"}, rejected), "no partition 7"));
   });
 }
 
 CAF_TEST(partitions are created and split and merged and removed) {
-  with_known_cluster(patient_options(1), [](cluster& servers, client&) {
+  with_known_cluster(long_timeout_options(1), [](cluster& servers, client&) {
     const std::string alone = "--application-moves-data";
-    CAF_CHECK(contains(output_of(servers, {"partition", "split", "1"}, refused), "divisible_state_machine"));
+    CAF_CHECK(contains(output_of(servers, {"partition", "split", "1"}, rejected), "divisible_state_machine"));
     CAF_CHECK(contains(output_of(servers, {"partition", "split", "1", alone}), "Split partition 1"));
     CAF_CHECK(contains(output_of(servers, {"partition", "list"}), "1073741824-2147483647"));
     CAF_CHECK(
@@ -139,16 +139,16 @@ CAF_TEST(partitions are created and split and merged and removed) {
     CAF_CHECK_EQUAL(made, "3");
     CAF_CHECK(contains(output_of(servers, {"partition", "remove", made}, wrong_usage), "--yes"));
     CAF_CHECK(contains(output_of(servers, {"partition", "remove", made, "--yes"}), "Removed partition 3."));
-    CAF_CHECK(contains(output_of(servers, {"partition", "remove", "1", "--yes"}, refused), "owns key hashes"));
+    CAF_CHECK(contains(output_of(servers, {"partition", "remove", "1", "--yes"}, rejected), "owns key hashes"));
     CAF_CHECK(contains(output_of(servers, {"partition", "replication", "1", "1"}), "in force"));
     auto replicas = json_at(output_of(servers, {"partition", "list", "1", "--json"}), "$.partitions[0].voters[1]");
     CAF_CHECK_EQUAL(replicas, "");
-    output_of(servers, {"partition", "cancel", "999999"}, refused);
+    output_of(servers, {"partition", "cancel", "999999"}, rejected);
   });
 }
 
 CAF_TEST(leaders move to a named node and away from a drained one) {
-  auto options = patient_options(4);
+  auto options = long_timeout_options(4);
   with_known_cluster(options, [](cluster& servers, client& user) {
     CAF_CHECK(contains(output_of(servers, {"partition", "transfer", "2", "n3"}), "n3 leads partition 2"));
     CAF_CHECK_EQUAL(user.leader_of(2, 0).node, 2u);
@@ -156,12 +156,12 @@ CAF_TEST(leaders move to a named node and away from a drained one) {
     CAF_CHECK(contains(output_of(servers, {"member", "drain", "n3"}), "n3 leads no partition"));
     for (const auto& partition : user.status(2).partitions)
       CAF_CHECK(partition.role != kommander::raft_role::leader);
-    CAF_CHECK(contains(output_of(servers, {"member", "drain", "n9"}, refused), "not a member"));
+    CAF_CHECK(contains(output_of(servers, {"member", "drain", "n9"}, rejected), "not a member"));
   });
 }
 
 CAF_TEST(a node in maintenance leads nothing until its end and preferences are listed) {
-  with_known_cluster(patient_options(2), [](cluster& servers, client& user) {
+  with_known_cluster(long_timeout_options(2), [](cluster& servers, client& user) {
     CAF_CHECK(contains(output_of(servers, {"member", "maintenance", "on", "n2"}),
                        "n2 is in maintenance and leads no partition"));
     for (const auto& partition : user.status(1).partitions)
@@ -170,11 +170,11 @@ CAF_TEST(a node in maintenance leads nothing until its end and preferences are l
     auto status = output_of(servers, {"status"});
     CAF_CHECK(contains(status, "kommanderctl member maintenance off n2"));
     CAF_CHECK(width_of(status) <= 80);
-    CAF_CHECK(contains(output_of(servers, {"partition", "transfer", "1", "n2"}, refused), "in maintenance"));
+    CAF_CHECK(contains(output_of(servers, {"partition", "transfer", "1", "n2"}, rejected), "in maintenance"));
     CAF_CHECK(contains(output_of(servers, {"member", "maintenance", "off", "n2"}), "no longer in maintenance"));
     CAF_CHECK_EQUAL(json_at(output_of(servers, {"member", "list", "--json"}), "$.members[1].maintenance"), "0");
     CAF_CHECK(contains(output_of(servers, {"partition", "prefer", "n3", "--partition", "1"}), "partition 1"));
-    CAF_CHECK(contains(output_of(servers, {"partition", "prefer", "--zone", "nowhere"}, refused), "nowhere"));
+    CAF_CHECK(contains(output_of(servers, {"partition", "prefer", "--zone", "nowhere"}, rejected), "nowhere"));
     CAF_CHECK(eventually([&] { return contains(run_ctl(servers, {0}, {"partition", "prefer"}).output, "n3"); }));
     CAF_CHECK(contains(output_of(servers, {"partition", "prefer", "--none", "--partition", "1"}), "Removed"));
     output_of(servers, {"partition", "prefer", "n3", "--none"}, wrong_usage);
@@ -183,19 +183,19 @@ CAF_TEST(a node in maintenance leads nothing until its end and preferences are l
     CAF_CHECK(
       contains(output_of(servers, {"member", "maintenance", "on", "n2"}), "Do not stop n2 yet: partitions 0 to 2"));
     CAF_CHECK(contains(output_of(servers, {"member", "drain", "n2"}), "Do not stop n2 yet"));
-    CAF_CHECK(contains(output_of(servers, {"member", "can-stop", "n2"}, refused), "n3 is down"));
+    CAF_CHECK(contains(output_of(servers, {"member", "can-stop", "n2"}, rejected), "n3 is down"));
   });
 }
 
 CAF_TEST(dead members are removed and running ones leave) {
-  with_known_cluster(patient_options(1), [](cluster& servers, client& user) {
+  with_known_cluster(long_timeout_options(1), [](cluster& servers, client& user) {
     CAF_CHECK(contains(output_of(servers, {"member", "remove", "n2"}, wrong_usage), "--yes"));
     servers.kill(1);
     CAF_CHECK(contains(output_of(servers, {"member", "remove", "n2", "--yes"}), "n2 is no longer a member."));
     CAF_CHECK(user.await_voters(0, {0, 2}));
     CAF_CHECK(contains(output_of(servers, {"status"}), "The cluster has only 2 voters"));
-    CAF_CHECK(contains(output_of(servers, {"member", "remove", "n2", "--yes"}), "member admit n2")); // a repetition
-    CAF_CHECK(contains(output_of(servers, {"member", "admit", "n9"}, refused), "not a member"));
+    CAF_CHECK(contains(output_of(servers, {"member", "remove", "n2", "--yes"}), "member admit n2")); // a retry
+    CAF_CHECK(contains(output_of(servers, {"member", "admit", "n9"}, rejected), "not a member"));
     CAF_CHECK(contains(output_of(servers, {"member", "remove", "n3", "--yes"}), "It still runs: stop it"));
     CAF_CHECK(user.await_voters(0, {0}));
     output_of(servers, {"partition", "create"}, done, {2}); // the node that has left names a member
@@ -209,7 +209,7 @@ CAF_TEST(a running member with a failed disk is removed) {
     small_disk disk{scratch / "disk.img", std::uint64_t{1} << 30};
     if (skipped("the right to mount", disk.problem()))
       return;
-    cluster servers{patient_options(1)};
+    cluster servers{long_timeout_options(1)};
     servers.data_dir(0) = disk.path() + "/data";
     servers.start_all();
     client user{servers};
@@ -229,10 +229,10 @@ CAF_TEST(a running member with a failed disk is removed) {
   }
 }
 
-CAF_TEST(a program with a pin or with authorities does not talk to a node without TLS) {
-  with_known_cluster(patient_options(1), [](cluster& servers, client&) {
+CAF_TEST(a program with a pin or with CAs does not talk to a node without TLS) {
+  with_known_cluster(long_timeout_options(1), [](cluster& servers, client&) {
     output_of(servers, {"status", "--pinned-certificate", std::string(64, 'a')}, unreachable);
-    CAF_CHECK(contains(output_of(servers, {"status", "--authorities", "missing.pem"}, wrong_usage), "missing.pem"));
+    CAF_CHECK(contains(output_of(servers, {"status", "--ca-file", "missing.pem"}, wrong_usage), "missing.pem"));
   });
 }
 
@@ -257,15 +257,15 @@ CAF_TEST(nodes with a secret accept only programs that know it) {
     CAF_CHECK(contains(output_of(servers, {"status", known}, unreachable), "check the port, the cluster id"));
     CAF_CHECK(contains(output_of(servers, {"status", known, name}), "3 of 3 members up"));
     for (auto command : {std::vector<std::string>{"partition", "create"}, {"check"}, {"settings"}}) {
-      command.insert(command.end(), {known, name}); // without a file of credentials, the secret gives the right write
-      CAF_CHECK(contains(output_of(servers, command, refused), "administer"));
+      command.insert(command.end(), {known, name}); // without a credentials file, the secret gives write permission
+      CAF_CHECK(contains(output_of(servers, command, rejected), "administer"));
     }
     CAF_CHECK(contains(output_of(servers, {"status", "--client-secret-file=/nowhere"}, wrong_usage), "/nowhere"));
   });
 }
 
-CAF_TEST(status goes on with another node and names partitions without a majority and the remedy) {
-  auto options = patient_options(2);
+CAF_TEST(status continues with another node and names partitions without a majority and the remedy) {
+  auto options = long_timeout_options(2);
   options.arguments.emplace_back("--enable-check-quorum=false"); // n3 then still leads without a majority
   with_known_cluster(options, [](cluster& servers, client&) {
     output_of(servers, {"partition", "transfer", "1", "n3"});
@@ -285,29 +285,30 @@ CAF_TEST(status goes on with another node and names partitions without a majorit
     auto json = output_of(servers, {"status", "--json"}, done, all);
     CAF_CHECK_EQUAL(json_at(json, "$.findings[0].code"), "no_majority");
     CAF_CHECK_EQUAL(json_at(json, "$.findings[0].severity"), "critical");
-    auto health = output_of(servers, {"health"}, refused, all);
+    auto health = output_of(servers, {"health"}, rejected, all);
     CAF_CHECK(contains(health, "No writes in partitions 0 to 2.") && contains(health, "[no_majority]"));
     CAF_CHECK_EQUAL(json_at(json, "$.partitions[0].state"), "no majority");
     // n3 appends the entry, but a majority is missing, so the outcome stays unknown.
     output_of(servers, {"log", "propose", "1", "Said", "hello", "--timeout", "1s"}, outcome_unknown, all);
-    CAF_CHECK(contains(output_of(servers, {"status"}, unreachable, {0, 1}), "no node answers"));
+    CAF_CHECK(contains(output_of(servers, {"status"}, unreachable, {0, 1}), "no node responds"));
   });
 }
 
-CAF_TEST(status names a first member that is missing or has another list) {
-  cluster servers{patient_options(1)};
+CAF_TEST(status names an initial member that is missing or has another list) {
+  cluster servers{long_timeout_options(1)};
   servers.start(0);
   servers.start(1);
   auto third = "n3 at " + to_string(servers.raft_address(2));
-  CAF_CHECK(is_refused_with(servers, "no connection to " + third + "."));
+  CAF_CHECK(is_rejected_with(servers, "no connection to " + third + "."));
   auto command = servers.command_line(2);
   for (auto& argument : command)
     argument += argument.starts_with("--initial-cluster=") ? ",n4@" + to_string(servers.client_address(2)) : "";
   servers.process(2) = child{{command, servers.scratch() / "other-list"}};
-  CAF_CHECK(is_refused_with(servers, third + " refuses to found the cluster: it was started with other first members"));
+  CAF_CHECK(
+    is_rejected_with(servers, third + " rejects the cluster bootstrap: it was started with other initial members"));
 }
 
-CAF_TEST(status names a first member with another secret) {
+CAF_TEST(status names an initial member with another secret) {
   temporary_directory files;
   cluster_options options{.nodes = 2, .partitions = 1};
   options.security = [&](std::size_t node) -> std::vector<std::string> {
@@ -317,7 +318,7 @@ CAF_TEST(status names a first member with another secret) {
   };
   cluster servers{options};
   servers.start_all();
-  CAF_CHECK(is_refused_with(
+  CAF_CHECK(is_rejected_with(
     servers, "n2 runs, but has no connection to n1: it has closed the connection during the authentication",
     {"--client-secret-file=" + (files / "0"), "--cluster-id=" + options.cluster_id}));
 }
@@ -333,14 +334,14 @@ CAF_TEST(events and entries are printed line by line) {
     CAF_CHECK_EQUAL(
       json_at(output_of(servers, {"log", "show", "1", "--from", index, "--count", "1", "--json"}), "$.type"), "Said");
     CAF_CHECK(contains(output_of(servers, {"log", "show", "1"}), "noop"));
-    output_of(servers, {"log", "show", "9"}, refused);
+    output_of(servers, {"log", "show", "9"}, rejected);
     output_of(servers, {"backup", "create", servers.scratch() / "backup"});
     CAF_CHECK(std::filesystem::status(servers.scratch() / "backup").permissions() == std::filesystem::perms::owner_all);
   });
 }
 
 CAF_TEST(a member with an empty disk does not count for a majority until it has returned) {
-  with_known_cluster(patient_options(2), [](cluster& servers, client&) {
+  with_known_cluster(long_timeout_options(2), [](cluster& servers, client&) {
     servers.kill(1);
     servers.kill(2);
     std::filesystem::remove_all(servers.wal_path(2));
@@ -351,11 +352,11 @@ CAF_TEST(a member with an empty disk does not count for a majority until it has 
       return contains(status, "Partitions 0 to 2 have no majority") && contains(status, "n3 runs with an empty disk");
     }));
     CAF_MESSAGE(status);
-    CAF_CHECK(!contains(status, "--force") && !contains(status, "empty folder")); // both would delete data
+    CAF_CHECK(!contains(status, "--force") && !contains(status, "empty directory")); // both would delete data
     auto metrics = output_of(servers, {"metrics", "n1"});
     for (std::string name : {"\nkommander_missed_pings_total ", "\nkommander_wal_entries_total "})
       CAF_CHECK(contains(metrics, name) && !contains(metrics, name + "0"));
-    CAF_CHECK(contains(metrics, "kommander_refused_connections_total{reason=\"authentication\"} 0"));
+    CAF_CHECK(contains(metrics, "kommander_rejected_connections_total{reason=\"authentication\"} 0"));
     servers.start(1);
     CAF_CHECK(
       eventually([&] { return contains(servers.output_of(0), "the new disk of n3 has replaced the old one"); }));

@@ -90,7 +90,7 @@ std::string wrong_word_in_line(const level_map& all, const std::string& line) {
 
 } // namespace
 
-CAF_TEST(each level of the help fits 100 columns and has no types of the parser) {
+CAF_TEST(each help level fits 100 columns and shows no parser types) {
   auto all = all_levels();
   CAF_CHECK(all.contains(" partition split") && all.contains(" member can-stop") && all.contains(" status"));
   for (const auto& [name, each] : all) {
@@ -107,7 +107,7 @@ CAF_TEST(each level of the help fits 100 columns and has no types of the parser)
   }
 }
 
-CAF_TEST(each command and option that a text of the repository names exists) {
+CAF_TEST(each command and option mentioned in the repository exists) {
   namespace fs = std::filesystem;
   auto all = all_levels();
   CAF_CHECK_EQUAL(wrong_word_in_line(all, "then: kommanderctl split 1"), "split");
@@ -117,8 +117,8 @@ CAF_TEST(each command and option that a text of the repository names exists) {
   const fs::path root{KOMMANDER_SOURCE_DIR};
   const std::set<fs::path> with_mistakes{"help_test.cpp", "usage_test.cpp"};
   std::vector<fs::path> files{root / "README.md"};
-  for (const auto* folder : {".github", "actors", "cmake", "examples", "include", "net", "tests", "wal"})
-    for (const auto& entry : fs::recursive_directory_iterator{root / folder})
+  for (const auto* directory : {".github", "actors", "cmake", "examples", "include", "net", "tests", "wal"})
+    for (const auto& entry : fs::recursive_directory_iterator{root / directory})
       if (entry.is_regular_file() && !with_mistakes.contains(entry.path().filename()))
         files.push_back(entry.path());
   std::size_t lines = 0;

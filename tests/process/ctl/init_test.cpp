@@ -1,4 +1,4 @@
-/// The files of `init` and `credential` on running servers, and the tool's rules for TLS.
+/// The files of `init` and `credential` on running servers, and kommanderctl's rules for TLS.
 #define CAF_SUITE ctl_init
 
 #include <caf/test/unit_test.hpp>
@@ -22,10 +22,10 @@ namespace {
 
 using words = std::vector<std::string>;
 
-/// The folder of a cluster on this machine, and its servers.
+/// The directory of a cluster on this machine, and its servers.
 struct site {
   temporary_directory scratch;
-  const std::string folder = scratch / "ledger";
+  const std::string directory = scratch / "ledger";
   const std::string host = kommander::test::own_address();
   std::map<std::string, child> servers;
 
@@ -38,23 +38,23 @@ struct site {
     return result.output;
   }
 
-  /// Repeats a command with the configuration in `home`, until it prints `text`.
+  /// Retries a command with the configuration in `home`, until it prints `text`.
   bool sees(const std::string& home, words arguments, const std::string& text) const {
-    arguments.insert(arguments.begin(), {ctl_path(), "--config=" + folder + "/" + home + "/kommanderctl.conf"});
+    arguments.insert(arguments.begin(), {ctl_path(), "--config=" + directory + "/" + home + "/kommanderctl.conf"});
     finished_program last;
     auto is_seen = kommander::test::eventually([&] { return (last = run_program(scratch, arguments)).says(text); },
-                                               patience, std::chrono::milliseconds{50});
+                                               timeout, std::chrono::milliseconds{50});
     CAF_MESSAGE(last.output);
     return is_seen;
   }
 
   void start(const std::string& node, words more = {}) {
-    more.insert(more.begin(), {server_path(), "--config=" + folder + "/nodes/" + node + "/server.conf"});
+    more.insert(more.begin(), {server_path(), "--config=" + directory + "/nodes/" + node + "/server.conf"});
     servers[node] = child{{more, scratch / (node + ".log")}};
   }
 
   void found() {
-    tool({"init", folder, "n1@" + host, "n2@" + host, "n3@" + host});
+    tool({"init", directory, "n1@" + host, "n2@" + host, "n3@" + host});
     for (const auto* node : {"n1", "n2", "n3"})
       start(node);
     CAF_REQUIRE(sees("clients/admin", {"status"}, "3 of 3 members up"));
@@ -79,19 +79,19 @@ struct site {
   /// Returns the status of a request to the HTTP port of n1.
   int ask(const std::string& path, const std::string& token) const {
     httplib::SSLClient client{host, 8080};
-    client.set_ca_cert_path(folder + "/authority.pem");
+    client.set_ca_cert_path(directory + "/authority.pem");
     client.set_bearer_token_auth(token.substr(0, token.find('\n')));
-    auto answer = client.Get(path);
-    return answer ? answer->status : 0;
+    auto response = client.Get(path);
+    return response ? response->status : 0;
   }
 
   std::string file(const std::string& name) const {
-    return read_file(folder + "/" + name);
+    return read_file(directory + "/" + name);
   }
 
-  /// Copies a client's folder, as its machine would keep it.
+  /// Copies a client's directory, as its machine would keep it.
   void keep(const std::string& name, const std::string& copy) const {
-    std::filesystem::copy(folder + "/clients/" + name, folder + "/" + copy);
+    std::filesystem::copy(directory + "/clients/" + name, directory + "/" + copy);
   }
 
   std::string contents() const {
@@ -99,11 +99,11 @@ struct site {
   }
 
   std::string pin_of(const std::string& name) const {
-    return run_shell("openssl x509 -outform DER -in " + folder + "/" + name + " | sha256sum").output.substr(0, 64);
+    return run_shell("openssl x509 -outform DER -in " + directory + "/" + name + " | sha256sum").output.substr(0, 64);
   }
 };
 
-/// Stands at a node's HTTP port, and notes whether it gets a token.
+/// Listens on a node's HTTP port and records whether it receives a token.
 class impostor {
 public:
   impostor(const std::string& host, const std::string& stem, int version)
@@ -136,53 +136,54 @@ private:
 
 CAF_TEST_FIXTURE_SCOPE(init_tests, site)
 
-CAF_TEST(init protects the keys and keeps the authority off the nodes) {
-  auto steps = tool({"init", folder, "n1@10.0.0.1", "n2@ledger-2.example:4100", "n3@fd00::3"});
-  CAF_CHECK(contains(steps, "scp " + folder + "/nodes/n3/* root@[fd00::3]:/etc/kommander/"));
+CAF_TEST(init protects the keys and keeps the CA off the nodes) {
+  auto steps = tool({"init", directory, "n1@10.0.0.1", "n2@ledger-2.example:4100", "n3@fd00::3"});
+  CAF_CHECK(contains(steps, "scp " + directory + "/nodes/n3/* root@[fd00::3]:/etc/kommander/"));
   CAF_CHECK_EQUAL(
-    run_shell("cd " + folder + " && LC_ALL=C stat -c '%a %n' . authority.key nodes/n1/* clients/*/token").output,
+    run_shell("cd " + directory + " && LC_ALL=C stat -c '%a %n' . authority.key nodes/n1/* clients/*/token").output,
     "700 .\n600 authority.key\n644 nodes/n1/authority.pem\n600 nodes/n1/client.key\n"
     "644 nodes/n1/client.pem\n644 nodes/n1/credentials\n644 nodes/n1/kommanderctl.conf\n"
     "640 nodes/n1/node.key\n644 nodes/n1/node.pem\n644 nodes/n1/server.conf\n"
     "600 clients/admin/token\n600 clients/prometheus/token\n");
   auto verifies = [&](const std::string& rest) {
-    return run_shell("cd " + folder + " && openssl verify -x509_strict -CAfile authority.pem " + rest).status == 0;
+    return run_shell("cd " + directory + " && openssl verify -x509_strict -CAfile authority.pem " + rest).status == 0;
   };
   CAF_CHECK(verifies("-purpose sslserver -verify_hostname ledger-2.example nodes/n2/node.pem"));
   CAF_CHECK(verifies("-purpose sslserver -verify_ip fd00::3 nodes/n3/node.pem"));
   CAF_CHECK(!verifies("-purpose sslserver clients/admin/client.pem"));
   CAF_CHECK(
     contains(file("nodes/n2/server.conf"), "host = 0.0.0.0\nadvertised-host = ledger-2.example\nport = 4100\n"));
-  auto lines = kommander::read_config_file(folder + "/nodes/n3/kommanderctl.conf");
+  auto lines = kommander::read_config_file(directory + "/nodes/n3/kommanderctl.conf");
   CAF_CHECK(lines && lines->at(0).value == "[fd00::3]:7101,10.0.0.1:7101,ledger-2.example:7101");
-  tool({"init", folder, "--renew", "n1@10.0.0.9"});
+  tool({"init", directory, "--renew", "n1@10.0.0.9"});
   CAF_CHECK(verifies("-verify_ip 10.0.0.9 nodes/n1/node.pem"));
 }
 
-CAF_TEST(a refused command changes no file) {
+CAF_TEST(a rejected command changes no file) {
   for (std::string node : {"n1", "1@10.0.0.1", "../n1@10.0.0.1", "n1@0.0.0.0", "n1@a,URI:x", "n1@a b", "n1@a:0"})
-    tool({"init", folder, node}, 2);
-  tool({"init", folder, "n1@a:4000", "n2@a:4000"}, 2);
-  tool({"init", folder, "n1@a", "n1@b"}, 1);
-  tool({"init", folder, "--renew"}, 1);
-  CAF_CHECK(!std::filesystem::exists(folder));
+    tool({"init", directory, node}, 2);
+  tool({"init", directory, "n1@a:4000", "n2@a:4000"}, 2);
+  tool({"init", directory, "n1@a", "n1@b"}, 1);
+  tool({"init", directory, "--renew"}, 1);
+  CAF_CHECK(!std::filesystem::exists(directory));
   std::ofstream{scratch / "password"} << "a long password\n";
-  auto password = "--authority-password-file=" + (scratch / "password");
-  tool({"init", folder, "n1@10.0.0.1", password});
-  tool({"credential", "remove", folder, "root@n1", "--yes"});
+  auto password = "--ca-password-file=" + (scratch / "password");
+  tool({"init", directory, "n1@10.0.0.1", password});
+  tool({"credential", "remove", directory, "root@n1", "--yes"});
   const auto before = contents();
-  CAF_CHECK(contains(tool({"init", folder, "n1@10.0.0.1"}, 1), "overwrites nothing"));
-  CAF_CHECK(contains(tool({"init", folder, "--renew"}, 1), "--authority-password-file"));
-  tool({"init", folder, password, "--add", "n2@10.0.0.2", "n1@10.0.0.3"}, 1);
-  tool({"init", folder, password, "--renew", "n1", "n7"}, 1);
-  tool({"credential", "add", folder, "admin", "--right=read", password}, 1);
-  tool({"credential", "add", folder, "../x", "--right=read", password}, 2);
-  tool({"credential", "add", folder, "x", "--right=read", "--prefix=a/ certificate/", password}, 2);
-  tool({"credential", "add", folder, "x", "--right=monitor", "--prefix=a/", password}, 2);
-  tool({"credential", "add", folder, "x", "--right=read", "--actor=a certificate", password}, 2);
-  CAF_CHECK(contains(tool({"credential", "remove", folder, "admin", "--yes"}, 1), "last credential that administers"));
+  CAF_CHECK(contains(tool({"init", directory, "n1@10.0.0.1"}, 1), "overwrites nothing"));
+  CAF_CHECK(contains(tool({"init", directory, "--renew"}, 1), "--ca-password-file"));
+  tool({"init", directory, password, "--add", "n2@10.0.0.2", "n1@10.0.0.3"}, 1);
+  tool({"init", directory, password, "--renew", "n1", "n7"}, 1);
+  tool({"credential", "add", directory, "admin", "--permission=read", password}, 1);
+  tool({"credential", "add", directory, "../x", "--permission=read", password}, 2);
+  tool({"credential", "add", directory, "x", "--permission=read", "--prefix=a/ certificate/", password}, 2);
+  tool({"credential", "add", directory, "x", "--permission=monitor", "--prefix=a/", password}, 2);
+  tool({"credential", "add", directory, "x", "--permission=read", "--actor=a certificate", password}, 2);
+  CAF_CHECK(
+    contains(tool({"credential", "remove", directory, "admin", "--yes"}, 1), "last credential that administers"));
   CAF_CHECK_EQUAL(contents(), before);
-  tool({"init", folder, password, "--renew"});
+  tool({"init", directory, password, "--renew"});
   CAF_CHECK(contents() != before);
 }
 
@@ -191,99 +192,99 @@ CAF_TEST(credentials are added and rotated and revoked while the servers run) {
   CAF_CHECK_EQUAL(ask("/metrics", file("clients/prometheus/token")), 200);
   CAF_CHECK_EQUAL(ask("/v1/settings", file("clients/prometheus/token")), 403);
   CAF_CHECK_EQUAL(ask("/v1/settings", file("clients/admin/token")), 200);
-  std::ofstream{folder + "/credentials", std::ios::app} << "ann read certificate # by hand\n";
-  tool({"credential", "add", folder, "shop", "--right=write", "--prefix=shop/", "--actor=cart/eu-*"});
+  std::ofstream{directory + "/credentials", std::ios::app} << "ann read certificate # by hand\n";
+  tool({"credential", "add", directory, "shop", "--permission=write", "--prefix=shop/", "--actor=cart/eu-*"});
   CAF_CHECK(contains(file("nodes/n2/credentials"), "certificate # by hand\n"));
   CAF_CHECK(sees("clients/shop", {"put", "shop/1", "one", "--json"}, "revision"));
   CAF_CHECK(sees("clients/shop", {"get", "users/ann"}, "shop/"));
-  auto listing = tool({"credential", "list", folder, "--json"});
+  auto listing = tool({"credential", "list", directory, "--json"});
   CAF_CHECK_EQUAL(json_at(listing, "$.credentials[6].prefixes[0]"), "shop/");
   CAF_CHECK_EQUAL(json_at(listing, "$.credentials[6].actors[0]"), "cart/eu-*");
   auto old = file("clients/prometheus/token");
-  tool({"credential", "add", folder, "prometheus", "--renew"});
+  tool({"credential", "add", directory, "prometheus", "--renew"});
   CAF_CHECK(eventually([&] { return ask("/metrics", file("clients/prometheus/token")) == 200; }));
   CAF_CHECK(file("clients/prometheus/token") != old && ask("/metrics", old) == 200);
-  tool({"credential", "remove", folder, "prometheus", "--old-tokens"});
+  tool({"credential", "remove", directory, "prometheus", "--old-tokens"});
   CAF_CHECK(eventually([&] { return ask("/metrics", old) == 401; }));
   CAF_CHECK_EQUAL(ask("/metrics", file("clients/prometheus/token")), 200);
   keep("shop", "thief");
-  tool({"credential", "remove", folder, "shop", "--yes"});
-  CAF_CHECK(!std::filesystem::exists(folder + "/clients/shop"));
-  CAF_CHECK(sees("thief", {"status", "--json"}, "\"error\":\"refused\""));
-  CAF_CHECK(contains(tool({"credential", "add", folder, "shop", "--right=write"}, 1), "would work again"));
+  tool({"credential", "remove", directory, "shop", "--yes"});
+  CAF_CHECK(!std::filesystem::exists(directory + "/clients/shop"));
+  CAF_CHECK(sees("thief", {"status", "--json"}, "\"error\":\"rejected\""));
+  CAF_CHECK(contains(tool({"credential", "add", directory, "shop", "--permission=write"}, 1), "would work again"));
 }
 
-CAF_TEST(a node is added and the authority is replaced while the servers run) {
+CAF_TEST(a node is added and the CA is replaced while the servers run) {
   found();
-  tool({"init", folder, "--add", "n4@" + host});
+  tool({"init", directory, "--add", "n4@" + host});
   start("n4");
   CAF_CHECK(sees("nodes/n4", {"status"}, "4 of 4 members up"));
-  tool({"init", folder, "--add-authority"});
+  tool({"init", directory, "--add-ca"});
   reload();
   keep("admin", "thief");
-  CAF_CHECK(contains(tool({"init", folder, "--remove-old-authorities"}, 1), "use --renew first"));
-  tool({"init", folder, "--renew"});
+  CAF_CHECK(contains(tool({"init", directory, "--remove-old-cas"}, 1), "use --renew first"));
+  tool({"init", directory, "--renew"});
   reload();
   CAF_CHECK(sees("thief", {"status"}, "4 of 4 members up"));
-  tool({"init", folder, "--remove-old-authorities"});
+  tool({"init", directory, "--remove-old-cas"});
   reload();
-  CAF_CHECK(sees("thief", {"status"}, "no node answers"));
+  CAF_CHECK(sees("thief", {"status"}, "no node responds"));
   servers.erase("n1");
   start("n1");
   CAF_CHECK(sees("nodes/n1", {"check"}, "the same state"));
 }
 
-CAF_TEST(a server and the tool use keys with a password and the tool backs up with only a pin) {
-  tool({"init", folder, "n1@" + host});
-  auto password = "--private-key-password-file=" + folder + "/password";
+CAF_TEST(a server and kommanderctl use keys with a password and kommanderctl backs up with only a pin) {
+  tool({"init", directory, "n1@" + host});
+  auto password = "--private-key-password-file=" + directory + "/password";
   CAF_REQUIRE_EQUAL(
-    run_shell("cd " + folder
+    run_shell("cd " + directory
               + " && echo secret >password && for key in nodes/n1/node.key "
                 "clients/admin/client.key; do openssl pkey -aes256 -passout file:password -in $key -out x "
                 "&& mv x $key || exit; done")
       .status,
     0);
-  auto refusal = run_program(scratch, {server_path(), "--config=" + folder + "/nodes/n1/server.conf"});
-  CAF_CHECK(refusal.end && refusal.says("has a password"));
+  auto rejection = run_program(scratch, {server_path(), "--config=" + directory + "/nodes/n1/server.conf"});
+  CAF_CHECK(rejection.end && rejection.says("has a password"));
   start("n1", {password});
   CAF_CHECK(sees("clients/admin", {"status"}, "has a password"));
   CAF_REQUIRE(sees("clients/admin", {"put", "a", "b", "--json", password}, "revision"));
   tool({"backup", "create", scratch / "backup", "--config=/dev/null", "--node=" + host + ":7101", password,
-        "--certificate=" + folder + "/clients/admin/client.pem",
-        "--private-key=" + folder + "/clients/admin/client.key",
+        "--certificate=" + directory + "/clients/admin/client.pem",
+        "--private-key=" + directory + "/clients/admin/client.key",
         "--pinned-certificate=" + pin_of("nodes/n1/node.pem")});
 }
 
 CAF_TEST(the token goes only to an HTTP port that the rules of the client port accept) {
   // The node listens elsewhere. At its known address, only the client port leads to it.
   auto hidden = "127." + std::to_string(std::stoi(host.substr(4)) + 64) + host.substr(host.find('.', 4));
-  tool({"init", folder, "n1@" + host});
+  tool({"init", directory, "n1@" + host});
   kommander::bench::relay network{{{{host, 7101}, {hidden, 7101}, {}}}};
   start("n1", {"--host=" + hidden, "--advertised-host=" + host});
   CAF_REQUIRE(sees("clients/admin", {"put", "a", "b", "--json"}, "revision"));
-  std::filesystem::copy(folder + "/nodes/n1", folder + "/real");
+  std::filesystem::copy(directory + "/nodes/n1", directory + "/real");
   std::string output;
   auto gets_token = [&](const std::string& stem, words more = {}, int version = TLS1_3_VERSION) {
     impostor port{host, stem, version};
-    more.insert(more.begin(), {ctl_path(), "events", "--count=1", "--config=" + folder + "/real/kommanderctl.conf",
-                               "--token-file=" + folder + "/clients/admin/token"});
+    more.insert(more.begin(), {ctl_path(), "events", "--count=1", "--config=" + directory + "/real/kommanderctl.conf",
+                               "--token-file=" + directory + "/clients/admin/token"});
     output = run_program(scratch, more).output;
     CAF_MESSAGE(output);
     return port.has_token.load();
   };
   const words pinned{"--pinned-certificate=" + pin_of("real/node.pem")};
-  CAF_CHECK(gets_token(folder + "/real/node") && gets_token(folder + "/real/node", pinned));
-  CAF_CHECK(!gets_token(folder + "/real/node", {}, TLS1_2_VERSION));
+  CAF_CHECK(gets_token(directory + "/real/node") && gets_token(directory + "/real/node", pinned));
+  CAF_CHECK(!gets_token(directory + "/real/node", {}, TLS1_2_VERSION));
   tool({"init", scratch / "other", "n1@" + host});
   CAF_CHECK(!gets_token(scratch / "other/nodes/n1/node") && contains(output, "certificate is not accepted"));
-  tool({"credential", "add", folder, host, "--right=monitor"}); // its subject is the host
-  CAF_CHECK(!gets_token(folder + "/clients/" + host + "/client"));
-  tool({"init", folder, "--add", "n2@" + host});
-  CAF_CHECK(!gets_token(folder + "/nodes/n2/node") && contains(output, "belongs to n2"));
-  tool({"init", folder, "--renew", "n1"});
-  CAF_CHECK(!gets_token(folder + "/nodes/n1/node", pinned) && contains(output, "not a pinned one"));
-  tool({"init", folder, "--renew", "n1@10.0.0.1"});
-  CAF_CHECK(!gets_token(folder + "/nodes/n1/node") && contains(output, "address mismatch"));
+  tool({"credential", "add", directory, host, "--permission=monitor"}); // its subject is the host
+  CAF_CHECK(!gets_token(directory + "/clients/" + host + "/client"));
+  tool({"init", directory, "--add", "n2@" + host});
+  CAF_CHECK(!gets_token(directory + "/nodes/n2/node") && contains(output, "belongs to n2"));
+  tool({"init", directory, "--renew", "n1"});
+  CAF_CHECK(!gets_token(directory + "/nodes/n1/node", pinned) && contains(output, "not a pinned one"));
+  tool({"init", directory, "--renew", "n1@10.0.0.1"});
+  CAF_CHECK(!gets_token(directory + "/nodes/n1/node") && contains(output, "address mismatch"));
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()

@@ -23,7 +23,7 @@ finished_program run(std::vector<std::string> arguments) {
 
 } // namespace
 
-CAF_TEST(wrong usage of each command is refused and the help is named) {
+CAF_TEST(wrong usage of each command is rejected and the help is named) {
   const std::vector<std::vector<std::string>> wrong{{},
                                                     {"stats"},
                                                     {"status", "1"},
@@ -91,8 +91,8 @@ CAF_TEST(a mistyped or misplaced word gets the command that was meant) {
     {{"member", "delete", "n3"}, "member remove n3\n"},
     {{"partitions", "2"}, "partition list 2\n"},
     {{"log", "1"}, "log show 1\n"},
-    {{"backup", "my folder"}, "backup create 'my folder'\n"},
-    {{"check", "folder"}, "backup check folder\n"},
+    {{"backup", "my directory"}, "backup create 'my directory'\n"},
+    {{"check", "directory"}, "backup check directory\n"},
     {{"status", "--jsno"}, "status --json\n"},
     {{"partition", "split", "1", "--int=2"}, "partition split 1 --into=2\n"},
     {{"events", "--http-token-file", "f"}, "events --token-file f\n"}};
@@ -114,20 +114,20 @@ CAF_TEST(a wrong argument is named with its rule) {
   CAF_CHECK((run({"status", "--\x1b[2J\n"}).says("--\\x1b[2J\\x0a\n")));
 }
 
-CAF_TEST(the order of an export alone makes no replicas different) {
-  using ctl::likeness;
+CAF_TEST(export order alone does not make replicas differ) {
+  using ctl::digest_match;
   auto verdict = [](const std::string& libraries, const std::string& exports, const std::string& records) {
     std::vector<ctl::state_digests> all;
     for (std::size_t i = 0; i < libraries.size(); ++i)
       all.push_back({"n" + std::to_string(i + 1), {libraries[i]}, {exports[i]}, {records[i]}});
-    return ctl::judge(all);
+    return ctl::compare_digests(all);
   };
   const std::vector<std::string> second{"n2"};
-  CAF_CHECK(verdict("lll", "aaa", "000").found == likeness::same);
-  CAF_CHECK(verdict("lll", "abc", "777").found == likeness::same);
-  CAF_CHECK(verdict("lll", "aba", "000").found == likeness::unknown);
+  CAF_CHECK(verdict("lll", "aaa", "000").match == digest_match::same);
+  CAF_CHECK(verdict("lll", "abc", "777").match == digest_match::same);
+  CAF_CHECK(verdict("lll", "aba", "000").match == digest_match::unknown);
   for (const auto& each : {verdict("lll", "abc", "787"), verdict("lll", "abc", "707"), verdict("lml", "aaa", "000")}) {
-    CAF_CHECK(each.found == likeness::different);
+    CAF_CHECK(each.match == digest_match::different);
     CAF_CHECK(each.minority() == second);
   }
   const std::vector<std::string> commands{"kommanderctl partition transfer 7 n1", "kommanderctl partition reseed n4 7",
@@ -140,10 +140,10 @@ CAF_TEST(the order of an export alone makes no replicas different) {
 
 CAF_TEST(check advises no reseed of a replica that may be the only intact one) {
   auto advises = [](std::optional<std::uint64_t> common, std::uint64_t other, std::size_t missing) {
-    auto verdict =
-      ctl::judge({{"n1", "l", "a", "1", common}, {"n2", "l", "b", "2", other}, {"n3", "l", "a", "1", common}}, missing);
-    CAF_CHECK(verdict.remedies("1", "n1").empty() != verdict.doubt.empty());
-    return verdict.doubt.empty();
+    auto verdict = ctl::compare_digests(
+      {{"n1", "l", "a", "1", common}, {"n2", "l", "b", "2", other}, {"n3", "l", "a", "1", common}}, missing);
+    CAF_CHECK(verdict.remedies("1", "n1").empty() != verdict.caveat.empty());
+    return verdict.caveat.empty();
   };
   CAF_CHECK(advises(100, 100, 0) && advises(100, 70, 0));
   CAF_CHECK(!advises(70, 100, 0));
@@ -152,10 +152,10 @@ CAF_TEST(check advises no reseed of a replica that may be the only intact one) {
 }
 
 CAF_TEST(commands for a stopped node create no log at a mistyped path) {
-  temporary_directory folder;
-  std::filesystem::create_directories(folder / "n1/log");
-  std::ofstream{folder / "n1/notes"} << "another file";
-  for (const auto& path : {folder / "typo", folder / "n1"})
+  temporary_directory directory;
+  std::filesystem::create_directories(directory / "n1/log");
+  std::ofstream{directory / "n1/notes"} << "another file";
+  for (const auto& path : {directory / "typo", directory / "n1"})
     for (auto arguments : {std::vector<std::string>{"disk", "inspect"},
                            {"disk", "copy"},
                            {"disk", "recover", "n1", "--reason", "test", "--yes"}}) {
@@ -163,10 +163,10 @@ CAF_TEST(commands for a stopped node create no log at a mistyped path) {
       auto result = run(arguments);
       CAF_CHECK(result.end == (ending{1, 0}) && result.says("no log in '" + path));
     }
-  CAF_CHECK_EQUAL(std::distance(std::filesystem::recursive_directory_iterator{folder / ""}, {}), 3);
+  CAF_CHECK_EQUAL(std::distance(std::filesystem::recursive_directory_iterator{directory / ""}, {}), 3);
 }
 
-CAF_TEST(wrong values in the variables for TLS are refused) {
+CAF_TEST(wrong values in the variables for TLS are rejected) {
   auto with = [](const std::string& variable) {
     return run_program(temporary_directory{}, {"/usr/bin/env", variable, ctl_path(), "status"});
   };

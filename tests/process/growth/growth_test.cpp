@@ -1,4 +1,4 @@
-/// The growth of the benchmark, with few data and small partitions.
+/// The growth benchmark, with little data and small partitions.
 #define CAF_SUITE process_growth
 
 #include <caf/test/unit_test.hpp>
@@ -15,8 +15,8 @@ constexpr std::uint64_t mebibyte = 1 << 20;
 template <class Run>
 std::map<std::string, growth::step> steps_of(Run run, growth::plan plan) {
   process_test::temporary_directory scratch;
-  plan.folder = scratch / "growth";
-  plan.patience = 3 * process_test::patience;
+  plan.directory = scratch / "growth";
+  plan.timeout = 3 * process_test::timeout;
   std::map<std::string, growth::step> steps;
   try {
     run(plan, [&](const growth::step& done) {
@@ -25,7 +25,7 @@ std::map<std::string, growth::step> steps_of(Run run, growth::plan plan) {
     });
   } catch (const std::exception& x) {
     scratch.keep();
-    CAF_FAIL(x.what() << "; see " << plan.folder);
+    CAF_FAIL(x.what() << "; see " << plan.directory);
   }
   return steps;
 }

@@ -31,7 +31,7 @@ void measure(const std::string& name, servers& cluster, writers& load, const ste
   work();
   auto seconds = [](clock::duration x) { return std::chrono::duration<double>{x}.count(); };
   auto took = seconds(clock::now() - begun);
-  auto wrote = load.take_figures();
+  auto wrote = load.take_stats();
   std::vector<std::uint64_t> sizes;
   for (std::size_t node = 0; node < cluster.size(); ++node)
     sizes.push_back(bytes_on(cluster, node));
@@ -72,7 +72,7 @@ void compare_all(servers& cluster, writers& load) {
 } // namespace
 
 void grow(const plan& run, const step_listener& report) {
-  servers cluster{run.folder, "n", arguments_of(run), run.patience};
+  servers cluster{run.directory, "n", arguments_of(run), run.timeout};
   cluster.found(3);
   writers load{cluster, run.bytes / run.value_bytes, run.value_bytes};
   auto take = [&](const std::string& name, const std::function<void()>& work) {
@@ -89,7 +89,7 @@ void grow(const plan& run, const step_listener& report) {
     cluster.replace_disk(1);
     await_shares(run, cluster);
   });
-  auto backup = run.folder + "/backup";
+  auto backup = run.directory + "/backup";
   auto before = load.acknowledged();
   take("backup", [&] { cluster.ctl({"backup", "create", backup}); });
   auto after = load.acknowledged();
@@ -98,7 +98,7 @@ void grow(const plan& run, const step_listener& report) {
   take("comparison", [&] { compare_all(cluster, load); });
   cluster.remove();
 
-  servers restored{run.folder, "r", arguments_of(run), run.patience};
+  servers restored{run.directory, "r", arguments_of(run), run.timeout};
   measure("restore", restored, load, report, [&] {
     restored.restore(backup);
     restored.found(1);
@@ -111,7 +111,7 @@ void grow(const plan& run, const step_listener& report) {
 void move(const plan& run, const step_listener& report) {
   auto arguments = run.arguments;
   arguments.emplace_back("--split-bytes=0");
-  servers cluster{run.folder, "n", arguments, run.patience};
+  servers cluster{run.directory, "n", arguments, run.timeout};
   cluster.found(3);
   writers load{cluster, run.bytes / run.value_bytes, run.value_bytes};
   auto take = [&](const std::string& name, const std::function<void()>& work) {

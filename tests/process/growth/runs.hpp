@@ -1,4 +1,4 @@
-/// The life of a store that grows, for the benchmark and, with few data, for a test. Free of CAF.
+/// Runs of a growing store, for the benchmark and, with little data, for a test. Free of CAF.
 #pragma once
 
 #include <chrono>
@@ -10,22 +10,22 @@
 namespace growth {
 
 struct plan {
-  std::string folder = {}; ///< Place of the data, the backup and the servers' output. It needs eleven times `bytes`.
-  std::uint64_t bytes = 0; ///< Size of all values.
+  std::string directory = {}; ///< Place of the data, the backup and the servers' output. It needs eleven times `bytes`.
+  std::uint64_t bytes = 0;    ///< Size of all values.
   std::size_t value_bytes = 65536;         ///< Size of one value.
   std::uint64_t split_bytes = 0;           ///< Option of the servers. 0: their default.
   std::uint32_t replication_factor = 0;    ///< The same.
   std::vector<std::string> arguments = {}; ///< Further options of the servers.
-  std::chrono::seconds patience{3600};     ///< Maximum duration of one wait.
+  std::chrono::seconds timeout{3600};      ///< Maximum duration of one wait.
 };
 
-/// Figures of one step of a run.
+/// Statistics of one step of a run.
 struct step {
   std::string name;
   double seconds = 0;
   std::uint64_t writes = 0;        ///< Acknowledged writes.
-  std::uint64_t failed_writes = 0; ///< Requests that a writer had to repeat.
-  std::string last_failure;        ///< Answer to the last of these.
+  std::uint64_t failed_writes = 0; ///< Requests that a writer had to retry.
+  std::string last_failure;        ///< Response to the last of these.
   double longest_write_seconds = 0;
   std::size_t partitions = 0;            ///< After the step. 0: an operation runs.
   std::vector<std::uint64_t> node_bytes; ///< Size of the replicas on each node, after the step.

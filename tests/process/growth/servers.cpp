@@ -9,14 +9,14 @@ namespace growth {
 
 using namespace process_test;
 
-servers::servers(std::string folder, std::string prefix, std::vector<std::string> arguments, std::chrono::seconds limit,
-                 variation other)
-  : folder_{std::move(folder)},
+servers::servers(std::string directory, std::string prefix, std::vector<std::string> arguments,
+                 std::chrono::seconds limit, variation other)
+  : directory_{std::move(directory)},
     prefix_{std::move(prefix)},
     arguments_{std::move(arguments)},
-    patience_{limit},
+    timeout_{limit},
     other_{std::move(other)} {
-  std::filesystem::create_directories(folder_);
+  std::filesystem::create_directories(directory_);
 }
 
 std::string servers::name_of(std::size_t node) const {
@@ -24,7 +24,7 @@ std::string servers::name_of(std::size_t node) const {
 }
 
 std::string servers::data_of(std::size_t node) const {
-  return folder_ + "/" + name_of(node);
+  return directory_ + "/" + name_of(node);
 }
 
 std::string servers::list_of(std::size_t count) const {
@@ -53,8 +53,8 @@ void servers::start(std::size_t node) {
 
 void servers::await_ready(std::size_t node) {
   await(name_of(node) + " is ready", [&] {
-    auto answer = connect(node).Get("/readyz");
-    return answer && answer->status == 200;
+    auto response = connect(node).Get("/readyz");
+    return response && response->status == 200;
   });
 }
 
@@ -117,15 +117,15 @@ httplib::Client servers::connect(std::size_t node) const {
 }
 
 nlohmann::json servers::get(std::size_t node, const std::string& path) const {
-  auto answer = connect(node).Get(path);
-  return answer && answer->status == 200 ? nlohmann::json::parse(answer->body) : nlohmann::json{};
+  auto response = connect(node).Get(path);
+  return response && response->status == 200 ? nlohmann::json::parse(response->body) : nlohmann::json{};
 }
 
 std::string servers::ctl(const std::vector<std::string>& words) {
   std::vector<std::string> line{program_path(KOMMANDER_CTL), "--config=/dev/null", "--yes", "--node",
                                 own_address() + ":" + std::to_string(nodes_[0].client_port)};
   line.insert(line.end(), words.begin(), words.end());
-  auto output = folder_ + "/kommanderctl.output";
+  auto output = directory_ + "/kommanderctl.output";
   std::filesystem::remove(output);
   child command{{line, output}};
   std::optional<ending> end;
@@ -187,7 +187,7 @@ void servers::await(const std::string& what, const std::function<bool()>& condit
                                  + last_lines(read_file(data_of(node) + ".output"), 20)};
     return condition();
   };
-  if (!kommander::test::eventually(holds, patience_, 100ms))
+  if (!kommander::test::eventually(holds, timeout_, 100ms))
     throw std::runtime_error{"no end of the wait until " + what + "; the diagnosis: " + get(0, "/v1/diagnosis").dump()};
 }
 

@@ -22,7 +22,7 @@ struct variation {
   std::string http_token = {};      ///< If set: the HTTP ports need TLS and this token.
 };
 
-/// All functions throw `std::runtime_error` if a step fails, a server has ended by itself, or `patience` has passed.
+/// All functions throw `std::runtime_error` if a step fails, a server has ended by itself, or `timeout` has passed.
 class servers {
 public:
   static constexpr std::size_t size_max = 5;
@@ -36,19 +36,19 @@ public:
   };
 
   /// `prefix`: beginning of the nodes' names. `arguments`: further options of each server.
-  servers(std::string folder, std::string prefix, std::vector<std::string> arguments, std::chrono::seconds patience,
+  servers(std::string directory, std::string prefix, std::vector<std::string> arguments, std::chrono::seconds timeout,
           variation other = {});
 
-  /// Starts the next nodes as the first members, and waits until they are ready.
+  /// Starts the next nodes as the initial members, and waits until they are ready.
   void found(std::size_t count);
 
   /// Starts the next node, and waits until it votes and is ready.
   void join();
 
-  /// Kills a node, starts it with an empty folder, and waits until it has its data again.
+  /// Kills a node, starts it with an empty directory, and waits until it has its data again.
   void replace_disk(std::size_t node);
 
-  /// Writes the first node's folder from a backup.
+  /// Writes the first node's directory from a backup.
   void restore(const std::string& backup);
 
   /// Ends all servers, and deletes their data.
@@ -66,13 +66,13 @@ public:
   /// Returns a connection to the HTTP port. For any thread.
   [[nodiscard]] httplib::Client connect(std::size_t node) const;
 
-  /// Returns the answer of a node. Null: it has given none with the status 200.
+  /// Returns the response of a node. Null: it has given none with the status 200.
   [[nodiscard]] nlohmann::json get(std::size_t node, const std::string& path) const;
 
   /// Runs kommanderctl, which must succeed, and returns its output.
   std::string ctl(const std::vector<std::string>& words);
 
-  /// Returns the number of active partitions. 0: an operation runs, or the first node does not answer.
+  /// Returns the number of active partitions. 0: an operation runs, or the first node does not respond.
   [[nodiscard]] std::size_t settled_partitions() const;
 
   /// Returns the `state_bytes` of each replica on a node.
@@ -91,9 +91,9 @@ private:
   void await_ready(std::size_t node);
   void note_peak(const process_test::child& process);
 
-  const std::string folder_, prefix_;
+  const std::string directory_, prefix_;
   const std::vector<std::string> arguments_;
-  const std::chrono::seconds patience_;
+  const std::chrono::seconds timeout_;
   const variation other_;
   std::array<member, size_max> nodes_;
   std::atomic<std::size_t> size_{0};

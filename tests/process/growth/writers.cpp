@@ -8,14 +8,15 @@ namespace growth {
 
 namespace {
 
-constexpr std::size_t folders = 4096;
+constexpr std::size_t directories = 4096;
 
 std::string key_of(std::size_t key) {
-  return "load/" + std::to_string(key % folders) + "/" + std::to_string(key);
+  return "load/" + std::to_string(key % directories) + "/" + std::to_string(key);
 }
 
-std::string text_of(const httplib::Result& answer) {
-  return answer ? std::to_string(answer->status) + " " + answer->body.substr(0, 400) : to_string(answer.error());
+std::string text_of(const httplib::Result& response) {
+  return response ? std::to_string(response->status) + " " + response->body.substr(0, 400)
+                  : to_string(response.error());
 }
 
 } // namespace
@@ -58,16 +59,16 @@ void writers::run(std::size_t writer, const std::stop_token& stop) {
       for (auto begun = clock::now();; std::this_thread::sleep_for(100ms)) {
         if (stop.stop_requested())
           return;
-        auto answer = connection->Put("/v1/kv/" + key_of(key), headers, value, "application/octet-stream");
+        auto response = connection->Put("/v1/kv/" + key_of(key), headers, value, "application/octet-stream");
         std::lock_guard guard{mutex_};
-        if (answer && (answer->status == 200 || answer->status == 201)) {
+        if (response && (response->status == 200 || response->status == 201)) {
           versions_[key] = version;
-          ++figures_.acknowledged;
-          figures_.longest = std::max(figures_.longest, clock::now() - begun);
+          ++stats_.acknowledged;
+          stats_.longest = std::max(stats_.longest, clock::now() - begun);
           break;
         }
-        ++figures_.failed;
-        figures_.last_failure = text_of(answer);
+        ++stats_.failed;
+        stats_.last_failure = text_of(response);
         connection.emplace(cluster_.connect(++turn % std::max<std::size_t>(cluster_.size(), 1)));
       }
       if (version > 1)
@@ -85,9 +86,9 @@ versions writers::acknowledged() const {
   return versions_;
 }
 
-write_figures writers::take_figures() {
+write_stats writers::take_stats() {
   std::lock_guard guard{mutex_};
-  return std::exchange(figures_, {});
+  return std::exchange(stats_, {});
 }
 
 void writers::compare_list(const servers& from) const {
@@ -114,12 +115,12 @@ void writers::compare(const servers& from, const versions& least, const versions
   auto read = [&](std::size_t reader) {
     auto connection = from.connect(reader % from.size());
     for (auto key = reader; key < least.size(); key += servers::size_max) {
-      auto answer = connection.Get("/v1/kv/" + key_of(key) + "?raw");
-      if (!answer || answer->status != 200 || answer->body.size() != value_bytes_)
-        throw std::runtime_error{"GET " + key_of(key) + ": " + text_of(answer)};
+      auto response = connection.Get("/v1/kv/" + key_of(key) + "?raw");
+      if (!response || response->status != 200 || response->body.size() != value_bytes_)
+        throw std::runtime_error{"GET " + key_of(key) + ": " + text_of(response)};
       std::uint32_t version = 0;
-      std::memcpy(&version, answer->body.data(), sizeof version);
-      if (version < least[key] || version > most[key] || answer->body != value_of(key, version))
+      std::memcpy(&version, response->body.data(), sizeof version);
+      if (version < least[key] || version > most[key] || response->body != value_of(key, version))
         throw std::runtime_error{key_of(key) + " has a wrong value, with version " + std::to_string(version)
                                  + "; acknowledged: " + std::to_string(least[key]) + " to "
                                  + std::to_string(most[key])};

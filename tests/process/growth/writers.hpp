@@ -8,10 +8,10 @@
 
 namespace growth {
 
-/// Writes since the last look.
-struct write_figures {
+/// Writes since the last sample.
+struct write_stats {
   std::uint64_t acknowledged = 0;
-  std::uint64_t failed = 0;  ///< Requests without the status 200 or 201. The writer repeats each at the next node.
+  std::uint64_t failed = 0;  ///< Requests without the status 200 or 201. The writer retries each at the next node.
   clock::duration longest{}; ///< Longest time from a write's first request to its acknowledgement.
   std::string last_failure;
 };
@@ -28,9 +28,9 @@ public:
   [[nodiscard]] bool has_filled() const;
 
   [[nodiscard]] versions acknowledged() const;
-  write_figures take_figures();
+  write_stats take_stats();
 
-  /// Ends the writers after the acknowledgement of their open writes, which `has_ended` tells.
+  /// Ends the writers after the acknowledgement of their pending writes, which `has_ended` tells.
   void finish() noexcept {
     finishes_ = true;
   }
@@ -55,7 +55,7 @@ private:
   const std::size_t value_bytes_;
   mutable std::mutex mutex_; ///< Protects the next two fields.
   versions versions_;
-  write_figures figures_;
+  write_stats stats_;
   std::atomic<bool> finishes_{false};
   std::atomic<std::size_t> running_{count};
   std::vector<std::jthread> threads_;

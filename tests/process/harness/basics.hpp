@@ -1,4 +1,4 @@
-/// The shared helpers that each process test uses, and its limit of time. Free of CAF.
+/// Helpers and the timeout that all process tests share. Free of CAF.
 #pragma once
 
 #include <chrono>
@@ -26,12 +26,12 @@ using kommander::test::skipped;
 using kommander::test::temporary_directory;
 
 /// Longer than any operation on a busy machine. Only a failing test waits this long.
-inline constexpr std::chrono::seconds patience{40};
+inline constexpr std::chrono::seconds timeout{40};
 
-/// Returns the path `built` of a program, or that of its copy in the folder KOMMANDER_PROGRAMS of the environment.
+/// Returns the path `built` of a program, or that of its copy in the directory KOMMANDER_PROGRAMS of the environment.
 inline std::string program_path(const std::string& built) {
-  const auto* folder = std::getenv("KOMMANDER_PROGRAMS");
-  return folder != nullptr ? (folder / std::filesystem::path{built}.filename()).string() : built;
+  const auto* directory = std::getenv("KOMMANDER_PROGRAMS");
+  return directory != nullptr ? (directory / std::filesystem::path{built}.filename()).string() : built;
 }
 
 } // namespace process_test

@@ -46,7 +46,7 @@ browser::browser(const std::string& address) {
                  "--disable-background-networking --no-proxy-server --remote-debugging-pipe --user-data-dir='"
                  + scratch_ / "profile" + (::geteuid() == 0 ? "' --no-sandbox" : "'") + " 3<'" + requests
                  + "' 4>&1 >/dev/null 2>&1";
-  answers_.reset(popen(command.c_str(), "re"));
+  responses_.reset(popen(command.c_str(), "re"));
   requests_.open(requests);
   auto target = string_in(ask("Target.createTarget", R"("url":"about:blank")"), "targetId");
   auto session =
@@ -86,12 +86,12 @@ void browser::await(const std::string& expression) {
 
 std::string browser::value_of(const std::string& expression) {
   auto script = "(async () => {" + std::string{page_helpers} + "return String(await (" + expression + ")); })()";
-  auto answer = ask("Runtime.evaluate", R"("awaitPromise":true,"expression":)" + literal_of(script));
-  return string_in(answer, contains(answer, "\"exceptionDetails\"") ? "description" : "value");
+  auto response = ask("Runtime.evaluate", R"("awaitPromise":true,"expression":)" + literal_of(script));
+  return string_in(response, contains(response, "\"exceptionDetails\"") ? "description" : "value");
 }
 
 void browser::click(const std::string& where, const std::string& label) {
-  // One script finds and clicks the element, because the layout can change before an event of the mouse arrives.
+  // One script finds and clicks the element, because the layout can change before a mouse event arrives.
   await("all(" + literal_of(where) + ").filter(x => !x.disabled && text(x).replace(/ …$/, '') === " + literal_of(label)
         + ").some(x => { x.scrollIntoView({block: 'center'}); const box = x.getClientRects()[0];"
           "if (!x.contains(document.elementFromPoint(box.x + box.width / 2, box.y + box.height / 2))) return false;"
@@ -138,7 +138,7 @@ std::string browser::ask(const std::string& method, const std::string& fields) {
   requests_ << R"({"id":1,"method":")" << method << R"(","params":{)" << fields << '}' << session_ << '}' << '\0'
             << std::flush;
   std::string message;
-  for (auto c = fgetc(answers_.get()); c != EOF; c = fgetc(answers_.get())) {
+  for (auto c = fgetc(responses_.get()); c != EOF; c = fgetc(responses_.get())) {
     if (c != 0) {
       message += static_cast<char>(c);
       continue;

@@ -10,8 +10,8 @@
 
 namespace process_test {
 
-/// Each function waits until the page allows it. After `patience` it throws `test_failure` with the text of the page.
-/// `where` is a selector of CSS. Only visible elements count, and each run of white space counts as one blank.
+/// Each function waits until the page allows it. After `timeout` it throws `test_failure` with the text of the page.
+/// `where` is a CSS selector. Only visible elements count, and each run of white space counts as one blank.
 class browser {
 public:
   explicit browser(const std::string& address);
@@ -21,10 +21,10 @@ public:
 
   void await_text(const std::string& where, const std::string& text);
 
-  /// Waits until an expression of JavaScript is true. It may use `all(where)` and `text(element)`.
+  /// Waits until a JavaScript expression is true. It may use `all(where)` and `text(element)`.
   void await(const std::string& expression);
 
-  /// Returns the value of such an expression as a text.
+  /// Returns the value of such an expression as a string.
   std::string value_of(const std::string& expression);
 
   /// Clicks the element with this text, when it is enabled and no other element covers it. A final " …" does not count.
@@ -53,7 +53,7 @@ private:
   std::string ask(const std::string& method, const std::string& fields = {});
 
   temporary_directory scratch_;
-  std::unique_ptr<FILE, int (*)(FILE*)> answers_{nullptr, pclose};
+  std::unique_ptr<FILE, int (*)(FILE*)> responses_{nullptr, pclose};
   std::ofstream requests_; ///< The browser ends when this stream closes.
   std::string session_;
   std::string errors_;

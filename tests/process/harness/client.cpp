@@ -24,12 +24,12 @@ client::~client() {
   caf::anon_send_exit(load_, caf::exit_reason::user_shutdown);
 }
 
-template <class Answer, class Receiver, class Request>
-Answer client::ask(const Receiver& receiver, Request request, const std::string& what) {
-  auto answer = call_unchecked<Receiver, Request, Answer>(receiver, std::move(request), patience);
-  if (!answer)
-    throw test_failure{what + ": no answer (" + answer.error().message + ")\n" + servers_.describe()};
-  return *std::move(answer);
+template <class Response, class Receiver, class Request>
+Response client::ask(const Receiver& receiver, Request request, const std::string& what) {
+  auto response = call_unchecked<Receiver, Request, Response>(receiver, std::move(request), timeout);
+  if (!response)
+    throw test_failure{what + ": no response (" + response.error().message + ")\n" + servers_.describe()};
+  return *std::move(response);
 }
 
 void client::run(const load_plan& plan) {
@@ -37,7 +37,7 @@ void client::run(const load_plan& plan) {
 }
 
 totals client::await_progress(std::size_t proposals) {
-  // Waits in steps with a full timeout each, because much work is no failure.
+  // Waits in steps with a full timeout each, because much work is not a failure.
   constexpr std::size_t step = 200;
   for (; proposals > step; proposals -= step)
     ask<totals>(load_, process_test::await_progress{step}, "waiting for acknowledgements");
@@ -71,7 +71,7 @@ void client::await_all_ready() {
 }
 
 client::leadership client::leader_of(std::uint64_t partition, std::size_t asked) {
-  wait_for_leader request{partition_id{partition}, std::chrono::milliseconds{0}, patience};
+  wait_for_leader request{partition_id{partition}, std::chrono::milliseconds{0}, timeout};
   auto what = "asking " + cluster::name_of(asked) + " for the leader of partition " + std::to_string(partition);
   auto found = ask<leader_result>(handle(asked), request, what);
   for (std::size_t i = 0; i < servers_.size(); ++i)

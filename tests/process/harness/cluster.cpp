@@ -26,7 +26,7 @@ std::string program_of(const cluster_options& options) {
 } // namespace
 
 bool eventually(const std::function<bool()>& condition) {
-  return kommander::test::eventually(condition, patience, std::chrono::milliseconds{5}); // conditions read whole files
+  return kommander::test::eventually(condition, timeout, std::chrono::milliseconds{5}); // conditions read whole files
 }
 
 cluster::cluster(cluster_options options) : options_{std::move(options)} {
@@ -205,7 +205,7 @@ void cluster::resume(std::size_t node) {
 
 std::optional<ending> cluster::terminate(std::size_t node) {
   process(node).signal(SIGTERM);
-  return process(node).await_end(patience);
+  return process(node).await_end(timeout);
 }
 
 child& cluster::process(std::size_t node) {

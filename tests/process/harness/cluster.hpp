@@ -17,7 +17,7 @@ struct test_failure : std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
-/// Repeats `condition` until it is true. Returns false after a timeout. For other processes, which send no events.
+/// Polls `condition` until it is true. Returns false after a timeout. For other processes, which send no events.
 bool eventually(const std::function<bool()>& condition);
 
 struct cluster_options {
@@ -35,7 +35,7 @@ struct cluster_options {
   std::string wal_adapter = "auto";        ///< As `--wal-adapter`.
   bool serves_store = false;               ///< True if the nodes serve the key-value store, and not the ledger.
   bool serves_http = false;                ///< True if each node has an HTTP port, at `http_address`.
-  std::string disk = {};                   ///< Folder for the data directories. Empty: a temporary one.
+  std::string disk = {};                   ///< Directory for the data directories. Empty: a temporary one.
   /// Program of the nodes, with the options of `application_config`. Only `nodes`, `partitions`, the times, `cluster_id`,
   /// `net`, `serves_http` and `arguments` apply to it. Empty: kommander-server.
   std::string application = {};
@@ -66,11 +66,11 @@ public:
   /// Data directory of a node. It may be changed while the node is down.
   [[nodiscard]] std::string& data_dir(std::size_t node);
 
-  /// Folders of the log and the store in `data_dir`.
+  /// Directories of the log and the store in `data_dir`.
   [[nodiscard]] std::string wal_path(std::size_t node) const;
   [[nodiscard]] std::string store_path(std::size_t node) const;
 
-  /// Folder with the entries that a node's ledger has applied. It may be changed while the node is down.
+  /// Directory with the entries that a node's ledger has applied. It may be changed while the node is down.
   [[nodiscard]] std::string& applied_path(std::size_t node);
 
   /// Path of a node's program: kommander-server. It may be changed while the node is down.
@@ -79,7 +79,7 @@ public:
   /// Returns the complete command line of a node.
   [[nodiscard]] std::vector<std::string> command_line(std::size_t node) const;
 
-  /// Adds a node, which joins when it starts. It asks the present nodes, or finds others according to `arguments`.
+  /// Adds a node, which joins when it starts. It asks the current nodes, or finds others according to `arguments`.
   std::size_t add_node(std::vector<std::string> arguments = {});
 
   /// Changes the port for other nodes from the next start on. Later command lines name the new port.
@@ -145,7 +145,7 @@ private:
   std::vector<member> nodes_;
 };
 
-/// Client in the process of the test. Its functions throw `test_failure` if no answer arrives.
+/// Client in the process of the test. Its functions throw `test_failure` if no response arrives.
 class client {
 public:
   explicit client(cluster& servers);
@@ -153,28 +153,28 @@ public:
 
   // -- load ---------------------------------------------------------------------------------------------------------
 
-  /// Starts to send proposals, as fast as the answers arrive.
+  /// Starts to send proposals, as fast as the responses arrive.
   void run(const load_plan& plan = {});
 
   /// Waits until each partition has acknowledged `proposals` more.
   totals await_progress(std::size_t proposals);
 
-  /// Ends the load and waits for all answers.
+  /// Ends the load and waits for all responses.
   totals drain();
 
   [[nodiscard]] totals count();
 
-  /// Sends `proposals` to a node, also if it is no leader. Returns the number of the first one in `proposals_of`.
+  /// Sends `proposals` to a node, even if it is not a leader. Returns the number of the first one in `proposals_of`.
   std::size_t send_to(std::size_t node, std::uint64_t partition, std::size_t proposals);
 
   [[nodiscard]] std::vector<proposal> proposals_of(std::uint64_t partition);
 
   // -- nodes --------------------------------------------------------------------------------------------------------
 
-  /// Connects to the present client port of a node.
+  /// Connects to the current client port of a node.
   void follow(std::size_t node);
 
-  /// Waits until the node answers and knows a leader of each partition, including 0, that has committed an entry in its
+  /// Waits until the node responds and knows a leader of each partition, including 0, that has committed an entry in its
   /// term.
   void await_ready(std::size_t node);
   void await_all_ready();
@@ -194,7 +194,7 @@ public:
 
   kommander::membership members(std::size_t node);
 
-  /// Waits until a node knows a roster with exactly these voters at their present addresses.
+  /// Waits until a node knows a roster with exactly these voters at their current addresses.
   bool await_voters(std::size_t asked, const std::set<std::size_t>& nodes);
 
   /// Lets `node` lead a partition, which is possible only if it votes there. Returns true if it does.
@@ -210,8 +210,8 @@ public:
   std::string verdict();
 
 private:
-  template <class Answer, class Receiver, class Request>
-  Answer ask(const Receiver& receiver, Request request, const std::string& what);
+  template <class Response, class Receiver, class Request>
+  Response ask(const Receiver& receiver, Request request, const std::string& what);
 
   kommander::raft_actor handle(std::size_t node);
   void await_applied(const marks& ends);

@@ -27,13 +27,13 @@ inline void replace_disk(cluster& servers, client& user, std::size_t node,
   await_vote(servers, user, node, voters);
 }
 
-/// Copies a folder, which replaces `to`.
+/// Copies a directory, which replaces `to`.
 inline void copy_disk(const std::string& from, const std::string& to) {
   std::filesystem::remove_all(to);
   std::filesystem::copy(from, to, std::filesystem::copy_options::recursive);
 }
 
-/// Returns the name and the address of a node, as the list of first members has it.
+/// Returns the name and the address of a node, as the list of initial members has it.
 inline std::string member_of(const cluster& servers, std::size_t node) {
   return cluster::name_of(node) + "@" + to_string(servers.raft_address(node));
 }
@@ -61,7 +61,7 @@ public:
     return where_;
   }
 
-  /// Returns its name and address, as the list of first members has it.
+  /// Returns its name and address, as the list of initial members has it.
   [[nodiscard]] std::string member() const {
     return name_ + "@" + to_string(where_);
   }
@@ -90,7 +90,7 @@ public:
 
   std::optional<ending> terminate() {
     process_.signal(SIGTERM);
-    return process_.await_end(patience);
+    return process_.await_end(timeout);
   }
 
 private:

@@ -25,9 +25,9 @@ public:
         owners_[name_of(proposals[i], n)] = {i, n};
   }
 
-  void answers() {
+  void responses() {
     for (const auto& x : proposals_)
-      if (x.known == fate::in_flight)
+      if (x.known == write_outcome::in_flight)
         report("the proposal " + x.id + " was never answered");
   }
 
@@ -59,12 +59,12 @@ private:
   void one(const proposal& x, const places& at) {
     auto absent = std::ranges::all_of(at, [](const auto& y) { return y.empty(); });
     if (absent) {
-      if (x.known == fate::acknowledged)
+      if (x.known == write_outcome::acknowledged)
         report(node_ + "the acknowledged proposal " + x.id + " is not there; its index was " + std::to_string(x.index));
       return;
     }
-    if (x.known == fate::refused)
-      report(node_ + "the refused proposal " + x.id + " is there");
+    if (x.known == write_outcome::rejected)
+      report(node_ + "the rejected proposal " + x.id + " is there");
     if (!std::ranges::all_of(at, [](const auto& y) { return y.size() == 1; }))
       return report(node_ + "of the proposal " + x.id + " an entry is missing, or there more than once");
     auto first = at.front().front();
@@ -72,7 +72,7 @@ private:
       if (at[n].front() != first + n)
         return report(node_ + "the entries of the proposal " + x.id + " are not at consecutive indexes");
     auto last = at.back().front();
-    if (x.known == fate::acknowledged && last != x.index)
+    if (x.known == write_outcome::acknowledged && last != x.index)
       report(node_ + "the proposal " + x.id + " is at index " + std::to_string(last) + ", but was acknowledged at "
              + std::to_string(x.index));
     if (first <= x.floor)
@@ -147,7 +147,7 @@ std::vector<std::string> violations(const std::vector<proposal>& proposals,
   if (replicas.empty())
     found.emplace_back("there is no replica to look at");
   examination all{proposals, found};
-  all.answers();
+  all.responses();
   for (const auto& [name, content] : replicas) {
     all.node(name, content);
     compare(replicas.begin()->first, replicas.begin()->second, name, content, found);

@@ -1,4 +1,4 @@
-/// Compares the answers to clients with the entries that the nodes have applied. Free of CAF.
+/// Compares the responses to clients with the entries that the nodes have applied. Free of CAF.
 #pragma once
 
 #include <cstddef>
@@ -10,10 +10,10 @@
 namespace process_test {
 
 /// Result of a proposal, as its client knows it.
-enum class fate : std::uint8_t {
-  in_flight,    ///< No answer yet, and the connection exists.
+enum class write_outcome : std::uint8_t {
+  in_flight,    ///< No response yet, and the connection exists.
   acknowledged, ///< The status is success, with an index.
-  refused,      ///< The status says that the proposal was not appended.
+  rejected,     ///< The status says that the proposal was not appended.
   unknown,      ///< The status is unknown, or the connection is lost.
 };
 
@@ -22,7 +22,7 @@ struct proposal {
   std::string id;
   std::size_t entries = 1; ///< Number of entries. They are committed together, at consecutive indexes.
   std::size_t padding = 0; ///< Bytes of padding in each entry.
-  fate known = fate::in_flight;
+  write_outcome known = write_outcome::in_flight;
   std::uint64_t index = 0; ///< Index of the last entry, if acknowledged.
   std::uint64_t floor = 0; ///< Highest acknowledged index of the partition when the proposal was sent.
 };
@@ -54,10 +54,10 @@ replica read_replica(const std::string& path);
 /// ones were applied. Errors are:
 /// - replicas that differ, or indexes that do not ascend;
 /// - an acknowledged entry that is missing at its index, or exists twice;
-/// - a refused entry that exists; an unknown one that exists twice or in part;
+/// - a rejected entry that exists; an unknown one that exists twice or in part;
 /// - an entry at or below an index that was acknowledged before its proposal;
 /// - an entry without a proposal;
-/// - a proposal without an answer.
+/// - a proposal without a response.
 std::vector<std::string> violations(const std::vector<proposal>& proposals,
                                     const std::map<std::string, replica>& replicas);
 

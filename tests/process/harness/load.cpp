@@ -18,7 +18,7 @@ constexpr milliseconds pulse_interval{50};
 
 using connector_actor = cafx::typed<void(connect_now)>;
 
-/// Connects on request, and repeats the attempt until it succeeds.
+/// Connects on request, and retries the attempt until it succeeds.
 connector_actor::behavior_type connector(connector_actor::pointer self, std::size_t node, client_security security,
                                          load_actor owner) {
   return {[=](const connect_now& x) {
@@ -48,7 +48,7 @@ struct lane {
   std::uint64_t highest = 0; ///< Highest acknowledged index.
   std::optional<std::size_t> leader;
   raft_term term;
-  bool held = false;                            ///< True until the next pulse after a refusal of the leader.
+  bool held = false;                            ///< True until the next pulse after a rejection of the leader.
   std::map<std::size_t, std::size_t> in_flight; ///< Number of proposals in flight, by node.
   mark marking = mark::none;
   std::uint64_t mark_index = 0;
@@ -162,7 +162,7 @@ private:
     return result;
   }
 
-  /// Delivers the handle after an answer of the node. The handle of a killed process looks valid.
+  /// Delivers the handle after a response of the node. The handle of a killed process looks valid.
   void confirm(std::size_t i, std::uint64_t waiting) {
     auto handle = nodes_[i].handle;
     if (!handle)
@@ -200,7 +200,7 @@ private:
     return result;
   }
 
-  /// Answers the callers with a fulfilled condition.
+  /// Responds to the callers whose condition holds.
   void report_progress() {
     std::erase_if(goals_, [this](goal& x) {
       for (std::size_t i = 0; i < lanes_.size(); ++i)
@@ -253,14 +253,14 @@ private:
         if (x.node == i)
           lost.push_back(id);
       for (auto id : lost)
-        settle(id, fate::unknown, 0);
+        settle(id, write_outcome::unknown, 0);
     }
     report_progress();
   }
 
   // -- leaders ------------------------------------------------------------------------------------------------------
 
-  /// Asks a node for its leaders. Only one question per node is open, so that a stopped node is not flooded.
+  /// Asks a node for its leaders. Only one request per node is open, so that a stopped node is not flooded.
   void ask(std::size_t i) {
     auto& node = nodes_[i];
     if (!node.handle || node.asked)
@@ -343,23 +343,23 @@ private:
     ++x.in_flight[node];
     ++x.count.in_flight;
     request(nodes_[node].handle, caf::infinite, std::move(message))
-      .then([this, id](const propose_result& y) { on_answer(id, y); },
-            [this, id](const caf::error&) { on_answer(id, status::operation_cancelled); });
+      .then([this, id](const propose_result& y) { on_response(id, y); },
+            [this, id](const caf::error&) { on_response(id, status::operation_cancelled); });
   }
 
-  void on_answer(std::uint64_t id, const propose_result& x) {
+  void on_response(std::uint64_t id, const propose_result& x) {
     auto found = attempts_.find(id);
     if (found == attempts_.end())
       return;
     auto [i, node, number, is_mark] = found->second;
     auto& lane = lanes_[i];
     switch (outcome(x.code)) {
-      case proposal_outcome::applied: settle(id, fate::acknowledged, x.index.value()); break;
-      case proposal_outcome::not_applied: settle(id, fate::refused, 0); break;
-      case proposal_outcome::refused: // the ledger refuses no entry, but the log has it
-      case proposal_outcome::unknown: settle(id, fate::unknown, 0); break;
+      case proposal_outcome::applied: settle(id, write_outcome::acknowledged, x.index.value()); break;
+      case proposal_outcome::not_applied: settle(id, write_outcome::rejected, 0); break;
+      case proposal_outcome::rejected: // the ledger rejects no entry, but the log has it
+      case proposal_outcome::unknown: settle(id, write_outcome::unknown, 0); break;
     }
-    // A node that has refused will refuse again. The next attempt is after the next pulse, possibly to another node.
+    // A node that has rejected will reject again. The next attempt is after the next pulse, possibly to another node.
     if (x.code != status::success && lane.leader == node) {
       lane.held = true;
       if (auto other = find_node(x.leader.id))
@@ -369,14 +369,14 @@ private:
     send_waiting(i);
   }
 
-  void on_answer(std::uint64_t id, status code) {
+  void on_response(std::uint64_t id, status code) {
     propose_result x;
     x.code = code;
-    on_answer(id, x);
+    on_response(id, x);
   }
 
   /// Records the result of a proposal.
-  void settle(std::uint64_t id, fate known, std::uint64_t index) {
+  void settle(std::uint64_t id, write_outcome known, std::uint64_t index) {
     auto [i, node, number, is_mark] = attempts_.at(id);
     attempts_.erase(id);
     auto& x = lanes_[i];
@@ -385,13 +385,13 @@ private:
     x.highest = std::max(x.highest, index);
     --x.in_flight[node];
     --x.count.in_flight;
-    auto& count = known == fate::acknowledged ? x.count.acknowledged
-                  : known == fate::refused    ? x.count.refused
-                                              : x.count.unknown;
+    auto& count = known == write_outcome::acknowledged ? x.count.acknowledged
+                  : known == write_outcome::rejected   ? x.count.rejected
+                                                       : x.count.unknown;
     ++count;
     if (!is_mark)
       return;
-    x.marking = known == fate::acknowledged ? mark::done : mark::wanted;
+    x.marking = known == write_outcome::acknowledged ? mark::done : mark::wanted;
     x.mark_index = index;
     if (x.marking == mark::done)
       report_marks();

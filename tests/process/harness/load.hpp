@@ -1,5 +1,5 @@
 /// Clients under load. They send many proposals to all partitions of a cluster, follow the leaders, and record the
-/// answers.
+/// responses.
 #pragma once
 
 #include "kommander/kommander.hpp"
@@ -20,7 +20,7 @@ struct load_plan {
 /// Number of proposals of one partition, by result.
 struct counts {
   std::size_t acknowledged = 0;
-  std::size_t refused = 0;
+  std::size_t rejected = 0;
   std::size_t unknown = 0;
   std::size_t in_flight = 0;
 };
@@ -28,35 +28,34 @@ struct counts {
 /// Counts by partition.
 using totals = std::map<std::uint64_t, counts>;
 
-/// Answered when each partition has acknowledged this many more proposals.
+/// Completes when each partition has acknowledged this many more proposals.
 struct await_progress {
   std::size_t proposals;
 };
 
-/// Ends the load. Answered when no proposal is in flight.
+/// Stops the load. Completes when no proposal is in flight.
 struct drain {};
 
-/// Proposes one more entry in each partition until it is acknowledged. Answered with the indexes.
+/// Proposes one more entry in each partition until it is acknowledged. Returns the indexes.
 struct set_marks {};
 
 using marks = std::map<std::uint64_t, std::uint64_t>;
 
-/// Sends a number of proposals to a node, also if it is no leader. Answered with the number of the first one in the
-/// partition's ledger, or with an error if the client has no connection to the node.
+/// Sends proposals to a node, even if it is not the leader. Returns the number of the first one in the partition's ledger, or an error if the client is not connected to the node.
 struct send_to {
   std::size_t node;
   std::uint64_t partition;
   std::size_t proposals;
 };
 
-/// Answered at once.
+/// Completes at once.
 struct get_totals {};
 struct get_ledger {};
 
 /// Proposals of each partition, in the order in which they were sent.
 using ledger = std::map<std::uint64_t, std::vector<proposal>>;
 
-/// Answered with the handle of this node when it is connected.
+/// Returns the node's handle once it is connected.
 struct get_handle {
   std::size_t node;
 };
@@ -85,13 +84,13 @@ using load_actor =
                          kommander::raft_actor(get_handle), void(client_port_moved), void(connected), void(pulse)>;
 
 // For `call_unchecked`; only declared.
-totals answer_to(const await_progress&);
-totals answer_to(const drain&);
-totals answer_to(const get_totals&);
-marks answer_to(const set_marks&);
-std::uint64_t answer_to(const send_to&);
-ledger answer_to(const get_ledger&);
-kommander::raft_actor answer_to(const get_handle&);
+totals response_to(const await_progress&);
+totals response_to(const drain&);
+totals response_to(const get_totals&);
+marks response_to(const set_marks&);
+std::uint64_t response_to(const send_to&);
+ledger response_to(const get_ledger&);
+kommander::raft_actor response_to(const get_handle&);
 
 /// Node with its address for clients.
 struct target {

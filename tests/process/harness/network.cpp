@@ -54,7 +54,7 @@ void network::build() {
   switch_ = std::thread{[this] { run(); }};
 }
 
-// -- troubles -------------------------------------------------------------------------------------------------------
+// -- faults ---------------------------------------------------------------------------------------------------------
 
 template <class F>
 void network::each_link(F f) {
@@ -171,7 +171,7 @@ void network::forward(std::size_t from, const unsigned char* frame, std::size_t 
 }
 
 void network::deliver(std::size_t to, const unsigned char* frame, std::size_t bytes) {
-  // As on any network, frames that the kernel refuses are lost.
+  // As on any network, frames that the kernel rejects are lost.
   [[maybe_unused]] auto written = ::write(ports_[to].cable.number(), frame, bytes);
 }
 

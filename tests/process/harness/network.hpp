@@ -16,8 +16,8 @@
 
 namespace process_test {
 
-/// Network of nodes 0, 1, … and of the thread that creates it. Until the end of this object, that thread and its child
-/// processes are in a separate namespace, from which they always reach each node. Needs the right to create namespaces,
+/// Network of nodes 0, 1, … and of the thread that creates it. For the lifetime of this object, that thread and its child
+/// processes are in a separate namespace, from which they always reach each node. Needs permission to create namespaces,
 /// and TAP devices.
 ///
 /// Each direction between two nodes is a link for IP packets. A change applies to later frames. If one direction of a
@@ -47,7 +47,7 @@ public:
     return ports_[node].name_space;
   }
 
-  // -- troubles -----------------------------------------------------------------------------------------------------
+  // -- faults -------------------------------------------------------------------------------------------------------
 
   void cut(std::size_t a, std::size_t b);
   void cut_one_way(std::size_t from, std::size_t to);
@@ -78,7 +78,7 @@ public:
     std::uint64_t cut = 0;
     std::uint64_t lost = 0;
     std::uint64_t delayed = 0;
-    std::uint64_t overflowed = 0; ///< Frames without room on a slow link.
+    std::uint64_t overflowed = 0; ///< Frames without space on a slow link.
   };
 
   [[nodiscard]] counts count() const;

@@ -1,4 +1,4 @@
-/// Network namespace, and the cable out of it. Free of CAF.
+/// A network namespace and its TAP device. Free of CAF.
 #pragma once
 
 #include <cstddef>
@@ -7,7 +7,7 @@
 
 namespace process_test {
 
-/// File descriptor that is closed at the end.
+/// File descriptor that closes on destruction.
 class descriptor {
 public:
   descriptor() = default;
@@ -41,7 +41,7 @@ struct port {
 inline constexpr std::size_t ports_max = 250;
 
 /// Creates port `number` of a network with `ports` ports. All know each other's hardware addresses, so frames contain
-/// only IP, as on links between routers. Throws `std::system_error` without the necessary right, or without TAP.
+/// only IP, as on links between routers. Throws `std::system_error` without the necessary permission, or without TAP.
 port make_port(std::size_t number, std::size_t ports);
 
 /// Returns the IPv4 address of a port.

@@ -8,7 +8,7 @@ finished_program run_program(const temporary_directory& scratch, std::vector<std
   auto output = scratch / "program-output";
   std::filesystem::remove(output);
   child process{{std::move(arguments), output}};
-  auto end = process.await_end(patience);
+  auto end = process.await_end(timeout);
   return {end, read_file(output)};
 }
 

@@ -9,7 +9,7 @@
 
 namespace process_test {
 
-/// End of a program, and all its output.
+/// Exit status and complete output of a program.
 struct finished_program {
   std::optional<ending> end; ///< Unset: the program did not end in time.
   std::string output;

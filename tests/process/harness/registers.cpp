@@ -16,13 +16,13 @@ namespace {
 constexpr partition_id home{1};
 constexpr std::uint64_t keys = 3;
 constexpr auto reconnect_timeout = 500ms;
-constexpr auto answer_timeout = 2s;
+constexpr auto response_timeout = 2s;
 
 lin::moment now() {
   return static_cast<lin::moment>(std::chrono::steady_clock::now().time_since_epoch().count());
 }
 
-/// Executes the operations that a node has applied. `seen` receives each operation with its index and answer.
+/// Executes the operations that a node has applied. `seen` receives each operation with its index and response.
 template <class F>
 std::map<std::uint64_t, lin::register_value> carry_out(const replica& applied, F seen) {
   std::map<std::uint64_t, lin::register_value> held;
@@ -68,12 +68,12 @@ private:
     return handles_[node];
   }
 
-  /// Returns the answer of the node. Unset: the result is unknown, and the connection is not used again.
-  template <class Answer, class Request>
-  std::optional<Answer> ask(std::size_t node, const raft_actor& receiver, Request request) {
-    auto answer = call_unchecked(receiver, std::move(request), answer_timeout);
-    if (answer)
-      return *std::move(answer);
+  /// Returns the response of the node. Unset: the result is unknown, and the connection is not used again.
+  template <class Response, class Request>
+  std::optional<Response> ask(std::size_t node, const raft_actor& receiver, Request request) {
+    auto response = call_unchecked(receiver, std::move(request), response_timeout);
+    if (response)
+      return *std::move(response);
     handles_[node] = raft_actor{};
     return std::nullopt;
   }
@@ -94,14 +94,14 @@ private:
     message.type = "register";
     message.payloads.emplace_back(lin::payload_of(x));
     x.invoked = now();
-    auto answer = ask<propose_result>(node, receiver, std::move(message));
-    if (answer && answer->code == status::success) {
-      x.answered = now();
-      return all_.keep(record{x, answer->index.value()});
+    auto response = ask<propose_result>(node, receiver, std::move(message));
+    if (response && response->code == status::success) {
+      x.responded = now();
+      return all_.keep(record{x, response->index.value()});
     }
-    if (!answer || outcome(answer->code) != proposal_outcome::not_applied)
+    if (!response || outcome(response->code) != proposal_outcome::not_applied)
       all_.keep(record{x, 0});
-    look_elsewhere(answer ? answer->leader.id : raft_id{});
+    look_elsewhere(response ? response->leader.id : raft_id{});
   }
 
   /// A failed read has no effect, so the history omits it.
@@ -122,30 +122,31 @@ private:
     std::erase_if(applied, [&](const auto& entry) { return entry.index > *last; });
     auto held = carry_out(applied, [](auto, const auto&) {});
     if (all_.lives_[node] != life)
-      return; // the state belongs to another life of the node
+      return; // the state belongs to another incarnation of the node
     x.value = last_seen_[x.key] = held[x.key];
-    x.answered = now();
+    x.responded = now();
     all_.keep(record{x, 0});
   }
 
   /// Returns the last entry of the node that a read may see. Unset: the read has failed.
   std::optional<std::uint64_t> last_by_barrier(std::size_t node, const raft_actor& receiver, read_policy policy) {
-    auto answer = ask<read_result>(node, receiver, read_barrier{.partition = home, .policy = policy, .forward = false});
-    if (answer && answer->code == status::success)
+    auto response =
+      ask<read_result>(node, receiver, read_barrier{.partition = home, .policy = policy, .forward = false});
+    if (response && response->code == status::success)
       return UINT64_MAX;
-    look_elsewhere(answer ? answer->leader.id : raft_id{});
+    look_elsewhere(response ? response->leader.id : raft_id{});
     return std::nullopt;
   }
 
-  /// The same from the answer of the ledger: "last 17, …" or "no entries".
+  /// The same from the response of the ledger: "last 17, …" or "no entries".
   std::optional<std::uint64_t> last_by_query(std::size_t node, const raft_actor& receiver, read_policy policy) {
-    auto answer = ask<query_result>(
+    auto response = ask<query_result>(
       node, receiver, query{.partition = home, .payload = bytes{"digest"}, .policy = policy, .forward = false});
-    if (answer && answer->code == status::success) {
-      std::string text{answer->answer.view()};
+    if (response && response->code == status::success) {
+      std::string text{response->response.view()};
       return text.starts_with("last ") ? std::stoull(text.substr(text.find(' '))) : 0;
     }
-    look_elsewhere(answer ? answer->leader.id : raft_id{});
+    look_elsewhere(response ? response->leader.id : raft_id{});
     return std::nullopt;
   }
 
@@ -187,9 +188,9 @@ void register_clients::stop() {
   threads_.clear();
 }
 
-bool register_clients::await_answers(std::size_t more) {
-  auto goal = answered_ + more;
-  return eventually([&] { return answered_ >= goal; });
+bool register_clients::await_responses(std::size_t more) {
+  auto goal = responded_ + more;
+  return eventually([&] { return responded_ >= goal; });
 }
 
 void register_clients::start(std::size_t node) {
@@ -201,7 +202,7 @@ void register_clients::keep(const record& x) {
   std::lock_guard guard{mutex_};
   all_.push_back(x);
   if (!x.what.is_open())
-    ++answered_;
+    ++responded_;
 }
 
 std::uint64_t register_clients::last_index() const {

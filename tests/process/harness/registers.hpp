@@ -1,5 +1,5 @@
 /// Clients of a real cluster that read, write, and compare and set registers, and record the times of requests and
-/// answers.
+/// responses.
 #pragma once
 
 #include <atomic>
@@ -19,8 +19,8 @@ public:
   register_clients(cluster& servers, std::size_t clients, std::uint64_t seed);
   ~register_clients();
 
-  /// Waits for `more` answered operations. Returns false after a timeout.
-  [[nodiscard]] bool await_answers(std::size_t more);
+  /// Waits for `more` completed operations. Returns false after a timeout.
+  [[nodiscard]] bool await_responses(std::size_t more);
 
   /// Starts a node that is down. The entries that it applied before are no longer used.
   void start(std::size_t node);
@@ -30,7 +30,7 @@ public:
   /// Returns the index of the last acknowledged entry. Must be called after `stop`.
   [[nodiscard]] std::uint64_t last_index() const;
 
-  /// Returns the operations, with their answers according to `log`, the complete partition 1. Must be called after
+  /// Returns the operations, with their responses according to `log`, the complete partition 1. Must be called after
   /// `stop`.
   [[nodiscard]] kommander::linearizability::history history(const replica& log) const;
 
@@ -54,7 +54,7 @@ private:
   caf::actor_system system_{config_};
   std::vector<std::atomic<std::uint64_t>> lives_; ///< Number of starts by node.
   std::atomic<bool> stopping_{false};
-  std::atomic<std::size_t> answered_{0};
+  std::atomic<std::size_t> responded_{0};
   std::atomic<std::uint64_t> last_value_{0};
   std::mutex mutex_;
   std::vector<record> all_;

@@ -9,7 +9,7 @@
 
 namespace process_test {
 
-/// Listens until the end of this object, and then closes all its connections.
+/// Listens for the lifetime of this object, and then closes all its connections.
 class silent_port {
 public:
   explicit silent_port(const kommander::endpoint& where); ///< Throws if it cannot listen at this address.

@@ -51,7 +51,7 @@ std::string small_disk::mount(const std::string& image, std::uint64_t bytes) {
                                                 std::to_string(bytes >> 10) + "k"},
                                                {"/bin/mount", "-oloop,noinit_itable", image, path_}};
   for (const auto& command : commands)
-    if (child{{command, output}}.await_end(patience) != ending{})
+    if (child{{command, output}}.await_end(timeout) != ending{})
       return command.front() + " has failed: " + read_file(output);
   return {};
 }

@@ -6,8 +6,8 @@
 
 namespace process_test {
 
-/// File system of 100 MB in memory, with room for one file of a segment log. It is visible to this process and its
-/// children, and ends with the process. The thread that starts the children must create it. Needs the right to mount.
+/// File system of 100 MB in memory, with space for one file of a segment log. It is visible to this process and its
+/// children, and ends with the process. The thread that starts the children must create it. Needs permission to mount.
 class small_disk {
 public:
   small_disk();
@@ -32,7 +32,7 @@ public:
     return path_;
   }
 
-  /// Adds much space to a file system in memory. Returns false if this is refused.
+  /// Adds much space to a file system in memory. Returns false if this is rejected.
   bool grow();
 
   /// Takes all free space except `left` bytes with a file, as another program would. Throws if the file cannot be made.

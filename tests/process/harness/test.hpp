@@ -52,7 +52,7 @@ inline bool is_modest(cluster& servers, std::size_t node, std::size_t peer) {
 
 /// Returns options for tests in which a leader must not change by itself. The timeouts are far longer than a busy machine
 /// delays a process or a write.
-inline cluster_options patient_options(std::uint32_t partitions) {
+inline cluster_options long_timeout_options(std::uint32_t partitions) {
   cluster_options result;
   result.partitions = partitions;
   result.election_min = std::chrono::milliseconds{1500};

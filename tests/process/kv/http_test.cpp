@@ -1,4 +1,4 @@
-/// The store at the HTTP ports of real servers. Each answer is also compared with `/openapi.json`.
+/// The store at the HTTP ports of real servers. Each response is also compared with `/openapi.json`.
 #define CAF_SUITE kv_http
 
 #include <caf/test/unit_test.hpp>
@@ -20,7 +20,7 @@ namespace {
 
 using nlohmann::json;
 
-struct web_answer : httplib::Response {
+struct web_response : httplib::Response {
   [[nodiscard]] json content() const {
     return json::parse(body);
   }
@@ -40,16 +40,16 @@ public:
     : port_{servers.http_address(node).host, servers.http_address(node).port} {
     await_http_ports(servers);
     port_.set_url_encode(false);
-    port_.set_read_timeout(patience.count());
+    port_.set_read_timeout(timeout.count());
     auto described = port_.Get("/openapi.json");
     if (!described)
-      throw test_failure{"the HTTP port does not answer"};
+      throw test_failure{"the HTTP port does not respond"};
     document_.emplace(described->body);
   }
 
-  /// Sends a request such as "GET /v1/kv/a", and checks the status of its answer.
-  web_answer operator()(const std::string& line, int wanted, const std::string& body = {},
-                        httplib::Headers headers = {}) {
+  /// Sends a request such as "GET /v1/kv/a", and checks the status of its response.
+  web_response operator()(const std::string& line, int wanted, const std::string& body = {},
+                          httplib::Headers headers = {}) {
     httplib::Request request;
     request.method = line.substr(0, line.find(' '));
     request.path = line.substr(line.find(' ') + 1);
@@ -59,7 +59,7 @@ public:
                        request.method == "POST" ? "application/json" : "application/x-www-form-urlencoded");
     auto sent = port_.send(request);
     if (!sent)
-      throw test_failure{line + " has no answer: " + to_string(sent.error())};
+      throw test_failure{line + " has no response: " + to_string(sent.error())};
     auto wrong =
       document_->check(request.method, request.path, sent->status, sent->get_header_value("Content-Type"), sent->body);
     if (sent->status != wanted)
@@ -80,7 +80,7 @@ public:
   web_watch(const cluster& servers, std::size_t node, const std::string& query, const std::string& headers = {}) {
     auto where = servers.http_address(node);
     sockaddr_in address{AF_INET, htons(where.port), {::inet_addr(where.host.c_str())}, {}};
-    timeval limit{patience.count(), 0};
+    timeval limit{timeout.count(), 0};
     ::setsockopt(socket_.number(), SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit);
     auto head = "GET /v1/watch?" + query + " HTTP/1.1\r\nHost: " + to_string(where) + "\r\n" + headers + "\r\n";
     if (::connect(socket_.number(), reinterpret_cast<sockaddr*>(&address), sizeof address) != 0
@@ -89,7 +89,7 @@ public:
     CAF_REQUIRE(contains(through("\r\n\r\n"), "text/event-stream"));
   }
 
-  /// Returns the next event as its name, key and value, such as "put a 1". A value is cut after 8 bytes.
+  /// Returns the next event as its name, key and value, such as "put a 1". A value is truncated after 8 bytes.
   std::string next() {
     for (;;) {
       while (!contains(events_, "\n\n")) {
@@ -162,7 +162,7 @@ void with_one_server(Test test) {
 
 CAF_TEST(a value comes back as JSON and as bytes that no browser runs) {
   with_one_server([](cluster&, web_user& web) {
-    CAF_CHECK(web("GET /v1/kv/a/b", 404).field("refusal") == "missing");
+    CAF_CHECK(web("GET /v1/kv/a/b", 404).field("rejection") == "missing");
     auto written = web("PUT /v1/kv/a/b", 200, "<script>x=1&y=ä</script>");
     CAF_CHECK(written.etag() == '"' + written.field("revision") + '"');
     json wanted{{"key", "a/b"}, {"value", "<script>x=1&y=ä</script>"}, {"revision", written.field("revision")}};
@@ -226,8 +226,8 @@ CAF_TEST(a write takes effect only if its condition holds and only once) {
     auto first = web("PUT /v1/kv/k", 200, "listed", once);
     auto last = put_if("If-Match", "*", 200);
     auto repeated = web("PUT /v1/kv/k", 200, "listed", once);
-    CAF_CHECK(repeated.etag() == first.etag() && repeated.content().value("repeated", false));
-    CAF_CHECK(web("PUT /v1/kv/k", 409, "other", once).field("refusal") == "key_reused");
+    CAF_CHECK(repeated.etag() == first.etag() && repeated.content().value("duplicate", false));
+    CAF_CHECK(web("PUT /v1/kv/k", 409, "other", once).field("rejection") == "key_reused");
     web("DELETE /v1/kv/k", 409, {}, {{"Idempotency-Key", "once"}});
     web("DELETE /v1/kv/k", 400, {}, {{"Idempotency-Key", "\"\""}});
     web("DELETE /v1/kv/k", 200, {}, {{"If-Match", last}});
@@ -244,7 +244,7 @@ CAF_TEST(a transaction is applied whole and a list returns it in pages) {
     auto written = web("POST /v1/txn", 200, work).field("revision");
     web("POST /v1/txn", 409, work);
     CAF_CHECK(
-      web("POST /v1/txn", 409, R"({"expect": [{"key": "d/a", "exists": true}], "delete": ["d/b"]})").field("refusal")
+      web("POST /v1/txn", 409, R"({"expect": [{"key": "d/a", "exists": true}], "delete": ["d/b"]})").field("rejection")
       == "missing");
     const std::pair<const char*, const char*> wrong[] = {
       {"", "JSON object"},
@@ -259,7 +259,7 @@ CAF_TEST(a transaction is applied whole and a list returns it in pages) {
       {R"({"put": [{"key": "d/b", "value_base64": "/w="}]})", "padding"},
       {R"({"put": [{"key": "d/b", "value": ""}], "delete": ["d/b"]})", "twice"},
       {R"({"delete": [{"key": "d/b"}]})", "list of keys"},
-      {R"({"delete": ["d/b", "de/x"]})", "folder"}};
+      {R"({"delete": ["d/b", "de/x"]})", "key group"}};
     for (const auto& [body, remedy] : wrong)
       CAF_CHECK(contains(web("POST /v1/txn", 400, body).field("reason"), remedy));
     web("POST /v1/txn", 413, json{{"delete", std::vector<std::string>(20'000, "k")}}.dump());
@@ -274,26 +274,26 @@ CAF_TEST(a transaction is applied whole and a list returns it in pages) {
   });
 }
 
-CAF_TEST(a browser gets folders in pages and the beginning of a value) {
+CAF_TEST(a browser gets common prefixes in pages and the beginning of a value) {
   with_cluster(store_servers(1, 3), [](cluster& servers, client&) {
     web_user web{servers, 0};
     for (std::string key : {"a/1", "a/b/1", "a/b/c/1", "a/b/d/1", "a/c", "a/d/", "b"})
       web("PUT /v1/kv/" + key, 200, "a\u20acb");
     auto first = web("GET /v1/kv?prefix=a/&shallow&keys_only&limit=2", 200).content();
-    CAF_CHECK(first.at("items").size() == 1 && first.at("folders").dump() == R"(["a/b/"])"
+    CAF_CHECK(first.at("items").size() == 1 && first.at("prefixes").dump() == R"(["a/b/"])"
               && first.at("next") == "a/b/");
     auto last = web("GET /v1/kv?prefix=a/&shallow&limit=2&after=a/b/", 200).content();
-    CAF_CHECK(last.at("items").at(0).at("key") == "a/c" && last.at("folders").dump() == R"(["a/d/"])"
+    CAF_CHECK(last.at("items").at(0).at("key") == "a/c" && last.at("prefixes").dump() == R"(["a/d/"])"
               && !last.contains("next"));
     auto cut = web("GET /v1/kv/b?preview=3", 200).content(), whole = web("GET /v1/kv/b?preview=5", 200).content();
-    CAF_CHECK(cut.at("value") == "a" && cut.at("size") == 5 && cut.at("cut") == true);
-    CAF_CHECK(whole.at("value") == "a\u20acb" && whole.at("cut") == false);
+    CAF_CHECK(cut.at("value") == "a" && cut.at("size") == 5 && cut.at("truncated") == true);
+    CAF_CHECK(whole.at("value") == "a\u20acb" && whole.at("truncated") == false);
     for (std::string wrong : {"preview=0", "preview=1048577", "preview=1k", "preview=1&raw"})
       web("GET /v1/kv/b?" + wrong, 400);
   });
 }
 
-CAF_TEST(a lease holds its keys until it is revoked or has run out) {
+CAF_TEST(a lease holds its keys until it is revoked or expires) {
   with_one_server([](cluster& servers, web_user& web) {
     web("POST /v1/leases", 400, R"({"key": "s/a"})");
     auto lease = web("POST /v1/leases", 200, R"({"key": "s/a", "ttl": 600})").field("lease");
@@ -306,12 +306,12 @@ CAF_TEST(a lease holds its keys until it is revoked or has run out) {
     for (std::size_t i = 1; i < kv::lease_keys_max; ++i)
       fill["put"].push_back({{"key", "s/" + std::to_string(i)}, {"value", ""}, {"lease", lease}});
     web("POST /v1/txn", 200, fill.dump());
-    CAF_CHECK(web("PUT /v1/kv/s/b?lease=" + lease, 409).field("refusal") == "lease_full");
+    CAF_CHECK(web("PUT /v1/kv/s/b?lease=" + lease, 409).field("rejection") == "lease_full");
     web("DELETE /v1/leases/" + lease, 200);
     web("GET /v1/kv/s/a", 404);
     for (std::string method : {"GET", "PUT", "DELETE"})
       web(method + " /v1/leases/" + lease, 404);
-    CAF_CHECK(web("PUT /v1/kv/s/b?lease=" + lease, 409).field("refusal") == "no_lease");
+    CAF_CHECK(web("PUT /v1/kv/s/b?lease=" + lease, 409).field("rejection") == "no_lease");
     web_watch watch{servers, 0, "key=s/c"};
     CAF_CHECK(watch.next() == "ready");
     web("PUT /v1/kv/s/cc", 200);
@@ -321,7 +321,7 @@ CAF_TEST(a lease holds its keys until it is revoked or has run out) {
   });
 }
 
-CAF_TEST(a watch continues at another node and another cluster refuses its position) {
+CAF_TEST(a watch continues at another node and another cluster rejects its position) {
   std::string position;
   with_cluster(store_servers(3, 2), [&](cluster& servers, client&) {
     web_user web{servers, 1};
@@ -349,7 +349,7 @@ CAF_TEST(a watch continues at another node and another cluster refuses its posit
   });
 }
 
-CAF_TEST(a watch waits for a slow visitor and ends with an event when its keys are gone) {
+CAF_TEST(a watch waits for a slow client and ends with an event when its keys are gone) {
   with_cluster(store_servers(1, 1), [](cluster& servers, client&) {
     web_user web{servers, 0};
     web_watch watch{servers, 0, "prefix="};
@@ -387,7 +387,7 @@ CAF_TEST(a thousand watches at one server each get a change) {
   });
 }
 
-CAF_TEST(a write without a majority has an unknown outcome and its repetition has no second effect) {
+CAF_TEST(a write without a majority has an unknown outcome and its retry has no second effect) {
   auto options = store_servers(3, 1);
   options.arguments = {"--enable-check-quorum=false", "--enable-leader-balancer=false"}; // the leader appends the entry
   with_cluster(options, [](cluster& servers, client& user) {
@@ -401,11 +401,11 @@ CAF_TEST(a write without a majority has an unknown outcome and its repetition ha
     auto open = web("PUT /v1/kv/k", 504, "1", once);
     CAF_CHECK(open.field("outcome") == "unknown" && open.has_header("Retry-After"));
     servers.start(other_than(leader, leader));
-    CAF_CHECK(web("PUT /v1/kv/k", 200, "1", once).content().value("repeated", false));
+    CAF_CHECK(web("PUT /v1/kv/k", 200, "1", once).content().value("duplicate", false));
   });
 }
 
-CAF_TEST(a full disk refuses writes and still serves reads) {
+CAF_TEST(a full disk rejects writes and still serves reads) {
   small_disk disk;
   if (skipped("the right to mount", disk.problem()))
     return;
@@ -427,10 +427,10 @@ CAF_TEST(a full disk refuses writes and still serves reads) {
   }
 }
 
-CAF_TEST(each route answers 503 until the node has started) {
+CAF_TEST(each route returns 503 until the node has started) {
   struct noting_reply : kommander::http_reply {
-    void send(kommander::http_response answer) override {
-      answers.push_back(std::move(answer));
+    void send(kommander::http_response response) override {
+      responses.push_back(std::move(response));
     }
     void begin_stream(kommander::http_response head) override {
       send(std::move(head));
@@ -439,14 +439,14 @@ CAF_TEST(each route answers 503 until the node has started) {
     void end_stream() override {}
     void on_close(std::function<void()>) override {}
 
-    std::vector<kommander::http_response> answers;
+    std::vector<kommander::http_response> responses;
   };
   for (const auto& route : kv::http_routes([] { return nullptr; })) {
     auto reply = std::make_shared<noting_reply>();
     route.handle({}, reply);
-    CAF_REQUIRE(reply->answers.size() == 1);
-    const auto& answer = reply->answers.front();
-    CAF_CHECK(answer.status == 503 && json::parse(answer.body).at("outcome") == "not_applied");
-    CAF_CHECK(std::ranges::count_if(answer.headers, [](const auto& x) { return x.first == "Retry-After"; }) == 1);
+    CAF_REQUIRE(reply->responses.size() == 1);
+    const auto& response = reply->responses.front();
+    CAF_CHECK(response.status == 503 && json::parse(response.body).at("outcome") == "not_applied");
+    CAF_CHECK(std::ranges::count_if(response.headers, [](const auto& x) { return x.first == "Retry-After"; }) == 1);
   }
 }

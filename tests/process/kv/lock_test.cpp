@@ -44,7 +44,7 @@ CAF_TEST(lockers exclude each other and get rising tokens) {
   });
 }
 
-CAF_TEST(lock passes on arguments and input and signals and the exit status) {
+CAF_TEST(lock forwards arguments and input and signals and the exit status) {
   with_cluster(store_servers(1, 1), [](cluster& servers, client&) {
     CAF_CHECK(run_script(servers, "kommanderctl lock l -- printf '<%s>' '[a,b]' '' --json --")
               == "<[a,b]><><--json><-->");
@@ -89,7 +89,7 @@ CAF_TEST(the command of a killed or stopped holder is gone before the next holde
   });
 }
 
-CAF_TEST(the command ends if no renewal is answered) {
+CAF_TEST(the command ends if no renewal gets a response) {
   with_cluster(store_servers(1, 1), [](cluster& servers, client&) {
     script holder{servers, stubborn_holder("2")};
     CAF_REQUIRE(holder.comes_to_say("holding"));

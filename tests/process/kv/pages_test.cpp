@@ -46,11 +46,11 @@ CAF_TEST(the commands of the pages work after the leader has failed) {
 CAF_TEST(the commands of the page on prefixes work after the leader has failed) {
   if (skipped(kommander::test::missing_program("curl")))
     return;
-  temporary_directory folder;
+  temporary_directory directory;
   const std::string token = "shop-0123456789abcdef";
   auto lines = "* write\n" + kommander::test::credential_line("shop", "write", token, "prefix=shop/ prefix=carts/");
   auto options = store_servers(3, 1);
-  options.arguments = {"--credentials-file", kommander::test::write_credentials(folder / "credentials", lines)};
+  options.arguments = {"--credentials-file", kommander::test::write_credentials(directory / "credentials", lines)};
   with_cluster(options, [&](cluster& servers, client& user) {
     auto leader = user.leader_of(1, 0).node;
     auto asked = other_than(leader, leader);
@@ -58,7 +58,7 @@ CAF_TEST(the commands of the page on prefixes work after the leader has failed) 
     await_http_ports(servers);
     run_script(servers, "umask 077; echo " + token + " > shop.token; kommanderctl put users/ann Ann");
     servers.kill(leader);
-    run_page(servers, asked, "examples/kv/rights.md");
+    run_page(servers, asked, "examples/kv/permissions.md");
   });
 }
 
@@ -81,7 +81,7 @@ CAF_TEST(the five lines of the README put and get and watch without any option) 
     if (contains(line, " &")) // the first output replaces the sleep
       CAF_REQUIRE(eventually([&] { return contains(output(number), number == 0 ? "is up" : "Watching"); }));
     else
-      CAF_REQUIRE(running.back().await_end(patience) == ending{});
+      CAF_REQUIRE(running.back().await_end(timeout) == ending{});
   }
   CAF_REQUIRE_EQUAL(running.size(), 5u);
   CAF_CHECK_EQUAL(output(4), "Bob");

@@ -23,26 +23,26 @@ using kommander::failure_or;
 using kommander::status;
 using kommander::test::token_of;
 
-std::string credentials(const std::string& right_of_shop = "write", const std::string& limits_of_writer = {}) {
+std::string credentials(const std::string& permission_of_shop = "write", const std::string& limits_of_writer = {}) {
   using kommander::test::credential_line;
   return credential_line("admin", "administer", token_of("admin"))
          + credential_line("monitor", "monitor", token_of("monitor"))
          + credential_line("writer", "write", token_of("writer"), limits_of_writer)
          + credential_line("teller", "write", token_of("teller"), "actor=account")
          + credential_line("reader", "read", token_of("reader"), "prefix=shop/")
-         + credential_line("shop", right_of_shop, token_of("shop"),
-                           right_of_shop == "write" ? "prefix=shop/ prefix=carts/" : "");
+         + credential_line("shop", permission_of_shop, token_of("shop"),
+                           permission_of_shop == "write" ? "prefix=shop/ prefix=carts/" : "");
 }
 
 template <class T>
-bool is_unauthorized(const failure_or<T>& answer, const std::string& words) {
-  CAF_MESSAGE((answer ? "success" : answer.error().message));
-  return !answer && answer.error().code == status::unauthorized && contains(answer.error().message, words);
+bool is_unauthorized(const failure_or<T>& response, const std::string& words) {
+  CAF_MESSAGE((response ? "success" : response.error().message));
+  return !response && response.error().code == status::unauthorized && contains(response.error().message, words);
 }
 
 template <class T>
-bool has_no_lease(const failure_or<T>& answer) {
-  return !answer && kv::refusal_of(answer.error()) == kv::refusal::no_lease;
+bool has_no_lease(const failure_or<T>& response) {
+  return !response && kv::rejection_of(response.error()) == kv::rejection_code::no_lease;
 }
 
 std::string keys_in(const std::vector<kv::item>& items) {
@@ -75,7 +75,7 @@ struct shop_stage {
     return security;
   }
 
-  /// A refusal that waited for the timeout would let the test run out of time.
+  /// A rejection that waited for the timeout would let the test run out of time.
   kv::store store_of(const std::string& name) {
     kommander::client_config reach{.nodes = {{.address = servers.client_address(follower)}}};
     reach.security = security_of(name);
@@ -99,9 +99,9 @@ struct shop_stage {
 };
 
 void with_shop(const std::function<void(shop_stage&)>& test) {
-  temporary_directory folder;
-  auto file = kommander::test::write_credentials(folder / "credentials", credentials());
-  auto options = patient_options(1);
+  temporary_directory directory;
+  auto file = kommander::test::write_credentials(directory / "credentials", credentials());
+  auto options = long_timeout_options(1);
   options.serves_store = options.serves_http = true;
   options.arguments.insert(options.arguments.end(), {"--credentials-file", file});
   options.clients.token = token_of("admin");
@@ -111,26 +111,26 @@ void with_shop(const std::function<void(shop_stage&)>& test) {
   });
 }
 
-/// Watch that writes down its news: "ready", each key, and the status at its end.
+/// Watch that records its updates: "ready", each key, and its final status.
 class noted_watch {
 public:
   noted_watch(const kv::store& store, kv::watch_request what) {
-    running_ =
-      store.watch(std::move(what), [notes = notes_](failure_or<kv::news> next, const std::function<void()>& more) {
-        std::lock_guard guard{notes->mutex};
-        if (!next)
-          return void(notes->text += to_string(next.error().code));
-        if (notes->text.empty()) {
-          notes->text = "ready ";
-          notes->first_position = next->position;
-        }
-        for (const auto& each : next->events)
-          notes->text += (each.removed ? "-" : "") + each.now.key + " ";
-        more();
-      });
+    running_ = store.watch(std::move(what),
+                           [notes = notes_](failure_or<kv::watch_update> next, const std::function<void()>& more) {
+                             std::lock_guard guard{notes->mutex};
+                             if (!next)
+                               return void(notes->text += to_string(next.error().code));
+                             if (notes->text.empty()) {
+                               notes->text = "ready ";
+                               notes->first_position = next->position;
+                             }
+                             for (const auto& each : next->events)
+                               notes->text += (each.removed ? "-" : "") + each.current.key + " ";
+                             more();
+                           });
   }
 
-  /// Returns all notes, as soon as they have these words.
+  /// Returns the recorded updates once they contain these words.
   [[nodiscard]] std::string through(const std::string& words) const {
     std::string text;
     eventually([&] {
@@ -160,11 +160,11 @@ private:
 CAF_TEST(a raw client at a follower reaches no foreign key) {
   with_shop([](shop_stage& x) {
     using namespace kommander;
-    auto node = connect(x.system, x.servers.client_address(x.follower), patience, x.security_of("shop")).value();
+    auto node = connect(x.system, x.servers.client_address(x.follower), timeout, x.security_of("shop")).value();
     auto write = [&](const wire::command& command, const std::string& key) {
       return call(node, propose{.type = wire::entry_type, .payloads = encode(command), .key = key});
     };
-    auto read = [&](const wire::question& question, const std::string& key) {
+    auto read = [&](const wire::read_query& question, const std::string& key) {
       return call(node, query{.payload = encode(question), .key = key});
     };
     auto own = kv::transaction{}.put("shop/1", "x"), foreign = kv::transaction{}.put("users/ann", "x");
@@ -173,9 +173,9 @@ CAF_TEST(a raw client at a follower reaches no foreign key) {
       CAF_CHECK(is_unauthorized(write(foreign, key), "users/ann"));
       CAF_CHECK(is_unauthorized(read(wire::read_key{"users/ann"}, key), "users/ann"));
     }
-    CAF_CHECK(write(own, "users/ann").error().code == status::refused); // no row under a foreign hash
+    CAF_CHECK(write(own, "users/ann").error().code == status::rejected); // no row under a foreign hash
     CAF_CHECK(is_unauthorized(write(kv::transaction{}.expect("shop", {}).put("shop/1", "x"), "shop/"), "key \"shop\""));
-    CAF_CHECK(is_unauthorized(write(wire::forget_requests{}, "shop/"), "command of the leader"));
+    CAF_CHECK(is_unauthorized(write(wire::expire_idempotency_keys{}, "shop/"), "leader-only command"));
     CAF_CHECK(is_unauthorized(call(node, propose{.type = "other", .payloads = "x", .key = "shop/"}), "other"));
     CAF_CHECK(is_unauthorized(call(node, worker_request{.name = "any", .key = "shop/"}), "worker"));
     auto first = encode(wire::command{own}), second = encode(wire::command{foreign});
@@ -189,14 +189,14 @@ CAF_TEST(a raw client at a follower reaches no foreign key) {
     const wire::prefixes forged{"s", "u"};
     CAF_CHECK(has_no_lease(write(wire::renew_lease{x.foreign_lease, forged}, "shop/")));
     CAF_CHECK(has_no_lease(write(wire::close_lease{x.foreign_lease, forged}, "shop/")));
-    CAF_CHECK(is_unauthorized(write(wire::end_lease{x.foreign_lease, {"shop"}}, "shop/"), "key \"shop\""));
+    CAF_CHECK(is_unauthorized(write(wire::delete_lease{x.foreign_lease, {"shop"}}, "shop/"), "key \"shop\""));
     CAF_CHECK(
-      !decode<std::optional<kv::lease_info>>(read(wire::read_lease{x.foreign_lease, forged}, "shop/").value().answer)
+      !decode<std::optional<kv::lease_info>>(read(wire::read_lease{x.foreign_lease, forged}, "shop/").value().response)
          .value());
     for (std::string from : {"", "shop", "t"}) {
-      auto part =
-        decode<wire::part>(read(wire::read_part{.first = from, .limit = 1, .within = forged}, "shop/").value().answer)
-          .value();
+      auto part = decode<wire::list_response>(
+                    read(wire::list_query{.first = from, .limit = 1, .within = forged}, "shop/").value().response)
+                    .value();
       CAF_CHECK(keys_in(part.items) == (from == "t" ? "" : "shop/1 ") && !part.rest);
     }
     x.check_foreign_keys();
@@ -204,7 +204,7 @@ CAF_TEST(a raw client at a follower reaches no foreign key) {
   });
 }
 
-CAF_TEST(a client of the store uses its own keys and gets each refusal at once) {
+CAF_TEST(a client of the store uses its own keys and gets each rejection at once) {
   with_shop([](shop_stage& x) {
     auto shop = x.store_of("shop");
     noted_watch all{shop, {}};
@@ -236,25 +236,25 @@ CAF_TEST(a client of the store uses its own keys and gets each refusal at once) 
   });
 }
 
-CAF_TEST(a writer without prefixes gets only the requests of the store and a narrowing ends its watch) {
+CAF_TEST(a writer without prefixes may send only store requests and narrowing its access ends its watch) {
   with_shop([](shop_stage& x) {
     using namespace kommander;
-    auto node = connect(x.system, x.servers.client_address(x.follower), patience, x.security_of("writer")).value();
+    auto node = connect(x.system, x.servers.client_address(x.follower), timeout, x.security_of("writer")).value();
     auto put = encode(wire::command{kv::transaction{}.put("users/ann", "x")});
     auto needs_admin = [&](auto request) { return is_unauthorized(call(node, std::move(request)), "administer"); };
     CAF_CHECK(needs_admin(propose{.type = wire::entry_type, .payloads = put, .auto_commit = false, .key = "users/"}));
     CAF_CHECK(needs_admin(propose_batch{.entries = {{wire::entry_type, put, false, {}, "users/"}}}));
     CAF_CHECK(needs_admin(propose{system_partition, wire::entry_type, put}));
     CAF_CHECK(needs_admin(propose{.type = "other", .payloads = put, .key = "users/"}));
-    CAF_CHECK(needs_admin(
-      propose{.type = wire::entry_type, .payloads = encode(wire::command{wire::forget_requests{}}), .key = "users/"}));
+    CAF_CHECK(needs_admin(propose{
+      .type = wire::entry_type, .payloads = encode(wire::command{wire::expire_idempotency_keys{}}), .key = "users/"}));
     CAF_CHECK(needs_admin(query{.payload = bytes{"\xff"}, .key = "users/"}));
     CAF_CHECK(call_unchecked(node, close_session(partition_id{1}, client_id{7}, 1)).value().code
               != status::unauthorized);
     auto code = status::success;
     kommander::detail::send_and_wait(
       caf::actor_cast<caf::strong_actor_ptr>(node),
-      caf::make_message(read_applied{{cursor_stage::starting, system_partition, log_index{1}}}), patience, {},
+      caf::make_message(read_applied{{cursor_stage::starting, system_partition, log_index{1}}}), timeout, {},
       [&](cafx::message_content& page) { code = cafx::take<applied_page>(page).value().code; });
     CAF_CHECK(code == status::unauthorized);
     CAF_CHECK(is_unauthorized(x.store_of("teller").revoke(x.foreign_lease), "durable actors"));
@@ -283,7 +283,7 @@ CAF_TEST(the routes of a follower keep the same rules) {
     auto port_of = [&](const std::string& name) {
       httplib::Client port{where.host, where.port};
       port.set_bearer_token_auth(token_of(name));
-      port.set_read_timeout(patience.count());
+      port.set_read_timeout(timeout.count());
       return port;
     };
     kommander::test::openapi document{port_of("admin").Get("/openapi.json").value().body};
@@ -295,7 +295,7 @@ CAF_TEST(the routes of a follower keep the same rules) {
       request.set_header("Content-Type", "application/json");
       auto sent = port_of(name).send(request);
       if (!sent)
-        throw test_failure{line + " has no answer"};
+        throw test_failure{line + " has no response"};
       auto wrong =
         document.check(request.method, request.path, sent->status, sent->get_header_value("Content-Type"), sent->body);
       if (sent->status != wanted || contains(sent->body, "secret"))
@@ -317,7 +317,7 @@ CAF_TEST(the routes of a follower keep the same rules) {
     auto own = "/v1/leases/" + web("shop", "PUT /v1/kv/carts/1?ttl=3600", 200).value("lease", "");
     web("reader", "GET " + own, 404);
     web("reader", "PUT /v1/kv/shop/1", 403);
-    CAF_CHECK(web("shop", "GET /v1/kv?shallow", 200).dump() == R"({"folders":["carts/"],"items":[]})");
+    CAF_CHECK(web("shop", "GET /v1/kv?shallow", 200).dump() == R"({"prefixes":["carts/"],"items":[]})");
     CAF_CHECK(web("reader", "GET /v1/kv", 200).at("items").empty());
     for (std::string method : {"GET ", "PUT ", "DELETE "})
       web("shop", method + own, 200);

@@ -15,10 +15,10 @@ inline cluster_options store_servers(std::size_t nodes, std::uint32_t partitions
   return options;
 }
 
-/// Script of bash that runs in the cluster's scratch folder, beside the test.
+/// Bash script that runs in the cluster's scratch directory, beside the test.
 class script {
 public:
-  /// `asked`: the only node that kommanderctl is told.
+  /// `asked`: the only node address that kommanderctl is given.
   script(const cluster& servers, const std::string& text, std::size_t asked = 0) {
     static int count = 0;
     output_ = servers.scratch() / ("script-" + std::to_string(++count));
@@ -38,7 +38,7 @@ public:
 
   /// Waits for the end, and returns the exit status. -1: the script has not ended by itself.
   int status() {
-    auto end = process.await_end(patience);
+    auto end = process.await_end(timeout);
     CAF_MESSAGE(output().substr(0, 2000));
     return end && end->signal == 0 ? end->code : -1;
   }

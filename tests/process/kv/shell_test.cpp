@@ -36,7 +36,7 @@ CAF_TEST(values from arguments and files and pipes come back unchanged) {
   });
 }
 
-CAF_TEST(del with a prefix removes its keys in all folders and no others) {
+CAF_TEST(del with a prefix removes its keys in all key groups and no others) {
   with_cluster(store_servers(1, 2), [](cluster& servers, client&) {
     for (auto first : {1000, 1200}) { // more keys than one transaction has
       nlohmann::json work;
@@ -57,7 +57,7 @@ CAF_TEST(a condition that fails has the exit status 1 and changes nothing) {
     auto run = [&](const std::string& words, int wanted) {
       return run_script(servers, "kommanderctl " + words, wanted);
     };
-    CAF_CHECK(field_in(run("get d/k --json", 1), "error") == "refused");
+    CAF_CHECK(field_in(run("get d/k --json", 1), "error") == "rejected");
     run("del d/k", 1);
     auto first = field_in(run("put d/k 1 --if-absent --json", 0), "revision");
     run("put d/k 2 --if-absent", 1);
@@ -85,10 +85,10 @@ CAF_TEST(a condition that fails has the exit status 1 and changes nothing) {
 CAF_TEST(list reads all pages of all partitions) {
   with_cluster(store_servers(1, 4), [](cluster& servers, client&) {
     std::string all;
-    for (char folder = 'a'; folder < 'f'; ++folder) {
+    for (char directory = 'a'; directory < 'f'; ++directory) {
       nlohmann::json work;
       for (auto i = 100; i < 350; ++i) {
-        auto key = std::string{folder} + "/" + std::to_string(i);
+        auto key = std::string{directory} + "/" + std::to_string(i);
         work["put"].push_back({{"key", key}, {"value", "v"}});
         all += key + '\n';
       }

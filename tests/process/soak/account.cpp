@@ -8,7 +8,7 @@ namespace soak {
 using kommander::proposal_outcome;
 
 imprint imprint_of(const kv::item& x) {
-  return {x.value.size(), std::hash<std::string>{}(x.value), x.changed};
+  return {x.value.size(), std::hash<std::string>{}(x.value), x.mod_revision};
 }
 
 kv::transaction account::begin(const std::map<std::string, std::string>& values) {
@@ -21,11 +21,11 @@ kv::transaction account::begin(const std::map<std::string, std::string>& values)
   return work;
 }
 
-void account::end(proposal_outcome answer) {
-  if (answer == proposal_outcome::not_applied)
+void account::end(proposal_outcome response) {
+  if (response == proposal_outcome::not_applied)
     open_.erase(writes_);
   else
-    open_.at(writes_).is_acknowledged = answer == proposal_outcome::applied;
+    open_.at(writes_).is_acknowledged = response == proposal_outcome::applied;
 }
 
 bool account::misses_a_write() const {
@@ -36,7 +36,8 @@ void account::take(const std::vector<kv::item>& changes) {
   if (changes.empty() && misses_a_write())
     fail("the acknowledged write " + std::to_string(writes_) + " is lost");
   for (auto first = changes.begin(); first != changes.end();) {
-    auto end = std::find_if(first, changes.end(), [&](const kv::item& x) { return x.changed != first->changed; });
+    auto end =
+      std::find_if(first, changes.end(), [&](const kv::item& x) { return x.mod_revision != first->mod_revision; });
     take_write({first, end});
     first = end;
   }
@@ -44,18 +45,18 @@ void account::take(const std::vector<kv::item>& changes) {
 
 void account::take_write(std::span<const kv::item> changes) {
   const auto& first = changes.front();
-  if (first.key != number_key() || first.changed <= latest_)
-    fail("the change of " + first.key + " at revision " + to_string(first.changed) + " is out of order");
+  if (first.key != number_key() || first.mod_revision <= latest_)
+    fail("the change of " + first.key + " at revision " + to_string(first.mod_revision) + " is out of order");
   auto write = open_.find(std::stoull(first.value));
   if (write == open_.end())
-    fail("write " + first.value + " is applied twice, or although it was refused");
+    fail("write " + first.value + " is applied twice, or although it was rejected");
   imprints values;
   for (const auto& change : changes)
-    (values[change.key] = imprint_of(change)).changed = {};
+    (values[change.key] = imprint_of(change)).mod_revision = {};
   if (values != write->second.values)
     fail("write " + first.value + " is applied with other keys or values");
   open_.erase(write);
-  latest_ = first.changed;
+  latest_ = first.mod_revision;
   for (const auto& [key, value] : values) {
     auto& stored = present_[key];
     bytes_ = bytes_ - stored.bytes + value.bytes;
@@ -69,18 +70,18 @@ void account::compare(kv::revision begun, const imprints& found) const {
       fail(key + " exists, but no write has made it");
   for (const auto& [key, wanted] : present_) {
     auto seen = found.find(key);
-    auto is_older = seen == found.end() || seen->second.changed < wanted.changed;
-    if (is_older && wanted.changed <= begun)
-      fail("the write of " + key + " at revision " + to_string(wanted.changed) + " is lost");
-    if (!is_older && seen->second.changed != wanted.changed)
-      fail(key + " has changed again at revision " + to_string(seen->second.changed) + ", without a write");
+    auto is_older = seen == found.end() || seen->second.mod_revision < wanted.mod_revision;
+    if (is_older && wanted.mod_revision <= begun)
+      fail("the write of " + key + " at revision " + to_string(wanted.mod_revision) + " is lost");
+    if (!is_older && seen->second.mod_revision != wanted.mod_revision)
+      fail(key + " has changed again at revision " + to_string(seen->second.mod_revision) + ", without a write");
     if (!is_older && seen->second != wanted)
       fail(key + " has another value than its write");
   }
 }
 
 void account::fail(const std::string& what) const {
-  throw std::runtime_error{"folder " + prefix_ + ": " + what};
+  throw std::runtime_error{"directory " + prefix_ + ": " + what};
 }
 
 } // namespace soak

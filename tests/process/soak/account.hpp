@@ -1,4 +1,4 @@
-/// What one folder of the store must contain, given the writes of its only writer and their answers.
+/// What one key group of the store must contain, given the writes of its only writer and their responses.
 #pragma once
 
 #include "examples/kv/kv.hpp"
@@ -14,7 +14,7 @@ namespace soak {
 struct imprint {
   std::size_t bytes = 0;
   std::size_t hash = 0;
-  kv::revision changed; ///< A write that is applied a second time raises it.
+  kv::revision mod_revision; ///< A write that is applied a second time raises it.
 
   friend bool operator==(const imprint&, const imprint&) = default;
 };
@@ -24,7 +24,7 @@ imprint imprint_of(const kv::item& x);
 using imprints = std::map<std::string, imprint>;
 
 /// Each write has a number, which it stores under `number_key`. The changes that the store reports must show each
-/// acknowledged write once, each write with an unknown outcome at most once, and no refused one. The functions throw
+/// acknowledged write once, each write with an unknown outcome at most once, and no rejected one. The functions throw
 /// `std::runtime_error` if they do not.
 class account {
 public:
@@ -38,13 +38,13 @@ public:
     return prefix_ + "number";
   }
 
-  /// Returns the next write, with these values by their names in the folder.
+  /// Returns the next write, with these values by their names in the key group.
   kv::transaction begin(const std::map<std::string, std::string>& values);
 
-  /// Takes the answer to the last write.
-  void end(kommander::proposal_outcome answer);
+  /// Takes the response to the last write.
+  void end(kommander::proposal_outcome response);
 
-  /// Takes the next changes after `latest`. Empty: a read that began after the last answer has found no later one.
+  /// Takes the next changes after `latest`. Empty: a read that began after the last response has found no later one.
   void take(const std::vector<kv::item>& changes);
 
   /// True if the changes have not shown an acknowledged write yet.
@@ -60,7 +60,7 @@ public:
     return bytes_;
   }
 
-  /// Checks the scan of a replica, during which writes may go on. `begun` is the replica's revision at the first page.
+  /// Checks the scan of a replica, during which writes may continue. `begun` is the replica's revision at the first page.
   /// `latest` must have reached each revision of the scan.
   void compare(kv::revision begun, const imprints& found) const;
 

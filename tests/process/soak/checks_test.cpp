@@ -1,4 +1,4 @@
-/// The checks of the soak test find the faults that they are made for.
+/// The soak test's checks detect the faults that they are meant to.
 #define CAF_SUITE soak_checks
 
 #include "kommander/kommander.hpp"
@@ -24,9 +24,9 @@ bool finds(const std::string& words, const std::function<void()>& check) {
   return false;
 }
 
-kv::transaction write(account& folder, const std::string& name, proposal_outcome answer) {
-  auto work = folder.begin({{name, "value of " + name}});
-  folder.end(answer);
+kv::transaction write(account& directory, const std::string& name, proposal_outcome response) {
+  auto work = directory.begin({{name, "value of " + name}});
+  directory.end(response);
   return work;
 }
 
@@ -39,9 +39,9 @@ std::vector<kv::item> changes_of(const kv::transaction& work, std::uint64_t revi
 }
 
 /// Applies a write on the leader and on a replica.
-void apply_on_both(account& folder, imprints& replica, const std::string& name, std::uint64_t revision) {
-  auto changes = changes_of(write(folder, name, proposal_outcome::applied), revision);
-  folder.take(changes);
+void apply_on_both(account& directory, imprints& replica, const std::string& name, std::uint64_t revision) {
+  auto changes = changes_of(write(directory, name, proposal_outcome::applied), revision);
+  directory.take(changes);
   for (const auto& each : changes)
     replica[each.key] = imprint_of(each);
 }
@@ -67,48 +67,48 @@ std::size_t faults_with(const std::vector<finding>& findings, const std::set<fin
 } // namespace
 
 CAF_TEST(an acknowledged write must appear exactly once) {
-  account folder{"f/"};
-  auto work = write(folder, "a", proposal_outcome::applied);
-  CAF_CHECK(finds("is lost", [&] { folder.take({}); }));
-  folder.take(changes_of(work, 5));
-  folder.take({});
-  CAF_CHECK(finds("applied twice", [&] { folder.take(changes_of(work, 6)); }));
+  account directory{"f/"};
+  auto work = write(directory, "a", proposal_outcome::applied);
+  CAF_CHECK(finds("is lost", [&] { directory.take({}); }));
+  directory.take(changes_of(work, 5));
+  directory.take({});
+  CAF_CHECK(finds("applied twice", [&] { directory.take(changes_of(work, 6)); }));
 }
 
-CAF_TEST(a write with an unknown outcome may appear late and a refused one never) {
-  account folder{"f/"};
-  auto unknown = write(folder, "a", proposal_outcome::unknown);
-  folder.take({});
-  auto refused = write(folder, "b", proposal_outcome::not_applied);
-  folder.take(changes_of(unknown, 5));
-  CAF_CHECK(finds("applied twice", [&] { folder.take(changes_of(unknown, 6)); }));
-  CAF_CHECK(finds("was refused", [&] { folder.take(changes_of(refused, 7)); }));
+CAF_TEST(a write with an unknown outcome may appear late and a rejected one never) {
+  account directory{"f/"};
+  auto unknown = write(directory, "a", proposal_outcome::unknown);
+  directory.take({});
+  auto rejected = write(directory, "b", proposal_outcome::not_applied);
+  directory.take(changes_of(unknown, 5));
+  CAF_CHECK(finds("applied twice", [&] { directory.take(changes_of(unknown, 6)); }));
+  CAF_CHECK(finds("was rejected", [&] { directory.take(changes_of(rejected, 7)); }));
 }
 
 CAF_TEST(a write must appear with all its values) {
-  account folder{"f/"};
-  auto changes = changes_of(write(folder, "a", proposal_outcome::applied), 5);
-  CAF_CHECK(finds("other keys or values", [&] { folder.take({changes.front()}); }));
+  account directory{"f/"};
+  auto changes = changes_of(write(directory, "a", proposal_outcome::applied), 5);
+  CAF_CHECK(finds("other keys or values", [&] { directory.take({changes.front()}); }));
   changes.back().value[0] ^= 1;
-  CAF_CHECK(finds("other keys or values", [&] { folder.take(changes); }));
+  CAF_CHECK(finds("other keys or values", [&] { directory.take(changes); }));
 }
 
 CAF_TEST(a replica must have each write up to the beginning of its scan) {
-  account folder{"f/"};
+  account directory{"f/"};
   imprints replica;
-  apply_on_both(folder, replica, "a", 5);
+  apply_on_both(directory, replica, "a", 5);
   auto older = replica;
-  apply_on_both(folder, replica, "b", 8);
-  folder.compare(kv::revision{8}, replica);
-  folder.compare(kv::revision{5}, older);
+  apply_on_both(directory, replica, "b", 8);
+  directory.compare(kv::revision{8}, replica);
+  directory.compare(kv::revision{5}, older);
   auto differs = [&](const std::string& words, const std::function<void(imprints&)>& change) {
     auto found = replica;
     change(found);
-    return finds(words, [&] { folder.compare(kv::revision{8}, found); });
+    return finds(words, [&] { directory.compare(kv::revision{8}, found); });
   };
   CAF_CHECK(differs("is lost", [&](imprints& x) { x = older; }));
   CAF_CHECK(differs("is lost", [](imprints& x) { x.erase("f/a"); }));
-  CAF_CHECK(differs("has changed again", [](imprints& x) { ++x["f/a"].changed; }));
+  CAF_CHECK(differs("has changed again", [](imprints& x) { ++x["f/a"].mod_revision; }));
   CAF_CHECK(differs("another value", [](imprints& x) { ++x["f/a"].hash; }));
   CAF_CHECK(differs("no write has made it", [](imprints& x) { x["f/c"] = {}; }));
 }
@@ -123,7 +123,7 @@ CAF_TEST(a stall needs a finding about its subject and its cause) {
   CAF_CHECK_EQUAL(faults_with({finding_of(finding_code::disk_full, 2)}, {finding_code::disk_full}), 0u);
 }
 
-CAF_TEST(progress and rest and a pause of the machine are no stalls) {
+CAF_TEST(progress and idleness and a machine pause are not stalls) {
   stall_watch watch;
   std::uint64_t position = 0;
   for (auto now = 0s; now < 100s; now += 2s) {

@@ -133,8 +133,8 @@ void life::fill_disks() {
   }};
   for (std::size_t node = 0; node < site::size; ++node)
     steps_.await_finding(after(node), finding_code::disk_full, node);
-  watch_.await("a write is refused with disk_full", [&, before = clients_.count().refused_for_space] {
-    return clients_.count().refused_for_space > before;
+  watch_.await("a write is rejected with disk_full", [&, before = clients_.count().rejected_for_space] {
+    return clients_.count().rejected_for_space > before;
   });
   steps_.await_status(1, {"health"});
   watch_.await("a read succeeds", [&] { return clients_.store().get(clients_.files().prefix() + "0").ok(); });
@@ -220,16 +220,16 @@ void life::cut_link() {
 // -- backups ----------------------------------------------------------------------------------------------------------
 
 void life::back_up() {
-  auto folder = place_.nodes().scratch() / "backup";
+  auto directory = place_.nodes().scratch() / "backup";
   std::vector<kv::revision> acknowledged;
   for (const auto& each : clients_.writers())
     acknowledged.push_back(each.count().latest);
-  steps_.require({"backup", "create", folder});
-  steps_.require({"backup", "check", folder});
-  step(fmt::format("the backup of {} MiB is complete", bytes_on_disk(folder) / mebibyte));
-  restore(folder, acknowledged);
+  steps_.require({"backup", "create", directory});
+  steps_.require({"backup", "check", directory});
+  step(fmt::format("the backup of {} MiB is complete", bytes_on_disk(directory) / mebibyte));
+  restore(directory, acknowledged);
   step("a new cluster from the backup has all earlier writes");
-  std::filesystem::remove_all(folder);
+  std::filesystem::remove_all(directory);
 }
 
 void life::restore(const std::string& backup, const std::vector<kv::revision>& acknowledged) {

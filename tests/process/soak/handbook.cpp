@@ -103,8 +103,8 @@ void handbook::await_finding(std::size_t asked, finding_code code, std::optional
   auto what = fmt::format("{} reports {} for {}", cluster::name_of(asked), to_string(code),
                           about ? cluster::name_of(*about) : "the cluster");
   watch_.await(what, [&] {
-    auto answer = watch_.diagnosis_of(asked);
-    return answer && std::ranges::any_of(answer->findings, is_it);
+    auto response = watch_.diagnosis_of(asked);
+    return response && std::ranges::any_of(response->findings, is_it);
   });
 }
 
@@ -147,8 +147,8 @@ void handbook::await_health() {
     await_ready(node);
     watch_.await(name + " has compacted its logs", [&] { return has_short_logs(node); });
     watch_.await(name + " reports three members and no findings", [&] {
-      auto answer = watch_.diagnosis_of(node);
-      return answer && answer->members.size() == site::size && answer->findings.empty();
+      auto response = watch_.diagnosis_of(node);
+      return response && response->members.size() == site::size && response->findings.empty();
     });
   }
   await_status(0, {"health"});
@@ -159,37 +159,37 @@ void handbook::await_health() {
 namespace {
 
 /// The node first applies all acknowledged entries.
-template <class Answer>
-kommander::failure_or<Answer> read_replica(const kommander::raft_actor& node, std::uint32_t hash,
-                                           const kv::wire::question& question) {
+template <class Response>
+kommander::failure_or<Response> read_replica(const kommander::raft_actor& node, std::uint32_t hash,
+                                             const kv::wire::read_query& question) {
   auto found = kommander::call(node, kommander::query{.payload = kommander::encode(question),
                                                       .policy = kommander::read_policy::follower,
                                                       .key = kommander::request_key::of_hash(hash)});
-  return found ? kommander::decode<Answer>(found->answer) : found.error();
+  return found ? kommander::decode<Response>(found->response) : found.error();
 }
 
 } // namespace
 
-void handbook::compare(servers& nodes, std::size_t node, const writer& folder, kv::revision wanted) {
-  auto where = folder.prefix() + " on " + (&nodes == &place_.nodes() ? cluster::name_of(node) : "the restored node");
+void handbook::compare(servers& nodes, std::size_t node, const writer& directory, kv::revision wanted) {
+  auto where = directory.prefix() + " on " + (&nodes == &place_.nodes() ? cluster::name_of(node) : "the restored node");
   imprints found;
   std::optional<kv::revision> begun;
   kv::revision ended;
   std::optional<std::string> rest{""};
   auto read_page = [&] {
     auto replica = nodes.handle(place_.system(), node);
-    auto hash = kommander::route_key(folder.prefix());
-    const kv::wire::read_key last_write{folder.prefix() + "number"};
+    auto hash = kommander::route_key(directory.prefix());
+    const kv::wire::read_key last_write{directory.prefix() + "number"};
     auto before = read_replica<std::optional<kv::item>>(replica, hash, last_write);
-    auto page =
-      read_replica<kv::wire::part>(replica, hash, kv::wire::read_part{folder.prefix(), *rest, {}, hash, hash});
+    auto page = read_replica<kv::wire::list_response>(replica, hash,
+                                                      kv::wire::list_query{directory.prefix(), *rest, {}, hash, hash});
     auto later = read_replica<std::optional<kv::item>>(replica, hash, last_write);
     if (!before || !page || !later) {
       nodes.disconnect(node);
       return false;
     }
-    begun = begun.value_or(before->value_or(kv::item{}).changed);
-    ended = later->value_or(kv::item{}).changed;
+    begun = begun.value_or(before->value_or(kv::item{}).mod_revision);
+    ended = later->value_or(kv::item{}).mod_revision;
     rest = page->rest;
     for (const auto& each : page->items)
       found[each.key] = imprint_of(each);
@@ -199,9 +199,9 @@ void handbook::compare(servers& nodes, std::size_t node, const writer& folder, k
     watch_.await("a scan of " + where + " succeeds", read_page);
   if (*begun < wanted)
     throw test_failure{where + " ends at revision " + to_string(*begun) + ", before the write " + to_string(wanted)};
-  watch_.await("the leader reports the last change of " + where, [&] { return folder.count().latest >= ended; });
+  watch_.await("the leader reports the last change of " + where, [&] { return directory.count().latest >= ended; });
   try {
-    folder.compare(*begun, found);
+    directory.compare(*begun, found);
   } catch (const std::runtime_error& x) {
     throw test_failure{where + ": " + x.what()};
   }
@@ -209,10 +209,10 @@ void handbook::compare(servers& nodes, std::size_t node, const writer& folder, k
 }
 
 void handbook::compare_replicas(bool files) {
-  for (const auto& folder : clients_.writers())
-    if (files || &folder != &clients_.files())
+  for (const auto& directory : clients_.writers())
+    if (files || &directory != &clients_.files())
       for (std::size_t node = 0; node < site::size; ++node)
-        compare(place_.nodes(), node, folder, folder.count().latest);
+        compare(place_.nodes(), node, directory, directory.count().latest);
 }
 
 } // namespace soak

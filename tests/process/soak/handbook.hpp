@@ -21,12 +21,12 @@ public:
   /// Runs a command that must succeed.
   void require(const std::vector<std::string>& words);
 
-  /// Repeats a command until it has this exit status.
+  /// Retries a command until it has this exit status.
   void await_status(int status, const std::vector<std::string>& words);
 
   // -- servers ------------------------------------------------------------------------------------------------------
 
-  /// Founds the cluster, and starts the writers.
+  /// Bootstraps the cluster and starts the writers.
   void found_cluster();
 
   void start(std::size_t node);
@@ -47,10 +47,10 @@ public:
 
   // -- data ---------------------------------------------------------------------------------------------------------
 
-  /// Compares a folder on a replica with the writes. The replica must have all writes up to `wanted`.
-  void compare(servers& nodes, std::size_t node, const writer& folder, kv::revision wanted);
+  /// Compares a key group on a replica with the writes. The replica must have all writes up to `wanted`.
+  void compare(servers& nodes, std::size_t node, const writer& directory, kv::revision wanted);
 
-  /// Compares all folders of small values on each node, and with `files` also the files.
+  /// Compares all key groups of small values on each node, and with `files` also the files.
   void compare_replicas(bool files);
 
   /// Returns the number of values that `compare` has read.

@@ -10,7 +10,7 @@ using namespace std::chrono_literals;
 
 namespace {
 
-/// Returns the processor time of this process and its children that have ended.
+/// Returns the CPU time of this process and its children that have ended.
 double processor_seconds() {
   double sum = 0;
   for (auto processes : {RUSAGE_SELF, RUSAGE_CHILDREN})
@@ -79,7 +79,7 @@ std::vector<life::event> life::round() {
 }
 
 void life::go_through(const event& next) {
-  if (process_test::skipped("more rights for the event \"" + next.name + "\"", next.obstacle))
+  if (process_test::skipped("more permissions for the event \"" + next.name + "\"", next.skip_reason))
     return;
   watch_.say(next.name);
   (this->*next.happen)();
@@ -113,8 +113,9 @@ void life::print_summary() {
     events.push_back(fmt::format("{} {}", name, times));
   watch_.say(fmt::format("events: {}", fmt::join(events, ", ")));
   auto sum = clients_.count();
-  watch_.say(fmt::format("writes: {} acknowledged with {} MiB, {} refused ({} for lack of space), {} unknown",
-                         sum.acknowledged, sum.sent_bytes / mebibyte, sum.refused, sum.refused_for_space, sum.unknown));
+  watch_.say(fmt::format("writes: {} acknowledged with {} MiB, {} rejected ({} for lack of space), {} unknown",
+                         sum.acknowledged, sum.sent_bytes / mebibyte, sum.rejected, sum.rejected_for_space,
+                         sum.unknown));
   watch_.say(fmt::format("{} MiB of files in one partition, {} short-lived clients with a write, {} values compared",
                          clients_.files().count().stored_bytes / mebibyte, clients_.visitors().count().acknowledged,
                          steps_.compared()));

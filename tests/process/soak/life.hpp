@@ -1,4 +1,4 @@
-/// One run: a cluster under load, and the events of its life.
+/// One soak run: a cluster under load and its events.
 #pragma once
 
 #include "tests/process/soak/handbook.hpp"
@@ -10,14 +10,14 @@ public:
   explicit life(const plan& run);
 
   /// Goes through the events, and prints a line for each step and a summary. Returns the faults. After a fault, the
-  /// folder of the servers stays.
+  /// directory of the servers stays.
   std::vector<std::string> live();
 
 private:
   struct event {
     std::string name;
     void (life::*happen)();
-    std::string obstacle = {}; ///< Why this machine does not allow the event. Empty: it does.
+    std::string skip_reason = {}; ///< Why this machine does not allow the event. Empty: it does.
   };
 
   std::vector<event> round();

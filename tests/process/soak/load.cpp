@@ -36,8 +36,8 @@ tally load::count() const {
   for (const auto& each : writers_) {
     auto own = each.count();
     sum.acknowledged += own.acknowledged;
-    sum.refused += own.refused;
-    sum.refused_for_space += own.refused_for_space;
+    sum.rejected += own.rejected;
+    sum.rejected_for_space += own.rejected_for_space;
     sum.unknown += own.unknown;
     sum.sent_bytes += own.sent_bytes;
     sum.stored_bytes += own.stored_bytes;

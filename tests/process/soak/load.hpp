@@ -29,7 +29,7 @@ public:
     return writers_.at(1);
   }
 
-  /// Returns the sums of the writers' figures.
+  /// Returns the sums of the writers' statistics.
   [[nodiscard]] tally count() const;
 
   /// Returns a client that lives as long as the run.

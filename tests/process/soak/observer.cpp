@@ -64,8 +64,8 @@ void observer::complain(const std::string& fault) {
 void observer::await(const std::string& what, const std::function<bool()>& condition) {
   auto begun = now();
   for (look(); !condition(); look()) {
-    if (now() - begun > run_.patience())
-      throw test_failure{fmt::format("not true after {} s: {}", run_.patience().count(), what)};
+    if (now() - begun > run_.timeout())
+      throw test_failure{fmt::format("not true after {} s: {}", run_.timeout().count(), what)};
     std::this_thread::sleep_for(std::clamp((now() - begun) / 8, std::chrono::milliseconds{20}, 1000ms));
   }
 }
@@ -75,28 +75,28 @@ void observer::pass(std::chrono::seconds time) {
 }
 
 template <class Request>
-std::optional<kommander::answer_of<Request>> observer::ask(std::size_t node, Request request) {
+std::optional<kommander::response_of<Request>> observer::ask(std::size_t node, Request request) {
   if (auto handle = place_.nodes().handle(place_.system(), node))
-    if (auto answer = kommander::call(handle, std::move(request), 5s))
-      return *std::move(answer);
+    if (auto response = kommander::call(handle, std::move(request), 5s))
+      return *std::move(response);
   place_.nodes().disconnect(node);
   return std::nullopt;
 }
 
 std::optional<kommander::diagnosis> observer::diagnosis_of(std::size_t node) {
-  auto answer = ask(node, kommander::get_diagnosis{});
-  if (answer)
-    record(*answer);
-  return answer;
+  auto response = ask(node, kommander::get_diagnosis{});
+  if (response)
+    record(*response);
+  return response;
 }
 
 std::optional<kommander::node_status> observer::status_of(std::size_t node) {
   return ask(node, kommander::get_status{});
 }
 
-void observer::record(const kommander::diagnosis& answer) {
+void observer::record(const kommander::diagnosis& response) {
   std::string text;
-  for (const auto& x : answer.findings) {
+  for (const auto& x : response.findings) {
     codes_of_event_.insert(x.code);
     text += fmt::format("  {}: {}\n", to_string(x.code), x.text);
   }
@@ -105,7 +105,7 @@ void observer::record(const kommander::diagnosis& answer) {
   findings_ = std::move(text);
 }
 
-// -- looks ------------------------------------------------------------------------------------------------------------
+// -- polling ----------------------------------------------------------------------------------------------------------
 
 void observer::look() {
   if (now() < next_look_)
@@ -121,8 +121,8 @@ void observer::look() {
   }
   // The nodes take turns, because an operator may ask any of them.
   if (auto nodes = place_.nodes().started(); !nodes.empty()) {
-    auto answer = diagnosis_of(nodes[looks_++ % nodes.size()]);
-    for (const auto& fault : stalls_.judge(answer.value_or(kommander::diagnosis{}).findings, causes_, now()))
+    auto response = diagnosis_of(nodes[looks_++ % nodes.size()]);
+    for (const auto& fault : stalls_.judge(response.value_or(kommander::diagnosis{}).findings, causes_, now()))
       complain(fault + "\n" + describe());
   }
   next_look_ = now() + 2s;
@@ -143,7 +143,7 @@ void observer::look_at_processes() {
   }
 }
 
-/// A replica has work while it lacks a committed entry, also if its node is down.
+/// A replica has work while it lacks a committed entry, even if its node is down.
 void observer::look_at_replicas() {
   for (auto node : place_.nodes().started()) {
     auto status = status_of(node).value_or(kommander::node_status{});

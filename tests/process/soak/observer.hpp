@@ -17,15 +17,15 @@ public:
   /// Prints a line with the time.
   void say(const std::string& line) const;
 
-  /// Prints a fault after which the run can go on.
+  /// Prints a fault after which the run can continue.
   void complain(const std::string& fault);
 
   [[nodiscard]] const std::vector<std::string>& complaints() const noexcept {
     return complaints_;
   }
 
-  /// Watches until `condition` holds. Throws after the patience of the plan, after the end of a server, and after a lost or
-  /// repeated write. `what` is the condition as a sentence.
+  /// Watches until `condition` holds. Throws after the plan's timeout, after the end of a server, and after a lost or
+  /// duplicated write. `what` is the condition as a sentence.
   void await(const std::string& what, const std::function<bool()>& condition);
 
   /// Watches for this time.
@@ -36,11 +36,11 @@ public:
     causes_ = std::move(causes);
   }
 
-  /// Unset: the node does not answer.
+  /// Unset: the node does not respond.
   std::optional<kommander::diagnosis> diagnosis_of(std::size_t node);
   std::optional<kommander::node_status> status_of(std::size_t node);
 
-  /// Notes a figure of a server. The first one above `limit` is a fault.
+  /// Records a server metric. The first value above `limit` is a fault.
   void bound(const std::string& what, const std::string& server, std::uint64_t value, std::uint64_t limit);
   void bound_memory(const std::string& server, const process_test::child& process);
 
@@ -59,12 +59,12 @@ private:
   };
 
   template <class Request>
-  std::optional<kommander::answer_of<Request>> ask(std::size_t node, Request request);
+  std::optional<kommander::response_of<Request>> ask(std::size_t node, Request request);
 
   void look();
   void look_at_processes();
   void look_at_replicas();
-  void record(const kommander::diagnosis& answer);
+  void record(const kommander::diagnosis& response);
 
   const plan& run_;
   site& place_;

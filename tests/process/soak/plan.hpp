@@ -16,7 +16,7 @@ struct plan {
   std::chrono::seconds duration{45}; ///< No event begins later, except those of the first round.
   std::uint64_t seed = 1;
   std::uint64_t bytes_per_second = 320 * kibibyte; ///< Pace of the files. Half an hour adds 562 MiB.
-  std::string files;                               ///< Folder with the values. Empty: random bytes.
+  std::string files;                               ///< Directory with the values. Empty: random bytes.
 
   /// Throws if a number is invalid.
   static plan from_environment() {
@@ -38,7 +38,7 @@ struct plan {
   }
 
   /// Returns the longest wait for a condition. Only a failing run reaches it.
-  [[nodiscard]] std::chrono::seconds patience() const noexcept {
+  [[nodiscard]] std::chrono::seconds timeout() const noexcept {
     return std::chrono::minutes{is_long() ? 20 : 2};
   }
 };

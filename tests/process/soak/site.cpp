@@ -38,8 +38,8 @@ kommander::raft_actor servers::handle(caf::actor_system& system, std::size_t nod
 int servers::http_status(std::size_t node, const std::string& path) const {
   httplib::Client client{client_address(node).host, http_ports_[node]};
   client.set_connection_timeout(2s);
-  auto answer = client.Get(path);
-  return answer ? answer->status : 0;
+  auto response = client.Get(path);
+  return response ? response->status : 0;
 }
 
 kommander::client_config servers::reach() const {
@@ -64,7 +64,7 @@ std::unique_ptr<servers> make_servers(const plan& run, std::size_t nodes, const 
   options.cluster_id = usual.cluster_id;
   options.net = net;
   options.serves_store = true;
-  options.arguments.emplace_back("--split-bytes=0"); // each writer has its partition, and the files are one folder
+  options.arguments.emplace_back("--split-bytes=0"); // each writer has its partition, and the files are one key group
   options.arguments.push_back("--history-bytes-max=" + std::to_string(history_bytes));
   if (net != nullptr) // the network has no other users
     options.arguments.emplace_back("--allow-unauthenticated-cluster");
@@ -100,10 +100,10 @@ site::~site() {
     nodes_->kill(node);
 }
 
-std::uint64_t bytes_on_disk(const std::string& folder) {
+std::uint64_t bytes_on_disk(const std::string& directory) {
   std::uint64_t sum = 0;
   std::error_code error; // the server adds and removes files meanwhile
-  for (std::filesystem::recursive_directory_iterator each{folder, error}, end; !error && each != end;
+  for (std::filesystem::recursive_directory_iterator each{directory, error}, end; !error && each != end;
        each.increment(error))
     if (struct stat file{}; ::stat(each->path().c_str(), &file) == 0)
       sum += static_cast<std::uint64_t>(file.st_blocks) * 512;

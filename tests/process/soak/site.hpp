@@ -19,10 +19,10 @@ public:
   /// Returns the nodes that must run.
   [[nodiscard]] std::vector<std::size_t> started();
 
-  /// Returns the handle of a node, which is null if the node does not answer.
+  /// Returns the handle of a node, which is null if the node does not respond.
   kommander::raft_actor handle(caf::actor_system& system, std::size_t node);
 
-  /// Lets `handle` connect again. A lost connection never answers.
+  /// Lets `handle` connect again. A lost connection never responds.
   void disconnect(std::size_t node) {
     handles_.erase(node);
   }
@@ -31,7 +31,7 @@ public:
     return {client_address(node).host, http_ports_[node]};
   }
 
-  /// Returns the status of a request to the HTTP port. 0: no answer.
+  /// Returns the status of a request to the HTTP port. 0: no response.
   [[nodiscard]] int http_status(std::size_t node, const std::string& path) const;
 
   [[nodiscard]] kommander::client_config reach() const;
@@ -93,7 +93,7 @@ private:
   std::string disk_problem_;
 };
 
-/// Returns the space that the files in a folder take on their disk.
-std::uint64_t bytes_on_disk(const std::string& folder);
+/// Returns the space that the files in a directory take on their disk.
+std::uint64_t bytes_on_disk(const std::string& directory);
 
 } // namespace soak

@@ -1,4 +1,4 @@
-/// Three servers with the store live through growth, crowds, backups and faults. README.md describes a run.
+/// Three store servers go through growth, client bursts, backups and faults. README.md describes a run.
 #define CAF_SUITE soak
 
 #include "kommander/kommander.hpp"
@@ -18,7 +18,7 @@ namespace {
 
 } // namespace
 
-CAF_TEST(a cluster keeps each write and names each stall during its life) {
+CAF_TEST(a cluster keeps every write and reports every stall during a soak run) {
   try {
     soak::life cluster{soak::plan::from_environment()};
     CAF_CHECK_EQUAL(cluster.live().size(), 0u);

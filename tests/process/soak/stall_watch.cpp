@@ -14,7 +14,7 @@ bool can_explain_a_stall(const finding& x) {
   static const std::set harmless{
     finding_code::few_voters,           finding_code::compaction_stalled,     finding_code::disk_near_limit,
     finding_code::sessions_near_limit,  finding_code::cluster_near_limit,     finding_code::descriptors_near_limit,
-    finding_code::certificate_near_end, finding_code::certificate_not_loaded, finding_code::replica_behind,
+    finding_code::certificate_expiring, finding_code::certificate_not_loaded, finding_code::replica_behind,
     finding_code::overloaded,           finding_code::client_limit,           finding_code::clock_skew,
     finding_code::zone_majority,        finding_code::leader_disk_slow};
   return x.severity != kommander::finding_severity::notice && !harmless.contains(x.code);
@@ -46,15 +46,15 @@ std::vector<std::string> stall_watch::judge(const std::vector<finding>& findings
     auto& [watched, state] = each;
     if (std::ranges::any_of(findings, [&](const finding& x) { return fits(x, each.first, causes); })) {
       state.silent_since = now;
-      state.silent_answers = 0;
+      state.silent_responses = 0;
       if (now - state.since >= promised && !std::exchange(state.is_counted, true))
         ++explained_;
-    } else if (now - state.silent_since >= promised && ++state.silent_answers >= silent_answers_min
+    } else if (now - state.silent_since >= promised && ++state.silent_responses >= silent_responses_min
                && now - state.silent_since >= promised + slack) {
       silent.push_back(watched.name + " has not advanced for " + std::to_string((now - state.since).count() / 1000)
                        + " s, and no finding names the cause");
       state.silent_since = now;
-      state.silent_answers = 0;
+      state.silent_responses = 0;
     }
   }
   return silent;

@@ -25,17 +25,17 @@ public:
   static constexpr std::chrono::seconds promised{30};
   static constexpr std::chrono::seconds slack{15};
 
-  /// Diagnoses after the promised time that must all be silent. So a pause of the whole machine is no fault.
-  static constexpr int silent_answers_min = 5;
+  /// Diagnoses after the promised time that must all be silent. So a pause of the whole machine is not a fault.
+  static constexpr int silent_responses_min = 5;
 
-  /// Notes a subject that has work to do. Each other `position` than the last one is progress.
+  /// Records a subject that has work to do. Any change of `position` counts as progress.
   void waits(const subject& watched, std::uint64_t position, moment now);
 
-  /// Notes a subject without work.
+  /// Records a subject without work.
   void rests(const subject& watched);
 
   /// Returns a sentence for each stall that has gone without a fitting finding for too long. `causes` has the codes that
-  /// fit the present fault. Empty: each finding fits that concerns the subject and can explain a stall.
+  /// fit the current fault. Empty: each finding fits that concerns the subject and can explain a stall.
   std::vector<std::string> judge(const std::vector<kommander::finding>& findings,
                                  const std::set<kommander::finding_code>& causes, moment now);
 
@@ -49,7 +49,7 @@ private:
     std::uint64_t position = 0;
     moment since{0};        ///< Last progress.
     moment silent_since{0}; ///< Last progress or fitting finding.
-    int silent_answers = 0;
+    int silent_responses = 0;
     bool is_counted = false;
   };
 

@@ -18,7 +18,7 @@ value_source::value_source(const plan& run) : random_{run.seed} {
     if (file.is_regular_file(unreadable) && file.file_size(unreadable) > 0 && std::ifstream{file.path()})
       paths_.push_back(file.path());
   if (paths_.empty())
-    throw std::invalid_argument{"KOMMANDER_SOAK_FILES: " + run.files + " has no readable file. Name another folder"};
+    throw std::invalid_argument{"KOMMANDER_SOAK_FILES: " + run.files + " has no readable file. Name another directory"};
   std::ranges::sort(paths_);
   std::ranges::shuffle(paths_, random_);
 }

@@ -13,7 +13,7 @@ public:
   /// Larger files give only their beginning.
   static constexpr std::size_t bytes_max = mebibyte; ///< Limit of the store for a value.
 
-  /// Throws if the plan names a folder without files.
+  /// Throws if the plan names a directory without files.
   explicit value_source(const plan& run);
 
   /// Returns the next file. The files have a random order, and repeat after the last one.

@@ -9,7 +9,7 @@ using kommander::proposal_outcome;
 using std::chrono::milliseconds;
 using std::chrono::steady_clock;
 
-// -- habits -----------------------------------------------------------------------------------------------------------
+// -- write patterns ---------------------------------------------------------------------------------------------------
 
 namespace {
 
@@ -22,7 +22,7 @@ public:
     return {{std::to_string(writes_ % 1000), "value of write " + std::to_string(writes_)}};
   }
 
-  milliseconds answered(proposal_outcome) override {
+  milliseconds responded(proposal_outcome) override {
     return pause_;
   }
 
@@ -40,8 +40,8 @@ public:
                        640 * mebibyte)},
       wants_large_{wants_large} {}
 
-  std::map<std::string, std::string> next(const account& folder) override {
-    grows_ = folder.bytes() < goal_;
+  std::map<std::string, std::string> next(const account& directory) override {
+    grows_ = directory.bytes() < goal_;
     is_large_ = wants_large_;
     std::map<std::string, std::string> values;
     auto wanted = is_large_ ? 2 * large_bytes : std::min(bytes_per_second_ / 5, large_bytes);
@@ -59,10 +59,10 @@ public:
   }
 
   /// After a stall, the writer doubles its pace until it has sent the bytes of the whole time.
-  milliseconds answered(proposal_outcome answer) override {
-    if (is_large_ && answer != proposal_outcome::not_applied)
+  milliseconds responded(proposal_outcome response) override {
+    if (is_large_ && response != proposal_outcome::not_applied)
       wants_large_ = false;
-    if (answer != proposal_outcome::applied)
+    if (response != proposal_outcome::applied)
       return 500ms;
     (grows_ ? added_ : replaced_) += files_;
     sent_ += bytes_;
@@ -107,12 +107,12 @@ using write_result = kommander::failure_or<kv::committed>;
 write_result write_and_close(caf::actor_system& system, const kommander::client_config& reach,
                              const kv::transaction& work) {
   auto client = kommander::spawn_client(system, reach).value();
-  auto answer = kv::store{system, client}.commit(work);
+  auto response = kv::store{system, client}.commit(work);
   caf::anon_send_exit(client, caf::exit_reason::user_shutdown);
-  return answer;
+  return response;
 }
 
-/// Sends the write in a session of its own to two nodes, as if the first answer was lost.
+/// Sends the write in a session of its own to two nodes, as if the first response was lost.
 write_result repeat_and_vanish(caf::actor_system& system, const kommander::client_config& reach,
                                const kv::transaction& work, std::mt19937_64& random) {
   auto microseconds = std::chrono::system_clock::now().time_since_epoch() / 1us;
@@ -125,10 +125,10 @@ write_result repeat_and_vanish(caf::actor_system& system, const kommander::clien
   auto first = random() % reach.nodes.size();
   for (auto node : {first, (first + 1) % reach.nodes.size()})
     if (auto handle = kommander::connect(system, reach.nodes[node].address, reach.connect_timeout)) {
-      if (auto answer = kommander::call(*handle, request, 12s))
+      if (auto response = kommander::call(*handle, request, 12s))
         known = kv::committed{};
       else if (!known && kommander::outcome(known.error().code) == proposal_outcome::not_applied)
-        known = answer.error();
+        known = response.error();
     }
   return known;
 }
@@ -143,8 +143,8 @@ writer::sender short_lived_clients(caf::actor_system& system, const kommander::c
 
 // -- watch ------------------------------------------------------------------------------------------------------------
 
-void folder_watch::begin() {
-  auto listener = [to = inbox_](kommander::failure_or<kv::news> next, const std::function<void()>& more) {
+void directory_watch::begin() {
+  auto listener = [to = inbox_](kommander::failure_or<kv::watch_update> next, const std::function<void()>& more) {
     std::unique_lock guard{to->mutex};
     to->changed.notify_all();
     if (!next) {
@@ -153,15 +153,15 @@ void folder_watch::begin() {
     }
     to->position = next->position;
     for (auto& each : next->events)
-      to->latest = to->items.emplace_back(std::move(each.now)).changed;
+      to->latest = to->items.emplace_back(std::move(each.current)).mod_revision;
     guard.unlock();
     more();
   };
   running_ = store_.watch({prefix_, false, inbox_->position}, listener);
 }
 
-kommander::failure_or<std::vector<kv::item>> folder_watch::changes_up_to(kv::revision wanted,
-                                                                         const std::stop_token& stop) {
+kommander::failure_or<std::vector<kv::item>> directory_watch::changes_up_to(kv::revision wanted,
+                                                                            const std::stop_token& stop) {
   if (!running_)
     begin();
   std::unique_lock guard{inbox_->mutex};
@@ -228,26 +228,26 @@ milliseconds writer::write() {
   std::unique_lock guard{mutex_};
   auto work = account_.begin(values);
   guard.unlock();
-  auto answer = send_(work);
-  auto code = answer ? kommander::status::success : answer.error().code;
+  auto response = send_(work);
+  auto code = response ? kommander::status::success : response.error().code;
   auto fate = kommander::outcome(code);
   guard.lock();
   account_.end(fate);
   tally_.acknowledged += fate == proposal_outcome::applied ? 1 : 0;
-  tally_.refused += fate == proposal_outcome::not_applied ? 1 : 0;
-  tally_.refused_for_space += code == kommander::status::disk_full ? 1 : 0;
+  tally_.rejected += fate == proposal_outcome::not_applied ? 1 : 0;
+  tally_.rejected_for_space += code == kommander::status::disk_full ? 1 : 0;
   tally_.unknown += fate == proposal_outcome::unknown ? 1 : 0;
-  tally_.last_error = answer ? "" : std::string{to_string(code)} + ": " + answer.error().message;
+  tally_.last_error = response ? "" : std::string{to_string(code)} + ": " + response.error().message;
   for (const auto& [name, value] : values)
-    tally_.sent_bytes += answer ? value.size() : 0;
-  return habit_->answered(fate);
+    tally_.sent_bytes += response ? value.size() : 0;
+  return habit_->responded(fate);
 }
 
 /// Each write changes the key with its number, so the revision of that key tells how far the watch must come.
 bool writer::read_changes(const std::stop_token& stop) {
   auto last = reader_.get(account_.number_key());
-  auto is_known = last || kv::refusal_of(last.error()) == kv::refusal::missing;
-  auto news = is_known ? watch_.changes_up_to(last ? last->changed : kv::revision{}, stop) : last.error();
+  auto is_known = last || kv::rejection_of(last.error()) == kv::rejection_code::missing;
+  auto news = is_known ? watch_.changes_up_to(last ? last->mod_revision : kv::revision{}, stop) : last.error();
   std::lock_guard guard{mutex_};
   if (!news && news.error().code == kommander::status::snapshot_required)
     throw std::runtime_error{news.error().message};

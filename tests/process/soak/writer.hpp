@@ -1,4 +1,4 @@
-/// Clients of the store. Each has a thread and a folder, and checks each of its writes against a watch of the folder.
+/// Clients of the store. Each has a thread and a key group, and checks each of its writes against a watch of the key group.
 #pragma once
 
 #include "examples/kv/kv.hpp"
@@ -13,16 +13,16 @@
 
 namespace soak {
 
-/// Content and pace of the writes to a folder. Only the thread of the writer calls it.
+/// Content and pace of the writes to a key group. Only the thread of the writer calls it.
 class habit {
 public:
   virtual ~habit() = default;
 
   /// Returns the values of the next write by their names.
-  virtual std::map<std::string, std::string> next(const account& folder) = 0;
+  virtual std::map<std::string, std::string> next(const account& directory) = 0;
 
-  /// Takes the answer, and returns the time between the beginnings of this write and the next one.
-  virtual std::chrono::milliseconds answered(kommander::proposal_outcome answer) = 0;
+  /// Takes the response, and returns the time between the beginnings of this write and the next one.
+  virtual std::chrono::milliseconds responded(kommander::proposal_outcome response) = 0;
 };
 
 /// Writes a small value after each `pause`. The keys repeat after a thousand.
@@ -32,11 +32,11 @@ std::unique_ptr<habit> small_values(std::chrono::milliseconds pause);
 /// the next write has two values with 1.25 MiB in all. The flag ends when a node has accepted it.
 std::unique_ptr<habit> growing_files(const plan& run, std::atomic<bool>& wants_large);
 
-/// Figures of a writer.
+/// Statistics of a writer.
 struct tally {
   std::uint64_t acknowledged = 0;
-  std::uint64_t refused = 0;
-  std::uint64_t refused_for_space = 0; ///< Those of `refused` with `status::disk_full`.
+  std::uint64_t rejected = 0;
+  std::uint64_t rejected_for_space = 0; ///< Those of `rejected` with `status::disk_full`.
   std::uint64_t unknown = 0;
   std::uint64_t sent_bytes = 0;   ///< Values of the acknowledged writes.
   std::uint64_t stored_bytes = 0; ///< Present values.
@@ -45,10 +45,10 @@ struct tally {
   std::string last_error;         ///< Error of the last request. Empty: it has succeeded.
 };
 
-/// Collects the changes of a folder for one thread.
-class folder_watch {
+/// Collects the changes of a key group for one thread.
+class directory_watch {
 public:
-  folder_watch(kv::store store, std::string prefix) : store_{std::move(store)}, prefix_{std::move(prefix)} {}
+  directory_watch(kv::store store, std::string prefix) : store_{std::move(store)}, prefix_{std::move(prefix)} {}
 
   /// Returns the changes since the last call, once they include revision `wanted`. After an error, the next call
   /// continues without a gap. The watch begins with the first success.
@@ -60,7 +60,7 @@ private:
     std::condition_variable_any changed;
     std::vector<kv::item> items;
     kv::revision latest;
-    std::string position; ///< Empty before the first news.
+    std::string position; ///< Empty before the first update.
     std::optional<kommander::failure> ended;
   };
 
@@ -76,7 +76,7 @@ class writer {
 public:
   using sender = std::function<kommander::failure_or<kv::committed>(const kv::transaction&)>;
 
-  /// `reader` watches the changes, and `send` carries out the writes.
+  /// `reader` watches the changes, and `send` executes the writes.
   writer(std::string prefix, kommander::partition_id partition, std::unique_ptr<habit> how, kv::store reader,
          sender send);
 
@@ -88,7 +88,7 @@ public:
     return partition_;
   }
 
-  /// Throws if the writer has found a lost or repeated write.
+  /// Throws if the writer has found a lost or duplicated write.
   [[nodiscard]] tally count() const;
 
   /// See `account::compare`.
@@ -99,7 +99,7 @@ public:
     is_writing_ = false;
   }
 
-  /// Ends the thread after its present request, without waiting.
+  /// Ends the thread after its current request, without waiting.
   void end() noexcept {
     thread_.request_stop();
   }
@@ -107,12 +107,12 @@ public:
 private:
   void run(const std::stop_token& stop);
   std::chrono::milliseconds write();
-  bool read_changes(const std::stop_token& stop); ///< Returns false if the store does not answer.
+  bool read_changes(const std::stop_token& stop); ///< Returns false if the store does not respond.
 
   kommander::partition_id partition_;
   std::unique_ptr<habit> habit_;
   kv::store reader_;
-  folder_watch watch_;
+  directory_watch watch_;
   sender send_;
   std::atomic<bool> is_writing_{true};
   mutable std::mutex mutex_; ///< Protects the fields below. Only the thread changes them.

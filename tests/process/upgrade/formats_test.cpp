@@ -111,7 +111,7 @@ named_samples samples_between_nodes() {
   node_status node;
   node.partitions.emplace_back().peers.emplace_back();
   node.disconnected = {raft_id{2}};
-  node.refusals = {"reason"};
+  node.rejections = {"reason"};
   node.wal_write_milliseconds = 7;
   all["node_status"] = {std::string{encode(node, 1).view()}, [](const bytes& input) {
                           auto found = decode_node_status(input);
@@ -174,11 +174,11 @@ named_samples samples(caf::actor_system& system) {
   all["node_reply"] =
     sample_of(node_reply{control_result{status::success, log_index{5}, raft_id{1}, "reason"}}, decode_node_reply);
   hosted_record hosted;
-  hosted.seen = map_version{7};
+  hosted.last_map = map_version{7};
   hosted.partitions.emplace(partition_id{}, hosted_partition{});
   const auto state = system_state();
   for (const auto& partition : state.map().map().partitions)
-    hosted.partitions.emplace(partition.id, hosted_partition{birth_of(partition)});
+    hosted.partitions.emplace(partition.id, hosted_partition{initial_info_of(partition)});
   hosted.partitions.erase(partition_id{});
   all["hosted_record"] = sample_of(hosted, [](const bytes& x) { return decode_hosted_record(std::string{x.view()}); });
   all["known_starts"] = sample_of(known_starts{{raft_id{7}, {3, 99, 2}}}, [](const bytes& x) {
@@ -193,7 +193,7 @@ named_samples samples(caf::actor_system& system) {
   all["introduction"] = {net::encode_introduction({"10.0.0.1", 4000}, {raft_id{7}, 8, 2, {5, 6}, {1, 0}}),
                          [](const bytes& x) {
                            auto found = net::decode_introduction(x);
-                           return found ? net::encode_introduction(found->address, found->card) : std::string{};
+                           return found ? net::encode_introduction(found->address, found->identity) : std::string{};
                          }};
   for (auto more : {samples_by_caf(system), test::samples_of_each_kind(), test::samples_of_the_client_port(system),
                     test::samples_of_services(), test::samples_of_small_formats()})
@@ -250,7 +250,7 @@ std::size_t run_node(const std::string& log, std::size_t more) {
      }}};
   nodes.start_all();
   for (std::size_t i = 0; i < more; ++i)
-    nodes.propose_surely(partition_id{1 + i % 2}, "Order", std::to_string(i));
+    nodes.propose_with_retry(partition_id{1 + i % 2}, "Order", std::to_string(i));
   nodes.wait_until([&] { return *count >= more; }, "the entries are applied");
   nodes.scheduler.run_for(std::chrono::seconds{1});
   nodes.stop(1);

@@ -11,7 +11,7 @@
 
 #include "actors/client/feed_core.hpp"
 #include "actors/common/entry_line.hpp"
-#include "actors/durable/questions.hpp"
+#include "actors/durable/admin/queries.hpp"
 #include "actors/durable/rows.hpp"
 #include "actors/peers/node_request.hpp"
 #include "actors/replicated/map_command.hpp"
@@ -20,6 +20,7 @@
 #include "net/client/client_types.hpp"
 #include "net/discovery/packet.hpp"
 #include "net/middleman/client_guard.hpp"
+#include "tests/process/upgrade/former_names.hpp"
 #include "tests/unit/net/channel/secret_ends.hpp"
 
 namespace kommander::test {
@@ -43,32 +44,33 @@ void add_kinds(named_samples& all, const std::string& name, const std::vector<Va
 // New values go to the end of these three lists, because their numbers name the samples.
 
 std::vector<node_request> requests() {
-  return {control_proposal{partition_id{4}, bytes{"step"}},
-          range_export{{operation_id{9}, partition_id{1}, partition_id{2}, false, {}, true}, 3, bytes{"k"}, 500},
-          group_request{partition_id{5}, true, {one, two}, {three}, roster_version{9}},
-          group_request{partition_id{5}, true, {one}, {two}, {}, map_version{8}},
-          member_request{bytes{"joins"}},
-          handover_request{partition_id{7}, two},
-          leader_load_request{},
-          progress_request{three},
-          founding_request{{one, two}, {77, {raft_id{(9ull << 32) + 1}, raft_id{(9ull << 32) + 2}}}, 5, {"a:1", "b:2"}},
-          forwarded_request{checkpoint{partition_id{6}}},
-          status_request{{partition_id{1}, partition_id{700}}, false, true},
-          read_applied{cursor, log_index{30}, 1000, 2, false}};
+  return {
+    control_proposal{partition_id{4}, bytes{"step"}},
+    range_export{{operation_id{9}, partition_id{1}, partition_id{2}, false, {}, true}, 3, bytes{"k"}, 500},
+    group_request{partition_id{5}, true, {one, two}, {three}, roster_version{9}},
+    group_request{partition_id{5}, true, {one}, {two}, {}, map_version{8}},
+    member_request{bytes{"joins"}},
+    leader_transfer_request{partition_id{7}, two},
+    leader_load_request{},
+    progress_request{three},
+    bootstrap_request{{one, two}, {77, {raft_id{(9ull << 32) + 1}, raft_id{(9ull << 32) + 2}}}, 5, {"a:1", "b:2"}},
+    forwarded_request{checkpoint{partition_id{6}}},
+    status_request{{partition_id{1}, partition_id{700}}, false, true},
+    read_applied{cursor, log_index{30}, 1000, 2, false}};
 }
 
 std::vector<node_reply> replies() {
   const auto ok = status::success;
-  const propose_result refusal{
-    status::refused, {7, 1}, log_index{3}, {}, "no", 0, bytes{"a"}, {{bytes{"a"}}, {bytes{"no"}, true}}};
+  const propose_result rejection{
+    status::rejected, {7, 1}, log_index{3}, {}, "no", 0, bytes{"a"}, {{bytes{"a"}}, {bytes{"no"}, true}}};
   return {control_result{status::node_is_not_leader, {}, two, "why"},
           range_part{ok, one, {}, bytes{"sessions"}, bytes{"data"}, bytes{"cursor"}, false, true, 2},
           group_report{ok, one, {}, true, {one, two}, {three}, {{two, 4, true}, {three, 7, false, 900, "its disk"}}},
           load_report{ok, two, {}, true, {{partition_id{2}, 3600, 1200}}, 5, false, true},
-          progress_report{ok, one, {}, 3, 200, std::chrono::milliseconds{40}, "hindrance"},
-          founding_reply{ok, raft_id{(9ull << 32) + 1}, {}, {77, {raft_id{(9ull << 32) + 1}}}, 6},
+          progress_report{ok, one, {}, 3, 200, std::chrono::milliseconds{40}, "blocker"},
+          bootstrap_reply{ok, raft_id{(9ull << 32) + 1}, {}, {77, {raft_id{(9ull << 32) + 1}}}, 6},
           forwarded_reply{status::node_is_not_leader, two, "why", {}},
-          forwarded_reply{status::refused, one, {}, refusal},
+          forwarded_reply{status::rejected, one, {}, rejection},
           forwarded_reply{ok, one, {}, propose_batch_result{{propose_result{ok, {7, 1}, log_index{3}, {}, {}}}}},
           forwarded_reply{ok, one, {}, query_result{ok, bytes{"5"}, log_index{9}, {}, {}, {}}},
           forwarded_reply{ok, one, {}, worker_result{ok, bytes{"sent"}}},
@@ -109,7 +111,7 @@ std::string name_of_type() {
 
 template <class... Types>
 named_samples client_samples(caf::actor_system& system) {
-  return {{name_of_type<Types>(), client_sample(system, Types{})}...};
+  return {{former_type_name(name_of_type<Types>()), client_sample(system, Types{})}...};
 }
 
 /// Returns the names of each message's fields, in their order on the wire. Default values do not show two swapped fields.
@@ -124,7 +126,13 @@ named_samples orders_of_fields() {
     std::erase(text, ' ');
     text.erase(0, text.find('(') + 1);
     auto type = text.substr(0, text.find_first_of(",)"));
-    all["fields_of_" + type] = {text, [text](const bytes&) { return text; }};
+    for (auto at = text.find("x."); at != std::string::npos; at = text.find("x.", at + 2)) {
+      auto field = text.substr(at + 2, text.find_first_of(",)", at) - at - 2);
+      text.replace(at + 2, field.size(), former_field_name(type, field));
+    }
+    auto former = unqualified(former_type_name("kommander::" + type));
+    text.replace(0, type.size(), former);
+    all["fields_of_" + former] = {text, [text](const bytes&) { return text; }};
   }
   return all;
 }
@@ -134,7 +142,8 @@ template <class T>
 void fill(T& value, std::string_view name) {
   auto number = std::accumulate(name.begin(), name.end(), 0u);
   if constexpr (detail::has_fields<T>) {
-    for_each_field(value, [](const char* field, auto& member) { test::fill(member, field); });
+    for_each_field(
+      value, [](const char* field, auto& member) { test::fill(member, former_field_name(name_of_type<T>(), field)); });
   } else if constexpr (std::is_same_v<T, bool>) {
     value = number % 2 == 0;
   } else if constexpr (std::is_enum_v<T>) {
@@ -167,7 +176,7 @@ template <class T>
 void add_filled(named_samples& all) {
   auto add = [&]<class Content>(Content content) {
     test::fill(content, "content");
-    all[name_of_type<Content>()] = sample_of_fields(T{content});
+    all[former_type_name(name_of_type<Content>())] = sample_of_fields(T{content});
   };
   if constexpr (detail::is_instance<T, std::variant>)
     [&]<class... Kinds>(std::type_identity<std::variant<Kinds...>>) { (add(Kinds{}), ...); }(std::type_identity<T>{});
@@ -222,11 +231,11 @@ named_samples samples_of_the_client_port(caf::actor_system& system) {
     operation_info, member_info, cluster_roster, former_member, partition_map, change_partitions, create_partition,
     remove_partition, split_partition, merge_partitions, change_result, get_membership, peer_contact, change_membership,
     membership_result, operation_result, get_status, get_partition_status, get_settings, setting_value, node_settings,
-    get_metrics, node_metrics, partition_load, split_basis, blocked_resize, stalled_work, figure_column, figure_row,
-    figure_table, reported_problem, application_report, audit_line, resting_replica, finding, member_diagnosis,
+    get_metrics, node_metrics, partition_load, split_basis, blocked_resize, stalled_work, metric_column, metric_row,
+    metric_table, reported_problem, application_report, audit_line, quiesced_replica, finding, member_diagnosis,
     partition_diagnosis, stop_verdict, get_diagnosis, diagnosis, log_cursor, read_applied, applied_page,
     transfer_leadership, membership, peer_status, partition_status, node_status>(system);
-  for (const auto& types : {net::client_request_types(), net::client_answer_types()})
+  for (const auto& types : {net::client_request_types(), net::client_response_types()})
     for (const auto& name : types)
       if (!all.contains(name))
         CAF_ERROR("the type " << name << " crosses the client port, but has no sample: add it to the list");
@@ -236,11 +245,11 @@ named_samples samples_of_the_client_port(caf::actor_system& system) {
 
 named_samples samples_of_services() {
   using namespace durable;
-  return filled_samples<step, actor_record, batch_receipt, key_row, link_row, inbox_receipt, timer_row, effect_row,
-                        dead_letter, garbage_row, detail::table_head, host_task, batch_result, acknowledgement,
-                        store_question, pulled, inspection_question, listed_part, counted_part, actor_details,
-                        kv::wire::command, kv::wire::receipt, kv::wire::question, kv::wire::part, kv::lease_info,
-                        guarded_value>();
+  return filled_samples<write_set, actor_record, request_receipt, idempotency_row, channel_row, inbox_receipt,
+                        timer_row, effect_row, dead_letter, garbage_row, detail::table_head, host_task,
+                        request_batch_result, acknowledgement, store_query, pull_response, inspection_query,
+                        list_response, count_response, actor_details, kv::wire::command, kv::wire::receipt,
+                        kv::wire::read_query, kv::wire::list_response, kv::lease_info, guarded_value>();
 }
 
 named_samples samples_of_small_formats() {

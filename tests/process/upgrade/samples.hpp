@@ -12,7 +12,7 @@ namespace kommander::test {
 
 struct sample {
   std::string content;
-  /// Decodes and encodes again. Empty: refused.
+  /// Decodes and encodes again. Empty: rejected.
   std::function<std::string(const bytes&)> repeat;
 };
 

@@ -26,11 +26,11 @@ bool must_write(const std::string& name) {
   return std::getenv("KOMMANDER_UPDATE") != nullptr && !std::filesystem::exists(archive_of(name));
 }
 
-/// `mode`: "-cJf" packs the folder, and "-xf" unpacks into it.
-void run_tar(const std::string& mode, const std::string& name, const std::string& folder) {
+/// `mode`: "-cJf" packs the directory, and "-xf" unpacks into it.
+void run_tar(const std::string& mode, const std::string& name, const std::string& directory) {
   temporary_directory scratch;
-  std::filesystem::create_directories(folder);
-  auto done = run_program(scratch, {"/bin/tar", mode, archive_of(name), "--no-same-owner", "-C", folder, "."});
+  std::filesystem::create_directories(directory);
+  auto done = run_program(scratch, {"/bin/tar", mode, archive_of(name), "--no-same-owner", "-C", directory, "."});
   CAF_CHECK_EQUAL(done.output, "");
   CAF_REQUIRE(done.end == ending{});
 }
@@ -136,11 +136,11 @@ void purse::on(const pay_out& order, kommander::context& here) {
   here.emit(letter{order.cents});
 }
 
-/// Node with the durable actors in a folder. Without `delivers`, its effects fail and stay open.
+/// Node with the durable actors in a directory. Without `delivers`, its effects fail and stay open.
 struct purse_node {
-  purse_node(const std::string& folder, bool delivers) {
+  purse_node(const std::string& directory, bool delivers) {
     auto settings = kommander::raft_config::quick();
-    settings.data_dir = folder;
+    settings.data_dir = directory;
     kommander::durable_options options;
     options.key_retention = std::chrono::years{10}; // the maximum
     options.on_effect<letter>([this, delivers](const letter& news, const kommander::effect_info&) {
@@ -161,8 +161,8 @@ struct purse_node {
   /// Returns -1 for an error.
   template <class Message, class... Key>
   std::int64_t ask(const std::string& name, const Message& message, Key... key) {
-    auto answer = kommander::call(purses->actor<purse>(name, key...), message);
-    return answer ? *answer : -1;
+    auto response = kommander::call(purses->actor<purse>(name, key...), message);
+    return response ? *response : -1;
   }
 
   std::atomic<std::int64_t> in_letters = 0;

@@ -76,17 +76,17 @@ CAF_TEST(servers move to the next release under load and one returns meanwhile) 
     change_release(servers, user, 2, next);
     CAF_CHECK(await_formats(user, {3, 3, 3}));
 
-    // From now on, the new entry is possible, and the way back is closed.
+    // From now on the new entry can be written, and a downgrade is impossible.
     CAF_CHECK_EQUAL(user.change(1, prefer_zone("next")).reason, "");
     for (std::size_t i = 0; i < servers.size(); ++i)
       change_release(servers, user, i, next);
     CAF_CHECK(servers.terminate(2) == ending{});
     auto line = servers.command_line(2);
     line.front() = present;
-    auto refused = run_program(servers.scratch(), line);
-    CAF_MESSAGE(refused.output);
-    CAF_CHECK(refused.end == (ending{cannot_run, 0}));
-    CAF_CHECK(refused.says("the log has format 3, but this release reads only formats 1 to 2"));
+    auto rejected = run_program(servers.scratch(), line);
+    CAF_MESSAGE(rejected.output);
+    CAF_CHECK(rejected.end == (ending{cannot_run, 0}));
+    CAF_CHECK(rejected.says("the log has format 3, but this release reads only formats 1 to 2"));
     line.emplace_back("--check");
     CAF_CHECK(run_program(servers.scratch(), line).end == (ending{cannot_run, 0}));
     servers.start(2);

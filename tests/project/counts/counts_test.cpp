@@ -14,11 +14,12 @@ using namespace kommander::test;
 
 namespace {
 
-/// Runs commands with the functions of counts.sh, in a folder with this file "input".
+/// Runs commands with the functions of counts.sh, in a directory with this file "input".
 shell_result run_on(const std::string& input, const std::string& commands) {
-  temporary_directory folder;
-  std::ofstream{folder / "input"} << input;
-  return run_shell(". '" KOMMANDER_SOURCE_DIR "/tests/support/counts.sh' && cd '" + folder.path() + "' && " + commands);
+  temporary_directory directory;
+  std::ofstream{directory / "input"} << input;
+  return run_shell(". '" KOMMANDER_SOURCE_DIR "/tests/support/counts.sh' && cd '" + directory.path() + "' && "
+                   + commands);
 }
 
 std::string count_of(const std::string& log, int exit_status = 0) {
@@ -92,7 +93,7 @@ CAF_TEST(a sum fails only for failed tests) {
   CAF_CHECK_NOT_EQUAL(bad.status, 0);
 }
 
-CAF_TEST(a run that breaks off counts as one failed test) {
+CAF_TEST(an aborted run counts as one failed test) {
   auto sum_with = [](const std::string& second_run) {
     return run_on("text\n5 passed, 0 failed, 1 skipped\n", "{ run_counted sums cat input; run_counted sums sh -c '"
                                                              + second_run + "'; } >/dev/null; add_counts <sums")

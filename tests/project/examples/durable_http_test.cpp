@@ -19,7 +19,7 @@ using namespace http_test;
 namespace {
 
 struct bank_node {
-  test::temporary_directory folder{true};
+  test::temporary_directory directory{true};
   test::middleman_config config;
   caf::actor_system system{config};
   raft_config settings;
@@ -43,8 +43,8 @@ httplib::Headers as(const std::string& name) {
 struct three_banks {
   three_banks() {
     std::string lines = "* write\n";
-    for (std::string right : {"monitor", "read", "write"})
-      lines += test::credential_line(right + "-only", right, right + "-0123456789abcdef");
+    for (std::string permission : {"monitor", "read", "write"})
+      lines += test::credential_line(permission + "-only", permission, permission + "-0123456789abcdef");
     lines += test::credential_line("shop", "write", "shop-0123456789abcdef", "prefix=ann/");
     auto common = raft_config::quick();
     common.host = test::own_address();
@@ -55,10 +55,10 @@ struct three_banks {
     for (std::size_t i = 0; i < 3; ++i) {
       auto& settings = nodes[i].settings = common;
       settings.node_name = "n" + std::to_string(i + 1);
-      settings.data_dir = nodes[i].folder / "data";
+      settings.data_dir = nodes[i].directory / "data";
       settings.http_port = test::next_port();
       settings.client_port = test::next_port();
-      settings.security.credentials_file = test::write_credentials(nodes[i].folder / "credentials", lines);
+      settings.security.credentials_file = test::write_credentials(nodes[i].directory / "credentials", lines);
       auto started = start_bank(nodes[i].system, settings);
       if (!started)
         CAF_FAIL(started.error().message);
@@ -68,21 +68,22 @@ struct three_banks {
     described.emplace(request(1, "GET", "/openapi.json").text);
   }
 
-  /// Compares each answer with the description.
-  web_answer request(std::size_t at, const std::string& method, const std::string& path, const std::string& body = {},
-                     const httplib::Headers& headers = {}) {
+  /// Compares each response with the description.
+  web_response request(std::size_t at, const std::string& method, const std::string& path, const std::string& body = {},
+                       const httplib::Headers& headers = {}) {
     httplib::Client client{nodes[at].settings.host, nodes[at].settings.http_port};
     client.set_read_timeout(std::chrono::minutes{1});
-    auto answer = read_answer(method == "GET"    ? client.Get(path, headers)
-                              : method == "POST" ? client.Post(path, headers, body, "application/json")
-                                                 : client.Delete(path, headers));
-    CAF_MESSAGE(method << " " << path << ": " << answer.text.substr(0, 500));
+    auto response = read_response(method == "GET"    ? client.Get(path, headers)
+                                  : method == "POST" ? client.Post(path, headers, body, "application/json")
+                                                     : client.Delete(path, headers));
+    CAF_MESSAGE(method << " " << path << ": " << response.text.substr(0, 500));
     if (described)
-      CAF_CHECK_EQUAL(described->check(method, path, answer.status, answer.type, answer.text), "");
-    return answer;
+      CAF_CHECK_EQUAL(described->check(method, path, response.status, response.type, response.text), "");
+    return response;
   }
 
-  web_answer send(const std::string& name_and_message, const std::string& body, const httplib::Headers& headers = {}) {
+  web_response send(const std::string& name_and_message, const std::string& body,
+                    const httplib::Headers& headers = {}) {
     return request(0, "POST", "/v1/actors/account/" + name_and_message, body, headers);
   }
 
@@ -138,8 +139,8 @@ struct three_banks {
   std::optional<test::openapi> described;
 };
 
-bool fails(const web_answer& answer, int status, const std::string& outcome, const std::string& words) {
-  return answer.status == status && answer.content.at("outcome") == outcome && test::contains(answer.text, words);
+bool fails(const web_response& response, int status, const std::string& outcome, const std::string& words) {
+  return response.status == status && response.content.at("outcome") == outcome && test::contains(response.text, words);
 }
 
 struct stranger {
@@ -150,11 +151,11 @@ KOMMANDER_DURABLE(stranger, freeze)
 
 } // namespace
 
-CAF_TEST(an offer of a type that the node does not host is refused at the start) {
+CAF_TEST(exposing a type that the node does not host is rejected at startup) {
   bank_node alone;
   auto settings = raft_config::quick();
   settings.node_name = "n1";
-  settings.data_dir = alone.folder / "data";
+  settings.data_dir = alone.directory / "data";
   auto started = spawn_durable<account>(alone.system, settings, durable_options{}.offer_http<stranger, freeze>());
   CAF_CHECK(!started && test::contains(started.error().message, "offer_http names the type stranger"));
 }
@@ -179,13 +180,13 @@ CAF_TEST(the commands of the pages work after the leader has failed) {
     [&] { return request(2, "GET", "/v1/actors/account/eu%2Fbob").content["state"]["balance"] == 70; }));
 }
 
-CAF_TEST(a key makes a repetition at another node safe and wrong requests change nothing) {
+CAF_TEST(a key makes a retry at another node safe and wrong requests change nothing) {
   const httplib::Headers key{{"Idempotency-Key", "k"}};
   for (std::size_t at = 0; at < 3; ++at)
-    CAF_CHECK(request(at, "POST", "/v1/actors/account/ann/deposit", R"({"cents":"5"})", key).content["answer"] == 5);
+    CAF_CHECK(request(at, "POST", "/v1/actors/account/ann/deposit", R"({"cents":"5"})", key).content["response"] == 5);
   CAF_CHECK(fails(send("ann/deposit", R"({"cents":6})", key), 400, "not_applied", "key"));
   CAF_CHECK(fails(send("ann/deposit", R"({"cent":6})"), 400, "not_applied", "unknown field"));
-  CAF_CHECK(fails(send("ann/transfer", R"({"to":"bob","cents":6})"), 422, "refused", "not enough money"));
+  CAF_CHECK(fails(send("ann/transfer", R"({"to":"bob","cents":6})"), 422, "rejected", "not enough money"));
   CAF_CHECK(fails(send("ann/steal", "{}"), 404, "not_applied", "It offers deposit, freeze, transfer"));
   CAF_CHECK(fails(request(0, "POST", "/v1/actors/vault/ann/deposit"), 404, "not_applied",
                   "It offers none of this type, but some of the types account"));
@@ -203,7 +204,7 @@ CAF_TEST(a key makes a repetition at another node safe and wrong requests change
   CAF_CHECK(request(2, "GET", "/v1/actors/account/ann").content["state"]["balance"] == 5);
 }
 
-CAF_TEST(pages and the tool reach names with any bytes) {
+CAF_TEST(pages and kommanderctl reach names with any bytes) {
   for (std::string name : {"%1B%5Bm", "a%20b%2B%26%25", "a%2Fb", "list", "%FF"})
     CAF_REQUIRE(send(name + "/deposit", R"({"cents":1})").status == 200);
   auto names = json::array();
@@ -224,7 +225,7 @@ CAF_TEST(pages and the tool reach names with any bytes) {
   CAF_CHECK(ends(1, "vault", "list vault"));
 }
 
-CAF_TEST(each route needs its right and a credential with prefixes gets only the counts) {
+CAF_TEST(each route needs its permission and a credential with prefixes gets only the counts) {
   CAF_REQUIRE(send("ann/deposit", R"({"cents":1})").status == 200);
   for (std::string name : {"monitor", "read", "write", "shop"}) {
     CAF_CHECK_EQUAL(request(2, "GET", "/v1/actors", {}, as(name)).status, 200);
@@ -257,8 +258,8 @@ CAF_TEST(only a writer retries or deletes a dead letter and each id works once) 
   caf::actor_system own{own_config};
   const auto& entered = nodes[2].settings;
   auto remote = connect_durable(own, {.nodes = {{.address = {entered.host, entered.client_port}}}}).value();
-  CAF_CHECK(call(remote.inspector(), delete_problem{ids[4]}).ok() && has_audit_line("order to delete", ids[4]));
-  CAF_CHECK(!call(remote.inspector(), retry_problem{ids[4]}) && has_audit_line("order to retry", ids[4]));
+  CAF_CHECK(call(remote.inspector(), delete_problem{ids[4]}).ok() && has_audit_line("request to delete", ids[4]));
+  CAF_CHECK(!call(remote.inspector(), retry_problem{ids[4]}) && has_audit_line("request to retry", ids[4]));
   CAF_REQUIRE(test::eventually([&] { return request(0, "GET", "/v1/actors").content["types"][0]["outbox"] == 0; }));
   CAF_CHECK(request(2, "GET", "/v1/actors/account/bob").content["state"]["balance"] == 20);
   CAF_CHECK(request(2, "GET", "/v1/actor-problems").content["problems"].empty());
@@ -269,14 +270,14 @@ CAF_TEST(each view shows dead letters and the code of the page retries them afte
   nodes[0].stop_now();
   test::shell_result shown;
   CAF_REQUIRE(test::eventually([&] { return (shown = shell("kommanderctl status")).says("Dead letters of account"); }));
-  CAF_CHECK(shown.says("Figures of \"durable\"") && shown.says("DEAD LETTERS"));
+  CAF_CHECK(shown.says("Metrics of \"durable\"") && shown.says("DEAD LETTERS"));
   CAF_CHECK(test::eventually([&] {
-    auto figures = json::parse(shell("kommanderctl status --json").output).at("figures").at("durable").at(0);
+    auto figures = json::parse(shell("kommanderctl status --json").output).at("metrics").at("durable").at(0);
     return figures.at("type") == "account" && figures.at("actors") == 2 && figures.at("dead_letters") == 3;
   }));
-  CAF_CHECK(request(1, "GET", "/v1/status").content["figures"][0]["rows"][0]["key"] == "account");
+  CAF_CHECK(request(1, "GET", "/v1/status").content["metrics"][0]["rows"][0]["key"] == "account");
   CAF_CHECK(test::eventually(
-    [&] { return request(1, "GET", "/v1/cluster").content["figures"][0]["rows"][0]["values"][11] == 3; }));
+    [&] { return request(1, "GET", "/v1/cluster").content["metrics"][0]["rows"][0]["values"][11] == 3; }));
   CAF_REQUIRE(request(1, "POST", "/v1/actors/account/bob/freeze", R"({"on":false})").status == 200);
   CAF_CHECK((retry_dead_letters({nodes[2].node, std::chrono::seconds{30}}).value() == 3));
   CAF_CHECK(

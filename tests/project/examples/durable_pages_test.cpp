@@ -30,15 +30,15 @@ namespace releases_page {
 
 namespace {
 
-template <class Answer>
-Answer answer_in(const kommander::failure_or<Answer>& found) {
+template <class Response>
+Response response_in(const kommander::failure_or<Response>& found) {
   if (!found)
     CAF_FAIL(found.error().message);
   return *found;
 }
 
-template <class Answer>
-bool ends_with(status code, const kommander::failure_or<Answer>& found) {
+template <class Response>
+bool ends_with(status code, const kommander::failure_or<Response>& found) {
   return !found && found.error().code == code;
 }
 
@@ -52,7 +52,7 @@ struct full_bank {
 
   /// The page has no read, so this adds a cent.
   std::int64_t balance_after_a_cent(const std::string& name) {
-    return answer_in(nodes.call<account>(name, messages_page::deposit{1}));
+    return response_in(nodes.call<account>(name, messages_page::deposit{1}));
   }
 
   void replace_leader() {
@@ -68,14 +68,14 @@ struct full_bank {
 
 } // namespace
 
-CAF_TEST(the first account keeps its deposits through a failover and refuses a wrong one) {
+CAF_TEST(the first account keeps its deposits through a failover and rejects a wrong one) {
   using namespace first_page;
   durable_cluster<account> bank;
-  CAF_CHECK_EQUAL(answer_in(bank.call<account>("ann", deposit{500})), 500);
+  CAF_CHECK_EQUAL(response_in(bank.call<account>("ann", deposit{500})), 500);
   bank.crash(bank.leader_of<account>("ann"));
-  CAF_CHECK(ends_with(status::refused, bank.call<account>("ann", deposit{0})));
-  CAF_CHECK_EQUAL(answer_in(bank.call<account>("ann", get_balance{})), 500);
-  CAF_CHECK_EQUAL(answer_in(bank.call<account>("bob", get_balance{})), 0);
+  CAF_CHECK(ends_with(status::rejected, bank.call<account>("ann", deposit{0})));
+  CAF_CHECK_EQUAL(response_in(bank.call<account>("ann", get_balance{})), 500);
+  CAF_CHECK_EQUAL(response_in(bank.call<account>("bob", get_balance{})), 0);
 }
 
 // `book` blocks, so it needs real threads.
@@ -92,7 +92,7 @@ CAF_TEST(a payment is booked once) {
   CAF_CHECK(book(*bank, "first", 5));
   CAF_CHECK(!book(*bank, "first", 6));
   CAF_CHECK(book(*bank, "second", 10));
-  CAF_CHECK_EQUAL(answer_in(kommander::call(bank->actor<account>("ann"), get_balance{})), 15);
+  CAF_CHECK_EQUAL(response_in(kommander::call(bank->actor<account>("ann"), get_balance{})), 15);
   CAF_CHECK(kommander::call(bank->node(), kommander::stop{}).ok());
 }
 
@@ -101,30 +101,30 @@ CAF_TEST(the second release reads the old accounts and an old leader keeps its n
   durable_cluster<first_page::account> bank;
   auto lead = [&](std::size_t node) { bank.move_leader(bank.partition_of<next::account>("ann"), node); };
   auto upgrade = [&](std::size_t node) { bank.install(node, kommander::testing::release_of<next::account>()); };
-  CAF_CHECK_EQUAL(answer_in(bank.call<first_page::account>("ann", first_page::deposit{500})), 500);
+  CAF_CHECK_EQUAL(response_in(bank.call<first_page::account>("ann", first_page::deposit{500})), 500);
   upgrade(1);
   lead(1);
-  CAF_CHECK_EQUAL(answer_in(bank.call<next::account>("ann", next::get_note{})), "none");
-  CAF_CHECK_EQUAL(answer_in(bank.call<next::account>("ann", next::deposit{20, "rent"})), 520);
+  CAF_CHECK_EQUAL(response_in(bank.call<next::account>("ann", next::get_note{})), "none");
+  CAF_CHECK_EQUAL(response_in(bank.call<next::account>("ann", next::deposit{20, "rent"})), 520);
   lead(2);
   CAF_CHECK(ends_with(status::unknown_fields, bank.call<first_page::account>("ann", first_page::deposit{1})));
   upgrade(2);
   upgrade(3);
-  CAF_CHECK_EQUAL(answer_in(bank.call<first_page::account>("ann", first_page::deposit{1})), 521);
-  CAF_CHECK_EQUAL(answer_in(bank.call<next::account>("ann", next::get_note{})), "rent");
+  CAF_CHECK_EQUAL(response_in(bank.call<first_page::account>("ann", first_page::deposit{1})), 521);
+  CAF_CHECK_EQUAL(response_in(bank.call<next::account>("ann", next::get_note{})), "rent");
   bank.check_replicas();
 }
 
 CAF_TEST_FIXTURE_SCOPE(messages_page_tests, full_bank)
 
-CAF_TEST(a transfer arrives through a failover and a refused one returns) {
+CAF_TEST(a transfer arrives through a failover and a rejected one returns) {
   using namespace messages_page;
   CAF_CHECK(ann(deposit{50'000}).ok());
-  nodes.wait_until_quiet();
+  nodes.wait_until_idle();
   CAF_CHECK(ann(transfer{"bob", 300}).ok());
   CAF_CHECK(ann(transfer{"bob", 20'000}).ok());
   replace_leader();
-  nodes.wait_until_quiet();
+  nodes.wait_until_idle();
   CAF_CHECK(mails.str().substr(32) == " to ann: 50000 cents\n");
   CAF_CHECK_EQUAL(balance_after_a_cent("ann"), 49'701);
   CAF_CHECK_EQUAL(balance_after_a_cent("bob"), 301);
@@ -136,13 +136,13 @@ CAF_TEST(a reservation expires after a failover unless it is captured) {
   CAF_CHECK(ann(deposit{100}).ok());
   CAF_CHECK(ann(reserve{"hotel", 60}).ok());
   CAF_CHECK(ann(reserve{"car", 30}).ok());
-  CAF_CHECK(ends_with(status::refused, ann(reserve{"boat", 30})));
+  CAF_CHECK(ends_with(status::rejected, ann(reserve{"boat", 30})));
   CAF_CHECK(ann(capture{"car"}).ok());
   replace_leader();
   nodes.run_for(14min);
   CAF_CHECK_EQUAL(balance_after_a_cent("ann"), 11);
   nodes.run_for(2min);
-  CAF_CHECK(ends_with(status::refused, ann(capture{"hotel"})));
+  CAF_CHECK(ends_with(status::rejected, ann(capture{"hotel"})));
   CAF_CHECK_EQUAL(balance_after_a_cent("ann"), 72);
   CAF_CHECK(nodes.problems().empty());
 }
@@ -150,9 +150,9 @@ CAF_TEST(a reservation expires after a failover unless it is captured) {
 CAF_TEST(an account closes after the reply to its last transfer) {
   using namespace messages_page;
   CAF_CHECK(ann(deposit{100}).ok());
-  CAF_CHECK(ends_with(status::refused, ann(close_account{})));
+  CAF_CHECK(ends_with(status::rejected, ann(close_account{})));
   CAF_CHECK(ann(transfer{"bob", 100}).ok());
-  nodes.wait_until_quiet();
+  nodes.wait_until_idle();
   CAF_CHECK(ann(close_account{}).ok());
   CAF_CHECK_EQUAL(nodes.counts().actors, 1u);
 }

@@ -16,7 +16,7 @@ namespace {
 struct order_book : test::map_rules {
   bytes apply(const entry& next) override {
     if (!values.emplace(next.type, next.payload.view()).second)
-      throw refused{"the order exists"};
+      throw rejection{"the order exists"};
     return {};
   }
 };

@@ -76,7 +76,7 @@ shell_result run_commands(const std::vector<shown_command>& commands, const temp
          << "'; GUIDE=../guide PROGRAMS='" PROGRAMS "'; PATH=$PROGRAMS:$PATH" << prelude;
   for (std::size_t i = 0; i < commands.size(); ++i)
     script << "{ " << at_own_address(commands[i].command) << "\n} >../" << i << " || exit\n";
-  script << "[ ! -e trial ] && [ -z \"$(jobs -rp)\" ] # the next chapter needs the folder and the ports\n"
+  script << "[ ! -e trial ] && [ -z \"$(jobs -rp)\" ] # the next chapter needs the directory and the ports\n"
          << std::flush;
   return run_shell("timeout 240 bash '" + dir / "script" + "' </dev/null");
 }
@@ -139,7 +139,7 @@ CAF_TEST(a secure cluster serves through a kill and a rolling restart) {
   follow("9_production");
 }
 
-CAF_TEST(the service ends with status 1 if its node cannot start) {
+CAF_TEST(the service exits with status 1 if its node cannot start) {
   auto start = run_shell("'" PROGRAMS "/9_production' --kommander.data-dir=/proc/no/such/place; echo status $?");
   CAF_CHECK(start.says("/proc/no/such/place"));
   CAF_CHECK(start.says("status 1\n"));

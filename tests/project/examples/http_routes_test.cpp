@@ -9,7 +9,7 @@
 
 using namespace http_test;
 
-CAF_TEST(a route writes at each node before and after a failover and shows a refusal) {
+CAF_TEST(a route writes at each node before and after a failover and shows a rejection) {
   std::array<std::promise<caf::weak_actor_ptr>, 3> handles;
   auto nodes = three_nodes([&, i = std::size_t{0}](caf::actor_system& system) mutable {
     auto node = [handle = handles[i++].get_future().share()] {
@@ -22,7 +22,8 @@ CAF_TEST(a route writes at each node before and after a failover and shows a ref
     CAF_REQUIRE(nodes[i]->is_up());
   }
   auto put = [&](std::size_t at, const std::string& text) {
-    return read_answer(httplib::Client{"127.0.0.1", nodes[at]->port}.Put("/notes/for/ann", text, "text/plain")).status;
+    return read_response(httplib::Client{"127.0.0.1", nodes[at]->port}.Put("/notes/for/ann", text, "text/plain"))
+      .status;
   };
   CAF_REQUIRE(test::eventually([&] {
     return call(nodes[0]->node, transfer_leadership{partition_id{1}, call(nodes[0]->node, get_membership{})->self.id})
@@ -34,5 +35,5 @@ CAF_TEST(a route writes at each node before and after a failover and shows a ref
   CAF_CHECK(test::eventually([&] { return put(1, "Bye") == 204; }));
   CAF_CHECK(test::eventually([&] { return put(2, "forbidden") == 422; }));
   auto note = call(nodes[2]->node, query{.payload = bytes::copy("for/ann"), .key = "for/ann"});
-  CAF_CHECK(note && note->answer.view() == "Bye");
+  CAF_CHECK(note && note->response.view() == "Bye");
 }

@@ -18,7 +18,7 @@ using namespace kommander;
 
 namespace {
 
-std::variant<server::options, server::early_end> parse(std::vector<std::string> arguments) {
+std::variant<server::options, server::early_exit> parse(std::vector<std::string> arguments) {
   std::string program{"kommander-server"};
   std::vector<char*> argv{program.data()};
   for (auto& x : arguments)
@@ -28,13 +28,13 @@ std::variant<server::options, server::early_end> parse(std::vector<std::string> 
 
 server::options accepted(const std::vector<std::string>& arguments) {
   auto result = parse(arguments);
-  if (auto* end = std::get_if<server::early_end>(&result))
-    CAF_FAIL("refused: " << end->message);
+  if (auto* end = std::get_if<server::early_exit>(&result))
+    CAF_FAIL("rejected: " << end->message);
   return std::get<server::options>(result);
 }
 
 std::string help(const std::string& option) {
-  auto end = std::get<server::early_end>(parse({option}));
+  auto end = std::get<server::early_exit>(parse({option}));
   CAF_CHECK_EQUAL(end.status, 0);
   return end.message;
 }
@@ -56,9 +56,9 @@ void check_names_in(const std::string& text, const std::vector<std::string>& arg
 }
 
 /// Checks that `arguments` end the program with status 2, and that the message contains all of `parts`.
-void refused(const std::vector<std::string>& arguments, const std::vector<std::string>& parts) {
+void rejected(const std::vector<std::string>& arguments, const std::vector<std::string>& parts) {
   auto result = parse(arguments);
-  auto* end = std::get_if<server::early_end>(&result);
+  auto* end = std::get_if<server::early_exit>(&result);
   CAF_REQUIRE(end != nullptr);
   CAF_MESSAGE(end->message);
   CAF_CHECK_EQUAL(end->status, 2);
@@ -138,16 +138,16 @@ CAF_TEST(a duration without a unit counts milliseconds) {
   CAF_CHECK(x.raft.end_election_timeout == std::chrono::milliseconds{800});
 }
 
-CAF_TEST(an invalid member is refused by name) {
+CAF_TEST(an invalid member is rejected by name) {
   for (const auto* bad : {"n1", "n1@127.0.0.1", "@127.0.0.1:1", "n1@:1", "n1@127.0.0.1:0", "n1@127.0.0.1:65536",
                           "n1@127.0.0.1:80x", "n1@127.0.0.1:"})
-    refused({"--initial-cluster", bad, "--raft-nodename", "n1"}, {"--initial-cluster", bad, "name@host:port"});
-  refused({"--initial-cluster", "n1@127.0.0.1:1,n1@127.0.0.1:2", "--raft-nodename", "n1"}, {"n1", "twice"});
-  refused({"--initial-cluster", three, "--raft-nodename", "n9"}, {"n9", "--node-name"});
-  refused({"--initial-cluster", ",", "--raft-nodename", "n1"}, {"--initial-cluster", "no member"});
+    rejected({"--initial-cluster", bad, "--raft-nodename", "n1"}, {"--initial-cluster", bad, "name@host:port"});
+  rejected({"--initial-cluster", "n1@127.0.0.1:1,n1@127.0.0.1:2", "--raft-nodename", "n1"}, {"n1", "twice"});
+  rejected({"--initial-cluster", three, "--raft-nodename", "n9"}, {"n9", "--node-name"});
+  rejected({"--initial-cluster", ",", "--raft-nodename", "n1"}, {"--initial-cluster", "no member"});
   for (const auto* option : {"--initial-cluster", "--join"})
-    refused({option, "n1@127.0.0.1:1,n2@127.0.0.1:2,n3@127.0.0.1:1", "--raft-nodename", "n1", "--raft-port", "1"},
-            {option, "n1", "n3", "127.0.0.1:1", "same address"});
+    rejected({option, "n1@127.0.0.1:1,n2@127.0.0.1:2,n3@127.0.0.1:1", "--raft-nodename", "n1", "--raft-port", "1"},
+             {option, "n1", "n3", "127.0.0.1:1", "same address"});
 }
 
 CAF_TEST(blanks around a member are ignored) {
@@ -156,18 +156,18 @@ CAF_TEST(blanks around a member are ignored) {
   CAF_CHECK(x.members[1] == (node_info{derive_node_id("n2"), {"127.0.0.1", 4002}}));
 }
 
-CAF_TEST(an option with an empty value is refused and not ignored) {
+CAF_TEST(an option with an empty value is rejected and not ignored) {
   for (const std::string option : {"--join", "--initial-cluster", "--raft-nodename", "--discovery-key-file"}) {
-    refused({"--raft-port", "1", option, ""}, {option, "empty"});
-    refused({option + "=", "--raft-port", "1"}, {option, "empty"});
+    rejected({"--raft-port", "1", option, ""}, {option, "empty"});
+    rejected({option + "=", "--raft-port", "1"}, {option, "empty"});
   }
-  refused({"--join", ""}, {"name@host:port"});
+  rejected({"--join", ""}, {"name@host:port"});
 }
 
 CAF_TEST(an option without a value does not take the next option as its value) {
-  refused({"--zone", "--auth-mode=mutual-tls"}, {"--zone", "empty"});
-  refused({"--data-dir", "-h"}, {"--data-dir", "empty"});
-  refused({"--allow-unauthenticated-cluster={}"}, {"--allow-unauthenticated", "true or false"});
+  rejected({"--zone", "--auth-mode=mutual-tls"}, {"--zone", "empty"});
+  rejected({"--data-dir", "-h"}, {"--data-dir", "empty"});
+  rejected({"--allow-unauthenticated-cluster={}"}, {"--allow-unauthenticated", "true or false"});
   CAF_CHECK_EQUAL(accepted({"--enable-pre-vote", "--zone=--a_b"}).raft.zone, "--a_b");
 }
 
@@ -177,12 +177,12 @@ CAF_TEST(names on the command line may have underscores) {
   CAF_CHECK_EQUAL(x.raft.zone, "c_d");
 }
 
-CAF_TEST(secrets and certificates without a mode that uses them are refused) {
+CAF_TEST(secrets and certificates without a mode that uses them are rejected) {
   for (const auto* option : {"--client-secret-file", "--accepted-client-secret-file", "--node-accepted-secret-file"})
-    refused({option, "f"}, {"--auth-mode is disabled", "shared-secret"});
-  for (const auto* option : {"--authorities", "--pinned-certificate"})
-    refused({option, "f"}, {"--auth-mode is disabled", "mutual-tls"});
-  refused({"--certificate", "c", "--private-key", "k"}, {"no connection would use"});
+    rejected({option, "f"}, {"--auth-mode is disabled", "shared-secret"});
+  for (const auto* option : {"--ca-file", "--pinned-certificate"})
+    rejected({option, "f"}, {"--auth-mode is disabled", "mutual-tls"});
+  rejected({"--certificate", "c", "--private-key", "k"}, {"no connection would use"});
   accepted({"--certificate", "c", "--private-key", "k", "--require-tls", "true"});
 }
 
@@ -210,12 +210,12 @@ CAF_TEST(the command line selects the discovery) {
   CAF_CHECK_EQUAL(z.multicast.group, "239.1.1.1");
   CAF_CHECK_EQUAL(z.multicast.interface, "lo");
   CAF_CHECK(z.multicast.interval == multicast_options{}.interval);
-  refused(plus({"--discovery", "dns", "--raft-port", "1"}), {"--discovery-name"});
-  refused(plus({"--discovery-name", "nodes.example"}), {"--discovery-name", "--discovery dns"});
-  refused(plus({"--discovery-interface", "lo"}), {"--discovery-interface", "--discovery multicast"});
-  refused(plus({"--discovery", "multicast"}), {"--port"});
-  refused(plus({"--discovery", "gossip"}), {"--discovery", "gossip", "multicast"});
-  refused(plus({"--discovery", "multicast", "--raft-port", "1", "--discovery-key-file", "/nowhere"}), {"/nowhere"});
+  rejected(plus({"--discovery", "dns", "--raft-port", "1"}), {"--discovery-name"});
+  rejected(plus({"--discovery-name", "nodes.example"}), {"--discovery-name", "--discovery dns"});
+  rejected(plus({"--discovery-interface", "lo"}), {"--discovery-interface", "--discovery multicast"});
+  rejected(plus({"--discovery", "multicast"}), {"--port"});
+  rejected(plus({"--discovery", "gossip"}), {"--discovery", "gossip", "multicast"});
+  rejected(plus({"--discovery", "multicast", "--raft-port", "1", "--discovery-key-file", "/nowhere"}), {"/nowhere"});
 }
 
 CAF_TEST(the command line sets the grace of a dead member) {
@@ -238,19 +238,19 @@ CAF_TEST(a server without options is a single node with the store for this machi
   CAF_CHECK(member.raft.client_port == 0 && member.raft.http_port == 0);
 }
 
-CAF_TEST(each state machine refuses the options of the other) {
+CAF_TEST(each state machine rejects the options of the other) {
   auto store = accepted({"--split-bytes", "0", "--store-memory-bytes", "16777216"});
   CAF_CHECK(store.raft.split_bytes == 0 && store.store_memory_bytes == std::size_t{16} << 20);
   auto ledger = accepted({"--machine", "ledger", "--apply-log", "a", "--digest-file", "d", "--wal-adapter", "memory"});
   CAF_CHECK(ledger.raft.split_bytes == 0 && ledger.raft.history_bytes_max == 0);
   CAF_CHECK(ledger.raft.node_queue_bytes_max == raft_config{}.node_queue_bytes_max);
-  refused({"--apply-log", "x"}, {"--apply-log", "--machine ledger"});
-  refused({"--digest-file", "x"}, {"--digest-file", "--machine ledger"});
-  refused({"--wal-adapter", "memory"}, {"--wal-adapter memory", "--machine ledger"});
-  refused({"--machine", "ledger", "--split-bytes", "268435456"}, {"--split-bytes", "key-value store"});
-  refused({"--machine", "ledger", "--store-memory-bytes", "16777216"}, {"--store-memory-bytes", "key-value store"});
-  refused({"--store-memory-bytes", "256"}, {"--store-memory-bytes", "8MiB"});
-  refused({"--machine", "bank"}, {"--machine", "bank", "kv", "ledger"});
+  rejected({"--apply-log", "x"}, {"--apply-log", "--machine ledger"});
+  rejected({"--digest-file", "x"}, {"--digest-file", "--machine ledger"});
+  rejected({"--wal-adapter", "memory"}, {"--wal-adapter memory", "--machine ledger"});
+  rejected({"--machine", "ledger", "--split-bytes", "268435456"}, {"--split-bytes", "key-value store"});
+  rejected({"--machine", "ledger", "--store-memory-bytes", "16777216"}, {"--store-memory-bytes", "key-value store"});
+  rejected({"--store-memory-bytes", "256"}, {"--store-memory-bytes", "8MiB"});
+  rejected({"--machine", "bank"}, {"--machine", "bank", "kv", "ledger"});
 }
 
 CAF_TEST(members have host names) {
@@ -260,20 +260,20 @@ CAF_TEST(members have host names) {
 }
 
 CAF_TEST(an address that others can reach needs a second option) {
-  refused({"--raft-host", "0.0.0.0"}, {"0.0.0.0", "--allow-unauthenticated-cluster"});
-  refused({"--initial-cluster", "n1@10.0.0.1:4001", "--raft-nodename", "n1"},
-          {"10.0.0.1", "--allow-unauthenticated-cluster"});
+  rejected({"--raft-host", "0.0.0.0"}, {"0.0.0.0", "--allow-unauthenticated-cluster"});
+  rejected({"--initial-cluster", "n1@10.0.0.1:4001", "--raft-nodename", "n1"},
+           {"10.0.0.1", "--allow-unauthenticated-cluster"});
   auto x = accepted({"--raft-host", "0.0.0.0", "--allow-unauthenticated-cluster"});
   CAF_CHECK_EQUAL(x.raft.host, "0.0.0.0");
 }
 
 CAF_TEST(the command line selects the authentication of nodes) {
   const std::string secret(32, 's');
-  auto x =
-    accepted({"--node-auth-mode", "shared-secret", "--node-shared-secret", secret, "--credentials-file", "rights"});
+  auto x = accepted(
+    {"--node-auth-mode", "shared-secret", "--node-shared-secret", secret, "--credentials-file", "permissions"});
   CAF_CHECK(x.raft.security.mode == kommander::auth_mode::shared_secret);
   CAF_CHECK_EQUAL(x.raft.security.shared_secret, secret);
-  CAF_CHECK_EQUAL(x.raft.security.credentials_file, "rights");
+  CAF_CHECK_EQUAL(x.raft.security.credentials_file, "permissions");
   auto underlined = accepted({"--node-auth-mode", "shared_secret", "--node-shared-secret", secret});
   CAF_CHECK(underlined.raft.security.mode == kommander::auth_mode::shared_secret);
   auto y = accepted({"--node-auth-mode", "shared-secret"});
@@ -284,9 +284,9 @@ CAF_TEST(the command line selects the authentication of nodes) {
   CAF_CHECK_EQUAL(z.raft.security.client_secret_file, "c");
   CAF_CHECK_EQUAL(z.raft.security.accepted_client_secret_file, "d");
   CAF_CHECK(z.raft.security.require_tls == false);
-  refused({"--node-auth-mode", "secret"}, {"--node-auth-mode", "shared-secret"});
-  refused({"--node-auth-mode", "shared-secret", "--node-shared-secret", " "}, {"--shared-secret", "blank"});
-  refused({"--node-auth-mode", "mutual-tls"}, {"--certificate is empty", "--private-key"});
+  rejected({"--node-auth-mode", "secret"}, {"--node-auth-mode", "shared-secret"});
+  rejected({"--node-auth-mode", "shared-secret", "--node-shared-secret", " "}, {"--shared-secret", "blank"});
+  rejected({"--node-auth-mode", "mutual-tls"}, {"--certificate is empty", "--private-key"});
 }
 
 CAF_TEST(the log may be in segment files) {
@@ -295,35 +295,35 @@ CAF_TEST(the log may be in segment files) {
   CAF_CHECK_EQUAL(x.wal_adapter, "segment");
 }
 
-CAF_TEST(an empty directory and an unknown adapter are refused) {
-  refused({"--data-dir="}, {"--data-dir", "empty"});
-  refused({"--wal-adapter", "tape", "--data-dir", "x"}, {"--wal-adapter", "tape", "rocksdb", "sqlite"});
+CAF_TEST(an empty directory and an unknown adapter are rejected) {
+  rejected({"--data-dir="}, {"--data-dir", "empty"});
+  rejected({"--wal-adapter", "tape", "--data-dir", "x"}, {"--wal-adapter", "tape", "rocksdb", "sqlite"});
 }
 
-CAF_TEST(bad settings and unknown options are refused) {
-  refused({"--heartbeat-interval", "2000"}, {"--heartbeat-interval is 2s", "--start-election-timeout"});
-  refused({"--disk-stall-timeout", "30x"}, {"--disk-stall-timeout", "30x", "5s"});
-  refused({"--raft-port", "70000"}, {"--raft-port", "70000", "65535"});
-  refused({"--initial-cluster-partitions", "0"}, {"--initial-cluster-partitions", "0", "1 to 65536"});
-  refused({"--initial-cluster-partitions", "-1"}, {"--initial-cluster-partitions", "-1"});
-  refused({"--replication-factor", "65"}, {"--replication-factor", "65", "0 to 64"});
-  refused({"--zone", std::string(65, 'z')}, {"zone", "0 to 64 bytes"});
-  refused({"--end-election-timeout", "0"}, {"--end-election-timeout"});
-  refused({"--log-level", "loud"}, {"--log-level", "loud"});
-  refused({"--no-such-option"}, {"--no-such-option", "--help"});
+CAF_TEST(bad settings and unknown options are rejected) {
+  rejected({"--heartbeat-interval", "2000"}, {"--heartbeat-interval is 2s", "--start-election-timeout"});
+  rejected({"--disk-stall-timeout", "30x"}, {"--disk-stall-timeout", "30x", "5s"});
+  rejected({"--raft-port", "70000"}, {"--raft-port", "70000", "65535"});
+  rejected({"--initial-cluster-partitions", "0"}, {"--initial-cluster-partitions", "0", "1 to 65536"});
+  rejected({"--initial-cluster-partitions", "-1"}, {"--initial-cluster-partitions", "-1"});
+  rejected({"--replication-factor", "65"}, {"--replication-factor", "65", "0 to 64"});
+  rejected({"--zone", std::string(65, 'z')}, {"zone", "0 to 64 bytes"});
+  rejected({"--end-election-timeout", "0"}, {"--end-election-timeout"});
+  rejected({"--log-level", "loud"}, {"--log-level", "loud"});
+  rejected({"--no-such-option"}, {"--no-such-option", "--help"});
 }
 
 CAF_TEST(a switch is true or false and nothing else) {
   CAF_CHECK(!accepted({"--enable-pre-vote=false"}).raft.enable_pre_vote);
   for (const std::string name : {"enable-pre-vote", "allow-unauthenticated-cluster", "require-tls"})
     for (const std::string value : {"2", "-1", "flase"}) {
-      refused({"--" + name + "=" + value}, {name, value, "true or false"});
+      rejected({"--" + name + "=" + value}, {name, value, "true or false"});
       options_file file{"wal-adapter = sqlite\n" + name + " = " + value + "\n"};
-      refused({"--config", file.path()}, {name, value, "true or false"});
+      rejected({"--config", file.path()}, {name, value, "true or false"});
     }
 }
 
-CAF_TEST(help is no failure and groups the options) {
+CAF_TEST(help is not a failure and groups the options) {
   auto short_help = help("--help"), long_help = help("--long-help");
   CAF_CHECK(help("-h") == short_help);
   for (const auto* part : {"--initial-members", "--credentials-file FILE", "--private-key FILE", "--long-help",
@@ -355,9 +355,9 @@ CAF_TEST(durations and sizes have units) {
   CAF_CHECK(x.raft.proposal_timeout.count() == 90'000 && x.raft.heartbeat_interval.count() == 1000);
   CAF_CHECK(x.raft.disk_reserve_bytes == std::uint64_t{2} << 30 && x.raft.split_bytes == 1 << 30);
   CAF_CHECK(x.store_memory_bytes == 16 << 20 && x.dns.refresh.count() == 2000);
-  refused({"--split-bytes", "256M"}, {"--split-bytes is \"256M\"", "256MiB"});
-  refused({"--split-bytes", "1KiB"}, {"--split-bytes is 1KiB", "64KiB"});
-  refused({"--wal-writers", "1KiB"}, {"--wal-writers", "1 to 64"});
+  rejected({"--split-bytes", "256M"}, {"--split-bytes is \"256M\"", "256MiB"});
+  rejected({"--split-bytes", "1KiB"}, {"--split-bytes is 1KiB", "64KiB"});
+  rejected({"--wal-writers", "1KiB"}, {"--wal-writers", "1 to 64"});
 }
 
 CAF_TEST(each error of the library names options) {
@@ -390,7 +390,7 @@ CAF_TEST(each error of the library names options) {
   for (const auto* mode : {"--auth-mode=disabled", "--auth-mode=shared-secret", "--auth-mode=mutual-tls"})
     for (auto first = values.begin(); first != values.end(); ++first)
       for (auto second = first; second != values.end(); ++second)
-        if (auto parsed = parse({mode, *first, *second}); auto* end = std::get_if<server::early_end>(&parsed))
+        if (auto parsed = parse({mode, *first, *second}); auto* end = std::get_if<server::early_exit>(&parsed))
           errors.insert(end->message);
   CAF_CHECK_GREATER(errors.size(), 20u);
   for (const auto& text : errors) {
@@ -399,29 +399,29 @@ CAF_TEST(each error of the library names options) {
     check_names_in(text);
   }
   for (const auto& x : all_settings())
-    CAF_CHECK(server::with_options(std::string{x.name} + " is wrong.") == "--" + x.option() + " is wrong.");
+    CAF_CHECK(server::with_option_names(std::string{x.name} + " is wrong.") == "--" + x.option() + " is wrong.");
   const std::string values_of_the_user = "the node's file \"http_port\", 'data_dir' or /etc/node_id has no host.";
-  CAF_CHECK(server::with_options(values_of_the_user) == values_of_the_user);
+  CAF_CHECK(server::with_option_names(values_of_the_user) == values_of_the_user);
 }
 
 CAF_TEST(a mistyped option gets a suggestion) {
-  refused({"--http-prot", "1"}, {"--http-prot is no option; a similar one is --http-port"});
-  refused({"--raft-prot", "1"}, {"a similar one is --port"});
-  refused({"--credentials=f"}, {"a similar one is --credentials-file"});
-  refused({"--confg", "f"}, {"a similar one is --config"});
-  refused({"start"}, {"\"start\" belongs to no option"});
-  refused({"--read-only", "false"}, {"--NAME=false"});
+  rejected({"--http-prot", "1"}, {"--http-prot is no option; a similar one is --http-port"});
+  rejected({"--raft-prot", "1"}, {"a similar one is --port"});
+  rejected({"--credentials=f"}, {"a similar one is --credentials-file"});
+  rejected({"--confg", "f"}, {"a similar one is --config"});
+  rejected({"start"}, {"\"start\" belongs to no option"});
+  rejected({"--read-only", "false"}, {"--NAME=false"});
   options_file file{"\nclientport = 1\n"};
-  refused({"--config", file.path()}, {":2: clientport is no option; a similar one is client-port"});
+  rejected({"--config", file.path()}, {":2: clientport is no option; a similar one is client-port"});
 }
 
-CAF_TEST(an option with two values is refused and a list grows) {
-  refused({"--port", "1", "--port", "2"}, {"--port has two values"});
-  refused({"--port", "1", "--raft-port", "2"}, {"--port and --raft-port"});
+CAF_TEST(an option with two values is rejected and a list grows) {
+  rejected({"--port", "1", "--port", "2"}, {"--port has two values"});
+  rejected({"--port", "1", "--raft-port", "2"}, {"--port and --raft-port"});
   CAF_CHECK_EQUAL(accepted({"--join", "a@h:1", "--join", "b@h:2", "c@h:3", "--port", "1"}).members.size(), 3u);
 }
 
-CAF_TEST(each option of the server of the original is accepted or explained) {
+CAF_TEST(each option of the original server is accepted or explained) {
   auto raft = [](const std::vector<std::string>& arguments) { return accepted(arguments).raft; };
   auto x = raft({"--host",
                  "*",
@@ -467,13 +467,13 @@ CAF_TEST(each option of the server of the original is accepted or explained) {
     {"--wal-adapter", "sqlite", "--rocksdb-wal-path", "r", "--sqlite-wal-path", "s", "--sqlite-wal-revision", "v2"});
   CAF_CHECK(y.raft.data_dir == "s/v2" && y.wal_adapter == "sqlite");
 
-  refused({"--node-auth-header", "X-Auth"}, {"--node-auth-header has no meaning here", "remove it"});
-  refused({"--http-ports", "1", "2"}, {"--http-ports has several ports"});
-  refused({"--https-ports", "1"}, {"--certificate is empty"});
-  refused({"--https-certificate", "a", "--client-certificate", "b"}, {"--certificate", "only one"});
-  refused({"--wal-adapter", "sqlite", "--rocksdb-wal-path", "r"}, {"--rocksdb-wal-path has no effect", "--data-dir"});
-  refused({"--sqlite-wal-path", "s", "--sqlite-wal-revision", ".."}, {"--sqlite-wal-revision", "one folder"});
-  refused({"--initial-cluster", "localhost:2071"}, {"name@host:port"});
+  rejected({"--node-auth-header", "X-Auth"}, {"--node-auth-header has no meaning here", "remove it"});
+  rejected({"--http-ports", "1", "2"}, {"--http-ports has several ports"});
+  rejected({"--https-ports", "1"}, {"--certificate is empty"});
+  rejected({"--https-certificate", "a", "--client-certificate", "b"}, {"--certificate", "only one"});
+  rejected({"--wal-adapter", "sqlite", "--rocksdb-wal-path", "r"}, {"--rocksdb-wal-path has no effect", "--data-dir"});
+  rejected({"--sqlite-wal-path", "s", "--sqlite-wal-revision", ".."}, {"--sqlite-wal-revision", "one directory"});
+  rejected({"--initial-cluster", "localhost:2071"}, {"name@host:port"});
 }
 
 // -- the configuration file -------------------------------------------------------------------------------------------
@@ -519,33 +519,33 @@ CAF_TEST(names in the configuration file may have underscores) {
   CAF_CHECK_EQUAL(accepted({"--config", file.path()}).raft.wal_writers, 3u);
 }
 
-CAF_TEST(unknown names and empty values in the configuration file are refused) {
+CAF_TEST(unknown names and empty values in the configuration file are rejected) {
   options_file misspelt{"wal-adapter = sqlite\nraft-nodenam = n1\n"};
-  refused({"--config", misspelt.path()}, {misspelt.path() + ":2: raft-nodenam is no option"});
+  rejected({"--config", misspelt.path()}, {misspelt.path() + ":2: raft-nodenam is no option"});
   options_file too_short{"wal-adapter = sqlite\n#\n \nxy\n"};
-  refused({"--config", too_short.path()}, {":4: xy"});
+  rejected({"--config", too_short.path()}, {":4: xy"});
   options_file empty{"wal-adapter = sqlite\nraft-port = 1\njoin =\n"};
-  refused({"--config", empty.path()}, {":3: join", "empty"});
+  rejected({"--config", empty.path()}, {":3: join", "empty"});
   options_file bare{"wal-adapter = sqlite\nenable-pre-vote = true\ndata-dir\n"};
-  refused({"--config", bare.path()}, {":3: data-dir", "has no value"});
+  rejected({"--config", bare.path()}, {":3: data-dir", "has no value"});
 }
 
-CAF_TEST(a setting that the configuration file has twice is refused) {
+CAF_TEST(a setting that the configuration file has twice is rejected) {
   for (const std::string between : {"wal-writers = 2\n", "# a comment\n", ""}) {
     options_file mode{"wal-adapter = sqlite\nnode-auth-mode = disabled\n" + between + "node_auth_mode = mutual-tls\n"};
-    refused({"--config", mode.path()}, {"node-auth-mode is also set in line 2"});
+    rejected({"--config", mode.path()}, {"node-auth-mode is also set in line 2"});
     options_file port{"wal-adapter = sqlite\nclient-port = 7101\n" + between + "client-port = 7102\n"};
-    refused({"--config", port.path()}, {"client-port"});
+    rejected({"--config", port.path()}, {"client-port"});
     options_file flag{"wal-adapter = sqlite\nenable-pre-vote = true\n" + between + "enable-pre-vote = false\n"};
-    refused({"--config", flag.path()}, {"enable-pre-vote"});
+    rejected({"--config", flag.path()}, {"enable-pre-vote"});
   }
 }
 
-CAF_TEST(a value of the configuration file is read as it is written or refused) {
+CAF_TEST(a value of the configuration file is read as it is written or rejected) {
   for (const std::string line : {"allow-unauthenticated-cluster =", "allow-unauthenticated-cluster = \"\"",
                                  "allow-unauthenticated-cluster = {}", "zone = \"rack"}) {
-    options_file file{"wal-adapter = sqlite\n" + line + "\ncredentials-file = rights\n"};
-    refused({"--config", file.path()}, {":2: " + line.substr(0, line.find(' '))});
+    options_file file{"wal-adapter = sqlite\n" + line + "\ncredentials-file = permissions\n"};
+    rejected({"--config", file.path()}, {":2: " + line.substr(0, line.find(' '))});
   }
   options_file file{"wal-adapter = sqlite # for a test\nzone = [a]1\ncluster-id = \"a #b\"\nheartbeat-interval = "
                     "0100\nwal-writers = 010\n"};
@@ -555,7 +555,7 @@ CAF_TEST(a value of the configuration file is read as it is written or refused) 
   CAF_CHECK_EQUAL(read.heartbeat_interval.count(), 100);
   CAF_CHECK_EQUAL(read.wal_writers, 10u);
   for (const std::string number : {"-1", "99999999999999999999999"})
-    refused({"--snapshot-bytes-per-second=" + number}, {"--snapshot-bytes-per-second", number});
+    rejected({"--snapshot-bytes-per-second=" + number}, {"--snapshot-bytes-per-second", number});
 }
 
 CAF_TEST(the server and an application read the file of the reference alike) {
@@ -567,18 +567,18 @@ CAF_TEST(the server and an application read the file of the reference alike) {
   application_config application;
   CAF_REQUIRE(!application.parse(
     std::vector<std::string>{"--kommander.payload-bytes-max=2MiB", "--kommander.config=" + file.path()}));
-  auto folder = std::filesystem::path{file.path()}.parent_path();
+  auto directory = std::filesystem::path{file.path()}.parent_path();
   for (const auto& x : {served, application.raft}) {
     CAF_CHECK(x.validate().ok() && x.node_name == "n1" && x.initial_members.ends_with(":7003"));
     CAF_CHECK(x.heartbeat_interval.count() == 250 && x.payload_bytes_max == 2 << 20);
     CAF_CHECK(x.security.mode == auth_mode::mutual_tls && x.security.private_key_file == "/node.key");
-    CAF_CHECK(x.data_dir == folder / "data" && x.security.certificate_file == folder / "node.pem");
+    CAF_CHECK(x.data_dir == directory / "data" && x.security.certificate_file == directory / "node.pem");
   }
   options_file section{"[kommander]\nwal-adapter = sqlite\n"};
-  refused({"--config", section.path()}, {":1: ", "no sections"});
+  rejected({"--config", section.path()}, {":1: ", "no sections"});
 }
 
-CAF_TEST(the server accepts the arguments of the example for Kubernetes) {
+CAF_TEST(the server accepts the arguments of the Kubernetes example) {
   std::istringstream lines{content_of(KOMMANDER_SOURCE_DIR "/examples/server/kubernetes.yml")};
   std::vector<std::string> arguments;
   for (std::string line; std::getline(lines, line);)

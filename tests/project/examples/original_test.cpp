@@ -54,12 +54,12 @@ std::string section(const std::string& text, const std::string& heading) {
   return text.substr(begin, text.find("\n## ", begin) - begin);
 }
 
-/// Returns the server's complaint about an option, or its help. Empty: the server would run.
-std::string answer_to(std::string option) {
+/// Returns the server's error about an option, or its help. Empty: the server would run.
+std::string response_to(std::string option) {
   std::string program{"kommander-server"};
   std::vector<char*> argv{program.data(), option.data()};
   auto parsed = server::parse(2, argv.data());
-  const auto* end = std::get_if<server::early_end>(&parsed);
+  const auto* end = std::get_if<server::early_exit>(&parsed);
   return end != nullptr ? end->message : std::string{};
 }
 
@@ -97,7 +97,7 @@ const std::set<std::string>& our_names() {
         add_words(test::read_file(file.path()), names);
     for (const auto& setting : all_settings())
       names.emplace(setting.name);
-    for (const auto& option : found_in(answer_to("--long-help"), std::regex{"\n  (?:-h, )?(--[a-z-]+)"}))
+    for (const auto& option : found_in(response_to("--long-help"), std::regex{"\n  (?:-h, )?(--[a-z-]+)"}))
       names.insert(option);
     return names;
   }();
@@ -184,9 +184,9 @@ CAF_TEST(the counterpart of a setting is a setting unless it names its type) {
 }
 
 CAF_TEST(the server knows each option of the original) {
-  CAF_CHECK(test::contains(answer_to("--raft-prot=1"), "is no option"));
+  CAF_CHECK(test::contains(response_to("--raft-prot=1"), "is no option"));
   for (const auto& row : mappings_in(section(page(first_page), "Options of the server")))
     for (const auto& option : row.theirs)
-      if (test::contains(answer_to(option + "=1"), "is no option"))
+      if (test::contains(response_to(option + "=1"), "is no option"))
         CAF_ERROR("the server does not know " << option);
 }

@@ -227,13 +227,13 @@ CAF_TEST(kv splits and merges partitions under its clients and loses nothing) {
     CAF_CHECK_NOT_EQUAL(output.find(part), std::string::npos);
 }
 
-CAF_TEST(a server with an invalid value names it and ends with status 2) {
+CAF_TEST(a server with an invalid value names it and exits with status 2) {
   program server{{"kommander-server", "--cluster-id", ""}};
   CAF_CHECK_NOT_EQUAL(server.rest().find("--cluster-id"), std::string::npos);
   CAF_CHECK_EQUAL(server.wait(), 2);
 }
 
-CAF_TEST(a server that cannot create its log names the path and ends with status 1) {
+CAF_TEST(a server that cannot create its log names the path and exits with status 1) {
   program server{{"kommander-server", "--data-dir", "/proc/no/such/place"}};
   CAF_CHECK_NOT_EQUAL(server.rest().find("/proc/no/such/place"), std::string::npos);
   CAF_CHECK_EQUAL(server.wait(), 1);
@@ -328,7 +328,7 @@ CAF_TEST(a server writes audit lines although its log is switched off) {
   server.read_until("[kommander.audit]");
 }
 
-CAF_TEST(a hangup opens the log file again) {
+CAF_TEST(SIGHUP reopens the log file) {
   temporary_directory dir;
   program server{server_words(dir, "0", {"--log-file", dir / "server.log"})};
   server.read_until("n1 is up");
@@ -354,7 +354,7 @@ CAF_TEST(a log file that cannot be opened again stays in use) {
   CAF_CHECK_NOT_EQUAL(read_file(dir / "server.log.1").find("Is a directory"), std::string::npos);
 }
 
-CAF_TEST(a server refuses a folder as log file and continues if the disk of its log file is full) {
+CAF_TEST(a server rejects a directory as log file and continues if the disk of its log file is full) {
   temporary_directory dir;
   program wrong{server_words(dir, "0", {"--log-file", dir / ""})};
   CAF_CHECK_NOT_EQUAL(wrong.rest().find("Is a directory"), std::string::npos);
@@ -400,7 +400,7 @@ CAF_TEST(the apply log shows control characters of a payload as text) {
   program server{server_words(dir, port)};
   server.read_until("n1 is up");
   std::ofstream{dir / "input"} << "one\r7 forged\x1b[2J\n";
-  program client{{"replicate", "--nodes", "n1@127.0.0.1:" + port, "--patience", "60", dir / "input"}};
+  program client{{"replicate", "--nodes", "n1@127.0.0.1:" + port, "--timeout", "60", dir / "input"}};
   client.rest();
   CAF_CHECK_EQUAL(client.wait(), 0);
   std::string line;
@@ -417,7 +417,7 @@ CAF_TEST(entries wait for an apply log that cannot be written and none is lost) 
   program server{server_words(dir, port)};
   server.read_until("n1 is up");
   std::ofstream{dir / "input"} << "one\ntwo\n";
-  program client{{"replicate", "--nodes", "n1@127.0.0.1:" + port, "--patience", "60", dir / "input"}};
+  program client{{"replicate", "--nodes", "n1@127.0.0.1:" + port, "--timeout", "60", dir / "input"}};
   server.read_until("Entries wait until the files can be written");
   fs::remove(dir / "applied/partition-1.log");
   server.read_until("can be written again");

@@ -20,7 +20,7 @@ struct app_config : caf::actor_system_config {
   }
 };
 
-/// Three nodes in real time, with the stock in folders.
+/// Three nodes in real time, with the stock in directories.
 class shop {
 public:
   shop() {
@@ -32,7 +32,7 @@ public:
       settings.node_name = name;
       settings.log_level = "error";
       settings.enable_leader_balancer = false;
-      auto machine = open_store(system_, {.folder = directory_ / name}, stock_rules()).value();
+      auto machine = open_store(system_, {.directory = directory_ / name}, stock_rules()).value();
       nodes_[derive_node_id(name)] =
         spawn_raft(system_, settings, {memory_wal(), in_process_transport(network_), members}, machine).value();
     }
@@ -66,7 +66,7 @@ private:
 };
 
 std::string text_of(const failure_or<propose_result>& sold) {
-  return sold ? "rest " + std::string{sold->answer.view()} : std::string{to_string(sold.error().code)};
+  return sold ? "rest " + std::string{sold->response.view()} : std::string{to_string(sold.error().code)};
 }
 
 } // namespace
@@ -92,12 +92,12 @@ CAF_TEST(the examples of the reference sell no apple twice) {
   CAF_CHECK_EQUAL(deliver(x.after_failure(), "apples", {4}), 1u);
   CAF_CHECK_EQUAL(text_of(buy_if_confirmed(x.after_failure(), [] { return false; })), "operation_cancelled");
   CAF_CHECK_EQUAL(text_of(buy_if_confirmed(x.after_failure(), confirmed)), "rest 1");
-  CAF_CHECK_EQUAL(text_of(buy_if_confirmed(x.after_failure(), confirmed)), "refused");
+  CAF_CHECK_EQUAL(text_of(buy_if_confirmed(x.after_failure(), confirmed)), "rejected");
   auto now = std::chrono::system_clock::now().time_since_epoch();
   auto number = static_cast<std::uint64_t>(std::chrono::duration_cast<std::chrono::microseconds>(now).count());
-  for (auto attempt = 0; attempt < 2; ++attempt) { // with apples in stock, the repetitions have the same results
+  for (auto attempt = 0; attempt < 2; ++attempt) { // with apples in stock, the retries have the same results
     CAF_CHECK_EQUAL(text_of(buy_once(x.after_failure(), client_id{7}, number)), "rest 0");
-    CAF_CHECK_EQUAL(text_of(buy_once(x.after_failure(), client_id{7}, number + 1)), "refused");
+    CAF_CHECK_EQUAL(text_of(buy_once(x.after_failure(), client_id{7}, number + 1)), "rejected");
     CAF_CHECK_EQUAL(deliver(x.after_failure(), "apples", {5}), 1u);
   }
   CAF_CHECK_EQUAL(pieces_of(x.after_failure(), "apples"), "10");

@@ -20,7 +20,7 @@ CAF_TEST(the visits add up through a failover and are forgotten after a minute) 
   test::temporary_directory disk{true};
   std::optional<row_store> opened;
   auto open = [&](caf::actor_system& system, std::size_t number) -> machine_handle {
-    store_options options{.folder = disk / std::to_string(number), .own_threads = false};
+    store_options options{.directory = disk / std::to_string(number), .dedicated_threads = false};
     return opened.emplace(open_store(system, options, visit_rules()).value());
   };
   auto serve = [&](const raft_actor& node, std::size_t) {
@@ -30,7 +30,7 @@ CAF_TEST(the visits add up through a failover and are forgotten after a minute) 
   testing::cluster cluster{open, {.started = serve}};
   cluster.start_all();
   auto count_in = [&](auto request) {
-    return decode<std::int64_t>(cluster.call(cluster.up().front(), request).value().answer).value();
+    return decode<std::int64_t>(cluster.call(cluster.up().front(), request).value().response).value();
   };
   CAF_CHECK(count_in(visit_by("ann")) == 1 && count_in(visit_by("bob")) == 1);
   cluster.scheduler.run_for(30s);

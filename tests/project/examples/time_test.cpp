@@ -39,7 +39,7 @@ CAF_TEST(the lock holds through a jump of the clock and a failover) {
   testing::cluster cluster{[](caf::actor_system& system, std::size_t) { return system.spawn(door_lock); }};
   cluster.start_all();
   auto holder = [&](const char* candidate) {
-    return std::string{cluster.call(cluster.leader_of(one), propose{one, "take", candidate}).value().answer.view()};
+    return std::string{cluster.call(cluster.leader_of(one), propose{one, "take", candidate}).value().response.view()};
   };
   CAF_CHECK_EQUAL(holder("ann"), "ann");
   cluster.scheduler.run_for(15s);
@@ -55,7 +55,7 @@ CAF_TEST(the lock holds through a jump of the clock and a failover) {
 
 CAF_TEST(an effect is later than its cause) {
   auto reader = []() -> state_machine::behavior_type {
-    return {[](const apply_entries&) { return applied{}; }, [](const machine_query&) { return machine_answer{}; }};
+    return {[](const apply_entries&) { return applied{}; }, [](const machine_query&) { return machine_response{}; }};
   };
   testing::cluster cluster{[=](caf::actor_system& system, std::size_t) { return system.spawn(reader); },
                            {.partitions = 2}};
@@ -84,10 +84,10 @@ CAF_TEST(the payments add up through a failover) {
                                 7));
   CAF_REQUIRE(cluster.call(1, payment({"bob", 500})));
   auto leader = fail_over(cluster);
-  CAF_CHECK(decode<std::int64_t>(cluster.call(leader, payment({"bob", -100, "fee"})).value().answer).value() == 400);
-  CAF_CHECK(cluster.call(leader, propose{one, "transfer", "nonsense"}).error().code == status::refused);
+  CAF_CHECK(decode<std::int64_t>(cluster.call(leader, payment({"bob", -100, "fee"})).value().response).value() == 400);
+  CAF_CHECK(cluster.call(leader, propose{one, "transfer", "nonsense"}).error().code == status::rejected);
   cluster.check_replicas();
   auto newer = cluster.call(leader, propose{one, "transfer", encode(later_transfer{"bob", 1})});
-  CAF_CHECK(!newer && newer.error().code != status::refused);
+  CAF_CHECK(!newer && newer.error().code != status::rejected);
   CAF_CHECK(newer.error().message.find("a newer release") != std::string::npos);
 }

@@ -22,11 +22,11 @@ state_machine::behavior_type old_purses() {
     [euros](const apply_entries& committed) {
       return apply_each(committed, [&](const entry& next) {
         if (next.type != "euros")
-          throw refused{"unknown type"};
+          throw rejection{"unknown type"};
         *euros += std::atoi(std::string{next.payload.view()}.c_str());
       });
     },
-    [euros](const machine_query&) { return machine_answer{bytes{std::to_string(*euros * 100) + " cents"}}; },
+    [euros](const machine_query&) { return machine_response{bytes{std::to_string(*euros * 100) + " cents"}}; },
   };
 }
 
@@ -44,7 +44,7 @@ CAF_TEST(all replicas count alike through a rolling upgrade and a failover) {
   auto all_have = [&](const std::string& amount) {
     for (auto number : nodes.up()) {
       auto found = nodes.call(number, query{.policy = read_policy::follower, .key = "purse"});
-      CAF_CHECK_EQUAL(found ? std::string{found->answer.view()} : found.error().message, amount);
+      CAF_CHECK_EQUAL(found ? std::string{found->response.view()} : found.error().message, amount);
     }
   };
   auto upgrade = [&](std::size_t number) {
@@ -57,7 +57,7 @@ CAF_TEST(all replicas count alike through a rolling upgrade and a failover) {
     upgrade(number);
     CAF_CHECK(add("euros", "2").ok());
     auto early = add("cents", "5");
-    CAF_CHECK(!early && early.error().code == status::refused);
+    CAF_CHECK(!early && early.error().code == status::rejected);
   }
   all_have("400 cents");
   upgrade(3);
@@ -72,7 +72,7 @@ CAF_TEST(all replicas count alike through a rolling upgrade and a failover) {
   nodes.crash(nodes.leader_of(one));
   CAF_CHECK(add("euros", "1").ok());
   nodes.start_all();
-  all_have("505 cents"); // the restarted node has refused the early cents again
+  all_have("505 cents"); // the restarted node has rejected the early cents again
   nodes.check_replicas();
 }
 

@@ -1,4 +1,4 @@
-/// The messages of kommander-server to the watchdog of systemd. A socket of the test stands for systemd.
+/// The messages of kommander-server to the systemd watchdog. A socket of the test stands for systemd.
 #include "examples/server/service.hpp"
 
 #define CAF_SUITE server_watchdog
@@ -26,7 +26,7 @@ class fake_systemd {
 public:
   fake_systemd() {
     sockaddr_un address{AF_UNIX, {}};
-    (folder_ / "notify").copy(address.sun_path, sizeof address.sun_path - 1);
+    (directory_ / "notify").copy(address.sun_path, sizeof address.sun_path - 1);
     CAF_REQUIRE_EQUAL(::bind(socket_, reinterpret_cast<sockaddr*>(&address), sizeof address), 0);
     ::setenv("NOTIFY_SOCKET", address.sun_path, 1);
     ::setenv("WATCHDOG_USEC", "200000", 1);
@@ -53,7 +53,7 @@ public:
   }
 
 private:
-  test::temporary_directory folder_;
+  test::temporary_directory directory_;
   int socket_ = ::socket(AF_UNIX, SOCK_DGRAM, 0);
 };
 
@@ -63,9 +63,9 @@ struct no_rules : test::map_rules {
   }
 };
 
-/// One of three first members. The others never start, so it has no majority.
+/// One of three initial members. The others never start, so it has no majority.
 struct lonely_node {
-  test::temporary_directory folder;
+  test::temporary_directory directory;
   application_config config;
   std::optional<caf::actor_system> system;
   raft_actor node;
@@ -75,7 +75,7 @@ struct lonely_node {
     system.emplace(config);
     auto raft = raft_config::quick();
     raft.node_name = "n1";
-    raft.data_dir = folder / "data";
+    raft.data_dir = directory / "data";
     raft.initial_members = "n1@127.0.0.1:" + std::to_string(test::free_port()) + ",n2@127.0.0.1:1,n3@127.0.0.1:2";
     auto spawned = spawn_raft(*system, raft, test::spawn_map<no_rules>(*system, {.detached = false}));
     CAF_REQUIRE(spawned.ok());
@@ -98,10 +98,10 @@ CAF_TEST(a node without a majority feeds the watchdog until it ends) {
     systemd.await("WATCHDOG=1");
   CAF_REQUIRE(call(lonely.node, stop{}).ok());
   for (auto in_a_row = 0; in_a_row < 3;)
-    in_a_row = systemd.next().starts_with("STATUS=The node does not answer") ? in_a_row + 1 : 0;
+    in_a_row = systemd.next().starts_with("STATUS=The node does not respond") ? in_a_row + 1 : 0;
 }
 
-CAF_TEST(a node with blocked threads does not feed the watchdog until it answers again) {
+CAF_TEST(a node with blocked threads does not feed the watchdog until it responds again) {
   fake_systemd systemd;
   lonely_node lonely;
   std::promise<void> release;
@@ -115,9 +115,9 @@ CAF_TEST(a node with blocked threads does not feed the watchdog until it answers
   blocked->wait();
   auto watchdog = server::feed_watchdog(lonely.node);
   for (auto i = 0; i < 3; ++i)
-    CAF_CHECK(systemd.next().starts_with("STATUS=The node does not answer"));
+    CAF_CHECK(systemd.next().starts_with("STATUS=The node does not respond"));
   release.set_value();
-  systemd.await("WATCHDOG=1\nSTATUS=The node answers again");
+  systemd.await("WATCHDOG=1\nSTATUS=The node responds again");
 }
 
 CAF_TEST(there is no thread without a watchdog for this process) {

@@ -1,4 +1,4 @@
-/// The examples of include/reference/workers.md and own-figures.md do what the pages say, on three nodes.
+/// The examples of include/reference/workers.md and custom-metrics.md do what the pages say, on three nodes.
 #define CAF_SUITE workers_example
 #include <caf/test/unit_test.hpp>
 
@@ -21,7 +21,8 @@ constexpr partition_id one{1};
 struct post_office {
   explicit post_office(std::uint64_t seed)
     : nodes{[this](caf::actor_system& system, std::size_t number) -> machine_handle {
-              return open_store(system, {.folder = disk / std::to_string(number), .own_threads = false}, outbox_rules())
+              return open_store(system, {.directory = disk / std::to_string(number), .dedicated_threads = false},
+                                outbox_rules())
                 .value();
             },
             {.seed = seed,
@@ -58,7 +59,7 @@ struct post_office {
 
 } // namespace
 
-CAF_TEST(100 orders give 100 mails also after a crash and a join) {
+CAF_TEST(100 orders give 100 mails even after a crash and a join) {
   post_office x{1};
   x.order(100);
   x.await_mails(100);
@@ -96,21 +97,21 @@ CAF_TEST(a failover and a split lose no mail and repeat few) {
   CAF_CHECK_GREATER(repeats, 0);
 }
 
-CAF_TEST(each node reaches the greeter also after a failover) {
+CAF_TEST(each node reaches the greeter even after a failover) {
   post_office x{1};
   for (auto round = 0; round < 2; ++round) {
     for (auto number : x.nodes.up()) {
       auto greeted = x.nodes.call(number, greet("Ann"));
-      CAF_CHECK(greeted && greeted->answer.view() == "Hello, Ann");
+      CAF_CHECK(greeted && greeted->response.view() == "Hello, Ann");
       auto nameless = x.nodes.call(number, greet(""));
-      CAF_CHECK(!nameless && nameless.error().code == status::refused);
+      CAF_CHECK(!nameless && nameless.error().code == status::rejected);
     }
     x.nodes.crash(x.nodes.leader_of(one));
     x.nodes.start_all();
   }
 }
 
-CAF_TEST(the report of the shop reaches the metrics and the diagnosis also after a crash) {
+CAF_TEST(the report of the shop reaches the metrics and the diagnosis even after a crash) {
   post_office x{1};
   x.nodes.crash(x.nodes.leader_of(one));
   x.nodes.start_all();

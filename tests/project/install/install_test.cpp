@@ -21,7 +21,7 @@ std::string readme_block(const std::string& language, const std::string& heading
   return block_of("README.md", heading, language);
 }
 
-/// A new folder for one kind of library.
+/// A new directory for one kind of library.
 class elsewhere : public scratch_project {
 public:
   explicit elsewhere(const std::string& kind) : scratch_project{kind} {
@@ -111,7 +111,7 @@ CAF_TEST(the command with pkg config builds the application against both librari
 }
 
 #ifdef INSTALLS_PROGRAMS
-CAF_TEST(the server and the tool are installed and nothing outside the prefix) {
+CAF_TEST(the server and kommanderctl are installed and nothing outside the prefix) {
   elsewhere there{"programs"};
   there.run("DESTDIR=root " CMAKE_PROGRAM " --install '" BUILT_TREE "' --prefix /opt/k");
   CAF_CHECK(there.run("ls root") == "opt\n");

@@ -21,7 +21,7 @@ inline std::string block_of(const std::string& page, const std::string& heading,
   return blocks_in(text.substr(section), language).at(0);
 }
 
-/// A new folder with the folders `source` and `run`.
+/// A new directory with the directories `source` and `run`.
 class scratch_project {
 public:
   explicit scratch_project(const std::string& name) : dir_{std::filesystem::path{SCRATCH_DIR} / name} {
@@ -30,7 +30,7 @@ public:
     std::filesystem::create_directories(dir_ / "run");
   }
 
-  /// Runs `command` in the folder `run` and returns its output. It must succeed.
+  /// Runs `command` in the directory `run` and returns its output. It must succeed.
   std::string run(const std::string& command) {
     auto log = path("output.txt");
     auto status = std::system(("cd '" + path("run") + "' && (" + command + "\n) >'" + log + "' 2>&1").c_str());

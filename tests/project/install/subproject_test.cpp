@@ -21,7 +21,7 @@ const std::string page = "include/reference/installing.md";
 const std::string cmake = "'" CMAKE_PROGRAM "' ";
 const std::string checkout = "'" KOMMANDER_SOURCE_DIR "'";
 
-/// A project with the program `app`. Commands run in its build folder.
+/// A project with the program `app`. Commands run in its build directory.
 struct parent : scratch_project {
   explicit parent(const std::string& name) : scratch_project{name} {
     fs::copy_file(KOMMANDER_SOURCE_DIR "/tests/project/install/three_nodes.cpp", path("source/main.cpp"));
@@ -60,7 +60,7 @@ struct optional_part {
 const optional_part parts[] = {
   {"KOMMANDER_HTTP", "boost"}, {"KOMMANDER_SQLITE", "sqlite"}, {"KOMMANDER_ROCKSDB", "rocksdb"}};
 
-void check_refusals_of_the_compiler(parent& there) {
+void check_rejections_of_the_compiler(parent& there) {
   std::ofstream{there.path("run/durable.cpp")} << R"(#include <kommander/kommander.hpp>
     void start(caf::actor_system& system) {
       kommander::open_store(system, {}, {});
@@ -133,8 +133,8 @@ CAF_TEST(each option stops the search for its package and only for that one) {
   }
 }
 
-CAF_TEST(tests and examples refuse a build without a part and name the option) {
-  parent there{"refusal"};
+CAF_TEST(tests and examples reject a build without a part and name the option) {
+  parent there{"rejection"};
   for (const auto& off : parts)
     for (const std::string other : {"TESTS", "EXAMPLES"}) {
       auto error = there.run(
@@ -143,7 +143,7 @@ CAF_TEST(tests and examples refuse a build without a part and name the option) {
     }
 }
 
-CAF_TEST(the port for vcpkg has this version and a feature for each option) {
+CAF_TEST(the vcpkg port has this version and a feature for each option) {
   auto port = KOMMANDER_SOURCE_DIR "/cmake/vcpkg/kommander/";
   auto manifest = read_file(port + std::string{"vcpkg.json"});
   CAF_CHECK(contains(manifest, "\"version\": \"" KOMMANDER_VERSION "\""));
@@ -183,5 +183,5 @@ CAF_TEST(a fetched library without its optional parts runs three nodes and names
   auto needed = user.cached_names() + there.run("grep ^Requires ../prefix/lib/pkgconfig/kommander.pc");
   for (const auto& part : parts)
     CAF_CHECK(!contains(needed, part.package));
-  check_refusals_of_the_compiler(there);
+  check_rejections_of_the_compiler(there);
 }

@@ -24,9 +24,9 @@ void survive_the_leader() {
   auto on_disk = [](std::size_t number) { return wal_by_name("auto", "log-" + std::to_string(number)); };
   testing::cluster nodes{spawn_journal, {.log = on_disk}};
   nodes.start_all();
-  nodes.propose_surely(partition_id{1}, "word", "before");
+  nodes.propose_with_retry(partition_id{1}, "word", "before");
   nodes.crash(nodes.leader_of(partition_id{1}));
-  std::cout << "journal: " << nodes.propose_surely(partition_id{1}, "word", "after").answer.view() << '\n';
+  std::cout << "journal: " << nodes.propose_with_retry(partition_id{1}, "word", "after").response.view() << '\n';
   nodes.start_all();
   nodes.check_replicas();
 }

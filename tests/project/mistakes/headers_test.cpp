@@ -68,11 +68,11 @@ test::shell_result run_doxygen(const std::string& checkout, const std::string& o
 } // namespace
 
 CAF_TEST(no name is ambiguous if an application uses the namespaces caf and kommander) {
-  test::temporary_directory folder;
-  std::ofstream{folder / "both.cpp"} << program_with_all_words();
+  test::temporary_directory directory;
+  std::ofstream{directory / "both.cpp"} << program_with_all_words();
   std::string all_errors = test::contains(__VERSION__, "Clang") ? " -ferror-limit=0 -fno-spell-checking" : "";
   std::istringstream said{test::run_shell("LC_ALL=C '" CXX_COMPILER "' '@" FLAGS_FILE "' -w -fsyntax-only" + all_errors
-                                          + " '" + folder / "both.cpp" + "'")
+                                          + " '" + directory / "both.cpp" + "'")
                             .output};
   std::string ambiguous, other_errors;
   for (std::string line; std::getline(said, line);) {
@@ -90,12 +90,12 @@ CAF_TEST(no name is ambiguous if an application uses the namespaces caf and komm
 CAF_TEST(the API reference has no warning and shows the comments) {
   if (test::skipped(test::missing_program("doxygen")))
     return;
-  test::temporary_directory folder;
-  auto made = run_doxygen(KOMMANDER_SOURCE_DIR, folder.path());
+  test::temporary_directory directory;
+  auto made = run_doxygen(KOMMANDER_SOURCE_DIR, directory.path());
   CAF_CHECK_EQUAL(made.output, "");
   CAF_CHECK_EQUAL(made.status, 0);
   auto shows = [&](const std::string& page, const std::string& text) {
-    return test::contains(test::read_file(folder / page), text);
+    return test::contains(test::read_file(directory / page), text);
   };
   CAF_CHECK(shows("index.html", "structkommander_1_1raft__config.html"));
   CAF_CHECK(shows("kommander_8hpp.html", "Everything that an application needs."));
@@ -107,12 +107,12 @@ CAF_TEST(the API reference has no warning and shows the comments) {
 CAF_TEST(a public name without a comment fails the API reference) {
   if (test::skipped(test::missing_program("doxygen")))
     return;
-  test::temporary_directory folder;
+  test::temporary_directory directory;
   for (const auto* part : {"cmake", "include"})
-    fs::copy(fs::path{KOMMANDER_SOURCE_DIR} / part, folder / part, fs::copy_options::recursive);
-  std::ofstream{folder / "include/kommander/types.hpp", std::ios::app}
+    fs::copy(fs::path{KOMMANDER_SOURCE_DIR} / part, directory / part, fs::copy_options::recursive);
+  std::ofstream{directory / "include/kommander/types.hpp", std::ios::app}
     << "namespace kommander {\nvoid new_function();\n/// A type.\nstruct new_type {\n  int new_field;\n};\n}\n";
-  auto made = run_doxygen(folder.path(), folder / "api");
+  auto made = run_doxygen(directory.path(), directory / "api");
   CAF_CHECK(made.status != 0);
   CAF_CHECK(made.says("new_function") && made.says("new_field"));
 }

@@ -13,16 +13,16 @@ struct invoice {};
 
 void mistakes(caf::event_based_actor* self, const raft_actor& node, const failure_or<raft_actor>& started,
               const client_actor& client, testing::cluster& nodes) {
-  subscribe_to<apply_entries>(node, [](const apply_entries&) {});     // is no event
-  listen<order>(self->system(), [](const auto& x) { return x.term; }); // is no event
-  auto written = call(node, order{});                                  // is no request
+  subscribe_to<apply_entries>(node, [](const apply_entries&) {});     // is not a node event
+  listen<order>(self->system(), [](const auto& x) { return x.term; }); // is not a node event
+  auto written = call(node, order{});                                  // is not a request
   if (written && written->index)
     call(node, client_write{});                  // does not accept
-  call(started, get_status{});                   // is no handle
+  call(started, get_status{});                   // is not an actor handle
   call_unchecked(client, get_settings{}).ok();   // does not accept
-  call_unchecked(node, "text").ok();             // is no request
-  ask(self, node, invoice{}, [](int) {}, [] {}); // is no request
-  nodes.call(1, 42);                             // is no request
+  call_unchecked(node, "text").ok();             // is not a request
+  ask(self, node, invoice{}, [](int) {}, [] {}); // is not a request
+  nodes.call(1, 42);                             // is not a request
   nodes.call(1, client_query{});                 // does not accept
 }
 
@@ -47,10 +47,10 @@ using without_export = cafx::extended<state_machine, durable_state(get_durable_i
 using without_import = cafx::extended<full_state_machine, state_chunk(export_range)>;
 
 void mistakes_of_state_machines(caf::actor_system& system) {
-  spawn_raft(system, {}, without_queries{}); // is no state_machine
-  spawn_raft(system, {}, without_export{});  // has only a part of
-  spawn_raft(system, {}, without_import{});  // has only a part of
-  spawn_raft(system, {}, caf::actor{});      // has no type
+  spawn_raft(system, {}, without_queries{}); // is not a state_machine
+  spawn_raft(system, {}, without_export{});  // implements only part of
+  spawn_raft(system, {}, without_import{});  // implements only part of
+  spawn_raft(system, {}, caf::actor{});      // is untyped
 }
 
 struct deposit {
@@ -78,10 +78,10 @@ ACTOR(no_handler, withdraw, int on(const deposit&);)                            
 ACTOR(wrong_signature, deposit, int on(const deposit&, int);)                      // needs a public handler
 ACTOR(private_handler, deposit, private : int on(const deposit&);)                 // needs a public handler
 ACTOR(changes_message, deposit, int on(deposit&);)                                 // needs a public handler
-ACTOR(changes_rejection, deposit, int on(const deposit&); void on(rejected<deposit>&);) // takes a constant
+ACTOR(changes_rejection, deposit, int on(const deposit&); void on(rejected<deposit>&);) // takes a const reference
 ACTOR(both, deposit, int on(const deposit&); int on(const deposit&, context&);)    // and one without
 ACTOR(bare_message, order, int on(const order&);)                                  // needs KOMMANDER_FIELDS
-ACTOR(bare_answer, deposit, invoice on(const deposit&);)                           // has no encoding
+ACTOR(bare_response, deposit, invoice on(const deposit&);)                           // has no encoding
 ACTOR(bare_element, deposit, std::vector<char> on(const deposit&);)                // has no encoding
 ACTOR(table_in_message, with_table, void on(const with_table&);)                   // a table must be a direct member
 ACTOR(no_default, deposit, no_default(int); void on(const deposit&);)              // needs a default constructor
@@ -98,7 +98,7 @@ struct wrong_tables {
   void on(const deposit&, context& here) {
     rates.put(1.0, *rates.get(2.0) + rates.first()->second);
     here.send<good>("ann", with_table{}); // does not take this message
-    here.send<invoice>("ann", deposit{}); // is no durable actor
+    here.send<invoice>("ann", deposit{}); // is not a durable actor
     here.emit(invoice{});                 // is a struct with KOMMANDER_FIELDS
   }
 };
@@ -111,9 +111,9 @@ void use_each(caf::actor_system& system) {
 }
 
 void mistakes_of_durable_actors(caf::event_based_actor* self) {
-  use_each<no_handler, wrong_signature, private_handler, changes_message, changes_rejection, both, bare_message, bare_answer, bare_element,
+  use_each<no_handler, wrong_signature, private_handler, changes_message, changes_rejection, both, bare_message, bare_response, bare_element,
            table_in_message, no_default, bare_actor, wrong_tables>(self->system());
-  use_each<order>(self->system()); // is no durable actor
+  use_each<order>(self->system()); // is not a durable actor
   auto bank = spawn_durable<good>(self->system(), {});
   auto ann = bank.actor<good>("ann");                        // this is a failure_or
   call(ann, withdraw{});                                     // does not take this message

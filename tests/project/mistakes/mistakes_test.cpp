@@ -36,11 +36,11 @@ CAF_TEST(each wrong request or event gives one readable error) {
   CAF_MESSAGE(said);
   std::size_t all = 0;
   for (const auto* words :
-       {"is no event", "is no request", "does not accept", "is no handle", "has no encoding", "is no state_machine",
-        "has only a part of", "has no type", "needs a public handler", "and one without", "needs KOMMANDER_FIELDS",
-        "a table must be a direct member", "needs a default constructor", "the key of a table",
-        "does not take this message", "is no durable actor", "is a struct with KOMMANDER_FIELDS",
-        "this is a failure_or", "takes a constant"}) {
+       {"is not a node event", "is not a request", "does not accept", "is not an actor handle", "has no encoding",
+        "is not a state_machine", "implements only part of", "is untyped", "needs a public handler", "and one without",
+        "needs KOMMANDER_FIELDS", "a table must be a direct member", "needs a default constructor",
+        "the key of a table", "does not take this message", "is not a durable actor",
+        "is a struct with KOMMANDER_FIELDS", "this is a failure_or", "takes a const reference"}) {
     auto mistakes = lines_with(test::read_file(path), " // ", words);
     CAF_CHECK(mistakes > 0);
     CAF_CHECK(lines_with(said, "error:", words) == mistakes);

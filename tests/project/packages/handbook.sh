@@ -1,7 +1,7 @@
 #!/bin/sh
 # Runs the commands of the handbook (examples/server/handbook/) on machines: a cluster begins, gets a fourth node,
 # restarts, gets a new disk, loses the fourth node, and gets new credentials and certificates. Then promtool checks the
-# alarms and the metrics.
+# alerts and the metrics.
 #   unshare … sh handbook.sh PACKAGES CHECKOUT
 . "$(dirname "$0")/machines.sh"
 handbook=examples/server/handbook
@@ -15,7 +15,7 @@ step() {
   echo "== $*"
 }
 
-# operate <block>: runs a block of the handbook in the operator's folder. Functions stand for ssh and scp.
+# operate <block>: runs a block of the handbook in the operator's directory. Functions stand for ssh and scp.
 operate() (
   commands=$(block "$1" $handbook)
   cd "$work/n9/root/root"
@@ -118,7 +118,7 @@ on 9 "$(block one-machine $handbook)
   kommanderctl put a b
   kill \$(jobs -p)"
 
-step "alarms, dashboard and metrics"
+step "alerts, dashboard and metrics"
 for node in 1 2 3; do # some metrics are only on leaders
   on 9 "$(request $node /metrics "$ledger/clients/prometheus/token")" | sed '1,/^\r$/d' >"$work/metrics-$node"
 done

@@ -1,5 +1,5 @@
 # Machines for tests: each has a network and a host name of its own, and an overlay on the files of this machine. To be
-# sourced by a POSIX shell that is the first process of a process namespace, with root's rights.
+# sourced by a POSIX shell that is the first process of a process namespace, with root's permissions.
 set -eu
 packages=$1
 checkout=$2
@@ -49,12 +49,12 @@ boot() {
   on "$1" "hostname n$1; ip link set lo up; ip link set eth0 up; ip address add 10.0.0.$1/24 dev eth0"
 }
 
-# on <number> <commands>: runs bash commands on a machine, in root's folder.
+# on <number> <commands>: runs bash commands on a machine, in root's directory.
 on() {
   nsenter --target "$(cat "$work/n$1/pid")" --net --uts chroot "$work/n$1/root" bash -euc "cd /root; $2"
 }
 
-# block <name> <page or folder of pages>: prints the code block that begins with ```<language> <name>.
+# block <name> <page or directory of pages>: prints the code block that begins with ```<language> <name>.
 block() {
   find "$checkout/$2" -name '*.md' -exec awk -v name="$1" '/^```/ { on = !on && $2 == name; next } on' {} + | grep . \
     || { echo "$2 has no block \"$1\"" >&2; exit 1; }

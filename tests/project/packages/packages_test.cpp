@@ -22,14 +22,14 @@ kommander::test::shell_result run(const std::string& command) {
   return result;
 }
 
-/// Makes the packages once and returns their folder.
+/// Makes the packages once and returns their directory.
 const std::string& packages() {
-  static const auto folder = [] {
+  static const auto directory = [] {
     const std::string made = BUILT_TREE "/packages";
     CAF_REQUIRE_EQUAL(run("rm -rf " + made + " && cd " BUILT_TREE " && " CPACK " -G DEB").status, 0);
     return made;
   }();
-  return folder;
+  return directory;
 }
 
 /// Runs a script as the first process of its own process namespace. So all its machines end with it. The output
@@ -85,10 +85,10 @@ CAF_TEST(the installed handbook has no dead link and the copyright file names th
   namespace fs = std::filesystem;
   kommander::test::temporary_directory root;
   CAF_REQUIRE_EQUAL(run("dpkg-deb --extract " + packages() + "/kommander-server*.deb " + root.path()).status, 0);
-  const fs::path folder = root / "usr/share/doc/kommander-server";
+  const fs::path directory = root / "usr/share/doc/kommander-server";
   const std::regex link{R"(\]\(([\w./-]+)(#[\w-]*)?\))"};
   std::size_t links = 0;
-  for (const auto& file : fs::recursive_directory_iterator{folder}) {
+  for (const auto& file : fs::recursive_directory_iterator{directory}) {
     auto text = file.path().extension() == ".md" ? kommander::test::read_file(file.path()) : "";
     for (std::sregex_iterator next{text.begin(), text.end(), link}, end; next != end; ++next, ++links)
       if (!fs::exists(file.path().parent_path() / next->str(1)))
@@ -96,9 +96,9 @@ CAF_TEST(the installed handbook has no dead link and the copyright file names th
   }
   CAF_CHECK_GREATER(links, 100u);
   for (const auto& page : fs::directory_iterator{KOMMANDER_SOURCE_DIR "/examples/server/handbook"})
-    CAF_CHECK(fs::exists(folder / "handbook" / page.path().filename()));
+    CAF_CHECK(fs::exists(directory / "handbook" / page.path().filename()));
   for (const auto* part : {"uPlot", "Leon Sorokin", "the Kommander for CAF authors", "Permission is hereby granted"})
-    CAF_CHECK(kommander::test::read_file(folder / "copyright").find(part) != std::string::npos);
+    CAF_CHECK(kommander::test::read_file(directory / "copyright").find(part) != std::string::npos);
 }
 
 CAF_TEST(the packages install and are removed without a trace) {
@@ -109,6 +109,6 @@ CAF_TEST(the commands of the handbook work) {
   run_on_machines("handbook.sh");
 }
 
-CAF_TEST(the example for Kubernetes begins a cluster) {
+CAF_TEST(the Kubernetes example bootstraps a cluster) {
   run_on_machines("pods.sh");
 }

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Runs the command of the example for Kubernetes (examples/server/kubernetes.yml) on three machines that have the names
+# Runs the command of the Kubernetes example (examples/server/kubernetes.yml) on three machines that have the names
 # of its pods.
 #   unshare … sh pods.sh PACKAGES CHECKOUT
 . "$(dirname "$0")/machines.sh"

@@ -65,7 +65,7 @@ std::vector<std::string> links_of(const std::string& page) {
 }
 
 struct link_target {
-  std::string path; ///< Path from the top of the project. A folder with a README.md stands for that page.
+  std::string path; ///< Path from the top of the project. A directory with a README.md stands for that page.
   std::string anchor;
 };
 
@@ -82,9 +82,9 @@ link_target target_of(const source_tree& tree, const std::string& from, const st
 bool is_in_tree(const source_tree& tree, const link_target& target) {
   if (auto file = tree.find(target.path); file != tree.end())
     return target.anchor.empty() || (is_page(target.path) && anchors_of(file->second).contains(target.anchor));
-  auto folder = target.path.ends_with('/') ? target.path : target.path + "/";
-  auto first = tree.lower_bound(folder);
-  return target.anchor.empty() && first != tree.end() && first->first.starts_with(folder);
+  auto directory = target.path.ends_with('/') ? target.path : target.path + "/";
+  auto first = tree.lower_bound(directory);
+  return target.anchor.empty() && first != tree.end() && first->first.starts_with(directory);
 }
 
 std::size_t written_bytes(const std::string& page) {
@@ -139,8 +139,8 @@ source_tree read_checkout(const std::string& root) {
     tree.emplace(file.path().lexically_relative(root).string(), text.str());
   };
   std::ranges::for_each(std::filesystem::directory_iterator{root}, add);
-  for (const auto* folder : project_folders)
-    std::ranges::for_each(std::filesystem::recursive_directory_iterator{std::filesystem::path{root} / folder}, add);
+  for (const auto* directory : project_directories)
+    std::ranges::for_each(std::filesystem::recursive_directory_iterator{std::filesystem::path{root} / directory}, add);
   return tree;
 }
 
@@ -189,7 +189,7 @@ complaints check_reachability(const source_tree& tree) {
   complaints out;
   for (const auto& [path, text] : tree)
     if (is_page(path) && !seen.contains(path))
-      out.push_back("no links lead from README.md to " + path + "; add the page to the index of its folder");
+      out.push_back("no links lead from README.md to " + path + "; add the page to the index of its directory");
   return out;
 }
 

@@ -8,7 +8,7 @@ namespace tidy {
 /// Reads the files of all kinds, because a link may lead to any file, and any file may name a page.
 source_tree read_checkout(const std::string& root);
 
-/// Each link of a page leads to a file or a folder of the project, and each `#anchor` to a heading.
+/// Each link of a page leads to a file or a directory of the project, and each `#anchor` to a heading.
 complaints check_links(const source_tree& tree);
 
 /// Each page that a comment, an error text or a script names exists. Its path begins at that file, at the top of the

@@ -11,7 +11,7 @@ namespace tidy {
 
 namespace {
 
-constexpr const char* limits_folder = "include/reference/limits/";
+constexpr const char* limits_directory = "include/reference/limits/";
 
 std::vector<std::string> split_at(const std::string& text, char separator) {
   std::vector<std::string> parts;
@@ -26,7 +26,7 @@ std::vector<std::vector<std::string>> rows_of_limits(const source_tree& tree) {
   std::vector<std::vector<std::string>> rows;
   std::string pages;
   for (const auto& [path, text] : tree)
-    if (path.starts_with(limits_folder))
+    if (path.starts_with(limits_directory))
       pages += text;
   for (const auto& line : lines_of(pages))
     if (line.starts_with("|---") && !rows.empty())
@@ -81,11 +81,11 @@ complaints check_tests_of_limits(const source_tree& tree) {
   for (const auto& row : rows_of_limits(tree)) {
     auto parts = split_at(row.back(), '`');
     if (parts.size() < 2)
-      out.push_back(std::string{limits_folder} + " has no test for" + row.front()
+      out.push_back(std::string{limits_directory} + " has no test for" + row.front()
                     + "; write one that exceeds the limit");
     for (std::size_t i = 1; i < parts.size(); i += 2)
       if (!known.contains(parts[i]))
-        out.push_back(std::string{limits_folder} + " names the test \"" + parts[i] + "\", which does not exist");
+        out.push_back(std::string{limits_directory} + " names the test \"" + parts[i] + "\", which does not exist");
   }
   return out;
 }
@@ -100,7 +100,7 @@ complaints check_settings_of_limits(const source_tree& tree) {
              && (row[1].find(text + " ") != std::string::npos || row[1].find(text + ",") != std::string::npos);
     };
     if (is_name_of_a_limit(setting.name) && std::ranges::none_of(rows, has_it))
-      out.push_back(std::string{limits_folder} + " has no row with the value " + text + "; add or correct it");
+      out.push_back(std::string{limits_directory} + " has no row with the value " + text + "; add or correct it");
   }
   return out;
 }

@@ -40,7 +40,7 @@ bool is_cpp(const std::string& path) {
   return is_header(path) || path.ends_with(".cpp");
 }
 
-/// A folder below actors/ or the top folder of any other file.
+/// A directory below actors/ or the top directory of any other file.
 std::string zone_of(const std::string& path) {
   auto first = path.find('/');
   if (!path.starts_with("actors/"))
@@ -50,10 +50,10 @@ std::string zone_of(const std::string& path) {
   return path.substr(first + 1, path.find('/', first + 1) - first - 1);
 }
 
-/// True if the folder `from` may include the headers of `to` (actors/design/includes.md).
+/// True if the directory `from` may include the headers of `to` (actors/design/includes.md).
 bool may_include(const std::string& from, const std::string& to) {
-  using folders = std::set<std::string>;
-  static const std::map<std::string, folders> allowed{
+  using directories = std::set<std::string>;
+  static const std::map<std::string, directories> allowed{
     {"replicated", {"raft"}},
     {"peers", {"raft", "replicated"}},
     {"partition", {"raft", "replicated", "swim", "wal_scheduler", "peers"}},
@@ -88,7 +88,7 @@ std::optional<std::string> resolve(const source_tree& tree, const std::string& i
 
 bool is_core(const std::string& path) {
   static const std::regex form{
-    R"(^actors/((?!common/).*/\w+_core\w*|(raft|replicated)/\w+|partition/(commit_meter|append_batcher|round_pace|stale_goal_filter|snapshot_stream)|peers/(call_table|node_request)|coordinator/(members/eviction|placement/balance_planner|split_merge/(driver|growth_planner))|client/(?!\w+_actor)\w+|swim/(?!\w+_actor|heard_gossip|liveness_message)\w+)\.[ch]pp$)"};
+    R"(^actors/((?!common/).*/\w+_core\w*|(raft|replicated)/\w+|partition/(write/(commit_meter|append_batcher|round_pacer)|stale_target_filter|snapshot/snapshot_stream)|peers/(call_table|node_request)|coordinator/(members/eviction|placement/balance_planner|split_merge/(driver|growth_planner))|client/(?!\w+_actor)\w+|swim/(?!\w+_actor|gossip_received|liveness_message)\w+)\.[ch]pp$)"};
   return std::regex_match(path, form);
 }
 
@@ -146,8 +146,8 @@ std::string read_file(const fs::path& path) {
 
 source_tree read_sources(const std::string& root) {
   source_tree result;
-  for (const auto* folder : project_folders)
-    for (const auto& x : fs::recursive_directory_iterator{fs::path{root} / folder}) {
+  for (const auto* directory : project_directories)
+    for (const auto& x : fs::recursive_directory_iterator{fs::path{root} / directory}) {
       auto path = fs::relative(x.path(), root).string();
       if (x.is_regular_file()
           && (is_cpp(path) || path.ends_with(".sh") || path.ends_with(".cmake") || path.ends_with("CMakeLists.txt")
@@ -256,7 +256,7 @@ complaints check_settings(const source_tree& tree) {
   static const std::regex members{
     R"(\n  (?!static|friend|return|using)[\w:<>]+ (\w+(?:, \w+)*)( =\s[^;()]*|\{[^;]*\})?;)"};
   static const std::regex member{R"(\w+)"};
-  std::set<std::string_view> known{"security", "detached_wal_actors", "disk_number", "refused_setting"};
+  std::set<std::string_view> known{"security", "detached_wal_actors", "disk_number", "config_error"};
   for (const auto& x : kommander::all_settings())
     known.insert(x.name);
   const std::string config = "include/kommander/config.hpp";

@@ -1,4 +1,4 @@
-/// The rules of structure that a machine can check, as functions from source text to complaints.
+/// The rules of structure that a machine can check, as functions from source text to errors.
 #pragma once
 
 #include <array>
@@ -14,13 +14,13 @@ using source_tree = std::map<std::string, std::string>;
 /// Each one is a sentence with the place, the problem and the remedy.
 using complaints = std::vector<std::string>;
 
-inline constexpr std::array project_folders{"include",  "actors", "wal", "net",    "tests",
-                                            "examples", "cmake",  ".ci", ".github"};
+inline constexpr std::array project_directories{"include",  "actors", "wal", "net",    "tests",
+                                                "examples", "cmake",  ".ci", ".github"};
 
-/// Reads all C++ files, scripts and build files of the project's folders.
+/// Reads all C++ files, scripts and build files of the project's directories.
 source_tree read_sources(const std::string& root);
 
-/// Each folder includes only what it may (design, section 1).
+/// Each directory includes only what it may (design, section 1).
 complaints check_includes(const source_tree& tree);
 
 /// Cores, and all that they include, know no CAF, thread, clock, random source, file or socket.

@@ -94,7 +94,7 @@ private:
   std::string out_;
 };
 
-/// Tells from what stands before a brace outside of functions whether a function's body begins.
+/// Decides from the text before a top-level brace whether a function body begins.
 bool opens_function(const std::string& before) {
   static const std::regex container{
     R"((?:^|\n)\s*(template\s*<.*>\s*)?(inline\s+)?(namespace|class|struct|enum|union|extern)\b)"};

@@ -1,4 +1,4 @@
-/// The project keeps its own rules of structure; and each rule is seen to catch what breaks it.
+/// The project follows its own structural rules, and each rule detects a violation.
 #include "tests/project/tidy/documents.hpp"
 #include "tests/project/tidy/limits.hpp"
 #include "tests/project/tidy/rules.hpp"
@@ -33,7 +33,7 @@ void expect_none(const complaints& found) {
   CAF_CHECK_EQUAL(found.size(), 0u);
 }
 
-/// `found` is one complaint that contains `part`.
+/// `found` is one error that contains `part`.
 void expect_one(const complaints& found, const std::string& part) {
   CAF_REQUIRE_EQUAL(found.size(), 1u);
   CAF_MESSAGE(found.front());
@@ -73,11 +73,11 @@ CAF_TEST(the sources are found) {
   CAF_CHECK(project().contains("tests/run.sh"));
 }
 
-CAF_TEST(each folder includes only what it may) {
+CAF_TEST(each directory includes only what it may) {
   expect_none(check_includes(project()));
 }
 
-CAF_TEST(the cores know nothing of the outside world) {
+CAF_TEST(the cores have no dependency on the outside world) {
   expect_none(check_purity(project()));
 }
 
@@ -86,7 +86,7 @@ CAF_TEST(classes are small and functions are short) {
   expect_none(check_function_lengths(project()));
 }
 
-CAF_TEST(nothing is left open in the code) {
+CAF_TEST(no code is marked as unfinished) {
   expect_none(check_words(project()));
 }
 
@@ -159,15 +159,15 @@ CAF_TEST(a limit without its test or with another default is found) {
   auto tree = project();
   auto& page = tree.at("include/reference/limits/proposals.md");
   const auto complete = page;
-  page = complete + "| a limit | 1 | a refusal | a remedy | `tidy: no such test` |\n";
+  page = complete + "| a limit | 1 | a rejection | a remedy | `tidy: no such test` |\n";
   expect_one(check_tests_of_limits(tree), "no such test");
-  page = complete + "| a limit | 1 | a refusal | a remedy | none |\n";
+  page = complete + "| a limit | 1 | a rejection | a remedy | none |\n";
   expect_one(check_tests_of_limits(tree), "no test for a limit");
   page.insert(page.find("`payload_bytes_max` = ") + 22, "1");
   expect_one(check_settings_of_limits(tree), "payload_bytes_max");
 }
 
-CAF_TEST(a link to a missing file or folder or heading is found) {
+CAF_TEST(a link to a missing file or directory or heading is found) {
   auto with = [](const std::string& text) {
     return check_links(
       {{"a/from.md", "# Own\n" + text + "\n"},
@@ -224,7 +224,7 @@ CAF_TEST(a long page is found unless a test generates its text) {
   expect_one(check_page_sizes({{"README.md", repeat("x\n", 151)}}), "151 lines");
 }
 
-CAF_TEST(an include of a folder that must not be known is found) {
+CAF_TEST(a forbidden include is found) {
   source_tree tree{
     {"include/kommander/a.hpp", "#include \"wal/b.hpp\"\n"},
     {"wal/b.hpp", "#include \"kommander/a.hpp\"\n#include <vector>\n"},
@@ -277,7 +277,7 @@ CAF_TEST(a function that is too long is found unless it says why) {
   expect_none(check_function_lengths({{"wal/a.cpp", waived}}));
 }
 
-CAF_TEST(functions are told from types and from initializers) {
+CAF_TEST(functions are distinguished from types and initializers) {
   auto text = std::string{"class a : public b<int()> {\n  int f() const {\n    return 1;\n  }\n};\n"
                           "const std::map<int, int> m = {{f(1), 2}};\n"
                           "#define BAD(x) {\n"
@@ -291,13 +291,13 @@ CAF_TEST(functions are told from types and from initializers) {
   CAF_CHECK_EQUAL(found[1].last, 15u);
 }
 
-CAF_TEST(a word that says that something is left open is found) {
+CAF_TEST(a marker of unfinished work is found) {
   auto word = std::string{"TO"} + "DO";
   expect_one(check_words({{"wal/a.cpp", "int x;\n// " + word + ": all of it\n"}}), "wal/a.cpp:2");
   expect_none(check_words({{"wal/a.cpp", "// a stubborn case\n"}, {"wal/b.cpp", "// to do so\n"}}));
 }
 
-CAF_TEST(too many public headers and a header without a word are found) {
+CAF_TEST(too many public headers and a header without a comment are found) {
   source_tree tree;
   for (int i = 0; i < 21; ++i)
     tree["include/kommander/" + std::to_string(i) + ".hpp"] = "/// Something.\n";
@@ -305,12 +305,12 @@ CAF_TEST(too many public headers and a header without a word are found) {
   expect_one(check_headers({{"wal/a.hpp", "#pragma once\n"}}), "wal/a.hpp");
 }
 
-CAF_TEST(the spellings of a generation of CAF stay in its files) {
+CAF_TEST(code specific to a CAF version stays in its own files) {
   expect_none(check_caf_spellings(project()));
   expect_one(check_caf_spellings({{"net/a.cpp", "#if CAF_VERSION\n"}, {"net/a_v0_17.cpp", "caf::atom"}}), "net/a.cpp");
 }
 
-CAF_TEST(the internals of CAF stay in their folders) {
+CAF_TEST(the internals of CAF stay in their directories) {
   expect_none(check_caf_internals(project()));
   expect_one(check_caf_internals({{"wal/a.cpp", "x->enqueue(y)"}, {"actors/caf/a.cpp", "caf::detail"}}), "wal/a.cpp");
 }

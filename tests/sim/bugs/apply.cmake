@@ -1,5 +1,5 @@
 # Creates copies of the core's sources with the bugs of core.bugs. Each is active if `seeded("name")` returns true.
-#   cmake -DSOURCE_DIR=<actors/raft> -DOUTPUT_DIR=<folder> -DBUGS=<core.bugs> -DSOURCES=<files> -P apply.cmake
+#   cmake -DSOURCE_DIR=<actors/raft> -DOUTPUT_DIR=<directory> -DBUGS=<core.bugs> -DSOURCES=<files> -P apply.cmake
 # Also writes a table of the bugs, core_bugs.inc or -DTABLE=<file>. Copies all of SOURCES, with or without bugs. Fails if
 # the text of a bug does not occur exactly once. Then the core has changed, and the bug must be changed as well.
 

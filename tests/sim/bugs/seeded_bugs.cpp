@@ -24,7 +24,8 @@ const std::vector<seeded_bug>& seeded_map_bugs() {
 #include "map_bugs.inc"
     {"does-not-wait-for-the-fence", "A part that was exported before the fence completes the import."},
     {"fence-is-not-checked", "A leader appends without a check of the ownership."},
-    {"stored-results-are-ignored", "After a restart, the entries in the state machine count as answered with nothing."},
+    {"stored-results-are-ignored",
+     "After a restart, the entries in the state machine count as responded with nothing."},
     {"term-is-not-checked", "A leader appends a proposal that expects another term."},
     {"term-is-judged-too-early", "A new leader answers term_changed before it knows the entries of the former term."},
     {"older-machine-applies", "A state machine gets entries of a version that it lacks."},

@@ -51,7 +51,7 @@ std::uint64_t checker::chain(raft_id node, partition_id partition) const noexcep
   return histories_[partition.value()].chain_at(x.applied);
 }
 
-// -- life -----------------------------------------------------------------------------------------------------------
+// -- lifecycle ------------------------------------------------------------------------------------------------------
 
 bool checker::fits(const std::vector<entry>& xs, std::size_t bytes_max) {
   std::size_t sum = 0;
@@ -174,7 +174,7 @@ void checker::applied(raft_id node, partition_id partition, log_index index) {
 
 void checker::told_time(raft_id node, partition_id partition, time_point now) {
   auto& x = view_of(node, partition);
-  while (!x.waiting.empty() && book_.find(x.waiting.front())->answered)
+  while (!x.waiting.empty() && book_.find(x.waiting.front())->responded)
     x.waiting.pop_front();
   if (x.waiting.empty())
     return;
@@ -328,7 +328,7 @@ void checker::check_made(raft_id node, partition_id partition, const entry& made
   require(request->partition == partition && request->node == node, "an entry that was proposed elsewhere");
   require(origin.position < request->contents.size() && request->contents[origin.position] == content,
           "an entry differs from what was proposed");
-  require(!request->answered || outcome(request->answer) != proposal_outcome::not_applied,
+  require(!request->responded || outcome(request->response) != proposal_outcome::not_applied,
           "an entry was appended although its caller was told that it was not");
   if (origin.position == 0) {
     require(!request->first, "a proposal was appended twice");
@@ -480,11 +480,11 @@ void checker::check_replies(view& x, raft_id node, partition_id partition, const
     auto* request = book_.find(reply.id);
     require(request != nullptr && request->node == node && request->partition == partition,
             "answers an unknown request");
-    require(!request->answered, "answers a request twice");
-    request->answered = true;
-    request->answer = reply.code;
+    require(!request->responded, "answers a request twice");
+    request->responded = true;
+    request->response = reply.code;
     if (request->kind == request_kind::leader_read || request->kind == request_kind::follower_read)
-      check_read_answer(x, partition, *request, reply);
+      check_read_response(x, partition, *request, reply);
     if (request->kind != request_kind::proposal)
       continue;
     switch (outcome(reply.code)) {
@@ -494,17 +494,17 @@ void checker::check_replies(view& x, raft_id node, partition_id partition, const
         book_.told_success(*request);
         break;
       case proposal_outcome::not_applied:
-        ++dose_.refused;
+        ++dose_.rejected;
         require(!request->first, "tells a caller that its entry was not appended although it was");
         break;
-      case proposal_outcome::refused: require(false, "refuses an entry in place of the state machine"); break;
+      case proposal_outcome::rejected: require(false, "rejects an entry in place of the state machine"); break;
       case proposal_outcome::unknown: ++dose_.unknown; break;
     }
   }
 }
 
-void checker::check_read_answer(const view& x, partition_id partition, const client_request& request,
-                                const core_reply& reply) {
+void checker::check_read_response(const view& x, partition_id partition, const client_request& request,
+                                  const core_reply& reply) {
   auto of_leader = request.kind == request_kind::leader_read;
   if (reply.code != status::success) {
     ++dose_.unread;

@@ -4,22 +4,22 @@
 ///  - Election safety: a term has at most one leader. A vote never changes within a term, also across crashes.
 ///  - Log matching: entries of one index and term are equal, and so are all entries before them.
 ///  - Leader completeness: a new leader has each entry that was committed in an earlier term.
-///  - State machine safety: each replica applies the same chain of hashes, without gaps and repetitions.
+///  - State machine safety: each replica applies the same chain of hashes, without gaps or duplicates.
 ///  - Configurations: one change at a time, after a committed entry of the leader's own term, and each step keeps
 ///    common majorities. A quorum of its configuration elects a leader.
 ///  - Commits: only with a quorum of durable logs in the leader's configuration, and only through an entry of the
 ///    leader's own term. A committed entry never changes and is never removed.
 ///  - A leader uses each index once per term, and each proposal gets its indexes once, without a gap. A proposal is
 ///    committed completely or not at all.
-///  - Commit index and applied index never decrease in one life of a node, and the term never decreases.
+///  - Commit index and applied index never decrease in one incarnation of a node, and the term never decreases.
 ///  - A message claims only what is durable on its sender: vote, term, acknowledgement.
 ///  - "Success" means that the entry is committed at that index with that content, and applied there. "Not appended"
-///    means that no log ever contains it. Each request has at most one answer, and in time.
-///  - A successful read names an index at or above all entries that were committed when it was requested. The answering
+///    means that no log ever contains it. Each request has at most one response, and in time.
+///  - A successful read names an index at or above all entries that were committed when it was requested. The responding
 ///    replica has applied them.
 ///  - A leader that cannot prove that it is ready appends no entry of a client.
-///  - The answers to clients about the registers in the log are linearizable.
-///  - A leader becomes quiescent only without open work, and if all of its group have its entries. A follower does so
+///  - The responses to clients about the registers in the log are linearizable.
+///  - A leader becomes quiescent only without pending work, and if all of its group have its entries. A follower does so
 ///    only if its log is durable and committed. A quiescent core needs no ticks.
 ///  - A snapshot ends with a committed entry of the term that it names. An imported state equals that of the other
 ///    replicas at this index. The log follows the import, with the configuration of this index. No entry is applied
@@ -51,7 +51,7 @@ public:
 
   checker(const plan& plan, request_book& book, dose& counts, image_lookup images);
 
-  // -- what happens; each call may throw a violation ------------------------------------------------------------------
+  // -- events; each call may throw a violation ------------------------------------------------------------------------
 
   /// A core was created from `found`, the recovered content of the disk.
   void started(raft_id node, partition_id partition, const raft_core& core, log_index applied,
@@ -89,7 +89,7 @@ public:
   /// Checks whether `core` may be quiescent after an input.
   void sleeps(raft_id node, partition_id partition, const raft_core& core);
 
-  /// The state machine has durably imported a state up to `index`, with the hash `chain`, or has refused it.
+  /// The state machine has durably imported a state up to `index`, with the hash `chain`, or has rejected it.
   void imported(raft_id node, partition_id partition, log_index index, std::uint64_t chain, bool is_reseed = false);
   void not_imported(raft_id node, partition_id partition);
 
@@ -105,10 +105,10 @@ public:
   /// `core` has received the time `now`, and its output has taken effect.
   void told_time(raft_id node, partition_id partition, time_point now);
 
-  /// Checks the end of a run: no proposal is committed in part, and the answers to clients are linearizable.
+  /// Checks the end of a run: no proposal is committed in part, and the responses to clients are linearizable.
   void finish();
 
-  // -- what is known ------------------------------------------------------------------------------------------------
+  // -- known state --------------------------------------------------------------------------------------------------
 
   [[nodiscard]] const partition_history& history(partition_id partition) const noexcept {
     return histories_[partition.value()];
@@ -138,13 +138,13 @@ private:
     log_index group_index;        ///< Index of its entry.
   };
 
-  /// State of a replica in its present life, according to its outputs.
+  /// State of a replica in its current incarnation, according to its outputs.
   struct view {
     hard_state state;
     write_sequence write;
     std::vector<logged> log; ///< Entries from index 1.
     log_index commit, handed_out, applied;
-    log_index committed_before; ///< Last entry that was committed on any node at the start of this life.
+    log_index committed_before; ///< Last entry that was committed on any node at the start of this incarnation.
     std::uint64_t chain = 0;    ///< Hash over the applied entries.
     bool may_fail = false;
     bool importing = false; ///< True after the core has delivered the last part of a snapshot.
@@ -226,7 +226,8 @@ private:
   void check_apply(view& x, partition_id partition, const raft_core& core, const raft_output& out);
   void check_reads(const view& x, raft_id node, partition_id partition, const raft_output& out) const;
   void check_replies(view& x, raft_id node, partition_id partition, const raft_output& out);
-  void check_read_answer(const view& x, partition_id partition, const client_request& request, const core_reply& reply);
+  void check_read_response(const view& x, partition_id partition, const client_request& request,
+                           const core_reply& reply);
   void check_success(const view& x, partition_id partition, const client_request& request, const core_reply& reply);
   void check_limits(const view& x, const raft_core& core, const raft_output& out) const;
   void check_memory(const view& x, const raft_core& core) const;
@@ -239,7 +240,7 @@ private:
 
   // -- parts of `sends` -----------------------------------------------------------------------------------------------
   static void check_message(const raft_message& message, const node_call& call);
-  static void check_message(const raft_message& message, const node_answer& answer);
+  static void check_message(const raft_message& message, const node_response& response);
   static void check_message(const raft_message& message, const node_gossip& gossip);
   void check_message(const raft_message& message, const vote_request& request);
   void check_message(const raft_message& message, const vote_reply& reply);

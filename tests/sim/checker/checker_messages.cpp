@@ -30,7 +30,7 @@ void checker::check_message(const raft_message&, const node_call&) {
   throw violation{"a core sends nothing of this kind"};
 }
 
-void checker::check_message(const raft_message&, const node_answer&) {
+void checker::check_message(const raft_message&, const node_response&) {
   throw violation{"a core sends nothing of this kind"};
 }
 
@@ -112,7 +112,7 @@ void checker::check_message(const raft_message&, const catch_up_request&) {
 }
 
 void checker::check_message(const raft_message&, const catch_up_reply&) {
-  // nop: what it tells is of the sender's log, which the other rules watch
+  // nop: it describes the sender's log, which other rules check
 }
 
 void checker::check_message(const raft_message& message, const timeout_now&) {

@@ -85,7 +85,7 @@ void checker::check_snapshots(view& x, const raft_core& core, const raft_output&
   require(core.is_leader() || core.snapshots_sent().size() == 0, "sends snapshots although it does not lead");
   require(core.log().boundary().index <= core.applied_index(), "the log begins after what is applied");
   for (auto peer : core.snapshots_sent().peers()) {
-    auto parts = core.snapshots_sent().parts_of(peer);
+    auto parts = core.snapshots_sent().buffered_chunks(peer);
     auto fits =
       parts <= limits.inflight_messages_max && parts * limits.snapshot_chunk_bytes <= limits.inflight_bytes_max;
     require(parts <= 1 || fits, "too many parts of a snapshot are in flight");
@@ -108,7 +108,7 @@ void checker::check_message(const raft_message& message, const snapshot_chunk& c
 }
 
 void checker::check_message(const raft_message& message, const snapshot_reply& reply) {
-  if (reply.answer != snapshot_answer::installed)
+  if (reply.response != snapshot_response::installed)
     return;
   const auto& image = images_(message.from, message.partition);
   if (reply.index > image.last()

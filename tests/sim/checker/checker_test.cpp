@@ -1,4 +1,4 @@
-// The records of the checker refuse contradictions.
+// The records of the checker reject contradictions.
 #define CAF_SUITE sim
 
 #include <caf/test/unit_test.hpp>
@@ -34,7 +34,7 @@ partition_write write_of(std::uint64_t cut, std::vector<entry> entries) {
 
 } // namespace
 
-CAF_TEST(a second leader of one term is refused) {
+CAF_TEST(a second leader of one term is rejected) {
   partition_history history{3};
   CAF_CHECK(history.leads(one, raft_term{4}));
   CAF_CHECK(!history.leads(one, raft_term{4}));
@@ -43,7 +43,7 @@ CAF_TEST(a second leader of one term is refused) {
   CAF_CHECK(history.leads(two, raft_term{5}));
 }
 
-CAF_TEST(a second vote in one term is refused) {
+CAF_TEST(a second vote in one term is rejected) {
   partition_history history{3};
   history.votes(one, raft_term{4}, one);
   history.votes(one, raft_term{4}, one);
@@ -95,7 +95,7 @@ CAF_TEST(the chain depends on every entry before and on their order) {
   CAF_CHECK_NOT_EQUAL(chain({1, 2, 3}), chain({1, 2}));
 }
 
-CAF_TEST(a disk refuses entries after a gap) {
+CAF_TEST(a disk rejects entries after a gap) {
   disk_image image;
   CAF_CHECK(image.accepts(write_of(0, {made(1, 1), made(2, 1)})));
   CAF_CHECK(!image.accepts(write_of(0, {made(2, 1)})));

@@ -105,7 +105,7 @@ void elastic_facts::follow_map(const partition_map& next) {
   for (const auto& x : next.partitions)
     if (map_->find(x.id) == nullptr) {
       first_versions_[x.id] = next.machine_version;
-      auto birth = x; // birth in exactly this version
+      auto birth = x; // created in exactly this version
       owners_.emplace(x.id, owner_facts{birth});
       for (const auto& [key, cell] : cells_of(birth))
         cells_[key] = cell;
@@ -212,7 +212,7 @@ void elastic_facts::check_write(partition_id partition, const entry& x) const {
   if (what->expected_term != 0 && what->expected_term != x.term.value())
     throw violation{name(partition) + ": entry " + to_string(x.index) + " has term " + to_string(x.term)
                     + ", but expects term " + std::to_string(what->expected_term)};
-  if (auto why = owner->second.refusal(what->key, what->expected_generation))
+  if (auto why = owner->second.rejection(what->key, what->expected_generation))
     throw violation{name(partition) + ": entry " + to_string(x.index) + " writes key " + std::to_string(what->key)
                     + ", which is not its own there: " + *why};
 }

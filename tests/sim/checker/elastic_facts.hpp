@@ -11,9 +11,9 @@
 ///  - No entry has another term than its proposal expects.
 ///  - The owner of a key has its last value.
 ///  - Replicas are equal at equal indexes, in the state of the library and of the application.
-///  - All replicas apply an entry under the same version of the state machine, which is not above their own. The version of a
-///    key never falls, also when it moves. The map has no version that a member has not reported.
-///  - The answers to clients are linearizable for each key, across moves.
+///  - All replicas apply an entry under the same state machine version, which is not above their own. The version of a
+///    key never falls, even when it moves. The map has no version that a member has not reported.
+///  - The responses to clients are linearizable for each key, across moves.
 ///  - A removed partition that has left a disk never starts there again.
 #pragma once
 
@@ -47,12 +47,12 @@ class elastic_facts {
 public:
   elastic_facts(dose& counts, std::uint64_t partitions_max);
 
-  // -- what happens; each call may throw a violation ----------------------------------------------------------------
+  // -- events; each call may throw a violation ----------------------------------------------------------------------
 
-  /// A replica has committed `x`. `after`: the resulting state of the library.
+  /// A replica has committed `x`. `after`: the resulting replicated state.
   void committed(partition_id partition, const entry& x, const replicated_state& after);
 
-  /// A replica has imported this state of the library.
+  /// A replica has imported this replicated state.
   void installed(partition_id partition, const replicated_state& state);
 
   /// A replica gives `x` to its machine under `version`. `own`: the newest version of this machine.
@@ -78,7 +78,7 @@ public:
   /// Checks the final state, without operations in progress.
   void check_rest() const;
 
-  // -- what is known ------------------------------------------------------------------------------------------------
+  // -- known state --------------------------------------------------------------------------------------------------
 
   /// Called with each committed version of the map and the previous one.
   using map_watch = std::function<void(const partition_map& before, const partition_map& next)>;

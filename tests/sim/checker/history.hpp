@@ -1,11 +1,11 @@
-/// Permanent facts of one partition, over all nodes and their lives: the leader of each term, the votes, the entries,
+/// Permanent facts of one partition, over all nodes and their incarnations: the leader of each term, the votes, the entries,
 /// and the committed ones. A fact is recorded once, and a contradiction is a violation.
 #pragma once
 
 #include <cstdint>
 #include <vector>
 
-#include "actors/raft/proposal_callers.hpp"
+#include "actors/raft/pending_proposals.hpp"
 #include "kommander/entry.hpp"
 
 namespace kommander::sim {

@@ -60,7 +60,7 @@ bool owner_facts::follow(const ownership_change& x) {
   }
 }
 
-std::optional<std::string> owner_facts::refusal(key_id key, std::uint64_t expected) const {
+std::optional<std::string> owner_facts::rejection(key_id key, std::uint64_t expected) const {
   if (expected != 0 && expected != generation_)
     return "the generation is " + std::to_string(generation_) + ", not " + std::to_string(expected);
   if (!serves_)

@@ -18,11 +18,11 @@ public:
   bool follow(const ownership_change& x);
 
   /// Returns the reason why a write of `key` is invalid at this position of the log. Unset: it is valid.
-  [[nodiscard]] std::optional<std::string> refusal(key_id key, std::uint64_t expected) const;
+  [[nodiscard]] std::optional<std::string> rejection(key_id key, std::uint64_t expected) const;
 
   /// Returns true if a write of this key hash would be accepted.
   [[nodiscard]] bool takes(std::uint32_t key_hash) const {
-    return routed_ && !refusal(key_hash, 0);
+    return routed_ && !rejection(key_hash, 0);
   }
 
   [[nodiscard]] bool fenced_by(operation_id x) const noexcept {

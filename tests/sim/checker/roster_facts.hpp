@@ -6,7 +6,7 @@
 ///    roster. A partition changes its replicas only when each new one has nearly all entries that were committed when
 ///    it was named.
 ///  - If the map says that the replicas are settled, the group has committed exactly these voters.
-///  - A node starts a partition only if the map has named it, with the first voters of the map. It drops a partition
+///  - A node starts a partition only if the map has named it, with the initial voters of the map. It drops a partition
 ///    only if the map has placed it on other nodes.
 ///
 /// tests/unit/replicated/map_checker.hpp checks that rosters and placements change by one step at a time. The general
@@ -25,7 +25,7 @@ class roster_facts {
 public:
   roster_facts(const plan& settings, checker& groups, dose& counts);
 
-  // -- what happens; each call may throw a violation ----------------------------------------------------------------
+  // -- events; each call may throw a violation ----------------------------------------------------------------------
 
   /// Checks a committed version of the map.
   void follow(const partition_map& before, const partition_map& next);
@@ -33,7 +33,7 @@ public:
   /// Checks a configuration of a leader.
   void configured(partition_id partition, const group_configuration& made) const;
 
-  /// Checks that a node may start the partition with these first voters.
+  /// Checks that a node may start the partition with these initial voters.
   void starts(raft_id node, partition_id partition, const group_configuration& first) const;
 
   /// Checks that a node may stop the partition or drop its log.

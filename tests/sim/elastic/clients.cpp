@@ -43,8 +43,8 @@ elastic_clients::elastic_clients(const plan& settings, const elastic_facts& fact
 
 void elastic_clients::new_session(client& x) {
   x.session = client_id{++last_session_};
-  // Half of the sessions are dated, by a clock that counts sessions.
-  x.sequence = last_session_ % 2 == 0 ? dated_sequence_min + 1000 * last_session_ : 0;
+  // Half of the sessions are time-based, on a clock that counts sessions.
+  x.sequence = last_session_ % 2 == 0 ? time_based_sequence_min + 1000 * last_session_ : 0;
   x.lineage = {};
 }
 
@@ -115,10 +115,10 @@ std::optional<key_holder> elastic_clients::route(const client& x) {
 
 void elastic_clients::send(client& x, std::uint64_t tick) {
   auto& op = operations_[x.operation];
-  x.repeat_at = tick + random_.between(plan_.client_patience / 2, plan_.client_patience);
+  x.repeat_at = tick + random_.between(plan_.client_timeout / 2, plan_.client_timeout);
   if (!op.has_session && !op.is_read && x.attempts > 0)
-    return give_up(x); // the write may have been applied, and the partition would not detect a repetition
-  // A removed partition takes its sessions along. The partition that covers its place later does not know repetitions.
+    return give_up(x); // the write may have been applied, and the partition would not detect a duplicate
+  // A removed partition takes its sessions along. The partition that covers its place later does not detect duplicates.
   const auto* cell = facts_.cell(x.key);
   auto lineage = cell != nullptr ? cell->lineage : partition_id{};
   if (x.attempts == 0)
@@ -161,9 +161,9 @@ void elastic_clients::give_up(client& x) {
     new_session(x);
 }
 
-// -- answers --------------------------------------------------------------------------------------------------------
+// -- responses ------------------------------------------------------------------------------------------------------
 
-void elastic_clients::answered(std::uint64_t attempt, const client_answer& answer) {
+void elastic_clients::responded(std::uint64_t attempt, const client_response& response) {
   auto found = attempts_.extract(attempt);
   if (found.empty())
     return;
@@ -171,59 +171,59 @@ void elastic_clients::answered(std::uint64_t attempt, const client_answer& answe
   auto& op = operations_[id];
   auto& x = clients_[op.client];
   if (trace_.on())
-    trace_.line("operation " + std::to_string(id) + " is answered: " + std::string{to_string(answer.code)} + " at "
-                + to_string(answer.index) + " " + answer.reason);
-  if (op.answered != linearizability::never)
+    trace_.line("operation " + std::to_string(id) + " is answered: " + std::string{to_string(response.code)} + " at "
+                + to_string(response.index) + " " + response.reason);
+  if (op.responded != linearizability::never)
     return;
-  if (answer.code == status::success || answer.code == status::refused || answer.code == status::result_lost)
-    return succeed(x, op, answer);
+  if (response.code == status::success || response.code == status::rejected || response.code == status::result_lost)
+    return succeed(x, op, response);
   if (x.operation != id)
     return;
-  if (answer.code == status::term_changed) {
+  if (response.code == status::term_changed) {
     ++dose_.key_fenced;
     op.is_fenced = !is_crowded(plan_.seed); // otherwise the session may have forgotten an earlier attempt
     x.term = {};
     return give_up(x);
   }
-  if (answer.code == status::session_expired) {
+  if (response.code == status::session_expired) {
     const auto* cell = facts_.cell(x.key);
     if (!is_crowded(plan_.seed) && x.lineage && cell != nullptr && cell->lineage == x.lineage && x.sequence > 1)
       throw violation{"session " + to_string(x.session) + " of key " + std::to_string(x.key)
-                      + " is no longer known: " + answer.reason};
+                      + " is no longer known: " + response.reason};
     return give_up(x);
   }
-  auto is_refused = outcome(answer.code) == proposal_outcome::not_applied;
+  auto is_rejected = outcome(response.code) == proposal_outcome::not_applied;
   if (op.has_session || op.is_read) {
     x.repeat_at = std::min(x.repeat_at, now_ + 1 + random_.below(20));
-    if (answer.code == status::partition_moved || answer.code == status::unknown_partition) {
+    if (response.code == status::partition_moved || response.code == status::unknown_partition) {
       ++dose_.key_moved;
       x.map = view_.some_map();
     }
-  } else if (is_refused) {
+  } else if (is_rejected) {
     x.operation = 0;
-    op.end = "refused";
+    op.end = "rejected";
   }
 }
 
-void elastic_clients::succeed(client& x, operation& op, const client_answer& answer) {
+void elastic_clients::succeed(client& x, operation& op, const client_response& response) {
   auto id = op.what.operation;
-  op.answered = ++moment_;
-  check_result(x, op, answer);
+  op.responded = ++moment_;
+  check_result(x, op, response);
   if (x.operation == id)
     x.operation = 0;
   ++dose_.key_acknowledged;
   if (op.is_read) {
-    op.found = answer.cell->value;
-    op.lineage = answer.cell->lineage;
+    op.found = response.cell->value;
+    op.lineage = response.cell->lineage;
     last_told_[x.key] = op.found;
     return;
   }
   const auto* done = facts_.find(id);
   if (done == nullptr)
     throw violation{"operation " + std::to_string(id) + " is acknowledged, and was applied nowhere"};
-  if (done->ticket != answer.ticket || done->index != answer.index)
-    throw violation{"operation " + std::to_string(id) + " is acknowledged with ticket " + to_string(answer.ticket)
-                    + " at " + to_string(answer.index) + ", and was applied with " + to_string(done->ticket) + " at "
+  if (done->ticket != response.ticket || done->index != response.index)
+    throw violation{"operation " + std::to_string(id) + " is acknowledged with ticket " + to_string(response.ticket)
+                    + " at " + to_string(response.index) + ", and was applied with " + to_string(done->ticket) + " at "
                     + to_string(done->index)};
   if (op.has_session && !x.lineage)
     x.lineage = done->lineage;
@@ -231,36 +231,37 @@ void elastic_clients::succeed(client& x, operation& op, const client_answer& ans
     last_told_[x.key] = id;
   if (x.operation == 0) {
     x.led = done->partition;
-    x.term = answer.term;
+    x.term = response.term;
   }
 }
 
-/// Each attempt gets the result of the state machine. Only a session that has gone on, or has made room, may have lost it.
-void elastic_clients::check_result(const client& x, const operation& op, const client_answer& answer) const {
+/// Each attempt gets the state machine's result. Only a session that has advanced, or has freed space, may have lost it.
+void elastic_clients::check_result(const client& x, const operation& op, const client_response& response) const {
   auto id = op.what.operation;
   const auto* done = op.is_read ? nullptr : facts_.find(id);
   if (done == nullptr)
     return;
   auto name = "operation " + std::to_string(id);
-  if (answer.code == status::result_lost) {
+  if (response.code == status::result_lost) {
     ++dose_.results_lost;
     if (x.operation == id && !is_crowded(plan_.seed) && !facts_.results_may_be_lost)
       throw violation{"the result of " + name + " is lost"};
     return;
   }
-  auto is_refused = answer.code == status::refused;
-  if (payload_result{is_refused ? bytes{answer.reason} : answer.answer, is_refused} != result_of(op.what, done->found))
+  auto is_rejected = response.code == status::rejected;
+  if (payload_result{is_rejected ? bytes{response.reason} : response.response, is_rejected}
+      != result_of(op.what, done->found))
     throw violation{name + " has found " + std::to_string(done->found) + ", but is answered with "
-                    + std::string{to_string(answer.code)} + " \"" + answer.reason + std::string{answer.answer.view()}
-                    + "\""};
+                    + std::string{to_string(response.code)} + " \"" + response.reason
+                    + std::string{response.response.view()} + "\""};
   dose_.results_repeated += x.operation == id && x.attempts > 1 ? 1 : 0;
 }
 
-void elastic_clients::map_answered(const control_result& x) {
+void elastic_clients::map_responded(const control_result& x) {
   if (trace_.on())
     trace_.line("a change of the map is answered: " + std::string{to_string(x.code)} + " at " + to_string(x.index) + " "
                 + x.reason);
-  ++(x.code == status::success ? dose_.changes_taken : dose_.changes_refused);
+  ++(x.code == status::success ? dose_.changes_taken : dose_.changes_rejected);
 }
 
 // -- the map --------------------------------------------------------------------------------------------------------
@@ -364,7 +365,7 @@ bool elastic_clients::write_everything(std::uint64_t tick) {
       new_session(clients_.back());
     }
     auto& x = clients_[mine.client];
-    if (mine.operation != 0 && operations_[mine.operation].answered != linearizability::never) {
+    if (mine.operation != 0 && operations_[mine.operation].responded != linearizability::never) {
       ++mine.stage;
       mine.operation = 0;
     }
@@ -381,10 +382,10 @@ bool elastic_clients::write_everything(std::uint64_t tick) {
 }
 
 std::optional<linearizability::operation> elastic_clients::history_item(std::uint64_t id, const operation& x) const {
-  auto is_open = x.answered == linearizability::never;
+  auto is_open = x.responded == linearizability::never;
   linearizability::operation result;
   result.invoked = x.invoked;
-  result.answered = x.answered;
+  result.responded = x.responded;
   auto key_of = [&](partition_id lineage) { return (lineage.value() << 32) + x.what.key; };
   if (x.is_read) {
     if (is_open)
@@ -397,7 +398,7 @@ std::optional<linearizability::operation> elastic_clients::history_item(std::uin
   if (done != nullptr && x.is_fenced)
     throw violation{"operation " + std::to_string(id) + " has ended with term_changed, but is applied"};
   if (done == nullptr || (is_open && !done->put))
-    return std::nullopt; // the write had no effect, and no client has received an answer
+    return std::nullopt; // the write had no effect, and no client has received a response
   result.key = key_of(done->lineage);
   result.what = x.what.what;
   result.expected = x.what.expected;

@@ -1,5 +1,5 @@
-/// Clients of an elastic cluster. Most write one key in a session, follow it with a map that may be old, and repeat
-/// unanswered requests. Others read, or write once without a session. Some change the map.
+/// Clients of an elastic cluster. Most write one key in a session, follow it with a map that may be old, and retry
+/// pending requests. Others read, or write once without a session. Some change the map.
 #pragma once
 
 #include <cstdint>
@@ -31,7 +31,7 @@ struct cluster_view {
   std::function<std::shared_ptr<const partition_map>()> some_map;
   /// Returns a node that considers itself the leader of the partition. 0: none.
   std::function<raft_id(partition_id)> leader;
-  /// Returns the present partition and generation of a key without a place. Unset: no partition serves it.
+  /// Returns the current partition and generation of a key without a place. Unset: no partition serves it.
   std::function<std::optional<key_holder>(key_id)> holder;
   std::function<void(raft_id, const elastic_request&)> send;
 };
@@ -44,16 +44,16 @@ public:
     view_ = std::move(view);
   }
 
-  /// Sends, repeats and abandons requests. `talkative`: begins new operations as well.
+  /// Sends, retries and abandons requests. `talkative`: begins new operations as well.
   void pass(std::uint64_t tick, bool talkative);
 
   /// All idle clients begin at once.
   void burst(std::uint64_t tick);
 
-  // -- answers; each may throw a violation ----------------------------------------------------------------------------
+  // -- responses; each may throw a violation --------------------------------------------------------------------------
 
-  void answered(std::uint64_t attempt, const client_answer& x);
-  void map_answered(const control_result& x);
+  void responded(std::uint64_t attempt, const client_response& x);
+  void map_responded(const control_result& x);
 
   // -- the end of a run -----------------------------------------------------------------------------------------------
 
@@ -63,14 +63,14 @@ public:
   /// Writes and then reads each owned key. Returns true when all of these requests have succeeded.
   bool write_everything(std::uint64_t tick);
 
-  /// Checks that the answers to clients are linearizable.
+  /// Checks that the responses to clients are linearizable.
   void check_histories() const;
 
 private:
-  /// Client with its present operation.
+  /// Client with its current operation.
   struct client {
     key_id key = 0;
-    client_id session;           ///< 0: none, and the client repeats nothing.
+    client_id session;           ///< 0: none, and the client retries nothing.
     std::uint64_t sequence = 0;  ///< Number of the last request in the session.
     partition_id lineage;        ///< Lineage of the key when the session began. 0: not known yet.
     partition_id asked;          ///< Partition of the key at the first request of the operation.
@@ -88,7 +88,7 @@ private:
     bool has_session = false;
     bool is_fenced = false; ///< True if it has ended with `term_changed`, so it never has an effect.
     std::size_t client = 0;
-    linearizability::moment invoked = 0, answered = linearizability::never;
+    linearizability::moment invoked = 0, responded = linearizability::never;
     const char* end = nullptr;
     partition_id lineage; ///< Lineage that a successful read found.
     linearizability::register_value found = 0;
@@ -104,8 +104,8 @@ private:
   void begin(client& x, std::size_t number, bool writes, std::uint64_t tick);
   void send(client& x, std::uint64_t tick);
   [[nodiscard]] std::optional<key_holder> route(const client& x);
-  void succeed(client& x, operation& op, const client_answer& answer);
-  void check_result(const client& x, const operation& op, const client_answer& answer) const;
+  void succeed(client& x, operation& op, const client_response& response);
+  void check_result(const client& x, const operation& op, const client_response& response) const;
   void give_up(client& x);
   void new_session(client& x);
   void change_map();

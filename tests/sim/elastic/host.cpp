@@ -19,7 +19,7 @@ elastic_host::elastic_host(elastic_context context, core_owner& owner, raft_id s
       std::make_unique<elastic_replica>(owner, context_.facts, self, partition_id{i}, plan.partitions, sessions));
 }
 
-// -- life -----------------------------------------------------------------------------------------------------------
+// -- lifecycle ------------------------------------------------------------------------------------------------------
 
 std::vector<partition_id> elastic_host::start(std::uint64_t life) {
   const auto& plan = context_.settings;
@@ -27,20 +27,20 @@ std::vector<partition_id> elastic_host::start(std::uint64_t life) {
   auto options = plan.coordinator;
   if (!is_first_member())
     options.initial_members.clear();
-  coordinator_.emplace(options).begin_with_version(machine_version);
+  coordinator_.emplace(options).set_initial_version(machine_version);
   call_table_options calls;
   calls.timeout = plan.call_timeout;
   calls.base = life << 32;
   calls.open_max = 32;
   calls.served_max = 16;
-  calls.remembered_max = 64;
+  calls.dedup_window = 64;
   table_.emplace(calls);
   published_map_ = {};
   told_term_.reset();
   start_members(life);
   std::vector<partition_id> result{partition_id{0}};
   for (const auto& [id, x] : record_.partitions)
-    if (!x.ending && !x.away)
+    if (!x.dropping && !x.moved_away)
       result.push_back(id);
   return result;
 }
@@ -68,7 +68,7 @@ void elastic_host::repair() {
 
 partition_info elastic_host::birth_of(partition_id partition) const {
   const auto* hosted = hosting_->find(partition);
-  return partition && hosted != nullptr ? hosted->birth : partition_info{};
+  return partition && hosted != nullptr ? hosted->initial : partition_info{};
 }
 
 log_index elastic_host::start_replica(partition_id partition, const recovered_partition& recovered) {
@@ -80,10 +80,10 @@ log_index elastic_host::start_replica(partition_id partition, const recovered_pa
 
 bool elastic_host::recall_votes(partition_id partition, recovered_partition& recovered) const {
   const auto* hosted = hosting_->find(partition);
-  if (hosted == nullptr || !hosted->kept || recovered.state != hard_state{})
+  if (hosted == nullptr || !hosted->saved_vote || recovered.state != hard_state{})
     return false;
   ++context_.counts.replicas_back;
-  recovered.state = *hosted->kept;
+  recovered.state = *hosted->saved_vote;
   return recovered.state.current_term || recovered.state.incomplete;
 }
 
@@ -93,7 +93,7 @@ void elastic_host::stop_replica(partition_id partition) {
   if (partition || !std::exchange(told_term_, std::nullopt))
     return;
   later([this] {
-    coordinator_->leads(std::nullopt);
+    coordinator_->set_leader_term(std::nullopt);
     lead_members(std::nullopt);
   });
 }
@@ -105,7 +105,7 @@ void elastic_host::carry_out(partition_id partition, raft_output& out) {
   if (!x.is_running())
     return;
   for (const auto& reply : out.replies)
-    x.answered(reply);
+    x.responded(reply);
   if (!out.apply.empty())
     x.push(std::move(out.apply));
   if (!partition) {
@@ -121,7 +121,7 @@ void elastic_host::follow_system() {
     return;
   told_term_ = term;
   later([this, term] {
-    coordinator_->leads(term);
+    coordinator_->set_leader_term(term);
     lead_members(term);
   });
 }
@@ -132,7 +132,7 @@ void elastic_host::tell_map() {
     return;
   published_map_ = map.version;
   auto copy = std::make_shared<const partition_map>(map);
-  if (!hosting_->follow(copy))
+  if (!hosting_->apply_map(copy))
     return;
   later([this, copy] {
     coordinator_->map(copy);
@@ -145,24 +145,24 @@ void elastic_host::tell_map() {
 // -- hosting --------------------------------------------------------------------------------------------------------
 
 void elastic_host::do_hosting() {
-  auto orders = hosting_->take_orders();
+  auto orders = hosting_->take_actions();
   if (orders.record)
     chores_.push_back({owner_.disk_due(), [this, record = *orders.record] {
                          record_ = record;
-                         hosting_->recorded(true);
+                         hosting_->on_recorded(true);
                          do_hosting();
                        }});
   for (auto id : orders.stop) {
     owner_.stop_partition(id);
-    hosting_->ended(id);
+    hosting_->on_stopped(id);
   }
   for (auto id : orders.recover)
     chores_.push_back({owner_.disk_due(), [this, id] {
-                         if (hosting_->wants(id)) {
-                           hosting_->started(id);
+                         if (hosting_->should_host(id)) {
+                           hosting_->on_started(id);
                            owner_.start_partition(id);
                          } else {
-                           hosting_->ended(id);
+                           hosting_->on_stopped(id);
                          }
                          do_hosting();
                        }});
@@ -192,7 +192,7 @@ void elastic_host::drop(partition_id id) {
     ++context_.counts.replicas_gone;
   }
   replica(id).forget();
-  hosting_->dropped(id);
+  hosting_->on_dropped(id);
   do_hosting();
 }
 
@@ -222,22 +222,22 @@ void elastic_host::ask(node_request what, reply_callback done, raft_id to) {
   auto id = table_->open(owner_.now());
   auto partition = partition_of(what);
   if (!id)
-    return later([=] { done(refusal_of(what, status::proposal_queue_full, {}, "too much is asked")); });
+    return later([=] { done(rejection_of(what, status::proposal_queue_full, {}, "too much is asked")); });
   const auto* core = owner_.core_of(partition);
   auto leader = core != nullptr ? core->leader_id() : raft_id{};
   open_.emplace(id, open_request{what, std::move(done)});
   if (to)
-    return to == self_ ? ask_here(id, what) : send_to(to, id, what);
+    return to == self_ ? serve_locally(id, what) : send_to(to, id, what);
   auto is_in_map = hosting_->map() && hosting_->map()->find(partition) != nullptr;
   auto is_unknown = !leader || (leader != self_ && elsewhere_.has_denied(partition, leader));
   if (context_.settings.rosters && is_unknown && (core == nullptr || is_in_map))
-    return ask_elsewhere(id, open_.at(id), partition);
+    return send_to_replica(id, open_.at(id), partition);
   if (!leader) {
     auto code = core != nullptr ? status::node_is_not_leader : status::unknown_partition;
-    return later([=, this] { finish(id, refusal_of(what, code, {}, "no leader is known")); });
+    return later([=, this] { finish(id, rejection_of(what, code, {}, "no leader is known")); });
   }
   if (leader == self_)
-    return ask_here(id, what);
+    return serve_locally(id, what);
   auto& mine = open_.at(id);
   mine.elsewhere = partition;
   mine.asked = leader;
@@ -250,17 +250,18 @@ void elastic_host::send_to(raft_id to, call_id id, const node_request& what) {
   owner_.send({partition_of(what), self_, to, {}, node_call{id.value(), encode(what)}});
 }
 
-void elastic_host::ask_elsewhere(call_id id, open_request& x, partition_id partition) {
-  auto to = elsewhere_.target(partition, remote_leaders::places_of(hosting_->map().get(), partition), self_);
+void elastic_host::send_to_replica(call_id id, open_request& x, partition_id partition) {
+  auto to = elsewhere_.target(partition, leader_cache::candidates_for(hosting_->map().get(), partition), self_);
   if (!to)
-    return later(
-      [=, this, what = x.what] { finish(id, refusal_of(what, status::node_is_not_leader, {}, "there is no leader")); });
+    return later([=, this, what = x.what] {
+      finish(id, rejection_of(what, status::node_is_not_leader, {}, "there is no leader"));
+    });
   x.elsewhere = partition;
   x.asked = to;
   send_to(to, id, x.what);
 }
 
-void elastic_host::ask_here(call_id id, const node_request& what) {
+void elastic_host::serve_locally(call_id id, const node_request& what) {
   table_->sent(id, self_);
   carry_out_request(what, [this, id](const node_reply& x) { later([=, this] { finish(id, x); }); });
 }
@@ -270,7 +271,7 @@ void elastic_host::carry_out_request(const node_request& what, const reply_callb
     return done(load_report{status::success, self_, {}, false, {}});
   auto& x = replica(partition_of(what));
   if (!x.is_running())
-    return done(refusal_of(what, status::unknown_partition, {}, "the partition does not run here"));
+    return done(rejection_of(what, status::unknown_partition, {}, "the partition does not run here"));
   if (const auto* control = std::get_if<control_proposal>(&what))
     x.control(control->payload, [done](const control_result& y) { done(y); });
   else if (const auto* group = std::get_if<group_request>(&what))
@@ -281,7 +282,7 @@ void elastic_host::carry_out_request(const node_request& what, const reply_callb
   else if (const auto* range = std::get_if<range_export>(&what))
     x.export_range(*range, [done](const range_part& y) { done(y); });
   else
-    done(refusal_of(what, status::invalid_argument, {}, "the simulator has nothing of this kind"));
+    done(rejection_of(what, status::invalid_argument, {}, "the simulator has nothing of this kind"));
 }
 
 void elastic_host::finish(call_id id, const node_reply& reply) {
@@ -290,15 +291,16 @@ void elastic_host::finish(call_id id, const node_reply& reply) {
   if (found.empty())
     return;
   if (const auto& asked = found.mapped(); asked.elsewhere)
-    std::visit([&](const auto& y) { elsewhere_.told(asked.elsewhere, asked.asked, y.code, y.leader); }, reply);
+    std::visit([&](const auto& y) { elsewhere_.record_response(asked.elsewhere, asked.asked, y.code, y.leader); },
+               reply);
   found.mapped().done(reply);
 }
 
 void elastic_host::called(const raft_message& message) {
   if (const auto* call = std::get_if<node_call>(&message.body))
     on_call(message, *call);
-  else if (const auto* answer = std::get_if<node_answer>(&message.body))
-    on_answer(message, *answer);
+  else if (const auto* response = std::get_if<node_response>(&message.body))
+    on_response(message, *response);
   else if (const auto* gossip = std::get_if<node_gossip>(&message.body); gossip != nullptr && swim_)
     swim_->step(message.from, gossip->body, owner_.now());
 }
@@ -311,11 +313,11 @@ void elastic_host::on_call(const raft_message& message, const node_call& call) {
   auto from = message.from;
   auto partition = message.partition;
   if (!std::holds_alternative<member_request>(*what) && !is_member(from))
-    return reply(from, partition, id, refusal_of(*what, status::restore_in_progress, {}, "no member"));
+    return reply(from, partition, id, rejection_of(*what, status::restore_in_progress, {}, "no member"));
   switch (table_->admit(from, id, owner_.now())) {
-    case call_table::admission::repeated: return;
-    case call_table::admission::refused:
-      return reply(from, partition, id, refusal_of(*what, status::proposal_queue_full, {}, "too much is asked"));
+    case call_table::admission::duplicate: return;
+    case call_table::admission::rejected:
+      return reply(from, partition, id, rejection_of(*what, status::proposal_queue_full, {}, "too much is asked"));
     case call_table::admission::admitted: break;
   }
   auto end = [=, this](const node_reply& x) {
@@ -331,32 +333,32 @@ void elastic_host::on_call(const raft_message& message, const node_call& call) {
 }
 
 void elastic_host::reply(raft_id to, partition_id partition, call_id id, const node_reply& x) {
-  later([=, this, body = encode(x)] { owner_.send({partition, self_, to, {}, node_answer{id.value(), body}}); });
+  later([=, this, body = encode(x)] { owner_.send({partition, self_, to, {}, node_response{id.value(), body}}); });
 }
 
-void elastic_host::on_answer(const raft_message& message, const node_answer& answer) {
-  call_id id{answer.id};
-  auto reply = decode_node_reply(answer.body);
+void elastic_host::on_response(const raft_message& message, const node_response& response) {
+  call_id id{response.id};
+  auto reply = decode_node_reply(response.body);
   auto found = open_.find(id);
-  if (!table_->expects(id, message.from) || found == open_.end() || !reply || !answers(*reply, found->second.what))
+  if (!table_->expects(id, message.from) || found == open_.end() || !reply || !is_reply_to(*reply, found->second.what))
     return;
   finish(id, *reply);
 }
 
-/// Handles a request of a client, or a change of the map.
+/// Handles a request of a client, or a map change.
 void elastic_host::asked(const elastic_request& x) {
   if (!x.map_change.empty()) {
     ask(control_proposal{partition_id{0}, x.map_change},
-        [this](const node_reply& y) { context_.clients.map_answered(std::get<control_result>(y)); });
+        [this](const node_reply& y) { context_.clients.map_responded(std::get<control_result>(y)); });
     return;
   }
   auto attempt = x.attempt;
   auto& to = replica(x.partition);
   if (!to.is_running()) {
-    context_.clients.answered(attempt, {status::unknown_partition, {}, {}, {}, nullptr});
+    context_.clients.responded(attempt, {status::unknown_partition, {}, {}, {}, nullptr});
     return;
   }
-  to.ask(x, [this, attempt](const client_answer& y) { context_.clients.answered(attempt, y); });
+  to.ask(x, [this, attempt](const client_response& y) { context_.clients.responded(attempt, y); });
 }
 
 // -- time -----------------------------------------------------------------------------------------------------------
@@ -375,7 +377,7 @@ void elastic_host::pass(std::uint64_t tick) {
   pass_members(now);
   for (auto id : table_->expired(now))
     if (auto found = open_.find(id); found != open_.end())
-      finish(id, refusal_of(found->second.what, status::proposal_timeout, {}, "no answer in time"));
+      finish(id, rejection_of(found->second.what, status::proposal_timeout, {}, "no response in time"));
   for (auto& x : std::exchange(later_, {}))
     x();
   for (std::size_t i = 0; i < chores_.size();) {
@@ -396,9 +398,9 @@ void elastic_host::drive() {
   for (auto& x : coordinator_->take_requests())
     ask(std::move(x.what), [this, number = x.number](const node_reply& y) {
       if (const auto* control = std::get_if<control_result>(&y))
-        coordinator_->answered(number, *control);
+        coordinator_->on_response(number, *control);
       else if (const auto* part = std::get_if<range_part>(&y))
-        coordinator_->answered(number, *part);
+        coordinator_->on_response(number, *part);
     });
 }
 

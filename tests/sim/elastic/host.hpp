@@ -1,5 +1,5 @@
 /// Parts of an elastic cluster's node beside its partitions: the real cores that follow the map, drive operations and
-/// track calls between nodes. The code between them follows actors/node/replicas.cpp, the coordinator actor and
+/// track calls between nodes. The code between them follows actors/node/hosted_replicas.cpp, the coordinator actor and
 /// the node caller.
 #pragma once
 
@@ -9,13 +9,13 @@
 #include <optional>
 #include <vector>
 
-#include "actors/coordinator/members/own_membership.hpp"
+#include "actors/coordinator/members/local_membership.hpp"
 #include "actors/coordinator/members/roster_manager.hpp"
 #include "actors/coordinator/placement/placement_core.hpp"
 #include "actors/coordinator/split_merge/driver.hpp"
 #include "actors/node/hosting_core.hpp"
 #include "actors/peers/call_table.hpp"
-#include "actors/peers/remote_leaders.hpp"
+#include "actors/peers/leader_cache.hpp"
 #include "actors/swim/swim_core.hpp"
 #include "tests/sim/checker/roster_facts.hpp"
 #include "tests/sim/elastic/replica.hpp"
@@ -41,7 +41,7 @@ class elastic_host {
 public:
   elastic_host(elastic_context context, core_owner& owner, raft_id self);
 
-  // -- life ---------------------------------------------------------------------------------------------------------
+  // -- lifecycle ----------------------------------------------------------------------------------------------------
 
   /// Starts the node for the `life`th time. Returns the partitions that must start at once.
   std::vector<partition_id> start(std::uint64_t life);
@@ -58,16 +58,16 @@ public:
   /// lack acknowledged entries.
   bool recall_votes(partition_id partition, recovered_partition& recovered) const;
 
-  /// Returns the first voters of a partition's group, according to the map.
+  /// Returns the initial voters of a partition's group, according to the map.
   [[nodiscard]] group_configuration first_voters(partition_id partition) const {
     return group_configuration::of(birth_of(partition).initial_voters);
   }
 
   void stop_replica(partition_id partition);
 
-  // -- what happens -------------------------------------------------------------------------------------------------
+  // -- events -------------------------------------------------------------------------------------------------------
 
-  /// Handles the answers and committed entries in the output of a core.
+  /// Handles the responses and committed entries in the output of a core.
   void carry_out(partition_id partition, raft_output& out);
 
   void called(const raft_message& message);
@@ -101,14 +101,14 @@ public:
   /// Returns the map of this node. Null: the node is down or has no map.
   [[nodiscard]] std::shared_ptr<const partition_map> map() const;
 
-  /// Returns true without open work: the map is the latest, and exactly its partitions run here.
+  /// Returns true without pending work: the map is the latest, and exactly its partitions run here.
   [[nodiscard]] bool rests(const partition_map& newest) const;
 
   [[nodiscard]] bool is_up() const noexcept {
     return hosting_.has_value();
   }
 
-  std::uint32_t machine_version = 1; ///< Version of the state machine. It changes only while the node is down.
+  std::uint32_t machine_version = 1; ///< State machine version. It changes only while the node is down.
 
 private:
   using reply_callback = std::function<void(const node_reply&)>;
@@ -128,13 +128,13 @@ private:
 
   [[nodiscard]] partition_info birth_of(partition_id partition) const;
   void ask(node_request what, reply_callback done, raft_id to = {});
-  void ask_elsewhere(call_id id, open_request& x, partition_id partition);
+  void send_to_replica(call_id id, open_request& x, partition_id partition);
   void send_to(raft_id to, call_id id, const node_request& what);
-  void ask_here(call_id id, const node_request& what);
+  void serve_locally(call_id id, const node_request& what);
   void carry_out_request(const node_request& what, const reply_callback& done);
   void finish(call_id id, const node_reply& reply);
   void on_call(const raft_message& message, const node_call& call);
-  void on_answer(const raft_message& message, const node_answer& answer);
+  void on_response(const raft_message& message, const node_response& response);
   void reply(raft_id to, partition_id partition, call_id id, const node_reply& x);
   void later(std::function<void()> what);
   void drive();
@@ -169,7 +169,7 @@ private:
   std::optional<split_merge_driver> coordinator_;
   std::optional<call_table> table_;
   std::map<call_id, open_request> open_;
-  std::vector<std::function<void()>> later_; ///< Answers for the next turn.
+  std::vector<std::function<void()>> later_; ///< Responses for the next turn.
   std::vector<chore> chores_;
   map_version published_map_;
   std::optional<raft_term> told_term_;
@@ -177,17 +177,17 @@ private:
   // Fields for rosters.
   std::optional<roster_manager> members_;
   std::optional<placement_core> placement_;
-  std::optional<own_membership> member_;
+  std::optional<local_membership> member_;
   std::optional<swim_core> swim_;
-  remote_leaders elsewhere_;
+  leader_cache elsewhere_;
   liveness_view_ptr view_;
   std::vector<raft_id> doubts_; ///< New suspicions.
   time_point next_swim_{};
   roster_version known_roster_;
   bool hears_leader_ = false;
   raft_id last_contact_;
-  std::uint64_t asked_ = 0;            ///< Number of questions to contacts.
-  std::optional<time_point> asked_at_; ///< Time of the last unanswered question.
+  std::uint64_t asked_ = 0;            ///< Number of requests to contacts.
+  std::optional<time_point> asked_at_; ///< Time of the last pending request.
 };
 
 } // namespace kommander::sim

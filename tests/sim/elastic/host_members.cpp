@@ -11,8 +11,8 @@ namespace kommander::sim {
 
 namespace {
 
-/// Time without an answer after which the node asks another member.
-constexpr time_span patience = std::chrono::seconds{2};
+/// Time without a response after which the node asks another member.
+constexpr time_span timeout = std::chrono::seconds{2};
 
 const endpoint address{"node", 1};
 
@@ -24,7 +24,7 @@ bool is_own_step(const member_change& x, raft_id self) {
 
 } // namespace
 
-// -- life -----------------------------------------------------------------------------------------------------------
+// -- lifecycle ------------------------------------------------------------------------------------------------------
 
 bool elastic_host::is_first_member() const noexcept {
   return self_.value() <= context_.settings.first_voters;
@@ -47,7 +47,7 @@ void elastic_host::start_members(std::uint64_t life) {
   member.read_only = plan.is_read_only(self_);
   member.joins = !is_first_member();
   member_.emplace(member).tick(now);
-  member_->hears_leader(false);
+  member_->set_leader_known(false);
   auto swim = plan.swim;
   swim.self = self_;
   swim.incarnation = owner_.tick() + 1;
@@ -115,11 +115,11 @@ void elastic_host::know_map(const std::shared_ptr<const partition_map>& map) {
 void elastic_host::lead_members(std::optional<raft_term> term) {
   if (!members_)
     return;
-  members_->leads(term);
-  placement_->leads(term);
+  members_->set_leader_term(term);
+  placement_->set_leader_term(term);
 }
 
-/// Passes on a question of a node about itself. The node need not be a member.
+/// Passes on a request of a node about itself. The node need not be a member.
 void elastic_host::pass_on(raft_id from, const member_request& what, const reply_callback& done) {
   auto command = decode_map_command(what.change);
   const auto* step = command ? std::get_if<member_change>(&*command) : nullptr;
@@ -147,7 +147,7 @@ void elastic_host::pass_swim(time_point now) {
   for (auto& x : out.packets)
     owner_.send({{}, self_, x.to, {}, node_gossip{std::move(x.body)}});
   if (out.view) {
-    for (auto id : newly_in_doubt(view_, out.view))
+    for (auto id : newly_suspected_or_restarted(view_, out.view))
       doubts_.push_back(id);
     for (const auto& x : out.view->nodes) {
       const auto* before = view_ ? view_->find(x.node) : nullptr;
@@ -155,8 +155,8 @@ void elastic_host::pass_swim(time_point now) {
       context_.counts.deaths += x.state == liveness::dead && !was_dead ? 1 : 0;
     }
     view_ = out.view;
-    members_->believes(view_);
-    placement_->believes(view_);
+    members_->set_liveness(view_);
+    placement_->set_liveness(view_);
   }
 }
 
@@ -168,19 +168,19 @@ void elastic_host::drive_members() {
       std::move(x.what),
       [this, number = x.number](const node_reply& y) {
         if (const auto* group = std::get_if<group_report>(&y))
-          members_->answered(number, *group);
+          members_->on_response(number, *group);
         else if (const auto* control = std::get_if<control_result>(&y))
-          members_->answered(number, *control);
+          members_->on_response(number, *control);
         else if (const auto* load = std::get_if<load_report>(&y))
-          members_->answered(number, *load);
+          members_->on_response(number, *load);
       },
-      x.of);
+      x.target);
   for (auto& x : placement_->take_requests())
     ask(std::move(x.what), [this, number = x.number](const node_reply& y) {
       if (const auto* group = std::get_if<group_report>(&y))
-        placement_->answered(number, *group);
+        placement_->on_response(number, *group);
       else if (const auto* control = std::get_if<control_result>(&y))
-        placement_->answered(number, *control);
+        placement_->on_response(number, *control);
     });
   drive_member(owner_.now());
 }
@@ -190,34 +190,34 @@ void elastic_host::drive_member(time_point now) {
   const auto* system = owner_.core_of(partition_id{0});
   auto hears = system != nullptr && system->leader_id();
   if (hears != std::exchange(hears_leader_, hears))
-    member_->hears_leader(hears);
-  if (asked_at_ && now - *asked_at_ >= patience) {
+    member_->set_leader_known(hears);
+  if (asked_at_ && now - *asked_at_ >= timeout) {
     ++asked_;
     asked_at_.reset();
-    member_->answered({status::proposal_timeout, {}, {}, "no answer"});
+    member_->on_response({status::proposal_timeout, {}, {}, "no response"});
   }
   auto x = member_->take_request();
   if (!x)
     return;
   asked_at_ = now;
-  auto answered = [this, number = ++asked_](const node_reply& y) {
+  auto responded = [this, number = ++asked_](const node_reply& y) {
     if (number != asked_)
       return; // another node was asked in the meantime
     asked_at_.reset();
     member_->tick(owner_.now());
-    member_->answered(std::get<control_result>(y));
-    // As the member actor. In seeds without upgrades, the last voter repeats its request, as an operator may.
+    member_->on_response(std::get<control_result>(y));
+    // As the member actor. In seeds without upgrades, the last voter retries its request, as an operator may.
     if (context_.settings.upgrades > 0 && std::get<control_result>(y).code == status::insufficient_voters)
       member_->stay();
   };
   if (auto contact = next_contact())
-    ask(member_request{encode(map_command{*x})}, answered, contact);
+    ask(member_request{encode(map_command{*x})}, responded, contact);
   else
-    ask(control_proposal{partition_id{}, encode(map_command{*x})}, answered);
+    ask(control_proposal{partition_id{}, encode(map_command{*x})}, responded);
 }
 
 /// Returns a different member each time, and an initial one while no roster is known. 0: none is known. As in
-/// actors/node/members.cpp, links to former members end soon.
+/// actors/node/member_links.cpp, links to former members end soon.
 raft_id elastic_host::next_contact() {
   auto all = first_group(context_.settings, raft_id{1}).voters;
   if (const auto& map = hosting_->map()) {
@@ -234,7 +234,7 @@ raft_id elastic_host::next_contact() {
   return last_contact_;
 }
 
-/// Returns true if no change of members is in progress or requested here.
+/// Returns true if no membership change is in progress or requested here.
 bool elastic_host::members_rest() const {
   return !members_ || !members_->is_busy();
 }

@@ -4,7 +4,7 @@
 #include <cstring>
 #include <utility>
 
-#include "actors/partition/term_fence.hpp"
+#include "actors/partition/write/term_fence.hpp"
 #include "actors/replicated/version_raise.hpp"
 #include "tests/sim/bugs/active_bug.hpp"
 #include "tests/sim/checker/violation.hpp"
@@ -15,10 +15,10 @@ namespace {
 
 constexpr std::size_t captures_max = 8;
 
-/// Maximum number of changes of the map in progress when the simulator's last partition id is near.
+/// Maximum number of map changes in progress when the simulator's last partition id is near.
 constexpr std::uint64_t names_spared = 6;
 
-client_answer refusal(status code, std::string reason) {
+client_response rejection(status code, std::string reason) {
   return {code, {}, {}, std::move(reason), nullptr};
 }
 
@@ -28,7 +28,7 @@ raft_core& elastic_replica::core() const {
   return *owner_.core_of(partition_);
 }
 
-// -- life -----------------------------------------------------------------------------------------------------------
+// -- lifecycle ------------------------------------------------------------------------------------------------------
 
 log_index elastic_replica::start(const recovered_partition& recovered, const partition_info& birth,
                                  std::uint32_t machine_version) {
@@ -76,7 +76,7 @@ void elastic_replica::stop(bool tells) {
 // -- delivery -------------------------------------------------------------------------------------------------------
 
 void elastic_replica::push(std::vector<entry> committed) {
-  delivery_->forget_outcomes(delivery_->state().index()); // their callers have received answers
+  delivery_->forget_outcomes(delivery_->state().index()); // their callers have received responses
   for (auto& x : committed) {
     auto copy = x;
     auto was_too_old = delivery_->is_too_old();
@@ -104,7 +104,7 @@ void elastic_replica::hand_over() {
 }
 
 void elastic_replica::raise_version(std::uint32_t version) {
-  if (!delivery_ || version > version_.newest || !state().takes_version(version) || !core().is_ready()
+  if (!delivery_ || version > version_.newest || !state().can_raise_version(version) || !core().is_ready()
       || callers_.contains(version_.raise))
     return;
   version_.raise = owner_.propose(
@@ -122,7 +122,7 @@ void elastic_replica::carry_out(const entry& x, std::vector<entry_result>& resul
   } else if (auto what = decode_key_request(x)) {
     facts_.applies(partition_, x, *what, machine_);
     if (auto result = sim::result_of(*what, machine_.find(what->key)->value); result != payload_result{})
-      results.push_back({x.index, result.answer, result.refused});
+      results.push_back({x.index, result.response, result.rejected});
     machine_.apply(*what);
   }
   facts_.applied(partition_, x.index, machine_);
@@ -134,12 +134,12 @@ void elastic_replica::end_batch() {
     carry_out(x, results);
   batch_.reset();
   results_.add(results, {});
-  delivery_->answered(results);
+  delivery_->on_applied(results);
   handled_more();
 }
 
 void elastic_replica::handled_more() {
-  settle_pending();
+  resolve_pending();
   if (handled() > core().applied_index())
     owner_.applied(partition_, handled());
   remember();
@@ -147,7 +147,7 @@ void elastic_replica::handled_more() {
 }
 
 void elastic_replica::pass(std::uint64_t tick) {
-  settle_pending();
+  resolve_pending();
   last_at_tick_before_ = std::exchange(last_at_tick_, core().log().last());
   while (batch_ && tick >= batch_due_) {
     end_batch();
@@ -161,12 +161,12 @@ void elastic_replica::pass(std::uint64_t tick) {
 bool elastic_replica::settle() {
   for (hand_over(); batch_; hand_over())
     end_batch();
-  return delivery_->rests();
+  return delivery_->is_idle();
 }
 
 /// Records an index for a later compaction.
 void elastic_replica::remember() {
-  if (!delivery_->rests() || (!captures_.empty() && captures_.back().index >= handled()))
+  if (!delivery_->is_idle() || (!captures_.empty() && captures_.back().index >= handled()))
     return;
   auto library = pushed_.index && pushed_.index == handled() ? pushed_.library : state().encode();
   captures_.push_back({handled(), std::move(library), machine_.encode(), results_});
@@ -244,44 +244,44 @@ const ownership& elastic_replica::owner() const {
   return counts && !seeded("fence-counts-when-applied") ? pending_->after : delivery_->state().owner();
 }
 
-void elastic_replica::settle_pending() {
+void elastic_replica::resolve_pending() {
   if (pending_
       && (!core().is_leader() || core().current_term() != pending_->term || state().owner() == pending_->after))
     pending_.reset();
 }
 
-std::optional<client_answer> elastic_replica::refuse_now() const {
+std::optional<client_response> elastic_replica::check_leading() const {
   if (!delivery_->restored())
-    return refusal(status::restore_in_progress, "it still delivers what was committed before the start");
+    return rejection(status::restore_in_progress, "it still delivers what was committed before the start");
   if (!core().is_leader())
-    return refusal(status::node_is_not_leader, "it does not lead");
+    return rejection(status::node_is_not_leader, "it does not lead");
   return std::nullopt;
 }
 
 // -- clients --------------------------------------------------------------------------------------------------------
 
-std::optional<client_answer> elastic_replica::answer_early(const elastic_request& x) const {
-  if (auto refused = refuse_now())
-    return refused;
+std::optional<client_response> elastic_replica::early_result(const elastic_request& x) const {
+  if (auto rejected = check_leading())
+    return rejected;
   if (!seeded("fence-is-not-checked"))
-    if (auto moved = owner().refusal(place_of(x.what.key), generation{x.what.expected_generation}))
-      return refusal(status::partition_moved, *moved);
+    if (auto moved = owner().rejection(place_of(x.what.key), generation{x.what.expected_generation}))
+      return rejection(status::partition_moved, *moved);
   if (x.origin.client) {
     auto known = state().sessions().look_up(x.origin, state().milliseconds());
-    auto is_applied = std::max(known.first.index, state().taken_over_at()) <= handled();
-    if (known.what == session_table::knowledge::done && is_applied) {
+    auto is_applied = std::max(known.first.index, state().last_import_index()) <= handled();
+    if (known.what == session_table::request_state::done && is_applied) {
       propose_result result{status::success, known.first.ticket, known.first.index, {}, {}};
       state().explain(x.origin, result);
       return told(std::move(result));
     }
-    if (known.what == session_table::knowledge::done)
+    if (known.what == session_table::request_state::done)
       return std::nullopt;
   }
-  auto code = judge_term(core(), raft_term{x.what.expected_term});
+  auto code = term_fence_status(core(), raft_term{x.what.expected_term});
   if (code == status::node_is_not_leader && seeded("term-is-judged-too-early"))
     code = status::term_changed;
   if (code != status::success && !seeded("term-is-not-checked"))
-    return refusal(code, "the term is " + to_string(core().current_term()));
+    return rejection(code, "the term is " + to_string(core().current_term()));
   return std::nullopt;
 }
 
@@ -291,18 +291,18 @@ void elastic_replica::ask(const elastic_request& x, client_callback done) {
     callers_.emplace(id, [=, this](const core_reply& y) { done(read_result_of(y, x)); });
     return;
   }
-  if (auto early = answer_early(x))
+  if (auto early = early_result(x))
     return done(*early);
   auto id = owner_.propose(
     partition_, {owner_.stamp(state().milliseconds()), entry_kind::command, "key", encode(x.what), x.origin});
   callers_.emplace(id, [=, this](const core_reply& y) { done(result_of(y)); });
 }
 
-client_answer elastic_replica::result_of(const core_reply& x) {
+client_response elastic_replica::result_of(const core_reply& x) {
   if (x.code != status::success || !delivery_)
     return {x.code, x.ticket, x.index, {}, nullptr};
-  if (x.index <= delivery_->taken_over())
-    return refusal(status::replication_failed, "another node's state was taken over");
+  if (x.index <= delivery_->snapshot_index())
+    return rejection(status::replication_failed, "another node's state was taken over");
   auto outcome = delivery_->take_outcome(x.index);
   propose_result result{x.code, x.ticket, x.index, {}, {}};
   if (outcome)
@@ -312,16 +312,16 @@ client_answer elastic_replica::result_of(const core_reply& x) {
   return told(std::move(result));
 }
 
-client_answer elastic_replica::told(propose_result result) const {
-  return {result.code, result.ticket, result.index,         std::move(result.reason),
-          nullptr,     result.answer, core().current_term()};
+client_response elastic_replica::told(propose_result result) const {
+  return {result.code, result.ticket,   result.index,         std::move(result.reason),
+          nullptr,     result.response, core().current_term()};
 }
 
-client_answer elastic_replica::read_result_of(const core_reply& x, const elastic_request& what) const {
+client_response elastic_replica::read_result_of(const core_reply& x, const elastic_request& what) const {
   if (x.code != status::success || !delivery_)
-    return refusal(x.code, {});
-  if (auto moved = state().owner().refusal(place_of(what.what.key), generation{what.what.expected_generation}))
-    return refusal(status::partition_moved, *moved);
+    return rejection(x.code, {});
+  if (auto moved = state().owner().rejection(place_of(what.what.key), generation{what.what.expected_generation}))
+    return rejection(status::partition_moved, *moved);
   const auto* cell = machine_.find(what.what.key);
   if (cell == nullptr)
     throw violation{"node " + to_string(node_) + ": a read of key " + std::to_string(what.what.key) + " in partition "
@@ -329,10 +329,10 @@ client_answer elastic_replica::read_result_of(const core_reply& x, const elastic
   return {status::success, {}, x.index, {}, cell};
 }
 
-void elastic_replica::answered(const core_reply& x) {
+void elastic_replica::responded(const core_reply& x) {
   auto caller = callers_.extract(x.id);
   if (pending_ && pending_->id == x.id && x.code != status::proposal_timeout)
-    pending_.reset(); // in effect now, or certainly refused
+    pending_.reset(); // in effect now, or certainly rejected
   if (!caller.empty())
     caller.mapped()(x);
 }
@@ -340,43 +340,43 @@ void elastic_replica::answered(const core_reply& x) {
 // -- control entries ------------------------------------------------------------------------------------------------
 
 void elastic_replica::control(const bytes& payload, const control_callback& done) {
-  if (auto refused = refuse_control(payload))
-    return done(*refused);
+  if (auto rejected = reject_control(payload))
+    return done(*rejected);
   auto last = core().log().last();
   auto id = owner_.propose(partition_, {owner_.stamp(state().milliseconds()), entry_kind::control, {}, payload, {}});
   callers_.emplace(id, [=, this](const core_reply& y) { done(control_result_of(y)); });
-  if (next_pending_ && core().log().last() > last) { // otherwise the change was refused
+  if (next_pending_ && core().log().last() > last) { // otherwise the change was rejected
     next_pending_->id = id;
     pending_ = std::exchange(next_pending_, std::nullopt);
   }
 }
 
-std::optional<control_result> elastic_replica::refuse_control(const bytes& payload) {
-  auto refused = [this](status code, std::string reason) {
+std::optional<control_result> elastic_replica::reject_control(const bytes& payload) {
+  auto rejected = [this](status code, std::string reason) {
     return control_result{code, {}, core().leader_id(), std::move(reason)};
   };
   next_pending_.reset();
-  settle_pending();
-  if (auto y = refuse_now())
-    return refused(y->code, std::move(y->reason));
+  resolve_pending();
+  if (auto y = check_leading())
+    return rejected(y->code, std::move(y->reason));
   if (!core().is_ready())
-    return refused(status::node_is_not_leader, "it is not ready to lead");
+    return rejected(status::node_is_not_leader, "it is not ready to lead");
   if (!partition_) {
     auto command = decode_map_command(payload);
     if (!command)
-      return refused(status::invalid_argument, "no command");
+      return rejected(status::invalid_argument, "no command");
     const auto* begin = std::get_if<map_begin>(&*command);
     auto names =
       std::holds_alternative<map_create>(*command) || (begin != nullptr && begin->kind == operation_kind::split);
     if (names && state().map().map().next_id.value() + names_spared > partitions_max_)
-      return refused(status::errored, "the simulator has no unused name");
+      return rejected(status::errored, "the simulator has no unused name");
     return std::nullopt;
   }
   auto change = decode_ownership_change(payload);
   if (!change)
-    return refused(status::invalid_argument, "the payload is no step of an operation");
+    return rejected(status::invalid_argument, "the payload is no step of an operation");
   if (pending_)
-    return refused(status::active_proposal, "another step is under way");
+    return rejected(status::active_proposal, "another step is under way");
   auto after = state().owner();
   auto found = after.commit(*change);
   if (found.code != status::success)
@@ -392,7 +392,7 @@ control_result elastic_replica::control_result_of(const core_reply& x) {
   if (x.code != status::success || !delivery_)
     return result;
   result.leader = core().leader_id();
-  if (x.index <= delivery_->taken_over())
+  if (x.index <= delivery_->snapshot_index())
     return {status::replication_failed, x.index, result.leader, "another node's state was taken over meanwhile"};
   if (auto outcome = delivery_->take_outcome(x.index)) {
     result.code = outcome->code;
@@ -413,7 +413,7 @@ void elastic_replica::export_range(const range_export& x, range_callback done) {
 }
 
 void elastic_replica::continue_exports() {
-  if (export_ && !export_->core.lives(core().current_term(), state().owner()))
+  if (export_ && !export_->core.is_valid_in(core().current_term(), state().owner()))
     export_.reset();
   for (std::size_t i = 0; i < waiting_exports_.size();) {
     if (core().is_ready() && handled() < waiting_exports_[i].index) {
@@ -429,30 +429,30 @@ void elastic_replica::continue_exports() {
 std::optional<range_part> elastic_replica::begin_export(const waiting_export& x) {
   range_part part;
   part.leader = core().leader_id();
-  auto refused = [&](status code, std::string reason) {
+  auto rejected = [&](status code, std::string reason) {
     part.code = code;
     part.reason = std::move(reason);
     return part;
   };
   const auto& asked = x.request;
-  if (auto y = refuse_now())
-    return refused(y->code, std::move(y->reason));
+  if (auto y = check_leading())
+    return rejected(y->code, std::move(y->reason));
   if (!core().is_ready())
-    return refused(status::node_is_not_leader, "it is not ready to lead");
+    return rejected(status::node_is_not_leader, "it is not ready to lead");
   if (!state().owner().may_export(asked.what))
-    return refused(status::partition_moved, "the operation does not go on here");
+    return rejected(status::partition_moved, "the operation does not go on here");
   if (!x.is_fenced && asked.what.operation.value() % 4 == 0) // as with a state machine that needs the fence first
     return range_part{status::success, part.leader, {}, {}, {}, {}, false, true};
-  if (export_ ? export_->core.yields_to(asked)
+  if (export_ ? export_->core.is_superseded_by(asked)
               : asked.cursor.empty()) // an export ends only with its term or its operation
     export_.emplace(running_export{{asked, core().current_term(), 0, 0}});
-  auto turn = export_ ? export_->core.turn_of(asked) : export_core::turn::lost;
-  if (turn == export_core::turn::lost)
-    return refused(status::errored, "the export was begun elsewhere, or is over");
-  if (turn == export_core::turn::next) {
-    export_->core.ask(x.is_fenced || seeded("does-not-wait-for-the-fence"), {});
+  auto turn = export_ ? export_->core.classify(asked) : export_core::action::lost;
+  if (turn == export_core::action::lost)
+    return rejected(status::errored, "the export was begun elsewhere, or is over");
+  if (turn == export_core::action::next) {
+    export_->core.begin_part(x.is_fenced || seeded("does-not-wait-for-the-fence"), {});
     auto [data, last] = machine_.next_part(asked.what, asked.bytes_max, x.is_fenced, export_->sent);
-    auto& made = export_->core.answered(bytes{std::move(data)}, bytes{"next"}, last);
+    auto& made = export_->core.complete_part(bytes{std::move(data)}, bytes{"next"}, last);
     made.leader = part.leader;
     made.machine_version = state().machine_version();
     if (made.last)

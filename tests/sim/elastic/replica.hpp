@@ -10,9 +10,9 @@
 #include <string>
 #include <vector>
 
-#include "actors/partition/delivery_core.hpp"
-#include "actors/partition/export_core.hpp"
-#include "actors/partition/stale_goal_filter.hpp"
+#include "actors/partition/apply/delivery_core.hpp"
+#include "actors/partition/snapshot/export_core.hpp"
+#include "actors/partition/stale_target_filter.hpp"
 #include "actors/peers/node_request.hpp"
 #include "actors/raft/raft_core.hpp"
 #include "tests/sim/checker/elastic_facts.hpp"
@@ -30,7 +30,7 @@ public:
   /// Returns null while the replica is down.
   virtual raft_core* core_of(partition_id partition) = 0;
 
-  /// Adds a proposal of one entry. The replica receives the result in `answered`.
+  /// Adds a proposal of one entry. The replica receives the result in `responded`.
   virtual proposal_id propose(partition_id partition, proposed_entry x) = 0;
   virtual proposal_id ask_read(partition_id partition) = 0;
   virtual proposal_id change_group(partition_id partition, const group_request& goal) = 0;
@@ -38,7 +38,7 @@ public:
   /// The state machine of `partition` has applied all entries up to `index`.
   virtual void applied(partition_id partition, log_index index) = 0;
 
-  /// Replaces the kept state at once.
+  /// Replaces the state record at once.
   virtual void keep(partition_id partition, state_snapshot x) = 0;
 
   virtual void start_partition(partition_id partition) = 0;
@@ -56,40 +56,41 @@ public:
   virtual void send(raft_message message) = 0;
   virtual hlc_timestamp stamp(std::uint64_t not_before_milliseconds) = 0;
   virtual time_point now() = 0;
-  virtual std::uint64_t tick() = 0;      ///< Tick of the cluster.
-  virtual std::uint64_t apply_due() = 0; ///< Returns the tick at which an application answers a request of this tick.
+  virtual std::uint64_t tick() = 0; ///< Tick of the cluster.
+  virtual std::uint64_t
+  apply_due() = 0; ///< Returns the tick at which an application responds to a request of this tick.
   virtual std::uint64_t disk_due() = 0;
 };
 
-/// True if the partitions of this seed have room for fewer sessions than there are clients.
+/// True if the partitions of this seed have space for fewer sessions than there are clients.
 inline bool is_crowded(std::uint64_t seed) {
   return seed % 4 == 1;
 }
 
-/// Answer to a client.
-struct client_answer {
+/// Response to a client.
+struct client_response {
   status code = status::errored;
   hlc_timestamp ticket;
   log_index index;
   std::string reason;
   const key_cell* cell = nullptr; ///< Result of a successful read.
-  bytes answer = {};              ///< Answer of the state machine to a write.
-  raft_term term = {};            ///< Term of the leader that has answered a write.
+  bytes response = {};            ///< Response of the state machine to a write.
+  raft_term term = {};            ///< Term of the leader that has responded to a write.
 };
 
 /// Request of a client to a partition.
 struct elastic_request {
   partition_id partition;
-  std::uint64_t attempt = 0; ///< Unique number, repeated in the answer.
+  std::uint64_t attempt = 0; ///< Unique number, repeated in the response.
   bool is_read = false;      ///< True for a read through a read barrier.
   key_request what;
   entry_origin origin;
-  bytes map_change; ///< Change of the map. If not empty, the other fields have no meaning.
+  bytes map_change; ///< Map change. If not empty, the other fields have no meaning.
 };
 
 class elastic_replica {
 public:
-  using client_callback = std::function<void(const client_answer&)>;
+  using client_callback = std::function<void(const client_response&)>;
   using control_callback = std::function<void(const control_result&)>;
   using range_callback = std::function<void(const range_part&)>;
   using group_callback = std::function<void(const group_report&)>;
@@ -105,12 +106,12 @@ public:
     // nop
   }
 
-  // -- life ---------------------------------------------------------------------------------------------------------
+  // -- lifecycle ----------------------------------------------------------------------------------------------------
 
   /// Restarts the delivery. Returns the index after which the core continues.
   log_index start(const recovered_partition& recovered, const partition_info& birth, std::uint32_t machine_version);
 
-  /// Ends all open requests. `tells`: false if the node has died, so that no caller receives an answer.
+  /// Ends all pending requests. `tells`: false if the node has died, so that no caller receives a response.
   void stop(bool tells = true);
 
   /// The application deletes its data.
@@ -130,7 +131,7 @@ public:
 
   // -- the core's output, in this order -----------------------------------------------------------------------------
 
-  void answered(const core_reply& x);
+  void responded(const core_reply& x);
   void push(std::vector<entry> committed);
 
   // -- requests -----------------------------------------------------------------------------------------------------
@@ -145,7 +146,7 @@ public:
   /// Appends the entry that gives this partition the version of the map, if that is due.
   void raise_version(std::uint32_t version);
 
-  /// Lets time pass: the machine answers, and exports continue.
+  /// Lets time pass: the machine responds, and exports continue.
   void pass(std::uint64_t tick);
 
   // -- snapshots and compaction ---------------------------------------------------------------------------------------
@@ -154,21 +155,21 @@ public:
   /// nothing to export.
   bool settle();
 
-  /// Returns the present state, with the hash over all applied entries. Must be called after `settle`.
+  /// Returns the current state, with the hash over all applied entries. Must be called after `settle`.
   [[nodiscard]] std::string export_state(std::uint64_t chain) const;
 
   /// Returns the chain in a result of `export_state`, and a wrong number if any part has changed.
   [[nodiscard]] static std::uint64_t chain_of(const std::string& state) noexcept;
 
-  /// Imports an exported state. It is durable, except for the kept state.
+  /// Imports an exported state. It is durable, except for the state record.
   void import_state(log_index index, const std::string& state);
 
-  /// Returns the kept state for the write that installs the boundary of the import.
+  /// Returns the state record for the write that installs the boundary of the import.
   std::optional<state_snapshot> take_installed() {
     return std::exchange(installed_, std::nullopt);
   }
 
-  /// Makes a past state durable, and stores its kept state, not above `durable`. Returns the highest boundary for the
+  /// Makes a past state durable, and stores its state record, not above `durable`. Returns the highest boundary for the
   /// log. 0: none.
   log_index compact(log_index durable, random_source& random);
 
@@ -195,7 +196,7 @@ public:
   }
 
   [[nodiscard]] bool rests() const noexcept {
-    return delivery_ && delivery_->rests();
+    return delivery_ && delivery_->is_idle();
   }
 
 private:
@@ -210,7 +211,7 @@ private:
   };
 
   struct own_version {
-    std::uint32_t newest = 1; ///< Version of the state machine.
+    std::uint32_t newest = 1; ///< State machine version.
     proposal_id raise;        ///< Last proposal of a `version_raise`.
   };
 
@@ -234,13 +235,13 @@ private:
 
   [[nodiscard]] raft_core& core() const;
   [[nodiscard]] const ownership& owner() const;
-  void settle_pending();
-  [[nodiscard]] std::optional<client_answer> refuse_now() const;
-  [[nodiscard]] std::optional<client_answer> answer_early(const elastic_request& x) const;
-  [[nodiscard]] client_answer result_of(const core_reply& x);
-  [[nodiscard]] client_answer told(propose_result result) const;
-  [[nodiscard]] client_answer read_result_of(const core_reply& x, const elastic_request& what) const;
-  std::optional<control_result> refuse_control(const bytes& payload);
+  void resolve_pending();
+  [[nodiscard]] std::optional<client_response> check_leading() const;
+  [[nodiscard]] std::optional<client_response> early_result(const elastic_request& x) const;
+  [[nodiscard]] client_response result_of(const core_reply& x);
+  [[nodiscard]] client_response told(propose_result result) const;
+  [[nodiscard]] client_response read_result_of(const core_reply& x, const elastic_request& what) const;
+  std::optional<control_result> reject_control(const bytes& payload);
   [[nodiscard]] control_result control_result_of(const core_reply& x);
   std::optional<range_part> begin_export(const waiting_export& x);
   void continue_exports();
@@ -266,7 +267,7 @@ private:
   std::optional<delivery_core> delivery_; ///< Unset while the replica is down.
   keyed_machine machine_{partition_info{}};
   stored_results results_; ///< Part of the application's state.
-  capture pushed_;         ///< The library's state after the last committed entries, before their results.
+  capture pushed_;         ///< The replicated state after the last committed entries, before their results.
   std::optional<delivery_batch> batch_;
   std::uint64_t batch_due_ = 0;
   own_version version_;
@@ -276,7 +277,7 @@ private:
   std::optional<running_export> export_;
   std::deque<capture> captures_;
   std::optional<state_snapshot> installed_;
-  stale_goal_filter goals_;
+  stale_target_filter goals_;
   log_index last_at_tick_, last_at_tick_before_;
 };
 

@@ -36,7 +36,7 @@ std::string checker::sends(const raft_message& message) const {
     if (!reply->rejected && reply->index > disk->last())
       return "entry " + to_string(reply->index) + " is acknowledged before it is durable";
   if (const auto* reply = std::get_if<snapshot_reply>(&message.body))
-    if (reply->answer == snapshot_answer::installed && reply->index > disk->last())
+    if (reply->response == snapshot_response::installed && reply->index > disk->last())
       return "a snapshot up to " + to_string(reply->index) + " is acknowledged before its boundary is durable";
   return {};
 }
@@ -124,11 +124,11 @@ void checker::reads(proposal_id id) {
   callers_[id].committed = committed_;
 }
 
-std::string checker::answers(const core_reply& reply, const raft_core& core) {
+std::string checker::responses(const core_reply& reply, const raft_core& core) {
   auto i = callers_.find(reply.id);
   if (i == callers_.end())
     return "there is no caller " + to_string(reply.id);
-  if (std::exchange(i->second.answered, true))
+  if (std::exchange(i->second.responded, true))
     return "caller " + to_string(reply.id) + " is answered twice";
   if (i->second.committed && reply.code == status::success
       && (reply.index < *i->second.committed || core.applied_index() < reply.index))
@@ -136,13 +136,13 @@ std::string checker::answers(const core_reply& reply, const raft_core& core) {
   if (i->second.entries.empty())
     return {};
   if (reply.code == status::success)
-    return answers_success(reply, i->second, core);
+    return responses_success(reply, i->second, core);
   if (outcome(reply.code) == proposal_outcome::not_applied && reply.index)
     return "caller " + to_string(reply.id) + " is told that nothing was appended, and an index";
   return {};
 }
 
-std::string checker::answers_success(const core_reply& reply, const waiting& caller, const raft_core& core) const {
+std::string checker::responses_success(const core_reply& reply, const waiting& caller, const raft_core& core) const {
   auto index = reply.index - caller.entries.size();
   if (reply.ticket != caller.entries.front().time)
     return "caller " + to_string(reply.id) + " gets another's ticket";

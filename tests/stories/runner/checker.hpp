@@ -47,14 +47,14 @@ public:
 
   void proposed(const propose_input& input);
 
-  /// Expects an answer without an entry: for a transfer or a step-down.
+  /// Expects a response without an entry: for a transfer or a step-down.
   void asked(proposal_id id);
 
-  /// Expects the answer to a read.
+  /// Expects the response to a read.
   void reads(proposal_id id);
 
-  /// Each caller gets one answer, and success only for its own entries when `core` has applied them (design rule 7).
-  std::string answers(const core_reply& reply, const raft_core& core);
+  /// Each caller gets one response, and success only for its own entries when `core` has applied them (design rule 7).
+  std::string responses(const core_reply& reply, const raft_core& core);
 
   /// The next import of this node may be the state after its last applied entry.
   void reseeds(raft_id node) {
@@ -65,10 +65,10 @@ private:
   struct waiting {
     std::vector<proposed_entry> entries;
     std::optional<log_index> committed; ///< Read: highest commit index of all nodes at its arrival.
-    bool answered = false;
+    bool responded = false;
   };
 
-  std::string answers_success(const core_reply& reply, const waiting& caller, const raft_core& core) const;
+  std::string responses_success(const core_reply& reply, const waiting& caller, const raft_core& core) const;
 
   [[nodiscard]] bool is_on_majority(const std::vector<raft_id>& voters, const log_position& position) const;
 

@@ -148,7 +148,7 @@ void cluster::start(raft_id node, member& m, log_index applied) {
   how.recovered = m.disk.recover();
   how.applied = m.machine.start(std::max(applied, m.disk.boundary.index));
   how.now = m.now;
-  how.question_base = 1000 * m.starts;
+  how.read_request_base = 1000 * m.starts;
   how.seed = m.seed + 1000 * m.starts++;
   how.verify = m.verifies;
   checker_.started(node, how.applied);
@@ -488,7 +488,7 @@ void cluster::carry_out(raft_id node, member& m, raft_output output) {
   for (const auto& x : output.replies) {
     say(to_string(node) + " answers p" + to_string(x.id) + ": " + std::string{kommander::to_string(x.code)}
         + (x.index ? " index=" + to_string(x.index) : ""));
-    check(checker_.answers(x, *m.core));
+    check(checker_.responses(x, *m.core));
   }
 }
 
@@ -526,7 +526,7 @@ void cluster::show_changes(raft_id node, member& m, const raft_output* output) {
     check("the output does not report the change of the leader");
 }
 
-// -- looking -----------------------------------------------------------------------------------------------------
+// -- inspection --------------------------------------------------------------------------------------------------
 
 void cluster::show_state(raft_id node) {
   const auto& m = at(node);

@@ -29,7 +29,7 @@ struct message_filter {
 /// Detail of the transcript. Violations are always shown.
 enum class detail {
   all,
-  outcomes, ///< Changes of state, commits, applies and answers.
+  outcomes, ///< Changes of state, commits, applies and responses.
   nothing,
 };
 
@@ -116,7 +116,7 @@ public:
   void set_exports(raft_id node, bool on);
   void set_imports(raft_id node, bool on);
 
-  /// The node wants the leader's state, or withdraws this wish.
+  /// The node requests a reseed, or withdraws the request.
   void reseed(raft_id node, bool wanted);
 
   /// Changes a byte of each matching chunk in flight.
@@ -138,7 +138,7 @@ public:
   void set_full(raft_id node, bool full);
   void set_hanging(raft_id node, bool hangs); ///< For the state machine.
 
-  // -- looking ---------------------------------------------------------------------------------------------------
+  // -- inspection ------------------------------------------------------------------------------------------------
 
   void show_state(raft_id node);
   void show_log(raft_id node);
@@ -197,7 +197,7 @@ private:
   stories::disk& disk_of_crashed(raft_id node);
   void start(raft_id node, member& m, log_index applied);
 
-  /// Carries out a core's output until it has none, or until the rest must wait for a write.
+  /// Executes a core's output until it has none, or until the rest must wait for a write.
   void pump(raft_id node, bool may_gather = true);
   void carry_out(raft_id node, member& m, raft_output output);
   void send(member& m, raft_message message);

@@ -77,7 +77,7 @@ bool cluster::complete_snapshot(member& m) {
     return true;
   machine.import_all(write.position.index);
   say(to_string(m.options.self) + " imports " + to_text(write.position) + ": \"" + machine.content() + "\"");
-  if (m.core->wants_state())
+  if (m.core->wants_snapshot())
     checker_.reseeds(m.options.self);
   check(checker_.reaches(m.options.self, write.position.index, machine.content(), true));
   m.core->step(snapshot_imported_input{write.session, true});

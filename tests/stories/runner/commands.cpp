@@ -290,7 +290,7 @@ void for_nodes(cluster& target, arguments& args, F f) {
 
 using command_handler = std::function<void(cluster&, arguments&)>;
 
-/// `ask node [follower]`: a read that only the leader may answer, or any replica.
+/// `ask node [follower]`: a read that only the leader may serve, or any replica.
 void ask(cluster& target, arguments& args) {
   auto node = args.next_node();
   target.ask(node, args.take_flag("follower") ? read_policy::follower : read_policy::leader);
@@ -369,7 +369,7 @@ const std::map<std::string, command_handler, std::less<>>& commands() {
      [](cluster& c, arguments& a) {
        auto node = a.next_node();
        c.set_hanging(node, a.take_flag("hangs"));
-       if (!a.empty() && a.next("hangs or answers") != "answers")
+       if (!a.empty() && a.next("hangs or answers") != "responses")
          throw story_error("a state machine hangs or answers");
      }},
     {"node",

@@ -9,7 +9,7 @@
 
 namespace kommander::stories {
 
-/// Carries out one command on `target` and returns the lines of its output. An invalid command throws `story_error`.
+/// Executes one command on `target` and returns the lines of its output. An invalid command throws `story_error`.
 std::vector<std::string> run_command(cluster& target, std::string_view line);
 
 } // namespace kommander::stories

@@ -24,7 +24,7 @@ public:
   /// Starts after `applied` or after a later import. Returns this index.
   log_index start(log_index applied);
 
-  /// Drops all open work.
+  /// Drops all pending work.
   void crash();
 
   /// Receives an entry, which is applied when `reach` reports its index.

@@ -78,13 +78,13 @@ CAF_TEST(a transcript that differs is shown with file and line and both sides) {
   CAF_CHECK_EQUAL(outcome.violations, 0u);
 }
 
-CAF_TEST(a command that makes no sense fails the story even if the transcript expects it) {
+CAF_TEST(an invalid command fails the story even if the transcript expects it) {
   auto outcome = run_story("x.story", "# Wrong.\n> dance\n  ?? there is no command dance\n");
   CAF_CHECK(outcome.differences.empty());
   CAF_CHECK_EQUAL(outcome.violations, 1u);
 }
 
-CAF_TEST(a line that is no comment and no command is refused) {
+CAF_TEST(a line that is neither a comment nor a command is rejected) {
   auto outcome = run_story("x.story", "# Wrong.\nnodes 1\n");
   CAF_CHECK_EQUAL(outcome.differences, "x.story:2: neither comment, command nor expected output\n");
 }

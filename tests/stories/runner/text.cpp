@@ -24,7 +24,7 @@ struct body_printer {
   }
 
   std::string operator()(const vote_reply& reply) const {
-    return reply.granted ? " granted" : " refused";
+    return reply.granted ? " granted" : " rejected";
   }
 
   std::string operator()(const append_request& request) const {
@@ -45,7 +45,7 @@ struct body_printer {
   std::string operator()(const heartbeat_reply& reply) const {
     return " round=" + std::to_string(reply.round) + (reply.quiesced ? " quiesced" : "")
            + (reply.saturated ? " saturated" : "") + (reply.quarantined ? " quarantined" : "")
-           + (reply.machine_hangs ? " machine_hangs" : "") + (reply.wants_state ? " wants_state" : "");
+           + (reply.machine_hangs ? " machine_hangs" : "") + (reply.wants_snapshot ? " wants_snapshot" : "");
   }
 
   std::string operator()(const timeout_now&) const {
@@ -56,8 +56,8 @@ struct body_printer {
     return " id=" + std::to_string(call.id);
   }
 
-  std::string operator()(const node_answer& answer) const {
-    return " id=" + std::to_string(answer.id);
+  std::string operator()(const node_response& response) const {
+    return " id=" + std::to_string(response.id);
   }
 
   std::string operator()(const node_gossip& gossip) const {
@@ -87,10 +87,10 @@ struct body_printer {
 
   std::string operator()(const snapshot_reply& reply) const {
     auto text = " session=" + std::to_string(reply.session);
-    switch (reply.answer) {
-      case snapshot_answer::wants: return text + " wants=" + std::to_string(reply.offset);
-      case snapshot_answer::installed: return text + " installed=" + num(reply.index);
-      default: return text + " refused";
+    switch (reply.response) {
+      case snapshot_response::wants: return text + " wants=" + std::to_string(reply.offset);
+      case snapshot_response::installed: return text + " installed=" + num(reply.index);
+      default: return text + " rejected";
     }
   }
 };
@@ -128,8 +128,8 @@ struct kind_namer {
     return "call";
   }
 
-  std::string operator()(const node_answer&) const {
-    return "answer";
+  std::string operator()(const node_response&) const {
+    return "response";
   }
 
   std::string operator()(const node_gossip&) const {
@@ -194,11 +194,11 @@ public:
     return result;
   }
 
-  /// True for "granted", false for "refused".
+  /// True for "granted", false for "rejected".
   bool take_verdict() {
     auto granted = take_flag("granted");
-    if (take_flag("refused") == granted)
-      throw story_error("this message needs either granted or refused");
+    if (take_flag("rejected") == granted)
+      throw story_error("this message needs either granted or rejected");
     return granted;
   }
 

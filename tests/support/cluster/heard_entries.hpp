@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "kommander/client.hpp"
-#include "tests/support/cluster/answer_after.hpp"
+#include "tests/support/cluster/respond_after.hpp"
 
 namespace cluster_test {
 
@@ -21,7 +21,7 @@ struct heard_entries {
   kommander::bytes position; ///< Empty: the feed has not begun.
   std::size_t messages = 0;
   std::optional<kommander::follow_ended> end;
-  std::chrono::milliseconds answer_time{0};
+  std::chrono::milliseconds response_time{0};
   bool has_receded = false; ///< True if a position has not covered the one before, or the entries of its message.
   bool listens = true;      ///< False: it ignores all further messages, as after a crash.
 
@@ -56,9 +56,9 @@ inline kommander::entry_listener spawn_hearer(caf::actor_system& system, std::sh
         heard->has_receded = heard->has_receded || recedes(heard->position, next);
         heard->position = next.position;
         ++heard->messages;
-        if (heard->answer_time.count() == 0)
+        if (heard->response_time.count() == 0)
           return entries_seen{};
-        return answer_after(self, heard->answer_time, entries_seen{});
+        return respond_after(self, heard->response_time, entries_seen{});
       },
       [heard](const follow_ended& end) {
         std::lock_guard lock{heard->mutex};

@@ -14,7 +14,7 @@ using namespace kommander;
 
 namespace {
 
-/// Returns each answer when the gate opens.
+/// Returns each response when the gate opens.
 using gate_keeper = cafx::typed<applied(applied), void(open_gate)>;
 
 gate_keeper::behavior_type keeper(gate_keeper::pointer self) {
@@ -26,8 +26,8 @@ gate_keeper::behavior_type keeper(gate_keeper::pointer self) {
       return promise;
     },
     [=](const open_gate&) {
-      for (auto& [promise, answer] : std::exchange(*kept, {}))
-        promise.deliver(std::move(answer));
+      for (auto& [promise, response] : std::exchange(*kept, {}))
+        promise.deliver(std::move(response));
     },
   };
 }
@@ -37,33 +37,33 @@ caf::expected<applied> take(journal& to, const machine_hooks& hooks, partition_i
   if (hooks.fail)
     if (auto error = hooks.fail(entries.front()))
       return *error;
-  applied answer;
+  applied response;
   for (const auto& x : entries) {
-    auto refusal = hooks.refuse ? hooks.refuse(x) : std::nullopt;
-    if (refusal)
-      answer.results.push_back({x.index, bytes{*refusal}, true});
+    auto rejection = hooks.reject ? hooks.reject(x) : std::nullopt;
+    if (rejection)
+      response.results.push_back({x.index, bytes{*rejection}, true});
     else
       to.add(partition, x, restored);
   }
-  return answer;
+  return response;
 }
 
 state_machine::behavior_type machine(state_machine::pointer self, journal_ptr to, machine_hooks hooks) {
-  gate_keeper keeper_of_answers;
+  gate_keeper keeper_of_responses;
   if (hooks.gates) {
-    keeper_of_answers = self->spawn<caf::linked>(keeper);
-    hooks.gates->keepers[hooks.node] = caf::actor_cast<caf::weak_actor_ptr>(keeper_of_answers);
+    keeper_of_responses = self->spawn<caf::linked>(keeper);
+    hooks.gates->keepers[hooks.node] = caf::actor_cast<caf::weak_actor_ptr>(keeper_of_responses);
   }
-  auto answer = [=](caf::expected<applied> x) -> caf::result<applied> {
+  auto respond = [=](caf::expected<applied> x) -> caf::result<applied> {
     if (!x || !hooks.gates || !hooks.gates->closed.contains(hooks.node))
       return x;
-    return self->delegate(keeper_of_answers, std::move(*x));
+    return self->delegate(keeper_of_responses, std::move(*x));
   };
   return {
     [=](const apply_entries& x) {
       if (!x.restored && hooks.end && hooks.end())
         self->quit(caf::sec::runtime_error);
-      return answer(take(*to, hooks, x.partition, x.entries, x.restored));
+      return respond(take(*to, hooks, x.partition, x.entries, x.restored));
     },
     no_queries,
   };

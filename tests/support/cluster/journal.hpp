@@ -83,21 +83,21 @@ private:
 
 using journal_ptr = std::shared_ptr<journal>;
 
-/// Makes state machines hang: while its gate is closed, a state machine does not answer. Gates need virtual time.
+/// Makes state machines hang: while its gate is closed, a state machine does not respond. Gates need virtual time.
 struct machine_gates {
   std::set<std::size_t> closed;                       ///< Numbers of nodes.
-  std::map<std::size_t, caf::weak_actor_ptr> keepers; ///< Actors that delay the answers, by number of node.
+  std::map<std::size_t, caf::weak_actor_ptr> keepers; ///< Actors that delay the responses, by number of node.
 
   void open(std::size_t node);
 };
 
 /// Additional behaviour of a state machine. Each function may be empty.
 struct machine_hooks {
-  /// Returns the reason to refuse an entry; empty: it is accepted.
-  std::function<std::optional<std::string>(const kommander::entry&)> refuse;
+  /// Returns the reason to reject an entry; empty: it is accepted.
+  std::function<std::optional<std::string>(const kommander::entry&)> reject;
   /// Returns the error for a whole message, if any.
   std::function<std::optional<caf::error>(const kommander::entry& first)> fail;
-  /// True if the actor ends after its answer to the message.
+  /// True if the actor ends after its response to the message.
   std::function<bool()> end;
   std::shared_ptr<machine_gates> gates;
   std::size_t node = 0; ///< Number of its node, for `gates`. The cluster sets it.

@@ -9,7 +9,7 @@ using namespace std::chrono_literals;
 
 namespace {
 
-/// True for errors after which a request can be repeated without harm.
+/// True for errors after which a request can be retried without harm.
 bool is_transient(status x) {
   return x == status::node_is_not_leader || x == status::proposal_timeout || x == status::replication_failed
          || x == status::restore_in_progress || x == status::proposal_queue_full || x == status::transfer_in_progress;
@@ -51,7 +51,7 @@ std::size_t keyed_cluster::add_node() {
 }
 
 membership keyed_cluster::members_of(std::size_t number) {
-  return answer(number, get_membership{});
+  return respond(number, get_membership{});
 }
 
 cluster_roster keyed_cluster::roster() {
@@ -86,7 +86,7 @@ bool keyed_cluster::wait_for_voters(const std::vector<std::size_t>& numbers) {
     std::size_t led = 0;
     const auto latest = map();
     for (auto i : numbers)
-      for (const auto& x : answer(i, get_status{}).partitions)
+      for (const auto& x : respond(i, get_status{}).partitions)
         if (x.role == raft_role::leader && !follows(x, latest))
           return false;
         else if (x.role == raft_role::leader)
@@ -101,7 +101,7 @@ bool keyed_cluster::wait_for_voters(const std::vector<std::size_t>& numbers) {
 // -- the map ------------------------------------------------------------------------------------------------------
 
 partition_map keyed_cluster::map_of(std::size_t number) {
-  return answer(number, get_partition_map{});
+  return respond(number, get_partition_map{});
 }
 
 partition_map keyed_cluster::map() {
@@ -118,11 +118,11 @@ change_result keyed_cluster::change(change_partitions what, std::size_t number) 
   for (auto tries = 0; tries < 200; ++tries) {
     auto running = up();
     auto to = number != 0 ? number : running[static_cast<std::size_t>(tries) % running.size()];
-    auto answer = ask<change_result>(node(to), what);
-    run([&] { return answer->done(); }, 1min);
-    require(answer->value.has_value(), "a change of the map is answered");
-    if (!is_transient(answer->value->code))
-      return *answer->value;
+    auto response = ask<change_result>(node(to), what);
+    run([&] { return response->done(); }, 1min);
+    require(response->value.has_value(), "a change of the map is answered");
+    if (!is_transient(response->value->code))
+      return *response->value;
     scheduler.run_for(50ms);
   }
   throw testing::cluster_failure{"a change of the map was not accepted in two hundred tries"};
@@ -187,9 +187,9 @@ void keyed_cluster::put(const std::string& key, const std::string& word) {
       request.partition = owner->id;
       auto running = up();
       for (auto i : running) {
-        auto answer = ask<propose_result>(node(i), request);
-        scheduler.run_until([&] { return answer->done(); }, 1min);
-        if (answer->value && answer->value->code == status::success) {
+        auto response = ask<propose_result>(node(i), request);
+        scheduler.run_until([&] { return response->done(); }, 1min);
+        if (response->value && response->value->code == status::success) {
           words_of_[key].push_back(word);
           words_.insert(word);
           return;
@@ -207,17 +207,17 @@ void keyed_cluster::begin_writer(const std::string& name) {
   pump(*x);
 }
 
-/// A refused or unknown write is repeated at the next node. The session ensures that it is applied once.
+/// A rejected or unknown write is retried at the next node. The session ensures that it is applied once.
 void keyed_cluster::pump(writer& x) {
-  if (x.answer && !x.answer->done())
+  if (x.response && !x.response->done())
     return;
-  if (x.answer && x.answer->value && x.answer->value->code == status::success) {
+  if (x.response && x.response->value && x.response->value->code == status::success) {
     words_of_[x.key].push_back(x.word);
     words_.insert(x.word);
     x.word.clear();
   }
   if (x.word.empty()) {
-    x.answer.reset();
+    x.response.reset();
     if (ending_)
       return;
     x.word = x.name + "-" + std::to_string(++x.next);
@@ -227,20 +227,20 @@ void keyed_cluster::pump(writer& x) {
   auto running = up();
   if (running.empty())
     return;
-  // An old map is sufficient, because a partition refuses keys that it does not own.
+  // An old map is sufficient, because a partition rejects keys that it does not own.
   auto to = running[++x.tries % running.size()];
-  auto answer = std::make_shared<testing::pending<propose_result>>();
-  x.answer = answer;
+  auto response = std::make_shared<testing::pending<propose_result>>();
+  x.response = response;
   auto receiver = node(to);
   auto asked = ask<partition_map>(receiver, get_partition_map{});
   scheduler.run_until([&] { return asked->done(); }, 1s);
   const auto* owner = asked->value ? asked->value->route(x.request.key.hash()) : nullptr;
   if (owner == nullptr) {
-    answer->error = caf::make_error(caf::sec::runtime_error);
+    response->error = caf::make_error(caf::sec::runtime_error);
     return;
   }
   x.request.partition = owner->id;
-  x.answer = ask<propose_result>(receiver, x.request);
+  x.response = ask<propose_result>(receiver, x.request);
 }
 
 /// Writers continue meanwhile. Virtual time must pass between their requests.
@@ -271,8 +271,8 @@ void keyed_cluster::end_writers() {
   }
   std::string reasons;
   for (const auto& x : writers_)
-    if (x->answer && x->answer->value)
-      reasons += ": " + x->answer->value->reason;
+    if (x->response && x->response->value)
+      reasons += ": " + x->response->value->reason;
   throw testing::cluster_failure{"a write was not acknowledged in two minutes" + reasons};
 }
 
@@ -302,7 +302,7 @@ std::string keyed_cluster::difference() {
     for (auto i : hosts)
       for (const auto& [left, right] : {std::pair{first, i}, std::pair{i, first}})
         for (const auto& [key, words] : disks[left - 1]->states[x.id].keys)
-          if (const auto& others = disks[right - 1]->states[x.id].keys;
+          if (const auto& others = disks[permission - 1]->states[x.id].keys;
               !others.contains(key) || others.at(key) != words)
             return "nodes " + std::to_string(first) + " and " + std::to_string(i) + " differ in partition "
                    + to_string(x.id) + ": node " + std::to_string(left) + " has " + std::to_string(words.size())

@@ -50,7 +50,7 @@ public:
 
   partition_map map_of(std::size_t number);
 
-  /// Sends a request to a running node, and repeats it after temporary errors.
+  /// Sends a request to a running node, and retries it after temporary errors.
   change_result change(change_partitions what, std::size_t number = 0);
 
   /// Requests an operation and waits until it has ended.
@@ -69,7 +69,7 @@ public:
 
   // -- writes -------------------------------------------------------------------------------------------------------
 
-  /// Writes "key=word" in the partition that owns the key, and repeats this until it is acknowledged. A session ensures
+  /// Writes "key=word" in the partition that owns the key, and retries this until it is acknowledged. A session ensures
   /// that it is applied once.
   void put(const std::string& key, const std::string& word);
 
@@ -106,7 +106,7 @@ private:
     std::string name;
     std::uint64_t next = 0;
     std::size_t tries = 0; ///< Each goes to the next node.
-    pending_ptr<kommander::propose_result> answer;
+    pending_ptr<kommander::propose_result> response;
     kommander::propose request;
     std::string key, word;
   };

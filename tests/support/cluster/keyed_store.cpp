@@ -5,7 +5,7 @@
 #include <sstream>
 #include <stdexcept>
 
-#include "tests/support/cluster/answer_after.hpp"
+#include "tests/support/cluster/respond_after.hpp"
 
 namespace cluster_test {
 
@@ -65,18 +65,18 @@ state_chunk part_of(const std::string& text, const bytes& cursor, std::size_t by
 
 applied take(keyed_disk& disk, const apply_entries& committed) {
   auto& own = disk.states[committed.partition];
-  std::vector<entry_result> refusals;
+  std::vector<entry_result> rejections;
   for (const auto& x : committed.entries) {
     std::string text{x.payload.view()};
     auto cut = text.find('=');
     if (auto word = text.substr(cut + 1); word.starts_with('!'))
-      refusals.push_back({x.index, bytes{"a rude word"}, true});
+      rejections.push_back({x.index, bytes{"a rude word"}, true});
     else
       own.keys[text.substr(0, cut)].push_back(word);
     own.index = x.index;
   }
-  own.refusals.add(refusals, committed.results_kept);
-  return {own.index, refusals};
+  own.rejections.add(rejections, committed.results_kept);
+  return {own.index, rejections};
 }
 
 /// The whole state, including the keys that a running operation has imported.
@@ -176,21 +176,21 @@ divisible_state_machine::behavior_type store(divisible_state_machine::stateful_p
                                              std::shared_ptr<keyed_disk> disk, std::shared_ptr<keyed_watch> watch) {
   return {
     [=](const apply_entries& x) {
-      auto answer = take(*disk, x);
-      answer.state_bytes = watch->reported_bytes;
-      return answer;
+      auto response = take(*disk, x);
+      response.state_bytes = watch->reported_bytes;
+      return response;
     },
     [=](const get_durable_index& x) {
       const auto& own = disk->states[x.partition];
       return durable_state{
-        .index = own.index, .results = own.refusals, .exports_under_writes = watch->exports_under_writes};
+        .index = own.index, .results = own.rejections, .exports_under_writes = watch->exports_under_writes};
     },
     [=](const machine_query& x) {
       const auto& keys = disk->states[x.partition].keys;
       std::string key{x.payload.view()};
       if (!x.keys || !x.keys->contains(route_key(key)))
-        throw std::logic_error{"the answer would not be valid for this key"};
-      return machine_answer{bytes{std::to_string(keys.contains(key) ? keys.at(key).size() : 0)}};
+        throw std::logic_error{"the response would not be valid for this key"};
+      return machine_response{bytes{std::to_string(keys.contains(key) ? keys.at(key).size() : 0)}};
     },
     [=](const drop_partition& x) { disk->states.erase(x.partition); },
     [=](const export_state& x) {
@@ -205,7 +205,7 @@ divisible_state_machine::behavior_type store(divisible_state_machine::stateful_p
     [=](const import_state& x) { return put(*disk, cafx::state(self), x); },
     [=](const abort_import& x) { cafx::state(self).staged.erase(x.partition); },
     [=](const export_range& x) -> caf::result<state_chunk> {
-      if (watch->refuse_export)
+      if (watch->reject_export)
         return caf::make_error(caf::sec::runtime_error, "not today");
       if (watch->exports_under_writes) {
         auto part = next_part(disk->states[x.what.source], x, cafx::state(self).ranges[{x.what.source, x.session}]);
@@ -221,8 +221,8 @@ divisible_state_machine::behavior_type store(divisible_state_machine::stateful_p
       ++watch->imports;
       if (watch->on_import)
         watch->on_import();
-      auto answer = watch->refuse_import ? import_result{false, "no room"} : add(*disk, x);
-      return watch->import_time.count() == 0 ? answer : answer_after(self, watch->import_time, answer);
+      auto response = watch->reject_import ? import_result{false, "no room"} : add(*disk, x);
+      return watch->import_time.count() == 0 ? response : respond_after(self, watch->import_time, response);
     },
     [=](const drop_range& x) {
       if (watch->throw_at_drop)

@@ -1,5 +1,5 @@
 /// A divisible state machine with a list of words for each key, written as "key=word". Its state survives the node.
-/// It refuses the words that begin with "!". A query names a key, and gets the number of its words.
+/// It rejects the words that begin with "!". A query names a key, and gets the number of its words.
 #pragma once
 
 #include <chrono>
@@ -23,7 +23,7 @@ struct keyed_disk {
     kommander::log_index index; ///< Last entry in the content.
     content keys;
     std::map<kommander::operation_id, std::set<std::string>> imported; ///< With the latest operation.
-    kommander::stored_results refusals = {};
+    kommander::stored_results rejections = {};
   };
 
   std::map<kommander::partition_id, state> states;
@@ -31,10 +31,10 @@ struct keyed_disk {
 
 /// Faults of the state machine of one node.
 struct keyed_watch {
-  bool refuse_export = false;               ///< Of ranges.
-  bool refuse_import = false;               ///< The same.
+  bool reject_export = false;               ///< Of ranges.
+  bool reject_import = false;               ///< The same.
   bool throw_at_drop = false;               ///< The same.
-  std::chrono::milliseconds import_time{0}; ///< Time until the answer for a part.
+  std::chrono::milliseconds import_time{0}; ///< Time until the response for a part.
   std::size_t imports = 0;                  ///< Number of imported parts of ranges.
   bool exports_under_writes = false;        ///< As in `durable_state`.
   std::uint64_t reported_bytes = 0;         ///< Its `applied::state_bytes`.

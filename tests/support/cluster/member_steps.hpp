@@ -1,4 +1,4 @@
-/// Changes of members in a keyed cluster.
+/// Membership changes in a keyed cluster.
 #pragma once
 
 #include <caf/test/unit_test.hpp>
@@ -10,16 +10,16 @@
 namespace cluster_test {
 
 inline kommander::operation_result join_of(keyed_cluster& x, std::size_t number) {
-  auto answer = x.ask<kommander::operation_result>(x.node(number), kommander::wait_for_join{});
-  x.run([&] { return answer->done(); }, std::chrono::seconds{60});
-  return x.await(answer);
+  auto response = x.ask<kommander::operation_result>(x.node(number), kommander::wait_for_join{});
+  x.run([&] { return response->done(); }, std::chrono::seconds{60});
+  return x.await(response);
 }
 
 inline kommander::membership_result change_of(keyed_cluster& x, std::size_t number,
                                               const kommander::change_membership& what) {
-  auto answer = x.ask<kommander::membership_result>(x.node(number), what);
-  x.run([&] { return answer->done(); }, std::chrono::seconds{120});
-  return x.await(answer);
+  auto response = x.ask<kommander::membership_result>(x.node(number), what);
+  x.run([&] { return response->done(); }, std::chrono::seconds{120});
+  return x.await(response);
 }
 
 /// Adds a node, and waits until it is a voter.

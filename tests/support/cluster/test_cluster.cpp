@@ -28,7 +28,7 @@ event_listener::behavior_type listener(event_listener::pointer, event_log log) {
 } // namespace
 
 partition_status test_cluster::status_of(std::size_t number, partition_id partition) {
-  return answer(number, get_status{{partition}}).partitions.at(0);
+  return respond(number, get_status{{partition}}).partitions.at(0);
 }
 
 std::size_t test_cluster::follower() {

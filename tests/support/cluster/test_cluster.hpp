@@ -1,6 +1,6 @@
 /// The fixture for whole nodes in one process: the cluster of the test kit, with the steps that many tests share.
 ///
-/// The state machine is a parameter. The derived classes in this folder add only what belongs to their state machine.
+/// The state machine is a parameter. The derived classes in this directory add only what belongs to their state machine.
 #pragma once
 
 #include <cstddef>
@@ -29,32 +29,32 @@ public:
 
   // -- requests -----------------------------------------------------------------------------------------------------
 
-  /// Returns the answer of a node, also if it is a refusal.
+  /// Returns the response of a node, even if it is a rejection.
   template <class Request>
-  kommander::answer_of<Request> answer(std::size_t number, Request request) {
-    return await(ask<kommander::answer_of<Request>>(node(number), std::move(request)));
+  kommander::response_of<Request> respond(std::size_t number, Request request) {
+    return await(ask<kommander::response_of<Request>>(node(number), std::move(request)));
   }
 
-  /// Returns the answer of the leader of `p`.
+  /// Returns the response of the leader of `p`.
   template <class Request>
-  kommander::answer_of<Request> at_leader(Request request) {
-    return answer(leader_of(p), std::move(request));
+  kommander::response_of<Request> at_leader(Request request) {
+    return respond(leader_of(p), std::move(request));
   }
 
   /// Sends `copies` of a request. No virtual time passes.
   template <class Request>
-  std::vector<pending_ptr<kommander::answer_of<Request>>> crowd(std::size_t number, std::size_t copies,
-                                                                const Request& request) {
-    std::vector<pending_ptr<kommander::answer_of<Request>>> open;
+  std::vector<pending_ptr<kommander::response_of<Request>>> crowd(std::size_t number, std::size_t copies,
+                                                                  const Request& request) {
+    std::vector<pending_ptr<kommander::response_of<Request>>> open;
     for (std::size_t i = 0; i < copies; ++i)
-      open.push_back(ask<kommander::answer_of<Request>>(node(number), request));
+      open.push_back(ask<kommander::response_of<Request>>(node(number), request));
     scheduler.settle();
     return open;
   }
 
-  /// Waits for all answers, and counts those with this status.
-  template <class Answer>
-  std::size_t count(const std::vector<pending_ptr<Answer>>& open, kommander::status code) {
+  /// Waits for all responses, and counts those with this status.
+  template <class Response>
+  std::size_t count(const std::vector<pending_ptr<Response>>& open, kommander::status code) {
     std::size_t found = 0;
     for (const auto& each : open)
       found += await(each).code == code ? 1 : 0;

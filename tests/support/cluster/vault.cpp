@@ -1,6 +1,6 @@
 #include "tests/support/cluster/vault.hpp"
 
-#include "tests/support/cluster/answer_after.hpp"
+#include "tests/support/cluster/respond_after.hpp"
 
 namespace cluster_test {
 
@@ -52,7 +52,7 @@ import_result put(vault_disk& disk, vault_watch& watch, vault_memory& memory, co
     watch.before_part();
   if (!x.last)
     return {true, {}};
-  if (watch.refuse_import)
+  if (watch.reject_import)
     return {false, "no room"};
   disk.states[x.partition] = {x.index, std::move(staged)};
   memory.staged.erase(x.partition);
@@ -67,11 +67,11 @@ full_state_machine::behavior_type vault(full_state_machine::stateful_pointer<vau
   return {
     [=](const apply_entries& x) -> caf::result<applied> {
       auto done = take(*disk, *watch, x.partition, x.entries);
-      return watch->apply_time.count() == 0 ? done : answer_after(self, watch->apply_time, done);
+      return watch->apply_time.count() == 0 ? done : respond_after(self, watch->apply_time, done);
     },
     [=](const get_durable_index& x) -> caf::result<durable_state> {
       durable_state held{.index = disk->states[x.partition].index, .results = stored_results{}};
-      return watch->start_time.count() == 0 ? held : answer_after(self, watch->start_time, held);
+      return watch->start_time.count() == 0 ? held : respond_after(self, watch->start_time, held);
     },
     no_queries,
     [=](const drop_partition& x) { disk->states.erase(x.partition); },
@@ -79,7 +79,7 @@ full_state_machine::behavior_type vault(full_state_machine::stateful_pointer<vau
       if (watch->mute_export)
         return cafx::state(self).unanswered.emplace_back(self->make_response_promise<state_chunk>());
       auto part = give(*disk, *watch, cafx::state(self), x);
-      return watch->export_time.count() == 0 ? part : answer_after(self, watch->export_time, part);
+      return watch->export_time.count() == 0 ? part : respond_after(self, watch->export_time, part);
     },
     [=](const end_export& x) {
       if (cafx::state(self).exports.erase(x.session) > 0)

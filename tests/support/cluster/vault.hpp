@@ -24,19 +24,19 @@ struct vault_disk {
 
 /// Faults and counters of the state machine of one node.
 struct vault_watch {
-  bool mute_export = false;                 ///< Never answers.
-  std::chrono::milliseconds export_time{0}; ///< Time until the answer for a part.
+  bool mute_export = false;                 ///< Never responds.
+  std::chrono::milliseconds export_time{0}; ///< Time until the response for a part.
   bool throw_at_export = false;             ///< Throws instead of an export.
   bool throw_at_entry = false;              ///< Throws instead of applying entries.
-  bool refuse_import = false;               ///< Refuses the last part.
-  std::function<void()> before_part;        ///< Called before a part of an import is answered.
-  std::function<void()> at_import;          ///< Called after a state was installed, before the answer.
+  bool reject_import = false;               ///< Rejects the last part.
+  std::function<void()> before_part;        ///< Called before the response to a part of an import.
+  std::function<void()> at_import;          ///< Called after a state was installed, before the response.
   std::size_t exports = 0;                  ///< Exported parts.
   std::size_t imports = 0;                  ///< Installed states.
   std::size_t open_exports = 0;             ///< Open sessions.
   std::vector<std::uint64_t> applied;       ///< Indexes in order of arrival.
-  std::chrono::milliseconds apply_time{0};  ///< Time until the answer for entries.
-  std::chrono::milliseconds start_time{0};  ///< Time until the answer with the durable index.
+  std::chrono::milliseconds apply_time{0};  ///< Time until the response for entries.
+  std::chrono::milliseconds start_time{0};  ///< Time until the response with the durable index.
 };
 
 inline void add_to(vault_disk::state& x, const kommander::entry& e) {

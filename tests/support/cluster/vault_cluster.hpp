@@ -30,7 +30,7 @@ struct vault_cluster : test_cluster {
 
   void propose(std::size_t entries) {
     for (std::size_t i = 0; i < entries; ++i)
-      propose_surely(p, "put", "value-" + std::to_string(++proposed));
+      propose_with_retry(p, "put", "value-" + std::to_string(++proposed));
   }
 
   /// Returns the leader's status of `follower`.

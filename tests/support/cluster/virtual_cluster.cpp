@@ -33,10 +33,10 @@ virtual_cluster::~virtual_cluster() {
       std::filesystem::remove_all(x.path);
 }
 
-pending_ptr<propose_result> virtual_cluster::propose_later(std::size_t number, partition_id partition,
+pending_ptr<propose_result> virtual_cluster::propose_async(std::size_t number, partition_id partition,
                                                            std::string payload) {
   auto lines = members_.at(number - 1).lines;
-  return cluster::propose_later(number, partition, "test", payload, [=, this](const propose_result& x) {
+  return cluster::propose_async(number, partition, "test", payload, [=, this](const propose_result& x) {
     if (x.code == status::success && !lines->holds(partition, x.index, payload))
       violations_.push_back("\"" + payload + "\" was acknowledged before it was applied");
   });

@@ -30,15 +30,15 @@ public:
   }
 
   /// Proposes this payload. `check_replicas` checks that it is applied before its acknowledgement.
-  pending_ptr<kommander::propose_result> propose_later(std::size_t number, kommander::partition_id partition,
+  pending_ptr<kommander::propose_result> propose_async(std::size_t number, kommander::partition_id partition,
                                                        std::string payload);
 
   kommander::propose_result propose(std::size_t number, kommander::partition_id partition, std::string payload) {
-    return await(propose_later(number, partition, std::move(payload)));
+    return await(propose_async(number, partition, std::move(payload)));
   }
 
-  void propose_surely(kommander::partition_id partition, const std::string& payload) {
-    cluster::propose_surely(partition, "test", payload);
+  void propose_with_retry(kommander::partition_id partition, const std::string& payload) {
+    cluster::propose_with_retry(partition, "test", payload);
   }
 
   void check_replicas() override;
@@ -50,7 +50,7 @@ private:
   };
 
   std::vector<member> members_;
-  std::vector<std::string> violations_; ///< Violations of the rules for answers.
+  std::vector<std::string> violations_; ///< Violations of the rules for responses.
 };
 
 } // namespace cluster_test

@@ -12,7 +12,7 @@ namespace cluster_test {
 struct word_list : kommander::test::map_rules {
   kommander::bytes apply(const kommander::entry& next) override {
     if (next.payload.view().starts_with("forbidden"))
-      throw kommander::refused{"the word is " + std::string{next.payload.view()}};
+      throw kommander::rejection{"the word is " + std::string{next.payload.view()}};
     if (next.payload.view() == "poison")
       throw std::runtime_error{"cannot parse this"};
     values[next.type] += std::string{next.payload.view()} + " ";
@@ -39,14 +39,14 @@ inline kommander::batch_entry word_entry(const std::string& key, std::string wor
 /// Its nodes run, and partition 1 has a leader.
 struct word_cluster : test_cluster {
   explicit word_cluster(kommander::testing::cluster_options options = {},
-                        kommander::testing::machine_maker maker = make)
+                        kommander::testing::machine_factory maker = make)
     : test_cluster{std::move(maker), std::move(options)} {
     start_all();
     leader_of(p);
   }
 
   static kommander::machine_handle make(caf::actor_system& system, std::size_t) {
-    return kommander::test::spawn_map<word_list>(system, {.folder = {}, .save_every = 1, .detached = false});
+    return kommander::test::spawn_map<word_list>(system, {.directory = {}, .save_every = 1, .detached = false});
   }
 };
 

@@ -35,8 +35,8 @@ struct state_hash {
   }
 };
 
-/// True if the answer of `x` is correct for a register with `value`. An open operation is always correct.
-bool is_right(const operation& x, register_value value) noexcept {
+/// True if the response of `x` is correct for a register with `value`. An open operation is always correct.
+bool is_permission(const operation& x, register_value value) noexcept {
   switch (x.what) {
     case action::read: return x.value == value;
     case action::write: return true;
@@ -58,12 +58,12 @@ public:
     for (std::size_t i = 0; i < all_.size(); ++i)
       note_value(i);
     now_.ordered.resize(all_.size() / 64 + 1);
-    best_missing_ = answers_missing_ + 1;
+    best_missing_ = responses_missing_ + 1;
   }
 
   verdict run() {
     note_furthest();
-    for (enter(); answers_missing_ > 0;) {
+    for (enter(); responses_missing_ > 0;) {
       if (seen_.size() > states_max_)
         return verdict::unknown;
       if (!advance())
@@ -78,8 +78,9 @@ public:
 
   /// The longest order so far, with its value and the operations that cannot follow.
   [[nodiscard]] std::string furthest() const {
-    auto text = "after " + std::to_string(answered_count() - best_missing_) + " of " + std::to_string(answered_count())
-                + " answers the register holds " + std::to_string(best_.value) + ", and none of these can be next:";
+    auto text = "after " + std::to_string(responded_count() - best_missing_) + " of "
+                + std::to_string(responded_count()) + " answers the register holds " + std::to_string(best_.value)
+                + ", and none of these can be next:";
     std::size_t named = 0;
     for (auto i : candidates(best_))
       if (!all_[i].is_open() && ++named <= 5)
@@ -95,37 +96,37 @@ private:
     register_value before = 0;
   };
 
-  [[nodiscard]] std::size_t answered_count() const noexcept {
+  [[nodiscard]] std::size_t responded_count() const noexcept {
     return static_cast<std::size_t>(
       std::count_if(all_.begin(), all_.end(), [](const operation& x) { return !x.is_open(); }));
   }
 
-  /// Returns the possible next operations: those that were invoked before the first answer that is not ordered yet.
+  /// Returns the possible next operations: those that were invoked before the first response that is not ordered yet.
   [[nodiscard]] std::vector<std::size_t> candidates(const search_state& x, std::size_t from = 0) const {
     std::vector<std::size_t> result;
-    auto first_answer = never;
-    for (auto i = from; i < all_.size() && all_[i].invoked <= first_answer; ++i) {
+    auto first_response = never;
+    for (auto i = from; i < all_.size() && all_[i].invoked <= first_response; ++i) {
       if (x.has(i))
         continue;
-      first_answer = std::min(first_answer, all_[i].answered);
+      first_response = std::min(first_response, all_[i].responded);
       result.push_back(i);
     }
-    std::erase_if(result, [&](std::size_t i) { return all_[i].invoked > first_answer; });
+    std::erase_if(result, [&](std::size_t i) { return all_[i].invoked > first_response; });
     return result;
   }
 
   /// Returns the operations to try next, the last one first.
   [[nodiscard]] std::vector<std::size_t> choices() const {
     auto near = candidates(now_, first_);
-    std::vector<std::size_t> open, answered;
+    std::vector<std::size_t> open, responded;
     for (auto i : near) {
       const auto& x = all_[i];
-      if (!x.is_open() && !changes(x) && is_right(x, now_.value))
+      if (!x.is_open() && !changes(x) && is_permission(x, now_.value))
         return {i}; // it changes nothing: if it can stand anywhere from here on, it can stand here
-      if (x.is_open() ? is_of_use(x, near) : changes(x) && is_right(x, now_.value))
-        (x.is_open() ? open : answered).push_back(i);
+      if (x.is_open() ? is_of_use(x, near) : changes(x) && is_permission(x, now_.value))
+        (x.is_open() ? open : responded).push_back(i);
     }
-    open.insert(open.end(), answered.rbegin(), answered.rend());
+    open.insert(open.end(), responded.rbegin(), responded.rend());
     return open;
   }
 
@@ -138,7 +139,7 @@ private:
       const auto& x = all_[i];
       if (&x == &open || x.what == action::write)
         return false;
-      return x.is_open() ? x.expected == open.value : is_right(x, open.value);
+      return x.is_open() ? x.expected == open.value : is_permission(x, open.value);
     });
   }
 
@@ -149,9 +150,9 @@ private:
   }
 
   void note_furthest() {
-    if (answers_missing_ >= best_missing_)
+    if (responses_missing_ >= best_missing_)
       return;
-    best_missing_ = answers_missing_;
+    best_missing_ = responses_missing_;
     best_ = now_;
   }
 
@@ -181,7 +182,7 @@ private:
 
   void note_value(std::size_t i) {
     const auto& x = all_[i];
-    answers_missing_ += x.is_open() ? 0 : 1;
+    responses_missing_ += x.is_open() ? 0 : 1;
     if (changes(x))
       putting_[x.value].push_back(i);
     if (x.what == action::read)
@@ -190,7 +191,7 @@ private:
       (x.is_open() ? perhaps_from_ : needing_)[x.expected].push_back(i);
   }
 
-  /// True if a remaining answer needs `value`, or a value that only follows from it, but the register can never hold it
+  /// True if a remaining response needs `value`, or a value that only follows from it, but the register can never hold it
   /// again. Without this rule, the search tries all orders of many concurrent writes.
   [[nodiscard]] bool is_lost(register_value value, std::size_t depth = 0) const {
     if (depth > chain_max)
@@ -221,14 +222,14 @@ private:
 
   void put(std::size_t i) {
     now_.flip(i);
-    answers_missing_ -= all_[i].is_open() ? 0 : 1;
+    responses_missing_ -= all_[i].is_open() ? 0 : 1;
     if (changes(all_[i]))
       now_.value = all_[i].value;
   }
 
   void undo(choice& x) {
     now_.flip(*x.chosen);
-    answers_missing_ += all_[*x.chosen].is_open() ? 0 : 1;
+    responses_missing_ += all_[*x.chosen].is_open() ? 0 : 1;
     now_.value = x.before;
     first_ = std::min(first_, *x.chosen);
     x.chosen.reset();
@@ -236,14 +237,14 @@ private:
 
   static constexpr std::size_t chain_max = 16; ///< Maximum length of a chain of open swaps in the search.
 
-  by_value needing_;           ///< Answered reads of this value, and answered swaps that replaced it.
+  by_value needing_;           ///< Completed reads of this value, and completed swaps that replaced it.
   by_value putting_;           ///< Operations that write this value, certainly or possibly.
   by_value perhaps_from_;      ///< Open swaps that replace it.
   std::vector<operation> all_; ///< Sorted by invocation.
   std::size_t states_max_;
   search_state now_;
   std::size_t first_ = 0; ///< All operations before it are ordered.
-  std::size_t answers_missing_ = 0;
+  std::size_t responses_missing_ = 0;
   std::vector<choice> stack_;
   std::unordered_set<search_state, state_hash> seen_;
   search_state best_;
@@ -260,16 +261,16 @@ check_result check(const history& all, std::size_t states_max) {
   for (auto& [key, operations] : registers) {
     auto count = operations.size();
     search order{std::move(operations), states_max};
-    auto answer = order.run();
+    auto response = order.run();
     result.states += order.states();
-    if (answer == verdict::linearizable)
+    if (response == verdict::linearizable)
       continue;
-    result.answer = answer;
+    result.response = response;
     result.why = "key " + std::to_string(key) + " with " + std::to_string(count) + " operations: "
-                 + (answer == verdict::violated ? "no order explains all answers; "
-                                                : "given up at " + std::to_string(states_max) + " states; ")
+                 + (response == verdict::violated ? "no order explains all responses; "
+                                                  : "given up at " + std::to_string(states_max) + " states; ")
                  + order.furthest();
-    if (answer == verdict::violated)
+    if (response == verdict::violated)
       return result; // certain operations first
   }
   return result;

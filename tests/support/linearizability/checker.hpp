@@ -1,5 +1,5 @@
 /// Decides whether a history of registers is linearizable: whether there is an order of the operations, each at one
-/// moment between its invocation and its answer, in which every answer is right. Pure.
+/// moment between its invocation and its response, in which every response is right. Pure.
 ///
 /// A search over all orders (Wing and Gong, "Testing and verifying linearizable objects", 1993) that never looks twice
 /// at the same set of ordered operations with the same value (Lowe, "Testing for linearizability", 2017), one register
@@ -20,12 +20,12 @@ enum class verdict : std::uint8_t {
 };
 
 struct check_result {
-  verdict answer = verdict::linearizable;
+  verdict response = verdict::linearizable;
   std::string why;        ///< The register and the longest order; empty if linearizable.
   std::size_t states = 0; ///< Visited states of all registers.
 
   [[nodiscard]] bool ok() const noexcept {
-    return answer == verdict::linearizable;
+    return response == verdict::linearizable;
   }
 };
 

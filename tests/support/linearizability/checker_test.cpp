@@ -1,4 +1,4 @@
-// The checker accepts all linearizable histories, even unusual ones, and refuses all others.
+// The checker accepts all linearizable histories, even unusual ones, and rejects all others.
 #define CAF_SUITE linearizability
 
 #include <caf/test/unit_test.hpp>
@@ -17,7 +17,7 @@ struct named_history {
   history operations;
 };
 
-/// Each history becomes linearizable without one operation or with another answer.
+/// Each history becomes linearizable without one operation or with another response.
 const std::vector<named_history>& corrupted() {
   static const std::vector<named_history> all{
     {"a stale read", {write(1, 5, 1, 2), write(1, 6, 3, 4), read(1, 5, 5, 6)}},
@@ -33,7 +33,7 @@ const std::vector<named_history>& corrupted() {
     {"a swap that succeeded without its value", {write(1, 5, 1, 2), swap(1, 4, 6, 3, 4)}},
     {"a swap that failed although its value was there", {write(1, 5, 1, 2), failed_swap(1, 5, 6, 3, 4)}},
     {"an effect of a swap that failed", {write(1, 5, 1, 2), failed_swap(1, 4, 6, 3, 4), read(1, 6, 5, 6)}},
-    {"an effect of a write that was refused and so is not there", {write(1, 5, 1, 2), read(1, 6, 3, 4)}},
+    {"an effect of a write that was rejected and so is not there", {write(1, 5, 1, 2), read(1, 6, 3, 4)}},
     {"an open write that takes effect and is undone",
      {write(1, 5, 1, 2), write(1, 6, 3), read(1, 6, 4, 5), read(1, 5, 6, 7)}},
     {"an open write that takes effect twice",
@@ -68,7 +68,7 @@ const std::vector<named_history>& tricky() {
     {"an open read tells nothing", {write(1, 5, 1, 2), {1, action::read, 0, 99, true, 3, never}}},
     {"the same value written twice", {write(1, 5, 1, 2), write(1, 6, 3, 4), write(1, 5, 5, 6), read(1, 5, 7, 8)}},
     {"a swap that failed beside a write", {write(1, 5, 1, 2), write(1, 6, 3, 9), failed_swap(1, 5, 7, 4, 8)}},
-    {"an answer and a question at the same moment", {write(1, 5, 1, 3), read(1, 0, 3, 4)}},
+    {"a response and a question at the same moment", {write(1, 5, 1, 3), read(1, 0, 3, 4)}},
     {"the operations in any order of the list", {read(1, 5, 5, 6), write(1, 6, 1, 2), write(1, 5, 3, 4)}},
     {"registers do not know each other", {write(1, 5, 1, 2), read(2, 0, 3, 4), read(1, 5, 3, 4)}},
   };
@@ -79,13 +79,13 @@ const std::vector<named_history>& tricky() {
 bool has_order(const history& all, std::vector<bool>& used, register_value value, std::size_t missing) {
   if (missing == 0)
     return true;
-  auto first_answer = never;
+  auto first_response = never;
   for (std::size_t i = 0; i < all.size(); ++i)
     if (!used[i])
-      first_answer = std::min(first_answer, all[i].answered);
+      first_response = std::min(first_response, all[i].responded);
   for (std::size_t i = 0; i < all.size(); ++i) {
     const auto& x = all[i];
-    if (used[i] || x.invoked > first_answer)
+    if (used[i] || x.invoked > first_response)
       continue;
     auto fits = x.what == action::read ? x.value == value || x.is_open()
                                        : x.what == action::write || (x.expected == value) == x.swapped;
@@ -116,13 +116,13 @@ history random_history(std::mt19937_64& random) {
     x.value = random() % 4;
     x.invoked = random() % 12;
     x.swapped = x.what != action::compare_and_set || random() % 3 != 0;
-    x.answered = x.swapped && random() % 4 == 0 ? never : x.invoked + random() % 6;
+    x.responded = x.swapped && random() % 4 == 0 ? never : x.invoked + random() % 6;
     result.push_back(x);
   }
   return result;
 }
 
-/// Returns the history of a real register with concurrent clients, of which some lose their answers.
+/// Returns the history of a real register with concurrent clients, of which some lose their responses.
 history true_history(std::mt19937_64& random, std::size_t count) {
   history result;
   register_value held = 0;
@@ -137,7 +137,7 @@ history true_history(std::mt19937_64& random, std::size_t count) {
     }
     if (x.what != action::read && x.swapped) {
       held = i;
-      x.answered = random() % 10 == 0 ? never : x.answered;
+      x.responded = random() % 10 == 0 ? never : x.responded;
     }
     result.push_back(x);
     if (random() % 20 == 0)
@@ -148,7 +148,7 @@ history true_history(std::mt19937_64& random, std::size_t count) {
 
 } // namespace
 
-CAF_TEST(an operation comes back from the payload of an entry without what was answered) {
+CAF_TEST(an operation survives encoding as an entry payload except for its response) {
   for (const auto& x : {read(3, 0, 1, 2), write(1, 5, 1, 2), failed_swap(~std::uint64_t{0}, 4, 5, 1, 2)}) {
     auto again = operation_of(payload_of(x));
     CAF_CHECK_EQUAL(again.key, x.key);
@@ -159,12 +159,12 @@ CAF_TEST(an operation comes back from the payload of an entry without what was a
   }
 }
 
-CAF_TEST(every corrupted history is refused) {
+CAF_TEST(every corrupted history is rejected) {
   CAF_CHECK(corrupted().size() >= 12);
   for (const auto& x : corrupted()) {
     CAF_MESSAGE(x.name);
     auto found = check(x.operations);
-    CAF_CHECK(found.answer == verdict::violated);
+    CAF_CHECK(found.response == verdict::violated);
     CAF_CHECK(!found.why.empty());
   }
 }
@@ -195,7 +195,7 @@ CAF_TEST(the checker agrees with trying every order) {
   CAF_CHECK(good > 1000 && bad > 1000);
 }
 
-CAF_TEST(a long history with many lost answers takes few states) {
+CAF_TEST(a long history with many lost responses takes few states) {
   std::mt19937_64 random{19};
   for (int i = 0; i < 20; ++i) {
     auto x = true_history(random, 2000);
@@ -220,7 +220,7 @@ CAF_TEST(many operations at once take few states if one order of them is forced)
   CAF_CHECK(found.states < 100 * count);
 }
 
-CAF_TEST(one wrong answer in a long history is found) {
+CAF_TEST(one wrong response in a long history is found) {
   std::mt19937_64 random{23};
   for (int i = 0; i < 20; ++i) {
     auto x = true_history(random, 300);
@@ -229,21 +229,21 @@ CAF_TEST(one wrong answer in a long history is found) {
   }
 }
 
-CAF_TEST(a search that would take too long ends as unknown and not as good) {
+CAF_TEST(a search that would take too long ends as unknown and not as linearizable) {
   history x;
   for (std::uint64_t i = 1; i <= 24; ++i)
     x.push_back(write(1, i, 1, 100));
   x.push_back(read(1, 99, 101, 102));
   auto found = check(x, 1000);
-  CAF_CHECK(found.answer == verdict::unknown);
+  CAF_CHECK(found.response == verdict::unknown);
   CAF_CHECK(!found.ok());
   CAF_CHECK(found.states <= 1001);
   CAF_CHECK(found.why.find("given up at 1000 states") != std::string::npos);
 }
 
-CAF_TEST(a violation names the register and what cannot be) {
+CAF_TEST(a violation names the register and the impossible operation) {
   auto found = check({write(7, 5, 1, 2), read(7, 0, 3, 4)});
   CAF_CHECK_EQUAL(found.why,
-                  "key 7 with 2 operations: no order explains all answers; after 1 of 2 answers the register "
+                  "key 7 with 2 operations: no order explains all responses; after 1 of 2 answers the register "
                   "holds 5, and none of these can be next:\n  key 7: read 0 in [3, 4]");
 }

@@ -29,7 +29,7 @@ std::string to_text(const operation& x) {
       break;
   }
   text += " in [" + std::to_string(x.invoked) + ", ";
-  return text + (x.is_open() ? std::string{"unknown"} : std::to_string(x.answered)) + "]";
+  return text + (x.is_open() ? std::string{"unknown"} : std::to_string(x.responded)) + "]";
 }
 
 } // namespace kommander::linearizability

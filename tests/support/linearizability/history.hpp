@@ -1,4 +1,4 @@
-/// Histories of registers with compare-and-set: the requests of clients, their answers and times. Pure.
+/// Histories of registers with compare-and-set: the requests of clients, their responses and times. Pure.
 #pragma once
 
 #include <cstdint>
@@ -13,24 +13,24 @@ using register_value = std::uint64_t;
 /// Time on a clock that all clients of a history share.
 using moment = std::uint64_t;
 
-/// Time of a missing answer.
+/// Time of a missing response.
 inline constexpr moment never = ~moment{0};
 
 enum class action : std::uint8_t { read, write, compare_and_set };
 
-/// One operation of one client on one register. A history has no refused operations, because they had no effect. It has
-/// those with an unknown outcome, with `answered == never`.
+/// One operation of one client on one register. A history has no rejected operations, because they had no effect. It has
+/// those with an unknown outcome, with `responded == never`.
 struct operation {
   std::uint64_t key = 0; ///< Identifies the register.
   action what = action::read;
   register_value expected = 0; ///< For a compare-and-set.
   register_value value = 0;    ///< The result of a read, or the new value.
-  bool swapped = true;         ///< False if an answered compare-and-set found another value than `expected`.
+  bool swapped = true;         ///< False if a completed compare-and-set found another value than `expected`.
   moment invoked = 0;
-  moment answered = never; ///< Not below `invoked`. Operations that are invoked at this time or earlier may overlap.
+  moment responded = never; ///< Not below `invoked`. Operations that are invoked at this time or earlier may overlap.
 
   [[nodiscard]] bool is_open() const noexcept {
-    return answered == never;
+    return responded == never;
   }
 };
 
@@ -38,22 +38,22 @@ using history = std::vector<operation>;
 
 // -- making operations ----------------------------------------------------------------------------------------------
 
-inline operation read(std::uint64_t key, register_value found, moment invoked, moment answered) {
-  return {key, action::read, 0, found, true, invoked, answered};
+inline operation read(std::uint64_t key, register_value found, moment invoked, moment responded) {
+  return {key, action::read, 0, found, true, invoked, responded};
 }
 
-inline operation write(std::uint64_t key, register_value value, moment invoked, moment answered = never) {
-  return {key, action::write, 0, value, true, invoked, answered};
+inline operation write(std::uint64_t key, register_value value, moment invoked, moment responded = never) {
+  return {key, action::write, 0, value, true, invoked, responded};
 }
 
 inline operation swap(std::uint64_t key, register_value expected, register_value value, moment invoked,
-                      moment answered = never) {
-  return {key, action::compare_and_set, expected, value, true, invoked, answered};
+                      moment responded = never) {
+  return {key, action::compare_and_set, expected, value, true, invoked, responded};
 }
 
 inline operation failed_swap(std::uint64_t key, register_value expected, register_value value, moment invoked,
-                             moment answered) {
-  return {key, action::compare_and_set, expected, value, false, invoked, answered};
+                             moment responded) {
+  return {key, action::compare_and_set, expected, value, false, invoked, responded};
 }
 
 // -- for entries of logs --------------------------------------------------------------------------------------------

@@ -20,7 +20,7 @@ struct farewell {
   std::string text;
 };
 
-farewell answer_to(const greeting&); ///< Only declared, for `kommander::call`.
+farewell response_to(const greeting&); ///< Only declared, for `kommander::call`.
 
 template <class Inspector>
 auto inspect(Inspector& f, greeting& x) {

@@ -27,7 +27,7 @@ state_machine::behavior_type apply_nothing() {
 }
 
 /// A request that is lost on the way fails after this time.
-constexpr std::chrono::seconds patience{30};
+constexpr std::chrono::seconds timeout{30};
 
 caf::behavior greet_back() {
   return {[](const my_app::greeting& x) { return my_app::farewell{x.text + " " + std::to_string(x.number)}; }};
@@ -44,10 +44,10 @@ struct host::state {
   endpoint clients;
   std::uint16_t greeter = 0;
 
-  template <class Answer, class Handle, class Request>
-  Answer ask(const Handle& target, Request x) {
-    auto answer = call_unchecked<Handle, Request, Answer>(target, std::move(x), patience);
-    return answer ? *std::move(answer) : Answer{};
+  template <class Response, class Handle, class Request>
+  Response ask(const Handle& target, Request x) {
+    auto response = call_unchecked<Handle, Request, Response>(target, std::move(x), timeout);
+    return response ? *std::move(response) : Response{};
   }
 };
 
@@ -98,7 +98,7 @@ std::string host::greet(std::uint16_t greeter) {
 }
 
 raft_id host::ask_as_client(const endpoint& clients) {
-  auto node = connect(state_->system, clients, patience);
+  auto node = connect(state_->system, clients, timeout);
   return node.ok() ? state_->ask<membership>(*node, get_membership{}).self.id : raft_id{};
 }
 

@@ -20,13 +20,13 @@ public:
   /// Where clients of the node connect. Port 0: the node has not started.
   [[nodiscard]] const kommander::endpoint& clients() const;
 
-  /// Where CAF has published the actor that answers greetings. 0: it has not.
+  /// Where CAF has published the actor that responds to greetings. 0: it has not.
   [[nodiscard]] std::uint16_t greeter() const;
 
-  /// Connects to a greeter with plain CAF and returns its answer to a greeting, or an error.
+  /// Connects to a greeter with plain CAF and returns its response to a greeting, or an error.
   std::string greet(std::uint16_t greeter);
 
-  /// Connects to a client port and returns the id of the node there; 0 without an answer.
+  /// Connects to a client port and returns the id of the node there; 0 without a response.
   kommander::raft_id ask_as_client(const kommander::endpoint& clients);
 
   /// True if the cluster commits a proposal that this node makes as the leader.

@@ -16,7 +16,7 @@ CAF_TEST(the registry has the metrics of each node with their labels) {
   testing::cluster nodes{
     [=](caf::actor_system& system, std::size_t) -> machine_handle { return system.spawn(accept_all); }};
   nodes.start_all();
-  nodes.propose_surely(partition_id{1}, "Order", "apples");
+  nodes.propose_with_retry(partition_id{1}, "Order", "apples");
   nodes.scheduler.run_for(std::chrono::seconds{6});
   caf::telemetry::collector::prometheus exporter;
   std::string text{exporter.collect_from(nodes.system->metrics())};

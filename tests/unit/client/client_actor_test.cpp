@@ -17,7 +17,7 @@ namespace {
 
 constexpr partition_id p1{1}, p2{2};
 
-using write_answer = pending_ptr<client_write_result>;
+using write_response = pending_ptr<client_write_result>;
 
 /// A cluster, and a client in the same process.
 class client_of_cluster {
@@ -49,7 +49,7 @@ public:
     caf::anon_send(client, node(number));
   }
 
-  write_answer write_later(const std::string& key, const std::string& word, std::chrono::milliseconds timeout = 30s) {
+  write_response write_later(const std::string& key, const std::string& word, std::chrono::milliseconds timeout = 30s) {
     client_write what{key, "put", bytes::copy(key + "=" + word)};
     what.timeout = timeout;
     return x.ask<client_write_result>(client, what);
@@ -91,11 +91,11 @@ CAF_TEST(a client writes each key to its partition) {
   client_of_cluster all{{.partitions = 4, .seed = 1}};
   auto map = all.x.map();
   for (std::size_t i = 0; i < 40; ++i) {
-    auto answer = all.write(key_of(i), "w");
-    CAF_REQUIRE_EQUAL(answer.result.code, status::success);
-    CAF_CHECK(answer.partition == map.route(route_key(key_of(i)))->id);
-    CAF_CHECK(answer.result.index && answer.result.leader.id);
-    CAF_CHECK(answer.result.reason.empty());
+    auto response = all.write(key_of(i), "w");
+    CAF_REQUIRE_EQUAL(response.result.code, status::success);
+    CAF_CHECK(response.partition == map.route(route_key(key_of(i)))->id);
+    CAF_CHECK(response.result.index && response.result.leader.id);
+    CAF_CHECK(response.result.reason.empty());
   }
   all.x.check();
   for (std::size_t i = 0; i < 40; ++i)
@@ -110,23 +110,23 @@ CAF_TEST(a client reads each key from its partition) {
     CAF_REQUIRE(all.write(key_of(i), "w").result.code == status::success);
     auto owner = all.x.map().route(route_key(key_of(i)))->id;
     for (auto policy : {read_policy::leader, read_policy::follower}) {
-      auto answer = all.read(key_of(i), policy);
-      CAF_REQUIRE(answer.result.code == status::success);
-      CAF_CHECK(answer.partition == owner);
-      auto& keys = all.x.disks.at(answer.node.value() - 1)->states[owner].keys;
+      auto response = all.read(key_of(i), policy);
+      CAF_REQUIRE(response.result.code == status::success);
+      CAF_CHECK(response.partition == owner);
+      auto& keys = all.x.disks.at(response.node.value() - 1)->states[owner].keys;
       CAF_CHECK(keys[key_of(i)] == std::vector<std::string>{"w"});
       if (policy == read_policy::leader)
-        CAF_CHECK_EQUAL(answer.node.value(), all.x.leader_of(owner));
+        CAF_CHECK_EQUAL(response.node.value(), all.x.leader_of(owner));
     }
   }
 }
 
 CAF_TEST(many writes at once are each applied once) {
   client_of_cluster all{{.partitions = 2, .seed = 3}};
-  std::vector<write_answer> answers;
+  std::vector<write_response> responses;
   for (std::size_t i = 0; i < 1000; ++i)
-    answers.push_back(all.write_later(key_of(i % 50), std::to_string(i)));
-  for (const auto& y : answers)
+    responses.push_back(all.write_later(key_of(i % 50), std::to_string(i)));
+  for (const auto& y : responses)
     CAF_REQUIRE(all.x.await(y).result.code == status::success);
   all.x.check();
   for (std::size_t i = 0; i < 1000; ++i)
@@ -140,16 +140,16 @@ CAF_TEST(a client follows keys that move) {
   CAF_CHECK(all.x.change_and_await(split_partition(p1)).code == status::success);
   std::set<partition_id> written;
   for (std::size_t i = 0; i < 20; ++i) {
-    auto answer = all.write(key_of(i), "split");
-    CAF_REQUIRE(answer.result.code == status::success);
-    written.insert(answer.partition);
+    auto response = all.write(key_of(i), "split");
+    CAF_REQUIRE(response.result.code == status::success);
+    written.insert(response.partition);
   }
   CAF_CHECK_EQUAL(written.size(), 2u);
   CAF_CHECK(all.x.change_and_await(merge_partitions(p1, p2)).code == status::success);
   for (std::size_t i = 0; i < 20; ++i) {
-    auto answer = all.write(key_of(i), "merged");
-    CAF_REQUIRE(answer.result.code == status::success);
-    CAF_CHECK(answer.partition == p1);
+    auto response = all.write(key_of(i), "merged");
+    CAF_REQUIRE(response.result.code == status::success);
+    CAF_CHECK(response.partition == p1);
   }
   all.x.check();
   for (std::size_t i = 0; i < 20; ++i)
@@ -162,10 +162,10 @@ CAF_TEST(a client continues after the loss of a leader) {
   CAF_REQUIRE(all.write("a/x", "0").result.code == status::success);
   for (std::size_t i = 1; i <= 6; ++i) {
     auto leader = all.x.leader_of(p1);
-    auto answer = all.write_later("a/x", std::to_string(i));
+    auto response = all.write_later("a/x", std::to_string(i));
     all.x.scheduler.run_for(std::chrono::milliseconds{i % 3});
     all.x.crash(leader);
-    CAF_REQUIRE(all.x.await(answer).result.code == status::success);
+    CAF_REQUIRE(all.x.await(response).result.code == status::success);
     all.start(leader);
   }
   all.x.check();
@@ -178,10 +178,10 @@ CAF_TEST(a client continues after the isolation of a leader) {
   CAF_REQUIRE(all.write("a/x", "0").result.code == status::success);
   auto leader = all.x.leader_of(p1);
   all.x.network->isolate(raft_id{leader});
-  std::vector<write_answer> answers;
+  std::vector<write_response> responses;
   for (std::size_t i = 1; i <= 20; ++i)
-    answers.push_back(all.write_later("a/x", std::to_string(i)));
-  for (const auto& y : answers)
+    responses.push_back(all.write_later("a/x", std::to_string(i)));
+  for (const auto& y : responses)
     CAF_CHECK(all.x.await(y).result.code == status::success);
   all.x.network->heal();
   all.x.check();
@@ -189,12 +189,12 @@ CAF_TEST(a client continues after the isolation of a leader) {
     CAF_CHECK_EQUAL(all.times("a/x", std::to_string(i)), 1u);
 }
 
-CAF_TEST(every write is applied at most once while partitions split and merge and nodes restart) {
+CAF_TEST(writes apply at most once during splits and merges and restarts) {
   std::size_t acknowledged = 0;
   for (std::uint64_t seed = 1; seed <= 15; ++seed) {
     std::mt19937_64 random{seed};
     client_of_cluster all{{.partitions = 2, .seed = seed}};
-    std::vector<std::tuple<std::string, std::string, write_answer>> writes;
+    std::vector<std::tuple<std::string, std::string, write_response>> writes;
     std::size_t down = 0;
     for (auto i = 0; i < 40; ++i) {
       for (auto n = random() % 20; n > 0; --n) {
@@ -230,11 +230,11 @@ CAF_TEST(every write is applied at most once while partitions split and merge an
     if (down != 0)
       all.start(down);
     std::vector<client_write_result> results;
-    for (const auto& [key, word, answer] : writes)
-      results.push_back(all.x.await(answer));
+    for (const auto& [key, word, response] : writes)
+      results.push_back(all.x.await(response));
     all.x.check();
     for (std::size_t i = 0; i < writes.size(); ++i) {
-      const auto& [key, word, answer] = writes[i];
+      const auto& [key, word, response] = writes[i];
       auto count = all.times(key, word);
       if (results[i].result.code == status::success) {
         ++acknowledged;
@@ -253,10 +253,10 @@ CAF_TEST(without a node every request ends at its deadline) {
   CAF_REQUIRE(all.write("a/x", "1").result.code == status::success);
   for (std::size_t i = 1; i <= 3; ++i)
     all.x.crash(i);
-  auto answer = all.write_later("a/x", "2", 3s);
+  auto response = all.write_later("a/x", "2", 3s);
   all.x.scheduler.run_for(2900ms);
-  CAF_CHECK(!answer->done());
-  auto result = all.x.await(answer).result;
+  CAF_CHECK(!response->done());
+  auto result = all.x.await(response).result;
   CAF_CHECK(outcome(result.code) == proposal_outcome::not_applied);
   CAF_CHECK(!result.reason.empty());
   // An idle client without a node has no timer.
@@ -273,7 +273,7 @@ CAF_TEST(without a node every request ends at its deadline) {
   CAF_CHECK_EQUAL(all.times("a/x", "3"), 1u);
 }
 
-CAF_TEST(a client answers its callers when it ends) {
+CAF_TEST(a client responds to its callers when it exits) {
   client_of_cluster all{{.partitions = 1, .seed = 9}};
   CAF_REQUIRE(all.write("a/x", "1").result.code == status::success);
   auto leader = all.x.leader_of(p1);
@@ -289,30 +289,30 @@ CAF_TEST(a client answers its callers when it ends) {
   CAF_CHECK(all.x.await(read).result.code == status::stopping);
 }
 
-CAF_TEST(a client limits its open requests) {
+CAF_TEST(a client limits its pending requests) {
   client_config config;
   config.open_requests_max = 10;
   client_of_cluster all{{.partitions = 1, .seed = 10}, config};
-  std::vector<write_answer> answers;
+  std::vector<write_response> responses;
   for (std::size_t i = 0; i < 30; ++i)
-    answers.push_back(all.write_later("a/x", std::to_string(i)));
-  std::size_t refused = 0;
-  for (const auto& y : answers)
-    refused += all.x.await(y).result.code == status::proposal_queue_full ? 1 : 0;
+    responses.push_back(all.write_later("a/x", std::to_string(i)));
+  std::size_t rejected = 0;
+  for (const auto& y : responses)
+    rejected += all.x.await(y).result.code == status::proposal_queue_full ? 1 : 0;
   auto names_limit = [](const auto& y) {
     return y->value->result.reason.find("open_requests_max is 10") != std::string::npos;
   };
-  CAF_CHECK(std::ranges::any_of(answers, names_limit));
-  CAF_CHECK(refused >= 1);
-  CAF_CHECK(refused <= 20);
+  CAF_CHECK(std::ranges::any_of(responses, names_limit));
+  CAF_CHECK(rejected >= 1);
+  CAF_CHECK(rejected <= 20);
   CAF_CHECK(all.write("a/x", "later").result.code == status::success);
 }
 
-CAF_TEST(invalid settings are refused by name) {
+CAF_TEST(invalid settings are rejected by name) {
   caf::actor_system_config config;
   setup(config);
   caf::actor_system system{config};
-  auto refused = [&](const client_config& x, const std::string& word) {
+  auto rejected = [&](const client_config& x, const std::string& word) {
     auto started = spawn_client(system, x);
     CAF_REQUIRE(!started.ok());
     CAF_CHECK(started.error().code == status::invalid_argument);
@@ -322,23 +322,23 @@ CAF_TEST(invalid settings are refused by name) {
   good.name = "n1";
   good.address = {"127.0.0.1", 7101};
   client_config x;
-  refused(x, "nodes");
+  rejected(x, "nodes");
   x.nodes = {good, good};
-  refused(x, "twice");
+  rejected(x, "twice");
   x.nodes = {client_node{}};
-  refused(x, "neither an id nor a name");
+  rejected(x, "neither an id nor a name");
   x.nodes = {good};
   x.nodes[0].address.port = 0;
-  refused(x, "\"n1\"");
+  rejected(x, "\"n1\"");
   x.nodes = {good};
   x.in_flight_max = 2049;
-  refused(x, "in_flight_max");
+  rejected(x, "in_flight_max");
   x.in_flight_max = 64;
   x.open_requests_max = 0;
-  refused(x, "open_requests_max");
+  rejected(x, "open_requests_max");
   x.open_requests_max = 1;
   x.reconnect_delay = 0ms;
-  refused(x, "reconnect_delay");
+  rejected(x, "reconnect_delay");
 }
 
 CAF_TEST(a client reaches a leader without a client port through another node) {
@@ -353,10 +353,10 @@ CAF_TEST(a client reaches a leader without a client port through another node) {
   CAF_CHECK_EQUAL(all.times(key_of(1), "a"), 1u);
 }
 
-CAF_TEST(a request without a key is refused) {
+CAF_TEST(a request without a key is rejected) {
   client_of_cluster all{{.partitions = 1, .seed = 3}};
-  auto answer = all.x.await(all.x.ask<client_query_result>(all.client, client_query{}));
-  CAF_CHECK_EQUAL(answer.result.code, status::invalid_argument);
+  auto response = all.x.await(all.x.ask<client_query_result>(all.client, client_query{}));
+  CAF_CHECK_EQUAL(response.result.code, status::invalid_argument);
 }
 
 CAF_TEST(a client with only nodes of its process connects to no client port) {
@@ -372,8 +372,8 @@ CAF_TEST(a client with only nodes of its process connects to no client port) {
             [](const query&) { return query_result{status::node_is_not_leader, {}, {}, {}, {}, "no leader"}; }};
   });
   auto client = *spawn_client(*x.system, {.nodes = {{.id = raft_id{1}, .local = caf::actor_cast<raft_actor>(node)}}});
-  auto answer = x.await(x.ask<client_query_result>(client, client_query{"a", {}}));
-  CAF_CHECK_EQUAL(answer.result.reason, "no leader"); // it would name each connection that has failed
+  auto response = x.await(x.ask<client_query_result>(client, client_query{"a", {}}));
+  CAF_CHECK_EQUAL(response.result.reason, "no leader"); // it would name each connection that has failed
   caf::anon_send_exit(client, caf::exit_reason::user_shutdown);
   caf::anon_send_exit(node, caf::exit_reason::user_shutdown);
   x.scheduler.settle();

@@ -1,4 +1,4 @@
-/// Runs a client against model partitions that change leaders, split, merge, refuse requests and lose answers. They use
+/// Runs a client against model partitions that change leaders, split, merge, reject requests and lose responses. They use
 /// the session table of real partitions.
 #define CAF_SUITE client_core
 
@@ -26,11 +26,11 @@ struct model_partition {
   std::optional<hash_range> fence; ///< Range that moves to another partition.
 };
 
-/// Request on its way to a node, or its answer.
+/// Request on its way to a node, or its response.
 struct message {
   time_point due{};
   client_send sent;
-  std::optional<node_verdict> answer;
+  std::optional<attempt_result> response;
 };
 
 class world {
@@ -42,7 +42,7 @@ public:
              .clock_offset = (first_millisecond + (crowded ? (seed % 3 - 1) * 86'400'000 : 0)) * 1000}},
       writes_in_a_thousand_{writes_in_a_thousand},
       crowded_{crowded} {
-    auto sessions = crowded ? session_table{{.with_results = 2, .dated = 4}} : session_table{};
+    auto sessions = crowded ? session_table{{.with_results = 2, .time_based = 4}} : session_table{};
     partitions_[partition_id{1}] = {raft_id{1}, sessions, {}, std::nullopt};
     for (std::uint64_t i = 1; i <= nodes_max; ++i)
       connect(raft_id{i});
@@ -56,7 +56,7 @@ public:
       inject_faults();
       step();
     }
-    // Without faults, all open requests must end.
+    // Without faults, all pending requests must end.
     calm_ = true;
     finish_move();
     for (std::uint64_t i = 1; i <= nodes_max; ++i)
@@ -81,11 +81,11 @@ public:
     now_ += 1ms;
     core_.tick(now_);
     if (auto node = core_.take_refresh())
-      core_.map_answered(*node, happens(700) ? map() : calm_ ? map() : old_map_);
+      core_.on_map_response(*node, happens(700) ? map() : calm_ ? map() : old_map_);
     for (auto& x : core_.take_sends())
       messages_.push_back({now_ + delay(), x, std::nullopt});
     deliver();
-    for (const auto& x : core_.take_ends())
+    for (const auto& x : core_.take_completions())
       judge(x);
   }
 
@@ -101,7 +101,7 @@ public:
     return moves_;
   }
 
-  /// Returns the number of refusals that have prevented a second application.
+  /// Returns the number of rejections that have prevented a second application.
   [[nodiscard]] std::size_t prevented() const {
     return prevented_;
   }
@@ -121,7 +121,7 @@ private:
 
   void connect(raft_id node) {
     if (connected_.insert(node).second)
-      core_.connected(node, false);
+      core_.on_connected(node, false);
   }
 
   void write() {
@@ -137,15 +137,15 @@ private:
       auto& sessions = any_partition().sessions;
       entry stranger;
       stranger.origin = {client_id{random_() | 1}, sessions.first_sequence(log_time())};
-      CAF_REQUIRE(sessions.commit(stranger, log_time()).what == session_table::knowledge::fresh);
+      CAF_REQUIRE(sessions.commit(stranger, log_time()).what == session_table::request_state::fresh);
     }
     if (happens(3))
       any_partition().leader = raft_id{1 + random_() % nodes_max};
     if (happens(1)) {
       raft_id node{1 + random_() % nodes_max};
       if (connected_.erase(node) > 0) {
-        std::erase_if(messages_, [&](const message& x) { return x.sent.node == node && x.answer; });
-        core_.disconnected(node);
+        std::erase_if(messages_, [&](const message& x) { return x.sent.node == node && x.response; });
+        core_.on_disconnected(node);
       }
     }
     if (happens(5))
@@ -239,15 +239,15 @@ private:
   }
 
   void arrive(message& x) {
-    if (x.answer)
-      return core_.answered(x.sent.request, x.sent.attempt, *x.answer);
-    x.answer = serve(x.sent);
+    if (x.response)
+      return core_.on_response(x.sent.request, x.sent.attempt, *x.response);
+    x.response = serve(x.sent);
     x.due = now_ + delay();
     if (connected_.contains(x.sent.node))
       messages_.push_back(std::move(x));
   }
 
-  node_verdict serve(const client_send& x) {
+  attempt_result serve(const client_send& x) {
     auto found = partitions_.find(x.partition);
     if (found == partitions_.end())
       return {status::unknown_partition, {}, {}};
@@ -258,33 +258,33 @@ private:
     if (!mine.range.contains(key_hash) || (mine.fence && mine.fence->contains(key_hash)))
       return {status::partition_moved, mine.leader, {}};
     if (!calm_ && happens(20))
-      return happens(500) ? node_verdict{status::proposal_queue_full, mine.leader, {}, 0, happens(500) ? 10ms : 0ms}
-                          : node_verdict{status::restore_in_progress, mine.leader, {}};
+      return happens(500) ? attempt_result{status::proposal_queue_full, mine.leader, {}, 0, happens(500) ? 10ms : 0ms}
+                          : attempt_result{status::restore_in_progress, mine.leader, {}};
     if (!calm_ && happens(20))
       return {happens(500) ? status::proposal_timeout : status::replication_failed, mine.leader, {}};
     return apply(mine, x);
   }
 
-  node_verdict apply(model_partition& mine, const client_send& x) {
+  attempt_result apply(model_partition& mine, const client_send& x) {
     entry e;
     sessions_used_.insert(x.session.client);
     e.index = ++last_index_;
     e.time.time = last_index_.value();
     e.origin = {x.session.client, x.session.sequence};
     switch (mine.sessions.commit(e, log_time()).what) {
-      case session_table::knowledge::fresh: CAF_REQUIRE_EQUAL(++applied_[x.request], 1u); break;
-      case session_table::knowledge::done: CAF_REQUIRE_EQUAL(applied_[x.request], 1u); break;
-      case session_table::knowledge::expired:
+      case session_table::request_state::fresh: CAF_REQUIRE_EQUAL(++applied_[x.request], 1u); break;
+      case session_table::request_state::done: CAF_REQUIRE_EQUAL(applied_[x.request], 1u); break;
+      case session_table::request_state::expired:
         prevented_ += applied_[x.request];
         return {status::session_expired, mine.leader, {}, mine.sessions.first_sequence(log_time())};
-      case session_table::knowledge::no_room: return {status::proposal_queue_full, mine.leader, {}};
+      case session_table::request_state::table_full: return {status::proposal_queue_full, mine.leader, {}};
     }
     if (!calm_ && happens(30))
       return {status::replication_failed, {}, {}};
     return {status::success, mine.leader, {}};
   }
 
-  void judge(const client_end& x) {
+  void judge(const client_completion& x) {
     ++ended_;
     auto times = applied_.contains(x.request) ? applied_.at(x.request) : 0;
     if (x.code == status::success) {
@@ -321,7 +321,7 @@ private:
 
 } // namespace
 
-CAF_TEST(no write is applied twice while a crowd evicts the sessions) {
+CAF_TEST(no write is applied twice while other clients evict the sessions) {
   std::size_t ended = 0;
   std::size_t succeeded = 0;
   std::size_t prevented = 0;
@@ -333,7 +333,7 @@ CAF_TEST(no write is applied twice while a crowd evicts the sessions) {
     succeeded += x.succeeded();
     prevented += x.prevented();
   }
-  CAF_MESSAGE(succeeded << " of " << ended << " writes succeed, and " << prevented << " repetitions are refused");
+  CAF_MESSAGE(succeeded << " of " << ended << " writes succeed, and " << prevented << " repetitions are rejected");
   CAF_CHECK(succeeded * 10 >= ended * 8);
   CAF_CHECK(prevented >= seeds);
 }

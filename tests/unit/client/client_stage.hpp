@@ -45,7 +45,7 @@ struct client {
   static client ready(client_core_options options = {}) {
     client x{options};
     for (auto node : {a, b, c})
-      x.core.connected(node, node == b);
+      x.core.on_connected(node, node == b);
     x.refresh(two_partitions());
     return x;
   }
@@ -53,7 +53,7 @@ struct client {
   void refresh(const map_ptr& map) {
     auto asked = core.take_refresh();
     CAF_REQUIRE(asked);
-    core.map_answered(*asked, map);
+    core.on_map_response(*asked, map);
   }
 
   request_number write(std::uint32_t key_hash, time_span within = 10s) {
@@ -86,12 +86,12 @@ struct client {
     return core.take_sends();
   }
 
-  void answer(const client_send& x, status code, raft_id leader = {}) {
-    core.answered(x.request, x.attempt, {code, leader, std::string{to_string(code)}});
+  void respond(const client_send& x, status code, raft_id leader = {}) {
+    core.on_response(x.request, x.attempt, {code, leader, std::string{to_string(code)}});
   }
 
-  client_end end() {
-    auto all = core.take_ends();
+  client_completion end() {
+    auto all = core.take_completions();
     CAF_REQUIRE_EQUAL(all.size(), 1u);
     return all.front();
   }
@@ -100,7 +100,7 @@ struct client {
   raft_id establish(std::uint32_t key_hash) {
     write(key_hash);
     auto sent = next();
-    answer(sent, status::success);
+    respond(sent, status::success);
     end();
     return sent.node;
   }

@@ -43,8 +43,8 @@ struct staged_feed {
     return all.front();
   }
 
-  void answer(const feed_read& which, applied_page page) {
-    core.answered(which, std::move(page), now);
+  void respond(const feed_read& which, applied_page page) {
+    core.on_response(which, std::move(page), now);
   }
 
   feed_core core;
@@ -55,7 +55,7 @@ struct staged_feed {
 
 CAF_TEST(the next read waits until the listener takes the page) {
   staged_feed x{{at(1, 5)}};
-  x.answer(x.read(), page_to({at(1, 6, {0, 9}), at(2, 1, {10, key_hash_max})}));
+  x.respond(x.read(), page_to({at(1, 6, {0, 9}), at(2, 1, {10, key_hash_max})}));
   CAF_CHECK(x.reads().empty());
   auto batch = x.core.take_batch().value();
   CAF_CHECK(batch.partition == partition_id{1} && batch.entries.size() == 1);
@@ -66,57 +66,57 @@ CAF_TEST(the next read waits until the listener takes the page) {
 CAF_TEST(a position has no page that still waits) {
   staged_feed x{{at(1, 5, {0, 9}), at(2, 5, {10, 19})}};
   auto both = x.reads();
-  x.answer(both.at(0), page_to({at(1, 6, {0, 9})}));
-  x.answer(both.at(1), page_to({at(2, 6, {10, 19})}));
+  x.respond(both.at(0), page_to({at(1, 6, {0, 9})}));
+  x.respond(both.at(1), page_to({at(2, 6, {10, 19})}));
   CAF_CHECK((decode_position(x.core.take_batch()->position) == std::vector{at(1, 6, {0, 9}), at(2, 5, {10, 19})}));
 }
 
-CAF_TEST(the first message waits until all keys have a place) {
+CAF_TEST(the first message waits until all keys have a position) {
   staged_feed x{{log_cursor{}}};
   log_cursor rest{.keys = {10, key_hash_max}};
-  x.answer(x.read(), page_to({at(1, 5, {0, 9}), rest}, false));
+  x.respond(x.read(), page_to({at(1, 5, {0, 9}), rest}, false));
   CAF_CHECK(!x.core.take_batch());
-  x.answer(x.read(), page_to({at(2, 7, rest.keys)}, false));
+  x.respond(x.read(), page_to({at(2, 7, rest.keys)}, false));
   CAF_CHECK(x.core.take_batch() && x.reads().size() == 2);
 }
 
 CAF_TEST(neighbours in one partition become one cursor) {
   staged_feed x{{at(1, 9, {0, 9}), at(1, 5, {10, 19})}};
   auto behind = x.read();
-  CAF_CHECK(behind.what.from.next == log_index{5} && behind.what.until == log_index{9});
-  x.answer(behind, page_to({at(1, 9, {10, 19})}, false));
-  CAF_CHECK((x.core.cursors() == 1 && x.read().what.from == at(1, 9, {0, 19})));
+  CAF_CHECK(behind.request.from.next == log_index{5} && behind.request.until == log_index{9});
+  x.respond(behind, page_to({at(1, 9, {10, 19})}, false));
+  CAF_CHECK((x.core.cursors() == 1 && x.read().request.from == at(1, 9, {0, 19})));
 }
 
 CAF_TEST(an idle cursor asks another replica and takes only the first page) {
   staged_feed x{{at(1, 5)}};
-  x.answer(x.read(), page_to({at(1, 5)}, false));
-  CAF_CHECK(x.core.take_reads(x.now).empty()); // an early answer causes a pause
+  x.respond(x.read(), page_to({at(1, 5)}, false));
+  CAF_CHECK(x.core.take_reads(x.now).empty()); // an early response causes a backoff
   auto patient = x.read();
-  x.now += applied_wait;
-  x.answer(patient, page_to({at(1, 5)}, false));
+  x.now += feed_poll_timeout;
+  x.respond(patient, page_to({at(1, 5)}, false));
   CAF_CHECK(!x.core.take_batch());
   auto both = x.reads();
-  CAF_REQUIRE(both.size() == 2 && both[0].what.waits && !both[1].what.waits);
-  x.answer(both[1], page_to({at(1, 6)}));
+  CAF_REQUIRE(both.size() == 2 && both[0].request.waits && !both[1].request.waits);
+  x.respond(both[1], page_to({at(1, 6)}));
   CAF_CHECK(x.core.take_batch());
-  x.answer(both[0], page_to({at(1, 6)}));
-  CAF_CHECK(!x.core.take_batch() && x.read().what.turn == 1);
+  x.respond(both[0], page_to({at(1, 6)}));
+  CAF_CHECK(!x.core.take_batch() && x.read().request.turn == 1);
 }
 
 CAF_TEST(entries are lost only if no other replica has them) {
   staged_feed x{{at(1, 5)}};
   for (unsigned attempt = 0; attempt < feed_core::attempts_max; ++attempt)
-    x.answer(x.read(), {status::snapshot_required, {}, "gone"});
-  x.answer(x.read(), page_to({at(1, 6)}, false));
+    x.respond(x.read(), {status::snapshot_required, {}, "gone"});
+  x.respond(x.read(), page_to({at(1, 6)}, false));
   std::set<std::uint64_t> turns;
-  while (!x.core.end()) {
+  while (!x.core.error()) {
     auto next = x.read();
-    turns.insert(next.what.turn);
-    x.answer(next,
-             {turns.size() == 1 ? status::snapshot_required : status::not_hosted, {}, std::to_string(turns.size())});
+    turns.insert(next.request.turn);
+    x.respond(next,
+              {turns.size() == 1 ? status::snapshot_required : status::not_hosted, {}, std::to_string(turns.size())});
   }
-  CAF_CHECK(turns.size() == feed_core::attempts_max && x.core.end()->code == status::snapshot_required);
+  CAF_CHECK(turns.size() == feed_core::attempts_max && x.core.error()->code == status::snapshot_required);
 }
 
 CAF_TEST(the survivor of a merge without keys waits for the end of the source) {
@@ -124,11 +124,11 @@ CAF_TEST(the survivor of a merge without keys waits for the end of the source) {
   auto both = x.reads();
   auto merged = page_to({unrouted(at(1, 8))});
   merged.merged = partition_id{2};
-  x.answer(both.at(0), merged);
+  x.respond(both.at(0), merged);
   CAF_CHECK(!x.core.take_batch());
-  x.answer(both.at(1), page_to({unrouted(at(1, 8))}));
+  x.respond(both.at(1), page_to({unrouted(at(1, 8))}));
   CAF_CHECK(x.core.take_batch()->partition == partition_id{2} && x.core.cursors() == 1);
-  x.answer(x.read(), merged);
+  x.respond(x.read(), merged);
   CAF_CHECK(x.core.take_batch()->partition == partition_id{1});
 }
 
@@ -150,12 +150,12 @@ CAF_TEST(a position of a thousand partitions is small) {
   CAF_CHECK(decode_position(encode_position(all)) == all);
 }
 
-CAF_TEST(the places of a key have one order although it returns to a partition) {
+CAF_TEST(the positions of a key stay ordered even if it returns to a partition) {
   auto in_era = [](std::uint64_t era, log_cursor cursor) {
     cursor.era = operation_id{era};
     return cursor;
   };
-  auto leaving = [](log_cursor cursor, std::uint64_t operation, std::uint64_t target, log_index next = after_all) {
+  auto leaving = [](log_cursor cursor, std::uint64_t operation, std::uint64_t target, log_index next = end_of_log) {
     cursor.stage = cursor_stage::arriving;
     cursor.source = std::exchange(cursor.partition, partition_id{target});
     cursor.operation = operation_id{operation};
@@ -175,9 +175,9 @@ CAF_TEST(the places of a key have one order although it returns to a partition) 
     (combined(before, after, false) == std::vector{after[0], at(1, 50, {10, 19}), in_era(7, at(2, 3, {20, 29}))}));
 }
 
-CAF_TEST(a lost feed tells the first entry that any replica has) {
+CAF_TEST(a lost feed reports the first entry that any replica has) {
   staged_feed x{{at(1, 5)}};
-  for (std::uint64_t attempt = 0; !x.core.end(); ++attempt)
-    x.answer(x.read(), {status::snapshot_required, {}, {}, {at(1, attempt == 2 ? 30 : 80)}});
+  for (std::uint64_t attempt = 0; !x.core.error(); ++attempt)
+    x.respond(x.read(), {status::snapshot_required, {}, {}, {at(1, attempt == 2 ? 30 : 80)}});
   CAF_CHECK((decode_position(x.core.needed()) == std::vector{at(1, 30)}));
 }

@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "kommander/client.hpp"
-#include "tests/support/cluster/answer_after.hpp"
+#include "tests/support/cluster/respond_after.hpp"
 #include "tests/support/cluster/test_cluster.hpp"
 
 using namespace kommander;
@@ -25,19 +25,19 @@ machine_handle spawn_slow_machine(caf::actor_system& system, milliseconds cost, 
     return {
       [=](const apply_entries& x) {
         *entries += x.entries.size();
-        return cluster_test::answer_after(self, delay(x.entries.size()), applied{});
+        return cluster_test::respond_after(self, delay(x.entries.size()), applied{});
       },
-      [=](const machine_query&) { return cluster_test::answer_after(self, delay(1), machine_answer{}); },
+      [=](const machine_query&) { return cluster_test::respond_after(self, delay(1), machine_response{}); },
     };
   });
 }
 
 enum class load_way { leader, follower, query, client };
 
-struct load_figures {
+struct load_stats {
   std::size_t served = 0;
-  std::size_t refused = 0; ///< At once, with a time for the retry.
-  std::size_t failed = 0;  ///< All other ends.
+  std::size_t rejected = 0; ///< At once, with a time for the retry.
+  std::size_t failed = 0;   ///< All other outcomes.
   milliseconds wait_max{0};
 };
 
@@ -50,7 +50,7 @@ public:
       applied_entries{entries},
       way_{through} {
     start_all();
-    propose_surely(p, "t", "first");
+    propose_with_retry(p, "t", "first");
     leader = leader_of(p);
     client_config config;
     config.seed = 7;
@@ -73,12 +73,12 @@ public:
       send(count, node(way_ == load_way::leader ? leader : cluster_test::next_node(leader)), propose{p, "t", "x"});
   }
 
-  /// Returns the figures of the requests that end in this time.
-  load_figures open_loop(std::size_t per_second, milliseconds time) {
+  /// Returns the statistics of the requests that end in this time.
+  load_stats open_loop(std::size_t per_second, milliseconds time) {
     return run(time, [&] { offer(per_second / 100); });
   }
 
-  load_figures closed_loop(std::size_t callers, milliseconds time) {
+  load_stats closed_loop(std::size_t callers, milliseconds time) {
     return run(time, [&] { offer(callers - tally_->open); });
   }
 
@@ -86,9 +86,9 @@ public:
     return std::ranges::count(call(leader, get_diagnosis{})->findings, finding_code::overloaded, &finding::code) > 0;
   }
 
-  bool counts_refusals_by(const std::string& label) {
+  bool counts_rejections_by(const std::string& label) {
     auto text = call(leader, get_metrics{})->text;
-    auto name = "\nkommander_overload_refusals_total{by=\"" + label + "\"} ";
+    auto name = "\nkommander_overload_rejections_total{by=\"" + label + "\"} ";
     auto at = text.find(name);
     CAF_REQUIRE(at != std::string::npos);
     return text.at(at + name.size()) != '0';
@@ -100,12 +100,12 @@ public:
 
 private:
   struct tally {
-    load_figures found;
+    load_stats found;
     std::size_t open = 0;
 
     void note(const failure& why, milliseconds took) {
       auto is_early = why.code == status::proposal_queue_full && why.retry_after > 0ms && took == 0ms;
-      ++(why.code == status::success ? found.served : is_early ? found.refused : found.failed);
+      ++(why.code == status::success ? found.served : is_early ? found.rejected : found.failed);
       found.wait_max = std::max(found.wait_max, took);
       --open;
     }
@@ -115,23 +115,23 @@ private:
   void send(std::size_t count, const Handle& to, const Request& request) {
     tally_->open += count;
     system->spawn([=, all = tally_](caf::event_based_actor* self) {
-      auto answered = [=, since = self->clock().now()](cafx::message_content* content, const caf::error& why) {
-        auto got = content != nullptr ? cafx::take<answer_of<Request>>(*content) : std::nullopt;
+      auto responded = [=, since = self->clock().now()](cafx::message_content* content, const caf::error& why) {
+        auto got = content != nullptr ? cafx::take<response_of<Request>>(*content) : std::nullopt;
         all->note(got ? failure_of(*got) : failure_of(why),
                   std::chrono::floor<milliseconds>(self->clock().now() - since));
       };
       for (std::size_t i = 0; i < count; ++i)
         kommander::detail::send_request(*self, caf::actor_cast<caf::strong_actor_ptr>(to), caf::make_message(request),
-                                        answered);
+                                        responded);
     });
   }
 
-  load_figures run(milliseconds time, const std::function<void()>& each_step) {
+  load_stats run(milliseconds time, const std::function<void()>& each_step) {
     for (auto end = now() + time; now() < end; scheduler.run_for(10ms))
       each_step();
     auto found = std::exchange(tally_->found, {});
-    CAF_MESSAGE(found.served << " served within " << found.wait_max.count() << " ms, " << found.refused << " refused, "
-                             << found.failed << " failed");
+    CAF_MESSAGE(found.served << " served within " << found.wait_max.count() << " ms, " << found.rejected
+                             << " rejected, " << found.failed << " failed");
     successes += found.served;
     return found;
   }
@@ -141,13 +141,13 @@ private:
   std::shared_ptr<tally> tally_ = std::make_shared<tally>();
 };
 
-bool has_no_error(const load_figures& found) {
-  return found.served > 0 && found.refused == 0 && found.failed == 0;
+bool has_no_error(const load_stats& found) {
+  return found.served > 0 && found.rejected == 0 && found.failed == 0;
 }
 
 } // namespace
 
-CAF_TEST(above its top rate a cluster keeps that rate and refuses the rest at once) {
+CAF_TEST(above its top rate a cluster keeps that rate and rejects the rest at once) {
   for (auto [way, load] : {std::pair{load_way::leader, 5000u},
                            {load_way::follower, 2000u},
                            {load_way::query, 2000u},
@@ -160,7 +160,7 @@ CAF_TEST(above its top rate a cluster keeps that rate and refuses the rest at on
     CAF_CHECK(found.served >= 3800 && found.failed == 0);
     CAF_CHECK(found.wait_max <= 300ms);
     CAF_CHECK(x.reports_overload());
-    CAF_CHECK(x.counts_refusals_by(way == load_way::client ? "client" : "node"));
+    CAF_CHECK(x.counts_rejections_by(way == load_way::client ? "client" : "node"));
     x.open_loop(500, 1s);
     found = x.open_loop(800, 3s);
     CAF_CHECK(has_no_error(found) && found.wait_max <= 100ms);
@@ -171,7 +171,7 @@ CAF_TEST(above its top rate a cluster keeps that rate and refuses the rest at on
   }
 }
 
-CAF_TEST(the administration and patient requests succeed under overload) {
+CAF_TEST(admin requests and requests with long timeouts succeed under overload) {
   slow_cluster x{load_way::query};
   x.open_loop(2000, 6s);
   x.offer(500);
@@ -186,14 +186,14 @@ CAF_TEST(the administration and patient requests succeed under overload) {
   CAF_CHECK(x.await(change).code == status::success);
 }
 
-CAF_TEST(overload admits or refuses a batch as a whole) {
+CAF_TEST(overload admits or rejects a batch as a whole) {
   slow_cluster x{load_way::leader};
   x.open_loop(3000, 7s);
   propose_batch batch{x.p, {300, {"t", bytes{"x"}}}};
   x.offer(500);
   x.scheduler.settle();
-  auto refused = checked(x.answer(x.leader, batch));
-  CAF_CHECK(!refused && refused.error().code == status::proposal_queue_full && refused.error().retry_after > 0ms);
+  auto rejected = checked(x.respond(x.leader, batch));
+  CAF_CHECK(!rejected && rejected.error().code == status::proposal_queue_full && rejected.error().retry_after > 0ms);
   x.open_loop(100, 300ms);
   CAF_CHECK(x.call(x.leader, batch).ok());
 }
@@ -203,10 +203,10 @@ CAF_TEST(a burst and thousands of waiting callers get no error from a client) {
   x.offer(4000);
   CAF_CHECK_EQUAL(x.open_loop(0, 5s).served, 4000u);
   CAF_CHECK(has_no_error(x.closed_loop(4000, 10s)));
-  CAF_CHECK(!x.counts_refusals_by("client") && !x.counts_refusals_by("node"));
+  CAF_CHECK(!x.counts_rejections_by("client") && !x.counts_rejections_by("node"));
 }
 
-CAF_TEST(a burst of slow queries is not repeated while it is served) {
+CAF_TEST(a burst of slow queries is not retried while it is served) {
   slow_cluster x{load_way::query};
   x.offer(2000);
   CAF_CHECK_EQUAL(x.open_loop(0, 2100ms).served, 2000u);
@@ -217,7 +217,7 @@ CAF_TEST(a stall and a failover cause no error at a client) {
   slow_cluster x{load_way::client};
   CAF_CHECK(has_no_error(x.open_loop(700, 1s)));
   x.lose<append_request>();
-  CAF_CHECK_EQUAL(x.open_loop(700, 2s).refused, 0u);
+  CAF_CHECK_EQUAL(x.open_loop(700, 2s).rejected, 0u);
   x.lose<>();
   CAF_CHECK(has_no_error(x.open_loop(700, 8s)));
   x.crash(x.leader);

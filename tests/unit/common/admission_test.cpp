@@ -64,16 +64,16 @@ CAF_TEST(one credential gets 5000 connections and streams but never all) {
 }
 
 CAF_TEST(only administration uses the reserve) {
-  const caller anonymous{"*anonymous", "10.0.0.1", access_right::administer};
-  auto writing = consumer_of(anonymous, access_right::write);
+  const caller anonymous{"*anonymous", "10.0.0.1", access_level::administer};
+  auto writing = consumer_of(anonymous, access_level::write);
   take_all(connections, writing);
   for (auto i = 0; take_all(connections, {std::to_string(i)}) > 0;)
     ++i;
-  CAF_CHECK_EQUAL(take_all(connections, consumer_of({"prometheus", {}, access_right::monitor}, access_right::monitor)),
+  CAF_CHECK_EQUAL(take_all(connections, consumer_of({"prometheus", {}, access_level::monitor}, access_level::monitor)),
                   0u);
-  CAF_CHECK_EQUAL(take_all(connections, consumer_of(anonymous, access_right::monitor)), 1024u);
+  CAF_CHECK_EQUAL(take_all(connections, consumer_of(anonymous, access_level::monitor)), 1024u);
   CAF_CHECK(claims.front().covers(writing) && !claims.back().covers(writing));
-  CAF_CHECK(!claims.front().covers(consumer_of({"*anonymous", "10.0.0.2"}, access_right::write)));
+  CAF_CHECK(!claims.front().covers(consumer_of({"*anonymous", "10.0.0.2"}, access_level::write)));
 }
 
 CAF_TEST(both ports together leave file descriptors for the node) {
@@ -141,7 +141,7 @@ CAF_TEST(waiting consumers take turns and only the large holder is overdrawn) {
   auto& modest = claims.emplace_back(control, response_bytes, consumer{"modest"});
   greedy.resize(std::uint64_t{500} << 20);
   modest.resize(1 << 20);
-  CAF_CHECK(greedy.is_overdrawn() && !modest.is_overdrawn() && !greedy.delays_reads());
+  CAF_CHECK(greedy.exceeds_share() && !modest.exceeds_share() && !greedy.delays_reads());
   auto a = read("a", 3), b = read("b", 2);
   read("gone", 2);
   CAF_CHECK(greedy.delays_reads());
@@ -152,10 +152,10 @@ CAF_TEST(waiting consumers take turns and only the large holder is overdrawn) {
 CAF_TEST(the retained log follows the free disk space) {
   auto& reader = claims.emplace_back(control, retained_bytes, consumer{"reader"});
   reader.resize(std::uint64_t{2} << 30);
-  control->set_disk_room(std::uint64_t{100} << 30);
-  CAF_CHECK(!reader.is_overdrawn());
-  control->set_disk_room(std::uint64_t{2} << 30);
-  CAF_CHECK(reader.is_overdrawn());
+  control->set_available_disk_space(std::uint64_t{100} << 30);
+  CAF_CHECK(!reader.exceeds_share());
+  control->set_available_disk_space(std::uint64_t{2} << 30);
+  CAF_CHECK(reader.exceeds_share());
 }
 
 CAF_TEST(a shortage names its largest holder for 30 s but not to other clients) {

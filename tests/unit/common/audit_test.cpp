@@ -1,4 +1,4 @@
-/// Audit lines, and texts from outside.
+/// Audit lines and the escaping of untrusted strings.
 #define CAF_SUITE audit
 #include "actors/common/audit.hpp"
 
@@ -14,7 +14,7 @@ using namespace std::chrono_literals;
 
 namespace {
 
-const caller ada{"ada", "10.0.0.9", access_right::administer};
+const caller ada{"ada", "10.0.0.9", access_level::administer};
 
 /// Collects the lines of the audit logger.
 struct audit_lines {
@@ -60,39 +60,39 @@ CAF_TEST(a line names the caller at each log level and cannot be forged) {
   audit_lines lines;
   audit_trail trail;
   set_log_level("off");
-  trail.note(ada, "remove\n\" result=\"x", std::string(2000, 'r'));
+  trail.record(ada, "remove\n\" result=\"x", std::string(2000, 'r'));
   set_log_level("info");
   CAF_CHECK(lines.has(R"(audit: credential="ada" address="10.0.0.9" request="remove\x0a' result='x" result="rrr)"));
   CAF_CHECK(trail.recent().at(0).result == std::string(audit_trail::text_bytes_max, 'r') + "...");
   CAF_CHECK(trail.recent().at(0).time > 0);
 }
 
-CAF_TEST(all refusals are counted and their lines are limited in rate) {
+CAF_TEST(all rejections are counted and their lines are limited in rate) {
   audit_lines lines;
   audit_trail trail;
   auto now = audit_trail::clock::now();
   for (auto i = 0; i < 200; ++i)
-    trail.refuse(access_port::http, {"*no credential", "10.0.0.66"}, false, "GET /metrics", "wrong", now);
-  CAF_CHECK(trail.recent().size() == audit_trail::refusal_burst);
-  trail.refuse(access_port::client, ada, true, "query", "strangers do not hide this line", now);
-  CAF_CHECK(lines.has("strangers do not hide this line\" refusals_without_a_line=190"));
+    trail.reject(access_port::http, {"*no credential", "10.0.0.66"}, false, "GET /metrics", "wrong", now);
+  CAF_CHECK(trail.recent().size() == audit_trail::rejection_burst);
+  trail.reject(access_port::client, ada, true, "query", "strangers do not hide this line", now);
+  CAF_CHECK(lines.has("strangers do not hide this line\" rejections_without_a_line=190"));
   for (auto i = 0; i < 5; ++i)
-    trail.refuse(access_port::http, ada, false, "GET /metrics", "wrong", now + 1s);
-  CAF_CHECK(trail.recent().size() == audit_trail::refusal_burst + 2);
-  CAF_CHECK(trail.refusals(access_port::http).unknown == 205 && trail.refusals(access_port::http).forbidden == 0);
-  CAF_CHECK(trail.refusals(access_port::client).forbidden == 1);
+    trail.reject(access_port::http, ada, false, "GET /metrics", "wrong", now + 1s);
+  CAF_CHECK(trail.recent().size() == audit_trail::rejection_burst + 2);
+  CAF_CHECK(trail.rejections(access_port::http).unknown == 205 && trail.rejections(access_port::http).forbidden == 0);
+  CAF_CHECK(trail.rejections(access_port::client).forbidden == 1);
 }
 
-CAF_TEST(the memory is limited and refusals never push a change out) {
+CAF_TEST(the memory is limited and rejections never push a change out) {
   audit_lines lines;
   audit_trail trail;
   auto now = audit_trail::clock::now();
-  for (std::size_t i = 0; i <= audit_trail::kept_max; ++i)
-    trail.note(ada, "change " + std::to_string(i), "success");
+  for (std::size_t i = 0; i <= audit_trail::history_max; ++i)
+    trail.record(ada, "change " + std::to_string(i), "success");
   for (auto i = 0; i < 1000; ++i)
-    trail.refuse(access_port::http, ada, true, "read", "no", now += 1s);
+    trail.reject(access_port::http, ada, true, "read", "no", now += 1s);
   auto kept = trail.recent();
-  CAF_CHECK(kept.size() == 2 * audit_trail::kept_max);
+  CAF_CHECK(kept.size() == 2 * audit_trail::history_max);
   CAF_CHECK(std::ranges::count(kept, "change 0", &audit_line::request) == 0);
   CAF_CHECK(std::ranges::count(kept, "change 1", &audit_line::request) == 1);
 }

@@ -33,7 +33,7 @@ void check_all(const std::vector<row>& rows) {
       continue;
     }
     if (outcome.ok()) {
-      CAF_ERROR("accepted what should be refused with: " << x.message);
+      CAF_ERROR("accepted what should be rejected with: " << x.message);
       continue;
     }
     CAF_CHECK_EQUAL(outcome.error().message, x.message);
@@ -320,16 +320,16 @@ CAF_TEST(a node without a name takes that of its host) {
 }
 
 CAF_TEST(a node that listens at all addresses finds the one towards another node) {
-  CAF_CHECK(is_every_address("0.0.0.0") && is_every_address("::"));
+  CAF_CHECK(is_wildcard_address("0.0.0.0") && is_wildcard_address("::"));
   for (const auto* host : {"", "127.0.0.1", "::1", "n1.example.org"})
-    CAF_CHECK(!is_every_address(host));
-  CAF_CHECK_EQUAL(address_towards("127.0.0.1"), "127.0.0.1");
-  CAF_CHECK_EQUAL(address_towards("n1.example.org"), ""); // names are not resolved
-  CAF_CHECK_EQUAL(address_towards(""), "");
+    CAF_CHECK(!is_wildcard_address(host));
+  CAF_CHECK_EQUAL(source_address_for("127.0.0.1"), "127.0.0.1");
+  CAF_CHECK_EQUAL(source_address_for("n1.example.org"), ""); // names are not resolved
+  CAF_CHECK_EQUAL(source_address_for(""), "");
 }
 
-CAF_TEST(a refused setting of the configuration file is an error) {
-  check_all({{[](auto& x) { x.refused_setting = "kommander.port is 7x"; }, "kommander.port is 7x"}});
+CAF_TEST(an invalid setting in the configuration file is an error) {
+  check_all({{[](auto& x) { x.config_error = "kommander.port is 7x"; }, "kommander.port is 7x"}});
 }
 
 CAF_TEST(addresses are parsed exactly) {

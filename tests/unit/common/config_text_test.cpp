@@ -16,15 +16,15 @@ using namespace std::chrono_literals;
 namespace {
 
 struct file_fixture {
-  test::temporary_directory folder;
-  std::string path = folder / "node.conf";
+  test::temporary_directory directory;
+  std::string path = directory / "node.conf";
 
   failure_or<std::vector<config_line>> read(const std::string& text) const {
     std::ofstream{path} << text;
     return read_config_file(path);
   }
 
-  std::string refusal(const std::string& text) const {
+  std::string rejection(const std::string& text) const {
     auto lines = read(text);
     return lines ? "accepted" : lines.error().message;
   }
@@ -72,7 +72,7 @@ CAF_TEST(each setting reads its own default under each of its names) {
     raft_config config;
     auto text = x.value(config);
     std::erase(text, '"');
-    if (text != "unset" && text != "0 texts")
+    if (text != "unset" && text != "0 strings")
       CAF_CHECK(x.assign(config, text).ok() && x.value(config) == x.value({}));
   }
   CAF_CHECK(find_setting("raft_port") == find_setting("port"));
@@ -89,7 +89,7 @@ CAF_TEST(a line of a file is read as it is written) {
   for (const auto& line : *lines)
     all += std::to_string(line.number) + " " + line.name + "=" + line.value + "|";
   CAF_CHECK_EQUAL(all, "3 a-b=1|4 c=x#y|5 d=x #y|6 e=\"|7 f=[::1]:7|8 g=/p|");
-  CAF_CHECK(lines->front().path() == x.folder / "1");
+  CAF_CHECK(lines->front().path() == x.directory / "1");
   CAF_CHECK(lines->back().path() == "/p");
 }
 
@@ -109,18 +109,18 @@ CAF_TEST(an error names the file and the line but not the value) {
                                                        {"port = 2", "port is also set in line 1"},
                                                        {"raft_port = 2", "raft-port is also set in line 1"}};
   for (const auto& [line, complaint] : wrong) {
-    auto said = x.refusal("port = 1\n" + std::string{line} + "\n");
+    auto said = x.rejection("port = 1\n" + std::string{line} + "\n");
     CAF_MESSAGE(said);
     CAF_CHECK(said.starts_with(x.path + ":2: " + complaint) && said.find("hidden") == std::string::npos);
   }
 }
 
-CAF_TEST(a file that is missing or too large is refused) {
+CAF_TEST(a file that is missing or too large is rejected) {
   file_fixture x;
   CAF_CHECK(read_config_file(x.path).error().message.ends_with("node.conf cannot be read: No such file or directory"));
-  CAF_CHECK(read_config_file(x.folder.path()).error().message.ends_with("is a folder: name a file"));
-  CAF_CHECK(x.refusal(std::string(1 << 20, '#')) == "accepted");
-  CAF_CHECK(x.refusal(std::string((1 << 20) + 1, '#')).ends_with("is larger than 1MiB: name another file"));
+  CAF_CHECK(read_config_file(x.directory.path()).error().message.ends_with("is a directory: name a file"));
+  CAF_CHECK(x.rejection(std::string(1 << 20, '#')) == "accepted");
+  CAF_CHECK(x.rejection(std::string((1 << 20) + 1, '#')).ends_with("is larger than 1MiB: name another file"));
 }
 
 CAF_TEST(a mistyped name gets the closest name or none) {

@@ -147,7 +147,7 @@ CAF_TEST(data of a newer release differ from damaged data) {
     "cannot decode old_order.is_paid at byte 2: the number 2 is above 1; the data are damaged, or of another type");
 }
 
-CAF_TEST(invalid numbers and counts and orders are refused) {
+CAF_TEST(invalid numbers and counts and orders are rejected) {
   for (auto code :
        {status_of<std::uint8_t>("80 02"), status_of<std::int8_t>("80 02"), status_of<std::int8_t>("81 02"),
         status_of<unsigned>("80 00"), status_of<std::uint64_t>("ff ff ff ff ff ff ff ff ff 02"),
@@ -183,13 +183,13 @@ CAF_TEST(the depth has the same limit in both directions) {
   CAF_CHECK(decode<branch>(endless).error().message.find("64 structs") != std::string::npos);
 }
 
-CAF_TEST(few bytes cannot stand for much memory) {
+CAF_TEST(a small input cannot cause a large allocation) {
   auto with_defaults = [](std::size_t count) { return encode(std::vector<nothing>(count)); };
   CAF_CHECK_EQUAL(detail::nominal_size<specimen>(), 280u);
   CAF_CHECK(decode<std::vector<specimen>>(with_defaults(1000)).ok());
-  auto refused = decode<std::vector<specimen>>(with_defaults(300'000));
-  CAF_CHECK(refused.error().code == status::invalid_argument);
-  CAF_CHECK(refused.error().message.find("need 84000000 bytes of memory") != std::string::npos);
+  auto rejected = decode<std::vector<specimen>>(with_defaults(300'000));
+  CAF_CHECK(rejected.error().code == status::invalid_argument);
+  CAF_CHECK(rejected.error().message.find("need 84000000 bytes of memory") != std::string::npos);
   auto has_thrown = false;
   try {
     encode(std::vector<std::optional<specimen>>(300'000));

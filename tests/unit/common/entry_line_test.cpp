@@ -55,7 +55,7 @@ CAF_TEST(each kind of entry survives its line) {
   }
 }
 
-CAF_TEST(a damaged line is refused) {
+CAF_TEST(a damaged line is rejected) {
   auto line = to_line({log_index{1}, raft_term{1}, {}, entry_kind::command, "t", bytes::copy("content")});
   for (std::size_t size = 0; size + 1 < line.size(); ++size)
     CAF_CHECK(!parse_entry_line(line.substr(0, size)));

@@ -10,7 +10,7 @@
 
 using namespace kommander;
 
-CAF_TEST(hashes are those of xxHash) {
+CAF_TEST(hashes match xxHash) {
   CAF_CHECK_EQUAL(hash64(""), 0xEF46DB3751D8E999u);
   CAF_CHECK_EQUAL(hash64("a"), 0xD24EC4F1A98C6E5Bu);
   CAF_CHECK_EQUAL(hash64("abc"), 0x44BC2CF5AD770999u);
@@ -19,7 +19,7 @@ CAF_TEST(hashes are those of xxHash) {
   CAF_CHECK_EQUAL(hash32("abc"), 0x32D153FFu);
 }
 
-CAF_TEST(the jump hash is that of its paper) {
+CAF_TEST(the jump hash matches its paper) {
   struct row {
     std::uint64_t key;
     std::uint32_t buckets, bucket;
@@ -41,7 +41,7 @@ CAF_TEST(with one bucket more a key stays or moves into the new one) {
   CAF_CHECK(moved > 800 && moved < 1200);
 }
 
-CAF_TEST(buckets are filled evenly and all of them) {
+CAF_TEST(all buckets are filled evenly) {
   std::array<std::size_t, 7> by_rest{}, by_jump{}, by_range{};
   for (std::uint64_t i = 0; i < 70'000; ++i) {
     auto key = "key-" + std::to_string(i);

@@ -27,14 +27,14 @@ void log_numbers(std::size_t count) {
 
 } // namespace
 
-CAF_TEST(a usual thread delivers its lines by itself) {
+CAF_TEST(an ordinary thread writes its own log lines) {
   std::thread::id seen;
   test::noting_sink sink{"numbers", [&](const std::string&) { seen = std::this_thread::get_id(); }};
   component_logger("numbers")->warn("one");
   CAF_CHECK(seen == std::this_thread::get_id());
 }
 
-CAF_TEST(a text from outside neither begins a line nor reaches the terminal) {
+CAF_TEST(an untrusted string cannot inject a log line or a terminal escape) {
   std::promise<std::string> lines[2];
   test::noting_sink sink{"numbers", [&, i = 0](const std::string& line) mutable { lines[i++].set_value(line); }};
   auto log = [] { component_logger("numbers")->warn("the type {}", "a\n[error] forged\x1b[2J"); };
@@ -65,6 +65,6 @@ CAF_TEST(a blocked sink does not block a thread that defers its lines and the lo
   std::vector<std::string> expected;
   for (std::size_t i = 0; i < deferred_lines_max; ++i)
     expected.push_back(std::to_string(i));
-  expected.emplace_back("7 lines were lost, because a sink of the log is slow or blocked");
+  expected.emplace_back("7 lines were lost, because a log sink is slow or blocked");
   CAF_CHECK(lines == expected);
 }

@@ -1,4 +1,4 @@
-/// Clock of the log on a node, and the wall clocks of the voters.
+/// Log clock on a node, and the wall clocks of the voters.
 #define CAF_SUITE hlc
 
 #include "actors/common/node_clock.hpp"
@@ -33,7 +33,7 @@ CAF_TEST(tickets ascend and show the time that has passed) {
   CAF_CHECK(clock.issue(start + 11s) > second);
 }
 
-CAF_TEST(behind a ticket that is far ahead time passes as before) {
+CAF_TEST(the clock keeps its rate after a ticket from the far future) {
   node_clock clock{raft_id{1}};
   clock.advance(today, start + 10s);
   clock.observe(ticket_at(today + year), start + 20s);
@@ -54,16 +54,16 @@ CAF_TEST(a time beyond the maximum is ignored) {
 CAF_TEST(a wall clock that is ahead on a minority of the voters does not count) {
   std::vector three{raft_id{1}, raft_id{2}, raft_id{3}};
   voter_clocks clocks;
-  clocks.heard(raft_id{1}, today + year, start + 10s);
+  clocks.record(raft_id{1}, today + year, start + 10s);
   CAF_CHECK(!clocks.bounds(three, start + 10s));
-  clocks.heard(raft_id{2}, today, start + 10s);
+  clocks.record(raft_id{2}, today, start + 10s);
   CAF_CHECK(clocks.bounds(three, start + 12s).value().earliest == today + 2000);
   CAF_CHECK(clocks.bounds(three, start + 12s).value().latest == today + year + 2000);
-  clocks.heard(raft_id{3}, today - year, start + 12s);
-  clocks.heard(raft_id{9}, today + year, start + 12s); // a learner
+  clocks.record(raft_id{3}, today - year, start + 12s);
+  clocks.record(raft_id{9}, today + year, start + 12s); // a learner
   CAF_CHECK(clocks.bounds(three, start + 12s).value().earliest == today + 2000);
   CAF_CHECK(clocks.bounds(three, start + 12s).value().latest == today + 2000);
-  clocks.heard(raft_id{3}, today + year, start + 1h);
+  clocks.record(raft_id{3}, today + year, start + 1h);
   CAF_CHECK(!clocks.bounds(three, start + 1h)); // the other readings are stale
 }
 

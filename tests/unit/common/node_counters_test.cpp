@@ -9,7 +9,7 @@ using namespace kommander;
 CAF_TEST(a histogram counts each duration in its own bucket) {
   time_histogram histogram;
   for (auto microseconds : {200, 250, 100, 101, 20'000'000})
-    histogram.note(std::chrono::microseconds{microseconds});
+    histogram.record(std::chrono::microseconds{microseconds});
   CAF_CHECK_EQUAL(histogram.count(0), 1u);
   CAF_CHECK_EQUAL(histogram.count(1), 3u);
   CAF_CHECK_EQUAL(histogram.count(time_histogram::bounds.size()), 1u);

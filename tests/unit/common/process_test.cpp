@@ -126,24 +126,24 @@ CAF_TEST(the limit of descriptors is raised as far as is allowed and never lower
   CAF_CHECK_EQUAL(in_a_child(raised), 0);
 }
 
-CAF_TEST(the last descriptors are known by their numbers) {
+CAF_TEST(reserved descriptors are recognized by their numbers) {
   auto known = [] {
     set_limit(64); // a quarter of 256, so the reserve is a quarter of 32
-    auto small = !is_among_last_descriptors(55, 32) && is_among_last_descriptors(56, 32);
+    auto small = !is_near_descriptor_limit(55, 32) && is_near_descriptor_limit(56, 32);
     set_limit(512);
-    return small && !is_among_last_descriptors(479, 32) && is_among_last_descriptors(480, 32) ? 0 : 1;
+    return small && !is_near_descriptor_limit(479, 32) && is_near_descriptor_limit(480, 32) ? 0 : 1;
   };
   CAF_CHECK_EQUAL(in_a_child(known), 0);
 }
 
-CAF_TEST(a lack of descriptors is known by its text) {
+CAF_TEST(descriptor exhaustion is recognized by its error message) {
   auto recognized = [] {
     set_limit(0);
     auto file = open("/dev/null", O_RDONLY);
     auto reason = std::string{"IO error: x: "} + std::strerror(errno);
     set_limit(64); // Clang's sanitizer needs a pipe to check a virtual call
-    return file < 0 && is_lack_of_descriptors(reason) ? 0 : 1;
+    return file < 0 && is_out_of_descriptors(reason) ? 0 : 1;
   };
   CAF_CHECK_EQUAL(in_a_child(recognized), 0);
-  CAF_CHECK(!is_lack_of_descriptors("No space left on device"));
+  CAF_CHECK(!is_out_of_descriptors("No space left on device"));
 }

@@ -19,10 +19,10 @@ struct retry_row {
 
 const std::map<retry, retry_row> retry_rows{
   {retry::never,
-   {"never", "success payload_too_large invalid_argument unauthorized refused result_lost term_changed worker_failed "
+   {"never", "success payload_too_large invalid_argument unauthorized rejected result_lost term_changed worker_failed "
              "not_found"}},
   {retry::same_node, {"same_node", "transfer_in_progress no_worker"}},
-  {retry::after_pause, {"after_pause", "proposal_queue_full follower_wal_saturated"}},
+  {retry::after_backoff, {"after_backoff", "proposal_queue_full follower_wal_saturated"}},
   {retry::other_node,
    {"other_node", "node_is_not_leader leader_in_old_term leader_already_elected logs_from_another_leader "
                   "restore_in_progress not_hosted stopping"}},
@@ -53,7 +53,7 @@ CAF_TEST(an unknown outcome or an unknown number never allows a retry without a 
   for (auto number = 0; number < 256; ++number) {
     auto code = static_cast<status>(number);
     auto needs_session = retry_of(code) == retry::only_with_session || retry_of(code) == retry::new_session;
-    auto is_final = code == status::result_lost || code == status::worker_failed; // no repetition shows the outcome
+    auto is_final = code == status::result_lost || code == status::worker_failed; // no retry shows the outcome
     CAF_CHECK((needs_session || is_final) == (outcome(code) == proposal_outcome::unknown));
     CAF_CHECK(needs_session || is_valid(code));
     CAF_CHECK((code == status::success) == (outcome(code) == proposal_outcome::applied));

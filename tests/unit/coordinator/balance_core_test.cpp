@@ -25,7 +25,7 @@ struct stage {
     core.tick(now);
     show_map();
     show_view();
-    core.leads(raft_term{1});
+    core.set_leader_term(raft_term{1});
   }
 
   void show_map() {
@@ -34,7 +34,7 @@ struct stage {
   }
 
   void show_view() {
-    core.believes(std::make_shared<const liveness_view>(view));
+    core.set_liveness(std::make_shared<const liveness_view>(view));
   }
 
   void believe(std::uint64_t id, liveness what) {
@@ -55,20 +55,20 @@ struct stage {
     return x;
   }
 
-  /// Answers all requests until there are no new ones. Returns the transfers, as "partition>node".
-  std::string answer_all() {
+  /// Responds to all requests until there are no new ones. Returns the transfers, as "partition>node".
+  std::string respond_to_all() {
     std::string moved;
     for (auto all = core.take_requests(); !all.empty(); all = core.take_requests()) {
       most = std::max(most, all.size());
       for (const auto& x : all)
-        if (const auto* move = std::get_if<handover_request>(&x.what)) {
+        if (const auto* move = std::get_if<leader_transfer_request>(&x.what)) {
           if (outcome == status::success)
             leaders.at(move->partition) = move->target;
           moved += (moved.empty() ? "" : " ") + to_string(move->partition) + ">" + to_string(move->target);
-          core.answered(x.number, control_result{outcome, {}, {}, {}});
+          core.on_response(x.number, control_result{outcome, {}, {}, {}});
         } else {
           ++questions;
-          core.answered(x.number, report(x.of));
+          core.on_response(x.number, report(x.target));
         }
     }
     return moved;
@@ -79,7 +79,7 @@ struct stage {
     for (auto end = now + time; now < end;) {
       now += seconds{1};
       core.tick(now);
-      auto more = answer_all();
+      auto more = respond_to_all();
       moved += (moved.empty() || more.empty() ? "" : " ") + more;
     }
     return moved;
@@ -106,16 +106,16 @@ struct stage {
 CAF_TEST(leaders on one node are spread over all a few at a time) {
   stage x{{.leader_balancer_moves_max = 4}};
   x.lead(1, 1, 12);
-  CAF_CHECK_EQUAL(x.pass(seconds{9}), ""); // calm for too short a time
+  CAF_CHECK_EQUAL(x.pass(seconds{9}), ""); // not stable for long enough
   CAF_CHECK_EQUAL(x.questions, 0u);
   x.pass(seconds{1});
   CAF_CHECK_EQUAL(x.questions, 3u);
   CAF_CHECK_EQUAL(x.led_by(1), 8u);
-  CAF_CHECK_EQUAL(x.pass(seconds{9}), ""); // a pause between rounds
+  CAF_CHECK_EQUAL(x.pass(seconds{9}), ""); // the interval between rounds
   x.pass(seconds{30});
   for (std::uint64_t i = 1; i <= 3; ++i)
     CAF_CHECK(x.led_by(i) >= 3 && x.led_by(i) <= 5);
-  CAF_CHECK(x.most <= 3); // three questions, two transfers
+  CAF_CHECK(x.most <= 3); // three requests, two transfers
   CAF_CHECK_EQUAL(x.pass(seconds{600}), "");
   CAF_CHECK_EQUAL(x.core.counters().moved, x.core.counters().planned);
 }
@@ -141,19 +141,19 @@ CAF_TEST(leaders move only to replicas and only while no replica moves) {
     CAF_CHECK_EQUAL(x.leaders.at(partition_id{i}), raft_id{1});
 }
 
-CAF_TEST(the number of open transfers is limited) {
+CAF_TEST(the number of pending transfers is limited) {
   stage x;
   x.lead(1, 1, 30);
   x.now += seconds{10};
   x.core.tick(x.now);
   for (const auto& y : x.core.take_requests())
-    x.core.answered(y.number, x.report(y.of));
+    x.core.on_response(y.number, x.report(y.target));
   auto moves = x.core.take_requests();
   CAF_REQUIRE_EQUAL(moves.size(), 2u);
-  CAF_CHECK(!x.core.due()); // an answer comes first
-  x.core.answered(moves[0].number, control_result{status::success, {}, {}, {}});
+  CAF_CHECK(!x.core.due()); // a response comes first
+  x.core.on_response(moves[0].number, control_result{status::success, {}, {}, {}});
   CAF_CHECK_EQUAL(x.core.take_requests().size(), 1u);
-  x.core.answered(moves[0].number, control_result{status::success, {}, {}, {}}); // it was answered before
+  x.core.on_response(moves[0].number, control_result{status::success, {}, {}, {}}); // a duplicate response
   CAF_CHECK_EQUAL(x.core.take_requests().size(), 0u);
 }
 
@@ -196,26 +196,26 @@ CAF_TEST(planned transfers are dropped when the cluster is no longer stable) {
   x.now += seconds{10};
   x.core.tick(x.now);
   for (const auto& y : x.core.take_requests())
-    x.core.answered(y.number, x.report(y.of));
+    x.core.on_response(y.number, x.report(y.target));
   auto moves = x.core.take_requests();
   CAF_REQUIRE_EQUAL(moves.size(), 2u);
   x.believe(2, liveness::dead);
   for (const auto& y : moves)
-    x.core.answered(y.number, control_result{status::success, {}, {}, {}});
+    x.core.on_response(y.number, control_result{status::success, {}, {}, {}});
   CAF_CHECK_EQUAL(x.core.take_requests().size(), 0u);
   CAF_CHECK(!x.core.due());
 }
 
-CAF_TEST(a round without all answers is dropped) {
+CAF_TEST(a round without all responses is dropped) {
   stage x;
   x.lead(1, 1, 12);
   x.now += seconds{10};
   x.core.tick(x.now);
   auto questions = x.core.take_requests();
   CAF_REQUIRE_EQUAL(questions.size(), 3u);
-  x.core.answered(questions[0].number, x.report(questions[0].of));
-  x.core.answered(questions[1].number, load_report{status::proposal_timeout, {}, {}, false, {}});
-  x.core.answered(questions[2].number, x.report(questions[2].of)); // too late: the round was dropped
+  x.core.on_response(questions[0].number, x.report(questions[0].target));
+  x.core.on_response(questions[1].number, load_report{status::proposal_timeout, {}, {}, false, {}});
+  x.core.on_response(questions[2].number, x.report(questions[2].target)); // too late: the round was dropped
   CAF_CHECK_EQUAL(x.core.take_requests().size(), 0u);
   CAF_CHECK(x.core.due() == x.now + seconds{10});
   CAF_CHECK_NOT_EQUAL(x.pass(seconds{10}), "");
@@ -298,7 +298,7 @@ CAF_TEST(a preferred leader that fails gets few further requests) {
   CAF_CHECK(tries > 2 && tries < 100);
 }
 
-CAF_TEST(after a refusal a partition rests and others follow) {
+CAF_TEST(after a rejection a partition cools down and others follow) {
   stage x{{.leader_balancer_moves_max = 4}};
   x.lead(1, 1, 12);
   x.outcome = status::errored;
@@ -307,16 +307,16 @@ CAF_TEST(after a refusal a partition rests and others follow) {
   CAF_CHECK_EQUAL(std::ranges::count(first, '>'), 4);
   CAF_CHECK_EQUAL(std::ranges::count(second, '>'), 4);
   CAF_CHECK_EQUAL(first.find(second.substr(0, second.find('>') + 1)), std::string::npos);
-  CAF_CHECK_EQUAL(x.core.counters().refused, 8u);
+  CAF_CHECK_EQUAL(x.core.counters().rejected, 8u);
 }
 
 CAF_TEST(a node sends no requests if it does not lead or the balancer is disabled) {
   stage x;
   x.lead(1, 1, 12);
-  x.core.leads(std::nullopt);
+  x.core.set_leader_term(std::nullopt);
   CAF_CHECK_EQUAL(x.pass(seconds{60}), "");
   CAF_CHECK(!x.core.due());
-  x.core.leads(raft_term{2});
+  x.core.set_leader_term(raft_term{2});
   CAF_CHECK(x.core.due() == x.now + seconds{10});
   stage off{{.enable_leader_balancer = false}};
   off.lead(1, 1, 12);

@@ -93,7 +93,7 @@ CAF_TEST(no leader moves to a node that does not follow closely or is not alive)
   CAF_CHECK(plan_balance(three, view, {}, four_moves).empty());
 }
 
-CAF_TEST(new leaders and resting partitions stay) {
+CAF_TEST(new leaders and partitions in cooldown do not move) {
   auto view = shares(12, 0, 0);
   std::set<partition_id> resting;
   for (std::uint64_t i = 100; i < 106; ++i)
@@ -120,7 +120,7 @@ CAF_TEST(with equal numbers of leaders the plan balances the load) {
   CAF_CHECK(plan_balance(three, even, {}, four_moves).empty());
 }
 
-CAF_TEST(repeated plans come to an end with any load) {
+CAF_TEST(planning converges under any load) {
   std::mt19937_64 random{7};
   for (auto run = 0; run < 200; ++run) {
     leaders_view view;

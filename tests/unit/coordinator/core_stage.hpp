@@ -65,7 +65,7 @@ public:
 
   void lead(std::uint64_t term = 1) {
     show();
-    core.leads(raft_term{term});
+    core.set_leader_term(raft_term{term});
   }
 
   void pass(time_span time) {
@@ -73,7 +73,7 @@ public:
     core.tick(now);
   }
 
-  /// Returns the new requests, separated by commas, and stores them for answers. Targets are ready at once, unless
+  /// Returns the new requests, separated by commas, and stores them for responses. Targets are ready at once, unless
   /// `targets_elect`.
   std::string asked() {
     std::string result;
@@ -81,7 +81,7 @@ public:
     for (std::size_t i = 0; i < requests.size(); ++i) {
       auto x = requests[i];
       if (!targets_elect && describe(x.what).starts_with("ready")) {
-        core.answered(x.number, control_result{status::success, {}, {}, {}});
+        core.on_response(x.number, control_result{status::success, {}, {}, {}});
         for (auto& more : core.take_requests())
           requests.push_back(std::move(more));
         continue;
@@ -92,8 +92,8 @@ public:
     return result;
   }
 
-  /// Returns the oldest open request with a text that begins with `begin`.
-  duty_request take(const std::string& begin) {
+  /// Returns the oldest pending request with a text that begins with `begin`.
+  task_request take(const std::string& begin) {
     auto found = std::ranges::find_if(open, [&](const auto& x) { return describe(x.what).starts_with(begin); });
     CAF_REQUIRE(found != open.end());
     auto result = std::move(*found);
@@ -101,23 +101,23 @@ public:
     return result;
   }
 
-  void answer(const std::string& begin, status code = status::success, std::uint64_t index = 1,
-              std::string reason = {}) {
-    core.answered(take(begin).number, control_result{code, log_index{index}, {}, std::move(reason)});
+  void respond(const std::string& begin, status code = status::success, std::uint64_t index = 1,
+               std::string reason = {}) {
+    core.on_response(take(begin).number, control_result{code, log_index{index}, {}, std::move(reason)});
   }
 
-  /// Answers an export with a part.
+  /// Responds to an export with a part.
   void give(std::string data, std::string cursor, std::string library = {}) {
     auto last = cursor.empty();
-    core.answered(
+    core.on_response(
       take("export").number,
       range_part{
         status::success, {}, {}, bytes{std::move(library)}, bytes{std::move(data)}, bytes{std::move(cursor)}, last});
   }
 
-  /// Answers an export with a part after which little remains. Without a cursor, the state machine needs the fence first.
+  /// Responds to an export with a part after which little remains. Without a cursor, the state machine needs the fence first.
   void give_and_want_fence(std::string data, std::string cursor) {
-    core.answered(
+    core.on_response(
       take("export").number,
       range_part{status::success, {}, {}, {}, bytes{std::move(data)}, bytes{std::move(cursor)}, false, true});
   }
@@ -128,22 +128,22 @@ public:
     return id;
   }
 
-  void refuse_export(status code, std::string reason = {}) {
-    core.answered(take("export").number, range_part{code, {}, std::move(reason), {}, {}, {}, false});
+  void reject_export(status code, std::string reason = {}) {
+    core.on_response(take("export").number, range_part{code, {}, std::move(reason), {}, {}, {}, false});
   }
 
-  /// Commits the open change of the phase, answers it, and shows the new map.
+  /// Commits the open change of the phase, responds to it, and shows the new map.
   void advance() {
     auto x = take("advance");
     auto command = decode_map_command(std::get<control_proposal>(x.what).payload);
     auto outcome = story.commit(*command);
-    core.answered(x.number, control_result{outcome.code, log_index{story.index}, {}, outcome.reason});
+    core.on_response(x.number, control_result{outcome.code, log_index{story.index}, {}, outcome.reason});
     show();
   }
 
   map_story story;
   split_merge_driver core;
-  std::vector<duty_request> open;
+  std::vector<task_request> open;
   time_point now{seconds{1000}};
   bool targets_elect = false; ///< True if targets have no leader yet.
 };

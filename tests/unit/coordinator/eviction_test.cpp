@@ -28,7 +28,7 @@ stage five() {
 
 } // namespace
 
-CAF_TEST(a member that was dead for the grace is evicted) {
+CAF_TEST(a member that was dead for the grace period is evicted) {
   auto x = five();
   CAF_CHECK(!x.core.is_busy());
   x.believe(3, liveness::suspect);
@@ -68,39 +68,39 @@ CAF_TEST(a learner that is dead is evicted too) {
     CAF_CHECK(group.voters == ids({1, 2, 3, 4, 5}) && group.learners.empty());
 }
 
-CAF_TEST(a dead member gets a last request and is evicted without an answer in time) {
+CAF_TEST(a dead member gets a final probe and is evicted if it times out) {
   auto x = five();
   x.shows_probes = true;
   x.believe(3, liveness::dead);
   x.pass(grace);
   CAF_CHECK_EQUAL(x.asked(), "probe");
-  CAF_CHECK(x.open.front().of == raft_id{3});
+  CAF_CHECK(x.open.front().target == raft_id{3});
   x.pass(seconds{1});
   CAF_CHECK_EQUAL(x.asked(), "");
   x.pass(seconds{1}); // the time-out
   CAF_CHECK_EQUAL(x.asked(), "evict 3");
-  x.core.answered(x.take("probe").number, load_report{status::success, raft_id{3}, {}, false, {}}); // too late
+  x.core.on_response(x.take("probe").number, load_report{status::success, raft_id{3}, {}, false, {}}); // too late
   x.grant("evict");
   CAF_CHECK_EQUAL(x.roster(), "v2: 1 voter, 2 voter, 3 leaving evicted, 4 voter, 5 voter");
 }
 
-CAF_TEST(an answer to the last request restarts the grace) {
+CAF_TEST(a response to the final probe restarts the grace period) {
   auto x = five();
   x.shows_probes = true;
   x.believe(3, liveness::dead);
   x.pass(grace);
   CAF_CHECK_EQUAL(x.asked(), "probe");
-  x.core.answered(x.take("probe").number,
-                  load_report{status::restore_in_progress, raft_id{3}, "not a member", false, {}});
+  x.core.on_response(x.take("probe").number,
+                     load_report{status::restore_in_progress, raft_id{3}, "not a member", false, {}});
   x.pass(grace - seconds{1});
   CAF_CHECK_EQUAL(x.asked(), "");
   x.pass(seconds{1});
   CAF_CHECK_EQUAL(x.asked(), "probe");
-  x.core.answered(x.take("probe").number, load_report{status::errored, {}, "no link", false, {}});
+  x.core.on_response(x.take("probe").number, load_report{status::errored, {}, "no link", false, {}});
   CAF_CHECK_EQUAL(x.asked(), "evict 3");
 }
 
-CAF_TEST(a member that answers does not delay the eviction of others) {
+CAF_TEST(a member that responds does not delay the eviction of others) {
   auto x = five();
   x.shows_probes = true;
   x.believe(3, liveness::dead);
@@ -108,25 +108,25 @@ CAF_TEST(a member that answers does not delay the eviction of others) {
   x.believe(4, liveness::dead);
   x.pass(grace);
   CAF_CHECK_EQUAL(x.asked(), "probe");
-  CAF_CHECK(x.open.front().of == raft_id{3});
-  x.core.answered(x.take("probe").number, load_report{status::success, raft_id{3}, {}, false, {}});
+  CAF_CHECK(x.open.front().target == raft_id{3});
+  x.core.on_response(x.take("probe").number, load_report{status::success, raft_id{3}, {}, false, {}});
   CAF_CHECK_EQUAL(x.asked(), "probe");
-  CAF_CHECK(x.open.front().of == raft_id{4});
-  x.core.answered(x.take("probe").number, load_report{status::proposal_timeout, {}, {}, false, {}});
+  CAF_CHECK(x.open.front().target == raft_id{4});
+  x.core.on_response(x.take("probe").number, load_report{status::proposal_timeout, {}, {}, false, {}});
   CAF_CHECK_EQUAL(x.asked(), "evict 4");
 }
 
-CAF_TEST(a last request that was not sent is repeated and one to a live member is dropped) {
+CAF_TEST(an unsent final probe is retried and one to a live member is dropped) {
   auto x = five();
   x.shows_probes = true;
   x.believe(3, liveness::dead);
   x.pass(grace);
   CAF_CHECK_EQUAL(x.asked(), "probe");
-  x.core.answered(x.take("probe").number, load_report{status::proposal_queue_full, {}, {}, false, {}});
+  x.core.on_response(x.take("probe").number, load_report{status::proposal_queue_full, {}, {}, false, {}});
   CAF_CHECK_EQUAL(x.asked(), "probe");
   x.believe(3, liveness::alive);
-  CAF_CHECK_EQUAL(x.core.requests_under_way(), 0u);
-  x.core.answered(x.take("probe").number, load_report{status::proposal_timeout, {}, {}, false, {}});
+  CAF_CHECK_EQUAL(x.core.requests_in_flight(), 0u);
+  x.core.on_response(x.take("probe").number, load_report{status::proposal_timeout, {}, {}, false, {}});
   x.believe(3, liveness::dead);
   x.pass(grace - seconds{1});
   CAF_CHECK_EQUAL(x.asked(), "");
@@ -141,16 +141,16 @@ CAF_TEST(a member that returns in time is not evicted) {
   x.believe(3, liveness::alive);
   CAF_CHECK_EQUAL(x.run(grace, seconds{1}), "");
   x.believe(3, liveness::dead);
-  CAF_CHECK_EQUAL(x.run(grace - seconds{1}, seconds{1}), ""); // the whole of the grace
+  CAF_CHECK_EQUAL(x.run(grace - seconds{1}, seconds{1}), ""); // the full grace period
   x.pass(seconds{1});
   x.believe(3, liveness::alive); // before the request was taken
   CAF_CHECK_EQUAL(x.asked(), "");
-  CAF_CHECK_EQUAL(x.core.requests_under_way(), 0u);
+  CAF_CHECK_EQUAL(x.core.requests_in_flight(), 0u);
   x.believe(3, liveness::dead);
   x.pass(grace);
   CAF_CHECK_EQUAL(x.asked(), "evict 3");
   x.believe(3, liveness::alive);
-  x.refuse("evict", status::proposal_timeout); // too late
+  x.reject("evict", status::proposal_timeout); // too late
   CAF_CHECK_EQUAL(x.run(grace, seconds{1}), "");
 }
 
@@ -191,13 +191,13 @@ CAF_TEST(a dead voter stays while too few would remain and goes when a new node 
   x.grant_all();
   x.believe(3, liveness::dead);
   x.run(grace - seconds{1}, seconds{1});
-  CAF_CHECK(!x.core.spared());
+  CAF_CHECK(!x.core.blocked_eviction());
   CAF_CHECK_EQUAL(x.run(10 * grace, seconds{1}), "");
-  CAF_CHECK(x.core.spared() == raft_id{3});
+  CAF_CHECK(x.core.blocked_eviction() == raft_id{3});
   x.commit(joining(4));
   x.show_liveness();
   CAF_CHECK_EQUAL(x.run(seconds{10}), "promote 4, evict 3, remove 3");
-  CAF_CHECK(!x.core.spared());
+  CAF_CHECK(!x.core.blocked_eviction());
   x.commit(joining(5));
   x.believe(5, liveness::dead);
   CAF_CHECK_EQUAL(x.run(grace + seconds{1}, seconds{1}), "evict 5, remove 5"); // a learner does not count
@@ -214,7 +214,7 @@ CAF_TEST(other dead voters do not count for the minimum) {
   CAF_CHECK_EQUAL(x.run(seconds{2}, seconds{1}), "evict 5, remove 5");
 }
 
-CAF_TEST(a new leader restarts the grace of all members) {
+CAF_TEST(a new leader restarts the grace period of all members) {
   auto x = five();
   x.believe(3, liveness::dead);
   x.run(grace - seconds{1}, seconds{1});
@@ -223,10 +223,10 @@ CAF_TEST(a new leader restarts the grace of all members) {
   CAF_CHECK_EQUAL(x.run(seconds{2}, seconds{1}), "evict 3, remove 3");
 }
 
-CAF_TEST(no member is evicted without leadership or without a grace) {
+CAF_TEST(no member is evicted without leadership or without a grace period) {
   auto x = five();
   x.believe(3, liveness::dead);
-  x.core.leads(std::nullopt);
+  x.core.set_leader_term(std::nullopt);
   CAF_CHECK_EQUAL(x.run(grace * 2, seconds{1}), "");
   CAF_CHECK(!x.core.is_busy());
   membership_options options;
@@ -246,16 +246,16 @@ CAF_TEST(a leaving member is not evicted) {
   CAF_CHECK_EQUAL(x.run(grace * 2, seconds{1}), "remove 3");
 }
 
-CAF_TEST(an eviction that is refused is tried again) {
+CAF_TEST(an eviction that is rejected is retried) {
   auto x = five();
   x.believe(3, liveness::dead);
   x.pass(grace);
   CAF_CHECK_EQUAL(x.asked(), "evict 3");
-  x.refuse("evict", status::stale_membership);
+  x.reject("evict", status::stale_membership);
   CAF_CHECK_EQUAL(x.asked(), "");
   x.pass(milliseconds{50});
   CAF_CHECK_EQUAL(x.asked(), "evict 3");
-  x.commit(joining(2, "rack 9")); // a new roster: the open request is void
+  x.commit(joining(2, "rack 9")); // a new roster: the pending request is void
   CAF_CHECK_EQUAL(x.asked(), "evict 3");
   CAF_CHECK_EQUAL(x.story.word(*decode_map_command(std::get<control_proposal>(x.take("evict").what).payload)),
                   "stale_membership");
@@ -289,11 +289,11 @@ CAF_TEST(the rule selects the expected member for each roster and view) {
       if (states[i] != 'u')
         view.nodes.push_back({x.id, state, 0, at(10)});
     }
-    auto found = whom_to_evict(roster, view, {raft_id{1}, seconds{5}, at(0)}, at(15));
+    auto found = eviction_candidate(roster, view, {raft_id{1}, seconds{5}, at(0)}, at(15));
     CAF_CHECK_EQUAL(roles + " " + states + " " + std::to_string(found ? found->value() : 0),
                     roles + " " + states + " " + std::to_string(evicted));
-    CAF_CHECK(!whom_to_evict(roster, view, {raft_id{1}, seconds{5}, at(0)}, at(14)));
-    CAF_CHECK(!whom_to_evict(roster, view, {raft_id{1}, seconds{5}, at(11)}, at(15)));
-    CAF_CHECK(!whom_to_evict(roster, view, {raft_id{1}, seconds{0}, at(0)}, at(15)));
+    CAF_CHECK(!eviction_candidate(roster, view, {raft_id{1}, seconds{5}, at(0)}, at(14)));
+    CAF_CHECK(!eviction_candidate(roster, view, {raft_id{1}, seconds{5}, at(11)}, at(15)));
+    CAF_CHECK(!eviction_candidate(roster, view, {raft_id{1}, seconds{0}, at(0)}, at(15)));
   }
 }

@@ -74,7 +74,7 @@ struct world : map_story {
     for (const auto& member : map().roster.members) {
       result.members.push_back({member.id, member_health::up});
       if (auto disk = disks.find(member.id.value()); disk != disks.end())
-        result.members.back().room_bytes = disk->second - std::min(disk->second, bytes_on(disk->first));
+        result.members.back().available_bytes = disk->second - std::min(disk->second, bytes_on(disk->first));
     }
     return result;
   }
@@ -83,7 +83,7 @@ struct world : map_story {
   [[nodiscard]] growth_plan plan(const diagnosis& from) const {
     growth_history history;
     for (const auto* each : living())
-      history.long_small.insert(each->id);
+      history.merge_candidates.insert(each->id);
     return plan_growth(map(), from, limit, history);
   }
 
@@ -117,7 +117,7 @@ struct world : map_story {
   std::size_t balance() {
     for (std::size_t moves = 0;;) {
       auto voters = map().roster.in_role(member_role::voter);
-      auto steps = plan_placement(map(), voters, {4, true}, sizes_in(judged(), map(), limit));
+      auto steps = plan_placement(map(), voters, {4, true}, replica_sizes_from(judged(), map(), limit));
       if (steps.empty())
         return moves;
       for (const auto& step : steps) {
@@ -140,7 +140,7 @@ struct world : map_story {
   }
 
   std::map<std::uint32_t, std::uint64_t> data;
-  std::map<std::uint64_t, std::uint64_t> disks; ///< Room of some nodes without any replica.
+  std::map<std::uint64_t, std::uint64_t> disks; ///< Space of some nodes without any replica.
   std::vector<finding> findings;
   bool divisible = true;
   bool tells_middle = true;
@@ -155,7 +155,7 @@ struct led_world : world {
   explicit led_world(std::uint64_t split_bytes = limit) : core{options_with(split_bytes)} {
     core.tick(now);
     show();
-    core.leads(raft_term{1});
+    core.set_leader_term(raft_term{1});
   }
 
   static growth_options options_with(std::uint64_t split_bytes) {
@@ -171,14 +171,14 @@ struct led_world : world {
   /// Lets time pass until the core begins an operation. Returns its id; 0: none.
   operation_id run(time_span time) {
     for (auto end = now + time; now < end; core.tick(now += 50ms)) {
-      if (auto number = core.take_question()) {
-        auto answer = judged();
+      if (auto number = core.start_measurement()) {
+        auto response = judged();
         ++questions;
-        core.diagnosed(number, &answer);
+        core.on_diagnosis(number, &response);
       }
       for (const auto& request : core.take_requests()) {
         commit(*decode_map_command(std::get<control_proposal>(request.what).payload));
-        core.answered(request.number, {last.code, log_index{index}, {}, {}});
+        core.on_response(request.number, {last.code, log_index{index}, {}, {}});
         show();
         return last.operation;
       }
@@ -212,7 +212,7 @@ CAF_TEST(the largest partition above the size is split at the middle of its data
   CAF_REQUIRE(planned.next.has_value());
   CAF_CHECK(planned.next->source == partition_id{3});
   CAF_CHECK_EQUAL(planned.next->boundary, first + 9);
-  CAF_CHECK_EQUAL(planned.why,
+  CAF_CHECK_EQUAL(planned.reason,
                   "partition 3 is split, because its 400 MiB exceed split_bytes (256 MiB). About 200 MiB move");
   x.commit(*planned.next);
   CAF_CHECK(x.operation(x.last.operation).automatic);
@@ -238,7 +238,7 @@ CAF_TEST(a size from before a split or merge decides nothing) {
   CAF_CHECK(!x.plan(small).next);
 }
 
-CAF_TEST(the map refuses an automatic operation that was planned in another version) {
+CAF_TEST(the map rejects an automatic operation that was planned in another version) {
   world x{2};
   x.fill({}, 900 * mib);
   auto late = *x.plan().next;
@@ -267,7 +267,7 @@ CAF_TEST(without a middle the halving of the range ends at the huge key) {
   CAF_CHECK(x.is_blocked_by("one key hash"));
 }
 
-CAF_TEST(no operation begins while the cluster is unwell and a far too large partition says so) {
+CAF_TEST(no operation begins in an unhealthy cluster and an oversized partition reports that) {
   using enum finding_code;
   for (auto code : {no_leader, member_down, member_silent, replica_behind, replica_stopped, machine_stalled, disk_full,
                     replica_quarantined, link_down, member_joining, upgrade_in_progress}) {
@@ -312,14 +312,14 @@ CAF_TEST(a move of replicas holds back only the split of its own partition) {
   CAF_CHECK(x.partition(1).current == generation{1});
 }
 
-CAF_TEST(a state machine that cannot divide and a disk without room have findings) {
+CAF_TEST(a state machine that cannot divide and a disk without space have findings) {
   world x;
   x.fill({}, 600 * mib);
   x.divisible = false;
   CAF_CHECK(x.is_blocked_by("not a divisible_state_machine"));
   x.divisible = true;
   x.disks[2] = 1100 * mib;
-  CAF_CHECK(x.is_blocked_by("the disk of node 2 has no room"));
+  CAF_CHECK(x.is_blocked_by("the disk of node 2 has no space"));
   x.disks[2] = 1300 * mib;
   CAF_CHECK_EQUAL(x.resize(), "sss");
 }
@@ -381,7 +381,7 @@ CAF_TEST(equal numbers of replicas with unequal bytes are evened out) {
   CAF_CHECK(x.bytes_on(1) / (200 * mib) == 2 && x.bytes_on(2) / (200 * mib) == 2);
 }
 
-CAF_TEST(a node with little room gets no replica and gives some away) {
+CAF_TEST(a node with little space gets no replica and gives some away) {
   world x{8, 4, 2};
   x.fill({}, 1600 * mib);
   x.disks[1] = x.bytes_on(1) + 100 * mib;
@@ -396,7 +396,7 @@ CAF_TEST(a node with little room gets no replica and gives some away) {
   CAF_CHECK_EQUAL(x.bytes_on(1), kept); // although it has by far the least
 }
 
-CAF_TEST(zones come before bytes and room) {
+CAF_TEST(zones come before bytes and space) {
   world x{6, 3, 2};
   for (std::uint64_t node : {1, 2, 3})
     x.change(member_step::join, node, node == 1 ? "a" : "b");
@@ -409,7 +409,7 @@ CAF_TEST(zones come before bytes and room) {
     CAF_CHECK(each->placement.hosts(raft_id{1}));
 }
 
-CAF_TEST(random worlds converge and do not swing) {
+CAF_TEST(random clusters converge without oscillating) {
   for (std::uint64_t seed = 1; seed <= 30; ++seed) {
     seeded_random random{seed};
     auto below = [&](std::uint64_t end) { return random.below(end); };
@@ -457,7 +457,7 @@ CAF_TEST(splits follow each other at once and an idle cluster is rarely measured
   x.fill({}, 1000 * mib);
   for (auto i = 0; i < 3; ++i)
     x.end(x.run(300ms));
-  auto lines = x.core.take_lines();
+  auto lines = x.core.take_log_lines();
   CAF_REQUIRE_EQUAL(lines.size(), 3u);
   CAF_CHECK(lines[0].starts_with("operation 2: partition 1 is split, because"));
   CAF_CHECK(!x.run(1min));
@@ -482,13 +482,13 @@ CAF_TEST(a merge waits until the partitions have been small for a minute) {
   CAF_CHECK(x.operation(x.run(30s)).kind == operation_kind::merge);
 }
 
-CAF_TEST(the pause after a rollback doubles and a new leader continues it) {
+CAF_TEST(the backoff after a rollback doubles and a new leader continues it) {
   led_world x;
   x.fill({}, 300 * mib);
   x.end(x.run(1s), false);
   for (auto pause : {10s, 20s, 40s, 80s}) {
     if (pause == 80s)
-      x.core.leads(raft_term{2});
+      x.core.set_leader_term(raft_term{2});
     CAF_CHECK(!x.run(pause - 1s));
     CAF_REQUIRE_EQUAL(x.core.blocked().size(), 1u);
     CAF_CHECK(x.core.blocked()[0].text.ends_with("rolled back: the export is broken"));
@@ -507,7 +507,7 @@ CAF_TEST(a partition that fails to split does not hold back the others) {
   CAF_CHECK(x.operation(x.run(1s)).source == partition_id{2});
 }
 
-CAF_TEST(a pause lasts while it is repeated and ends by itself) {
+CAF_TEST(a pause lasts while it is renewed and then expires) {
   led_world x;
   x.fill({}, 600 * mib);
   for (auto i = 0; i < 5; ++i) {
@@ -517,7 +517,7 @@ CAF_TEST(a pause lasts while it is repeated and ends by itself) {
   }
   CAF_REQUIRE_EQUAL(x.core.blocked().size(), 1u);
   CAF_CHECK(x.core.blocked()[0].text.find("backup") != std::string::npos);
-  x.core.leads(raft_term{2});
+  x.core.set_leader_term(raft_term{2});
   CAF_CHECK(x.core.blocked().empty());
   x.end(x.run(12s));
   CAF_CHECK(!x.map().paused);

@@ -40,7 +40,7 @@ inline std::string describe_request(const node_request& request) {
   if (std::holds_alternative<leader_load_request>(request))
     return "probe";
   const auto& group = std::get<group_request>(request);
-  if (!group.has_goal)
+  if (!group.has_target)
     return "look " + to_string(group.partition);
   return to_string(group.partition) + ": " + text_of(group.voters)
          + (group.learners.empty() ? "" : " + " + text_of(group.learners));
@@ -71,7 +71,7 @@ public:
 
   void lead(std::uint64_t term = 1) {
     show();
-    core.leads(raft_term{term});
+    core.set_leader_term(raft_term{term});
   }
 
   void pass(time_span time) {
@@ -96,10 +96,10 @@ public:
         auto known = believed.find(x.id);
         view->nodes.push_back(known != believed.end() ? known->second : node_liveness{x.id, liveness::alive, 0, {}});
       }
-    core.believes(view);
+    core.set_liveness(view);
   }
 
-  /// Returns the new requests, separated by commas, and stores them for answers. Without `shows_probes`, direct
+  /// Returns the new requests, separated by commas, and stores them for responses. Without `shows_probes`, direct
   /// requests to dead nodes time out at once.
   std::string asked() {
     std::string result;
@@ -107,7 +107,7 @@ public:
     for (std::size_t i = 0; i < all.size(); ++i) {
       auto x = all[i];
       if (!shows_probes && std::holds_alternative<leader_load_request>(x.what)) {
-        core.answered(x.number, load_report{status::proposal_timeout, {}, "r", false, {}});
+        core.on_response(x.number, load_report{status::proposal_timeout, {}, "r", false, {}});
         for (auto& more : core.take_requests())
           all.push_back(std::move(more));
         continue;
@@ -119,8 +119,8 @@ public:
     return result;
   }
 
-  /// Returns the oldest open request with a text that begins with `begin`.
-  duty_request take(const std::string& begin) {
+  /// Returns the oldest pending request with a text that begins with `begin`.
+  task_request take(const std::string& begin) {
     auto found = std::ranges::find_if(open, [&](const auto& x) { return describe_request(x.what).starts_with(begin); });
     CAF_REQUIRE(found != open.end());
     auto result = std::move(*found);
@@ -128,12 +128,12 @@ public:
     return result;
   }
 
-  void refuse(const std::string& begin, status code = status::node_is_not_leader) {
+  void reject(const std::string& begin, status code = status::node_is_not_leader) {
     auto x = take(begin);
     if (std::holds_alternative<control_proposal>(x.what))
-      core.answered(x.number, control_result{code, {}, {}, "r"});
+      core.on_response(x.number, control_result{code, {}, {}, "r"});
     else
-      core.answered(x.number, group_report{code, {}, "r", false, {}, {}, {}});
+      core.on_response(x.number, group_report{code, {}, "r", false, {}, {}, {}});
   }
 
   /// Carries out a request: changes the group or the roster.
@@ -181,7 +181,7 @@ public:
 
   map_story story;
   roster_manager core;
-  std::vector<duty_request> open;
+  std::vector<task_request> open;
   std::map<partition_id, group> groups;
   std::map<std::pair<raft_id, partition_id>, std::uint64_t> lag; ///< Missing entries. Not listed: 0.
   std::set<std::pair<raft_id, partition_id>> unknown;            ///< Nodes that the leader has not heard of.
@@ -196,18 +196,18 @@ private:
     return options;
   }
 
-  void grant(const duty_request& request) {
+  void grant(const task_request& request) {
     if (const auto* proposal = std::get_if<control_proposal>(&request.what)) {
       auto outcome = story.commit(*decode_map_command(proposal->payload));
-      core.answered(request.number, control_result{outcome.code, log_index{story.index}, {}, outcome.reason});
+      core.on_response(request.number, control_result{outcome.code, log_index{story.index}, {}, outcome.reason});
       show();
       return;
     }
     const auto& goal = std::get<group_request>(request.what);
     auto& members = groups[goal.partition];
-    if (goal.has_goal)
+    if (goal.has_target)
       members = {goal.voters, goal.learners};
-    core.answered(request.number, report_of(goal.partition, members));
+    core.on_response(request.number, report_of(goal.partition, members));
   }
 
   group_report report_of(partition_id id, const group& reporter) const {

@@ -10,7 +10,7 @@ namespace kommander::test {
 namespace {
 
 constexpr std::uint64_t step_milliseconds = 5;
-constexpr std::uint64_t answer_steps = 300; ///< Time after which a request without an answer fails.
+constexpr std::uint64_t response_steps = 300; ///< Time after which a request without a response fails.
 constexpr std::uint64_t late_steps = 400;
 constexpr std::size_t partitions_wanted = 12;
 constexpr std::uint64_t rest_steps = 40'000;
@@ -145,7 +145,7 @@ void model_cluster::tell(raft_id id, std::optional<raft_term> term) {
       y.view = known;
       y.core->map(system_.history()[known - 1]);
     }
-    y.core->leads(term);
+    y.core->set_leader_term(term);
   });
 }
 
@@ -160,35 +160,35 @@ void model_cluster::step_node(raft_id id) {
     send(id, y);
 }
 
-void model_cluster::send(raft_id from, const duty_request& request) {
+void model_cluster::send(raft_id from, const task_request& request) {
   auto life = of(from).life;
   later([this, from, life, request] { arrive(from, life, request); });
-  at(now_ + answer_steps, [this, from, life, request] {
+  at(now_ + response_steps, [this, from, life, request] {
     auto& y = of(from);
     if (!y.core || y.life != life)
       return;
     if (std::holds_alternative<range_export>(request.what))
-      y.core->answered(request.number, range_part{status::proposal_timeout, {}, {}, {}, {}, {}, false});
+      y.core->on_response(request.number, range_part{status::proposal_timeout, {}, {}, {}, {}, {}, false});
     else
-      y.core->answered(request.number, control_result{status::proposal_timeout, {}, {}, {}});
+      y.core->on_response(request.number, control_result{status::proposal_timeout, {}, {}, {}});
   });
 }
 
-template <class Answer>
-void model_cluster::answer(raft_id to, std::uint64_t life, std::uint64_t number, const Answer& reply) {
+template <class Response>
+void model_cluster::respond(raft_id to, std::uint64_t life, std::uint64_t number, const Response& reply) {
   later([=, this] {
     if (auto& y = of(to); y.core && y.life == life)
-      y.core->answered(number, reply);
+      y.core->on_response(number, reply);
   });
 }
 
-void model_cluster::arrive(raft_id from, std::uint64_t life, const duty_request& request) {
+void model_cluster::arrive(raft_id from, std::uint64_t life, const task_request& request) {
   if (const auto* what = std::get_if<range_export>(&request.what)) {
     auto found = partitions_.find(what->what.source);
     auto part = found != partitions_.end() ? found->second->export_range(*what, random_) : range_part{};
     if (found == partitions_.end())
       part.code = status::unknown_partition;
-    answer(from, life, request.number, part);
+    respond(from, life, request.number, part);
     return;
   }
   const auto& what = std::get<control_proposal>(request.what);
@@ -197,12 +197,12 @@ void model_cluster::arrive(raft_id from, std::uint64_t life, const duty_request&
     constexpr std::array transient{status::node_is_not_leader, status::restore_in_progress, status::errored,
                                    status::proposal_queue_full};
     auto code = log == nullptr ? status::unknown_partition : transient[random_.below(transient.size())];
-    answer(from, life, request.number, control_result{code, {}, {}, "there is no leader"});
+    respond(from, life, request.number, control_result{code, {}, {}, "there is no leader"});
     return;
   }
   model_entry entry;
   entry.control = what.payload;
-  entry.answer = [this, from, life, number = request.number](const auto& y) { answer(from, life, number, y); };
+  entry.respond = [this, from, life, number = request.number](const auto& y) { respond(from, life, number, y); };
   log->append(std::move(entry));
 }
 
@@ -265,13 +265,13 @@ void model_cluster::operation_changed(const partition_map& map, const operation_
       for (const auto& [id, key_hash] : source->content())
         removed_.insert(id);
     else if (operation.application_moves_data)
-      partitions_.at(operation.target)->receive(source->part_of(moving_of(operation)));
+      partitions_.at(operation.target)->receive(source->part_of(moving_state_of(operation)));
   }
   if (!is_over(operation.phase) || !ended_.insert(operation.id).second)
     return;
   ++report_.counts[std::string{to_string(operation.kind)} + (operation.routed ? "" : " unrouted") + " "
                    + std::string{to_string(operation.phase)}];
-  if (operation.reason.find("goes on here") != std::string::npos
+  if (operation.reason.find("is in progress here") != std::string::npos
       || operation.reason.find("owns nothing yet") != std::string::npos)
     fail("operation " + to_string(operation.id) + " of version " + to_string(map.version)
          + " has found another: " + operation.reason);
@@ -318,18 +318,18 @@ void model_cluster::write_arrives(write_id id, partition_id where, std::uint32_t
   auto found = partitions_.find(where);
   if (found == partitions_.end() || !found->second->is_ready())
     return;
-  if (found->second->refusal(key_hash, expected)) {
-    ++report_.counts["writes refused"];
+  if (found->second->rejection(key_hash, expected)) {
+    ++report_.counts["writes rejected"];
     return;
   }
-  // An unrouted split moves data without their keys. Only a session could then refuse a second copy of a write.
+  // An unrouted split moves data without their keys. Only a session could then reject a second copy of a write.
   auto has_moved = [id](const auto& x) { return !x.second->routed() && x.second->content().contains(id); };
   if (std::ranges::any_of(partitions_, has_moved))
     return;
   model_entry entry;
   entry.write = id;
   entry.key_hash = key_hash;
-  entry.answer = [this, id](const auto&) { acknowledged_.insert(id); };
+  entry.respond = [this, id](const auto&) { acknowledged_.insert(id); };
   found->second->append(std::move(entry));
 }
 

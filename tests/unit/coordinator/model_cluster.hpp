@@ -37,7 +37,7 @@ private:
     std::unique_ptr<split_merge_driver> core; ///< Null: the node is down.
     std::uint64_t life = 0;
     std::size_t view = 0;        ///< Number of maps that it has seen.
-    std::uint64_t news_from = 0; ///< Step of the next news about leadership, at the earliest. They arrive in order.
+    std::uint64_t news_from = 0; ///< Step of the next leadership update, at the earliest. They arrive in order.
   };
 
   // -- time and messages --------------------------------------------------------------------------------------------
@@ -60,10 +60,10 @@ private:
   void tell_leadership();
   void tell(raft_id id, std::optional<raft_term> term);
   void step_node(raft_id id);
-  void send(raft_id from, const duty_request& request);
-  void arrive(raft_id from, std::uint64_t life, const duty_request& request);
-  template <class Answer>
-  void answer(raft_id to, std::uint64_t life, std::uint64_t number, const Answer& reply);
+  void send(raft_id from, const task_request& request);
+  void arrive(raft_id from, std::uint64_t life, const task_request& request);
+  template <class Response>
+  void respond(raft_id to, std::uint64_t life, std::uint64_t number, const Response& reply);
 
   // -- logs ---------------------------------------------------------------------------------------------------------
 

@@ -40,9 +40,9 @@ void model_log::progress(random_source& random) {
     auto& x = entries_[applied_++];
     auto result = apply(log_index{applied_}, x);
     result.leader = leader_;
-    if (x.answer && x.term == term_) // another leader does not know the callers
-      x.answer(result);
-    x.answer = {};
+    if (x.respond && x.term == term_) // another leader does not know the callers
+      x.respond(result);
+    x.respond = {};
     has_changed = true;
   }
 }
@@ -84,7 +84,7 @@ void model_partition::forget_foreseen() {
 control_result model_partition::apply(log_index index, const model_entry& added) {
   if (added.write != 0) {
     // The leader has checked it against the same log before it appended it.
-    if (auto why = ownership_.refusal(added.key_hash, ownership_.current()))
+    if (auto why = ownership_.rejection(added.key_hash, ownership_.current()))
       wrong = "partition " + to_string(id()) + " applies a write that is not its own: " + *why;
     content_[added.write] = added.key_hash;
     return {status::success, index, {}, {}};
@@ -140,28 +140,28 @@ std::map<write_id, std::uint32_t> model_partition::part_of(const moving_state& w
 }
 
 range_part model_partition::export_range(const range_export& question, random_source& random) {
-  auto refused = [&](status code, std::string why) {
+  auto rejected = [&](status code, std::string why) {
     return range_part{code, leader(), std::move(why), {}, {}, {}, false};
   };
   if (!is_ready() || !ownership_.may_export(question.what))
-    return refused(status::restore_in_progress, "the operation does not go on here");
+    return rejected(status::restore_in_progress, "the operation does not go on here");
   auto is_fenced = ownership_.fence().has_value();
   if (!is_fenced && term().value() % 3 == 0) // some leaders have a state machine that needs the fence first
     return {status::success, leader(), {}, {}, {}, {}, false, true};
-  if (export_ && (!export_->lives(term(), ownership_) || random.chance(0.01)))
+  if (export_ && (!export_->is_valid_in(term(), ownership_) || random.chance(0.01)))
     export_.reset();
-  if (export_ ? export_->yields_to(question) : question.cursor.empty()) {
+  if (export_ ? export_->is_superseded_by(question) : question.cursor.empty()) {
     export_.emplace(question, term(), ++exports_, 0);
     exported_.clear();
   }
-  auto turn = export_ ? export_->turn_of(question) : export_core::turn::lost;
-  if (turn == export_core::turn::lost) {
+  auto turn = export_ ? export_->classify(question) : export_core::action::lost;
+  if (turn == export_core::action::lost) {
     ++exports_lost;
-    return refused(random.chance(0.5) ? status::errored : status::partition_moved, "the export is lost");
+    return rejected(random.chance(0.5) ? status::errored : status::partition_moved, "the export is lost");
   }
-  if (turn == export_core::turn::again)
+  if (turn == export_core::action::again)
     return export_->part();
-  export_->ask(is_fenced, {});
+  export_->begin_part(is_fenced, {});
   auto rest = part_of(question.what);
   std::erase_if(rest, [this](const auto& each) { return exported_.contains(each.first); });
   std::string data;
@@ -171,7 +171,7 @@ range_part model_partition::export_range(const range_export& question, random_so
     out.put_varint(rest.begin()->first);
     out.put_varint(rest.begin()->second);
   }
-  auto& part = export_->answered(bytes{std::move(data)}, bytes{"next"}, rest.size() <= (is_fenced ? 0 : 3));
+  auto& part = export_->complete_part(bytes{std::move(data)}, bytes{"next"}, rest.size() <= (is_fenced ? 0 : 3));
   if (part.last)
     part.library = bytes::copy("sessions of attempt " + std::to_string(question.attempt));
   return part;

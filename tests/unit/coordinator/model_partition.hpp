@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "actors/partition/export_core.hpp"
+#include "actors/partition/snapshot/export_core.hpp"
 #include "actors/peers/node_request.hpp"
 #include "actors/replicated/map_state.hpp"
 #include "actors/replicated/ownership.hpp"
@@ -28,7 +28,7 @@ struct model_entry {
   bytes control;      ///< Empty: a write, or the entry that begins a term.
   write_id write = 0; ///< 0: none.
   std::uint32_t key_hash = any_key;
-  std::function<void(const control_result&)> answer;
+  std::function<void(const control_result&)> respond;
   raft_term term;
 };
 
@@ -128,9 +128,9 @@ public:
       ownership_{birth},
       foreseen_{birth} {}
 
-  /// Returns the reason to refuse a write after the last appended entry. Unset: none.
-  [[nodiscard]] std::optional<std::string> refusal(std::uint32_t key_hash, generation expected) const {
-    return foreseen_.refusal(key_hash, expected);
+  /// Returns the reason to reject a write after the last appended entry. Unset: none.
+  [[nodiscard]] std::optional<std::string> rejection(std::uint32_t key_hash, generation expected) const {
+    return foreseen_.rejection(key_hash, expected);
   }
 
   /// True if the partition accepts a write, after the last applied or the last appended entry.

@@ -11,7 +11,7 @@ namespace kommander::test {
 namespace {
 
 constexpr auto step_time = std::chrono::milliseconds{10};
-constexpr std::uint64_t answer_steps_max = 100; ///< Time after which a request without an answer fails.
+constexpr std::uint64_t response_steps_max = 100; ///< Time after which a request without a response fails.
 constexpr std::uint64_t late_steps_max = 600;
 constexpr std::uint64_t rest_steps_max = 20'000;
 constexpr std::uint64_t close_enough = 10;
@@ -140,7 +140,7 @@ void model_roster::start(raft_id id) {
   x.places = std::make_unique<placement_core>(places);
   x.places->tick(time());
   ++x.life;
-  if (told_leader_ == id) { // in its last life
+  if (told_leader_ == id) { // in its previous incarnation
     told_leader_ = {};
     told_term_ = 0;
   }
@@ -179,7 +179,7 @@ void model_roster::step_node(raft_id id) {
     send(id, request, false);
   for (const auto& request : x.places->take_requests())
     send(id, request, true);
-  if (x.core->requests_under_way() > options_.requests_max)
+  if (x.core->requests_in_flight() > options_.requests_max)
     fail("more requests are under way than there may be");
   if (faulty_ && random_.chance(crashes_))
     crash(id);
@@ -200,8 +200,8 @@ void model_roster::look_around(raft_id id, model_node& host) {
       belief = {member.id, state, 0, time()};
     view->nodes.push_back(belief);
   }
-  host.core->believes(view);
-  host.places->believes(view);
+  host.core->set_liveness(view);
+  host.places->set_liveness(view);
 }
 
 /// The leader of partition 0 learns late that it leads, and even later that another node leads.
@@ -225,25 +225,25 @@ void model_roster::tell(raft_id id, std::optional<raft_term> term) {
       return;
     for (; term && y.seen < known; ++y.seen) // it has applied all that was there when it began to lead
       show(y, y.seen);
-    y.core->leads(term);
-    y.places->leads(term);
+    y.core->set_leader_term(term);
+    y.places->set_leader_term(term);
     report_.counts["leaders"] += term ? 1 : 0;
   });
 }
 
-void model_roster::send(raft_id from, const duty_request& request, bool places) {
+void model_roster::send(raft_id from, const task_request& request, bool places) {
   caller me{from, nodes_[from].life, request.number, places};
   if (const auto* group = std::get_if<group_request>(&request.what); group != nullptr && !places)
-    if (group->has_goal && (group->voters.empty() || group->voters.size() > members_max))
+    if (group->has_target && (group->voters.empty() || group->voters.size() > members_max))
       fail("a group is asked for no voters, or for too many");
-  if (request.of)
-    later([=, this] { // every live node answers
-      if (auto asked = nodes_.find(request.of); asked != nodes_.end() && asked->second.core)
-        answer(me, load_report{status::success, request.of, {}, false, {}});
+  if (request.target)
+    later([=, this] { // every live node responds
+      if (auto asked = nodes_.find(request.target); asked != nodes_.end() && asked->second.core)
+        respond(me, load_report{status::success, request.target, {}, false, {}});
     });
   else
     later([=, this] { arrive(me, request.what); });
-  at(now_ + answer_steps_max, [=, this] {
+  at(now_ + response_steps_max, [=, this] {
     if (std::holds_alternative<group_request>(request.what))
       deliver(me, group_report{status::proposal_timeout, {}, "", false, {}, {}, {}});
     else if (std::holds_alternative<leader_load_request>(request.what))
@@ -266,7 +266,7 @@ void model_roster::arrive(const caller& from, const node_request& request) {
     return;
   }
   if (!groups_[system_partition].leader) {
-    answer(from, control_result{status::node_is_not_leader, {}, {}, "there is no leader"});
+    respond(from, control_result{status::node_is_not_leader, {}, {}, "there is no leader"});
     return;
   }
   auto outcome = apply(*command);
@@ -274,23 +274,23 @@ void model_roster::arrive(const caller& from, const node_request& request) {
     applied(*step);
   if (outcome.changed && move != nullptr)
     applied(*move);
-  answer(from, control_result{outcome.code, log_index{index_}, {}, outcome.reason});
+  respond(from, control_result{outcome.code, log_index{index_}, {}, outcome.reason});
 }
 
-template <class Answer>
-void model_roster::answer(const caller& to, const Answer& reply) {
+template <class Response>
+void model_roster::respond(const caller& to, const Response& reply) {
   later([=, this] { deliver(to, reply); });
 }
 
-template <class Answer>
-void model_roster::deliver(const caller& to, const Answer& reply) {
+template <class Response>
+void model_roster::deliver(const caller& to, const Response& reply) {
   auto& node = nodes_[to.node];
   if (!node.core || node.life != to.life)
     return;
-  if constexpr (!std::is_same_v<Answer, load_report>)
+  if constexpr (!std::is_same_v<Response, load_report>)
     if (to.places)
-      return node.places->answered(to.number, reply);
-  node.core->answered(to.number, reply);
+      return node.places->on_response(to.number, reply);
+  node.core->on_response(to.number, reply);
 }
 
 // -- logs -----------------------------------------------------------------------------------------------------------
@@ -323,7 +323,7 @@ void model_roster::applied(const member_change& change) {
     if (const auto* p = state_.map().find(id); p != nullptr && p->placement.is_placed())
       continue;
     auto found = y.close_at.find(change.node);
-    auto lately = now_ - std::min(now_, late_steps_max + 2 * answer_steps_max);
+    auto lately = now_ - std::min(now_, late_steps_max + 2 * response_steps_max);
     auto was_close = y.leader == change.node || (found != y.close_at.end() && found->second >= lately);
     if (!was_close && y.created < lately) // a leader may not have known of a newer one
       fail("node " + to_string(change.node) + " is promoted, and has not caught up in partition " + to_string(id));
@@ -340,7 +340,7 @@ void model_roster::applied(const map_place& move) {
     return;
   for (auto node : where.replicas) {
     auto found = y.close_at.find(node);
-    auto lately = now_ - std::min(now_, late_steps_max + 2 * answer_steps_max);
+    auto lately = now_ - std::min(now_, late_steps_max + 2 * response_steps_max);
     if (!holds(where.former, node) && y.leader != node && (found == y.close_at.end() || found->second < lately))
       fail("node " + to_string(node) + " is to vote in partition " + to_string(move.partition)
            + ", and has not caught up");
@@ -349,25 +349,25 @@ void model_roster::applied(const map_place& move) {
 
 void model_roster::ask(const caller& from, const group_request& request) {
   auto found = groups_.find(request.partition);
-  auto refuse = [&](status code) { answer(from, group_report{code, {}, "", false, {}, {}, {}}); };
+  auto reject = [&](status code) { respond(from, group_report{code, {}, "", false, {}, {}, {}}); };
   if (found == groups_.end())
-    return refuse(status::unknown_partition);
+    return reject(status::unknown_partition);
   auto& group = found->second;
   if (!group.leader)
-    return refuse(status::node_is_not_leader);
-  if (!request.has_goal)
-    return answer(from, report_of(group));
+    return reject(status::node_is_not_leader);
+  if (!request.has_target)
+    return respond(from, report_of(group));
   if (request.placed < group.followed_placement || (!request.placed && request.version < group.followed)) {
     ++report_.counts["late goals"];
-    return refuse(status::stale_membership);
+    return reject(status::stale_membership);
   }
   group.followed = std::max(group.followed, request.version);
   group.followed_placement = request.placed;
   config goal{request.voters, request.learners};
   if (group.next && *group.next != goal)
-    return refuse(status::active_proposal);
+    return reject(status::active_proposal);
   if (!group.next && group.now == goal)
-    return answer(from, report_of(group));
+    return respond(from, report_of(group));
   if (!group.next) {
     group.next = goal;
     group.next_from = now_ + random_.between(1, 20);
@@ -424,7 +424,7 @@ void model_roster::step_lags(model_group& group) {
 void model_roster::end_change(model_group& group) {
   group.now = *std::exchange(group.next, std::nullopt);
   for (const auto& y : std::exchange(group.waiting, {}))
-    answer(y, report_of(group));
+    respond(y, report_of(group));
   if (!holds(group.now.voters, group.leader))
     depose(group);
 }
@@ -433,7 +433,7 @@ void model_roster::end_change(model_group& group) {
 void model_roster::depose(model_group& group) {
   group.leader = {};
   for (const auto& y : std::exchange(group.waiting, {}))
-    answer(y, group_report{status::proposal_timeout, {}, "", false, {}, {}, {}});
+    respond(y, group_report{status::proposal_timeout, {}, "", false, {}, {}, {}});
   if (random_.chance(0.5))
     group.next.reset();
 }
@@ -518,7 +518,7 @@ bool model_roster::rests() const {
   auto is_reached = [&](const auto& x) {
     const auto* known = state_.map().find(x.first);
     auto is_placed = known != nullptr && known->placement.is_placed();
-    auto wanted = known != nullptr ? replicas_wanted(state_.map(), known->placement, goal.voters.size()) : 0;
+    auto wanted = known != nullptr ? target_replica_count(state_.map(), known->placement, goal.voters.size()) : 0;
     if (x.second.next || is_placed != (wanted > 0))
       return false;
     return is_placed ? known->placement.phase == placement_phase::settled && known->placement.replicas.size() == wanted

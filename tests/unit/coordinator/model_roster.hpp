@@ -41,7 +41,7 @@ private:
     std::unique_ptr<placement_core> places;
     std::uint64_t life = 0;
     std::size_t seen = 0;        ///< Number of maps that it has seen.
-    std::uint64_t news_from = 0; ///< Step of the next news about leadership, at the earliest. They arrive in order.
+    std::uint64_t news_from = 0; ///< Step of the next leadership update, at the earliest. They arrive in order.
     std::map<raft_id, node_liveness> beliefs;
   };
 
@@ -86,13 +86,13 @@ private:
   void look_around(raft_id id, model_node& host);
   void tell_leadership();
   void tell(raft_id id, std::optional<raft_term> term);
-  void send(raft_id from, const duty_request& request, bool places);
+  void send(raft_id from, const task_request& request, bool places);
   void show(model_node& host, std::size_t map);
   void arrive(const caller& from, const node_request& request);
-  template <class Answer>
-  void answer(const caller& to, const Answer& reply);
-  template <class Answer>
-  void deliver(const caller& to, const Answer& reply);
+  template <class Response>
+  void respond(const caller& to, const Response& reply);
+  template <class Response>
+  void deliver(const caller& to, const Response& reply);
 
   // -- logs --
   map_outcome apply(const map_command& command);

@@ -44,7 +44,7 @@ public:
 
   void lead(std::uint64_t term = 1) {
     show();
-    core.leads(raft_term{term});
+    core.set_leader_term(raft_term{term});
   }
 
   void pass(time_span time) {
@@ -58,10 +58,10 @@ public:
     for (const auto& [node, known] : states)
       if (node != raft_id{1})
         view->nodes.push_back({node, known, 0, {}});
-    core.believes(view);
+    core.set_liveness(view);
   }
 
-  /// Returns the new requests as text, separated by commas, and stores them for answers.
+  /// Returns the new requests as text, separated by commas, and stores them for responses.
   std::string asked() {
     std::string result;
     for (auto& x : core.take_requests()) {
@@ -71,7 +71,7 @@ public:
     return result;
   }
 
-  duty_request take(const std::string& text) {
+  task_request take(const std::string& text) {
     auto found = std::ranges::find_if(open, [&](const auto& x) { return describe_step(x.what) == text; });
     CAF_REQUIRE(found != open.end());
     auto result = std::move(*found);
@@ -86,31 +86,31 @@ public:
     group_report report{status::success, goal.voters.front(), {}, true, goal.voters, goal.learners, {}};
     for (auto id : goal.learners)
       report.peers.push_back({id, lag, known});
-    core.answered(x.number, report);
+    core.on_response(x.number, report);
   }
 
-  /// Commits the proposed step, answers it, and shows the new map.
+  /// Commits the proposed step, responds to it, and shows the new map.
   void accepted(const std::string& text) {
     auto x = take(text);
     auto command = decode_map_command(std::get<control_proposal>(x.what).payload);
     CAF_CHECK_EQUAL(story.word(*command), "changed");
-    core.answered(x.number, control_result{status::success, log_index{story.index}, {}, {}});
+    core.on_response(x.number, control_result{status::success, log_index{story.index}, {}, {}});
     show();
   }
 
-  void refused(const std::string& text, status code = status::node_is_not_leader) {
+  void rejected(const std::string& text, status code = status::node_is_not_leader) {
     auto x = take(text);
     if (std::holds_alternative<group_request>(x.what))
-      core.answered(x.number, group_report{code, {}, "r", false, {}, {}, {}});
+      core.on_response(x.number, group_report{code, {}, "r", false, {}, {}, {}});
     else
-      core.answered(x.number, control_result{code, {}, {}, "r"});
+      core.on_response(x.number, control_result{code, {}, {}, "r"});
   }
 
   map_story story;
   placement_core core;
   time_point now{seconds{1000}};
   std::map<raft_id, liveness> states;
-  std::vector<duty_request> open;
+  std::vector<task_request> open;
 
 private:
   static placement_options with_self(placement_options x) {
@@ -142,7 +142,7 @@ CAF_TEST(each leader checks each settled group once) {
   x.pass(seconds{100});
   CAF_CHECK_EQUAL(x.asked(), "");
   CAF_CHECK(!x.core.due());
-  x.core.leads(std::nullopt);
+  x.core.set_leader_term(std::nullopt);
   x.lead(2);
   CAF_CHECK_EQUAL(x.asked(), "1: 1 2, 2: 1 3");
 }
@@ -151,7 +151,7 @@ CAF_TEST(a group with other members is asked again) {
   stage x{3, 1, 2, {{.enable_replica_balancer = false}}};
   x.lead();
   CAF_CHECK_EQUAL(x.asked(), "1: 1 2");
-  x.refused("1: 1 2");
+  x.rejected("1: 1 2");
   CAF_CHECK_EQUAL(x.asked(), "");
   CAF_REQUIRE(x.core.due().has_value());
   x.pass(*x.core.due() - x.now);
@@ -202,7 +202,7 @@ CAF_TEST(a new leader continues each phase) {
   }
 }
 
-CAF_TEST(answers to an earlier step have no effect) {
+CAF_TEST(responses to an earlier step have no effect) {
   stage x{4, 1, 2, {{.enable_replica_balancer = false}}};
   x.lead();
   CAF_CHECK_EQUAL(x.asked(), "1: 1 2");
@@ -214,14 +214,14 @@ CAF_TEST(answers to an earlier step have no effect) {
   CAF_CHECK_EQUAL(x.asked(), "1 switching");
 }
 
-CAF_TEST(a refused step is proposed again after another check of the group) {
+CAF_TEST(a rejected step is proposed again after another check of the group) {
   stage x{4, 1, 2, {{.enable_replica_balancer = false}}};
   x.story.commit(moving(x, 1, ids({2, 4})));
   x.lead();
   x.asked();
   x.reached("1: 1 2 + 4");
   CAF_CHECK_EQUAL(x.asked(), "1 switching");
-  x.refused("1 switching");
+  x.rejected("1 switching");
   CAF_CHECK_EQUAL(x.asked(), "");
   x.pass(seconds{1});
   CAF_CHECK_EQUAL(x.asked(), "1: 1 2 + 4");
@@ -263,7 +263,7 @@ CAF_TEST(no group is asked for leaving members) {
       CAF_CHECK(std::ranges::find(group->voters, raft_id{2}) == group->voters.end());
 }
 
-CAF_TEST(a refused plan is made again) {
+CAF_TEST(a rejected plan is made again) {
   stage x{3, 1, 2, {{.enable_replica_balancer = false}}};
   x.lead();
   x.asked();
@@ -271,7 +271,7 @@ CAF_TEST(a refused plan is made again) {
   x.commit(step_of(member_step::leave, 2));
   x.pass(seconds{1});
   CAF_CHECK_EQUAL(x.asked(), "1 adding 1 3");
-  x.refused("1 adding 1 3", status::proposal_timeout);
+  x.rejected("1 adding 1 3", status::proposal_timeout);
   x.pass(seconds{2});
   auto text = x.asked();
   CAF_CHECK_NOT_EQUAL(text.find("1 adding 1 3"), std::string::npos);
@@ -285,12 +285,12 @@ CAF_TEST(a partition that follows the roster is placed although a proposal is lo
   CAF_CHECK_EQUAL(x.asked(), "1 adding 1 2");
   x.commit(joining(7)); // another version of the map comes meanwhile
   CAF_CHECK_EQUAL(x.asked(), "");
-  x.refused("1 adding 1 2", status::proposal_timeout);
+  x.rejected("1 adding 1 2", status::proposal_timeout);
   x.pass(seconds{2});
   x.pass(seconds{2});
   CAF_CHECK_EQUAL(x.asked(), "1 adding 1 2");
   auto lost = x.take("1 adding 1 2");
-  x.core.answered(lost.number, control_result{status::success, log_index{9}, {}, {}}); // without effect
+  x.core.on_response(lost.number, control_result{status::success, log_index{9}, {}, {}}); // without effect
   x.pass(seconds{2});
   x.pass(seconds{2});
   CAF_CHECK_EQUAL(x.asked(), "1 adding 1 2");
@@ -355,7 +355,7 @@ CAF_TEST(with sizes each round of moves needs only a present measurement and no 
     replica_sizes sizes{.version = x.story.state.map().version};
     for (std::uint64_t id = 1; id <= 4; ++id)
       sizes.bytes[partition_id{id}] = id << 30;
-    x.core.measured(sizes);
+    x.core.set_sizes(sizes);
     x.pass(seconds{1});
     return x.asked();
   };

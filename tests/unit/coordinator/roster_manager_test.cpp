@@ -10,7 +10,7 @@ namespace {
 using stage = membership_stage;
 using step = member_step;
 
-/// Returns a cluster without open requests, in which node 4 joins.
+/// Returns a cluster without pending requests, in which node 4 joins.
 stage joined(std::uint64_t partitions = 3, membership_options options = {}) {
   stage x{partitions, 3, options};
   x.lead();
@@ -56,7 +56,7 @@ CAF_TEST(a new leader asks every group once and partition 0 first) {
 
 CAF_TEST(there are no requests before there is a roster) {
   stage x{1};
-  x.core.leads(raft_term{1});
+  x.core.set_leader_term(raft_term{1});
   x.core.map(nullptr);
   x.core.map(std::make_shared<const partition_map>());
   x.pass(seconds{1});
@@ -66,14 +66,14 @@ CAF_TEST(there are no requests before there is a roster) {
   CAF_CHECK_EQUAL(x.asked(), "0: 1 2 3");
 }
 
-CAF_TEST(a group that fails is asked again after pauses that double) {
+CAF_TEST(a failing group is retried with exponential backoff) {
   stage x{1};
   x.lead();
   x.grant_all();
   x.commit(joining(4));
   x.asked();
   for (auto wait : {50, 100, 200, 400, 800, 1000, 1000}) {
-    x.refuse("0");
+    x.reject("0");
     x.pass(milliseconds{wait - 1});
     CAF_CHECK_EQUAL(x.asked(), "");
     x.pass(milliseconds{1});
@@ -81,12 +81,12 @@ CAF_TEST(a group that fails is asked again after pauses that double) {
   }
   x.grant("0");
   CAF_CHECK_EQUAL(x.asked(), "1: 1 2 3 + 4");
-  x.refuse("1", status::proposal_timeout);
-  x.pass(milliseconds{50}); // each group has its own pause
+  x.reject("1", status::proposal_timeout);
+  x.pass(milliseconds{50}); // each group has its own backoff
   CAF_CHECK_EQUAL(x.asked(), "1: 1 2 3 + 4");
 }
 
-CAF_TEST(an answer with other members counts as a failure) {
+CAF_TEST(a response with other members counts as a failure) {
   stage x{1};
   x.lead();
   x.asked();
@@ -96,17 +96,17 @@ CAF_TEST(an answer with other members counts as a failure) {
   other.voters = ids({1, 2});
   learns.learners = ids({4});
   for (const auto& wrong : {joint, other, learns}) {
-    x.core.answered(x.take("0").number, wrong);
+    x.core.on_response(x.take("0").number, wrong);
     CAF_CHECK_EQUAL(x.asked(), "");
     x.pass(seconds{1});
     CAF_CHECK_EQUAL(x.asked(), "0: 1 2 3");
   }
-  x.core.answered(x.take("0").number, control_result{status::success, {}, {}, {}});
+  x.core.on_response(x.take("0").number, control_result{status::success, {}, {}, {}});
   x.pass(seconds{1});
   CAF_CHECK_EQUAL(x.asked(), "0: 1 2 3");
-  x.core.answered(x.take("0").number, good);
+  x.core.on_response(x.take("0").number, good);
   CAF_CHECK_EQUAL(x.asked(), "1: 1 2 3");
-  x.core.answered(77, group_report{}); // an unknown number
+  x.core.on_response(77, group_report{}); // an unknown number
 }
 
 CAF_TEST(a partition that the map has forgotten is not asked) {
@@ -136,10 +136,10 @@ CAF_TEST(a created partition is asked and a removed one is not ) {
   CAF_CHECK_EQUAL(x.asked(), "");
   x.grant("3"); // late
   CAF_CHECK_EQUAL(x.asked(), "");
-  CAF_CHECK_EQUAL(x.core.requests_under_way(), 0u);
+  CAF_CHECK_EQUAL(x.core.requests_in_flight(), 0u);
 }
 
-CAF_TEST(a group gets the new goal after its answer to the old one) {
+CAF_TEST(a group gets the new target after its response to the old one) {
   auto x = joined(1);
   CAF_CHECK_EQUAL(x.asked(), "0: 1 2 3 + 4");
   x.commit(joining(5));
@@ -151,7 +151,7 @@ CAF_TEST(a group gets the new goal after its answer to the old one) {
   CAF_CHECK_EQUAL(x.asked(), "1: 1 2 3 + 4 5");
 }
 
-CAF_TEST(goals name the version of their roster) {
+CAF_TEST(targets name the version of their roster) {
   auto x = joined(1);
   auto version_of = [&](const std::string& what) { return std::get<group_request>(x.take(what).what).version; };
   x.asked();
@@ -192,7 +192,7 @@ CAF_TEST(a node joins) {
   CAF_CHECK_EQUAL(progress_of(x), "");
 }
 
-CAF_TEST(a learner without an answer to the leader is not promoted) {
+CAF_TEST(a learner without a response to the leader is not promoted) {
   auto x = joined();
   x.unknown.insert({raft_id{4}, partition_id{3}});
   CAF_CHECK_EQUAL(x.run(seconds{60}), "");
@@ -216,7 +216,7 @@ CAF_TEST(a group that fails restarts the window too) {
   x.run(milliseconds{2500});
   x.pass(milliseconds{250});
   CAF_CHECK_EQUAL(x.asked(), "0: 1 2 3 + 4, 1: 1 2 3 + 4, 2: 1 2 3 + 4, 3: 1 2 3 + 4");
-  x.refuse("2");
+  x.reject("2");
   CAF_CHECK_EQUAL(progress_of(x), "4 3/4");
   x.grant_all();
   CAF_CHECK_EQUAL(x.run(milliseconds{2900}), "");
@@ -271,7 +271,7 @@ CAF_TEST(a suspected learner is not promoted) {
   CAF_CHECK_EQUAL(x.run(milliseconds{50}), "promote 4");
 }
 
-CAF_TEST(a promotion that is refused is tried again later) {
+CAF_TEST(a promotion that is rejected is retried later) {
   auto x = joined(1);
   x.grant_all();
   x.pass(seconds{3});
@@ -279,15 +279,15 @@ CAF_TEST(a promotion that is refused is tried again later) {
   x.grant("0");
   x.grant("1");
   CAF_CHECK_EQUAL(x.asked(), "promote 4");
-  x.refuse("promote", status::proposal_timeout);
+  x.reject("promote", status::proposal_timeout);
   CAF_CHECK_EQUAL(x.asked(), "");
   x.pass(milliseconds{50});
   CAF_CHECK_EQUAL(x.asked(), "promote 4");
   auto taken = x.take("promote");
-  x.core.answered(taken.number, control_result{status::success, log_index{9}, {}, {}});
+  x.core.on_response(taken.number, control_result{status::success, log_index{9}, {}, {}});
   x.pass(milliseconds{200});
   CAF_CHECK(x.asked().find("promote") == std::string::npos); // the map will show it
-  CAF_CHECK_EQUAL(x.run(seconds{2}), "promote 4");           // or not: then it is repeated
+  CAF_CHECK_EQUAL(x.run(seconds{2}), "promote 4");           // or not: then it is retried
 }
 
 CAF_TEST(a member that stays after all becomes a learner and catches up) {
@@ -319,7 +319,7 @@ CAF_TEST(a node leaves all groups and partition 0 last and then the roster) {
   CAF_CHECK_EQUAL(x.asked(), "");
   x.grant("2");
   CAF_CHECK_EQUAL(x.asked(), "0: 1 2");
-  x.refuse("0");
+  x.reject("0");
   x.pass(milliseconds{50});
   CAF_CHECK_EQUAL(x.asked(), "0: 1 2");
   x.grant("0");
@@ -343,9 +343,9 @@ CAF_TEST(the node that leads partition 0 can leave) {
   x.grant("2");
   CAF_CHECK_EQUAL(x.asked(), "0: 2 3");
   x.groups[partition_id{0}] = {ids({2, 3}), {}};
-  x.core.leads(std::nullopt); // it has left partition 0
+  x.core.set_leader_term(std::nullopt); // it has left partition 0
   CAF_CHECK(!x.core.is_busy());
-  stage next{2}; // node 2, but for the name
+  stage next{2}; // stands in for node 2
   next.story = x.story;
   next.groups = x.groups;
   next.lead(2);
@@ -362,7 +362,7 @@ CAF_TEST(partition 0 accepts joining nodes before it releases leaving ones) {
   x.groups[partition_id{0}].learners.clear(); // that of another leader came in between
   x.grant("look");
   CAF_CHECK_EQUAL(x.asked(), "0: 1 2 3 + 4");
-  x.refuse("0");
+  x.reject("0");
   x.pass(milliseconds{50});
   CAF_CHECK_EQUAL(x.asked(), "0: 1 2 3 + 4");
   x.grant("0");
@@ -387,7 +387,7 @@ CAF_TEST(partition 0 does not add a released node again after the creation of a 
   x.grant("1");
   CAF_CHECK_EQUAL(x.asked(), "0: 1 2");
   x.commit(map_create{});
-  x.refuse("0");
+  x.reject("0");
   x.pass(milliseconds{50});
   CAF_CHECK_EQUAL(x.grant_all(), "2: 1 2, 0: 1 2, remove 3");
 }
@@ -401,7 +401,7 @@ CAF_TEST(partition 0 is not asked to undo the change of another leader) {
   x.groups[partition_id{0}] = {ids({1, 2, 3}), {}};
   x.grant("look");
   CAF_CHECK_EQUAL(x.asked(), "0: 1 2 3 + 4");
-  x.refuse("0", status::stale_membership);
+  x.reject("0", status::stale_membership);
   x.pass(milliseconds{50});
   CAF_CHECK_EQUAL(x.asked(), "0: 1 2 + 4");
   x.grant("0");
@@ -427,7 +427,7 @@ CAF_TEST(a member is removed only from a roster that partition 0 has followed) {
   CAF_CHECK_EQUAL(x.asked(), "remove 3");
   x.commit(joining(2, "rack 2"));
   CAF_CHECK_EQUAL(x.asked(), "0: 1 2");
-  x.refuse("remove", status::stale_membership);
+  x.reject("remove", status::stale_membership);
   x.grant("0");
   CAF_CHECK_EQUAL(x.asked(), "remove 3");
   x.grant("remove");
@@ -471,18 +471,18 @@ CAF_TEST(a node that no longer leads drops all requests and the next leader cont
   auto x = joined();
   x.asked();
   x.grant("0");
-  x.asked(); // the answers are lost
+  x.asked(); // the responses are lost
   x.pass(seconds{100});
   CAF_CHECK_EQUAL(x.asked(), "0: 1 2 3 + 4");
   x.pass(seconds{100});
   CAF_CHECK_EQUAL(x.asked(), "");
   auto lost = x.open;
   x.open.clear();
-  x.core.leads(std::nullopt);
-  CAF_CHECK_EQUAL(x.core.requests_under_way(), 0u);
+  x.core.set_leader_term(std::nullopt);
+  CAF_CHECK_EQUAL(x.core.requests_in_flight(), 0u);
   CAF_CHECK_EQUAL(progress_of(x), "");
   for (const auto& y : lost)
-    x.core.answered(y.number, group_report{status::success, raft_id{1}, {}, true, ids({1, 2, 3}), ids({4}), {}});
+    x.core.on_response(y.number, group_report{status::success, raft_id{1}, {}, true, ids({1, 2, 3}), ids({4}), {}});
   x.pass(seconds{1});
   CAF_CHECK_EQUAL(x.asked(), "");
   x.lead(2);
@@ -500,7 +500,7 @@ CAF_TEST(a new leader restarts the window of a learner) {
 
 // -- bounds ---------------------------------------------------------------------------------------------------------
 
-CAF_TEST(the number of open requests is limited) {
+CAF_TEST(the number of pending requests is limited) {
   membership_options options;
   options.requests_max = 3;
   stage x{9, 3, options};
@@ -510,7 +510,7 @@ CAF_TEST(the number of open requests is limited) {
   CAF_CHECK_EQUAL(x.asked(), "1: 1 2 3, 2: 1 2 3, 3: 1 2 3");
   x.grant("2");
   CAF_CHECK_EQUAL(x.asked(), "4: 1 2 3");
-  CAF_CHECK_EQUAL(x.core.requests_under_way(), 3u);
+  CAF_CHECK_EQUAL(x.core.requests_in_flight(), 3u);
   x.grant_all();
   CAF_CHECK(!x.core.is_busy());
 }
@@ -522,7 +522,7 @@ CAF_TEST(ten thousand partitions are asked in turn) {
   auto settle = [&] {
     for (asked = 0; x.core.is_busy() && asked < 10 * partitions;) {
       x.asked();
-      most = std::max(most, x.core.requests_under_way());
+      most = std::max(most, x.core.requests_in_flight());
       CAF_REQUIRE(!x.open.empty());
       ++asked;
       x.grant(describe_request(x.open.front().what));
@@ -544,7 +544,7 @@ CAF_TEST(ten thousand partitions are asked in turn) {
   auto waited = std::chrono::duration_cast<milliseconds>(x.now - begun);
   CAF_MESSAGE(x.sent << " requests in " << waited.count() << " ms until the promotion, with it carried out");
   auto bound = 3 * partitions + 64 * static_cast<std::size_t>(waited / milliseconds{50});
-  CAF_CHECK(x.sent < bound); // the goals, and 64 questions each 50 ms
+  CAF_CHECK(x.sent < bound); // the targets, and 64 requests each 50 ms
   CAF_CHECK(!x.core.is_busy());
   x.commit(step_of(step::leave, 2));
   CAF_CHECK_EQUAL(x.run(seconds{1}), "remove 2");

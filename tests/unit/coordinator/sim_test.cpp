@@ -33,7 +33,7 @@ CAF_TEST(each operation ends and each write is in one partition) {
   for (const auto* what :
        {"split done", "split cancelled", "split failed", "split unrouted done", "merge done", "merge cancelled",
         "merge failed", "merge unrouted done", "remove done", "remove unrouted done", "create done",
-        "create unrouted done", "exports lost", "crashes", "writes refused", "writes acknowledged"})
+        "create unrouted done", "exports lost", "crashes", "writes rejected", "writes acknowledged"})
     if (count >= seeds_of(300) && counts[what] < seeds_of(10))
       CAF_ERROR("too few: " << what);
   CAF_CHECK_EQUAL(failures, 0u);

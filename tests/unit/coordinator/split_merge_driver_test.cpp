@@ -13,11 +13,11 @@ stage copying_split(const coordinator_options& options = {}) {
   x.fencing(x.story.split(1, 1000)); // operation 2, target 2
   x.lead();
   x.asked();
-  x.answer("fence");
+  x.respond("fence");
   return x;
 }
 
-/// Returns a split of partition 1 with an open request for the first part, and without a fence.
+/// Returns a split of partition 1 with a pending request for the first part, and without a fence.
 stage unfenced_split() {
   stage x{1};
   x.story.split(1, 1000);
@@ -26,7 +26,7 @@ stage unfenced_split() {
   return x;
 }
 
-std::uint64_t attempt_of(const duty_request& x) {
+std::uint64_t attempt_of(const task_request& x) {
   return std::get<range_export>(x.what).attempt;
 }
 
@@ -41,11 +41,11 @@ CAF_TEST(the leader of a new cluster asks for the first map until there is one) 
   split_merge_driver core{options};
   core.tick(time_point{seconds{1}});
   CAF_CHECK(core.take_requests().empty() && !core.is_busy());
-  core.leads(raft_term{1});
+  core.set_leader_term(raft_term{1});
   auto asked = core.take_requests();
   CAF_REQUIRE_EQUAL(asked.size(), 1u);
   CAF_CHECK_EQUAL(describe(asked[0].what), "initialize 3 of 3");
-  core.answered(asked[0].number, control_result{status::proposal_timeout, {}, {}, {}});
+  core.on_response(asked[0].number, control_result{status::proposal_timeout, {}, {}, {}});
   CAF_CHECK(core.take_requests().empty());
   core.tick(time_point{milliseconds{1050}});
   CAF_CHECK_EQUAL(core.take_requests().size(), 1u);
@@ -58,7 +58,7 @@ CAF_TEST(the leader of a new cluster asks for the first map until there is one) 
 CAF_TEST(a node without initial members waits for the map) {
   split_merge_driver core{{}};
   core.tick(time_point{seconds{1}});
-  core.leads(raft_term{1});
+  core.set_leader_term(raft_term{1});
   CAF_CHECK(core.take_requests().empty() && !core.is_busy());
   core.map(std::make_shared<const partition_map>());
   core.tick(time_point{seconds{5}});
@@ -78,24 +78,24 @@ CAF_TEST(a split is copied fenced committed activated and released) {
   x.give("abc", "3");
   CAF_CHECK_EQUAL(x.asked(), "import 2 #0 +0 \"abc\", export 1 @3");
   x.give_and_want_fence("d", "4");
-  x.answer("import");
+  x.respond("import");
   CAF_CHECK_EQUAL(x.asked(), "import 2 #1 +3 \"d\""); // the fence waits for it
-  x.answer("import");
+  x.respond("import");
   CAF_CHECK_EQUAL(x.asked(), "advance 2 copying > fencing");
   x.advance();
   CAF_CHECK_EQUAL(x.asked(), "fence 1 g2");
-  x.answer("fence");
+  x.respond("fence");
   CAF_CHECK_EQUAL(x.asked(), "export 1 @4");
   CAF_CHECK_EQUAL(attempt_of(x.open.back()), attempt);
   x.give("e", "", "sessions");
   CAF_CHECK_EQUAL(x.asked(), "import 2 #2 +4 \"e\" with library last");
-  x.answer("import");
+  x.respond("import");
   CAF_CHECK_EQUAL(x.asked(), "advance 2 fencing > committed");
   x.advance();
   CAF_CHECK_EQUAL(x.asked(), "activate 2 g2");
-  x.answer("activate");
+  x.respond("activate");
   CAF_CHECK_EQUAL(x.asked(), "release 1 g3");
-  x.answer("release");
+  x.respond("release");
   CAF_CHECK_EQUAL(x.asked(), "advance 2 committed > done");
   x.advance();
   CAF_CHECK_EQUAL(x.asked(), "");
@@ -108,7 +108,7 @@ CAF_TEST(a state machine that cannot export under writes is fenced before its fi
   CAF_CHECK_EQUAL(x.asked(), "advance 2 copying > fencing");
   x.advance();
   CAF_CHECK_EQUAL(x.asked(), "fence 1 g2");
-  x.answer("fence");
+  x.respond("fence");
   CAF_CHECK_EQUAL(x.asked(), "export 1 @");
   x.give_and_want_fence("", ""); // a former leader of the source
   CAF_CHECK_EQUAL(x.asked(), "");
@@ -118,13 +118,13 @@ CAF_TEST(a state machine that cannot export under writes is fenced before its fi
   CAF_CHECK_EQUAL(x.asked(), "import 2 #0 +0 \"abc\" last");
 }
 
-CAF_TEST(a slow import puts the fence off three times) {
+CAF_TEST(a slow import postpones the fence three times) {
   auto x = unfenced_split();
   for (auto i = 1; i <= 4; ++i) {
     x.give_and_want_fence("a", std::to_string(i));
     x.asked();
     x.pass(seconds{1});
-    x.answer("import");
+    x.respond("import");
     CAF_CHECK_EQUAL(x.asked(), i < 4 ? "export 1 @" + std::to_string(i) : "advance 2 copying > fencing");
   }
 }
@@ -133,7 +133,7 @@ CAF_TEST(a copy that is lost or cancelled before the fence never fences) {
   auto x = unfenced_split();
   x.give("abc", "3");
   x.asked();
-  x.refuse_export(status::errored);
+  x.reject_export(status::errored);
   x.pass(milliseconds{50});
   CAF_CHECK_EQUAL(x.asked(), "export 1 @");
   x.story.commit(map_cancel{operation_id{2}});
@@ -143,8 +143,8 @@ CAF_TEST(a copy that is lost or cancelled before the fence never fences) {
 
 CAF_TEST(an import has at least the version of the source) {
   auto x = unfenced_split();
-  x.core.answered(x.take("export").number,
-                  range_part{status::success, {}, {}, {}, bytes{"a"}, bytes{"1"}, false, false, 2});
+  x.core.on_response(x.take("export").number,
+                     range_part{status::success, {}, {}, {}, bytes{"a"}, bytes{"1"}, false, false, 2});
   x.asked();
   auto change = decode_ownership_change(std::get<control_proposal>(x.take("import").what).payload);
   CAF_CHECK_EQUAL(change->machine_version, 2u);
@@ -156,11 +156,11 @@ CAF_TEST(nothing is copied or fenced before the target has a leader) {
   x.story.split(1, 1000);
   x.lead();
   CAF_CHECK_EQUAL(x.asked(), "ready 2 g1");
-  x.answer("ready", status::node_is_not_leader, 0);
+  x.respond("ready", status::node_is_not_leader, 0);
   CAF_CHECK_EQUAL(x.asked(), "");
   x.pass(seconds{1});
   CAF_CHECK_EQUAL(x.asked(), "ready 2 g1");
-  x.answer("ready");
+  x.respond("ready");
   CAF_CHECK_EQUAL(x.asked(), "export 1 @");
 }
 
@@ -169,15 +169,15 @@ CAF_TEST(a merge is activated at the survivor and needs no release) {
   x.fencing(x.story.merge(1, 2));
   x.lead();
   CAF_CHECK_EQUAL(x.asked(), "fence 1 g2");
-  x.answer("fence");
+  x.respond("fence");
   CAF_CHECK_EQUAL(x.asked(), "export 1 @");
   x.give("", "");
   CAF_CHECK_EQUAL(x.asked(), "import 2 #0 +0 \"\" last");
-  x.answer("import");
+  x.respond("import");
   x.asked();
   x.advance();
   CAF_CHECK_EQUAL(x.asked(), "activate 2 g2");
-  x.answer("activate");
+  x.respond("activate");
   CAF_CHECK_EQUAL(x.asked(), "advance 2 committed > done");
 }
 
@@ -186,7 +186,7 @@ CAF_TEST(a removal is fenced and then only advanced) {
   x.story.remove(1);
   x.lead();
   CAF_CHECK_EQUAL(x.asked(), "fence 1 g2");
-  x.answer("fence");
+  x.respond("fence");
   for (const auto* step : {"fencing > committed", "committed > done"}) {
     CAF_CHECK_EQUAL(x.asked(), std::string{"advance 2 "} + step);
     x.advance();
@@ -203,7 +203,7 @@ CAF_TEST(an operation goes on without a partition that was removed by force) {
   x.story.commit(removal);
   x.show();
   CAF_CHECK_EQUAL(x.asked(), "discard 2 g1"); // without `unfence 1`
-  x.answer("discard");
+  x.respond("discard");
   CAF_CHECK(x.asked().starts_with("advance 2 rolling_back > failed"));
   x.advance();
   CAF_CHECK_EQUAL(x.asked(), "");
@@ -217,7 +217,7 @@ CAF_TEST(the library copies nothing if the application moves its data) {
   CAF_CHECK_EQUAL(x.asked(), "advance 2 copying > fencing");
   x.advance();
   CAF_CHECK_EQUAL(x.asked(), "fence 1 g2");
-  x.answer("fence");
+  x.respond("fence");
   CAF_CHECK_EQUAL(x.asked(), "advance 2 fencing > committed");
   x.advance();
   CAF_CHECK_EQUAL(x.asked(), "activate 2 g2 without data");
@@ -228,7 +228,7 @@ CAF_TEST(a merge that is cancelled is unfenced and discarded) {
   auto id = x.fencing(x.story.merge(1, 2));
   x.lead();
   x.asked();
-  x.answer("fence");
+  x.respond("fence");
   x.asked();
   x.give("abc", "3");
   x.asked(); // an import and an export are under way
@@ -236,20 +236,20 @@ CAF_TEST(a merge that is cancelled is unfenced and discarded) {
   x.show();
   CAF_CHECK_EQUAL(x.asked(), "unfence 1 g3");
   x.give("de", ""); // too late
-  x.answer("import");
+  x.respond("import");
   CAF_CHECK_EQUAL(x.asked(), "");
-  x.answer("unfence");
+  x.respond("unfence");
   CAF_CHECK_EQUAL(x.asked(), "discard 2 g1");
-  x.answer("discard");
+  x.respond("discard");
   CAF_CHECK_EQUAL(x.asked(), "advance 2 rolling_back > failed");
   x.advance();
   CAF_CHECK(x.story.operation(id).phase == phase::cancelled);
   CAF_CHECK(!x.core.is_busy());
 }
 
-// -- answers --------------------------------------------------------------------------------------------------------
+// -- responses ------------------------------------------------------------------------------------------------------
 
-CAF_TEST(momentary failures are repeated after pauses that double) {
+CAF_TEST(transient failures are retried with exponential backoff) {
   for (auto code : {status::node_is_not_leader, status::proposal_timeout, status::replication_failed,
                     status::proposal_queue_full, status::restore_in_progress, status::unknown_partition,
                     status::not_hosted, status::stopping, status::storage_failed, status::errored}) {
@@ -258,21 +258,21 @@ CAF_TEST(momentary failures are repeated after pauses that double) {
     x.lead();
     for (auto wait : {50, 100, 200, 400, 800, 1000, 1000}) {
       CAF_CHECK_EQUAL(x.asked(), "fence 1 g2");
-      x.answer("fence", code, 0, "no answer");
+      x.respond("fence", code, 0, "no response");
       x.pass(milliseconds{wait - 1});
       CAF_CHECK_EQUAL(x.asked(), "");
       x.pass(milliseconds{1});
     }
     CAF_CHECK_EQUAL(x.asked(), "fence 1 g2");
-    x.answer("fence");
+    x.respond("fence");
     CAF_CHECK_EQUAL(x.asked(), "advance 2 fencing > committed");
-    x.answer("advance", code, 0);
-    x.pass(milliseconds{50}); // the pauses begin again
+    x.respond("advance", code, 0);
+    x.pass(milliseconds{50}); // the backoff restarts
     CAF_CHECK_EQUAL(x.asked(), "advance 2 fencing > committed");
   }
 }
 
-CAF_TEST(a repeated import sends the same part) {
+CAF_TEST(a retried import sends the same part) {
   auto x = copying_split();
   x.asked();
   x.give("abc", "3", "sessions");
@@ -280,7 +280,7 @@ CAF_TEST(a repeated import sends the same part) {
   CAF_CHECK_EQUAL(x.asked(), import + ", export 1 @3");
   x.give("de", "");
   auto first = x.take("import");
-  x.core.answered(first.number, control_result{status::proposal_timeout, {}, {}, {}});
+  x.core.on_response(first.number, control_result{status::proposal_timeout, {}, {}, {}});
   x.pass(milliseconds{50});
   CAF_CHECK_EQUAL(x.asked(), import);
   auto second = x.take("import");
@@ -288,29 +288,29 @@ CAF_TEST(a repeated import sends the same part) {
   CAF_CHECK(second.number > first.number);
 }
 
-CAF_TEST(a final refusal before the commit rolls the operation back) {
+CAF_TEST(a final rejection before the commit rolls the operation back) {
   struct row {
     status code;
     std::uint64_t index;
   };
-  const std::vector<row> refusals{{status::errored, 7},
-                                  {status::invalid_argument, 0},
-                                  {status::snapshot_required, 0},
-                                  {status::payload_too_large, 0},
-                                  {status::unauthorized, 0}};
-  for (const auto& [code, index] : refusals) {
+  const std::vector<row> rejections{{status::errored, 7},
+                                    {status::invalid_argument, 0},
+                                    {status::snapshot_required, 0},
+                                    {status::payload_too_large, 0},
+                                    {status::unauthorized, 0}};
+  for (const auto& [code, index] : rejections) {
     stage x{1};
     x.fencing(x.story.split(1));
     x.lead();
     x.asked();
-    x.answer("fence", code, index, "because");
+    x.respond("fence", code, index, "because");
     CAF_CHECK_EQUAL(x.asked(), "advance 2 fencing > rolling_back: because");
-    x.answer("advance", status::proposal_timeout, 0);
+    x.respond("advance", status::proposal_timeout, 0);
     x.pass(milliseconds{50});
     CAF_CHECK_EQUAL(x.asked(), "advance 2 fencing > rolling_back: because");
     x.advance();
     CAF_CHECK_EQUAL(x.asked(), "unfence 1 g3");
-    x.answer("unfence", code, index); // there is no way back from here: it is repeated
+    x.respond("unfence", code, index); // there is no way back from here: it is retried
     x.pass(milliseconds{50});
     CAF_CHECK_EQUAL(x.asked(), "unfence 1 g3");
 
@@ -318,19 +318,19 @@ CAF_TEST(a final refusal before the commit rolls the operation back) {
     y.asked();
     y.give("abc", "3");
     y.asked();
-    y.answer("import", code, index, "because");
+    y.respond("import", code, index, "because");
     CAF_CHECK_EQUAL(y.asked(), "advance 2 fencing > rolling_back: because");
-    CAF_CHECK_EQUAL(y.core.bytes_kept(), 0u);
+    CAF_CHECK_EQUAL(y.core.buffered_bytes(), 0u);
   }
 }
 
-CAF_TEST(after the commit every step is repeated) {
+CAF_TEST(after the commit every step is retried) {
   stage x{1};
   x.story.commit_operation(x.story.split(1));
   x.lead();
   for (int i = 0; i < 100; ++i) {
     CAF_CHECK_EQUAL(x.asked(), "activate 2 g2");
-    x.answer("activate", status::errored, 7, "not yet");
+    x.respond("activate", status::errored, 7, "not yet");
     x.pass(seconds{1});
   }
 }
@@ -342,40 +342,40 @@ CAF_TEST(a change of the phase without effect is proposed again) {
   x.asked();
   x.give_and_want_fence("", "");
   x.asked();
-  x.answer("advance"); // success, but the map does not say so
+  x.respond("advance"); // success, but the map does not say so
   x.pass(milliseconds{999});
   CAF_CHECK_EQUAL(x.asked(), "");
   x.pass(milliseconds{1});
   CAF_CHECK_EQUAL(x.asked(), "advance 2 copying > fencing");
 }
 
-CAF_TEST(answers to dropped requests have no effect) {
+CAF_TEST(responses to dropped requests have no effect) {
   auto x = copying_split();
   x.asked();
   auto number = x.take("export").number;
   range_part part{status::success, {}, {}, {}, bytes::copy("abc"), bytes::copy("3"), false};
-  x.core.answered(number, part);
+  x.core.on_response(number, part);
   CAF_CHECK_EQUAL(x.asked(), "import 2 #0 +0 \"abc\", export 1 @3");
-  x.core.answered(number, part); // twice
-  x.core.answered(number - 1, control_result{status::errored, log_index{7}, {}, "of the step before"});
-  x.core.answered(number + 100, control_result{status::errored, log_index{7}, {}, "of nothing"});
-  x.core.answered(0, part);
+  x.core.on_response(number, part); // twice
+  x.core.on_response(number - 1, control_result{status::errored, log_index{7}, {}, "of the step before"});
+  x.core.on_response(number + 100, control_result{status::errored, log_index{7}, {}, "of nothing"});
+  x.core.on_response(0, part);
   CAF_CHECK_EQUAL(x.asked(), "");
-  CAF_CHECK_EQUAL(x.core.requests_under_way(), 2u);
-  x.answer("import");
+  CAF_CHECK_EQUAL(x.core.requests_in_flight(), 2u);
+  x.respond("import");
   x.give("de", "");
   CAF_CHECK_EQUAL(x.asked(), "import 2 #1 +3 \"de\" last");
 }
 
-CAF_TEST(an answer of the wrong type counts as a failure) {
+CAF_TEST(a response of the wrong type counts as a failure) {
   auto x = copying_split();
   x.asked();
-  x.core.answered(x.take("export").number, control_result{status::success, log_index{1}, {}, {}});
+  x.core.on_response(x.take("export").number, control_result{status::success, log_index{1}, {}, {}});
   x.pass(milliseconds{50});
   CAF_CHECK_EQUAL(x.asked(), "export 1 @");
   x.give("abc", "");
   x.asked();
-  x.core.answered(x.take("import").number, range_part{status::success, {}, {}, {}, {}, {}, true});
+  x.core.on_response(x.take("import").number, range_part{status::success, {}, {}, {}, {}, {}, true});
   x.pass(milliseconds{50});
   CAF_CHECK_EQUAL(x.asked(), "import 2 #0 +0 \"abc\" last");
 }
@@ -390,8 +390,8 @@ CAF_TEST(at most one part is exported ahead) {
   CAF_CHECK_EQUAL(x.asked(), "import 2 #0 +0 \"a\", export 1 @1");
   x.give("b", "2");
   CAF_CHECK_EQUAL(x.asked(), "");
-  CAF_CHECK_EQUAL(x.core.bytes_kept(), 4u); // two parts with their cursors
-  x.answer("import");
+  CAF_CHECK_EQUAL(x.core.buffered_bytes(), 4u); // two parts with their cursors
+  x.respond("import");
   CAF_CHECK_EQUAL(x.asked(), "import 2 #1 +1 \"b\", export 1 @2");
 }
 
@@ -402,9 +402,9 @@ CAF_TEST(a lost export begins again and replaces the imported parts) {
     auto first = attempt_of(x.open.back());
     x.give("abc", "3");
     x.asked();
-    x.refuse_export(code, "no such export");
+    x.reject_export(code, "no such export");
     CAF_CHECK_EQUAL(x.asked(), "");
-    x.answer("import"); // of the first attempt
+    x.respond("import"); // of the first attempt
     x.pass(milliseconds{50});
     CAF_CHECK_EQUAL(x.asked(), "export 1 @");
     CAF_CHECK(attempt_of(x.open.back()) > first);
@@ -419,7 +419,7 @@ CAF_TEST(after a change of leaders the export continues at the same position) {
   x.give("abc", "3");
   x.asked();
   auto attempt = attempt_of(x.open.back());
-  x.refuse_export(status::node_is_not_leader);
+  x.reject_export(status::node_is_not_leader);
   x.pass(milliseconds{50});
   CAF_CHECK_EQUAL(x.asked(), "export 1 @3");
   CAF_CHECK_EQUAL(attempt_of(x.open.back()), attempt);
@@ -429,7 +429,7 @@ CAF_TEST(a copy that begins five times without an end is rolled back) {
   auto x = copying_split();
   for (int i = 0; i < 5; ++i) {
     CAF_CHECK_EQUAL(x.asked(), "export 1 @");
-    x.refuse_export(status::errored, "it failed");
+    x.reject_export(status::errored, "it failed");
     x.pass(seconds{1});
   }
   CAF_CHECK_EQUAL(x.asked(), "advance 2 fencing > rolling_back: the copy has failed 5 times; last error: it failed");
@@ -447,16 +447,16 @@ CAF_TEST(an automatic split that loses its copy under the fence is rolled back) 
     x.asked();
     x.give_and_want_fence("abc", "3");
     x.asked();
-    x.answer("import");
+    x.respond("import");
     x.asked();
     x.advance();
     CAF_CHECK_EQUAL(x.asked(), "fence 1 g2");
-    x.answer("fence");
+    x.respond("fence");
     CAF_CHECK_EQUAL(x.asked(), "export 1 @3");
     if (has_new_leader)
       x.lead(2);
     else
-      x.refuse_export(status::errored, "no such export");
+      x.reject_export(status::errored, "no such export");
     CAF_CHECK(x.asked().starts_with("advance 2 fencing > rolling_back: a change of leaders or an error"));
   }
 }
@@ -465,7 +465,7 @@ CAF_TEST(an invalid part ends the export) {
   auto x = copying_split();
   x.asked();
   range_part part{status::success, {}, {}, {}, bytes::copy("abc"), {}, false}; // neither the last nor a cursor
-  x.core.answered(x.take("export").number, part);
+  x.core.on_response(x.take("export").number, part);
   x.pass(milliseconds{50});
   CAF_CHECK_EQUAL(x.asked(), "export 1 @");
 }
@@ -473,7 +473,7 @@ CAF_TEST(an invalid part ends the export) {
 CAF_TEST(without an export of the state machine the operation is rolled back) {
   auto x = copying_split();
   x.asked();
-  x.refuse_export(status::snapshot_required, "the state machine does not move data");
+  x.reject_export(status::snapshot_required, "the state machine does not move data");
   CAF_CHECK_EQUAL(x.asked(), "advance 2 fencing > rolling_back: the state machine does not move data");
 }
 
@@ -482,13 +482,13 @@ CAF_TEST(without an export of the state machine the operation is rolled back) {
 CAF_TEST(an operation without progress is rolled back with its last error) {
   auto x = copying_split();
   x.asked();
-  x.refuse_export(status::unknown_partition, "it has not started yet");
+  x.reject_export(status::unknown_partition, "it has not started yet");
   x.pass(milliseconds{59'999});
   CAF_CHECK_EQUAL(x.asked(), "export 1 @");
   x.pass(milliseconds{1});
   CAF_CHECK_EQUAL(
     x.asked(),
-    "advance 2 fencing > rolling_back: the operation made no progress for operation_timeout: the copy stands still "
+    "advance 2 fencing > rolling_back: the operation made no progress for operation_timeout: the copy has stalled "
     "after 0 bytes; last error: it has not started yet. Check export_range of partition 1");
   x.advance();
   x.pass(seconds{120});
@@ -515,37 +515,37 @@ CAF_TEST(at most four operations copy at a time and others do not fence) {
   };
   CAF_CHECK_EQUAL(x.asked(), given_up(2, 1) + ", " + given_up(4, 3) + ", " + given_up(5, 4) + ", " + given_up(8, 7)
                                + ". If a majority of the partition's disks is lost for good, remove it by force");
-  auto queued = x.core.open_work().at(5); // operations 6 and 7 have waited
+  auto queued = x.core.work_in_progress().at(5); // operations 6 and 7 have waited
   CAF_CHECK(queued.cause.ends_with("the copies of other operations must end first"));
   CAF_CHECK(queued.stalled_for == seconds{2});
 }
 
-CAF_TEST(a copy continues as long as it imports data and tells since when it waits) {
+CAF_TEST(a copy continues while it imports data and reports how long it has waited) {
   auto x = copying_split();
   for (auto i = 1; i <= 100; ++i) {
     x.asked();
     x.pass(seconds{59});
     x.give("a", std::to_string(i));
     x.asked();
-    x.answer("import");
+    x.respond("import");
   }
   x.asked();
   x.give("a", "last");
   x.pass(seconds{30});
-  auto work = x.core.open_work().at(0);
+  auto work = x.core.work_in_progress().at(0);
   CAF_CHECK(work.operation == operation_id{2} && work.stalled_for == seconds{30});
-  CAF_CHECK_EQUAL(work.cause, "operation 2 (split of partition 1) waits in phase fencing: the copy stands still after "
+  CAF_CHECK_EQUAL(work.cause, "operation 2 (split of partition 1) waits in phase fencing: the copy has stalled after "
                               "100 bytes. Check import_range of partition 2");
 }
 
-CAF_TEST(empty parts without end are no progress) {
+CAF_TEST(an endless series of empty parts is not progress) {
   auto x = copying_split();
   for (auto i = 1; i < 60; ++i) {
     x.asked();
     x.pass(seconds{1});
     x.give("", std::to_string(i));
     x.asked();
-    x.answer("import");
+    x.respond("import");
   }
   x.pass(seconds{1});
   CAF_CHECK(x.asked().starts_with("advance 2 fencing > rolling_back: the operation made no progress"));
@@ -562,7 +562,7 @@ CAF_TEST(operations that have fenced go first) {
   CAF_CHECK_EQUAL(x.asked(), "fence 2 g2");
 }
 
-CAF_TEST(the number of open requests is limited) {
+CAF_TEST(the number of pending requests is limited) {
   coordinator_options options;
   options.requests_max = 3;
   stage x{9, options};
@@ -570,8 +570,8 @@ CAF_TEST(the number of open requests is limited) {
     x.story.remove(i);
   x.lead();
   CAF_CHECK_EQUAL(x.asked(), "fence 1 g2, fence 2 g2, fence 3 g2");
-  x.answer("fence 2");
-  CAF_CHECK_EQUAL(x.core.requests_under_way(), 3u);
+  x.respond("fence 2");
+  CAF_CHECK_EQUAL(x.core.requests_in_flight(), 3u);
   x.asked();
   CAF_CHECK_EQUAL(x.open.size(), 3u);
 }
@@ -583,11 +583,11 @@ CAF_TEST(a node that no longer leads drops all requests) {
   x.asked();
   x.give("abc", "3");
   x.asked();
-  x.core.leads(std::nullopt);
+  x.core.set_leader_term(std::nullopt);
   CAF_CHECK(!x.core.is_busy());
-  CAF_CHECK_EQUAL(x.core.requests_under_way(), 0u);
-  CAF_CHECK_EQUAL(x.core.bytes_kept(), 0u);
-  x.answer("import");
+  CAF_CHECK_EQUAL(x.core.requests_in_flight(), 0u);
+  CAF_CHECK_EQUAL(x.core.buffered_bytes(), 0u);
+  x.respond("import");
   x.give("de", "");
   x.pass(seconds{100});
   CAF_CHECK_EQUAL(x.asked(), "");
@@ -597,14 +597,14 @@ CAF_TEST(a new leader continues from the map with the highest attempt) {
   auto x = copying_split();
   x.asked();
   auto first = attempt_of(x.open.back());
-  x.refuse_export(status::errored);
+  x.reject_export(status::errored);
   x.pass(milliseconds{50});
   x.asked();
   auto second = attempt_of(x.open.back());
-  x.core.leads(std::nullopt);
-  x.core.leads(raft_term{1}); // the same term again
+  x.core.set_leader_term(std::nullopt);
+  x.core.set_leader_term(raft_term{1}); // the same term again
   CAF_CHECK_EQUAL(x.asked(), "fence 1 g2");
-  x.answer("fence");
+  x.respond("fence");
   CAF_CHECK_EQUAL(x.asked(), "export 1 @");
   auto third = attempt_of(x.open.back());
   CAF_CHECK(first < second && second < third);
@@ -612,7 +612,7 @@ CAF_TEST(a new leader continues from the map with the highest attempt) {
   other.story = x.story;
   other.lead(2);
   other.asked();
-  other.answer("fence");
+  other.respond("fence");
   CAF_CHECK_EQUAL(other.asked(), "export 1 @");
   CAF_CHECK(attempt_of(other.open.back()) > third);
 }

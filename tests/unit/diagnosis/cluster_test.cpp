@@ -22,7 +22,7 @@ bool has(const std::string& text, const std::string& words) {
   return text.find(words) != std::string::npos;
 }
 
-/// Asks each second, because each question lets the time pass.
+/// Polls once a second, because each request advances the time.
 template <class Condition>
 bool within(testing::cluster& nodes, std::chrono::seconds limit, Condition holds) {
   for (auto end = nodes.now() + limit; nodes.now() < end; nodes.scheduler.run_for(1s))
@@ -69,7 +69,7 @@ CAF_TEST(a dead member has a finding and a metric and keeps the others from stop
   CAF_CHECK(x.call(1, get_status{.node = raft_id{3}})->uptime + 30s <= x.call(1, get_status{})->uptime);
 }
 
-CAF_TEST(all nodes agree that a cut link is no outage) {
+CAF_TEST(all nodes agree that a broken link is not an outage) {
   virtual_cluster x{{.partitions = 3, .adjust = {}, .hooks = {}}};
   x.start_all();
   x.cut(1, 3);
@@ -100,19 +100,19 @@ CAF_TEST(a follower that gets no snapshot is not ready and has a finding with th
   CAF_CHECK(is_well(nodes, behind) && can_stop(nodes, behind, leader).safe);
 }
 
-CAF_TEST(a leader that commits nothing has a finding although its followers answer) {
+CAF_TEST(a leader that commits nothing has a finding although its followers respond) {
   virtual_cluster x{{}};
   x.start_all();
   auto leader = x.leader_of(p);
   x.lose<append_request>();
-  x.propose_later(leader, p, "never arrives");
+  x.propose_async(leader, p, "never arrives");
   CAF_CHECK(within(x, 40s, [&] { return !x.call(leader, get_diagnosis{})->takes_writes(); }));
   CAF_CHECK(has(text_of(x, leader % 3 + 1, writes_stalled), "no majority has stored"));
   x.lose<>();
   CAF_CHECK(is_well(x, leader));
 }
 
-CAF_TEST(a forgotten hold has a finding also when the partition rests) {
+CAF_TEST(a forgotten hold has a finding even on a quiesced partition) {
   vault_cluster x;
   auto& nodes = x;
   any_actor owner{nodes.node(1)};
@@ -131,14 +131,14 @@ CAF_TEST(the diagnosis returns after a burst of requests for the status) {
   for (std::size_t i = 0; i < 1100; ++i)
     x.ask<node_status>(x.node(1), get_status{.node = raft_id{2}});
   x.scheduler.run_for(100ms);
-  auto refused = x.call(1, get_diagnosis{});
-  CAF_CHECK(!refused && refused.error().code == status::proposal_queue_full);
+  auto rejected = x.call(1, get_diagnosis{});
+  CAF_CHECK(!rejected && rejected.error().code == status::proposal_queue_full);
   x.heal();
   x.scheduler.run_for(20s);
   CAF_CHECK(x.call(1, get_diagnosis{}));
 }
 
-CAF_TEST(too many callers and too many nodes are refused) {
+CAF_TEST(too many callers and too many nodes are rejected) {
   virtual_cluster x{{}};
   x.start_all();
   CAF_CHECK(x.call(1, get_diagnosis{std::vector<raft_id>(members_max + 1)}).error().code == status::invalid_argument);

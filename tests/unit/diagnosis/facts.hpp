@@ -63,7 +63,7 @@ struct healthy : cluster_facts {
   void rest() {
     for (auto& [number, status] : statuses)
       for (const auto& x : std::exchange(status.partitions, {}))
-        status.resting.push_back({x.partition, x.leader.id, x.log_bytes, x.state_bytes});
+        status.quiesced.push_back({x.partition, x.leader.id, x.log_bytes, x.state_bytes});
   }
 
   [[nodiscard]] diagnosis judged() const {

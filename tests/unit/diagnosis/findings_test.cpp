@@ -17,7 +17,7 @@ CAF_TEST(a healthy cluster has no finding) {
   CAF_CHECK_EQUAL(x.codes(), "");
   CAF_CHECK(x.judged().takes_writes() && x.judged().is_ready());
   x.node(2).partitions.clear();
-  x.node(2).resting = {{partition_id{0}, raft_id{1}}, {partition_id{1}, raft_id{1}}, {partition_id{2}, raft_id{1}}};
+  x.node(2).quiesced = {{partition_id{0}, raft_id{1}}, {partition_id{1}, raft_id{1}}, {partition_id{2}, raft_id{1}}};
   CAF_CHECK_EQUAL(x.codes(), "");
 }
 
@@ -26,12 +26,12 @@ CAF_TEST(a lost majority names its partitions and members and the fitting remedy
   x.place(2, {raft_id{4}});
   x.kill(4);
   CAF_CHECK_EQUAL(x.codes(), "no_majority member_down");
-  CAF_CHECK(x.says(no_majority, "Partition 2 has no majority and takes no writes: n4 does not answer."));
+  CAF_CHECK(x.says(no_majority, "Partition 2 has no majority and takes no writes: n4 does not respond."));
   CAF_CHECK(x.says(no_majority, "kommanderctl partition remove"));
-  CAF_CHECK(x.says(member_down, "10.0.0.4:4000") && !x.says(member_down, "empty folder"));
+  CAF_CHECK(x.says(member_down, "10.0.0.4:4000") && !x.says(member_down, "empty directory"));
   CAF_CHECK(!x.judged().takes_writes());
   x.kill(3); // half of the voters is no majority, although n1 still believes that it leads
-  CAF_CHECK(x.says(no_majority, "Partitions 0 and 1 have no majority and take no writes: n3 and n4 do not answer."));
+  CAF_CHECK(x.says(no_majority, "Partitions 0 and 1 have no majority and take no writes: n3 and n4 do not respond."));
   CAF_CHECK(x.says(no_majority, "kommanderctl disk recover") && !x.says(no_majority, "--force"));
   x.map.partitions[1].state = partition_state::removed;
   CAF_CHECK(!x.says(no_majority, "Partition 2"));
@@ -44,7 +44,7 @@ CAF_TEST(a change of replicas needs both majorities) {
   CAF_CHECK(x.judged().takes_writes());
   x.replica(1).former_voters = {raft_id{4}};
   CAF_CHECK(x.says(no_majority, "Partition 1 has"));
-  healthy unknown{4}; // no replica has answered, so the map counts
+  healthy unknown{4}; // no replica has responded, so the map counts
   unknown.place(1, {raft_id{4}});
   unknown.kill(4);
   auto& placement = unknown.map.partitions[0].placement;
@@ -54,7 +54,7 @@ CAF_TEST(a change of replicas needs both majorities) {
   CAF_CHECK(unknown.says(no_majority, "Partition 1 has"));
 }
 
-CAF_TEST(a cut link is no outage while a third node follows the leader) {
+CAF_TEST(a broken link is not an outage while a third node follows the leader) {
   healthy x;
   x.members.self.id = raft_id{3};
   x.statuses.erase(raft_id{1});
@@ -63,7 +63,7 @@ CAF_TEST(a cut link is no outage while a third node follows the leader) {
     replica.leader = {};
   CAF_CHECK_EQUAL(x.codes(), "link_down member_silent");
   CAF_CHECK(x.judged().takes_writes());
-  CAF_CHECK(x.judged().partitions[1].obstacle == "does not hear its leader n1");
+  CAF_CHECK(x.judged().partitions[1].blocker == "does not hear its leader n1");
 }
 
 CAF_TEST(a missing leader names the voters that cannot elect one) {
@@ -82,7 +82,7 @@ CAF_TEST(a missing leader names the voters that cannot elect one) {
   CAF_CHECK(x.says(replica_stopped, "Partition 1 has stopped on n3: the disk is broken."));
 }
 
-CAF_TEST(the number of a partition does not make the reason of its stop another one) {
+CAF_TEST(stop reasons that differ only in the partition id are grouped) {
   healthy x;
   x.replica(3).role = raft_role::failed;
   x.replica(3).failure = "the state machine of partition 1 has ended before the end of partition 12";
@@ -97,8 +97,8 @@ CAF_TEST(a follower without progress for 30 s has a finding with its cause) {
   CAF_CHECK(x.says(replica_stalled, "Partition 1 on n3 has received nothing for 30 s: the entries of the leader n1"));
   x.peer(3).state = catch_up_state::saturated;
   CAF_CHECK(x.says(replica_stalled, "its disk does not complete"));
-  x.peer(3).problem = "it has refused the snapshot";
-  CAF_CHECK(x.says(replica_stalled, "it has refused the snapshot."));
+  x.peer(3).problem = "it has rejected the snapshot";
+  CAF_CHECK(x.says(replica_stalled, "it has rejected the snapshot."));
   x.node(3).disk_full = true;
   CAF_CHECK(x.says(replica_stalled, "the node has a full disk"));
   x.node(1).disconnected = {raft_id{3}};
@@ -122,12 +122,12 @@ CAF_TEST(a follower is behind if it lacks more than the last ten seconds) {
   x.replica(2).applied = log_index{100};
   CAF_CHECK_EQUAL(x.codes(), "replica_behind");
   x.members.self.id = raft_id{2};
-  CAF_CHECK(x.judged().partitions[1].obstacle == "lacks 900 entries");
+  CAF_CHECK(x.judged().partitions[1].blocker == "lacks 900 entries");
   x.replica(1).load.operations_per_second = 90;
   CAF_CHECK_EQUAL(x.codes(), "");
   CAF_CHECK(x.judged().is_ready());
   x.peer(2).snapshot = snapshot_progress::waiting;
-  CAF_CHECK(x.judged().partitions[1].obstacle == "waits for a snapshot");
+  CAF_CHECK(x.judged().partitions[1].blocker == "waits for a snapshot");
   x.peer(2).snapshot = snapshot_progress::snapshot_required;
   CAF_CHECK_EQUAL(x.codes(), "snapshot_unavailable");
 }
@@ -165,13 +165,13 @@ CAF_TEST(a partition with a leader takes no writes if its disks are full or it c
 CAF_TEST(an operation and a compaction without progress for 30 s have findings with their causes) {
   healthy x;
   x.node(1).stalled = {{work_kind::operation, operation_id{7}, partition_id{1}, {}, 29s, "the split waits for n3"}};
-  x.replica(2).compaction = compaction_obstacle::hold;
+  x.replica(2).compaction = compaction_blocker::hold;
   x.replica(2).compaction_stalled_for = 29s;
   CAF_CHECK_EQUAL(x.codes(), "");
   x.node(1).stalled[0].stalled_for = x.replica(2).compaction_stalled_for = 30s;
   CAF_CHECK(x.says(operation_stalled, "the split waits for n3.") && x.says(operation_stalled, "cancel 7"));
   CAF_CHECK(x.says(compaction_stalled, "Partition 1 on n2 is not compacted: an actor or a reader retains"));
-  x.replica(2).compaction = compaction_obstacle::no_durable_index;
+  x.replica(2).compaction = compaction_blocker::no_durable_index;
   CAF_CHECK(x.says(compaction_stalled, "reports no durable index"));
 }
 
@@ -190,7 +190,7 @@ CAF_TEST(a wrong wall clock and a wrong log clock have different findings) {
   CAF_CHECK(x.says(clock_skew, "The log clock is 48 hours ahead of"));
 }
 
-CAF_TEST(a refused certificate has a finding with the reason) {
+CAF_TEST(a rejected certificate has a finding with the reason) {
   healthy x;
   x.node(2).certificate_problem = "it has expired";
   CAF_CHECK_EQUAL(x.codes(), "certificate_not_loaded");
@@ -211,15 +211,15 @@ CAF_TEST(a limit has a finding when 80 percent are used) {
   use(79);
   CAF_CHECK_EQUAL(x.codes(), "");
   use(80);
-  CAF_CHECK_EQUAL(x.codes(), "disk_near_limit sessions_near_limit descriptors_near_limit certificate_near_end");
-  CAF_CHECK(x.says(certificate_near_end, "n1 expires in 20 days"));
+  CAF_CHECK_EQUAL(x.codes(), "disk_near_limit sessions_near_limit descriptors_near_limit certificate_expiring");
+  CAF_CHECK(x.says(certificate_expiring, "n1 expires in 20 days"));
   x.node(1).certificate_seconds_left = -1;
-  CAF_CHECK(x.says(certificate_near_end, "has expired"));
+  CAF_CHECK(x.says(certificate_expiring, "has expired"));
   CAF_CHECK_EQUAL(healthy{51}.codes(), "");
   CAF_CHECK_EQUAL(healthy{52}.codes(), "cluster_near_limit");
 }
 
-CAF_TEST(only lasting overload is a finding) {
+CAF_TEST(only sustained overload is a finding) {
   healthy x;
   x.node(1).overloaded_for = 9s;
   CAF_CHECK_EQUAL(x.codes(), "");
@@ -238,32 +238,32 @@ CAF_TEST(thousands of partitions with a cause each have few findings) {
   CAF_CHECK_EQUAL(found.back().remedy, "Restart. Some of them have other causes.");
 }
 
-CAF_TEST(the log has each lasting finding once and its end) {
+CAF_TEST(each stable finding is logged once when it begins and when it ends) {
   finding_log log;
   auto at = [](time_span time) { return time_point{time}; };
   healthy x;
   x.kill(3);
-  CAF_CHECK(log.look(x.judged().findings, at(0s)).begun.empty());
-  CAF_CHECK(log.look({}, at(1s)).ended.empty()); // a short restart leaves no line
-  log.look(x.judged().findings, at(2s));
-  CAF_CHECK_EQUAL(log.look(x.judged().findings, at(7s)).begun.size(), 1u);
-  CAF_CHECK(log.look(x.judged().findings, at(60s)).begun.empty());
-  CAF_CHECK_EQUAL(log.look({}, at(61s)).ended.size(), 1u);
-  CAF_CHECK(log.look({}, at(62s)).ended.empty());
+  CAF_CHECK(log.update(x.judged().findings, at(0s)).begun.empty());
+  CAF_CHECK(log.update({}, at(1s)).ended.empty()); // a short restart leaves no line
+  log.update(x.judged().findings, at(2s));
+  CAF_CHECK_EQUAL(log.update(x.judged().findings, at(7s)).begun.size(), 1u);
+  CAF_CHECK(log.update(x.judged().findings, at(60s)).begun.empty());
+  CAF_CHECK_EQUAL(log.update({}, at(61s)).ended.size(), 1u);
+  CAF_CHECK(log.update({}, at(62s)).ended.empty());
 }
 
 CAF_TEST(the log has each subject of the application once) {
   finding_log log;
   healthy x;
   auto& problems = x.statuses.begin()->second.application.problems;
-  auto begun_at = [&](time_span time) { return log.look(x.judged().findings, time_point{time}).begun.size(); };
+  auto begun_at = [&](time_span time) { return log.update(x.judged().findings, time_point{time}).begun.size(); };
   problems = {{"Late orders", "1 waits", "Ship it."}};
   CAF_CHECK(begun_at(0s) == 0 && begun_at(5s) == 1);
   problems = {{"Late orders", "2 wait", "Ship them."}, {"Unpaid orders", "1 waits", "Ask for it."}};
   CAF_CHECK(begun_at(10s) == 0 && begun_at(15s) == 1);
 }
 
-CAF_TEST(the election of a partition that a split fills is no problem) {
+CAF_TEST(the election of a partition that a split fills is not a problem) {
   healthy x;
   for (std::uint64_t node : {1, 2, 3}) {
     x.replica(node, 2).role = raft_role::follower;

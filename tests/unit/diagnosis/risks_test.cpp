@@ -1,5 +1,5 @@
 // What the console says before each action.
-#include "net/http/risks.hpp"
+#include "net/http/api/risks.hpp"
 #include "tests/unit/diagnosis/facts.hpp"
 
 #define CAF_SUITE diagnosis_risks
@@ -14,10 +14,10 @@ namespace {
 constexpr raft_id n1{1}, n2{2}, n3{3}, n4{4};
 constexpr partition_id p1{1}, p2{2};
 
-/// Returns nothing if the action has the verdict and one risk has the words. Otherwise returns the answer.
+/// Returns nothing if the action has the verdict and one risk has the words. Otherwise returns the response.
 std::string differs(const healthy& x, const planned_action& action, std::string_view verdict,
                     std::string_view words = {}) {
-  auto found = net::judge_action(action, diagnose(x, net::question_for(action)), x.map);
+  auto found = net::assess_risk(action, diagnose(x, net::diagnosis_request_for(action)), x.map);
   std::string text;
   for (const auto& risk : found.risks)
     text += " " + risk;
@@ -45,7 +45,7 @@ CAF_TEST(the stop of a member that a majority needs is dangerous) {
   CAF_CHECK_EQUAL(differs(x, {kind::drain, n1}, "risky", "Do not stop n1"), "");
   CAF_CHECK_EQUAL(differs(x, {kind::maintenance, n2}, "risky", "Do not stop n2"), "");
   CAF_CHECK_EQUAL(differs(x, {kind::maintenance, n3}, "safe"), "");
-  CAF_CHECK_EQUAL(differs(x, {kind::drain, n3}, "impossible", "n3 does not answer"), "");
+  CAF_CHECK_EQUAL(differs(x, {kind::drain, n3}, "impossible", "n3 does not respond"), "");
   CAF_CHECK_EQUAL(differs(x, {kind::stop, n4}, "impossible", "not a member"), "");
 }
 
@@ -92,7 +92,7 @@ CAF_TEST(a split and a merge name what would stall them) {
   CAF_CHECK_EQUAL(differs(x, {kind::split, {}, system_partition}, "impossible", "Partition 0"), "");
   CAF_CHECK_EQUAL(differs(x, {kind::merge, {}, p1, p1}, "impossible", "itself"), "");
   x.replica(1).state_bytes = 100 << 20;
-  x.node(2).room_bytes = 70 << 20;
+  x.node(2).available_bytes = 70 << 20;
   CAF_CHECK_EQUAL(differs(x, splits, "safe") + differs(x, merges, "risky", "fill the disk of n2"), "");
   x.kill(3);
   CAF_CHECK_EQUAL(differs(x, splits, "risky", "lacks the voter n3"), "");
@@ -138,7 +138,7 @@ CAF_TEST(without a majority no change is possible) {
   for (auto known : {true, false}) {
     if (!known)
       x.map = {};
-    for (std::size_t i = 2; i < std::size(net::action_forms); ++i)
+    for (std::size_t i = 2; i < std::size(net::action_specs); ++i)
       CAF_CHECK_EQUAL(differs(x, {static_cast<net::action_kind>(i), n2, p1, p2, 3}, "impossible", "."), "");
   }
 }

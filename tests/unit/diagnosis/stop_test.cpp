@@ -30,7 +30,7 @@ CAF_TEST(one of three healthy voters can stop and two cannot) {
 CAF_TEST(no node stops while another voter is missing for any reason) {
   const std::pair<std::string, std::function<void(healthy&)>> cases[] = {
     {"is down", [](healthy& x) { x.kill(3); }},
-    {"does not answer", [](healthy& x) { x.statuses.erase(raft_id{3}); }},
+    {"does not respond", [](healthy& x) { x.statuses.erase(raft_id{3}); }},
     {"has not caught up", [](healthy& x) { x.replica(3).applied = log_index{999}; }},
     {"waits for a snapshot", [](healthy& x) { x.peer(3).snapshot = snapshot_progress::waiting; }},
     {"does not vote yet", [](healthy& x) { x.replica(3).votes = false; }},
@@ -58,7 +58,7 @@ CAF_TEST(under load a voter has caught up when it has the entries of the first r
   healthy x;
   x.replica(3).applied = log_index{990};
   CAF_CHECK(without(x, {2}).partitions == std::vector{partition_id{1}});
-  x.earlier = marks_of(x);
+  x.previous_commits = commit_indexes_of(x);
   x.replica(1).commit = x.replica(1).applied = log_index{2000};
   CAF_CHECK(!without(x, {2}).safe);
   x.replica(3).applied = log_index{1000};

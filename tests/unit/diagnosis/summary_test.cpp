@@ -39,7 +39,7 @@ CAF_TEST(a cluster tolerates as many failures as its weakest partition) {
   CAF_CHECK_EQUAL(summary_of(x), "no_cluster");
 }
 
-CAF_TEST(a dead member degrades each of its partitions also those that rest) {
+CAF_TEST(a dead member degrades all its partitions including quiesced ones) {
   healthy x;
   x.rest();
   CAF_CHECK(x.judged().partitions[1].health == partition_health::idle);
@@ -72,7 +72,7 @@ CAF_TEST(a running voter counts only if it can store the next entries) {
     CAF_CHECK(x.judged().partitions[1].health == health);
     CAF_CHECK(x.judged().partitions[1].missing == std::vector{raft_id{3}});
     auto can_stop = [&](std::uint64_t node) { return diagnose(x, {{raft_id{node}}}).without.safe; };
-    CAF_CHECK(!can_stop(1) || !can_stop(2)); // both answers agree that a node is needed
+    CAF_CHECK(!can_stop(1) || !can_stop(2)); // both responses agree that a node is needed
   }
 }
 
@@ -96,7 +96,7 @@ CAF_TEST(the new partition of a split is not degraded while its replicas start) 
   CAF_CHECK(x.judged().partitions[2].health == partition_health::changing);
 }
 
-CAF_TEST(refused and different credentials have findings) {
+CAF_TEST(rejected and different credentials have findings) {
   healthy x{4};
   for (std::uint64_t i : {1, 2, 3}) // n4 has no port
     x.node(i).credentials_digest = "one";
@@ -104,6 +104,6 @@ CAF_TEST(refused and different credentials have findings) {
   x.node(2).credentials_digest = "other";
   CAF_CHECK(x.says(finding_code::credentials_differ, "2 different lists of credentials: on n1 and n3; on n2."));
   x.node(2).credentials_problem = "line 3 has no right";
-  CAF_CHECK(x.says(finding_code::credentials_refused, "n2 still uses its earlier credentials: line 3 has no right."));
+  CAF_CHECK(x.says(finding_code::credentials_rejected, "n2 still uses its earlier credentials: line 3 has no right."));
   CAF_CHECK_EQUAL(summary_of(x), "degraded 1");
 }

@@ -1,5 +1,5 @@
 // The events and the charts of the console.
-#include "net/http/timeline.hpp"
+#include "net/http/api/timeline.hpp"
 #include "tests/unit/diagnosis/facts.hpp"
 
 #define CAF_SUITE diagnosis_timeline
@@ -10,7 +10,7 @@ using net::sample_history;
 
 namespace {
 
-net::cluster_look look_at(const healthy& x, std::uint64_t time = 0) {
+net::cluster_snapshot look_at(const healthy& x, std::uint64_t time = 0) {
   return {time, x.members, x.map, x.judged(), x.statuses};
 }
 
@@ -23,8 +23,8 @@ struct fixture {
     CAF_CHECK_EQUAL(news(healthy{}), "n1 has started. This list begins here.");
   }
 
-  /// Looks a second later, and returns the texts of the new events.
-  std::string news(net::cluster_look look) {
+  /// Polls a second later and returns the messages of the new events.
+  std::string news(net::cluster_snapshot look) {
     look.time = time += 1000;
     past.add(look);
     std::string text;
@@ -60,12 +60,12 @@ CAF_TEST(an outage and a time without commits are gaps and not zero) {
   CAF_CHECK(down.members_up == 1u && down.unavailable == 3u);
 }
 
-CAF_TEST(a resting partition has its size and no load) {
+CAF_TEST(a quiesced partition has its size and no load) {
   healthy x;
   x.replica(2).log_bytes = 4096;
   x.rest();
   auto look = look_at(x);
-  auto figures = net::figures_of(look).at(1);
+  auto figures = net::partition_stats_of(look).at(1);
   CAF_CHECK(figures.log_bytes == 4096 && figures.rate == 0.0 && figures.lag == 0u);
 }
 
@@ -73,21 +73,21 @@ CAF_TEST(the history keeps one hour in order and marks a time without samples) {
   sample_history history;
   const auto& samples = history.samples();
   std::uint64_t time = 0;
-  for (; time < 3 * sample_history::kept; time += 500)
+  for (; time < 3 * sample_history::retention; time += 500)
     history.add({time, 7});
-  CAF_CHECK_EQUAL(samples.size(), sample_history::kept / sample_history::step + 1);
-  history.add({time + sample_history::pause_max + 1, 8});
+  CAF_CHECK_EQUAL(samples.size(), sample_history::retention / sample_history::step + 1);
+  history.add({time + sample_history::gap_threshold + 1, 8});
   CAF_CHECK(samples.back().rate == 8u && !samples[samples.size() - 2].rate);
   history.add({time - 60'000, 9}); // the clock was set back
   CAF_CHECK(samples.back().time <= time - 60'000);
   CAF_CHECK(std::ranges::adjacent_find(samples, std::greater_equal{}, &net::cluster_sample::time) == samples.end());
 }
 
-CAF_TEST(the audit lines of all members are ordered and refusals push no change out) {
+CAF_TEST(the audit lines of all members are ordered and rejections push no change out) {
   healthy x;
   x.node(2).audit.push_back({1, "admin", "10.0.0.9", "remove_partition 2", "success", false});
   for (std::uint64_t time = 2; time < 770; ++time)
-    x.node(1 + time % 3).audit.push_back({time, "*", "10.0.0.66", "GET /metrics", "refused", true});
+    x.node(1 + time % 3).audit.push_back({time, "*", "10.0.0.66", "GET /metrics", "rejected", true});
   auto lines = net::newest_audit_lines(x.statuses);
   CAF_REQUIRE_EQUAL(lines.size(), net::audit_lines_max + 1);
   CAF_CHECK(lines[0].first->time == 769 && lines[1].first->time == 768 && lines[1].second == raft_id{1});
@@ -99,7 +99,7 @@ CAF_TEST_FIXTURE_SCOPE(event_tests, fixture)
 CAF_TEST(each change of a member is one event) {
   healthy x;
   CAF_CHECK_EQUAL(news(x), "");
-  x.statuses.erase(raft_id{3}); // one late answer
+  x.statuses.erase(raft_id{3}); // one late response
   CAF_CHECK_EQUAL(news(x), "");
   x.kill(3);
   CAF_CHECK_EQUAL(news(x), "n3 is down.");
@@ -113,7 +113,7 @@ CAF_TEST(each change of a member is one event) {
   CAF_CHECK_EQUAL(news(x), "n2 has restarted. n3 is in maintenance. n4 has left the cluster.");
 }
 
-CAF_TEST(a lasting finding has an event for its begin and for its end) {
+CAF_TEST(a stable finding has a start event and an end event) {
   healthy x;
   x.node(2).overloaded_for = 10s;
   CAF_CHECK_EQUAL(news(x), "");
@@ -125,7 +125,7 @@ CAF_TEST(a lasting finding has an event for its begin and for its end) {
   CAF_CHECK(news(healthy{}).starts_with("Ended: n2 gets more requests"));
 }
 
-CAF_TEST(an operation has an event for its begin and one that tells how it has ended) {
+CAF_TEST(an operation has a start event and an event with its outcome) {
   healthy x;
   auto& split = x.map.operations.emplace_back();
   split.id = operation_id{7};
@@ -142,7 +142,7 @@ CAF_TEST(an operation has an event for its begin and one that tells how it has e
 
 CAF_TEST(the new leaders of a thousand partitions are one event) {
   auto look = look_at(healthy{});
-  auto& partitions = look.judged.partitions;
+  auto& partitions = look.diagnosed.partitions;
   for (std::uint64_t id = 3; id <= 1000; ++id) {
     partitions.push_back(partitions.front());
     partitions.back().partition = partition_id{id};
@@ -165,7 +165,7 @@ CAF_TEST(a flood of one kind pushes no other event out) {
   auto look = look_at(healthy{});
   for (std::uint64_t i = 0; i < 3 * net::timeline::events_max; ++i) {
     time += net::timeline::leader_window;
-    look.judged.partitions[1].leader = raft_id{2 + i % 2};
+    look.diagnosed.partitions[1].leader = raft_id{2 + i % 2};
     news(look);
   }
   CAF_CHECK_EQUAL(past.events().size(), net::timeline::events_max + 1);

@@ -17,23 +17,23 @@ inline constexpr std::int64_t opening_balance = 100;
 /// Returns the virtual time.
 inline std::function<millis()> virtual_now;
 
-/// True if the clock of the log has not jumped. A jump shortens a timer.
+/// True if the log clock has not jumped. A jump shortens a timer.
 inline std::function<bool()> is_clock_steady;
 
-/// The clock of the log steps by up to 1 ms at each start of a replica, snapshot, split and merge (seed 5425). By that clock, the
+/// The log clock steps by up to 1 ms at each start of a replica, snapshot, split and merge (seed 5425). By that clock, the
 /// check of a timer is exact.
 inline constexpr millis clock_steps_max{10};
 
 enum class task : std::uint8_t {
   transfer, ///< Sends money to an account, and emits a statement.
   loan,     ///< Sends money, which the receiver replies.
-  gift,     ///< Sends money, which the receiver refuses.
+  gift,     ///< Sends money, which the receiver rejects.
   errand,   ///< Sends money through a courier.
   reserve,  ///< Holds money until a timer.
   release,  ///< Ends the oldest reservation, and cancels its timer.
 };
 
-/// Request from outside. Its answer is the id of the account's previous order.
+/// Request from outside. Its response is the id of the account's previous order.
 struct order {
   std::uint64_t id = 0; ///< Ascending in the order of sending.
   task what = task::transfer;
@@ -43,7 +43,7 @@ struct order {
 };
 KOMMANDER_FIELDS(order, id, what, to, cents, delay)
 
-/// Its answer is the id of the account's last order.
+/// Its response is the id of the account's last order.
 struct last_order {};
 KOMMANDER_FIELDS(last_order)
 
@@ -70,7 +70,7 @@ KOMMANDER_FIELDS(purse, id, cents, to)
 struct expiry {
   std::uint64_t id = 0;
   millis delay = {};
-  millis set = {}; ///< By the clock of the log.
+  millis set = {}; ///< By the log clock.
   millis virtual_set = {};
 };
 KOMMANDER_FIELDS(expiry, id, delay, set, virtual_set)
@@ -110,7 +110,7 @@ struct account {
 
   void on(const gift& given) {
     own.balance += given.cents;
-    throw kommander::refused{"no gifts"};
+    throw kommander::rejection{"no gifts"};
   }
 
   void on(const kommander::rejected<gift>& back) {
@@ -159,7 +159,7 @@ inline void courier::on(const purse& given, context& here) {
   here.destroy();
 }
 
-/// Refuses at its end, so that each refusal has something to undo.
+/// Rejects at its end, so that each rejection has something to undo.
 inline std::uint64_t account::on(const order& given, context& here) {
   auto previous = on(last_order{});
   own.orders.push_back(given.id);
@@ -184,7 +184,7 @@ inline std::uint64_t account::on(const order& given, context& here) {
       }
   }
   if (own.balance < 0)
-    throw kommander::refused{"not enough money"};
+    throw kommander::rejection{"not enough money"};
   return previous;
 }
 

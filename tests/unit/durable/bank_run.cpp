@@ -19,7 +19,7 @@ namespace lin = linearizability;
 
 constexpr std::size_t accounts = 4;
 
-/// Longer than any repetition of a request with a key, but shorter than the large jumps of the clock.
+/// Longer than any retry of a request with a key, but shorter than the large jumps of the clock.
 constexpr auto key_retention = 35s;
 
 void expect(bool condition, const std::string& otherwise) {
@@ -35,9 +35,9 @@ struct attempt {
   bool has_key = false;      ///< True if other attempts may have the same order.
   std::uint64_t gateway = 0; ///< Node of the sender, and the number of its starts.
   millis sent = {};
-  lin::moment invoked = 0, answered = lin::never;
+  lin::moment invoked = 0, responded = lin::never;
   status code = status::pending;
-  std::uint64_t answer = 0;
+  std::uint64_t response = 0;
 };
 
 /// What the senders and the handler of effects have seen. It outlives the cluster.
@@ -92,8 +92,8 @@ private:
     auto name = "order " + std::to_string(id);
     auto is_applied = places_.contains(id);
     if (given.code == status::success)
-      expect(is_applied && place_of(given.answer) + 1 == place_of(id), name + " is answered, and lost");
-    else if (given.code == status::refused || (!given.has_key && outcome(given.code) != proposal_outcome::unknown))
+      expect(is_applied && place_of(given.response) + 1 == place_of(id), name + " is answered, and lost");
+    else if (given.code == status::rejected || (!given.has_key && outcome(given.code) != proposal_outcome::unknown))
       expect(!is_applied, name + " has taken effect after the error " + std::string{to_string(given.code)});
     auto has_effect = is_applied && given.content.what == task::transfer;
     expect(seen_.confirmed.contains(id) || !has_effect, "the effect of " + name + " is lost");
@@ -101,13 +101,13 @@ private:
            name + " has an effect that is not committed");
   }
 
-  /// A request of a gateway comes after all its earlier ones that take effect, also after those with an unknown outcome.
+  /// A request of a client comes after all its earlier ones that take effect, even after those with an unknown outcome.
   void check_order() const {
     std::map<std::uint64_t, std::size_t> reached;
     for (const auto& each : attempts_) {
       if (each.has_key || !(each.is_read ? each.code == status::success : places_.contains(each.content.id)))
         continue;
-      auto before = each.is_read ? place_of(each.answer) : place_of(each.content.id) - 1;
+      auto before = each.is_read ? place_of(each.response) : place_of(each.content.id) - 1;
       expect(before >= reached[each.gateway],
              "request " + std::to_string(each.content.id) + " has overtaken an earlier one of its sender");
       reached[each.gateway] = each.is_read ? before : before + 1;
@@ -121,12 +121,12 @@ private:
     for (const auto& each : attempts_) {
       auto id = each.content.id;
       if (each.is_read && each.code == status::success)
-        history.push_back(lin::read(0, each.answer, each.invoked, each.answered));
+        history.push_back(lin::read(0, each.response, each.invoked, each.responded));
       if (each.is_read || !places_.contains(id))
         continue;
       auto& known = orders.try_emplace(id, lin::write(0, id, each.invoked)).first->second;
       if (each.code == status::success)
-        known = lin::swap(0, each.answer, id, known.invoked, std::min(known.answered, each.answered));
+        known = lin::swap(0, each.response, id, known.invoked, std::min(known.responded, each.responded));
     }
     for (const auto& each : orders)
       history.push_back(each.second);
@@ -135,7 +135,7 @@ private:
   }
 
   [[nodiscard]] std::size_t place_of(std::uint64_t id) const {
-    expect(places_.contains(id), "an answer has shown order " + std::to_string(id) + ", which is lost");
+    expect(places_.contains(id), "a response has shown order " + std::to_string(id) + ", which is lost");
     return places_.at(id);
   }
 
@@ -148,9 +148,9 @@ private:
 
 class bank_cluster : public observations, public inspected_cluster {
 public:
-  bank_cluster(testing::cluster_options options, millis timeout, bank_figures& figures)
+  bank_cluster(testing::cluster_options options, millis timeout, bank_stats& run_stats)
     : inspected_cluster{release(timeout), options},
-      sum{figures},
+      sum{run_stats},
       random_{options.seed} {
     for (std::size_t i = 0; i < accounts; ++i)
       names.push_back("account" + std::to_string(draw(250) * accounts + i));
@@ -203,10 +203,10 @@ public:
     wait_until(is_settled, "each split, merge and move ends", 3min);
     for (const auto& each : owners())
       leader_of(each.id);
-    wait_until_quiet();
+    wait_until_idle();
     for (auto end = now() + 1min; counts().timers != 0; run_for(1s))
       expect(now() < end, "a timer does not fire");
-    wait_until_quiet();
+    wait_until_idle();
     expect(problems().empty(), "a dead letter remains");
     std::vector<books> all;
     for (const auto& name : names) {
@@ -219,8 +219,8 @@ public:
   }
 
   std::vector<std::string> names;
-  bank_figures& sum;
-  bool has_jumped = false; ///< True if a clock of the log has jumped.
+  bank_stats& sum;
+  bool has_jumped = false; ///< True if a log clock has jumped.
   bool jumps_far = false;  ///< True if the clock may jump beyond the retention of keys.
 
 private:
@@ -264,9 +264,9 @@ private:
     ++open;
     auto ended = [seen = static_cast<observations*>(this), at = attempts.size() - 1](const failure_or<bytes>& found) {
       auto& own = seen->attempts[at];
-      own.answered = ++seen->moment;
+      own.responded = ++seen->moment;
       own.code = code_of(found);
-      own.answer = found ? decode<std::uint64_t>(*found).value() : 0;
+      own.response = found ? decode<std::uint64_t>(*found).value() : 0;
       --seen->open;
     };
     call_packed(testing::id_of_actor<account>(names[next.account]),
@@ -282,8 +282,8 @@ private:
 
 class troubled_bank : public bank_cluster {
 public:
-  troubled_bank(std::uint64_t seed, bank_figures& figures)
-    : bank_cluster{options_of(seed), seed % 2 == 0 ? 800ms : 6s, figures} {
+  troubled_bank(std::uint64_t seed, bank_stats& run_stats)
+    : bank_cluster{options_of(seed), seed % 2 == 0 ? 800ms : 6s, run_stats} {
     jumps_far = draw(5) == 0;
   }
 
@@ -295,11 +295,11 @@ public:
         change_cluster();
       load(3, 30ms);
       break_something();
-      load(4, 400ms); // a former leader must not answer these
-      mend(draw(3) != 0);
+      load(4, 400ms); // a former leader must not respond to these
+      resolve(draw(3) != 0);
     }
     network->set_faults({});
-    mend(true);
+    resolve(true);
     check();
   }
 
@@ -327,7 +327,7 @@ private:
     return testing::id_of_actor<account>(any_of(names));
   }
 
-  /// Does not wait for the change, and ignores its refusal.
+  /// Does not wait for the change, and ignores its rejection.
   void change_cluster() {
     auto all = owners();
     if (all.empty())
@@ -355,7 +355,7 @@ private:
     auto partition = all.empty() ? partition_id{1} : any_of(all).id;
     auto victim = draw(4) != 0 ? likely_leader(partition) : any_of(up());
     auto may_end = up().size() > 2;
-    load(2, 4ms); // the fault meets open steps
+    load(2, 4ms); // the fault meets pending write sets
     switch (draw(11)) {
       case 0: return may_end ? crash(victim) : void();
       case 1: return may_end ? cut_power(victim) : void();
@@ -364,7 +364,7 @@ private:
       case 4: return cut(any_of(up()), victim);
       case 5: ask<operation_result>(node(victim), transfer_leadership{partition, raft_id{any_of(up())}}); return;
       case 6: return advance_clock(victim, 1ms * draw(jumps_far ? 100'000 : 2000));
-      case 7: return lose<node_answer>();
+      case 7: return lose<node_response>();
       case 8: return lose<append_request>();
       case 9: return stall_and_crash_hosts();
       default: return draw(3) == 0 ? cut_all_power() : lose<node_call>();
@@ -383,10 +383,10 @@ private:
   void cut_all_power() {
     for (auto number : up())
       cut_power(number);
-    mend(true);
+    resolve(true);
   }
 
-  void mend(bool wholly) {
+  void resolve(bool wholly) {
     lose<>();
     if (wholly || draw(2) == 0)
       heal();
@@ -405,8 +405,8 @@ private:
     expect(rest == states, "the rows " + rest + " remain, and not only the states " + states);
     check_replicas();
     for (const auto& each : attempts)
-      ++sum[each.code == status::success                      ? "answers"
-            : each.code == status::refused                    ? "refusals"
+      ++sum[each.code == status::success                      ? "responses"
+            : each.code == status::rejected                   ? "rejections"
             : outcome(each.code) == proposal_outcome::unknown ? "unknown outcomes"
                                                               : "other errors"];
     auto known = map();
@@ -426,14 +426,14 @@ private:
 class copied_bank : public bank_cluster {
 public:
   /// With one replica of each partition, only the durable actors carry the time from one node to another.
-  copied_bank(std::uint64_t seed, bank_figures& figures)
+  copied_bank(std::uint64_t seed, bank_stats& run_stats)
     : bank_cluster{{.partitions = 3,
                     .seed = seed,
                     .adjust = [seed](raft_config& config) { config.replication_factor = seed % 4 == 0 ? 0 : 1; }},
                    6s,
-                   figures} {}
+                   run_stats} {}
 
-  void back_up(const std::string& folder) {
+  void back_up(const std::string& directory) {
     network->set_faults({0, 0.1, 0.1, 0ms, 30ms});
     load(10, 30ms);
     std::map<partition_id, log_index> copied{{partition_id{}, {}}};
@@ -442,7 +442,7 @@ public:
     for (auto& [partition, index] : copied) {
       advance_clock(any_of(up()), 1ms * draw(100));
       load(3, 30ms);
-      index = copy_state_of(partition, folder);
+      index = copy_state_of(partition, directory);
     }
     advance_clock(any_of(up()), 1ms * (200 + draw(800)));
     std::uint64_t time = 0;
@@ -451,8 +451,8 @@ public:
     load(30, 60ms);
     run_for(2s); // all clocks pass the time of the backup
     for (const auto& [partition, index] : copied)
-      copy_log_of(partition, index + 1, time, folder);
-    must(seal_backup(folder, time, must(call(1, get_status{})).machine_name));
+      copy_log_of(partition, index + 1, time, directory);
+    must(seal_backup(directory, time, must(call(1, get_status{})).machine_name));
   }
 
 private:
@@ -460,9 +460,9 @@ private:
     return caf::actor_cast<copy_source>(node(leader_of(partition)));
   }
 
-  log_index copy_state_of(partition_id partition, const std::string& folder) {
+  log_index copy_state_of(partition_id partition, const std::string& directory) {
     auto source = source_of(partition);
-    std::ofstream file{state_file_of(folder, partition), std::ios::binary};
+    std::ofstream file{state_file_of(directory, partition), std::ios::binary};
     state_part part;
     for (std::uint64_t offset = 0; !part.last; offset += part.data.size()) {
       part = must(checked(await(ask<state_part>(source, copy_state{partition, 1, offset, std::size_t{1} << 20}))));
@@ -472,9 +472,9 @@ private:
     return part.index;
   }
 
-  void copy_log_of(partition_id partition, log_index next, std::uint64_t until, const std::string& folder) {
+  void copy_log_of(partition_id partition, log_index next, std::uint64_t until, const std::string& directory) {
     auto source = source_of(partition);
-    std::ofstream file{log_file_of(folder, partition), std::ios::binary};
+    std::ofstream file{log_file_of(directory, partition), std::ios::binary};
     for (auto goes_on = true; goes_on;) {
       auto part =
         must(checked(await(ask<log_part>(source, copy_log{partition, 2, next, std::size_t{1} << 20, false}))));
@@ -493,22 +493,22 @@ private:
 
 namespace durable_test {
 
-void run_bank(std::uint64_t seed, bank_figures& sum) {
+void run_bank(std::uint64_t seed, bank_stats& sum) {
   bank::troubled_bank{seed, sum}.run();
 }
 
-void run_bank_backup(std::uint64_t seed, bank_figures& sum) {
-  test::temporary_directory folder{true};
+void run_bank_backup(std::uint64_t seed, bank_stats& sum) {
+  test::temporary_directory directory{true};
   std::vector<std::string> names;
   {
     bank::copied_bank old{seed, sum};
-    old.back_up(folder.path());
+    old.back_up(directory.path());
     names = old.names;
   }
   auto log = memory_wal();
   node_info first{raft_id{1}, {"127.0.0.1", 7001}};
   first.name = "n1";
-  must(restore_offline(log, {folder.path(), first}));
+  must(restore_offline(log, {directory.path(), first}));
   bank::bank_cluster restored{{.nodes = 1, .seed = ~seed, .log = [&](std::size_t) { return log; }}, 6s, sum};
   restored.has_jumped = true;
   restored.names = names;

@@ -8,12 +8,12 @@
 namespace durable_test {
 
 /// Number of times that something has happened, by its name. It shows that the runs reach their cases.
-using bank_figures = std::map<std::string, std::uint64_t>;
+using bank_stats = std::map<std::string, std::uint64_t>;
 
 /// Requests under crashes, cuts, jumps of clocks, splits, merges and moves of replicas. Then all checks.
-void run_bank(std::uint64_t seed, bank_figures& sum);
+void run_bank(std::uint64_t seed, bank_stats& sum);
 
 /// A backup under load with skewed clocks. Then the checks in a cluster that is restored from it.
-void run_bank_backup(std::uint64_t seed, bank_figures& sum);
+void run_bank_backup(std::uint64_t seed, bank_stats& sum);
 
 } // namespace durable_test

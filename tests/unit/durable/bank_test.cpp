@@ -14,12 +14,12 @@ using namespace durable_test;
 
 namespace {
 
-/// `wanted`: figures that 30 seeds must reach.
-void run_seeds(void (*run)(std::uint64_t, bank_figures&), std::uint64_t usual, const bank_figures& wanted) {
+/// `wanted`: statistics that 30 seeds must reach.
+void run_seeds(void (*run)(std::uint64_t, bank_stats&), std::uint64_t usual, const bank_stats& wanted) {
   std::uint64_t first = 1, seeds = kommander::test::seeds_of(usual);
   if (const auto* wish = std::getenv("KOMMANDER_BANK_SEEDS"))
     std::istringstream{wish} >> first >> seeds;
-  bank_figures sum;
+  bank_stats sum;
   for (auto seed = first; seed < first + seeds; ++seed) {
     try {
       run(seed, sum);
@@ -39,8 +39,8 @@ void run_seeds(void (*run)(std::uint64_t, bank_figures&), std::uint64_t usual, c
 
 CAF_TEST(the bank keeps all promises under faults) {
   run_seeds(run_bank, 40,
-            {{"answers", 1000},
-             {"refusals", 30},
+            {{"responses", 1000},
+             {"rejections", 30},
              {"unknown outcomes", 30},
              {"repetitions", 30},
              {"timers fired", 50},

@@ -28,17 +28,17 @@ std::string keys_of(const probe& self) {
 
 CAF_TEST(after all work and the retention the store has the states and nothing else) {
   probe_cluster x{{}, {.key_retention = 1min}};
-  x.failing = {"refused"};
+  x.failing = {"rejected"};
   for (std::size_t node = 0; node <= 3; ++node) {
     auto work = [&](probe& self, context& here) {
       self.rows.put(1, "kept");
       here.send<probe>(x.bob, note{"sent"});
-      here.send<probe>("never created", parcel{"refused"});
+      here.send<probe>("never created", parcel{"rejected"});
       here.send_after("t", 1s, note{"fired"});
       here.emit(mail{"mailed"});
     };
     must(x.run(x.ann, work, {"key" + std::to_string(node), node}));
-    x.call<probe>("only refusals", note{"refused"}, {"key", node});
+    x.call<probe>("only rejections", note{"rejected"}, {"key", node});
   }
   x.split_at<probe>(x.ann);
   CAF_CHECK(x.rows()[row_kind::key] == 5U);
@@ -51,10 +51,10 @@ CAF_TEST(after all work and the retention the store has the states and nothing e
 
 CAF_TEST(idle actors and distant timers and keys leave their partitions quiescent) {
   probe_cluster x;
-  x.failing = {"refused"};
+  x.failing = {"rejected"};
   for (auto i = 0; i < 50; ++i)
     must(x.run(std::to_string(i), [](probe&, context& here) { here.send_after("t", 24h, note{"fired"}); }, {"key"}));
-  x.call<probe>("no state", note{"refused"}, {"key"});
+  x.call<probe>("no state", note{"rejected"}, {"key"});
   x.run_for(3min);
   auto before = x.entries(x.first) + x.entries(x.second);
   auto wakings = 0;
@@ -64,7 +64,7 @@ CAF_TEST(idle actors and distant timers and keys leave their partitions quiescen
   CAF_CHECK_EQUAL(x.entries(x.first) + x.entries(x.second), before);
 }
 
-CAF_TEST(one request costs one entry and the requests of a busy actor share their steps) {
+CAF_TEST(one request costs one entry and the requests of a busy actor share their write sets) {
   probe_cluster x;
   x.network->set_faults({.delay_min = 2ms, .delay_max = 2ms});
   auto before = x.entries(x.first);
@@ -72,11 +72,11 @@ CAF_TEST(one request costs one entry and the requests of a busy actor share thei
   CAF_CHECK_EQUAL(x.entries(x.first), before + 1);
   std::vector<testing::pending_ptr<failure_or<std::uint64_t>>> open;
   for (std::size_t i = 0; i < 400; ++i)
-    open.push_back(x.call_later<probe>(x.ann, note{"x"}, {.node = i % 4}));
-  std::set<std::uint64_t> answers;
+    open.push_back(x.call_async<probe>(x.ann, note{"x"}, {.node = i % 4}));
+  std::set<std::uint64_t> responses;
   for (const auto& each : open)
-    answers.insert(must(x.await(each)));
-  CAF_CHECK_EQUAL(answers.size(), 400U);
+    responses.insert(must(x.await(each)));
+  CAF_CHECK_EQUAL(responses.size(), 400U);
   CAF_CHECK_LESS_OR_EQUAL(x.entries(x.first), before + 10);
 }
 
@@ -135,11 +135,11 @@ CAF_TEST(destroy removes the state and the timers and a table that is larger tha
   CAF_CHECK(x.runs.empty());
 }
 
-CAF_TEST(an actor that begins again keeps its new rows and timers while the old ones go) {
+CAF_TEST(a recreated actor keeps its new rows and timers while the old ones are deleted) {
   probe_cluster x;
   fill(x, 3000);
   must(x.run(x.ann, [](probe&, context& here) { here.send_after("t", 1s, note{"old"}); }));
-  x.call_later<probe>(x.ann, x.script_of([](probe&, context& here) { here.destroy(); }));
+  x.call_async<probe>(x.ann, x.script_of([](probe&, context& here) { here.destroy(); }));
   must(x.run(x.ann, [](probe& self, context& here) {
     self.rows.put(2999, "new");
     here.send_after("t", 5s, note{"new"});
@@ -159,7 +159,7 @@ CAF_TEST(messages and effects and keys outlive destroy) {
   must(x.call<probe>(x.ann, last_will, {"key"}));
   x.run_for(5min);
   must(x.call<probe>(x.ann, last_will, {"key", 1}));
-  x.wait_until_quiet();
+  x.wait_until_idle();
   CAF_CHECK_EQUAL(x.notes(x.bob), "sent");
   CAF_CHECK_EQUAL(x.mails.size(), 1U);
   CAF_CHECK_EQUAL(x.counts().actors, 1U);

@@ -9,11 +9,11 @@
 
 namespace {
 
-/// Returns the complaint of the first seed that fails with this bug. Empty: none does.
+/// Returns the error of the first seed that fails with this bug. Empty: none does.
 std::string first_complaint(const char* bug, std::uint64_t seeds = 100,
                             decltype(&durable_test::run_bank) run = durable_test::run_bank) {
   kommander::sim::active_bug = bug;
-  durable_test::bank_figures ignored;
+  durable_test::bank_stats ignored;
   for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
     try {
       run(seed, ignored);
@@ -31,7 +31,7 @@ CAF_TEST(the bank finds a missing version check) {
   CAF_CHECK_NOT_EQUAL(first_complaint("no-version-check"), "");
 }
 
-CAF_TEST(the bank finds an answer before the commit) {
+CAF_TEST(the bank finds a response before the commit) {
   CAF_CHECK_NOT_EQUAL(first_complaint("answer-before-commit"), "");
 }
 
@@ -56,6 +56,6 @@ CAF_TEST(a backup finds a message with an earlier time than its cause) {
 }
 
 /// It also shows that the copies are sound without a bug.
-CAF_TEST(the version check makes a host harmless that outlives its generation) {
+CAF_TEST(the version check protects against a host that outlives its generation) {
   CAF_CHECK_EQUAL(first_complaint("outlived-host", 8), "");
 }

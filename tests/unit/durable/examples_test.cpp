@@ -24,7 +24,7 @@ namespace shop = example::shop;
 constexpr std::uint64_t seeds = 3;
 constexpr auto require = testing::cluster::require;
 
-/// Cluster that suffers a fault while requests are open. Each request has a key, and is repeated until its outcome is certain.
+/// Cluster that suffers a fault while requests are open. Each request has a key, and is retried until its outcome is certain.
 class rough_cluster : public testing::basic_durable_cluster {
 public:
   rough_cluster(testing::durable_release code, std::uint64_t seed)
@@ -36,18 +36,18 @@ public:
     return static_cast<std::uint32_t>(random_() % end);
   }
 
-  /// Sends a message now. In `suffer`, `answered` gets its answer or its refusal.
-  template <class T, class Message, class Answered>
-  void begin(const std::string& name, const Message& message, Answered answered) {
+  /// Sends a message now. In `suffer`, `responded` gets its response or its rejection.
+  template <class T, class Message, class Responded>
+  void begin(const std::string& name, const Message& message, Responded responded) {
     testing::call_options how{.key = std::to_string(++keys_)};
-    open_.push_back([=, this, first = call_later<T>(name, message, how)] {
-      auto answer = await(first);
-      for (auto tries = 0; !answer && answer.error().code != status::refused; ++tries) {
+    open_.push_back([=, this, first = call_async<T>(name, message, how)] {
+      auto response = await(first);
+      for (auto tries = 0; !response && response.error().code != status::rejected; ++tries) {
         if (tries == 5)
-          throw testing::cluster_failure{"a request fails each time: " + answer.error().message};
-        answer = await(call_later<T>(name, message, how));
+          throw testing::cluster_failure{"a request fails each time: " + response.error().message};
+        response = await(call_async<T>(name, message, how));
       }
-      answered(answer);
+      responded(response);
     });
   }
 
@@ -73,7 +73,7 @@ public:
   /// Lets the timers of the next minute fire, and their messages arrive.
   void settle() {
     run_for(1min);
-    wait_until_quiet();
+    wait_until_idle();
     require(problems().empty(), "a message, timer or effect has failed");
     check_replicas();
   }
@@ -123,7 +123,7 @@ struct bank_run {
   };
 
   std::set<std::string> seen;
-  std::map<std::string, std::int64_t> owned; ///< Cents of each account, by the answers.
+  std::map<std::string, std::int64_t> owned; ///< Cents of each account, by the responses.
   std::multiset<std::int64_t> deposits;      ///< Amounts.
   std::map<std::string, std::int64_t> mails; ///< Amounts by the id of the effect.
   std::vector<reservation> reservations;
@@ -150,30 +150,30 @@ struct bank_run {
   void begin_payments(const std::string& id) {
     auto from = any_name(), to = any_name();
     std::int64_t cents = 1 + nodes.below(100);
-    nodes.begin<bank::account>(to, bank::deposit{cents}, [=, this](const auto& answer) {
-      require(answer.ok(), "a deposit is refused");
+    nodes.begin<bank::account>(to, bank::deposit{cents}, [=, this](const auto& response) {
+      require(response.ok(), "a deposit is rejected");
       owned[to] += cents;
       deposits.insert(cents);
     });
-    nodes.begin<bank::account>(from, bank::transfer{to, cents}, [=, this](const auto& answer) {
-      seen.insert(answer ? "transferred" : answer.error().message);
-      require(!answer || *answer >= 0, "an account is overdrawn");
-      if (answer)
+    nodes.begin<bank::account>(from, bank::transfer{to, cents}, [=, this](const auto& response) {
+      seen.insert(response ? "transferred" : response.error().message);
+      require(!response || *response >= 0, "an account is overdrawn");
+      if (response)
         book(from, to, cents);
     });
     reservation next{to, {id, 1 + cents / 2, std::chrono::milliseconds{nodes.below(3000)}}, nodes.now()};
-    nodes.begin<bank::account>(to, next.order, [=, this](const auto& answer) {
-      if (answer)
+    nodes.begin<bank::account>(to, next.order, [=, this](const auto& response) {
+      if (response)
         reservations.push_back(next);
     });
   }
 
   void begin_capture(const reservation& held) {
     auto to = any_name();
-    nodes.begin<bank::account>(held.owner, bank::capture{held.order.id, to}, [=, this](const auto& answer) {
-      seen.insert(answer ? "captured" : "expired");
-      require(answer || nodes.now() >= held.sent + held.order.lasts, "a reservation has expired early");
-      if (answer)
+    nodes.begin<bank::account>(held.owner, bank::capture{held.order.id, to}, [=, this](const auto& response) {
+      seen.insert(response ? "captured" : "expired");
+      require(response || nodes.now() >= held.sent + held.order.lasts, "a reservation has expired early");
+      if (response)
         book(held.owner, to, held.order.cents);
     });
   }
@@ -230,11 +230,11 @@ struct queue_run {
   }
 
   void begin_take() {
-    nodes.begin<jobs::queue>("jobs", jobs::take{lease}, [this, sent = nodes.now()](const auto& answer) {
-      require(answer.ok(), "a take is refused");
-      if (!*answer)
+    nodes.begin<jobs::queue>("jobs", jobs::take{lease}, [this, sent = nodes.now()](const auto& response) {
+      require(response.ok(), "a take is rejected");
+      if (!*response)
         return;
-      const auto& next = **answer;
+      const auto& next = **response;
       auto& known = records[next.id];
       require(next.work == known.work && !known.is_finished, "a job is unknown or finished");
       require(next.attempt == ++known.attempts, "an attempt is lost or repeated");
@@ -248,9 +248,9 @@ struct queue_run {
   void begin_end(const jobs::job& own) {
     auto choice = nodes.below(4);
     if (choice == 0) {
-      nodes.begin<jobs::queue>("jobs", jobs::finish{own.id, own.attempt}, [=, this](const auto& answer) {
-        seen.insert(!answer ? "too late" : own.attempt == 1 ? "finished" : "finished in a retry");
-        if (answer)
+      nodes.begin<jobs::queue>("jobs", jobs::finish{own.id, own.attempt}, [=, this](const auto& response) {
+        seen.insert(!response ? "too late" : own.attempt == 1 ? "finished" : "finished in a retry");
+        if (response)
           require(own.attempt == records[own.id].attempts && !std::exchange(records[own.id].is_finished, true),
                   "an old lease has finished a job");
       });
@@ -321,8 +321,8 @@ struct order_run {
   void begin_place(const std::string& name) {
     shop::place wanted{{usually("apples", "pears")}, {usually("large van", "small van")}, 1 + nodes.below(4), 50, 5};
     records.emplace(name, record{wanted});
-    nodes.begin<shop::order>(name, wanted, [=, this](const auto& answer) {
-      require(answer.ok(), "an order is refused");
+    nodes.begin<shop::order>(name, wanted, [=, this](const auto& response) {
+      require(response.ok(), "an order is rejected");
       if (nodes.below(5) != 0)
         unpaid.push_back(name);
     });
@@ -330,8 +330,8 @@ struct order_run {
 
   void begin_pay(const std::string& name) {
     std::string wallet = usually("rich", "poor");
-    nodes.begin<shop::order>(name, shop::pay{{wallet}}, [=, this](const auto& answer) {
-      if (answer)
+    nodes.begin<shop::order>(name, shop::pay{{wallet}}, [=, this](const auto& response) {
+      if (response)
         records[name].wallet = wallet;
       else
         unpaid.push_back(name); // it may be too early
@@ -377,7 +377,7 @@ struct order_run {
 
 } // namespace
 
-CAF_TEST(each account of the bank has what its answers say and each deposit has its mail) {
+CAF_TEST(each account of the bank has what its responses say and each deposit has its mail) {
   run_seeds<bank_run>({"transferred", "not enough money", "captured", "expired"});
 }
 
@@ -390,8 +390,8 @@ CAF_TEST(only paid orders keep their goods and their van and their money) {
     {"paid", "pears has too little", "small van has too little", "poor has too little", "the payment is overdue"});
 }
 
-CAF_TEST(an order with a refused payment frees the van and then returns the goods) {
-  testing::lone_actor<shop::order> order;
+CAF_TEST(an order with a rejected payment frees the van and then returns the goods) {
+  testing::standalone_actor<shop::order> order;
   auto supply = testing::id_of_actor<shop::supply>;
   CAF_CHECK(!order.call(shop::place{{"apples"}, {""}, 3, 50}));
   CAF_CHECK(order.call(shop::place{{"apples"}, {"van"}, 3, 50}).ok());

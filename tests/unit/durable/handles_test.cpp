@@ -78,7 +78,7 @@ struct account {
 
   std::int64_t on(const deposit& order) {
     if (order.cents < 0)
-      throw refused{"a deposit is positive"};
+      throw rejection{"a deposit is positive"};
     return balance += order.cents;
   }
 
@@ -119,7 +119,7 @@ CAF_BEGIN_TYPE_ID_BLOCK(shop_types, caf::first_custom_type_id)
 CAF_ADD_TYPE_ID(shop_types, (shop::invoice))
 CAF_END_TYPE_ID_BLOCK(shop_types)
 
-/// An earlier release, with the same lasting names.
+/// An earlier release, with the same stable names.
 namespace old_shop {
 
 struct note {
@@ -166,7 +166,7 @@ bool fails_with(const failure_or<T>& got, status code, const std::string& words)
   return !got && got.error().code == code && test::contains(got.error().message, words);
 }
 
-/// Its end waits for all actors, so each test also shows that none remains.
+/// Its destructor waits for all actors, so each test also checks for leaked actors.
 struct fixture {
   fixture() {
     config.node_name = "n1";
@@ -207,7 +207,7 @@ struct gate {
 
 CAF_TEST_FIXTURE_SCOPE(handle_tests, fixture)
 
-CAF_TEST(call returns each kind of answer) {
+CAF_TEST(call returns each kind of response) {
   auto bank = start();
   auto ann = bank.actor<account>("ann");
   CAF_CHECK(call(ann, deposit{500}).value() == 500);
@@ -219,7 +219,7 @@ CAF_TEST(call returns each kind of answer) {
   CAF_CHECK(call(bank.actor(kommander::ref<account>{"bob/1"}), own_name{}).value() == "bob/1");
   mixture mixed{{colour::green, {first, {1.5, std::nullopt}}}};
   CAF_CHECK(call(ann, echo{mixed}).value() == mixed);
-  CAF_CHECK(fails_with(call(ann, deposit{-1}), status::refused, "a deposit is positive"));
+  CAF_CHECK(fails_with(call(ann, deposit{-1}), status::rejected, "a deposit is positive"));
   for (int i = 0; i < 2; ++i)
     CAF_CHECK(call(bank.actor<account>("ann", idempotency_key{"k"}), deposit{1}).value() == 501);
 }
@@ -281,15 +281,15 @@ CAF_TEST(a type with its own id and inspect keeps them) {
   CAF_CHECK(arrived.match_elements<invoice>() && arrived.get_as<invoice>(0).number == 7 && inspections == before + 2);
 }
 
-CAF_TEST(types with one name stay apart and an unreadable answer is lost) {
+CAF_TEST(types with one name stay apart and an unreadable response is lost) {
   auto bank = start();
   auto old = bank.actor<old_shop::account>("ann");
   CAF_CHECK(!caf::make_message(note{}).match_elements<old_shop::note>());
   CAF_CHECK(call(old, old_shop::note{"a"}).ok());
-  CAF_CHECK(fails_with(call(old, old_shop::last_note{}), status::result_lost, "cannot read the answer"));
+  CAF_CHECK(fails_with(call(old, old_shop::last_note{}), status::result_lost, "cannot read the response"));
 }
 
-CAF_TEST(a wrong name or key or size is refused) {
+CAF_TEST(a wrong name or key or size is rejected) {
   auto bank = start();
   for (const auto& name : {std::string{}, std::string(durable_name_bytes_max + 1, 'x'), std::string{"a\0b", 3}}) {
     CAF_CHECK(fails_with(call(bank.actor<account>(name), deposit{1}), status::invalid_argument, "name of an actor"));
@@ -303,25 +303,25 @@ CAF_TEST(a wrong name or key or size is refused) {
   CAF_CHECK(call(ann, large).ok() && call(ann, last_note{}).value() == large);
 }
 
-CAF_TEST(wrong types and options are refused before a folder exists) {
-  auto refuses = [](const auto& got, const char* words) { return fails_with(got, status::invalid_argument, words); };
-  CAF_CHECK((refuses(spawn_durable<account, old_shop::account>(system, config), "have the name account")));
-  CAF_CHECK(refuses(spawn_durable<old_shop::confused>(system, config), "two messages with the name note"));
-  CAF_CHECK(refuses(spawn_durable<account>(system, config, {.timeout = 2h}), "timeout is 7200000 ms"));
-  CAF_CHECK(refuses(spawn_durable<account>(system, config, {.key_retention = 0s}), "key_retention is 0 ms"));
-  CAF_CHECK(refuses(connect_durable(system, {}, 0s), "timeout is 0 ms"));
+CAF_TEST(wrong types and options are rejected before a directory exists) {
+  auto rejects = [](const auto& got, const char* words) { return fails_with(got, status::invalid_argument, words); };
+  CAF_CHECK((rejects(spawn_durable<account, old_shop::account>(system, config), "have the name account")));
+  CAF_CHECK(rejects(spawn_durable<old_shop::confused>(system, config), "two messages with the name note"));
+  CAF_CHECK(rejects(spawn_durable<account>(system, config, {.timeout = 2h}), "timeout is 7200000 ms"));
+  CAF_CHECK(rejects(spawn_durable<account>(system, config, {.key_retention = 0s}), "key_retention is 0 ms"));
+  CAF_CHECK(rejects(connect_durable(system, {}, 0s), "timeout is 0 ms"));
   durable_options offering;
   offering.offer_http<old_shop::confused, old_shop::note>();
-  CAF_CHECK(refuses(spawn_durable<account>(system, config, offering), "confused"));
+  CAF_CHECK(rejects(spawn_durable<account>(system, config, offering), "confused"));
   auto types = detail::describe_all<account>();
   types[0].name.assign(durable_type_name_bytes_max + 1, 'x');
-  CAF_CHECK(refuses(detail::spawn_durable(system, config, types, {}), "129 bytes"));
+  CAF_CHECK(rejects(detail::spawn_durable(system, config, types, {}), "129 bytes"));
   config.payload_bytes_max = 1 << 20;
-  CAF_CHECK(refuses(spawn_durable<account>(system, config), "payload_bytes_max is 1048576"));
+  CAF_CHECK(rejects(spawn_durable<account>(system, config), "payload_bytes_max is 1048576"));
   CAF_CHECK(!std::filesystem::exists(config.data_dir));
 }
 
-CAF_TEST(a node ends with its last copy and starts again in the same folder) {
+CAF_TEST(a node ends with its last copy and starts again in the same directory) {
   config.http_port = test::next_port(); // its routes must not keep the node
   caf::scoped_actor self{system};
   for (std::int64_t round = 1; round <= 3; ++round) {
@@ -342,7 +342,7 @@ CAF_TEST(a node ends with its last copy and starts again in the same folder) {
     CAF_CHECK(call(start().actor<account>("ann"), deposit{1}).value() == round);
 }
 
-CAF_TEST(a handle ends with its last reference after its answers) {
+CAF_TEST(a handle ends with its last reference after its responses) {
   auto bank = start();
   caf::scoped_actor self{system};
   {
@@ -362,15 +362,15 @@ CAF_TEST(a blocked handler does not delay the log) {
   auto ann = bank.actor<account>("ann");
   caf::anon_send(ann, block{});
   CAF_CHECK(door.entered.get_future().get());
-  // The store refuses this entry, after its commit.
+  // The store rejects this entry, after its commit.
   CAF_CHECK(
-    fails_with(call(bank.node(), propose{.type = "other", .payloads = "x", .key = "k"}), status::refused, "entry"));
+    fails_with(call(bank.node(), propose{.type = "other", .payloads = "x", .key = "k"}), status::rejected, "entry"));
   CAF_CHECK(call(bank.node(), read_barrier{partition_id{1}}).ok());
   door.opened.set_value();
   CAF_CHECK(call(ann, deposit{1}).value() == 1);
 }
 
-CAF_TEST(the end of the node answers the open requests) {
+CAF_TEST(a node that stops responds to its pending requests) {
   gate door;
   auto bank = start();
   auto ann = bank.actor<account>("ann");
@@ -415,7 +415,7 @@ CAF_TEST(a client process uses the protected port) {
   CAF_CHECK(fails_with(call(ann, deposit{5}), status::stopping, "has ended"));
 }
 
-CAF_TEST(a handle without the right learns the reason without waiting for its timeout) {
+CAF_TEST(a handle without permission learns the reason without waiting for its timeout) {
   using test::token_of;
   auto lines = test::credential_line("reader", "read", token_of("reader"))
                + test::credential_line("shop", "write", token_of("shop"), "prefix=ann/");
@@ -436,7 +436,7 @@ CAF_TEST(a handle without the right learns the reason without waiting for its ti
   CAF_CHECK(call(reader.inspector(), show_actor{{"account", "ann"}}).ok());
   CAF_CHECK(fails_with(call(shop.actor<account>("ann/1"), deposit{1}), status::unauthorized, "shop"));
   CAF_CHECK(fails_with(call(shop.inspector(), show_actor{{"account", "ann"}}), status::unauthorized, "shop"));
-  // One client is refused while it asks for the node's id, and the other one while it asks for the map.
+  // One client is rejected while it asks for the node's id, and the other one while it asks for the map.
   std::vector late{connect_as("late"), connect_as("late", derive_node_id("n1"))};
   for (const auto& each : late)
     CAF_CHECK(fails_with(call(each.actor<account>("ann"), deposit{1}), status::unauthorized, "token"));

@@ -32,9 +32,9 @@ struct pass {
 KOMMANDER_FIELDS(pass, to)
 
 struct fill {
-  std::uint64_t rows = 0, row_bytes = 0, state_bytes = 0, answer_bytes = 0;
+  std::uint64_t rows = 0, row_bytes = 0, state_bytes = 0, response_bytes = 0;
 };
-KOMMANDER_FIELDS(fill, rows, row_bytes, state_bytes, answer_bytes)
+KOMMANDER_FIELDS(fill, rows, row_bytes, state_bytes, response_bytes)
 
 struct remind {};
 KOMMANDER_FIELDS(remind)
@@ -78,7 +78,7 @@ struct tally {
     for (auto first = rows.size(), i = first; i < first + x.rows; ++i)
       rows.put(i, std::string(x.row_bytes, 'r'));
     ballast.resize(x.state_bytes);
-    return std::string(x.answer_bytes, 'a');
+    return std::string(x.response_bytes, 'a');
   }
 
   void on(const remind&, context& here) {
@@ -103,7 +103,7 @@ struct tally {
     for (const auto& [key, value] : x.changes)
       value ? cells.put(key, *value) : void(cells.erase(key));
     if (x.fails)
-      throw refused{"no"};
+      throw rejection{"no"};
     return cells.list(1000, x.from);
   }
 };
@@ -181,9 +181,9 @@ struct partition_by_hand {
   }
 
   std::unique_ptr<host_state> new_host(millis handler_time_max = 1h) {
-    return std::make_unique<host_state>(surroundings{partition,
+    return std::make_unique<host_state>(host_context{partition,
                                                      code,
-                                                     std::make_shared<activity>(),
+                                                     std::make_shared<host_metrics>(),
                                                      [this](auto, const auto& reader) { reader(rows); },
                                                      [this] { return time(); },
                                                      [](const auto&) { return done{}; },
@@ -197,7 +197,7 @@ struct partition_by_hand {
   }
 
   host_output give(host_input input) {
-    host->take(std::move(input));
+    host->on_input(std::move(input));
     while (host->has_work())
       host->work();
     return host->take_output();
@@ -208,47 +208,48 @@ struct partition_by_hand {
   }
 
   template <class... Messages>
-  batch batch_of(const durable_id& actor, const Messages&... messages) {
-    return {actor, 7, ++numbers, now + 10s, {}, {request{detail::pack(messages)}...}};
+  request_batch batch_of(const durable_id& actor, const Messages&... messages) {
+    return {actor, 7, ++numbers, now + 10s, {}, {actor_request{detail::pack(messages)}...}};
   }
 
   failure apply(const bytes& payload) {
     try {
       rules.apply(entry{{}, {}, time(), entry_kind::command, "step", payload, {}, 0, now}, rows);
       return {status::success, {}};
-    } catch (const refused& why) {
-      return {status::refused, why.what()};
+    } catch (const rejection& why) {
+      return {status::rejected, why.what()};
     }
   }
 
-  /// Ends the steps and barriers of one actor.
+  /// Ends the write sets and barriers of one actor.
   host_output commit(host_output output) {
-    while (!output.steps.empty() || !output.readers.empty())
-      output = output.steps.empty() ? give(barrier_ended{output.readers, {status::success, {}}})
-                                    : give(step_ended{output.steps[0].first, apply(output.steps[0].second)});
+    while (!output.write_sets.empty() || !output.readers.empty())
+      output = output.write_sets.empty()
+                 ? give(barrier_done{output.readers, {status::success, {}}})
+                 : give(write_set_done{output.write_sets[0].first, apply(output.write_sets[0].second)});
     return output;
   }
 
-  pull_ended answer_to(const pull& asked) const {
-    return {asked, rules.query({partition_id{1}, encode(store_question{asked})}, rows), time()};
+  pull_done response_to(const pull_request& asked) const {
+    return {asked, rules.query({partition_id{1}, encode(store_query{asked})}, rows), time()};
   }
 
-  static batch_result result_in(const host_output& output) {
-    CAF_REQUIRE_EQUAL(output.answers.size(), 1U);
-    return decode<batch_result>(output.answers[0].second.value()).value();
+  static request_batch_result result_in(const host_output& output) {
+    CAF_REQUIRE_EQUAL(output.responses.size(), 1U);
+    return decode<request_batch_result>(output.responses[0].second.value()).value();
   }
 
-  batch_result run(const batch& asked) {
+  request_batch_result run(const request_batch& asked) {
     return result_in(commit(give(asked.actor, asked)));
   }
 
-  static std::int64_t sum_in(const batch_result& x) {
-    return decode<std::pair<std::int64_t, std::string>>(x.answers.at(0).payload).value().first;
+  static std::int64_t sum_in(const request_batch_result& x) {
+    return decode<std::pair<std::int64_t, std::string>>(x.responses.at(0).payload).value().first;
   }
 
   std::int64_t sum_of(const durable_id& actor) {
     auto asked = batch_of(actor, look{});
-    asked.gateway = 8;
+    asked.client_id = 8;
     return sum_in(run(asked));
   }
 
@@ -279,55 +280,55 @@ struct partition_by_hand {
 
 CAF_TEST_FIXTURE_SCOPE(host_tests, partition_by_hand)
 
-CAF_TEST(a step with an unknown outcome is repeated unchanged and never counts as failed) {
-  auto first = give(ann, batch_of(ann, add{5})).steps.at(0).second;
+CAF_TEST(a write set with an unknown outcome is retried unchanged and never counts as failed) {
+  auto first = give(ann, batch_of(ann, add{5})).write_sets.at(0).second;
   CAF_CHECK(apply(first).code == status::success);
   for (auto cause : {status::proposal_timeout, status::disk_full, status::term_changed}) {
-    auto output = give(step_ended{ann, {cause, "no answer"}});
-    CAF_CHECK(output.answers.empty() && output.wants_pause);
-    CAF_CHECK(give(pause_ended{}).steps.at(0).second == first);
+    auto output = give(write_set_done{ann, {cause, "no response"}});
+    CAF_CHECK(output.responses.empty() && output.needs_backoff);
+    CAF_CHECK(give(backoff_elapsed{}).write_sets.at(0).second == first);
   }
-  now += 2 * step_life;
-  CAF_CHECK(result_in(give(step_ended{ann, apply(first)})).what == verdict::handled);
+  now += 2 * write_set_ttl;
+  CAF_CHECK(result_in(give(write_set_done{ann, apply(first)})).code == request_batch_status::handled);
   CAF_CHECK_EQUAL(sum_of(ann), 5);
 }
 
-CAF_TEST(a step that the log refuses at its first attempt fails with the cause) {
+CAF_TEST(a write set that the log rejects at its first attempt fails with the cause) {
   give(ann, batch_of(ann, add{5}));
-  auto ended = result_in(give(step_ended{ann, {status::disk_full, "full"}}));
-  CAF_CHECK(ended.what == verdict::failed && ended.why.code == status::disk_full);
+  auto ended = result_in(give(write_set_done{ann, {status::disk_full, "full"}}));
+  CAF_CHECK(ended.code == request_batch_status::failed && ended.error.code == status::disk_full);
   CAF_CHECK_EQUAL(sum_of(ann), 0);
 }
 
-CAF_TEST(messages that wait for a step share the next one) {
+CAF_TEST(messages that wait for a write set share the next one) {
   auto open = give(ann, batch_of(ann, add{1}));
   for (auto i = 0; i < 10; ++i)
-    CAF_CHECK(give(ann, batch_of(ann, add{1})).steps.empty());
-  open = give(step_ended{ann, apply(open.steps.at(0).second)});
-  CAF_CHECK_EQUAL(open.answers.size(), 1U);
-  CAF_CHECK_EQUAL(give(step_ended{ann, apply(open.steps.at(0).second)}).answers.size(), 10U);
+    CAF_CHECK(give(ann, batch_of(ann, add{1})).write_sets.empty());
+  open = give(write_set_done{ann, apply(open.write_sets.at(0).second)});
+  CAF_CHECK_EQUAL(open.responses.size(), 1U);
+  CAF_CHECK_EQUAL(give(write_set_done{ann, apply(open.write_sets.at(0).second)}).responses.size(), 10U);
   CAF_CHECK_EQUAL(sum_of(ann), 11);
 }
 
-CAF_TEST(a step of a crashed host and its repetition by the next one count once) {
+CAF_TEST(a write set of a crashed host and its retry by the next one count once) {
   auto asked = batch_of(ann, add{5});
-  auto left = give(ann, asked).steps.at(0).second;
+  auto left = give(ann, asked).write_sets.at(0).second;
   host = new_host();
   auto again = give(ann, asked);
   auto other = batch_of(ann, add{1});
-  other.gateway = 9;
+  other.client_id = 9;
   CAF_CHECK(apply(left).code == status::success);
-  CAF_CHECK(result_in(commit(again)).what == verdict::handled);
-  CAF_CHECK(run(other).what == verdict::handled);
-  CAF_CHECK(apply(left).code == status::refused);
+  CAF_CHECK(result_in(commit(again)).code == request_batch_status::handled);
+  CAF_CHECK(run(other).code == request_batch_status::handled);
+  CAF_CHECK(apply(left).code == status::rejected);
   CAF_CHECK_EQUAL(sum_of(ann), 6);
 }
 
-CAF_TEST(a read runs again if a step of a crashed host precedes its barrier) {
-  auto left = give(ann, batch_of(ann, add{5})).steps.at(0).second;
+CAF_TEST(a read runs again if a write set of a crashed host precedes its barrier) {
+  auto left = give(ann, batch_of(ann, add{5})).write_sets.at(0).second;
   host = new_host();
   auto reading = give(ann, batch_of(ann, look{}));
-  CAF_CHECK(reading.answers.empty() && reading.steps.empty());
+  CAF_CHECK(reading.responses.empty() && reading.write_sets.empty());
   apply(left);
   CAF_CHECK_EQUAL(sum_in(result_in(commit(reading))), 5);
 }
@@ -339,18 +340,18 @@ CAF_TEST(a batch with an unknown outcome takes no effect after a later read) {
   now += 15s; // the clock of this leader is ahead
   CAF_CHECK_EQUAL(sum_in(run(later)), 0);
   later.number = ++numbers;
-  CAF_CHECK(give(ann, later).steps.empty()); // the log has passed that deadline
+  CAF_CHECK(give(ann, later).write_sets.empty()); // the log has passed that deadline
   now -= 15s;
   host = new_host();
-  CAF_CHECK(run(lost).what == verdict::failed);
+  CAF_CHECK(run(lost).code == request_batch_status::failed);
   CAF_CHECK_EQUAL(sum_of(ann), 0);
 }
 
-CAF_TEST(a late copy of a batch does not reach the requests that its first answer has left out) {
+CAF_TEST(a late copy of a batch does not reach the requests that its first response has left out) {
   auto asked = batch_of(ann, look{300'000}, add{5});
-  CAF_CHECK_EQUAL(run(asked).answers.size(), 1U);
+  CAF_CHECK_EQUAL(run(asked).responses.size(), 1U);
   run(batch_of(ann, add{5}));
-  CAF_CHECK(run(asked).what == verdict::failed);
+  CAF_CHECK(run(asked).code == request_batch_status::failed);
   CAF_CHECK_EQUAL(sum_of(ann), 5);
 }
 
@@ -360,10 +361,10 @@ CAF_TEST(a receipt outlives each copy of its batches) {
   asked.deadline = now + 1h;
   run(asked);
   pass_time(30min);
-  CAF_CHECK(run(asked).what == verdict::handled);
+  CAF_CHECK(run(asked).code == request_batch_status::handled);
   pass_time(31min);
   CAF_CHECK_EQUAL(rows.all.size(), 1U);
-  CAF_CHECK(run(asked).what == verdict::mistimed);
+  CAF_CHECK(run(asked).code == request_batch_status::bad_deadline);
   CAF_CHECK_EQUAL(sum_of(ann), 6);
 }
 
@@ -373,7 +374,7 @@ CAF_TEST(no jump of the log clock expires a key or a receipt) {
   run(asked);
   for (auto i = 0; i < 3; ++i)
     jump(48h);
-  CAF_CHECK(run(asked).what == verdict::handled);
+  CAF_CHECK(run(asked).code == request_batch_status::handled);
   CAF_CHECK_EQUAL(sum_of(bob), 5);
   pass_time(24h - 1s);
   jump(48h);
@@ -426,60 +427,61 @@ CAF_TEST(the correction of a slow log clock fires no timer early) {
   CAF_CHECK_EQUAL(sum_of(ann), 3);
 }
 
-CAF_TEST(a late step does not find the missing record that it expects) {
+CAF_TEST(a late write set does not find the missing record that it expects) {
   auto asked = batch_of(ann, add{5});
   asked.deadline = now + 1h;
-  auto left = give(ann, asked).steps.at(0).second;
+  auto left = give(ann, asked).write_sets.at(0).second;
   host = new_host();
   auto gone = batch_of(ann, vanish{});
-  gone.gateway = 9;
+  gone.client_id = 9;
   gone.deadline = now;
   run(gone);
   for (auto i = 0; i < 100 && !rows.all.empty(); ++i) {
-    CAF_CHECK(apply(left).code == status::refused);
+    CAF_CHECK(apply(left).code == status::rejected);
     pass_time(2s);
   }
   CAF_CHECK(rows.all.empty());
-  CAF_CHECK(apply(left).code == status::refused);
+  CAF_CHECK(apply(left).code == status::rejected);
 }
 
 CAF_TEST(a pull that is older than the receipt delivers nothing) {
   auto told = commit(give(ann, batch_of(ann, pass{"bob"}))).hints.at(0);
-  auto left = give(answer_to(give(bob, told).pulls.at(0))).steps.at(0).second;
+  auto left = give(response_to(give(bob, told).pulls.at(0))).write_sets.at(0).second;
   host = new_host();
-  auto old = answer_to(give(bob, told).pulls.at(0));
+  auto old = response_to(give(bob, told).pulls.at(0));
   apply(left);
-  auto said = commit(give(old)).answers.at(0).second.value();
+  auto said = commit(give(old)).responses.at(0).second.value();
   CAF_CHECK(decode<acknowledgement>(said).value().handled.has_value());
   CAF_CHECK_EQUAL(sum_of(bob), 1);
 }
 
-CAF_TEST(an acknowledgement of an earlier life of the sender removes no message) {
+CAF_TEST(an acknowledgement of an earlier incarnation of the sender removes no message) {
   auto told = commit(give(ann, batch_of(ann, pass{"bob"}))).hints.at(0);
-  auto mark = decode<pulled>(answer_to({ann, bob}).answer.value()).value().letters.at(0).mark;
-  ++mark.id;
-  CAF_CHECK_EQUAL(commit(give(hint_ended{told, encode(acknowledgement{mark})})).hints.size(), 1U);
-  CAF_CHECK_EQUAL(decode<pulled>(answer_to({ann, bob, mark}).answer.value()).value().letters.size(), 1U);
+  auto position = decode<pull_response>(response_to({ann, bob}).response.value()).value().envelopes.at(0).position;
+  ++position.id;
+  CAF_CHECK_EQUAL(commit(give(hint_done{told, encode(acknowledgement{position})})).hints.size(), 1U);
+  CAF_CHECK_EQUAL(decode<pull_response>(response_to({ann, bob, position}).response.value()).value().envelopes.size(),
+                  1U);
 }
 
-CAF_TEST(hints of many senders leave room for the other tasks of their receiver) {
-  std::vector<pull> open;
+CAF_TEST(hints of many senders leave capacity for the other tasks of their receiver) {
+  std::vector<pull_request> open;
   for (std::size_t i = 0; i < worker_tasks_max; ++i)
-    if (auto output = give(bob, hint{{"tally", std::to_string(i)}, bob}); output.answers.empty())
+    if (auto output = give(bob, hint{{"tally", std::to_string(i)}, bob}); output.responses.empty())
       open.push_back(output.pulls.at(0));
   CAF_CHECK_EQUAL(open.size(), 768U);
-  CAF_CHECK(give(answer_to(open.front())).answers.at(0).second.ok());
+  CAF_CHECK(give(response_to(open.front())).responses.at(0).second.ok());
   CAF_CHECK_EQUAL(give(bob, hint{ann, bob}).pulls.size(), 1U);
 }
 
-CAF_TEST(hints to a partition that is down leave room for the other partitions) {
+CAF_TEST(hints to a partition that is down leave capacity for the other partitions) {
   std::string healthy = "h";
   while (hash_of({"tally", healthy}) >> 24 == hash_of(bob) >> 24)
     healthy += 'h';
   auto hints_of = [&](const durable_id& sender, const std::string& to) {
     return commit(give(sender, batch_of(sender, pass{to}))).hints;
   };
-  give(hint_ended{hints_of(ann, "bob").at(0), failure{status::proposal_timeout, "no answer"}});
+  give(hint_done{hints_of(ann, "bob").at(0), failure{status::proposal_timeout, "no response"}});
   std::size_t open = 0;
   for (auto i = 0; i < 1100; ++i)
     open += hints_of({"tally", std::to_string(i)}, "bob").size();
@@ -487,32 +489,32 @@ CAF_TEST(hints to a partition that is down leave room for the other partitions) 
   CAF_CHECK_EQUAL(hints_of(ann, healthy).size(), 1U);
 }
 
-CAF_TEST(an error of the disk refuses nothing even if the handler catches it) {
+CAF_TEST(an error of the disk rejects nothing even if the handler catches it) {
   run(batch_of(ann, fill{1}));
   rows.broken_kind = static_cast<char>(row_kind::table);
   auto asked = batch_of(ann, guess{});
   auto ended = run(asked);
-  CAF_CHECK(ended.what == verdict::failed);
-  CAF_CHECK(test::contains(std::string{ended.why.payload.view()}, "input/output error"));
+  CAF_CHECK(ended.code == request_batch_status::failed);
+  CAF_CHECK(test::contains(std::string{ended.error.payload.view()}, "input/output error"));
   rows.broken_kind = 0;
-  CAF_CHECK(run(asked).what == verdict::handled);
+  CAF_CHECK(run(asked).code == request_batch_status::handled);
   CAF_CHECK_EQUAL(sum_of(ann), 1);
 }
 
-CAF_TEST(the largest step fits into a payload and its receipt into a row) {
+CAF_TEST(the largest write set fits into a payload and its receipt into a row) {
   constexpr auto most = durable_message_bytes_max - 100;
   auto asked = batch_of(ann, fill{1, 255'000}, fill{3, most - 1000, durable_state_bytes_max - 100, most});
   asked.requests[1].key = "once";
   auto open = give(ann, asked);
-  CAF_CHECK_GREATER(open.steps.at(0).second.size(), 3'900'000U);
-  CAF_CHECK_LESS(open.steps.at(0).second.size(), raft_config{}.payload_bytes_max);
-  CAF_CHECK(result_in(commit(open)).answers.at(1).code == status::success);
+  CAF_CHECK_GREATER(open.write_sets.at(0).second.size(), 3'900'000U);
+  CAF_CHECK_LESS(open.write_sets.at(0).second.size(), raft_config{}.payload_bytes_max);
+  CAF_CHECK(result_in(commit(open)).responses.at(1).code == status::success);
   for (const auto& each : rows.all)
     CAF_CHECK_LESS(each.second.value.size(), row_value_bytes_max);
-  CAF_CHECK(run(batch_of(ann, fill{100'000})).answers.at(0).code == status::payload_too_large);
+  CAF_CHECK(run(batch_of(ann, fill{100'000})).responses.at(0).code == status::payload_too_large);
 }
 
-CAF_TEST(a table behaves like a map through refusals and shared steps) {
+CAF_TEST(a table behaves like a map through rejections and shared write sets) {
   std::mt19937_64 random{5};
   const std::vector<std::string> texts{"", std::string(1, '\0'), "a", std::string{"a\0b", 3}, "a\xff", "b"};
   auto any_cell = [&] { return cell{texts[random() % texts.size()], static_cast<std::int64_t>(random() % 7) - 3}; };
@@ -535,7 +537,7 @@ CAF_TEST(a table behaves like a map through refusals and shared steps) {
       expected.push_back(next.fails ? bytes{"no"} : encode(seen));
       asked.requests.push_back({detail::pack(next)});
     }
-    CAF_REQUIRE(std::ranges::equal(run(asked).answers, expected, {}, &answer::payload));
+    CAF_REQUIRE(std::ranges::equal(run(asked).responses, expected, {}, &actor_response::payload));
   }
   pass_time(1min);
   CAF_CHECK_EQUAL(rows.all.size(), 1 + model.size());
@@ -543,23 +545,23 @@ CAF_TEST(a table behaves like a map through refusals and shared steps) {
 
 CAF_TEST(a handler that takes too long costs only its message) {
   host = new_host(-1ms);
-  auto given = run(batch_of(ann, add{5})).answers.at(0);
-  CAF_CHECK(given.code == status::refused);
+  auto given = run(batch_of(ann, add{5})).responses.at(0);
+  CAF_CHECK(given.code == status::rejected);
   CAF_CHECK(test::contains(std::string{given.payload.view()}, "move slow work into an effect"));
   host = new_host();
   CAF_CHECK_EQUAL(sum_of(ann), 0);
 }
 
-CAF_TEST(tasks and entries of any other sender are refused) {
-  auto is_refused = [](const host_output& x) { return x.steps.empty() && !x.answers.at(0).second; };
-  CAF_CHECK(is_refused(give(task_arrived{1, hash_of(ann), bytes{"hello"}})));
-  CAF_CHECK(is_refused(give(bob, batch_of(ann, add{1}))));
-  CAF_CHECK(is_refused(give({"tally", ""}, batch_of({"tally", ""}, add{1}))));
-  CAF_CHECK(is_refused(give(ann, hint{{"tally", std::string(1, '\0')}, ann})));
-  CAF_CHECK(is_refused(give(ann, due_rows{})));
-  CAF_CHECK(is_refused(give(ann, due_rows{{name_of(row_kind::record, ann), "x"}})));
-  CAF_CHECK(is_refused(give(ann, mend{"x"})));
-  CAF_CHECK(apply(bytes{"hello"}).code == status::refused);
+CAF_TEST(tasks and entries of any other sender are rejected) {
+  auto is_rejected = [](const host_output& x) { return x.write_sets.empty() && !x.responses.at(0).second; };
+  CAF_CHECK(is_rejected(give(task_arrived{1, hash_of(ann), bytes{"hello"}})));
+  CAF_CHECK(is_rejected(give(bob, batch_of(ann, add{1}))));
+  CAF_CHECK(is_rejected(give({"tally", ""}, batch_of({"tally", ""}, add{1}))));
+  CAF_CHECK(is_rejected(give(ann, hint{{"tally", std::string(1, '\0')}, ann})));
+  CAF_CHECK(is_rejected(give(ann, due_rows{})));
+  CAF_CHECK(is_rejected(give(ann, due_rows{{name_of(row_kind::record, ann), "x"}})));
+  CAF_CHECK(is_rejected(give(ann, resolve_request{"x"})));
+  CAF_CHECK(apply(bytes{"hello"}).code == status::rejected);
   CAF_CHECK(rows.all.empty());
 }
 

@@ -1,4 +1,4 @@
-/// The kit's cluster with durable actors, and a look at the rows and logs behind them.
+/// The kit's cluster with durable actors, and access to the rows and logs behind them.
 #pragma once
 
 #include <algorithm>

@@ -1,7 +1,7 @@
 /// What an operator sees of durable actors, and what a retry or a deletion does.
 #define CAF_SUITE durable_inspection
 
-#include "actors/durable/walks.hpp"
+#include "actors/durable/admin/scans.hpp"
 
 #include <caf/test/unit_test.hpp>
 
@@ -84,9 +84,9 @@ KOMMANDER_DURABLE(fragile, tick, jump)
 namespace inspection_third {
 
 struct order {
-  bool is_refused = false;
+  bool is_rejected = false;
 };
-KOMMANDER_FIELDS(order, is_refused)
+KOMMANDER_FIELDS(order, is_rejected)
 
 struct notice {};
 KOMMANDER_FIELDS(notice)
@@ -97,8 +97,8 @@ KOMMANDER_FIELDS(get_returns)
 /// Its effect has no `on_effect`.
 struct supplier {
   void on(const order& asked, context& here) {
-    if (asked.is_refused)
-      throw refused{"sold out"};
+    if (asked.is_rejected)
+      throw rejection{"sold out"};
     here.emit(notice{});
   }
 };
@@ -129,10 +129,10 @@ namespace {
 
 /// `number`: as in `client`.
 template <class Request>
-failure_or<answer_of<Request>> inspect_at(inspected_cluster& x, Request request, std::size_t number = 0) {
-  auto open = x.ask<answer_of<Request>>(x.client(number).inspector(), std::move(request));
+failure_or<response_of<Request>> inspect_at(inspected_cluster& x, Request request, std::size_t number = 0) {
+  auto open = x.ask<response_of<Request>>(x.client(number).inspector(), std::move(request));
   CAF_REQUIRE(x.scheduler.run_until([&] { return open->done(); }, 1min));
-  return open->value ? failure_or<answer_of<Request>>{*open->value} : failure_of(*open->error);
+  return open->value ? failure_or<response_of<Request>>{*open->value} : failure_of(*open->error);
 }
 
 std::vector<std::string> all_names(inspected_cluster& x, std::size_t limit, std::size_t number) {
@@ -151,7 +151,7 @@ std::vector<std::string> make_probes(probe_cluster& x, int count) {
   for (auto i = 4; i < count; ++i)
     names.push_back("p" + std::to_string(i));
   for (const auto& name : names)
-    x.call_later<probe>(name, note{"a"});
+    x.call_async<probe>(name, note{"a"});
   x.wait_until([&] { return x.counts().actors == names.size(); }, "all actors exist");
   std::ranges::sort(names);
   return names;
@@ -159,10 +159,10 @@ std::vector<std::string> make_probes(probe_cluster& x, int count) {
 
 /// Returns the sums over the running nodes, as "name value" for those that are not 0.
 std::string figures_of(inspected_cluster& x, const std::string& type) {
-  std::vector<figure_table> sum;
+  std::vector<metric_table> sum;
   for (auto number : x.up())
-    add_figures(sum, must(x.call(number, get_status{.brief = true})).application.tables);
-  auto row = std::ranges::find(sum.at(0).rows, type, &figure_row::key);
+    merge_metrics(sum, must(x.call(number, get_status{.brief = true})).application.tables);
+  auto row = std::ranges::find(sum.at(0).rows, type, &metric_row::key);
   CAF_REQUIRE(row != sum[0].rows.end());
   std::string text;
   for (std::size_t i = 0; i < row->values.size(); ++i)
@@ -248,11 +248,11 @@ CAF_TEST(a count has each hash once whatever its map says) {
   }
   // Each partition has one actor.
   auto count = [](const partition_map& map, const std::vector<hash_range>& owners) {
-    durable::count_walk walk{map};
+    durable::count_scan walk{map};
     while (auto next = walk.next())
       for (auto keys : owners)
         if (keys.contains(next->keys.first))
-          walk.take(*next, {keys.first, keys.last, {{"a!probe", 1}}});
+          walk.on_response(*next, {keys.first, keys.last, {{"a!probe", 1}}});
     return walk.counts().types.at(0).actors;
   };
   for (const auto& map : {halves, partition_map{}}) {
@@ -299,8 +299,8 @@ CAF_TEST(wrong requests get a clear error) {
     CAF_CHECK((is_invalid(delete_problem{id}, "names no problem")));
   CAF_CHECK((is_invalid(list_problems{.after = "x"}, "`after`")));
   CAF_CHECK((says(inspect_at(x, show_actor{{"probe", "nix"}}), "probe \"nix\" does not exist")));
-  auto garbage = must(x.call(1, query{.payload = encode(durable::store_question{bytes{"?"}}), .key = "k"}));
-  CAF_CHECK(must(decode<durable::answer>(garbage.answer)).code != status::success);
+  auto garbage = must(x.call(1, query{.payload = encode(durable::store_query{bytes{"?"}}), .key = "k"}));
+  CAF_CHECK(must(decode<durable::actor_response>(garbage.response)).code != status::success);
 }
 
 CAF_TEST(problems have their facts and pass filters) {
@@ -367,7 +367,7 @@ CAF_TEST(large problems make short pages and none is lost) {
     must(x.run(i % 2 == 0 ? x.ann : x.bob, [i](probe&, context& here) {
       here.send<probe>("sink", note{"bad", std::string(i < 40 ? 60'000 : 500'000, 'x')});
     }));
-  x.wait_until_quiet();
+  x.wait_until_idle();
   auto page = must(inspect_at(x, list_problems{.limit = 1000}));
   CAF_CHECK(page.next && page.problems.size() < 40);
   auto all = x.problems();
@@ -389,7 +389,7 @@ CAF_TEST(a list passes over large states) {
   CAF_CHECK(all_names(x, 1000, 0) == names);
 }
 
-CAF_TEST(the figures of the nodes add up and wake no partition) {
+CAF_TEST(the metrics of the nodes add up and wake no partition) {
   probe_cluster x;
   CAF_CHECK_EQUAL(figures_of(x, "probe"), "");
   make_problems(x);
@@ -412,7 +412,7 @@ CAF_TEST(the figures of the nodes add up and wake no partition) {
   CAF_CHECK(moved.starts_with("actors 2, ") && moved.ends_with("timers 1, dead_letters 1"));
 }
 
-CAF_TEST(an older leader names what waits and a repeated deletion spares the next message) {
+CAF_TEST(an older leader names what waits and a duplicate deletion spares the next message) {
   namespace first = inspection_first;
   namespace second = inspection_second;
   auto older = testing::release_of<first::fragile, first::meter>();
@@ -445,11 +445,11 @@ CAF_TEST(an older leader names what waits and a repeated deletion spares the nex
   CAF_CHECK(counts.outbox == 2 && counts.waiting_messages == 1 && counts.timers == 1 && counts.waiting_timers == 1);
   x.install(3, newer);
   await_problems(x, 0);
-  x.wait_until_quiet();
+  x.wait_until_idle();
   CAF_CHECK((must(inspect_at(x, show_actor{{"meter", "m"}})).state == R"({"ticks":110})"));
 }
 
-CAF_TEST(a constructor that throws costs one question) {
+CAF_TEST(a constructor that throws costs one query) {
   using inspection_first::fragile;
   inspected_cluster x{testing::release_of<fragile>()};
   must(x.call<fragile>("f", inspection_first::tick{}));
@@ -482,17 +482,17 @@ CAF_TEST(the report of the application follows that of the actors) {
 
 CAF_TEST(the finding of a failed handler ends after ten minutes) {
   std::chrono::steady_clock::time_point start{};
-  durable::activity::view work;
-  work.hidden["probe"] = {"a mistake", start};
-  CAF_CHECK_EQUAL((durable::report_of({}, work, {}, {}, start + 9min).problems.size()), 1u);
-  CAF_CHECK((durable::report_of({}, work, {}, {}, start + 10min).problems.empty()));
+  durable::host_metrics::snapshot work;
+  work.masked_failures["probe"] = {"a mistake", start};
+  CAF_CHECK_EQUAL((durable::build_report({}, work, {}, {}, start + 9min).problems.size()), 1u);
+  CAF_CHECK((durable::build_report({}, work, {}, {}, start + 10min).problems.empty()));
 }
 
 CAF_TEST(the report names a slow handler and counts without a type) {
   std::chrono::steady_clock::time_point start{};
-  durable::activity::view work{{}, {}, {{partition_id{7}, {"probe", "ann"}, "note", start}}};
-  CAF_CHECK((durable::report_of({}, work, {}, {}, start + 10s).problems.empty()));
-  auto problems = durable::report_of({}, work, {{"", 5}}, {}, start + 12s).problems;
+  durable::host_metrics::snapshot work{{}, {}, {{partition_id{7}, {"probe", "ann"}, "note", start}}};
+  CAF_CHECK((durable::build_report({}, work, {}, {}, start + 10s).problems.empty()));
+  auto problems = durable::build_report({}, work, {{"", 5}}, {}, start + 12s).problems;
   CAF_REQUIRE_EQUAL(problems.size(), 2u);
   CAF_CHECK(mentions(problems[0].subject, "partition 7"));
   CAF_CHECK(mentions(problems[0].text, "probe \"ann\" has handled note for 12 s"));

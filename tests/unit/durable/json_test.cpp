@@ -5,7 +5,7 @@
 #include <cmath>
 #include <random>
 
-#include "actors/durable/json.hpp"
+#include "actors/durable/admin/json.hpp"
 #include "kommander/durable.hpp"
 #include "tests/support/openapi.hpp"
 #include "tests/support/text.hpp"
@@ -73,7 +73,7 @@ std::string shown(const T& value) {
 
 template <class T>
 failure_or<bytes> taken(const std::string& text) {
-  return durable::encoded_of_json(detail::shape_of<T>, text, durable_message_bytes_max);
+  return durable::encode_from_json(detail::shape_of<T>, text, durable_message_bytes_max);
 }
 
 /// Returns the JSON of what the text means, or the error.
@@ -84,14 +84,14 @@ std::string again(const std::string& text) {
 }
 
 template <class T>
-bool refuses(const std::string& text, const std::string& words) {
+bool rejects(const std::string& text, const std::string& words) {
   auto found = taken<T>(text);
   CAF_MESSAGE((found ? "accepted" : found.error().message));
   return !found && found.error().code == status::invalid_argument && test::contains(found.error().message, words);
 }
 
 template <class T>
-std::string difference(const std::string& text, durable::schema_use use = durable::schema_use::answer) {
+std::string difference(const std::string& text, durable::schema_use use = durable::schema_use::response) {
   return test::openapi{"{}"}.difference(nlohmann::json::parse(durable::schema_of_shape(detail::shape_of<T>, use)),
                                         nlohmann::json::parse(text), "value");
 }
@@ -135,14 +135,14 @@ CAF_TEST(numbers keep all their bits) {
   CAF_CHECK_EQUAL(again<std::int64_t>("-9223372036854775808"), "-9223372036854775808");
   CAF_CHECK_EQUAL(again<std::int64_t>(R"("9007199254740993")"), "9007199254740993");
   for (const auto* text : {"18446744073709551616", "-1", "1.0", "1e3", R"("")", R"("1 ")", R"("+1")", "null"})
-    CAF_CHECK(refuses<std::uint64_t>(text, "must be a whole number from 0 to 18446744073709551615"));
-  CAF_CHECK(refuses<std::int64_t>("9223372036854775808", "must be a whole number"));
+    CAF_CHECK(rejects<std::uint64_t>(text, "must be a whole number from 0 to 18446744073709551615"));
+  CAF_CHECK(rejects<std::int64_t>("9223372036854775808", "must be a whole number"));
   for (std::string text : {R"("NaN")", R"("Infinity")", R"("-Infinity")", "-0.0", "0.1", "5e-324"}) {
     CAF_CHECK_EQUAL(again<double>(text), text);
     CAF_CHECK_EQUAL(difference<double>(text), "");
   }
   CAF_CHECK(std::isnan(decode<double>(taken<double>(R"("NaN")").value()).value()));
-  CAF_CHECK(refuses<double>("1e999", "overflow"));
+  CAF_CHECK(rejects<double>("1e999", "overflow"));
 }
 
 CAF_TEST(bytes that are not UTF8 survive as values and as keys) {
@@ -154,7 +154,7 @@ CAF_TEST(bytes that are not UTF8 survive as values and as keys) {
   CAF_CHECK_EQUAL(shown(mixed), R"([{"key":"a","value":1},{"key":{"base64":"/w=="},"value":2}])");
   CAF_CHECK(taken<names>(shown(mixed)).value() == encode(mixed));
   CAF_CHECK_EQUAL(difference<names>(shown(mixed)), "");
-  CAF_CHECK(refuses<std::string>("\"\xff\"", "not valid JSON"));
+  CAF_CHECK(rejects<std::string>("\"\xff\"", "not valid JSON"));
 }
 
 CAF_TEST(sets and maps take any order but no key twice) {
@@ -162,9 +162,9 @@ CAF_TEST(sets and maps take any order but no key twice) {
   using falling = std::set<int, std::greater<>>;
   CAF_CHECK_EQUAL(again<numbers>(R"({"10":1,"9":2,"-1":3})"), R"({"-1":3,"9":2,"10":1})");
   CAF_CHECK_EQUAL(again<falling>("[1,3,2]"), "[3,2,1]");
-  CAF_CHECK(refuses<falling>("[1,3,1]", "a key twice"));
-  CAF_CHECK(refuses<numbers>(R"({"1":1,"01":2})", "a key twice"));
-  CAF_CHECK(refuses<item>(R"({"count":1,"count":100})", R"(the name "count" twice)"));
+  CAF_CHECK(rejects<falling>("[1,3,1]", "a key twice"));
+  CAF_CHECK(rejects<numbers>(R"({"1":1,"01":2})", "a key twice"));
+  CAF_CHECK(rejects<item>(R"({"count":1,"count":100})", R"(the name "count" twice)"));
 }
 
 CAF_TEST(an error names the place and the rule) {
@@ -176,10 +176,10 @@ CAF_TEST(an error names the place and the rule) {
     {"[]", "order is an array, but must be an object with the fields items, id, gift"},
     {"{} x", "not valid JSON"}};
   for (const auto& [text, words] : wrong_orders)
-    CAF_CHECK(refuses<order>(text, words));
+    CAF_CHECK(rejects<order>(text, words));
   const std::pair<const char*, const char*> others[] = {
     {R"({"flag":1})", "everything.flag is 1, but must be true or false"},
-    {R"({"raw":{"base64":"?"}})", "everything.raw is an object, but must be a text"},
+    {R"({"raw":{"base64":"?"}})", "everything.raw is an object, but must be a string"},
     {R"({"time":"17"})", "must be a timestamp"},
     {R"({"maybe":7})", "must be null, or an array with one value"},
     {R"({"both":{"first":1}})", "everything.both lacks the field second"},
@@ -187,21 +187,21 @@ CAF_TEST(an error names the place and the rule) {
     {R"({"numbered":{"x":1}})", R"(everything.numbered.key is "x")"},
     {R"({"choices":[{"2":{}}]})", "exactly one of the fields item, 1, monostate"}};
   for (const auto& [text, words] : others)
-    CAF_CHECK(refuses<everything>(text, words));
+    CAF_CHECK(rejects<everything>(text, words));
 }
 
 CAF_TEST(depth and size are limited before they cost memory) {
   CAF_CHECK_EQUAL(again<tree>(tree_text(encoding_depth_max)), tree_text(encoding_depth_max));
   CAF_CHECK_EQUAL(difference<tree>(tree_text(3)), "");
-  CAF_CHECK(refuses<tree>(tree_text(encoding_depth_max + 1), "within 64 structs"));
-  CAF_CHECK(refuses<tree>(std::string(1'000'000, '['), "more than 1024 levels"));
+  CAF_CHECK(rejects<tree>(tree_text(encoding_depth_max + 1), "within 64 structs"));
+  CAF_CHECK(rejects<tree>(std::string(1'000'000, '['), "more than 1024 levels"));
   std::string many = "[{}";
   for (auto i = 0; i < 1000; ++i)
     many += ",{}";
   CAF_CHECK(taken<std::vector<wordy>>(many + "]").error().code == status::payload_too_large);
 }
 
-CAF_TEST(damaged JSON is refused or gives bytes that decode) {
+CAF_TEST(damaged JSON is rejected or gives bytes that decode) {
   const auto text = shown(everything{});
   std::minstd_rand random{1};
   auto accepted = 0;

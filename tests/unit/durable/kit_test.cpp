@@ -11,8 +11,8 @@ using namespace durable_test;
 
 namespace {
 
-struct lone_probe : outside, testing::lone_actor<probe> {
-  lone_probe() : lone_actor{"ann"} {
+struct lone_probe : outside, testing::standalone_actor<probe> {
+  lone_probe() : standalone_actor{"ann"} {
     present = this;
     clock = [this] { return now(); };
   }
@@ -71,7 +71,7 @@ CAF_TEST(a lone actor shows its tables and messages and timers and effects) {
 CAF_TEST(an exception undoes all that the handler of a lone actor has done) {
   lone_probe x;
   must(x.run([](probe& self, context& here) { self.rows.put(1, "old"), here.send_after("old", 1s, note{"old"}); }));
-  auto answer = x.run([](probe& self, context& here) {
+  auto response = x.run([](probe& self, context& here) {
     self.notes.emplace_back("new");
     self.rows.put(1, "new");
     self.rows.put(1, "newer");
@@ -82,9 +82,9 @@ CAF_TEST(an exception undoes all that the handler of a lone actor has done) {
     here.send<probe>("bob", note{"new"});
     here.emit(mail{"new"});
     here.destroy();
-    throw refused{"not today"};
+    throw rejection{"not today"};
   });
-  CAF_CHECK(code_of(answer) == status::refused && says(answer, "not today"));
+  CAF_CHECK(code_of(response) == status::rejected && says(response, "not today"));
   CAF_CHECK(x.state().rows.list(5).size() == 1 && x.state().rows.get(1) == "old");
   CAF_CHECK(x.sent<note>().empty() && x.emitted<mail>().empty());
   x.run_for(1s);
@@ -126,7 +126,7 @@ CAF_TEST(a cluster that does not become quiet names its problems) {
   probe_cluster x;
   x.failing = {"bad"};
   must(x.run(x.ann, [](probe&, context& here) { here.emit(mail{"bad"}); }));
-  CAF_CHECK_EQUAL(complaint_of([&] { x.wait_until_quiet(2s); }),
+  CAF_CHECK_EQUAL(complaint_of([&] { x.wait_until_idle(2s); }),
                   "after 2 s, 0 messages and 1 effects remain\nfailing_effect mail of probe \"" + x.ann + "\": no bad");
 }
 

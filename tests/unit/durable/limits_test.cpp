@@ -1,7 +1,7 @@
 /// Limits of durable actors that concern time, threads and the keys of tables.
 #define CAF_SUITE durable_limits
 
-#include "actors/durable/runners.hpp"
+#include "actors/durable/runner_pool.hpp"
 #include "tests/unit/durable/probe.hpp"
 
 #include <caf/test/unit_test.hpp>
@@ -41,7 +41,7 @@ script slow_script(probe_cluster& x, const std::chrono::milliseconds& time) {
 
 } // namespace
 
-CAF_TEST(slow handlers work off a backlog that takes longer than the life of a step) {
+CAF_TEST(slow handlers work off a backlog that takes longer than the lifetime of a write set) {
   probe_cluster x;
   std::chrono::milliseconds time{400};
   auto slow = slow_script(x, time);
@@ -49,11 +49,11 @@ CAF_TEST(slow handlers work off a backlog that takes longer than the life of a s
     for (auto i = 0; i < 100; ++i)
       here.send<probe>(x.bob, slow);
   }));
-  x.wait_until_quiet();
+  x.wait_until_idle();
   CAF_CHECK_EQUAL(x.notes(x.bob), numbers(1, 100));
 }
 
-CAF_TEST(a handler that outlasts its step has no effect and its message waits) {
+CAF_TEST(a handler that outlasts its write set has no effect and its message waits) {
   probe_cluster x;
   std::chrono::milliseconds time{31'000};
   auto slow = slow_script(x, time);
@@ -64,11 +64,11 @@ CAF_TEST(a handler that outlasts its step has no effect and its message waits) {
   CAF_CHECK(problems[0].kind == problem_kind::waiting_message);
   CAF_CHECK_EQUAL(x.notes(x.bob), "");
   time = 25s;
-  x.wait_until_quiet();
+  x.wait_until_idle();
   CAF_CHECK_EQUAL(x.notes(x.bob), "1");
 }
 
-CAF_TEST(a timer that takes longer than the life of a step runs once) {
+CAF_TEST(a timer that takes longer than the lifetime of a write set runs once) {
   probe_cluster x;
   std::chrono::milliseconds time{31'000};
   auto slow = slow_script(x, time);
@@ -84,21 +84,21 @@ CAF_TEST(each effect of a burst runs once) {
     for (auto i = 0; i < 12'000; ++i)
       here.emit(mail{});
   }));
-  x.wait_until_quiet();
+  x.wait_until_idle();
   CAF_CHECK_EQUAL(x.mails.size(), 12'000U);
 }
 
 CAF_TEST(the key of a table has a limit) {
-  testing::lone_actor<glossary> words;
+  testing::standalone_actor<glossary> words;
   CAF_CHECK(words.call(remember{std::string(durable_name_bytes_max - 2, 'k')}).ok());
   auto longer = words.call(remember{std::string(durable_name_bytes_max - 1, 'k')});
   CAF_CHECK(code_of(longer) == status::payload_too_large && says(longer, std::to_string(durable_name_bytes_max)));
   CAF_CHECK_EQUAL(words.state().keys.size(), 1U);
 }
 
-CAF_TEST(the reason of a refusal is cut) {
+CAF_TEST(a long rejection reason is truncated) {
   probe_cluster x;
-  auto ended = x.run(x.ann, [](probe&, context&) { throw refused{std::string(2000, 'r')}; });
+  auto ended = x.run(x.ann, [](probe&, context&) { throw rejection{std::string(2000, 'r')}; });
   CAF_CHECK(says(ended, std::string(1024, 'r')) && !says(ended, std::string(1025, 'r')));
 }
 
@@ -107,7 +107,7 @@ CAF_TEST(jobs wait for a bounded number of threads in a bounded queue) {
   std::atomic<int> runs = 0;
   application_config config;
   caf::actor_system system{config};
-  durable::runners pool{system, 2, 10};
+  durable::runner_pool pool{system, 2, 10};
   for (auto i = 0; i < 2; ++i)
     CAF_CHECK(pool.run([&] { blocked.count_down(), released.wait(); }));
   blocked.wait();

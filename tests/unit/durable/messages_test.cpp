@@ -18,7 +18,7 @@ failure_or<done> send_numbers(probe_cluster& x, const std::string& from, const s
 }
 
 actor_problem only_problem(probe_cluster& x) {
-  x.wait_until_quiet();
+  x.wait_until_idle();
   auto found = x.problems();
   x.require(found.size() == 1, "there is one problem, not " + std::to_string(found.size()));
   return found[0];
@@ -50,7 +50,7 @@ CAF_TEST(messages arrive once and in order through failovers and splits and merg
     last += 20;
     fault();
   }
-  x.wait_until_quiet();
+  x.wait_until_idle();
   CAF_CHECK_EQUAL(x.notes(x.bob), numbers(1, last));
   x.check_replicas();
 }
@@ -60,13 +60,13 @@ CAF_TEST(a message arrives once although its acknowledgements are lost for a lon
   x.move_leader(x.first, 1);
   x.move_leader(x.second, 2);
   x.network->lose([&](const raft_message& message) {
-    return !x.runs.empty() && std::holds_alternative<node_answer>(message.body) && message.from == raft_id{2};
+    return !x.runs.empty() && std::holds_alternative<node_response>(message.body) && message.from == raft_id{2};
   });
   must(send_numbers(x, x.ann, x.bob, 1, 1));
   x.run_for(3min);
   CAF_CHECK(x.rows()[row_kind::outbox] == 1U);
   x.lose<>();
-  x.wait_until_quiet();
+  x.wait_until_idle();
   CAF_CHECK_EQUAL(x.notes(x.bob), "1");
   CAF_CHECK_EQUAL(x.rows_after_retention("a2"), "a2");
 }
@@ -99,12 +99,12 @@ CAF_TEST(a receiver that cannot be reached delays no other receiver) {
 
 CAF_TEST(a handler knows the sender and replies to it) {
   probe_cluster x;
-  auto answer = x.script_of([](probe&, context& here) {
+  auto response = x.script_of([](probe&, context& here) {
     const auto& from = here.sender().value();
     here.reply(note{here.name() + " to " + from.type + " " + from.name});
   });
-  must(x.run(x.ann, [&](probe&, context& here) { here.send(ref<probe>{x.bob}, answer); }));
-  x.wait_until_quiet();
+  must(x.run(x.ann, [&](probe&, context& here) { here.send(ref<probe>{x.bob}, response); }));
+  x.wait_until_idle();
   CAF_CHECK_EQUAL(x.notes(x.ann), x.bob + " to probe " + x.ann);
   CAF_CHECK(says(x.run(x.ann, [](probe&, context& here) { here.reply(note{"to no actor"}); }), "reply"));
 }
@@ -113,7 +113,7 @@ CAF_TEST(an actor sends to itself and two actors send to each other at the same 
   probe_cluster x;
   for (const auto& names : {std::pair{x.ann, x.bob}, {x.bob, x.ann}, {"self", "self"}})
     for (auto i = 1; i <= 20; ++i)
-      x.call_later<probe>(names.first, x.script_of([=](probe&, context& here) {
+      x.call_async<probe>(names.first, x.script_of([=](probe&, context& here) {
         here.send<probe>(names.second, note{std::to_string(i)});
       }));
   x.run_for(1s);
@@ -131,14 +131,14 @@ CAF_TEST(the time of a message is not before that of its cause) {
   std::chrono::milliseconds cause{0}, effect{0};
   auto receive = x.script_of([&](probe&, context& here) { effect = here.now(); });
   must(x.run(x.ann, [&](probe&, context& here) { cause = here.now(), here.send<probe>(x.bob, receive); }));
-  x.wait_until_quiet();
+  x.wait_until_idle();
   CAF_CHECK(cause >= std::chrono::milliseconds{later.milliseconds()});
   CAF_CHECK(effect >= cause);
 }
 
 // -- rejections and dead letters --------------------------------------------------------------------------------------
 
-CAF_TEST(a refused message returns to its sender once and blocks no later one) {
+CAF_TEST(a rejected message returns to its sender once and blocks no later one) {
   probe_cluster x;
   x.failing = {"2"};
   must(x.run(x.ann, [&](probe&, context& here) {
@@ -146,17 +146,17 @@ CAF_TEST(a refused message returns to its sender once and blocks no later one) {
       here.send<probe>(x.bob, parcel{text});
   }));
   x.fail_over(x.bob);
-  x.wait_until_quiet();
+  x.wait_until_idle();
   CAF_CHECK_EQUAL(x.notes(x.bob), "1 3");
   CAF_CHECK_EQUAL(x.notes(x.ann), "back from " + x.bob + ": no 2");
   CAF_CHECK(x.problems().empty());
 }
 
-CAF_TEST(a refused message without a handler at its sender is a dead letter until a retry succeeds) {
+CAF_TEST(a rejected message without a handler at its sender is a dead letter until a retry succeeds) {
   probe_cluster x;
   x.failing = {"2"};
   must(send_numbers(x, x.ann, x.bob, 1, 3));
-  x.wait_until_quiet();
+  x.wait_until_idle();
   x.fail_over(x.ann);
   x.split_at<probe>(x.ann);
   auto dead = only_problem(x);
@@ -168,7 +168,7 @@ CAF_TEST(a refused message without a handler at its sender is a dead letter unti
   x.failing.clear();
   must(x.retry(dead));
   CAF_CHECK(code_of(x.retry(dead)) == status::not_found);
-  x.wait_until_quiet();
+  x.wait_until_idle();
   CAF_CHECK_EQUAL(x.notes(x.bob), "1 3 2");
   CAF_CHECK(x.problems().empty());
 }
@@ -198,7 +198,7 @@ CAF_TEST(a rejection is a dead letter if its sender is gone) {
 
 // -- a full outbox ----------------------------------------------------------------------------------------------------
 
-CAF_TEST(a full outbox refuses requests from outside but no reads and timers and messages of actors) {
+CAF_TEST(a full outbox rejects requests from outside but no reads and timers and messages of actors) {
   probe_cluster x;
   separate(x);
   auto neighbour = x.name_in(x.first, "neighbour");
@@ -210,13 +210,13 @@ CAF_TEST(a full outbox refuses requests from outside but no reads and timers and
       for (auto i = 0; i < 2500; ++i)
         here.send<probe>(x.bob, count);
     }));
-  auto refusal = x.call<probe>(x.ann, note{"request"}, {"k", 1});
-  CAF_CHECK(code_of(refusal) == status::proposal_queue_full && says(refusal, "outbox"));
+  auto rejection = x.call<probe>(x.ann, note{"request"}, {"k", 1});
+  CAF_CHECK(code_of(rejection) == status::proposal_queue_full && says(rejection, "outbox"));
   must(send_numbers(x, neighbour, x.ann, 1, 1));
   x.run_for(3s);
   CAF_CHECK_EQUAL(x.notes(x.ann), "1 timer");
   x.lose<>();
-  x.wait_until_quiet();
+  x.wait_until_idle();
   CAF_CHECK_EQUAL(received, 10'000);
   CAF_CHECK_EQUAL(must(x.call<probe>(x.ann, note{"request"}, {"k", 1})), 3U);
 }

@@ -1,4 +1,4 @@
-/// What each credential can do with durable actors at the client port. The suite http_rights covers the HTTP port.
+/// What each credential can do with durable actors at the client port. The suite http_permissions covers the HTTP port.
 #define CAF_SUITE durable_permissions
 
 #include <caf/test/unit_test.hpp>
@@ -55,7 +55,7 @@ KOMMANDER_DURABLE(vault, add, peek, mint, audit_sum, bounce)
 
 void vault::on(const bounce&, context& here) {
   if (here.sender())
-    throw refused{"bounced"};
+    throw rejection{"bounced"};
   here.send<vault>("sink", bounce{});
 }
 
@@ -79,8 +79,8 @@ worker_request task_for_ann(const durable::host_task& task) {
 struct guarded_vaults {
   guarded_vaults() {
     std::string lines;
-    for (const auto* right : {"read", "write", "administer"})
-      lines += test::credential_line(right, right, test::token_of(right));
+    for (const auto* permission : {"read", "write", "administer"})
+      lines += test::credential_line(permission, permission, test::token_of(permission));
     lines += test::credential_line("eu", "write", test::token_of("eu"),
                                    "actor=vault/eu/* actor=vault/eu/a* actor=vault/ann actor=vau");
     config.node_name = "n1";
@@ -112,7 +112,7 @@ struct guarded_vaults {
   template <class T>
   bool is_denied(const failure_or<T>& got, const std::string& words) {
     CAF_MESSAGE((got ? "success" : got.error().message));
-    auto before = std::exchange(denials, audit->refusals(access_port::client).forbidden);
+    auto before = std::exchange(denials, audit->rejections(access_port::client).forbidden);
     return !got && got.error().code == status::unauthorized && test::contains(got.error().message, words)
            && denials > before;
   }
@@ -136,12 +136,12 @@ struct guarded_vaults {
 
 CAF_TEST(a reader cannot make a read write a receipt) {
   auto check = durable::confinement(durable_options{}.offer<vault, peek>().offers);
-  auto sent = encode(durable::host_task{durable::batch{ann, 1, 1, 5s, 9s, {{detail::pack(peek{})}}}});
-  auto unknown_until_for = [&](access_right right) {
-    auto passed = check({"x", "", right}, {confined_request::use::worker, durable::host_name, sent}).value();
-    return std::get<durable::batch>(decode<durable::host_task>(passed).value()).unknown_until;
+  auto sent = encode(durable::host_task{durable::request_batch{ann, 1, 1, 5s, 9s, {{detail::pack(peek{})}}}});
+  auto unknown_until_for = [&](access_level permission) {
+    auto passed = check({"x", "", permission}, {confined_request::use::worker, durable::host_name, sent}).value();
+    return std::get<durable::request_batch>(decode<durable::host_task>(passed).value()).unknown_until;
   };
-  CAF_CHECK(unknown_until_for(access_right::read) == 0s && unknown_until_for(access_right::write) == 9s);
+  CAF_CHECK(unknown_until_for(access_level::read) == 0s && unknown_until_for(access_level::write) == 9s);
 }
 
 CAF_TEST_FIXTURE_SCOPE(permission_tests, guarded_vaults)
@@ -150,7 +150,7 @@ CAF_TEST(only an administrator gets beneath the handlers and that leaves an audi
   using namespace durable;
   auto record = durable::name_of(row_kind::record, ann);
   auto forged =
-    encode(step{"none", 0, 1, millis::max(), {{record, encode(actor_record{7, encode(vault{999})}), true}}});
+    encode(write_set{"none", 0, 1, millis::max(), {{record, encode(actor_record{7, encode(vault{999})}), true}}});
   const propose raw{.type = "step", .payloads = forged, .key = key_of_ann()};
   for (const auto* name : {"write", "eu"}) {
     auto port = port_for(name);
@@ -162,13 +162,15 @@ CAF_TEST(only an administrator gets beneath the handlers and that leaves an audi
     CAF_CHECK(needs_admin(rollback_proposal{first_partition, {1, 1}}));
     CAF_CHECK(needs_admin(get_pending_tickets{first_partition}));
     CAF_CHECK(needs_admin(read_barrier{system_partition}));
-    CAF_CHECK(needs_admin(query{.payload = encode(store_question{pull{ann, ann}}), .key = key_of_ann()}));
-    CAF_CHECK(needs_admin(query{system_partition, encode(store_question{encode(inspection_question{read_counts{}})})}));
+    CAF_CHECK(needs_admin(query{.payload = encode(store_query{pull_request{ann, ann}}), .key = key_of_ann()}));
+    CAF_CHECK(needs_admin(query{system_partition, encode(store_query{encode(inspection_query{count_query{}})})}));
     CAF_CHECK(needs_admin(worker_request{.name = "other", .key = key_of_ann()}));
     for (const auto& task : std::vector<host_task>{
-           hint{ann, ann}, due_rows{{record}}, effect_result{record, "1"}, mend{record, true}, batch{ann},
-           batch{ann, 1, 1, {}, {}, std::vector<durable::request>(batch_requests_max + 1, {detail::pack(add{})})},
-           batch{ann, 1, 1, {}, {}, {{detail::pack(add{})}, {detail::pack(mint{})}}}})
+           hint{ann, ann}, due_rows{{record}}, effect_result{record, "1"}, resolve_request{record, true},
+           request_batch{ann},
+           request_batch{
+             ann, 1, 1, {}, {}, std::vector<durable::actor_request>(batch_requests_max + 1, {detail::pack(add{})})},
+           request_batch{ann, 1, 1, {}, {}, {{detail::pack(add{})}, {detail::pack(mint{})}}}})
       CAF_CHECK(needs_admin(task_for_ann(task)));
     auto code = status::success;
     detail::send_and_wait(caf::actor_cast<caf::strong_actor_ptr>(port), caf::make_message(read_applied{}), 60s, {},
@@ -177,7 +179,7 @@ CAF_TEST(only an administrator gets beneath the handlers and that leaves an audi
   }
   CAF_CHECK(call(bank->actor<vault>("ann"), peek{}).value() == 1);
   CAF_CHECK(call(port_for("administer"), raw).ok() && has_admin_line("raw propose"));
-  CAF_CHECK(call(bank->actor<vault>("ann"), peek{}).value() == 999); // so the denied step was a valid one
+  CAF_CHECK(call(bank->actor<vault>("ann"), peek{}).value() == 999); // so the denied write set was a valid one
 }
 
 CAF_TEST(a message must be offered and a const handler needs only read) {

@@ -23,14 +23,14 @@ struct glance {
 };
 KOMMANDER_FIELDS(glance, number)
 
-/// Adds its text to the notes, and answers with their number. A refused one becomes a dead letter.
+/// Adds its text to the notes, and responds with their number. A rejected one becomes a dead letter.
 struct note {
   std::string text;
   std::string ballast = {};
 };
 KOMMANDER_FIELDS(note, text, ballast)
 
-/// The same, but its sender has a handler for a refused one.
+/// The same, but its sender has a handler for a rejected one.
 struct parcel {
   std::string text;
 };
@@ -98,7 +98,7 @@ struct probe {
   std::uint64_t add(const std::string& text) {
     notes.push_back(text);
     if (outside::present->failing.contains(text))
-      throw refused{"no " + text};
+      throw rejection{"no " + text};
     return notes.size();
   }
 };

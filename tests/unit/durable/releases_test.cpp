@@ -106,7 +106,7 @@ struct till {
 
   void on(const multiply& order) {
     if (order.factor == 0)
-      throw refused{"zero"};
+      throw rejection{"zero"};
     cents *= order.factor;
   }
 
@@ -225,8 +225,8 @@ CAF_TEST(a release that has moved a field leaves the state alone and is a findin
   must(x.call<older::till>("ann", older::add{5}));
   x.move_leader(x.p, 3);
   CAF_CHECK_EQUAL(must(x.call<older::till>("ann", older::add{1})), 6);
-  auto refusal = x.call<older::purse>("ann", older::add{1});
-  CAF_REQUIRE(!refusal && refusal.error().code == status::unknown_fields);
+  auto rejection = x.call<older::purse>("ann", older::add{1});
+  CAF_REQUIRE(!rejection && rejection.error().code == status::unknown_fields);
   auto is_reported = [&] {
     return std::ranges::any_of(must(x.call(1, get_diagnosis{})).findings, [](const finding& each) {
       return each.text.find("cents is field 2 in KOMMANDER_FIELDS, but field 1") != std::string::npos;
@@ -251,13 +251,13 @@ CAF_TEST(a read of the newer release leaves the state readable for the older one
   CAF_CHECK_EQUAL(must(x.call<older::purse>("ann", older::add{1})), 6);
 }
 
-CAF_TEST(an older leader refuses requests for a state with a new field and keeps that field) {
+CAF_TEST(an older leader rejects requests for a state with a new field and keeps that field) {
   mixed_cluster x;
   x.move_leader(x.p, 1);
   CAF_CHECK_EQUAL(must(x.call<newer::purse>("ann", newer::add{5, 20})), 7025);
   x.move_leader(x.p, 2);
-  auto refusal = x.call<older::purse>("ann", older::add{1}, {"key"});
-  CAF_CHECK(code_of(refusal) == status::unknown_fields && says(refusal, "purse"));
+  auto rejection = x.call<older::purse>("ann", older::add{1}, {"key"});
+  CAF_CHECK(code_of(rejection) == status::unknown_fields && says(rejection, "purse"));
   CAF_CHECK(code_of(x.call<older::purse>("ann", older::total{})) == status::unknown_fields);
   CAF_CHECK_EQUAL(must(x.call<older::purse>("bob", older::add{1})), 1);
   x.run_for(3min);
@@ -266,11 +266,11 @@ CAF_TEST(an older leader refuses requests for a state with a new field and keeps
   x.check_replicas();
 }
 
-CAF_TEST(an older leader refuses a new type and a new message and a new field of a message) {
+CAF_TEST(an older leader rejects a new type and a new message and a new field of a message) {
   mixed_cluster x;
   x.move_leader(x.p, 2);
-  auto is_clear = [](const auto& answer, const char* name) {
-    return says(answer, name) && outcome(answer.error().code) == proposal_outcome::not_applied;
+  auto is_clear = [](const auto& response, const char* name) {
+    return says(response, name) && outcome(response.error().code) == proposal_outcome::not_applied;
   };
   CAF_CHECK(is_clear(x.call<newer::safe>("ann", newer::add{1}), "safe"));
   CAF_CHECK(is_clear(x.call<newer::till>("ann", newer::multiply{2}), "multiply"));
@@ -290,7 +290,7 @@ CAF_TEST(a new message waits for a newer leader and later messages wait behind i
   CAF_CHECK_EQUAL(must(x.call<older::till>("other", older::add{1})), 4);
   x.move_leader(from, 3); // an older sender carries it, too
   x.move_leader(to, 1);
-  x.wait_until_quiet();
+  x.wait_until_idle();
   CAF_CHECK_EQUAL(must(x.call<older::till>("other", older::total{})), 45);
   CAF_CHECK(x.problems().empty());
   x.check_replicas();
@@ -305,7 +305,7 @@ CAF_TEST(a message for a new type waits until the upgrade) {
   CAF_CHECK(x.waiting().reason.find("safe") != std::string::npos);
   x.upgrade(2);
   x.upgrade(3);
-  x.wait_until_quiet();
+  x.wait_until_idle();
   CAF_CHECK_EQUAL(must(x.call<newer::safe>("ann", newer::add{0})), 1);
 }
 
@@ -319,7 +319,7 @@ CAF_TEST(the rejection of a new message waits for a newer leader) {
   x.move_leader(to, 1);
   CAF_CHECK_EQUAL(x.waiting().actor.name, "other");
   x.move_leader(from, 1);
-  x.wait_until_quiet();
+  x.wait_until_idle();
   CAF_CHECK_EQUAL(must(x.call<older::till>("ann", older::total{})), -1);
 }
 
@@ -343,6 +343,6 @@ CAF_TEST(a new effect waits for a newer leader) {
   x.takes_reports = true;
   CAF_CHECK(x.waiting().kind == problem_kind::failing_effect);
   x.move_leader(x.p, 1);
-  x.wait_until_quiet(6min);
+  x.wait_until_idle(6min);
   CAF_CHECK_EQUAL(x.reports, 1);
 }

@@ -1,4 +1,4 @@
-/// Requests from outside: durable answers, all or nothing, once, in order, and the limits.
+/// Requests from outside: durable responses, all or nothing, once, in order, and the limits.
 #define CAF_SUITE durable_requests
 
 #include "tests/support/cluster/shrinking_disks.hpp"
@@ -35,13 +35,13 @@ void prepare(probe& self, context& here) {
   here.send_after("old", 5s, note{"old timer"});
 }
 
-proposal_outcome outcome_of(const auto& answer) {
-  return outcome(code_of(answer));
+proposal_outcome outcome_of(const auto& response) {
+  return outcome(code_of(response));
 }
 
 } // namespace
 
-// -- durable answers --------------------------------------------------------------------------------------------------
+// -- durable responses ------------------------------------------------------------------------------------------------
 
 CAF_TEST(nothing of a handler is visible before its commit) {
   probe_cluster x;
@@ -55,9 +55,9 @@ CAF_TEST(nothing of a handler is visible before its commit) {
     do_everything(self, here, neighbour);
     here.send_after("at once", 0s, note{"at once"});
   });
-  auto open = x.call_later<probe>(x.ann, order, {.node = leader});
+  auto open = x.call_async<probe>(x.ann, order, {.node = leader});
   x.run_for(20ms);
-  auto read = x.call_later<probe>(x.ann, notes_of{});
+  auto read = x.call_async<probe>(x.ann, notes_of{});
   x.run_for(1500ms);
   CAF_CHECK_EQUAL(runs, 1);
   CAF_CHECK(!open->done());
@@ -66,12 +66,12 @@ CAF_TEST(nothing of a handler is visible before its commit) {
   CAF_CHECK_EQUAL(x.runs.size(), 1U);
   x.lose<>();
   CAF_CHECK(x.await(open).ok());
-  x.wait_until_quiet();
+  x.wait_until_idle();
   CAF_CHECK_EQUAL(x.notes(neighbour), "sent");
   CAF_CHECK_EQUAL(x.mails.size(), 1U);
 }
 
-CAF_TEST(an answered request survives a power failure of all nodes) {
+CAF_TEST(an acknowledged request survives a power failure of all nodes) {
   probe_cluster x;
   must(x.run(x.ann, prepare));
   must(x.call<probe>(x.ann, note{"kept"}));
@@ -84,21 +84,21 @@ CAF_TEST(an answered request survives a power failure of all nodes) {
   x.check_replicas();
 }
 
-CAF_TEST(a deposed leader answers no read and no refusal from its old state) {
+CAF_TEST(a deposed leader serves no read or rejection from its stale state) {
   probe_cluster x;
   must(x.call<probe>(x.ann, note{"1"}));
   auto old = x.leader_of(x.first);
   x.isolate(old);
   auto check = x.script_of([](probe& self, context&) {
     if (self.notes.size() < 2)
-      throw refused{"too few"};
+      throw rejection{"too few"};
   });
-  auto early = x.call_later<probe>(x.ann, notes_of{}, {.node = old});
+  auto early = x.call_async<probe>(x.ann, notes_of{}, {.node = old});
   x.run_for(50ms);
   CAF_CHECK(!early->done());
   must(x.call<probe>(x.ann, note{"2"}, {.node = old % 3 + 1}));
-  auto read = x.call_later<probe>(x.ann, notes_of{}, {.node = old});
-  auto checked = x.call_later<probe>(x.ann, check, {.node = old});
+  auto read = x.call_async<probe>(x.ann, notes_of{}, {.node = old});
+  auto checked = x.call_async<probe>(x.ann, check, {.node = old});
   x.run_for(2s);
   x.heal();
   CAF_CHECK_EQUAL(must(x.await(read)), "1 2");
@@ -132,18 +132,18 @@ CAF_TEST(each kind of exception undoes all that its handler has done) {
   probe_cluster x;
   must(x.run(x.ann, prepare));
   std::vector<std::pair<std::string, std::function<void(probe&, context&)>>> endings{
-    {"not today", [](probe&, context&) { throw refused{"not today"}; }},
+    {"not today", [](probe&, context&) { throw rejection{"not today"}; }},
     {"broken", [](probe&, context&) { throw std::logic_error{"broken"}; }},
     {"", [](probe&, context&) { throw 5; }},
-    {"cleared", [](probe& self, context&) { self.rows.clear(), throw refused{"cleared"}; }},
-    {"destroyed", [](probe&, context& here) { here.destroy(), throw refused{"destroyed"}; }}};
+    {"cleared", [](probe& self, context&) { self.rows.clear(), throw rejection{"cleared"}; }},
+    {"destroyed", [](probe&, context& here) { here.destroy(), throw rejection{"destroyed"}; }}};
   for (const auto& ending : endings) {
-    auto answer = x.run(x.ann, [&](probe& self, context& here) {
+    auto response = x.run(x.ann, [&](probe& self, context& here) {
       do_everything(self, here, x.bob);
       ending.second(self, here);
     });
-    CAF_CHECK(code_of(answer) == status::refused);
-    CAF_CHECK(says(answer, ending.first));
+    CAF_CHECK(code_of(response) == status::rejected);
+    CAF_CHECK(says(response, ending.first));
   }
   x.run_for(10s);
   CAF_CHECK_EQUAL(x.notes(x.ann), "old timer");
@@ -153,17 +153,17 @@ CAF_TEST(each kind of exception undoes all that its handler has done) {
   CAF_CHECK(x.problems().empty());
 }
 
-CAF_TEST(an exception costs one message among those that share a step) {
+CAF_TEST(an exception costs one message among those that share a write set) {
   probe_cluster x;
   std::vector<testing::pending_ptr<failure_or<done>>> open;
   for (auto i = 0; i < 9; ++i)
-    open.push_back(x.call_later<probe>(x.ann, x.script_of([&, i](probe& self, context& here) {
+    open.push_back(x.call_async<probe>(x.ann, x.script_of([&, i](probe& self, context& here) {
       self.notes.push_back(std::to_string(i));
       self.rows.put(0, self.rows.get(0).value_or("") + std::to_string(i));
       here.send<probe>(x.bob, note{std::to_string(i)});
       here.send_after("last", 1s, note{"timer" + std::to_string(i)});
       if (i % 3 == 2)
-        throw refused{"no"};
+        throw rejection{"no"};
     })));
   for (std::size_t i = 0; i < open.size(); ++i)
     CAF_CHECK_EQUAL(x.await(open[i]).ok(), i % 3 != 2);
@@ -173,7 +173,7 @@ CAF_TEST(an exception costs one message among those that share a step) {
   CAF_CHECK_EQUAL(x.notes(x.bob), "0 1 3 4 6 7");
 }
 
-CAF_TEST(a refused first message creates no actor) {
+CAF_TEST(a rejected first message creates no actor) {
   probe_cluster x;
   x.failing = {"1"};
   CAF_CHECK(says(x.call<probe>(x.ann, note{"1"}), "no 1"));
@@ -194,7 +194,7 @@ CAF_TEST(only one run of a handler counts and it need not be deterministic) {
     here.emit(mail{text});
   }));
   x.heal();
-  x.wait_until_quiet();
+  x.wait_until_idle();
   CAF_CHECK_EQUAL(runs, 2);
   CAF_CHECK_EQUAL(x.notes(x.ann), "0 run2");
   CAF_CHECK_EQUAL(x.notes(x.bob), "run2");
@@ -205,12 +205,12 @@ CAF_TEST(only one run of a handler counts and it need not be deterministic) {
 
 // -- once and in order ------------------------------------------------------------------------------------------------
 
-CAF_TEST(a request takes effect once if its leader ends between the commit and the answer) {
+CAF_TEST(a request takes effect once if its leader ends between the commit and the response) {
   probe_cluster x;
   must(x.call<probe>(x.ann, note{"1"}));
   auto leader = x.leader_of(x.first);
-  x.lose<node_answer>();
-  auto open = x.call_later<probe>(x.ann, note{"2"}, {.node = leader % 3 + 1});
+  x.lose<node_response>();
+  auto open = x.call_async<probe>(x.ann, note{"2"}, {.node = leader % 3 + 1});
   x.run_for(200ms);
   CAF_CHECK(!open->done());
   CAF_CHECK_EQUAL(must(x.call<probe>(x.ann, note{"3"}, {.node = leader})), 3U);
@@ -220,13 +220,13 @@ CAF_TEST(a request takes effect once if its leader ends between the commit and t
   CAF_CHECK_EQUAL(x.notes(x.ann), "1 2 3");
 }
 
-CAF_TEST(the open step of a host that has crashed takes effect once and loses no step of the next host) {
+CAF_TEST(the pending write set of a host that has crashed takes effect once and loses no write set of the next host) {
   probe_cluster x;
   auto leader = x.leader_of(x.first);
   x.lose<append_request>();
-  auto one = x.call_later<probe>(x.ann, note{"1"}, {.node = leader});
+  auto one = x.call_async<probe>(x.ann, note{"1"}, {.node = leader});
   x.run_for(10ms);
-  auto two = x.call_later<probe>(x.ann, note{"2"});
+  auto two = x.call_async<probe>(x.ann, note{"2"});
   CAF_REQUIRE(x.crash_host(1s));
   x.run_for(1s);
   CAF_CHECK_GREATER(x.runs.size(), 1U);
@@ -236,11 +236,11 @@ CAF_TEST(the open step of a host that has crashed takes effect once and loses no
   CAF_CHECK_EQUAL(x.notes(x.ann), "1 2");
 }
 
-CAF_TEST(a repeated request finds its answer in the partition to which the actor has moved) {
+CAF_TEST(a retried request finds its response in the partition to which the actor has moved) {
   probe_cluster x;
   auto leader = x.leader_of(x.first);
-  x.lose<node_answer>();
-  auto open = x.call_later<probe>(x.ann, note{"1"}, {.node = leader % 3 + 1});
+  x.lose<node_response>();
+  auto open = x.call_async<probe>(x.ann, note{"1"}, {.node = leader % 3 + 1});
   x.run_for(200ms);
   CAF_CHECK_EQUAL(x.runs.size(), 1U);
   x.lose<>();
@@ -255,8 +255,8 @@ CAF_TEST(requests and reads keep their order through a failover and a split) {
   x.network->set_faults({0.02, 0.1, 0.2, 0ms, 20ms});
   std::vector<testing::pending_ptr<failure_or<std::string>>> reads;
   for (auto i = 1; i <= 90; ++i) {
-    x.call_later<probe>(x.ann, note{std::to_string(i)});
-    reads.push_back(x.call_later<probe>(x.ann, notes_of{}));
+    x.call_async<probe>(x.ann, note{std::to_string(i)});
+    reads.push_back(x.call_async<probe>(x.ann, notes_of{}));
     x.run_for(3ms);
     if (i == 30)
       x.crash(x.leader_of(x.first));
@@ -293,7 +293,7 @@ CAF_TEST(a request with an unknown outcome takes effect before the later ones or
 
 // -- idempotency keys -------------------------------------------------------------------------------------------------
 
-CAF_TEST(a key gives the first answer to any process after a failover and a split) {
+CAF_TEST(a key gives the first response to any process after a failover and a split) {
   probe_cluster x;
   CAF_CHECK_EQUAL(must(x.call<probe>(x.ann, note{"1"}, {.key = "k"})), 1U);
   must(x.call<probe>(x.ann, note{"2"}));
@@ -304,17 +304,17 @@ CAF_TEST(a key gives the first answer to any process after a failover and a spli
   CAF_CHECK_EQUAL(x.notes(x.ann), "1 2");
 }
 
-CAF_TEST(repetitions with one key at the same time take effect once) {
+CAF_TEST(retries with one key at the same time take effect once) {
   probe_cluster x;
   std::vector<testing::pending_ptr<failure_or<std::uint64_t>>> open;
   for (std::size_t i = 0; i < 12; ++i)
-    open.push_back(x.call_later<probe>(x.ann, note{"1"}, {"k", i % 4}));
+    open.push_back(x.call_async<probe>(x.ann, note{"1"}, {"k", i % 4}));
   for (const auto& each : open)
     CAF_CHECK_EQUAL(must(x.await(each)), 1U);
   CAF_CHECK_EQUAL(x.notes(x.ann), "1");
 }
 
-CAF_TEST(a key remembers a refusal) {
+CAF_TEST(a key remembers a rejection) {
   probe_cluster x;
   x.failing = {"1"};
   CAF_CHECK(says(x.call<probe>(x.ann, note{"1"}, {.key = "k"}), "no 1"));
@@ -334,7 +334,7 @@ CAF_TEST(a key belongs to one actor and one message) {
   CAF_CHECK_EQUAL(x.notes(neighbour), "2");
 }
 
-CAF_TEST(a key lasts for its retention and then goes) {
+CAF_TEST(an idempotency key expires after its retention) {
   probe_cluster x{{}, {.key_retention = 2min}};
   must(x.call<probe>(x.ann, note{"1"}, {.key = "k"}));
   x.run_for(119s);
@@ -345,7 +345,7 @@ CAF_TEST(a key lasts for its retention and then goes) {
 
 // -- limits -----------------------------------------------------------------------------------------------------------
 
-CAF_TEST(a name or a key outside of its limits is refused) {
+CAF_TEST(a name or a key outside of its limits is rejected) {
   probe_cluster x;
   std::string longest(durable_name_bytes_max, 'n');
   CAF_CHECK(x.call<probe>(longest, note{"1"}, {.key = longest}).ok());
@@ -368,7 +368,7 @@ CAF_TEST(names with slashes and bytes that are no text are different actors) {
     CAF_CHECK_EQUAL(x.notes(name), name);
 }
 
-CAF_TEST(a message or an answer above its limit fails and names the limit) {
+CAF_TEST(a message or a response above its limit fails and names the limit) {
   probe_cluster x;
   auto limit = std::to_string(durable_message_bytes_max);
   std::string large(durable_message_bytes_max + 1, 'x'), fitting(durable_message_bytes_max - 20, 'x');
@@ -381,7 +381,7 @@ CAF_TEST(a message or an answer above its limit fails and names the limit) {
   CAF_CHECK(says(x.call<probe>(x.ann, glance{0}), limit));
   must(x.call<probe>(x.ann, note{"fits", fitting}));
   must(x.run(x.ann, [&](probe&, context& here) { here.send<probe>(x.bob, note{"fits", fitting}); }));
-  x.wait_until_quiet();
+  x.wait_until_idle();
   CAF_CHECK_EQUAL(x.notes(x.ann) + " " + x.notes(x.bob), "fits fits");
 }
 
@@ -401,20 +401,20 @@ CAF_TEST(a state or an outcome above its limit costs one message) {
   CAF_CHECK(says(x.run(x.ann, write(0, 16)), std::to_string(durable_outcome_bytes_max)));
   std::vector<testing::pending_ptr<failure_or<done>>> open; // together, they are far above the limit of an entry
   for (auto i = 0; i < 5; ++i)
-    open.push_back(x.call_later<probe>(x.ann, x.script_of(write(15 * i, 15 * i + 15))));
+    open.push_back(x.call_async<probe>(x.ann, x.script_of(write(15 * i, 15 * i + 15))));
   for (const auto& each : open)
     CAF_CHECK(x.await(each).ok());
   CAF_CHECK_EQUAL(x.look(x.ann, [](const probe& self) { return std::to_string(self.rows.size()); }), "75");
 }
 
-CAF_TEST(large answers that do not fit into one batch keep their order) {
+CAF_TEST(large responses that do not fit into one batch keep their order) {
   probe_cluster x;
   x.glances.emplace_back(
     [](const probe& self) { return std::to_string(self.notes.size()) + std::string(400'000, ' '); });
   std::vector<testing::pending_ptr<failure_or<std::string>>> reads;
   for (auto i = 1; i <= 12; ++i) {
-    x.call_later<probe>(x.ann, note{std::to_string(i)});
-    reads.push_back(x.call_later<probe>(x.ann, glance{0}));
+    x.call_async<probe>(x.ann, note{std::to_string(i)});
+    reads.push_back(x.call_async<probe>(x.ann, glance{0}));
   }
   for (auto i = 1; const auto& each : reads)
     CAF_CHECK_EQUAL(std::stoi(must(x.await(each))), i++);

@@ -78,7 +78,7 @@ CAF_TEST(a timer counts the time in which all nodes are down) {
   CAF_CHECK(x.runs.begin()->second >= due);
 }
 
-CAF_TEST(timers fire in the order of their times and not early by the clock of the log) {
+CAF_TEST(timers fire in the order of their times and not early by the log clock) {
   probe_cluster x;
   must(x.run(x.ann, [&](probe&, context& here) {
     for (auto delay : {3000ms, 0ms, -5ms, 1ms, 700ms})
@@ -157,7 +157,7 @@ CAF_TEST(a timer that fails is a dead letter) {
   CAF_CHECK(x.counts().timers == 0 && x.counts().dead_letters == 1);
   x.failing.clear();
   must(x.retry(x.problems().at(0)));
-  x.wait_until_quiet();
+  x.wait_until_idle();
   CAF_CHECK_EQUAL(x.notes(x.ann), "fired");
 }
 
@@ -166,7 +166,7 @@ CAF_TEST(a timer that fails is a dead letter) {
 CAF_TEST(without a fault each effect reaches its handler once with an id of its own) {
   probe_cluster x;
   for (auto i = 0; i < 30; ++i)
-    x.call_later<probe>(i % 2 == 0 ? x.ann : x.bob, x.script_of([](probe&, context& here) {
+    x.call_async<probe>(i % 2 == 0 ? x.ann : x.bob, x.script_of([](probe&, context& here) {
       here.emit(mail{here.name()});
       here.emit(mail{here.name()});
     }));
@@ -182,7 +182,7 @@ CAF_TEST(without a fault each effect reaches its handler once with an id of its 
   CAF_CHECK_EQUAL(ids.size(), 60U);
 }
 
-CAF_TEST(an effect that fails is repeated with growing pauses and blocks nothing) {
+CAF_TEST(a failing effect is retried with growing backoff and blocks nothing) {
   probe_cluster x;
   x.failing = {"bad"};
   emit(x, "bad");
@@ -203,7 +203,7 @@ CAF_TEST(an effect that fails is repeated with growing pauses and blocks nothing
   CAF_CHECK(found[0].kind == problem_kind::failing_effect && found[0].reason.find("no bad") != std::string::npos);
   x.failing.clear();
   must(x.retry(found[0]));
-  x.wait_until_quiet(3s);
+  x.wait_until_idle(3s);
   CAF_CHECK(x.problems().empty());
 }
 
@@ -216,7 +216,7 @@ CAF_TEST(an effect keeps its id through a failover and a split and the end of it
   must(x.run(x.ann, [](probe&, context& here) { here.destroy(); }));
   auto failed = x.mails.size();
   x.failing.clear();
-  x.wait_until_quiet();
+  x.wait_until_idle();
   CAF_REQUIRE_GREATER(failed, 0U);
   CAF_CHECK_EQUAL(x.mails.size(), failed + 1);
   for (const auto& each : x.mails)
@@ -231,7 +231,7 @@ CAF_TEST(an effect runs again if its leader ends before the confirmation is comm
   emit(x, "twice");
   x.run_for(100ms);
   x.crash(leader);
-  x.wait_until_quiet();
+  x.wait_until_idle();
   CAF_REQUIRE_EQUAL(x.mails.size(), 2U);
   CAF_CHECK_EQUAL(x.mails[0].about.id, x.mails[1].about.id);
 }

@@ -17,10 +17,10 @@ struct growing_cluster : store_cluster {
   growing_cluster() : store_cluster{{.adjust = [](raft_config& x) { x.split_bytes = size_limit; }}} {}
 
   diagnosis judged() {
-    return answer(up().front(), get_diagnosis{});
+    return respond(up().front(), get_diagnosis{});
   }
 
-  /// Looks once a second, because each look asks all nodes.
+  /// Polls once a second, because each poll contacts all nodes.
   void await_that(const std::function<bool(const diagnosis&)>& condition, const std::string& what) {
     for (auto end = now() + 3min; !condition(judged()); scheduler.run_until([] { return false; }, 1s))
       require(now() < end, what);
@@ -50,7 +50,7 @@ CAF_TEST(the store splits by itself through a power failure and merges after its
     must(x.put(key_of(i), value_of(i)));
     if (i != keys / 2)
       continue;
-    x.wait_until([&] { return !x.answer(1, get_partition_map{}).operations.empty(); }, "a split begins");
+    x.wait_until([&] { return !x.respond(1, get_partition_map{}).operations.empty(); }, "a split begins");
     auto leader = x.leader_of(system_partition);
     x.cut_power(leader);
     x.start_for_client(leader);
@@ -69,12 +69,12 @@ CAF_TEST(the store splits by itself through a power failure and merges after its
   x.check_replicas();
 }
 
-CAF_TEST(one large folder has a finding and is not split) {
+CAF_TEST(one large key group has a finding and is not split) {
   growing_cluster x;
   for (auto i = 0; i < 60; ++i)
     must(x.put("one/" + std::to_string(i), value_of(i)));
   x.await_that([](const diagnosis& seen) { return !seen.findings.empty(); }, "there is a finding");
   auto found = x.judged().findings.front();
   CAF_CHECK(found.code == finding_code::resize_blocked && found.text.find("one key hash") != std::string::npos);
-  CAF_CHECK(x.answer(1, get_partition_map{}).operations.empty());
+  CAF_CHECK(x.respond(1, get_partition_map{}).operations.empty());
 }

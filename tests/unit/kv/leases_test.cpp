@@ -38,7 +38,7 @@ CAF_TEST(a lease ends on time without a reader and a renewal delays that) {
   x.check_replicas();
 }
 
-CAF_TEST(a thousand leases of one folder and of many end together) {
+CAF_TEST(a thousand leases of one key group and of many end together) {
   store_cluster x;
   std::vector<awaited<kv::committed>> writes(1000);
   for (std::size_t i = 0; i < writes.size(); ++i) {
@@ -59,7 +59,7 @@ CAF_TEST(time without a leader does not count against a lease) {
   x.scheduler.run_for(1min);
   x.lose<>();
   x.leader_of(one);
-  CAF_CHECK(refusal_in(x.commit(lock("bob", 20s))) == kv::refusal::changed);
+  CAF_CHECK(rejection_in(x.commit(lock("bob", 20s))) == kv::rejection_code::changed);
   must(x.renew(held.lease));
   for (auto number : x.up())
     x.cut_power(number);
@@ -107,18 +107,19 @@ CAF_TEST(a lock is free only after its lease although leaders fail and keys move
     for (const auto& make_trouble : troubles) {
       auto before = x.now();
       auto taken = must(x.commit(lock("ann", 3s)));
-      CAF_CHECK(taken.changed > token);
+      CAF_CHECK(taken.mod_revision > token);
       make_trouble();
       for (auto number : x.up()) {
         auto clock = x.call(number, get_clock{}).value();
         must(clock.advance({clock.now().time + (std::uint64_t{60'000} << hlc_timestamp::counter_bits), 0}));
       }
       auto next = x.commit(lock("bob", 1h));
-      for (; refusal_in(next) == kv::refusal::changed && x.now() - before < 15s; next = x.commit(lock("bob", 1h)))
+      for (; rejection_in(next) == kv::rejection_code::changed && x.now() - before < 15s;
+           next = x.commit(lock("bob", 1h)))
         x.scheduler.run_for(50ms);
-      token = must(next).changed;
-      CAF_CHECK(x.now() - before >= 3s && token > taken.changed);
-      CAF_CHECK(refusal_in(x.renew(taken.lease)) == kv::refusal::no_lease);
+      token = must(next).mod_revision;
+      CAF_CHECK(x.now() - before >= 3s && token > taken.mod_revision);
+      CAF_CHECK(rejection_in(x.renew(taken.lease)) == kv::rejection_code::no_lease);
       must(x.remove("locks/door"));
     }
   }
@@ -129,16 +130,16 @@ CAF_TEST(a lock keeps its time in a merge of an old and a young partition) {
     store_cluster x;
     x.scheduler.run_for(10min);
     auto young = must(x.call(1, split_partition(one))).partition;
-    const std::vector folders{folder_in({0, key_hash_max / 2}), folder_in({key_hash_max / 2 + 2, key_hash_max})};
+    const std::vector prefixes{directory_in({0, key_hash_max / 2}), directory_in({key_hash_max / 2 + 2, key_hash_max})};
     auto taken = x.now();
-    for (const auto& folder : folders)
-      must(x.put(folder + "lock", "ann", 60s));
+    for (const auto& directory : prefixes)
+      must(x.put(directory + "lock", "ann", 60s));
     x.scheduler.run_for(30s);
     must(x.call(1, is_source_older ? merge_partitions(young, one) : merge_partitions(one, young)));
     for (auto [at, exists] : {std::pair{59s, true}, std::pair{65s, false}}) {
       x.scheduler.run_for(taken + at - x.now());
-      for (const auto& folder : folders)
-        CAF_CHECK(x.has(folder + "lock") == exists);
+      for (const auto& directory : prefixes)
+        CAF_CHECK(x.has(directory + "lock") == exists);
     }
   }
 }

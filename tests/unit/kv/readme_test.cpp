@@ -36,7 +36,7 @@ CAF_TEST(the examples of the page work before and after a failover) {
   CAF_CHECK(rename_ann(store).starts_with("changed: the key \"users/anna\" has revision "));
   (void)store.remove("locks/door"); // unless its lease has ended
   auto next = lock_door(store, "bob");
-  CAF_CHECK(lock && next && next->changed > lock->changed);
+  CAF_CHECK(lock && next && next->mod_revision > lock->mod_revision);
   caf::anon_send_exit(client, caf::exit_reason::user_shutdown);
   for (const auto& each : reach.nodes)
     (void)call(each.local, stop{});

@@ -22,13 +22,13 @@ constexpr std::uint64_t registers = 4;
 constexpr std::size_t stable_keys = 12, page_size = 5;
 
 struct figures {
-  std::size_t answered = 0, swapped = 0, pages = 0, moves = 0;
+  std::size_t responded = 0, swapped = 0, pages = 0, moves = 0;
 };
 
 /// An odd register has two keys, which each transaction changes together. A read takes one of them, or lists both.
 std::vector<std::string> keys_of(std::uint64_t number) {
-  auto folder = "register" + std::to_string(number) + "/";
-  return number % 2 == 0 ? std::vector{folder + "x"} : std::vector{folder + "x", folder + "y"};
+  auto directory = "register" + std::to_string(number) + "/";
+  return number % 2 == 0 ? std::vector{directory + "x"} : std::vector{directory + "x", directory + "y"};
 }
 
 std::string stable_key(std::size_t number) {
@@ -74,14 +74,14 @@ public:
 
 private:
   static std::uint64_t number_in(const kv::item& x) {
-    return x.changed ? std::stoull(x.value) : 0;
+    return x.mod_revision ? std::stoull(x.value) : 0;
   }
 
   void get(const kv::store& store, const lin::operation& what) {
     auto keys = keys_of(what.key);
     store.get(keys[random_() % keys.size()], [=, this](const failure_or<kv::item>& found) {
       --open;
-      if (found || refusal_in(found) == kv::refusal::missing)
+      if (found || rejection_in(found) == kv::rejection_code::missing)
         has_read(what, found ? *found : kv::item{});
     });
   }
@@ -92,7 +92,8 @@ private:
       if (!found)
         return;
       const auto& items = found->items;
-      if (!items.empty() && (items.size() != keys_of(what.key).size() || items[0].changed != items.back().changed))
+      if (!items.empty()
+          && (items.size() != keys_of(what.key).size() || items[0].mod_revision != items.back().mod_revision))
         wrong = "a list shows a part of a transaction";
       has_read(what, items.empty() ? kv::item{} : items[0]);
     });
@@ -105,11 +106,11 @@ private:
       if (!found)
         return;
       ++sum_.pages;
-      auto is_right = found->items.size() == std::min<std::size_t>(page_size, stable_keys - first)
-                      && found->next.has_value() == (first + page_size < stable_keys);
+      auto is_permission = found->items.size() == std::min<std::size_t>(page_size, stable_keys - first)
+                           && found->next.has_value() == (first + page_size < stable_keys);
       for (std::size_t i = 0; i < found->items.size(); ++i)
-        is_right = is_right && found->items[i].key == stable_key(first + i);
-      if (!is_right)
+        is_permission = is_permission && found->items[i].key == stable_key(first + i);
+      if (!is_permission)
         wrong = "the page after " + stable_key(first - 1) + " misses or repeats a key";
     });
   }
@@ -122,19 +123,19 @@ private:
     kv::transaction work;
     for (const auto& key : keys_of(what.key)) {
       if (how == lin::action::compare_and_set)
-        work.expect(key, known_[what.key].changed);
+        work.expect(key, known_[what.key].mod_revision);
       value != 0 ? work.put(key, std::to_string(value)) : work.remove(key);
     }
     store.commit(work, [=, this, earlier = latest_[what.key]](const failure_or<kv::committed>& made) mutable {
       --open;
-      what.swapped = refusal_in(made) == kv::refusal::none;
-      if (made && made->changed <= earlier)
+      what.swapped = rejection_in(made) == kv::rejection_code::none;
+      if (made && made->mod_revision <= earlier)
         wrong = "a revision has fallen";
-      if (!made && (made.error().code == status::result_lost || refusal_in(made) == kv::refusal::invalid))
+      if (!made && (made.error().code == status::result_lost || rejection_in(made) == kv::rejection_code::invalid))
         wrong = made.error().message;
       if (made) {
-        latest_[what.key] = std::max(latest_[what.key], made->changed);
-        known_[what.key] = {{}, std::to_string(value), value != 0 ? made->changed : kv::revision{}};
+        latest_[what.key] = std::max(latest_[what.key], made->mod_revision);
+        known_[what.key] = {{}, std::to_string(value), value != 0 ? made->mod_revision : kv::revision{}};
         sum_.swapped += how == lin::action::compare_and_set ? 1 : 0;
       }
       if (made || !what.swapped)
@@ -151,9 +152,9 @@ private:
   }
 
   void end(lin::operation what) {
-    what.answered = ++now_;
+    what.responded = ++now_;
     history.push_back(what);
-    ++sum_.answered;
+    ++sum_.responded;
   }
 
   store_cluster& cluster_;
@@ -202,7 +203,7 @@ void run(std::uint64_t seed, figures& sum) {
       x.isolate(victim);
     else
       x.silence(victim);
-    for (auto n = 0; n < 3; ++n) { // a former leader must not answer these
+    for (auto n = 0; n < 3; ++n) { // a former leader must not respond to these
       x.scheduler.run_for(1ms * (random() % 500));
       clients.begin();
     }
@@ -241,8 +242,8 @@ CAF_TEST(histories are linearizable while nodes crash and are cut off and partit
       CAF_ERROR("KOMMANDER_KV_FIRST_SEED=" << seed << ": " << why.what());
     }
   }
-  CAF_MESSAGE(sum.answered << " operations were answered, " << sum.swapped << " values swapped, " << sum.pages
-                           << " pages read, " << sum.moves << " splits and merges completed");
+  CAF_MESSAGE(sum.responded << " operations were answered, " << sum.swapped << " values swapped, " << sum.pages
+                            << " pages read, " << sum.moves << " splits and merges completed");
   CAF_CHECK(seeds < 10
-            || (sum.answered > 50 * seeds && sum.swapped > 5 * seeds && sum.pages > seeds && sum.moves > seeds));
+            || (sum.responded > 50 * seeds && sum.swapped > 5 * seeds && sum.pages > seeds && sum.moves > seeds));
 }

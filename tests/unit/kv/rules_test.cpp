@@ -15,7 +15,7 @@ namespace wire = kv::wire;
 namespace {
 
 /// Rows of one key hash, which count their use.
-class folder_rows final : public entry_rows {
+class directory_rows final : public entry_rows {
 public:
   std::optional<row> get(std::string_view name) const override {
     ++gets;
@@ -69,17 +69,17 @@ public:
   }
 
   failure_or<bytes> apply_entry(const entry& next) {
-    auto& rows = folders[next.key_hash];
+    auto& rows = prefixes[next.key_hash];
     auto before = rows.all;
     rows.gets = rows.puts = rows.others = 0;
     try {
-      auto answer = rules_.apply(next, rows);
+      auto response = rules_.apply(next, rows);
       rows.latest = std::max(rows.latest, next.time);
       note(kv::events_of(next));
-      return answer;
-    } catch (const refused& why) {
+      return response;
+    } catch (const rejection& why) {
       rows.all = std::move(before);
-      return failure{status::refused, why.what()};
+      return failure{status::rejected, why.what()};
     }
   }
 
@@ -98,10 +98,10 @@ public:
   }
 
   wire::receipt commit(const kv::transaction& work) {
-    auto answer = run(work, wire::first_key(work));
-    if (!answer)
-      CAF_FAIL(answer.error().message);
-    return decode<wire::receipt>(*answer).value();
+    auto response = run(work, wire::first_key(work));
+    if (!response)
+      CAF_FAIL(response.error().message);
+    return decode<wire::receipt>(*response).value();
   }
 
   wire::receipt put(const std::string& key, const std::string& value, std::chrono::milliseconds ttl = {}) {
@@ -112,12 +112,12 @@ public:
     return decode<kv::lease_info>(run(wire::grant_lease{"a/", ttl}).value())->id;
   }
 
-  kv::refusal refusal(const wire::command& command) {
-    auto answer = run(command);
-    return answer ? kv::refusal::none : kv::refusal_of(answer.error());
+  kv::rejection_code rejection(const wire::command& command) {
+    auto response = run(command);
+    return response ? kv::rejection_code::none : kv::rejection_of(response.error());
   }
 
-  /// Returns the proposal of a leader for the due rows of the folder "a".
+  /// Returns the proposal of a leader for the due rows of the key group "a".
   payload_list due() {
     std::vector<row> found;
     for (const auto& [name, each] : rows().all)
@@ -126,15 +126,15 @@ public:
     return found.empty() ? payload_list{} : std::get<propose>(rules_.on_deadline(found, rows())).payloads;
   }
 
-  /// Applies the payloads with one time, and returns the number of refused ones.
+  /// Applies the payloads with one time, and returns the number of rejected ones.
   std::size_t propose_all(const payload_list& payloads) {
-    std::size_t refusals = 0;
+    std::size_t rejections = 0;
     auto next = entry_for({}, "a/");
     for (const auto& each : payloads) {
       next.payload = each;
-      refusals += apply_entry(next) ? 0 : 1;
+      rejections += apply_entry(next) ? 0 : 1;
     }
-    return refusals;
+    return rejections;
   }
 
   void pass_until(time_span time) {
@@ -142,16 +142,16 @@ public:
       CAF_REQUIRE_EQUAL(propose_all(due()), 0u);
   }
 
-  template <class Answer>
-  Answer read(const wire::question& question, hash_range keys = {}) {
-    return decode<Answer>(rules_.query({partition_id{1}, encode(question), 1, now, keys}, *this)).value();
+  template <class Response>
+  Response read(const wire::read_query& question, hash_range keys = {}) {
+    return decode<Response>(rules_.query({partition_id{1}, encode(question), 1, now, keys}, *this)).value();
   }
 
   std::optional<kv::item> get(const std::string& key) {
     auto found = read<std::optional<kv::item>>(wire::read_key{key});
     auto mirrored = mirror_.find(key);
     auto is_live = mirrored != mirror_.end() && !mirrored->second.removed;
-    CAF_REQUIRE(found ? is_live && encode(*found) == encode(mirrored->second.now) : !is_live);
+    CAF_REQUIRE(found ? is_live && encode(*found) == encode(mirrored->second.current) : !is_live);
     return found;
   }
 
@@ -159,17 +159,17 @@ public:
     return get(key).has_value();
   }
 
-  folder_rows& rows() {
-    return folders[route_key("a/")];
+  directory_rows& rows() {
+    return prefixes[route_key("a/")];
   }
 
   const key_rows& of(const request_key& key) const override {
-    return folders[key.hash()];
+    return prefixes[key.hash()];
   }
 
   std::optional<std::string> list(const name_range& names, hash_range keys, const row_visitor& visit) const override {
     std::map<std::string_view, std::pair<std::uint32_t, const row*>> index;
-    for (const auto& [hash, own] : folders)
+    for (const auto& [hash, own] : prefixes)
       for (const auto& [name, each] : own.all)
         if (each.listed && name.starts_with(names.prefix) && name >= names.first
             && (names.end.empty() || name < names.end))
@@ -183,7 +183,7 @@ public:
     return std::nullopt;
   }
 
-  mutable std::map<std::uint32_t, folder_rows> folders;
+  mutable std::map<std::uint32_t, directory_rows> prefixes;
   time_span now = 1s;
   std::uint64_t ticket = 1000, ticket_step = 1;
   std::string story; ///< All events.
@@ -191,9 +191,9 @@ public:
 private:
   void note(const std::vector<kv::event>& events) {
     for (const auto& each : events) {
-      CAF_REQUIRE(each.now.changed > mirror_[each.now.key].now.changed);
-      mirror_[each.now.key] = each;
-      story += each.now.key + (each.removed ? " removed; " : "=" + each.now.value.substr(0, 10) + "; ");
+      CAF_REQUIRE(each.current.mod_revision > mirror_[each.current.key].current.mod_revision);
+      mirror_[each.current.key] = each;
+      story += each.current.key + (each.removed ? " removed; " : "=" + each.current.value.substr(0, 10) + "; ");
     }
   }
 
@@ -201,7 +201,7 @@ private:
   std::map<std::string, kv::event> mirror_;
 };
 
-/// Returns a command or a question as it continues from the client port.
+/// Returns a command or a query as it continues from the client port.
 template <class Request>
 failure_or<Request> confined(const caller& sender, const Request& wanted) {
   auto is_command = std::is_same_v<Request, wire::command>;
@@ -210,7 +210,7 @@ failure_or<Request> confined(const caller& sender, const Request& wanted) {
   return allowed ? decode<Request>(*allowed) : allowed.error();
 }
 
-/// Returns a page. The ranges of the partitions change before each answer, and the answers come in any order.
+/// Returns a page. The ranges of the partitions change before each response, and the responses come in any order.
 kv::page page_of(machine& x, const kv::list_request& wanted, std::mt19937_64& random, const caller& sender = {}) {
   auto any_hash = [&](std::uint32_t first) {
     return static_cast<std::uint32_t>(first + random() % (std::uint64_t{key_hash_max} - first + 1));
@@ -223,26 +223,26 @@ kv::page page_of(machine& x, const kv::list_request& wanted, std::mt19937_64& ra
     first = added.range.last + 1;
   }
   kv::page_builder builder{wanted, old};
-  for (std::vector<wire::read_part> open;;) {
-    while (auto next = builder.next_question())
+  for (std::vector<wire::list_query> open;;) {
+    while (auto next = builder.next_query())
       open.push_back(*next);
     if (open.empty())
       return builder.finish();
     std::swap(open.back(), open[random() % open.size()]);
     const auto& asked = open.back();
     hash_range owned{asked.first_hash / 2, random() % 3 == 0 ? key_hash_max : any_hash(asked.first_hash)};
-    auto answer = x.read<wire::part>(confined(sender, wire::question{asked}).value(), owned);
-    // The place of a pause must not name a foreign key either.
-    auto is_above = [&](const std::string& prefix) { return prefix.starts_with(*answer.rest); };
-    CAF_REQUIRE(!answer.rest || sender.may_use(*answer.rest) || std::ranges::any_of(sender.prefixes, is_above)
-                || (wanted.shallow && answer.rest->ends_with('0')));
-    builder.take(asked, std::move(answer));
+    auto response = x.read<wire::list_response>(confined(sender, wire::read_query{asked}).value(), owned);
+    // The position at which a list pauses must not leak a foreign key either.
+    auto is_above = [&](const std::string& prefix) { return prefix.starts_with(*response.rest); };
+    CAF_REQUIRE(!response.rest || sender.may_use(*response.rest) || std::ranges::any_of(sender.prefixes, is_above)
+                || (wanted.shallow && response.rest->ends_with('0')));
+    builder.on_response(asked, std::move(response));
     open.pop_back();
   }
 }
 
-bool says(const failure_or<bytes>& answer, const std::string& words) {
-  return !answer && answer.error().message.find(words) != std::string::npos;
+bool says(const failure_or<bytes>& response, const std::string& words) {
+  return !response && response.error().message.find(words) != std::string::npos;
 }
 
 } // namespace
@@ -251,25 +251,26 @@ bool says(const failure_or<bytes>& answer, const std::string& words) {
 
 CAF_TEST(a transaction changes all keys or none) {
   machine x;
-  auto changed = x.commit(kv::transaction{}.put("a/1", "x").put("a/2", "y")).changed;
+  auto changed = x.commit(kv::transaction{}.put("a/1", "x").put("a/2", "y")).mod_revision;
   auto second = x.run(kv::transaction{}.expect("a/1", changed).expect("a/2", {}).remove("a/1").put("a/3", "z"));
   CAF_CHECK(says(second, "changed: the key \"a/2\" has revision " + to_string(changed)));
   CAF_CHECK(x.has("a/1") && !x.has("a/3"));
   auto third = x.commit(kv::transaction{}.expect("a/1", changed).expect("a/2", changed).remove("a/1").put("a/3", "z"));
-  CAF_CHECK(!x.has("a/1") && third.changed == x.get("a/3")->changed);
-  CAF_CHECK(x.refusal(kv::transaction{}.expect("a/1", changed)) == kv::refusal::missing);
-  CAF_CHECK(x.refusal(kv::transaction{}.expect("a/1", kv::any_revision)) == kv::refusal::missing);
-  CAF_CHECK(x.refusal(kv::transaction{}.expect("a/3", changed)) == kv::refusal::changed);
-  CAF_CHECK(x.refusal(kv::transaction{}.expect("a/3", kv::any_revision).remove("a/never")) == kv::refusal::none);
+  CAF_CHECK(!x.has("a/1") && third.mod_revision == x.get("a/3")->mod_revision);
+  CAF_CHECK(x.rejection(kv::transaction{}.expect("a/1", changed)) == kv::rejection_code::missing);
+  CAF_CHECK(x.rejection(kv::transaction{}.expect("a/1", kv::any_revision)) == kv::rejection_code::missing);
+  CAF_CHECK(x.rejection(kv::transaction{}.expect("a/3", changed)) == kv::rejection_code::changed);
+  CAF_CHECK(x.rejection(kv::transaction{}.expect("a/3", kv::any_revision).remove("a/never"))
+            == kv::rejection_code::none);
   CAF_CHECK_EQUAL(x.story, "a/1=x; a/2=y; a/1 removed; a/3=z; a/never removed; ");
 }
 
-CAF_TEST(an entry without a valid command is refused and changes nothing) {
+CAF_TEST(an entry without a valid command is rejected and changes nothing) {
   machine x;
   x.put("a/1", "x");
-  CAF_CHECK(x.refusal(kv::transaction{}.put("a/1", "y").put("b/1", "y")) == kv::refusal::invalid);
-  CAF_CHECK(x.refusal(kv::transaction{}.put("b/1", "y")) == kv::refusal::invalid);
-  CAF_CHECK(x.refusal(kv::transaction{}) == kv::refusal::invalid);
+  CAF_CHECK(x.rejection(kv::transaction{}.put("a/1", "y").put("b/1", "y")) == kv::rejection_code::invalid);
+  CAF_CHECK(x.rejection(kv::transaction{}.put("b/1", "y")) == kv::rejection_code::invalid);
+  CAF_CHECK(x.rejection(kv::transaction{}) == kv::rejection_code::invalid);
   auto valid = encode(wire::command{kv::transaction{}.put("a/1", "y")});
   auto foreign = x.entry_for(valid, "a/");
   foreign.type = "other";
@@ -287,8 +288,8 @@ CAF_TEST(no damage of a command stops the partition) {
     kv::transaction{.ttl = 5s, .idempotency_key = "i"}.expect("a/0", {}).put("a/1", "x", lease).put("a/2", "y"),
     wire::grant_lease{"a/", 5s},
     wire::renew_lease{lease},
-    wire::forget_requests{{"a/1", "\1" + lease, "\3a\3i"}},
-    wire::end_lease{lease, {"a/1"}},
+    wire::expire_idempotency_keys{{"a/1", "\1" + lease, "\3a\3i"}},
+    wire::delete_lease{lease, {"a/1"}},
     wire::close_lease{lease}};
   std::mt19937_64 random{1};
   std::size_t applied = 0;
@@ -303,7 +304,7 @@ CAF_TEST(no damage of a command stops the partition) {
   CAF_CHECK(std::ranges::all_of(x.rows().all, [](const auto& each) { return each.second.listed; }));
 }
 
-CAF_TEST(the rules accept each limit and refuse one more) {
+CAF_TEST(the rules accept each limit and reject one more) {
   auto keys = [](std::size_t count, bool expects) {
     kv::transaction work;
     for (std::size_t i = 0; i < count; ++i)
@@ -320,12 +321,12 @@ CAF_TEST(the rules accept each limit and refuse one more) {
           keys(kv::transaction_keys_max + more, false), keys(kv::transaction_keys_max + more, true),
           kv::transaction{.ttl = kv::ttl_max + 1ms * more}.put("a/1", "x"),
           kv::transaction{.idempotency_key = std::string(kv::idempotency_key_bytes_max + more, 'i')}.put("a/1", "x")})
-      CAF_CHECK(x.refusal(work) == (more != 0 ? kv::refusal::invalid : kv::refusal::none));
+      CAF_CHECK(x.rejection(work) == (more != 0 ? kv::rejection_code::invalid : kv::rejection_code::none));
   }
   machine x;
   for (auto ttl : {0ms, -1ms, std::chrono::milliseconds::max(), std::chrono::milliseconds::min()})
-    CAF_CHECK(x.refusal(wire::grant_lease{"a/", ttl}) == kv::refusal::invalid);
-  CAF_CHECK(x.refusal(kv::transaction{.ttl = 1s}.remove("a/1")) == kv::refusal::invalid);
+    CAF_CHECK(x.rejection(wire::grant_lease{"a/", ttl}) == kv::rejection_code::invalid);
+  CAF_CHECK(x.rejection(kv::transaction{.ttl = 1s}.remove("a/1")) == kv::rejection_code::invalid);
 }
 
 CAF_TEST(a key is text without control characters) {
@@ -334,7 +335,7 @@ CAF_TEST(a key is text without control characters) {
   for (const auto* key : {"", "a\n", "\1", "\x7f", "\xff", "\xc2\x85", "\xc0\xaf", "\xe2\x82", "\xed\xa0\x80",
                           "\xf4\x90\x80\x80", "\x80", "\xe2(("})
     CAF_CHECK(!wire::check_key(key).ok());
-  CAF_CHECK_EQUAL(wire::shown("ü\n\xff"), "\"ü\\x0a\\xff\"");
+  CAF_CHECK_EQUAL(wire::quote_bytes("ü\n\xff"), "\"ü\\x0a\\xff\"");
 }
 
 CAF_TEST(a revision never falls although an entry has an old time) {
@@ -348,22 +349,22 @@ CAF_TEST(a revision never falls although an entry has an old time) {
   CAF_CHECK_EQUAL(x.propose_all({grant, grant}), 1u);
   auto lease = x.grant(1s);
   auto put = encode(wire::command{kv::transaction{}.put("a/2", "x", lease)});
-  auto end = encode(wire::command{wire::end_lease{lease, {"a/2"}}});
+  auto end = encode(wire::command{wire::delete_lease{lease, {"a/2"}}});
   CAF_CHECK_EQUAL(x.propose_all({put, encode(wire::command{wire::close_lease{lease}}), end}), 1u);
   CAF_CHECK(x.has("a/2"));
 }
 
-CAF_TEST(a repetition under an idempotency key is no event and is forgotten after a day) {
+CAF_TEST(a retry under an idempotency key is no event and is forgotten after a day) {
   machine x;
   auto work = kv::transaction{.ttl = 48h, .idempotency_key = "order 1"}.expect("a/1", {}).put("a/1", "x");
   auto first = x.commit(work);
   auto other = kv::transaction{.idempotency_key = "order 1"}.put("a/1", "y");
-  x.pass_until(x.now + kv::idempotency_time - 1us);
-  CAF_CHECK(x.run(wire::forget_requests{{"\3a\3order 1", "a/1"}}).ok());
-  CAF_CHECK(says(x.run(work), "repeated: " + to_string(first.changed) + " " + first.lease));
-  CAF_CHECK(x.refusal(other) == kv::refusal::key_reused);
+  x.pass_until(x.now + kv::idempotency_key_ttl - 1us);
+  CAF_CHECK(x.run(wire::expire_idempotency_keys{{"\3a\3order 1", "a/1"}}).ok());
+  CAF_CHECK(says(x.run(work), "repeated: " + to_string(first.mod_revision) + " " + first.lease));
+  CAF_CHECK(x.rejection(other) == kv::rejection_code::key_reused);
   x.pass_until(x.now + 1us);
-  CAF_CHECK(x.refusal(other) == kv::refusal::none);
+  CAF_CHECK(x.rejection(other) == kv::rejection_code::none);
   CAF_CHECK_EQUAL(x.story, "a/1=x; a/1=y; ");
 }
 
@@ -388,15 +389,15 @@ CAF_TEST(a lease ends at its deadline with all its keys and no earlier) {
   x.commit(kv::transaction{}.put("a/1", "x", lease).put("a/2", "x", lease).put("a/name", "x"));
   x.ticket_step = std::uint64_t{3'600'000} << hlc_timestamp::counter_bits;
   x.pass_until(1099ms);
-  CAF_CHECK(x.refusal(wire::end_lease{lease, {"a/1", "a/2"}}) == kv::refusal::invalid);
-  CAF_CHECK(x.refusal(wire::renew_lease{lease}) == kv::refusal::none);
+  CAF_CHECK(x.rejection(wire::delete_lease{lease, {"a/1", "a/2"}}) == kv::rejection_code::invalid);
+  CAF_CHECK(x.rejection(wire::renew_lease{lease}) == kv::rejection_code::none);
   x.pass_until(1198ms);
   auto info = x.read<std::optional<kv::lease_info>>(wire::read_lease{lease}).value();
   CAF_CHECK((info.ttl == 100ms && info.remaining == 1ms && info.keys == std::vector<std::string>{"a/1", "a/2"}));
   x.now = 1199ms;
-  CAF_CHECK(x.refusal(wire::renew_lease{lease}) == kv::refusal::no_lease);
-  CAF_CHECK(x.refusal(kv::transaction{}.put("a/3", "x", lease)) == kv::refusal::no_lease);
-  CAF_CHECK(x.refusal(kv::transaction{}.put("a/1", "y", lease)) == kv::refusal::no_lease);
+  CAF_CHECK(x.rejection(wire::renew_lease{lease}) == kv::rejection_code::no_lease);
+  CAF_CHECK(x.rejection(kv::transaction{}.put("a/3", "x", lease)) == kv::rejection_code::no_lease);
+  CAF_CHECK(x.rejection(kv::transaction{}.put("a/1", "y", lease)) == kv::rejection_code::no_lease);
   x.put("b/1", "x");
   CAF_CHECK(x.has("a/1")); // only the entry with its end removes a key
   x.pass_until(1199ms);
@@ -420,13 +421,13 @@ CAF_TEST(the lease of a lock ends with its key and a granted lease stays) {
   machine x;
   auto own = x.put("a/lock", "ann", 1h).lease;
   x.commit(kv::transaction{}.remove("a/lock").put("a/renamed", "ann", own));
-  CAF_CHECK(x.refusal(wire::renew_lease{own}) == kv::refusal::none);
+  CAF_CHECK(x.rejection(wire::renew_lease{own}) == kv::rejection_code::none);
   auto granted = x.grant(1h);
   x.commit(kv::transaction{}.put("a/renamed", "bob", granted));
   x.commit(kv::transaction{}.remove("a/renamed"));
-  CAF_CHECK(x.refusal(wire::renew_lease{own}) == kv::refusal::no_lease);
-  CAF_CHECK(x.refusal(wire::renew_lease{granted}) == kv::refusal::none);
-  CAF_CHECK(says(x.run(kv::transaction{}.put("b/1", "x", granted), "b/"), "another folder"));
+  CAF_CHECK(x.rejection(wire::renew_lease{own}) == kv::rejection_code::no_lease);
+  CAF_CHECK(x.rejection(wire::renew_lease{granted}) == kv::rejection_code::none);
+  CAF_CHECK(says(x.run(kv::transaction{}.put("b/1", "x", granted), "b/"), "another key group"));
 }
 
 CAF_TEST(a lease ends after a recovery has set the steady time back) {
@@ -441,12 +442,12 @@ CAF_TEST(a lease ends after a recovery has set the steady time back) {
   CAF_CHECK(!x.has("a/lock"));
 }
 
-CAF_TEST(a full lease refuses a further key and writers cannot delay its end without bound) {
+CAF_TEST(a full lease rejects a further key and writers cannot delay its end without bound) {
   machine x;
   auto busy = x.grant(1s);
   for (std::size_t i = 0; i < kv::lease_keys_max; ++i)
     x.commit(kv::transaction{}.put("a/" + std::to_string(i), "x", busy));
-  CAF_CHECK(x.refusal(kv::transaction{}.put("a/more", "x", busy)) == kv::refusal::lease_full);
+  CAF_CHECK(x.rejection(kv::transaction{}.put("a/more", "x", busy)) == kv::rejection_code::lease_full);
   x.commit(kv::transaction{}.put("a/more", "x", busy).remove("a/0").put("a/1", "y", busy));
   x.put("a/other", "x", 1s);
   x.now += 1s;
@@ -454,7 +455,7 @@ CAF_TEST(a full lease refuses a further key and writers cannot delay its end wit
   x.put("a/1", "stays");
   CAF_CHECK_EQUAL(x.propose_all(proposal), 1u);
   CAF_CHECK(!x.has("a/other") && x.has("a/2"));
-  CAF_CHECK(x.refusal(kv::transaction{}.put("a/1", "again", busy)) == kv::refusal::no_lease);
+  CAF_CHECK(x.rejection(kv::transaction{}.put("a/1", "again", busy)) == kv::rejection_code::no_lease);
   x.pass_until(x.now);
   CAF_CHECK(x.has("a/1") && !x.has("a/2") && !x.has("a/more"));
 }
@@ -494,13 +495,13 @@ CAF_TEST(a page ends at its number of items or at its size and the next one cont
   CAF_REQUIRE_EQUAL(first.items.size(), 3u);
   auto second = page_of(x, {.after = first.next.value()}, random);
   CAF_CHECK_EQUAL(second.items.at(0).key, "big2/13");
-  auto part = x.read<wire::part>(wire::read_part{.keys_only = true});
+  auto part = x.read<wire::list_response>(wire::list_query{.keys_only = true});
   CAF_CHECK(part.items.size() < 20 && part.rest && !part.is_full);
   auto names = page_of(x, {.keys_only = true}, random);
   CAF_CHECK(names.items.size() == 20 && names.items[0].value.empty() && !names.next);
 }
 
-CAF_TEST(shallow and limited lists have each own key or folder once and in order) {
+CAF_TEST(shallow and limited lists have each own key or key group once and in order) {
   machine x;
   std::mt19937_64 random{2};
   std::set<std::string> keys{"a", "a/", "a0", "a/b/", "a.", "b/a"};
@@ -515,22 +516,22 @@ CAF_TEST(shallow and limited lists have each own key or folder once and in order
   for (const auto& own : std::vector<std::vector<std::string>>{{}, {"a/"}, {"b/", "a/c/", "a/b/", "a/b/a/", "a1/"}})
     for (const std::string prefix : {"", "a", "a/", "a/b", "a/b/"})
       for (auto [shallow, limit] : {std::pair{true, 1u}, {true, 3u}, {true, 1000u}, {false, 7u}}) {
-        caller sender{"shop", {}, access_right::read, own};
+        caller sender{"shop", {}, access_level::read, own};
         std::set<std::string> wanted;
         for (const auto& key : keys)
           if (auto slash = shallow ? key.find('/', prefix.size()) : key.npos;
               key.starts_with(prefix) && sender.may_use(key))
-            wanted.insert(slash == key.npos ? key : key.substr(0, slash + 1) + " (folder)");
+            wanted.insert(slash == key.npos ? key : key.substr(0, slash + 1) + " (directory)");
         std::vector<std::string> found;
         for (std::optional<std::string> after{""}; after;) {
           auto page = page_of(x, {prefix, *after, limit, false, shallow}, random, sender);
           std::set<std::string> names;
           for (const auto& each : page.items)
             names.insert(each.key);
-          for (const auto& each : page.folders)
-            names.insert(each + " (folder)");
+          for (const auto& each : page.prefixes)
+            names.insert(each + " (directory)");
           auto expected = std::min<std::size_t>(limit, wanted.size() - found.size());
-          CAF_REQUIRE_EQUAL(page.items.size() + page.folders.size(), expected);
+          CAF_REQUIRE_EQUAL(page.items.size() + page.prefixes.size(), expected);
           found.insert(found.end(), names.begin(), names.end());
           after = page.next;
         }
@@ -538,30 +539,30 @@ CAF_TEST(shallow and limited lists have each own key or folder once and in order
       }
 }
 
-CAF_TEST(a shallow list seeks each folder once and pauses after 32) {
+CAF_TEST(a shallow list seeks each key group once and pauses after 32) {
   machine x;
   std::mt19937_64 random{1};
-  for (auto folder = 100; folder < 140; ++folder)
+  for (auto directory = 100; directory < 140; ++directory)
     for (auto key = 0; key < 5; ++key)
-      x.put(std::to_string(folder) + "/" + std::to_string(key), "x");
-  auto part = x.read<wire::part>(wire::read_part{.shallow = true});
+      x.put(std::to_string(directory) + "/" + std::to_string(key), "x");
+  auto part = x.read<wire::list_response>(wire::list_query{.shallow = true});
   CAF_CHECK(part.items.size() == 32 && part.rest == "1310" && !part.is_full);
   auto page = page_of(x, {.shallow = true}, random);
-  CAF_CHECK(page.folders.size() == 40 && page.items.empty() && !page.next);
+  CAF_CHECK(page.prefixes.size() == 40 && page.items.empty() && !page.next);
 }
 
 // -- credentials with prefixes ----------------------------------------------------------------------------------------
 
 namespace {
 
-const caller shop{"shop", {}, access_right::write, {"shop/", "carts/"}};
+const caller shop{"shop", {}, access_level::write, {"shop/", "carts/"}};
 
-/// Returns a folder below "shop/" and a foreign key with the same hash, as an attacker finds them.
-std::pair<std::string, std::string> colliding_folders() {
+/// Returns a key group below "shop/" and a foreign key with the same hash, as an attacker finds them.
+std::pair<std::string, std::string> colliding_directories() {
   std::map<std::uint32_t, std::string> own;
   for (auto i = 0;; ++i) {
-    auto folder = "shop/" + std::to_string(i) + "/", foreign = "users/" + std::to_string(i) + "/secret";
-    own.emplace(route_key(folder), folder);
+    auto directory = "shop/" + std::to_string(i) + "/", foreign = "users/" + std::to_string(i) + "/secret";
+    own.emplace(route_key(directory), directory);
     if (auto found = own.find(route_key(foreign)); found != own.end())
       return {found->second, foreign};
   }
@@ -574,67 +575,69 @@ failure_or<bytes> run_as_shop(machine& x, const wire::command& command, const st
 
 } // namespace
 
-CAF_TEST(a credential gets no foreign key and no unknown request through) {
-  auto is_refused = [](const auto& answer) { return !answer && answer.error().code == status::unauthorized; };
+CAF_TEST(a limited credential can access no foreign key and send no unknown request) {
+  auto is_rejected = [](const auto& response) { return !response && response.error().code == status::unauthorized; };
   for (std::string key : {"users/ann", "shop", "shops/1", "/shop/1", "", "Shop/1"}) {
     for (const auto& command :
          std::vector<wire::command>{kv::transaction{}.put(key, "x"), kv::transaction{}.put("shop/1", "x").remove(key),
                                     kv::transaction{}.expect("shop/1", {}).expect(key, {}).put("shop/1", "x"),
-                                    wire::grant_lease{key, 1s}, wire::end_lease{"", {"shop/1", key}}})
-      CAF_CHECK(is_refused(confined(shop, command)));
-    CAF_CHECK(is_refused(confined(shop, wire::question{wire::read_key{key}})));
+                                    wire::grant_lease{key, 1s}, wire::delete_lease{"", {"shop/1", key}}})
+      CAF_CHECK(is_rejected(confined(shop, command)));
+    CAF_CHECK(is_rejected(confined(shop, wire::read_query{wire::read_key{key}})));
   }
-  CAF_CHECK(is_refused(confined(shop, wire::command{wire::forget_requests{{"shop/1"}}})));
-  CAF_CHECK(is_refused(confined(shop, wire::question{wire::read_part{.prefix = "users/", .within = {"shop/"}}})));
+  CAF_CHECK(is_rejected(confined(shop, wire::command{wire::expire_idempotency_keys{{"shop/1"}}})));
+  CAF_CHECK(is_rejected(confined(shop, wire::read_query{wire::list_query{.prefix = "users/", .within = {"shop/"}}})));
   using use = confined_request::use;
   auto own = encode(wire::command{kv::transaction{}.put("carts/1", "x")});
   for (auto kind : {use::proposal, use::query, use::worker, use::entry}) {
-    CAF_CHECK(is_refused(kv::confinement()(shop, {kind, wire::entry_type, bytes{"\xff garbage"}})));
-    CAF_CHECK(kind == use::query || is_refused(kv::confinement()(shop, {kind, "other", own})));
+    CAF_CHECK(is_rejected(kv::confinement()(shop, {kind, wire::entry_type, bytes{"\xff garbage"}})));
+    CAF_CHECK(kind == use::query || is_rejected(kv::confinement()(shop, {kind, "other", own})));
   }
   CAF_CHECK(kv::confinement()(shop, {use::proposal, wire::entry_type, own}).value() == own); // its digest must stay
 }
 
 CAF_TEST(a foreign lease with the same hash looks like one that has ended) {
-  for (const auto& [folder, foreign] : {colliding_folders(), std::pair<std::string, std::string>{"shop/", "shop"}}) {
+  for (const auto& [directory, foreign] :
+       {colliding_directories(), std::pair<std::string, std::string>{"shop/", "shop"}}) {
     machine x;
     auto lease = x.commit(kv::transaction{.ttl = 1s, .idempotency_key = "k"}.put(foreign, "x")).lease;
-    auto& rows = x.folders[route_key(foreign)];
+    auto& rows = x.prefixes[route_key(foreign)];
     const wire::prefixes forged{foreign.substr(0, 2)};
     for (auto time : {1500ms, 3000ms}) { // running, and overdue
       x.now = time;
       auto before = rows.all;
       for (const auto& command : std::vector<wire::command>{
              wire::renew_lease{lease}, wire::renew_lease{lease, forged}, wire::close_lease{lease, forged},
-             wire::end_lease{lease, {}, forged}, wire::end_lease{lease, {folder + "1"}},
-             kv::transaction{}.put(folder + "1", "x", lease)}) {
-        auto answer = run_as_shop(x, command, folder);
-        CAF_CHECK(!answer && answer.error().message == wire::no_such_lease(lease).message);
+             wire::delete_lease{lease, {}, forged}, wire::delete_lease{lease, {directory + "1"}},
+             kv::transaction{}.put(directory + "1", "x", lease)}) {
+        auto response = run_as_shop(x, command, directory);
+        CAF_CHECK(!response && response.error().message == wire::no_such_lease(lease).message);
       }
       CAF_CHECK(rows.all == before);
-      wire::question asked{wire::read_lease{lease, forged}};
+      wire::read_query asked{wire::read_lease{lease, forged}};
       CAF_CHECK(x.read<std::optional<kv::lease_info>>(asked).has_value());
       CAF_CHECK(!x.read<std::optional<kv::lease_info>>(confined(shop, asked).value()));
     }
-    auto made = run_as_shop(x, kv::transaction{.ttl = 1s, .idempotency_key = "k"}.put(folder + "1", "x"), folder);
+    auto made = run_as_shop(x, kv::transaction{.ttl = 1s, .idempotency_key = "k"}.put(directory + "1", "x"), directory);
     auto own = decode<wire::receipt>(made.value())->lease;
     for (const auto& command : std::vector<wire::command>{wire::renew_lease{own}, wire::close_lease{own},
-                                                          wire::end_lease{own, {folder + "1"}}})
-      CAF_CHECK(run_as_shop(x, command, folder).ok());
-    CAF_CHECK(x.has(foreign) && !x.has(folder + "1"));
+                                                          wire::delete_lease{own, {directory + "1"}}})
+      CAF_CHECK(run_as_shop(x, command, directory).ok());
+    CAF_CHECK(x.has(foreign) && !x.has(directory + "1"));
   }
 }
 
 CAF_TEST(a feed shows a credential only changes of its keys and no prefix of another credential) {
-  const caller reader{"reports", {}, access_right::read, {"shop/"}};
+  const caller reader{"reports", {}, access_level::read, {"shop/"}};
   auto sees = [&](const wire::command& command) {
     return kv::confinement()(reader, {confined_request::use::entry, wire::entry_type, encode(command)}).ok();
   };
   CAF_CHECK(sees(kv::transaction{}.put("shop/a/1", "x")) && !sees(kv::transaction{}.put("carts/1", "x")));
   CAF_CHECK(!sees(wire::grant_lease{"carts/1", 1s}) && !sees(wire::renew_lease{"1"}) && !sees(wire::close_lease{"1"}));
-  CAF_CHECK(!sees(wire::end_lease{"1"}) && !sees(wire::end_lease{"1", {"shop"}}) && !sees(wire::forget_requests{}));
-  auto ended = confined(shop, wire::command{wire::end_lease{"1", {"shop/1"}}}).value();
+  CAF_CHECK(!sees(wire::delete_lease{"1"}) && !sees(wire::delete_lease{"1", {"shop"}})
+            && !sees(wire::expire_idempotency_keys{}));
+  auto ended = confined(shop, wire::command{wire::delete_lease{"1", {"shop/1"}}}).value();
   CAF_CHECK(sees(ended) && encode(ended).view().find("carts") == std::string_view::npos);
   machine x;
-  CAF_CHECK(says(x.run(kv::transaction{}.put("shop/1", "x").put("shop", "y"), "shop/"), "different folders"));
+  CAF_CHECK(says(x.run(kv::transaction{}.put("shop/1", "x").put("shop", "y"), "shop/"), "different key groups"));
 }

@@ -22,8 +22,8 @@ template <class T>
 struct awaited {
   std::shared_ptr<std::optional<failure_or<T>>> slot = std::make_shared<std::optional<failure_or<T>>>();
 
-  void operator()(failure_or<T> answer) const {
-    slot->emplace(std::move(answer));
+  void operator()(failure_or<T> response) const {
+    slot->emplace(std::move(response));
   }
 
   [[nodiscard]] bool done() const {
@@ -31,11 +31,11 @@ struct awaited {
   }
 };
 
-/// Returns a folder, with its '/', that has a key hash in `keys`.
-inline std::string folder_in(hash_range keys, const std::string& name = "f") {
+/// Returns a key group, with its '/', that has a key hash in `keys`.
+inline std::string directory_in(hash_range keys, const std::string& name = "f") {
   for (auto i = 0;; ++i)
-    if (auto folder = name + std::to_string(i) + "/"; keys.contains(route_key(folder)))
-      return folder;
+    if (auto directory = name + std::to_string(i) + "/"; keys.contains(route_key(directory)))
+      return directory;
 }
 
 /// The blocking functions of `kv::store` do not work in virtual time. The functions here replace them.
@@ -62,18 +62,18 @@ public:
 
   /// Ends a node like a power failure: its state machine loses all that is not in its files.
   void cut_power(std::size_t number) {
-    auto saved = folder(number) + "-saved";
+    auto saved = directory(number) + "-saved";
     // RocksDB may delete a file meanwhile, on a thread of its own.
     for (std::error_code failed = std::make_error_code(std::errc::interrupted); failed;) {
       std::filesystem::remove_all(saved);
-      require(std::filesystem::exists(folder(number)), "the node has a store");
-      std::filesystem::copy(folder(number), saved, std::filesystem::copy_options::recursive, failed);
+      require(std::filesystem::exists(directory(number)), "the node has a store");
+      std::filesystem::copy(directory(number), saved, std::filesystem::copy_options::recursive, failed);
       require(!failed || failed == std::errc::no_such_file_or_directory, failed.message());
     }
     crash(number);
     scheduler.settle();
-    std::filesystem::remove_all(folder(number));
-    std::filesystem::rename(saved, folder(number));
+    std::filesystem::remove_all(directory(number));
+    std::filesystem::rename(saved, directory(number));
   }
 
   /// Starts a node, and gives its handle to `client` and to the other clients that use this node.
@@ -85,7 +85,7 @@ public:
         caf::anon_send(each.actor, client_node{.id = raft_id{number}, .name = {}, .local = *started});
   }
 
-  [[nodiscard]] std::string folder(std::size_t number) const {
+  [[nodiscard]] std::string directory(std::size_t number) const {
     return disk_ / std::to_string(number);
   }
 
@@ -108,17 +108,17 @@ public:
 
   /// Runs until an operation has ended.
   template <class T>
-  failure_or<T> wait(const awaited<T>& answer) {
-    require(scheduler.run_until([&] { return answer.done(); }, std::chrono::minutes{10}), "the store answers");
-    return **answer.slot;
+  failure_or<T> wait(const awaited<T>& response) {
+    require(scheduler.run_until([&] { return response.done(); }, std::chrono::minutes{10}), "the store answers");
+    return **response.slot;
   }
 
   /// Calls `begin(then<T>)`, and runs until the operation has ended.
   template <class T, class Begin>
   failure_or<T> run(Begin begin) {
-    awaited<T> answer;
-    begin(answer);
-    return wait(answer);
+    awaited<T> response;
+    begin(response);
+    return wait(response);
   }
 
   failure_or<kv::committed> commit(const kv::transaction& work) {
@@ -137,10 +137,11 @@ public:
     return run<kv::item>([&](auto to) { store().get(key, to); });
   }
 
-  /// Throws if the store does not tell.
+  /// Throws if the read fails.
   bool has(const std::string& key) {
     auto found = get(key);
-    require(found || kv::refusal_of(found.error()) == kv::refusal::missing, found ? "" : found.error().message);
+    require(found || kv::rejection_of(found.error()) == kv::rejection_code::missing,
+            found ? "" : found.error().message);
     return found.ok();
   }
 
@@ -173,7 +174,7 @@ private:
   };
 
   machine_handle open(caf::actor_system& in, std::size_t number) {
-    auto opened = open_store(in, {folder(number), std::size_t{8} << 20, false}, kv::rules());
+    auto opened = open_store(in, {directory(number), std::size_t{8} << 20, false}, kv::rules());
     require(opened.ok(), opened ? "" : opened.error().message);
     opened_.emplace(*opened);
     return *opened;
@@ -203,10 +204,10 @@ T must(failure_or<T> x) {
   return std::move(x).value();
 }
 
-/// Returns the cause of a refusal; `none` after a success.
+/// Returns the cause of a rejection; `none` after a success.
 template <class T>
-kv::refusal refusal_in(const failure_or<T>& x) {
-  return x ? kv::refusal::none : kv::refusal_of(x.error());
+kv::rejection_code rejection_in(const failure_or<T>& x) {
+  return x ? kv::rejection_code::none : kv::rejection_of(x.error());
 }
 
 } // namespace kv_test

@@ -22,7 +22,7 @@ constexpr partition_id one{1}, two{2};
 
 using values_by_key = std::map<std::string, std::vector<std::string>>;
 
-/// A watch with all that it has received. Values are cut after 8 bytes, and a removal is "-".
+/// A watch with all that it has received. Values are truncated after 8 bytes, and a removal is "-".
 struct test_watch {
   test_watch(const kv::store& store, kv::watch_request request) : what{std::move(request)} {
     resume(store);
@@ -34,13 +34,13 @@ struct test_watch {
   void resume(const kv::store& store) {
     more = {};
     end.reset();
-    handle = store.watch(what, [this](failure_or<kv::news> next, std::function<void()> go_on) {
+    handle = store.watch(what, [this](failure_or<kv::watch_update> next, std::function<void()> go_on) {
       if (!next)
         return void(end = next.error());
       CAF_REQUIRE(!more && !end);
       ++calls;
       for (const auto& each : next->events)
-        values[each.now.key].push_back(each.removed ? "-" : each.now.value.substr(0, 8));
+        values[each.current.key].push_back(each.removed ? "-" : each.current.value.substr(0, 8));
       count += next->events.size();
       what.position = next->position;
       waits ? void(more = std::move(go_on)) : go_on();
@@ -155,7 +155,7 @@ std::string key_of(std::size_t number) {
 
 } // namespace
 
-CAF_TEST(a watch has the changes of its keys across folders and nothing that was refused) {
+CAF_TEST(a watch has the changes of its keys across key groups and nothing that was rejected) {
   watched_cluster x{{.partitions = 3}};
   must(x.put("users/old", "old"));
   test_watch users{x.store(), {"user"}}, ann{x.store(), {"users/ann", true}};
@@ -288,21 +288,21 @@ CAF_TEST(a watch that was away gets each change or an error but never a gap) {
   }
 }
 
-CAF_TEST(a split or merge that would leave the data behind is refused and the watches go on) {
+CAF_TEST(a split or merge that would leave the data behind is rejected and the watches go on) {
   watched_cluster x{short_logs(2, 1 << 20)};
   test_watch all{x.store(), {}};
   x.begin(all);
   for (change_partitions change : std::array<change_partitions, 3>{split_unrouted(one), split_partition{one},
                                                                    merge_partitions{one, partition_id{2}}}) {
     change.application_moves_data = true;
-    auto answer = x.call(1, change);
-    CAF_CHECK(!answer && answer.error().code == status::invalid_argument);
+    auto response = x.call(1, change);
+    CAF_CHECK(!response && response.error().code == status::invalid_argument);
   }
   x.write(key_of(0));
   x.check(all, 0);
 }
 
-CAF_TEST(a damaged or foreign position is refused) {
+CAF_TEST(a damaged or foreign position is rejected) {
   watched_cluster x{{.nodes = 1}}; // a single node draws a cluster id also in tests
   auto good = x.position_of({"a/"});
   auto end_of = [&](const kv::watch_request& what) { return x.end_of(test_watch{x.store(), what}); };
@@ -384,7 +384,7 @@ CAF_TEST(slow listeners delay no other watch and miss nothing) {
   x.wait_until([&] { return x.actors() == others; }, "all watches share the live feed");
 }
 
-CAF_TEST(large news share a limit and a listener that keeps them ends) {
+CAF_TEST(large updates share a limit and a listener that holds on to them is closed) {
   watched_cluster x{{.nodes = 1}};
   std::list<test_watch> stuck;
   for (auto i = 0; i < 70; ++i)
@@ -424,7 +424,7 @@ CAF_TEST(an idle watch gets few positions and they keep it within the history) {
   CAF_CHECK(x.end_of(test_watch{x.store(), first}) == status::snapshot_required);
 }
 
-CAF_TEST(the number of watches is limited and each end makes room) {
+CAF_TEST(the number of watches is limited and each closed one frees a slot) {
   watched_cluster x{{.nodes = 1}};
   x.write("first");
   auto others = x.actors();
@@ -447,7 +447,7 @@ CAF_TEST(watches end with their client or their cluster and a listener that thro
   test_watch busy{store, {}}, lonely{x.store(), {}};
   busy.waits = true;
   std::optional<status> thrown;
-  auto thrower = x.store().watch({}, [&](const failure_or<kv::news>& next, const auto&) {
+  auto thrower = x.store().watch({}, [&](const failure_or<kv::watch_update>& next, const auto&) {
     thrown = next ? throw std::runtime_error{"mistake"} : next.error().code;
   });
   x.begin(busy);

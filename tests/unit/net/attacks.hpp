@@ -8,7 +8,7 @@
 
 namespace kommander::test {
 
-/// True if `target` answers neither packets of CAF nor random bytes.
+/// True if `target` responds to neither packets of CAF nor random bytes.
 inline bool keeps_silent(const endpoint& target) {
   network_config config;
   caf::actor_system system{config};
@@ -33,9 +33,9 @@ inline bool cuts_the_slow(const endpoint& target, const std::string& beginning) 
   return silent.await_close() && slow.await_close();
 }
 
-/// True if `accepting` refuses the recorded bytes of `dialing` when they are sent again, while the real connection
+/// True if `accepting` rejects the recorded bytes of `dialing` when they are sent again, while the real connection
 /// continues.
-inline bool refuses_a_repetition(test_node& dialing, test_node& accepting) {
+inline bool rejects_a_repetition(test_node& dialing, test_node& accepting) {
   auto to = accepting.self().id;
   auto from = dialing.self().id;
   tapped_wire wire{accepting.self().address};
@@ -46,10 +46,10 @@ inline bool refuses_a_repetition(test_node& dialing, test_node& accepting) {
   dialing.send(to, {make_heartbeat(1), make_heartbeat(2)});
   if (accepting.in().await(from, 2).size() != 2)
     return false;
-  auto& unproved = net::state_of(accepting.system())->counters.unproved;
-  auto before = unproved.load();
+  auto& auth_failures = net::state_of(accepting.system())->counters.auth_failures;
+  auto before = auth_failures.load();
   raw_socket again{accepting.self().address};
-  if (!again.send(wire.recorded()) || !again.await_close() || unproved != before + 1)
+  if (!again.send(wire.recorded()) || !again.await_close() || auth_failures != before + 1)
     return false;
   dialing.send(to, {make_heartbeat(3)});
   return accepting.in().await(from, 3).size() == 3;
@@ -71,7 +71,7 @@ inline bool heals_after_an_alteration(test_node& dialing, test_node& accepting) 
   auto connects = dialing.status(to).connects;
   alters = true;
   dialing.send(to, {make_heartbeat(1)});
-  auto cut = [&] { return net::state_of(accepting.system())->counters.unproved >= 1; };
+  auto cut = [&] { return net::state_of(accepting.system())->counters.auth_failures >= 1; };
   if (!eventually(cut)
       || !dialing.await(to, [&](const link_status& x) { return x.connected && x.connects > connects; }))
     return false;

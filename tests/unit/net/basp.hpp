@@ -91,7 +91,7 @@ public:
     accepted_ = socket_.send(writer_.packet(basp_type::client_handshake, writer_.bytes_of(self_)));
   }
 
-  /// True if the server has sent its handshake, and the answer was sent.
+  /// True if the server has sent its handshake, and the response was sent.
   [[nodiscard]] bool accepted() const {
     return accepted_;
   }

@@ -49,7 +49,7 @@ struct fixture {
     x.mode = auth_mode::mutual_tls;
     x.certificate_file = directory / name + ".pem";
     x.private_key_file = directory / name + ".key";
-    x.authorities_file = directory / "authority.pem";
+    x.ca_file = directory / "authority.pem";
     return x;
   }
 
@@ -74,7 +74,7 @@ bool is_private(const std::string& path) {
 
 CAF_TEST_FIXTURE_SCOPE(certificate_commands, fixture)
 
-CAF_TEST(the commands for an authority make certificates that nodes and clients use) {
+CAF_TEST(the commands for a CA make certificates that nodes and clients use) {
   CAF_REQUIRE(run("certificates"));
   auto nodes = pair(settings("node-1"), settings("node-2"), "10.0.0.2");
   CAF_CHECK(nodes.open());

@@ -80,7 +80,7 @@ struct channel_pair {
     accepting.start();
   }
 
-  /// Delivers bytes until none wait, or until one side has refused.
+  /// Delivers bytes until none wait, or until one side has rejected.
   void run() {
     run(dialing, accepting);
   }
@@ -100,7 +100,7 @@ struct channel_pair {
     return "dialing: \"" + dialing.error + "\", accepting: \"" + accepting.error + "\"";
   }
 
-  /// The same with ends that the caller owns. Returns false if one has refused its input.
+  /// The same with ends that the caller owns. Returns false if one has rejected its input.
   bool run(channel_end& x, channel_end& y) const {
     while (!x.out.empty() || !y.out.empty())
       if (!deliver(x, y) || !deliver(y, x))
@@ -124,7 +124,7 @@ private:
   }
 };
 
-/// Moves bytes in both directions until neither side sends any. Returns false if one has refused its input.
+/// Moves bytes in both directions until neither side sends any. Returns false if one has rejected its input.
 inline bool talk(channel_end& dialing, channel_end& accepting) {
   return channel_pair{}.run(dialing, accepting);
 }

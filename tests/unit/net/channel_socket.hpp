@@ -19,7 +19,7 @@ public:
         ;
   }
 
-  /// True if this side is open. The other one may still refuse.
+  /// True if this side is open. The other one may still reject.
   [[nodiscard]] bool is_open() const {
     return channel_->is_open();
   }

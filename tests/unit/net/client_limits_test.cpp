@@ -20,11 +20,11 @@ namespace {
 
 constexpr partition_id first{1};
 
-/// Refuses the payload "refused", and repeats the others. Answers each question with as many bytes as it names.
+/// Rejects the payload "rejected" and echoes the others. Responds to each query with the requested number of bytes.
 struct filler : test::map_rules {
   bytes apply(const entry& next) override {
-    if (next.payload.view() == "refused")
-      throw refused{"no"};
+    if (next.payload.view() == "rejected")
+      throw rejection{"no"};
     return next.payload;
   }
 
@@ -81,10 +81,10 @@ CAF_TEST(a full node explains the rejection and still serves its operator) {
   server.resources()->set_limit(client_resource::connections, 1);
   const query small{first, bytes{"5"}};
   client_process late;
-  auto remote = connect(late.system, server.where, patience).value();
+  auto remote = connect(late.system, server.where, timeout).value();
   {
     client_process early;
-    auto admitted = connect(early.system, server.where, patience).value();
+    auto admitted = connect(early.system, server.where, timeout).value();
     CAF_REQUIRE(eventually([&] { return call(admitted, small).ok(); }));
     auto rejected = call(remote, small).error();
     CAF_CHECK(rejected.code == status::proposal_queue_full);
@@ -104,7 +104,7 @@ CAF_TEST(a full node explains the rejection and still serves its operator) {
     CAF_CHECK(call(admitted, small).ok());
   }
   CAF_CHECK(eventually([&] {
-    auto again = connect(late.system, server.where, patience);
+    auto again = connect(late.system, server.where, timeout);
     return again && call(*again, small).ok();
   }));
 }
@@ -129,7 +129,7 @@ CAF_TEST(a node serves hundreds of client connections with its default settings)
 CAF_TEST(a client that does not read delays only its own queries) {
   limited_node server{{}};
   client_process client;
-  auto remote = connect(client.system, server.where, patience).value();
+  auto remote = connect(client.system, server.where, timeout).value();
   auto is_served = [&] { return call(remote, query{first, bytes{"5000000"}}).ok(); };
   CAF_REQUIRE(eventually(is_served));
   auto& counters = net::state_of(server.system)->counters;
@@ -148,14 +148,14 @@ CAF_TEST(a client that does not read delays only its own queries) {
 CAF_TEST(a client that reads gets all responses although they exceed its backlog) {
   limited_node server{{}};
   client_process client;
-  auto remote = connect(client.system, server.where, patience).value();
+  auto remote = connect(client.system, server.where, timeout).value();
   CAF_REQUIRE(eventually([&] { return call(remote, query{first, bytes{"5"}}).ok(); }));
   caf::scoped_actor self{client.system};
   for (auto i = 0; i < 80; ++i)
     self->send(remote, query{first, bytes{"1000000"}});
   const std::string expected(1'000'000, 'x');
   for (auto i = 0; i < 80; ++i)
-    self->receive([&](const query_result& result) { CAF_CHECK(result.answer.view() == expected); });
+    self->receive([&](const query_result& result) { CAF_CHECK(result.response.view() == expected); });
 }
 
 CAF_TEST(queued reads beyond their share are rejected while writes pass) {
@@ -163,14 +163,14 @@ CAF_TEST(queued reads beyond their share are rejected while writes pass) {
   server.resources()->set_limit(client_resource::response_bytes, 0);
   server.resources()->set_limit(client_resource::request_bytes, 1000);
   client_process client;
-  auto remote = connect(client.system, server.where, patience).value();
+  auto remote = connect(client.system, server.where, timeout).value();
   caf::scoped_actor self{client.system};
   for (auto i = 0; i < 2; ++i)
     self->send(remote, query{first, bytes{"5"}});
   self->receive([](const query_result& x) { CAF_CHECK(x.reason.find("request memory") != std::string::npos); });
   CAF_CHECK(call(remote, propose{.payloads = "a", .key = "k"}).ok());
   server.resources()->set_limit(client_resource::response_bytes, 1 << 20);
-  self->receive([](const query_result& x) { CAF_CHECK(x.answer.view() == "xxxxx"); });
+  self->receive([](const query_result& x) { CAF_CHECK(x.response.view() == "xxxxx"); });
 }
 
 CAF_TEST(incomplete requests beyond their share close their connections) {
@@ -193,7 +193,7 @@ CAF_TEST(one connection takes neither all request slots nor all streams) {
   server.resources()->set_limit(client_resource::requests, 32);
   server.resources()->set_limit(client_resource::connections, 16);
   client_process client;
-  auto remote = connect(client.system, server.where, patience).value();
+  auto remote = connect(client.system, server.where, timeout).value();
   wait_for_leader endless{first};
   endless.stable_for = endless.timeout = std::chrono::hours{1};
   caf::scoped_actor self{client.system};
@@ -208,7 +208,7 @@ CAF_TEST(one connection takes neither all request slots nor all streams) {
   self->receive([](const applied_page& x) { CAF_CHECK(x.reason.find("streams: it holds 11") != std::string::npos); });
 }
 
-CAF_TEST(a client with too many unread bytes is cut and connects again) {
+CAF_TEST(a client with too many unread bytes is disconnected and reconnects) {
   limited_node server{{}};
   CAF_REQUIRE(eventually([&] { return call(server.node, query{first, bytes{"5"}}).ok(); }));
   server.resources()->set_limit(client_resource::response_bytes, 100'000);
@@ -216,10 +216,10 @@ CAF_TEST(a client with too many unread bytes is cut and connects again) {
   request_mebibytes(deaf, 20);
   CAF_CHECK(eventually([&] { return net::state_of(server.system)->counters.overflows == 1u; }));
   client_process client;
-  CAF_CHECK(call(connect(client.system, server.where, patience).value(), query{first, bytes{"5"}}).ok());
+  CAF_CHECK(call(connect(client.system, server.where, timeout).value(), query{first, bytes{"5"}}).ok());
 }
 
-CAF_TEST(a flood of requests waits in its connection and gets all answers) {
+CAF_TEST(a flood of requests waits in its connection and gets all responses) {
   limited_node server{{}};
   auto& counters = net::state_of(server.system)->counters;
   basp_client flooder{server.system, server.where, net::make_unique_node_id("")};
@@ -251,7 +251,7 @@ CAF_TEST(a flood of requests waits in its connection and gets all answers) {
 CAF_TEST(queries that wait for the broker share one write to the socket) {
   limited_node server{{}};
   client_process client;
-  auto remote = connect(client.system, server.where, patience).value();
+  auto remote = connect(client.system, server.where, timeout).value();
   CAF_REQUIRE(eventually([&] { return call(remote, query{first, bytes{"5"}}).ok(); }));
   auto& counters = net::state_of(client.system)->counters;
   std::promise<void> stands, goes_on;
@@ -267,22 +267,22 @@ CAF_TEST(queries that wait for the broker share one write to the socket) {
     self->send(remote, query{first, bytes{"5"}});
   goes_on.set_value();
   for (std::size_t i = 0; i < queries; ++i)
-    self->receive([](const query_result& answer) { CAF_CHECK(answer.answer.view() == "xxxxx"); });
+    self->receive([](const query_result& response) { CAF_CHECK(response.response.view() == "xxxxx"); });
   CAF_CHECK_LESS(counters.writes - before, 6u); // CAF also sends monitors and heartbeats
 }
 
-CAF_TEST(an answer above sixteen mebibytes ends the connection and the client connects again) {
+CAF_TEST(a response above sixteen mebibytes ends the connection and the client connects again) {
   limited_node server{{}};
   client_process client;
-  auto remote = connect(client.system, server.where, patience).value();
+  auto remote = connect(client.system, server.where, timeout).value();
   caf::scoped_actor self{client.system};
   propose_batch batch{{},
-                      {140'000, {"t", bytes{"x"}}}}; // each entry gets the refusal of a request without a destination
+                      {140'000, {"t", bytes{"x"}}}}; // each entry gets the rejection of a request without a destination
   self->request(remote, caf::infinite, batch);
-  CAF_CHECK(eventually([&] { return net::state_of(client.system)->counters.broken_packets == 1u; }));
+  CAF_CHECK(eventually([&] { return net::state_of(client.system)->counters.malformed_packets == 1u; }));
   batch.entries.assign(100, {.type = "t", .payload = bytes{"x"}, .key = "t"});
   CAF_CHECK(eventually([&] {
-    auto again = connect(client.system, server.where, patience);
+    auto again = connect(client.system, server.where, timeout);
     return again && call(*again, batch).ok();
   }));
 }
@@ -290,11 +290,11 @@ CAF_TEST(an answer above sixteen mebibytes ends the connection and the client co
 CAF_TEST(keys and terms and results pass the client port) {
   limited_node server{{}};
   client_process client;
-  auto remote = connect(client.system, server.where, patience).value();
+  auto remote = connect(client.system, server.where, timeout).value();
   auto written = call(remote, propose{.payloads = "a", .key = "k"});
-  CAF_CHECK(written && written->answer.view() == "a");
-  auto mixed = call_unchecked(remote, propose{.payloads = {bytes{"b"}, bytes{"refused"}}, .key = "k"}).value();
-  CAF_CHECK(mixed.code == status::refused);
+  CAF_CHECK(written && written->response.view() == "a");
+  auto mixed = call_unchecked(remote, propose{.payloads = {bytes{"b"}, bytes{"rejected"}}, .key = "k"}).value();
+  CAF_CHECK(mixed.code == status::rejected);
   CAF_CHECK((mixed.results == std::vector<payload_result>{{bytes{"b"}}, {bytes{"no"}, true}}));
   CAF_CHECK(call(remote, propose{.payloads = "a"}).error().code == status::invalid_argument);
   CAF_CHECK((call(remote, propose{system_partition, "t", "a"}).ok())); // partition 0 differs from no partition
@@ -311,7 +311,7 @@ CAF_TEST(keys and terms and results pass the client port) {
   CAF_CHECK(is_fenced(query{}) && is_fenced(read_barrier{}));
 }
 
-CAF_TEST(the client refuses a request that would close its connection) {
+CAF_TEST(the client rejects a request that would close its connection) {
   limited_node server{{.request_bytes_max = 10'000}};
   client_process process;
   client_config config;
@@ -321,8 +321,8 @@ CAF_TEST(the client refuses a request that would close its connection) {
   auto write = [&](std::size_t size) {
     return call(client, client_write{.key = "k", .type = "t", .payloads = std::string(size, 'x')});
   };
-  auto refused = write(10'001);
-  CAF_CHECK(!refused && refused.error().message.ends_with("request_bytes_max is 10000: divide it"));
+  auto rejected = write(10'001);
+  CAF_CHECK(!rejected && rejected.error().message.ends_with("request_bytes_max is 10000: divide it"));
   CAF_CHECK(write(9000).ok());
   caf::anon_send_exit(client, caf::exit_reason::user_shutdown);
 }

@@ -1,4 +1,4 @@
-/// Clients over the client port, with a raft actor that answers by itself.
+/// Clients over the client port, with a raft actor that responds by itself.
 #define CAF_SUITE net_client
 
 #include "kommander/call.hpp"
@@ -20,9 +20,9 @@ using namespace kommander::test;
 
 namespace {
 
-/// Answers each request with a part of its content.
+/// Responds to each request with a part of its content.
 // A long function, because it is a table.
-raft_actor::behavior_type answer(raft_actor::pointer self) {
+raft_actor::behavior_type respond(raft_actor::pointer self) {
   return {
     [](const propose& x) {
       propose_result result;
@@ -87,7 +87,7 @@ raft_actor::behavior_type answer(raft_actor::pointer self) {
     [](const checkpoint&) {
       return propose_result{status::active_proposal, {}, {}, {}, "checkpoint"};
     },
-    [](const query& x) { return query_result{status::success, x.payload, log_index{5}, {}, {}, "answered"}; },
+    [](const query& x) { return query_result{status::success, x.payload, log_index{5}, {}, {}, "responded"}; },
     [](const get_partition_status& x) {
       partition_status result;
       result.partition = x.partition;
@@ -151,7 +151,7 @@ raft_actor::behavior_type answer(raft_actor::pointer self) {
 }
 
 struct fixture {
-  fixture() : node{server.spawn(answer)} {
+  fixture() : node{server.spawn(response)} {
     // CAF runs the functions at an actor's end in reverse order. So this one follows the port's, and monitors come first.
     caf::actor_cast<caf::abstract_actor*>(node)->attach_functor([this] { node_ended.set_value(); });
     auto x = publish_client_port(server, node, {"127.0.0.1", 0}, limits());
@@ -171,17 +171,17 @@ struct fixture {
   }
 
   raft_actor connect_client() {
-    auto x = kommander::connect(client, where, patience);
+    auto x = kommander::connect(client, where, timeout);
     CAF_REQUIRE(x.ok());
     return *x;
   }
 
-  template <class Answer, class Request>
-  Answer ask(const raft_actor& receiver, Request x) {
-    auto answer = call_unchecked(receiver, std::move(x), patience);
-    if (!answer)
-      CAF_FAIL("no answer: " << answer.error().message);
-    return *std::move(answer);
+  template <class Response, class Request>
+  Response ask(const raft_actor& receiver, Request x) {
+    auto response = call_unchecked(receiver, std::move(x), timeout);
+    if (!response)
+      CAF_FAIL("no response: " << response.error().message);
+    return *std::move(response);
   }
 
   net::socket_counters& counters() {
@@ -197,12 +197,12 @@ struct fixture {
   endpoint where;
 };
 
-/// A second port with one credential for each right. Each token follows from the name of its credential.
-struct port_with_rights : fixture {
-  port_with_rights() {
+/// A second port with one credential for each access level. Each token follows from the name of its credential.
+struct port_with_permissions : fixture {
+  port_with_permissions() {
     std::string text = line("shop", "write prefix=shop/");
-    for (const auto* right : {"none", "monitor", "read", "write", "administer"})
-      text += line(right, right);
+    for (const auto* permission : {"none", "monitor", "read", "write", "administer"})
+      text += line(permission, permission);
     write_text(file, text);
     guarded = open([](const caller& sender, const confined_request& asked) -> failure_or<bytes> {
       if (asked.payload.view() == "throw")
@@ -224,49 +224,49 @@ struct port_with_rights : fixture {
   }
 
   raft_actor as(const std::string& name) {
-    return kommander::connect(client, guarded, patience, {.token = name.empty() ? name : token_of(name)}).value();
+    return kommander::connect(client, guarded, timeout, {.token = name.empty() ? name : token_of(name)}).value();
   }
 
-  /// True if the port refuses the request.
-  bool refuses(const raft_actor& remote, caf::message request) {
-    auto before = refusals();
+  /// True if the port rejects the request.
+  bool rejects(const raft_actor& remote, caf::message request) {
+    auto before = rejections();
     auto is_unauthorized = false;
-    auto look = [&]<class... Answers>(cafx::message_content& content) {
-      auto has_code = [](const auto& answer) { return answer && answer->code == status::unauthorized; };
-      is_unauthorized = (has_code(cafx::take<Answers>(content)) || ...);
+    auto look = [&]<class... Responses>(cafx::message_content& content) {
+      auto has_code = [](const auto& response) { return response && response->code == status::unauthorized; };
+      is_unauthorized = (has_code(cafx::take<Responses>(content)) || ...);
     };
     auto why = detail::send_and_wait(
-      caf::actor_cast<caf::strong_actor_ptr>(remote), std::move(request), patience, {},
+      caf::actor_cast<caf::strong_actor_ptr>(remote), std::move(request), timeout, {},
       [&](cafx::message_content& content) {
         look.operator()<propose_result, query_result, read_result, worker_result, leader_result, applied_page,
                         pending_tickets, operation_result, change_result, membership_result>(content);
       });
     is_unauthorized = is_unauthorized || why.code == status::unauthorized;
-    CAF_CHECK(refusals() == before + (is_unauthorized ? 1 : 0));
+    CAF_CHECK(rejections() == before + (is_unauthorized ? 1 : 0));
     return is_unauthorized;
   }
 
-  std::uint64_t refusals() {
-    auto counted = audit->refusals(access_port::client);
+  std::uint64_t rejections() {
+    auto counted = audit->rejections(access_port::client);
     return counted.unknown + counted.forbidden;
   }
 
-  temporary_directory folder;
-  std::string file = folder.path() + "/credentials";
+  temporary_directory directory;
+  std::string file = directory.path() + "/credentials";
   std::shared_ptr<audit_trail> audit = audit_of(&server, node.id());
   endpoint guarded;
 };
 
-struct needed_right {
-  access_right right;
+struct needed_permission {
+  access_level permission;
   std::string name;
   caf::message request;
 };
 
-#define NEEDS(right, type, ...)                                                                                        \
-  { access_right::right, "kommander::" #type, caf::make_message(type{__VA_ARGS__}) }
+#define NEEDS(permission, type, ...)                                                                                   \
+  { access_level::permission, "kommander::" #type, caf::make_message(type{__VA_ARGS__}) }
 
-std::vector<needed_right> all_client_requests() {
+std::vector<needed_permission> all_client_requests() {
   const partition_id p{1};
   const bytes own{"shop/1"};
   return {
@@ -309,7 +309,7 @@ std::vector<needed_right> all_client_requests() {
 
 CAF_TEST_FIXTURE_SCOPE(client_tests, fixture)
 
-CAF_TEST(a client gets answers to all requests that it may make) {
+CAF_TEST(a client gets responses to all requests that it may make) {
   auto remote = connect_client();
   auto proposed = ask<propose_result>(remote, propose{partition_id{1}, "Order", std::vector<bytes>(3, bytes{"x"})});
   CAF_CHECK(proposed.code == status::success);
@@ -364,7 +364,7 @@ CAF_TEST(a client makes and decides manual proposals and batches) {
 
 CAF_TEST(an error arrives without what CAF attached to it) {
   caf::scoped_actor self{client};
-  self->request(connect_client(), patience, step_down{})
+  self->request(connect_client(), timeout, step_down{})
     .receive([](const operation_result&) { CAF_ERROR("an error was expected"); },
              [](const caf::error& why) {
                CAF_CHECK_EQUAL(why, caf::sec::runtime_error);
@@ -373,10 +373,10 @@ CAF_TEST(an error arrives without what CAF attached to it) {
 }
 
 CAF_TEST(an error of the library keeps its status and its text) {
-  auto refused = call(connect_client(), step_down{partition_id{7}});
-  CAF_REQUIRE(!refused);
-  CAF_CHECK(refused.error().code == status::unknown_partition);
-  CAF_CHECK_EQUAL(refused.error().message, "a reason of the library");
+  auto rejected = call(connect_client(), step_down{partition_id{7}});
+  CAF_REQUIRE(!rejected);
+  CAF_CHECK(rejected.error().code == status::unknown_partition);
+  CAF_CHECK_EQUAL(rejected.error().message, "a reason of the library");
 }
 
 CAF_TEST(many requests may be in flight) {
@@ -385,9 +385,9 @@ CAF_TEST(many requests may be in flight) {
   constexpr std::size_t count = 2000;
   for (std::size_t i = 0; i < count; ++i)
     self->send(caf::actor_cast<caf::actor>(remote), propose{partition_id{1}, "T", bytes{std::string(128, 'x')}});
-  std::size_t answers = 0;
-  self->receive_for(answers, count)([](const propose_result&) {});
-  CAF_CHECK_EQUAL(answers, count);
+  std::size_t responses = 0;
+  self->receive_for(responses, count)([](const propose_result&) {});
+  CAF_CHECK_EQUAL(responses, count);
 }
 
 CAF_TEST(a client cannot stop or join a node or subscribe to it) {
@@ -409,18 +409,18 @@ CAF_TEST(a request that is too large closes the connection and nothing else) {
   caf::anon_send(caf::actor_cast<caf::actor>(remote),
                  propose{partition_id{1}, "T", bytes{std::string(std::size_t{2} << 20, 'x')}});
   auto down = false;
-  self->receive([&](const caf::down_msg&) { down = true; }, caf::after(patience) >> [] {});
+  self->receive([&](const caf::down_msg&) { down = true; }, caf::after(timeout) >> [] {});
   CAF_CHECK(down);
   CAF_CHECK_EQUAL(ask<node_status>(connect_client(), get_status{}).cluster_id, "here");
 }
 
-CAF_TEST(when the node ends clients are told and the port is closed) {
+CAF_TEST(when the node stops clients are notified and the port is closed) {
   auto remote = connect_client();
   caf::scoped_actor self{client};
   self->monitor(remote);
   caf::anon_send_exit(node, caf::exit_reason::user_shutdown);
   auto down = false;
-  self->receive([&](const caf::down_msg&) { down = true; }, caf::after(patience) >> [] {});
+  self->receive([&](const caf::down_msg&) { down = true; }, caf::after(timeout) >> [] {});
   CAF_CHECK(down);
   node_ended.get_future().wait();
   CAF_CHECK(!kommander::connect(client, where, std::chrono::milliseconds{500}).ok());
@@ -439,7 +439,7 @@ CAF_TEST(connecting to a closed port is an error that names the address) {
 
 CAF_TEST(connecting to a Raft port is an error that says so) {
   test_node raft{node_1};
-  auto x = kommander::connect(client, raft.self().address, patience);
+  auto x = kommander::connect(client, raft.self().address, timeout);
   CAF_REQUIRE(!x.ok());
   CAF_CHECK_NOT_EQUAL(x.error().message.find("client port"), std::string::npos);
 }
@@ -450,7 +450,7 @@ CAF_TEST(a port in use is an error that names it) {
   CAF_CHECK_NOT_EQUAL(x.error().message.find(to_string(where)), std::string::npos);
 }
 
-CAF_TEST(what kills a stock node does no harm here either) {
+CAF_TEST(packets that crash a stock CAF node do not harm the client port) {
   basp_writer writer{client};
   for (auto type : {basp_type::client_handshake, basp_type::server_handshake}) {
     raw_socket socket{where};
@@ -484,12 +484,12 @@ CAF_TEST(a client proves that it knows the secret and so does the node) {
   auto port = publish_client_port(server, node, {"127.0.0.1", 0}, limits(), secure);
   CAF_REQUIRE(port.ok());
   for (const auto& wrong : {with(std::string(32, 'w')), client_security{}})
-    CAF_CHECK(!kommander::connect(client, *port, patience, wrong).ok());
+    CAF_CHECK(!kommander::connect(client, *port, timeout, wrong).ok());
   auto other = secure;
   other.node = node_1; // is not there
-  CAF_CHECK(!kommander::connect(client, *port, patience, other).ok());
-  CAF_CHECK(!kommander::connect(client, where, patience, secure).ok()); // this port has no secret
-  auto found = kommander::connect(client, *port, patience, secure);
+  CAF_CHECK(!kommander::connect(client, *port, timeout, other).ok());
+  CAF_CHECK(!kommander::connect(client, where, timeout, secure).ok()); // this port has no secret
+  auto found = kommander::connect(client, *port, timeout, secure);
   CAF_REQUIRE(found.ok());
   CAF_CHECK_EQUAL(ask<node_status>(*found, get_status{}).cluster_id, "here");
 }
@@ -500,7 +500,7 @@ CAF_TEST(two connections of one process do not depend on each other) {
   CAF_REQUIRE(first.accepted());
   basp_client second{client, where, id};
   CAF_REQUIRE(second.accepted());
-  // A process that dials twice keeps the connection that answers first, and the node cannot know which one that is.
+  // A process that dials twice keeps the connection that responds first, and the node cannot know which one that is.
   for (auto* each : {&first, &second, &first}) {
     const auto& writer = each->writer();
     each->socket().send(writer.packet(basp_type::direct_message, writer.content(caf::make_message(get_metrics{})),
@@ -515,27 +515,27 @@ CAF_TEST(two connections of one process do not depend on each other) {
 
 CAF_TEST_FIXTURE_SCOPE_END()
 
-CAF_TEST_FIXTURE_SCOPE(right_tests, port_with_rights)
+CAF_TEST_FIXTURE_SCOPE(permission_tests, port_with_permissions)
 
-CAF_TEST(each right is tried against each request) {
-  const std::pair<std::string, access_right> callers[] = {
-    {"", access_right::none},      {"wrong", access_right::none},
-    {"none", access_right::none},  {"monitor", access_right::monitor},
-    {"read", access_right::read},  {"write", access_right::write},
-    {"shop", access_right::write}, {"administer", access_right::administer}};
+CAF_TEST(each access level is tested against each request) {
+  const std::pair<std::string, access_level> callers[] = {
+    {"", access_level::none},      {"wrong", access_level::none},
+    {"none", access_level::none},  {"monitor", access_level::monitor},
+    {"read", access_level::read},  {"write", access_level::write},
+    {"shop", access_level::write}, {"administer", access_level::administer}};
   std::set<std::string, std::less<>> tried;
-  for (const auto& [token, right] : callers) {
+  for (const auto& [token, permission] : callers) {
     auto remote = as(token);
     for (const auto& each : all_client_requests()) {
       tried.insert(each.name);
-      if (refuses(remote, each.request) != (right < each.right))
+      if (rejects(remote, each.request) != (permission < each.permission))
         CAF_ERROR("the token \"" << token << "\" gets the wrong verdict for " << each.name);
     }
   }
   CAF_CHECK(tried == net::client_request_types());
 }
 
-CAF_TEST(messages without an answer need the right too) {
+CAF_TEST(one way messages need permission too) {
   auto humble = as("write");
   auto remote = caf::actor_cast<caf::actor>(humble);
   caf::anon_send(remote, step_down{});
@@ -544,14 +544,14 @@ CAF_TEST(messages without an answer need the right too) {
   caf::anon_send(remote, split_partition(partition_id{8}));
   caf::anon_send(remote, leave_cluster());
   CAF_CHECK(ask<propose_result>(humble, propose{partition_id{1}, "T", bytes{"x"}}).code == status::success);
-  CAF_CHECK(refusals() == 5);
-  CAF_CHECK(std::ranges::all_of(audit->recent(), &audit_line::is_refusal));
+  CAF_CHECK(rejections() == 5);
+  CAF_CHECK(std::ranges::all_of(audit->recent(), &audit_line::is_rejection));
 }
 
-CAF_TEST(a change and a refusal have a line with credential address request and result) {
-  auto refused = call(as("monitor"), remove_partition{partition_id{2}});
-  CAF_CHECK(refused.error().message.starts_with(
-    "the credential monitor has the right monitor, but this request needs administer"));
+CAF_TEST(a change and a rejection have a line with credential address request and result) {
+  auto rejected = call(as("monitor"), remove_partition{partition_id{2}});
+  CAF_CHECK(rejected.error().message.starts_with(
+    "the credential monitor has the permission monitor, but this request needs administer"));
   CAF_CHECK(call(as("administer"), transfer_leadership{partition_id{3}, raft_id{2}}));
   CAF_CHECK(!call(as("administer"), step_down{partition_id{7}}));
   CAF_CHECK(call(as("administer"), get_settings{}));
@@ -562,17 +562,17 @@ CAF_TEST(a change and a refusal have a line with credential address request and 
       lines.insert(line.credential + "|" + line.address + "|" + line.request + "|" + line.result);
   CAF_CHECK((lines
              == std::set<std::string>{
-               "monitor|127.0.0.1|remove partition 2|refused: " + refused.error().message,
+               "monitor|127.0.0.1|remove partition 2|rejected: " + rejected.error().message,
                "administer|127.0.0.1|transfer the leader of partition 3 to node 2|success: transferred",
                "administer|127.0.0.1|step_down of partition 7|unknown_partition: a reason of the library"}));
 }
 
 CAF_TEST(a short token opens nothing although the file lists it) {
   write_text(file, credential_line("weak", "administer", "fifteen-letters"));
-  auto remote = kommander::connect(client, open({}), patience, {.token = "fifteen-letters"}).value();
-  auto refused = call(remote, get_metrics{});
-  CAF_REQUIRE(!refused);
-  CAF_CHECK(refused.error().message.starts_with("the token has fewer than 16 characters"));
+  auto remote = kommander::connect(client, open({}), timeout, {.token = "fifteen-letters"}).value();
+  auto rejected = call(remote, get_metrics{});
+  CAF_REQUIRE(!rejected);
+  CAF_CHECK(rejected.error().message.starts_with("the token has fewer than 16 characters"));
 }
 
 CAF_TEST(a revoked or narrowed credential loses its idle connections and the others keep theirs) {
@@ -585,9 +585,9 @@ CAF_TEST(a revoked or narrowed credential loses its idle connections and the oth
   }
   write_credentials(file, line("read", "write") + line("shop", "write prefix=shop/eu/") + line("administer", "read"));
   for (auto i = 0; i < 3; ++i)
-    self->receive([](const caf::down_msg&) {}, caf::after(patience) >> [] { CAF_FAIL("a connection stays open"); });
-  CAF_CHECK(refusals() == 3);
-  CAF_CHECK(refuses(as("write"), caf::make_message(get_metrics{})));
+    self->receive([](const caf::down_msg&) {}, caf::after(timeout) >> [] { CAF_FAIL("a connection stays open"); });
+  CAF_CHECK(rejections() == 3);
+  CAF_CHECK(rejects(as("write"), caf::make_message(get_metrics{})));
   CAF_CHECK(call(kept, get_metrics{}) && call(as("shop"), get_metrics{}));
 }
 
@@ -614,19 +614,19 @@ CAF_TEST(two credentials with the same client id have different sessions) {
   CAF_CHECK(session_of(as("write")) != 7 && session_of(connect_client()) == 7);
 }
 
-CAF_TEST(the application holds a caller with prefixes to its keys) {
+CAF_TEST(the application confines a caller with prefixes to its keys) {
   const partition_id p{1};
   const bytes own{"shop/1"}, foreign{"bank/1"};
   auto shop = as("shop");
-  CAF_CHECK(ask<query_result>(shop, query{p, own}).answer.view() == "checked shop/1");
-  CAF_CHECK(ask<query_result>(as("read"), query{p, foreign}).answer.view() == "bank/1");
+  CAF_CHECK(ask<query_result>(shop, query{p, own}).response.view() == "checked shop/1");
+  CAF_CHECK(ask<query_result>(as("read"), query{p, foreign}).response.view() == "bank/1");
   for (auto request :
        {caf::make_message(query{p, foreign}), caf::make_message(query{p, bytes{"throw"}}),
         caf::make_message(propose{p, "T", {own, foreign}}), caf::make_message(worker_request{p, "w", foreign}),
         caf::make_message(propose_batch{p, {{"T", own}, {"T", foreign}}})})
-    CAF_CHECK(refuses(shop, request));
+    CAF_CHECK(rejects(shop, request));
   std::string seen;
-  detail::send_and_wait(caf::actor_cast<caf::strong_actor_ptr>(shop), caf::make_message(read_applied{}), patience, {},
+  detail::send_and_wait(caf::actor_cast<caf::strong_actor_ptr>(shop), caf::make_message(read_applied{}), timeout, {},
                         [&](cafx::message_content& content) {
                           auto page = cafx::take<applied_page>(content).value();
                           for (byte_reader in{page.entries}; in.ok() && in.remaining() > 0;)
@@ -635,7 +635,7 @@ CAF_TEST(the application holds a caller with prefixes to its keys) {
   CAF_CHECK(seen == "shop/1shop/2");
   guarded = open({}); // an application without a rule for its keys
   for (const auto& each : all_client_requests())
-    CAF_CHECK(refuses(as("shop"), each.request) == (each.right != access_right::monitor));
+    CAF_CHECK(rejects(as("shop"), each.request) == (each.permission != access_level::monitor));
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()

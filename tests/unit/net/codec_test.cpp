@@ -49,7 +49,7 @@ void check_golden(raft_message_body x, const std::string& expected) {
 
 } // namespace
 
-CAF_TEST(votes appends and heartbeats have the bytes that they always had) {
+CAF_TEST(the encoding of votes and appends and heartbeats is unchanged) {
   // version, kind, partition 3, term 300, then the fields of the kind
   log_position at{log_index{5}, raft_term{2}};
   check_golden(vote_request{true, false, at}, "010003ac02"
@@ -105,7 +105,7 @@ CAF_TEST(votes appends and heartbeats have the bytes that they always had) {
                                                                 "8001");
 }
 
-CAF_TEST(each rarer kind of message has the bytes that it always had) {
+CAF_TEST(the encoding of the rarer messages is unchanged) {
   log_position at{log_index{5}, raft_term{2}};
   check_golden(timeout_now{}, "010603ac02");
   check_golden(catch_up_request{128, log_index{9}}, "010703ac02"
@@ -131,23 +131,23 @@ CAF_TEST(each rarer kind of message has the bytes that it always had) {
                "8002"
                "026162"
                "0807060504030201");
-  check_golden(snapshot_reply{128, snapshot_answer::installed, 0, log_index{9}}, "010c03ac02"
-                                                                                 "01"
-                                                                                 "8001"
-                                                                                 "00"
-                                                                                 "09");
+  check_golden(snapshot_reply{128, snapshot_response::installed, 0, log_index{9}}, "010c03ac02"
+                                                                                   "01"
+                                                                                   "8001"
+                                                                                   "00"
+                                                                                   "09");
   check_golden(node_call{128, bytes{"ab"}, raft_id{9}, raft_id{7}}, "010d03ac02"
                                                                     "8001"
                                                                     "026162"
                                                                     "0907");
-  check_golden(node_answer{128, bytes{"ab"}}, "010e03ac02"
-                                              "8001"
-                                              "026162");
+  check_golden(node_response{128, bytes{"ab"}}, "010e03ac02"
+                                                "8001"
+                                                "026162");
   check_golden(node_gossip{bytes{"ab"}}, "010f03ac02"
                                          "026162");
 }
 
-CAF_TEST(an entry has the bytes that it always had) {
+CAF_TEST(the encoding of an entry is unchanged) {
   entry e;
   e.index = log_index{6};
   e.term = raft_term{2};
@@ -168,7 +168,7 @@ CAF_TEST(an entry has the bytes that it always had) {
                                                                                 "0378797a");
 }
 
-CAF_TEST(an entry of a known origin has some bytes more behind its kind) {
+CAF_TEST(the origin of an entry is encoded after its kind) {
   entry e;
   e.index = log_index{6};
   e.origin = {client_id{300}, 4};
@@ -187,7 +187,7 @@ CAF_TEST(an entry of a known origin has some bytes more behind its kind) {
                                                                                 "00");
 }
 
-CAF_TEST(messages of all kinds come back as they were and in their order) {
+CAF_TEST(messages of all kinds survive their encoding in order) {
   message_generator generator{42};
   for (auto round = 0; round < 2000; ++round) {
     std::vector<raft_message> messages;
@@ -229,22 +229,22 @@ CAF_TEST(sender and receiver are those of the link whatever a message claimed) {
   CAF_CHECK(messages[0].to == node_2);
 }
 
-CAF_TEST(an introduction has the address and the card of its sender) {
+CAF_TEST(an introduction has the address and the identity of its sender) {
   const endpoint address{"10.0.0.1", 4000};
-  const node_card card{raft_id{(7ull << 32) + 2}, 0x0102030405060708, 3, {4, 5}};
-  auto body = encode_introduction(address, card);
+  const peer_identity identity{raft_id{(7ull << 32) + 2}, 0x0102030405060708, 3, {4, 5}};
+  auto body = encode_introduction(address, identity);
   auto found = decode_introduction(bytes{body});
   CAF_REQUIRE(found);
   CAF_CHECK(found->address == address);
-  CAF_CHECK(found->card == card);
+  CAF_CHECK(found->identity == identity);
   for (std::size_t n = 0; n < body.size(); ++n)
     CAF_CHECK(!decode_introduction(bytes{body.substr(0, n)}));
   CAF_CHECK(decode_introduction(bytes{body + '\0'})); // a later release may add fields
-  CAF_CHECK(!decode_introduction(bytes{encode_introduction({"", 4000}, card)}));
-  CAF_CHECK(!decode_introduction(bytes{encode_introduction({"10.0.0.1", 0}, card)}));
+  CAF_CHECK(!decode_introduction(bytes{encode_introduction({"", 4000}, identity)}));
+  CAF_CHECK(!decode_introduction(bytes{encode_introduction({"10.0.0.1", 0}, identity)}));
 }
 
-CAF_TEST(a body of an unknown format is refused with all formats named) {
+CAF_TEST(a body of an unknown format is rejected with all formats named) {
   auto body = encode({make_heartbeat(1)});
   body[0] = 9;
   auto x = decode_messages(bytes{body}, node_1, node_2);
@@ -263,14 +263,14 @@ CAF_TEST(every truncation of a body is an error or holds fewer messages) {
   }
 }
 
-CAF_TEST(a claim of more entries than there is room for is refused before memory is taken) {
+CAF_TEST(an entry count that exceeds the body is rejected before memory is allocated) {
   std::string body = encode({with(append_request{{}, log_index{4}, {}})});
   body.pop_back();
   body += std::string{"\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01", 10}; // 2^64 - 1 entries
   CAF_CHECK(!decode_messages(bytes{body}, node_1, node_2).ok());
 }
 
-CAF_TEST(a body of very many tiny messages is refused before it takes much memory) {
+CAF_TEST(a body of very many tiny messages is rejected before it takes much memory) {
   std::string body;
   for (std::size_t i = 0; i < messages_per_body_max; ++i)
     encode_message(body, {partition_id{1}, node_1, node_2, raft_term{1}, timeout_now{}});
@@ -279,13 +279,13 @@ CAF_TEST(a body of very many tiny messages is refused before it takes much memor
   CAF_CHECK(!decode_messages(bytes{body}, node_1, node_2).ok());
 }
 
-CAF_TEST(flags that no version knows are refused) {
+CAF_TEST(flags that no version knows are rejected) {
   auto body = encode({with(vote_reply{true, true})});
   body.back() = 11;
   CAF_CHECK(!decode_messages(bytes{body}, node_1, node_2).ok());
 }
 
-CAF_TEST(an acknowledgement that claims to be saturated too is refused) {
+CAF_TEST(an acknowledgement that claims to be saturated too is rejected) {
   auto body = encode({with(append_reply{false, log_index{9}, {}, {}})});
   CAF_REQUIRE_EQUAL(body[body.size() - 2], 0); // the flags
   body[body.size() - 2] = 2;

@@ -1,4 +1,4 @@
-/// The file of credentials, and the callers that it names.
+/// The credentials file, and the callers that it names.
 #define CAF_SUITE net_credentials
 #include "net/security/credentials.hpp"
 
@@ -13,15 +13,15 @@ using namespace kommander;
 
 namespace {
 
-net::shown_proof token_proof(const std::string& token) {
+net::presented_credentials token_proof(const std::string& token) {
   return {"10.0.0.9", {}, net::token_hash(token)};
 }
 
-net::shown_proof certificate_proof(const std::string& name, bool is_client = true) {
+net::presented_credentials certificate_proof(const std::string& name, bool is_client = true) {
   return {"10.0.0.9", {true, is_client, {}, {}, name, net::token_hash("certificate of " + name)}};
 }
 
-const net::shown_proof secret_proof{"10.0.0.9", {true, true, {}, {}}};
+const net::presented_credentials secret_proof{"10.0.0.9", {true, true, {}, {}}};
 
 struct listed_callers {
   /// An empty text: no file.
@@ -32,15 +32,15 @@ struct listed_callers {
     access = net::access_control::open(config, audit).value();
   }
 
-  /// Returns name and right, after the time for a reload.
-  std::string of(const net::shown_proof& proof) {
+  /// Returns the name and the access level after the reload interval.
+  std::string of(const net::presented_credentials& proof) {
     auto found = access->identify(proof, now += net::access_control::reload_interval);
-    CAF_CHECK(found.problem.empty() || found.sender.right == access_right::none);
-    return found.sender.name + " " + std::string{to_string(found.sender.right)};
+    CAF_CHECK(found.problem.empty() || found.sender.permission == access_level::none);
+    return found.sender.name + " " + std::string{to_string(found.sender.permission)};
   }
 
-  test::temporary_directory folder;
-  std::string file = folder.path() + "/credentials";
+  test::temporary_directory directory;
+  std::string file = directory.path() + "/credentials";
   security_config config;
   std::shared_ptr<audit_trail> audit = std::make_shared<audit_trail>();
   std::shared_ptr<net::access_control> access;
@@ -60,7 +60,7 @@ CAF_TEST(a credential has up to 64 actor patterns and then no keys) {
   listed_callers limited{line}, unlimited{"ada write" + first_token};
   auto ada = limited.access->identify(token_proof("first")).sender;
   CAF_CHECK(ada.may_use_actor("t63", "any") && !ada.may_use_actor("t64", "any") && !ada.may_use("t1/key"));
-  CAF_CHECK(!net::missing_right(ada, access_right::read, true).empty());
+  CAF_CHECK(!net::missing_permission(ada, access_level::read, true).empty());
   CAF_CHECK(!net::keeps_permissions(unlimited.access->identify(token_proof("first")).sender, ada));
   CAF_CHECK(limited.audit->credentials_digest() != unlimited.audit->credentials_digest());
 }
@@ -69,15 +69,15 @@ CAF_TEST(each mistake in the file names its line and its rule) {
   const std::pair<std::string, std::string> cases[] = {
     {"a/b read certificate", "a name has"},
     {"anonymous read certificate", "a name has"},
-    {"ada", "must be the right"},
-    {"ada admin certificate", "must be the right"},
+    {"ada", "must be the permission"},
+    {"ada admin certificate", "must be the permission"},
     {"ada read", "has no proof"},
     {"ada read token-sha256=secret-in-the-wrong-place", "64 hexadecimal digits"},
     {"ada read secret-in-the-wrong-place", "is unknown"},
     {"ada read certificate prefix=shop", "must end with '/'"},
     {"ada read certificate prefix=", "must end with '/'"},
-    {"ada administer certificate prefix=shop/", "only the rights read and write"},
-    {"ada administer certificate actor=account", "only the rights read and write"},
+    {"ada administer certificate prefix=shop/", "only the permissions read and write"},
+    {"ada administer certificate actor=account", "only the permissions read and write"},
     {"ada read certificate actor=", "TYPE/PREFIX*"},
     {"ada read certificate actor=acc*", "TYPE/PREFIX*"},
     {"ada read certificate actor=/ann", "TYPE/PREFIX*"},
@@ -115,9 +115,9 @@ CAF_TEST(a token or the certificate of a client names the caller) {
   CAF_CHECK(x.of(both) == "bob read");
   both.token = net::token_hash("wrong");
   CAF_CHECK(x.of(both) == "*no credential none");
-  auto unproved = certificate_proof("ada");
-  unproved.peer.proved = false;
-  CAF_CHECK(x.of(unproved) == "*no credential none");
+  auto auth_failures = certificate_proof("ada");
+  auth_failures.peer.authenticated = false;
+  CAF_CHECK(x.of(auth_failures) == "*no credential none");
 }
 
 CAF_TEST(an unlisted caller administers only without authentication and without a file) {

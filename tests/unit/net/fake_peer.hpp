@@ -30,19 +30,19 @@ public:
     socket_->send(writer_.packet(basp_type::server_handshake, payload, caf::io::basp::version));
   }
 
-  /// Accepts a connection without an answer, and waits until the other side closes it. False if it does not.
+  /// Accepts a connection without a response, and waits until the other side closes it. False if it does not.
   bool accept_in_silence() {
     raw_socket socket{listener_.accept()};
     return socket.await_close();
   }
 
-  /// Reads up to the next frame. One of kind `refusal` without a cluster means that the connection has ended.
+  /// Reads up to the next frame. One of kind `rejection` without a cluster means that the connection has ended.
   frame read_frame() {
     for (;;) {
       auto head = socket_->receive(caf::io::basp::header_size);
       caf::io::basp::header header;
       frame nothing;
-      nothing.kind = net::frame_kind::refusal;
+      nothing.kind = net::frame_kind::rejection;
       if (!cafx::load(&system_, head, header))
         return nothing;
       auto payload = socket_->receive(header.payload_len);
@@ -58,7 +58,7 @@ public:
     }
   }
 
-  /// Answers `hello`.
+  /// Responds to `hello`.
   void welcome(const frame& hello) {
     frame x;
     x.cluster = hello.cluster;

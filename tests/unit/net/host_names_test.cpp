@@ -32,7 +32,7 @@ public:
   void await_look_ups(const std::string& name, std::size_t n) {
     std::unique_lock guard{mutex_};
     auto wanted = asked_[name] + n;
-    CAF_REQUIRE(changed_.wait_for(guard, patience, [&] { return asked_[name] >= wanted; }));
+    CAF_REQUIRE(changed_.wait_for(guard, timeout, [&] { return asked_[name] >= wanted; }));
   }
 
   net::resolution find(const std::string& name) {
@@ -71,7 +71,7 @@ using kommander::test::contains;
 
 CAF_TEST_FIXTURE_SCOPE(host_names, fixture)
 
-CAF_TEST(nodes tell each other their host names and meet) {
+CAF_TEST(nodes exchange their host names and connect) {
   names->set("one.example", {"127.0.0.1"});
   names->set("two.example", {"127.0.0.1"});
   test_node one{node_1, 0, "test", [](transport_context& x) { x.self.address.host = "one.example"; }, transport()};
@@ -128,10 +128,10 @@ CAF_TEST(all addresses of a name are tried) {
   CAF_CHECK(one.await_connected(node_2));
 }
 
-CAF_TEST(look - ups that hang hold nothing up) {
-  std::promise<void> answer;
-  auto hang = [answered = answer.get_future().share()](const std::string&) {
-    answered.wait();
+CAF_TEST(hanging DNS lookups block nothing) {
+  std::promise<void> response;
+  auto hang = [responded = response.get_future().share()](const std::string&) {
+    responded.wait();
     return net::resolution{};
   };
   test_node one{node_1, 0, "test", {}, net::make_middleman_transport(hang)};
@@ -143,7 +143,7 @@ CAF_TEST(look - ups that hang hold nothing up) {
     one.send(node_2, {make_heartbeat(1)});
     CAF_CHECK_EQUAL(two.in().await(node_1, 1).size(), 1u);
   }
-  answer.set_value();
+  response.set_value();
 }
 
 CAF_TEST(a node that cannot listen at its own name says why) {

@@ -53,14 +53,14 @@ struct fixture {
     return {attacker, target(), net::make_unique_node_id("")};
   }
 
-  /// Sends `packet` on a fresh connection, and waits until it is cut.
+  /// Sends `packet` on a fresh connection, and waits until it is closed.
   bool is_cut(const std::string& packet) {
     raw_socket socket{target()};
     socket.send(packet);
     return socket.await_close();
   }
 
-  /// Sends `packet` after a handshake, and waits until the connection is cut.
+  /// Sends `packet` after a handshake, and waits until the connection is closed.
   bool is_cut_after_handshake(const std::string& packet) {
     auto client = connect();
     CAF_REQUIRE(client.accepted());
@@ -78,10 +78,10 @@ struct fixture {
   }
 
   /// Checks that the port has never exceeded its limit. The open connections at the end do not show that, because the
-  /// node cuts silent ones.
+  /// node closes silent ones.
   void check_no_more_than_allowed() {
     CAF_CHECK(eventually([&] { return counters().open <= connections_max + 2; }));
-    CAF_CHECK_LESS_OR_EQUAL(counters().most_accepted.load(), connections_max);
+    CAF_CHECK_LESS_OR_EQUAL(counters().peak_accepted.load(), connections_max);
   }
 
   /// The same for a message to the gateway.
@@ -102,13 +102,13 @@ struct fixture {
 
 CAF_TEST_FIXTURE_SCOPE(hostile_tests, fixture)
 
-CAF_TEST(a handshake without content is cut) {
+CAF_TEST(an empty handshake closes the connection) {
   CAF_CHECK(is_cut(writer.header(basp_type::client_handshake, 0)));
   CAF_CHECK(is_cut(writer.header(basp_type::server_handshake, 0)));
   CAF_CHECK(is_cut_after_handshake(writer.header(basp_type::client_handshake, 0)));
 }
 
-CAF_TEST(a length of gigabytes is cut before memory is taken) {
+CAF_TEST(a length of gigabytes closes the connection before memory is allocated) {
   for (auto type :
        {basp_type::client_handshake, basp_type::server_handshake, basp_type::direct_message, basp_type::routed_message,
         basp_type::monitor_message, basp_type::down_message, basp_type::heartbeat}) {
@@ -117,13 +117,13 @@ CAF_TEST(a length of gigabytes is cut before memory is taken) {
   }
 }
 
-CAF_TEST(messages before the handshake are cut) {
+CAF_TEST(messages before the handshake close the connection) {
   for (auto type : {basp_type::direct_message, basp_type::monitor_message, basp_type::down_message,
                     basp_type::heartbeat, basp_type::routed_message})
     CAF_CHECK(is_cut(writer.packet(type, std::string(64, '\0'), basp_writer::normal, 0, 1)));
 }
 
-CAF_TEST(more than the two handshakes that CAF sends are cut) {
+CAF_TEST(more than the two handshakes that CAF sends close the connection) {
   auto once = writer.packet(basp_type::client_handshake, writer.bytes_of(net::make_unique_node_id("")));
   auto other = writer.packet(basp_type::client_handshake, writer.bytes_of(net::make_unique_node_id("")));
   CAF_CHECK(is_cut(once + other)); // two nodes on one connection
@@ -177,14 +177,14 @@ CAF_TEST(messages to actors by their name are dropped) {
   }
 }
 
-CAF_TEST(message ids of streams and of answered requests are cut) {
+CAF_TEST(message ids of streams and of completed requests close the connection) {
   auto content = writer.content({});
   for (auto bit : {61, 62})
     CAF_CHECK(is_cut_after_handshake(
       writer.packet(basp_type::direct_message, content, (std::uint64_t{1} << bit) | basp_writer::normal, 0, 1)));
 }
 
-CAF_TEST(answers without a request are dropped) {
+CAF_TEST(responses without a request are dropped) {
   auto content = writer.content(caf::make_message(frame{}));
   CAF_CHECK(is_dropped([&](basp_client& x) {
     return writer.packet(basp_type::direct_message, content, (std::uint64_t{1} << 63) | basp_writer::normal | 1, 0,
@@ -192,14 +192,14 @@ CAF_TEST(answers without a request are dropped) {
   }));
 }
 
-CAF_TEST(messages for other nodes are cut) {
+CAF_TEST(messages for other nodes close the connection) {
   auto client = connect();
   auto payload = writer.bytes_of(client.self(), one.system().node()) + writer.content(caf::make_message(frame{}));
   client.socket().send(writer.packet(basp_type::routed_message, payload, basp_writer::normal, 0, 1));
   CAF_CHECK(client.socket().await_close());
 }
 
-CAF_TEST(the identity of a node that is here cannot be taken over) {
+CAF_TEST(the identity of a connected node cannot be hijacked) {
   for (auto flags : {std::uint8_t{0}, net::basp::dialect.replacing_flag}) {
     auto claim = writer.packet(basp_type::client_handshake, writer.bytes_of(one.system().node()), 0, 0, 0, flags);
     CAF_CHECK(is_cut(claim));
@@ -210,7 +210,7 @@ CAF_TEST(the identity of a node that is here cannot be taken over) {
 }
 
 // This happens if two nodes dial each other at the same time. CAF would pass messages on without their sender.
-CAF_TEST(a connection that begins while the broker still knows the previous one is cut and not ignored) {
+CAF_TEST(a connection that begins while the broker still knows the previous one is closed and not ignored) {
   auto id = net::make_unique_node_id("");
   auto dropped = counters().dropped_packets.load();
   auto previous = std::make_unique<basp_client>(attacker, target(), id);
@@ -242,7 +242,7 @@ CAF_TEST(the end of a connection does not take the handles of the next one) {
   hello.receiver = node_2;
   hello.kind = net::frame_kind::hello;
   hello.body = bytes{net::encode_introduction({"127.0.0.1", 4000})};
-  auto is_answered = [&](raw_socket& socket) {
+  auto has_response = [&](raw_socket& socket) {
     for (caf::io::basp::header head; cafx::load(&attacker, socket.receive(caf::io::basp::header_size), head);) {
       socket.receive(head.payload_len);
       if (head.operation == basp_type::direct_message && head.dest_actor == 77)
@@ -256,7 +256,7 @@ CAF_TEST(the end of a connection does not take the handles of the next one) {
     auto greeting = writer.packet(basp_type::direct_message, writer.content(caf::make_message(hello)),
                                   basp_writer::normal, 77, previous->published());
     previous->socket().send(greeting);
-    CAF_REQUIRE(is_answered(previous->socket()));
+    CAF_REQUIRE(has_response(previous->socket()));
     auto accepted = counters().accepted.load();
     raw_socket next{target()};
     CAF_REQUIRE(eventually([&] { return counters().accepted > accepted; }));
@@ -272,7 +272,7 @@ CAF_TEST(the end of a connection does not take the handles of the next one) {
       });
     });
     sent_all.get_future().wait();
-    CAF_CHECK(is_answered(next));
+    CAF_CHECK(has_response(next));
   }
 }
 
@@ -286,15 +286,15 @@ CAF_TEST(a hello from another process does not take a link over) {
   hello.sequence = 1;
   hello.kind = net::frame_kind::hello;
   hello.body = bytes{net::encode_introduction({"127.0.0.1", 4000})};
-  auto refused = two.status(node_1).frames_refused;
+  auto rejected = two.status(node_1).frames_rejected;
   client.socket().send(writer.packet(basp_type::direct_message, writer.content(caf::make_message(hello)),
                                      basp_writer::normal, 77, client.published()));
-  CAF_CHECK(two.await(node_1, [=](const link_status& x) { return x.frames_refused == refused + 1; }));
+  CAF_CHECK(two.await(node_1, [=](const link_status& x) { return x.frames_rejected == rejected + 1; }));
 }
 
-CAF_TEST(frames with wrong numbers are refused and the link goes on) {
+CAF_TEST(frames with wrong numbers are rejected and the link goes on) {
   auto client = connect();
-  auto refused = two.status(node_1).frames_refused;
+  auto rejected = two.status(node_1).frames_rejected;
   frame x;
   x.cluster = "test";
   x.sender = node_1;
@@ -302,12 +302,12 @@ CAF_TEST(frames with wrong numbers are refused and the link goes on) {
   x.epoch = 1;
   x.sequence = 1;
   client.socket().send(writer.message(client.published(), writer.content(caf::make_message(x))));
-  CAF_CHECK(two.await(node_1, [=](const link_status& s) { return s.frames_refused == refused + 1; }));
+  CAF_CHECK(two.await(node_1, [=](const link_status& s) { return s.frames_rejected == rejected + 1; }));
 }
 
 CAF_TEST(frames without a sender that cannot be read do no harm) {
   auto client = connect();
-  auto refused = two.status(node_1).frames_refused;
+  auto rejected = two.status(node_1).frames_rejected;
   frame valid;
   valid.cluster = "test";
   valid.sender = node_1;
@@ -315,7 +315,7 @@ CAF_TEST(frames without a sender that cannot be read do no harm) {
   auto whole = writer.content(caf::make_message(valid));
   for (const auto& content : {whole.substr(0, whole.size() - 9), writer.content(caf::make_message(frame{})), whole})
     client.socket().send(writer.message(client.published(), content));
-  CAF_CHECK(two.await(node_1, [=](const link_status& link) { return link.frames_refused == refused + 1; }));
+  CAF_CHECK(two.await(node_1, [=](const link_status& link) { return link.frames_rejected == rejected + 1; }));
 }
 
 CAF_TEST(an error of any category can be printed) {
@@ -368,10 +368,10 @@ CAF_TEST(the number of connections is limited) {
   for (auto i = 0; i < 60; ++i)
     clients.push_back(std::make_unique<basp_client>(attacker, target(), net::make_unique_node_id("")));
   check_no_more_than_allowed();
-  CAF_CHECK_GREATER(counters().turned_away.load(), 0u);
+  CAF_CHECK_GREATER(counters().rejected_full.load(), 0u);
 }
 
-CAF_TEST(random bytes are cut) {
+CAF_TEST(random bytes close the connection) {
   std::mt19937_64 random{7};
   for (auto i = 0; i < 300; ++i) {
     std::string noise(32 + random() % 500, '\0');

@@ -147,7 +147,7 @@ CAF_TEST(without faults messages arrive at once and in order) {
   }
 }
 
-CAF_TEST(loss drops about as many as it says and counts them) {
+CAF_TEST(message loss matches the configured rate and is counted) {
   pair_of_nodes nodes;
   nodes.network->set_faults({0.3, 0, 0, milliseconds{0}, milliseconds{0}});
   nodes.send_numbered(1000);
@@ -158,7 +158,7 @@ CAF_TEST(loss drops about as many as it says and counts them) {
   CAF_CHECK_EQUAL(nodes.status(nodes.link).dropped_messages, nodes.network->dropped());
 }
 
-CAF_TEST(duplication delivers about as many twice as it says) {
+CAF_TEST(duplication matches the configured rate) {
   pair_of_nodes nodes;
   nodes.network->set_faults({0, 0.3, 0, milliseconds{0}, milliseconds{0}});
   nodes.send_numbered(1000);
@@ -202,7 +202,7 @@ CAF_TEST(the same seed gives the same history and another seed another) {
   }
 }
 
-CAF_TEST(a cut stops one way only and healing undoes it) {
+CAF_TEST(a cut blocks one direction until it is healed) {
   pair_of_nodes nodes;
   auto back = nodes.open(nodes.two, node_1);
   nodes.network->cut(node_1, node_2);
@@ -218,7 +218,7 @@ CAF_TEST(a cut stops one way only and healing undoes it) {
   CAF_CHECK(nodes.two.numbers() == std::vector<std::uint64_t>{3});
 }
 
-CAF_TEST(isolation stops both ways and also what is on its way) {
+CAF_TEST(isolation blocks both directions and drops messages in flight) {
   pair_of_nodes nodes;
   auto back = nodes.open(nodes.two, node_1);
   nodes.network->set_faults({0, 0, 0, milliseconds{10}, milliseconds{10}});
@@ -247,7 +247,7 @@ CAF_TEST(a node that has stopped gets nothing and one that starts again does) {
   CAF_CHECK_EQUAL(nodes.two.got.size(), 0u);
 }
 
-CAF_TEST(an id that is there already is an error that names it) {
+CAF_TEST(a duplicate id is an error that names it) {
   pair_of_nodes nodes;
   node again{nodes.system, nodes.network, node_2};
   CAF_CHECK_NOT_EQUAL(again.error.find("node 2"), std::string::npos);
@@ -255,10 +255,10 @@ CAF_TEST(an id that is there already is an error that names it) {
 
 CAF_TEST(nodes of another cluster are not reached) {
   pair_of_nodes nodes;
-  node stranger{nodes.system, nodes.network, node_3, "other"};
+  node foreign_peer{nodes.system, nodes.network, node_3, "other"};
   auto link = nodes.open(nodes.one, node_3);
   nodes.send(link, make_heartbeat(1, node_1, node_3));
-  CAF_CHECK_EQUAL(stranger.got.size(), 0u);
+  CAF_CHECK_EQUAL(foreign_peer.got.size(), 0u);
 }
 
 CAF_TEST(messages for another disk of a node are dropped) {
@@ -280,15 +280,15 @@ CAF_TEST(messages for another disk of a node are dropped) {
   }
 }
 
-CAF_TEST(a node does not hear a peer while it objects to its card) {
+CAF_TEST(a node receives nothing from a peer while it rejects its identity) {
   std::uint64_t start = 3;
   virtual_system system;
   auto network = in_process_network::make();
   node one{system.system, network, node_1, "test", [&](transport_context& x) {
-             x.card = [&start] { return node_card{node_1, 0, start}; };
+             x.identity = [&start] { return peer_identity{node_1, 0, start}; };
            }};
   node two{system.system, network, node_2, "test", [](transport_context& x) {
-             x.objection = [](const node_card& peer, const endpoint&) {
+             x.check_peer = [](const peer_identity& peer, const endpoint&) {
                return std::string{peer.start < 7 ? "its disk is an old copy" : ""};
              };
            }};
@@ -315,7 +315,7 @@ CAF_TEST(nodes of several actor systems reach each other) {
   CAF_CHECK(one.numbers() == std::vector<std::uint64_t>{2});
 }
 
-CAF_TEST(what is delayed is bounded in bytes) {
+CAF_TEST(delayed messages are bounded in bytes) {
   virtual_system system;
   auto network = in_process_network::make();
   auto net = in_process_transport(network);

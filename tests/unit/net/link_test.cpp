@@ -47,8 +47,8 @@ struct pair_of_sessions {
     return one.make_frame(frame_kind::data, {std::move(body), 0, 0});
   }
 
-  frame_verdict take(const frame& x) {
-    return two.take(x, taken);
+  frame_verdict receive(const frame& x) {
+    return two.receive(x, taken);
   }
 
   link_session one;
@@ -104,7 +104,7 @@ CAF_TEST(gossip goes ahead of entries and calls that the window holds back) {
   CAF_CHECK(!box.next(false, true));
 }
 
-CAF_TEST(nothing leaves when neither kind may) {
+CAF_TEST(nothing is sent while both flows are blocked) {
   outbox box{{}};
   box.push(make_heartbeat(1));
   CAF_CHECK(!box.next(false, false));
@@ -134,7 +134,7 @@ CAF_TEST(the largest proposal passes the limits of each link) {
   pair_of_sessions link{{any.frame_bytes_max, any.message_bytes_max, 1}};
   box.push(raft_message{largest});
   while (auto body = box.next(true, true))
-    CAF_REQUIRE(link.take(link.one.make_frame(frame_kind::fragment, std::move(*body))) == frame_verdict::taken);
+    CAF_REQUIRE(link.receive(link.one.make_frame(frame_kind::fragment, std::move(*body))) == frame_verdict::accepted);
   CAF_CHECK(link.taken == std::vector{largest});
 }
 
@@ -146,7 +146,7 @@ CAF_TEST(an append without entries stays behind the entries that it names) {
   CAF_CHECK(numbers_in(box.next(true, true)) == (list{1, 0}));
 }
 
-CAF_TEST(a large message is not repeated until it has arrived) {
+CAF_TEST(a large message is not retransmitted until it has arrived) {
   snapshot_chunk part;
   part.session = 1;
   part.data = bytes{std::string(100'000, 'x')};
@@ -213,7 +213,7 @@ CAF_TEST(a body contains at most the messages that a receiver accepts) {
   CAF_CHECK_EQUAL(numbers_in(box.next(true, true)).size(), 1u);
 }
 
-CAF_TEST(clearing forgets half of a message and counts what waited) {
+CAF_TEST(clearing discards a partly sent message and counts the queued ones) {
   outbox_limits limits;
   limits.frame_bytes_max = 1000;
   outbox box{limits};
@@ -243,7 +243,7 @@ journey travel(std::size_t size, std::size_t bytes_per_second, time_span delay) 
   const transport_context any;
   pair_of_sessions link{{any.frame_bytes_max, any.message_bytes_max}};
   outbox box{{any.frame_bytes_max, any.message_bytes_max}};
-  link_pace pace;
+  send_window pace;
   auto large = make_append(1, std::string(size, 'x'));
   std::deque<std::pair<time_point, frame>> forth, back;
   const time_point start{std::chrono::hours{1}};
@@ -258,17 +258,17 @@ journey travel(std::size_t size, std::size_t bytes_per_second, time_span delay) 
       box.tick(link.one.unacked());
     }
     for (std::vector<raft_message> none; !back.empty() && back.front().first <= now; back.pop_front()) {
-      link.one.take(back.front().second, none);
-      pace.acknowledged(link.one.acked(), now);
+      link.one.receive(back.front().second, none);
+      pace.on_acked(link.one.acked(), now);
     }
     while (auto body = box.next(link.one.unacked() < pace.window(now), true, pace.body_bytes(now))) {
       wire_free = std::max(wire_free, now) + time_span{body->content.size() * 1'000'000 / bytes_per_second};
       auto kind = body->fragment_total == 0 ? frame_kind::data : frame_kind::fragment;
       forth.emplace_back(wire_free + delay, link.one.make_frame(kind, std::move(*body)));
-      pace.sent(link.one.acked() + link.one.unacked(), now);
+      pace.on_sent(link.one.acked() + link.one.unacked(), now);
     }
     for (; !forth.empty() && forth.front().first <= now; forth.pop_front()) {
-      link.take(forth.front().second);
+      link.receive(forth.front().second);
       if (link.two.ack_is_urgent() || !link.taken.empty())
         back.emplace_back(now + delay, link.two.make_frame(frame_kind::ack));
       for (const auto& each : std::exchange(link.taken, {}))
@@ -298,20 +298,20 @@ CAF_TEST(the window grows to fill a fast and long wire) {
 
 // -- session --------------------------------------------------------------------------------------------------------
 
-CAF_TEST(frames are taken in order and once) {
+CAF_TEST(frames are accepted in order and once) {
   pair_of_sessions link;
   auto first = link.data(make_append(1, "a"));
   auto second = link.data(make_append(2, "b"));
-  CAF_CHECK(link.take(first) == frame_verdict::taken);
-  CAF_CHECK(link.take(first) == frame_verdict::ignored);
-  CAF_CHECK(link.take(second) == frame_verdict::taken);
+  CAF_CHECK(link.receive(first) == frame_verdict::accepted);
+  CAF_CHECK(link.receive(first) == frame_verdict::ignored);
+  CAF_CHECK(link.receive(second) == frame_verdict::accepted);
   CAF_CHECK(numbers(link.taken) == (list{1, 2}));
 }
 
 CAF_TEST(a frame that is missing breaks the connection) {
   pair_of_sessions link;
   link.data(make_append(1, "a"));
-  CAF_CHECK(link.take(link.data(make_append(2, "b"))) == frame_verdict::violation);
+  CAF_CHECK(link.receive(link.data(make_append(2, "b"))) == frame_verdict::violation);
   CAF_CHECK(!link.two.violation().empty());
   CAF_CHECK(link.taken.empty());
 }
@@ -320,8 +320,8 @@ CAF_TEST(received messages have the ids of the connected disks) {
   pair_of_sessions link;
   const raft_id from{(5ull << 32) + 1};
   const raft_id to{(6ull << 32) + 2};
-  link.two.carries(from, to);
-  CAF_CHECK(link.take(link.data(make_append(1, "a"))) == frame_verdict::taken);
+  link.two.set_message_ids(from, to);
+  CAF_CHECK(link.receive(link.data(make_append(1, "a"))) == frame_verdict::accepted);
   CAF_CHECK(link.taken == std::vector{make_append(1, "a", from, to)});
 }
 
@@ -329,28 +329,28 @@ CAF_TEST(frames of an earlier connection are ignored) {
   pair_of_sessions link;
   auto old = link.data(make_append(1, "a"));
   link.two.begin(6);
-  CAF_CHECK(link.take(old) == frame_verdict::ignored);
+  CAF_CHECK(link.receive(old) == frame_verdict::ignored);
   CAF_CHECK(link.taken.empty());
 }
 
-CAF_TEST(the window closes with what is not confirmed and opens with a confirmation) {
+CAF_TEST(unacknowledged data close the window and an acknowledgement opens it) {
   session_limits limits;
   limits.window_bytes = 1000;
   limits.control_bytes = 1000;
   pair_of_sessions link{limits};
   std::vector<frame> frames;
-  while (link.one.entries_may_leave())
+  while (link.one.can_send_entries())
     frames.push_back(link.data(make_append(1, std::string(300, 'x'))));
-  CAF_CHECK(link.one.control_may_leave());
+  CAF_CHECK(link.one.can_send_control());
   CAF_CHECK_GREATER_OR_EQUAL(link.one.unacked(), 1000u);
   for (const auto& x : frames)
-    CAF_CHECK(link.take(x) == frame_verdict::taken);
+    CAF_CHECK(link.receive(x) == frame_verdict::accepted);
   CAF_CHECK(link.two.ack_is_urgent());
   std::vector<raft_message> none;
-  CAF_CHECK(link.one.take(link.two.make_frame(frame_kind::ack), none) == frame_verdict::taken);
-  CAF_CHECK(link.one.entries_may_leave());
+  CAF_CHECK(link.one.receive(link.two.make_frame(frame_kind::ack), none) == frame_verdict::accepted);
+  CAF_CHECK(link.one.can_send_entries());
   CAF_CHECK_EQUAL(link.one.unacked(), 0u);
-  CAF_CHECK(!link.two.ack_is_owed());
+  CAF_CHECK(!link.two.ack_is_pending());
 }
 
 CAF_TEST(a confirmation of more than was sent breaks the connection) {
@@ -358,10 +358,10 @@ CAF_TEST(a confirmation of more than was sent breaks the connection) {
   auto x = link.two.make_frame(frame_kind::ack);
   x.acked = 1;
   std::vector<raft_message> none;
-  CAF_CHECK(link.one.take(x, none) == frame_verdict::violation);
+  CAF_CHECK(link.one.receive(x, none) == frame_verdict::violation);
 }
 
-CAF_TEST(parts of a large message are put together) {
+CAF_TEST(parts of a large message are reassembled) {
   session_limits limits;
   limits.frame_bytes_max = 1000;
   pair_of_sessions link{limits};
@@ -372,7 +372,7 @@ CAF_TEST(parts of a large message are put together) {
   auto frames = 0;
   while (auto body = box.next(true, true)) {
     CAF_CHECK(link.taken.empty());
-    CAF_CHECK(link.take(link.one.make_frame(frame_kind::fragment, std::move(*body))) == frame_verdict::taken);
+    CAF_CHECK(link.receive(link.one.make_frame(frame_kind::fragment, std::move(*body))) == frame_verdict::accepted);
     ++frames;
   }
   CAF_CHECK_EQUAL(frames, 6);
@@ -384,24 +384,24 @@ CAF_TEST(a part of a message that is too large breaks the connection) {
   session_limits limits;
   limits.message_bytes_max = 5000;
   pair_of_sessions link{limits};
-  CAF_CHECK(link.take(link.one.make_frame(frame_kind::fragment, {"x", 0, 5001})) == frame_verdict::violation);
+  CAF_CHECK(link.receive(link.one.make_frame(frame_kind::fragment, {"x", 0, 5001})) == frame_verdict::violation);
 }
 
-CAF_TEST(a part at the wrong place breaks the connection) {
+CAF_TEST(a part at the wrong offset breaks the connection) {
   pair_of_sessions link;
-  CAF_CHECK(link.take(link.one.make_frame(frame_kind::fragment, {"x", 0, 3})) == frame_verdict::taken);
-  CAF_CHECK(link.take(link.one.make_frame(frame_kind::fragment, {"x", 2, 3})) == frame_verdict::violation);
+  CAF_CHECK(link.receive(link.one.make_frame(frame_kind::fragment, {"x", 0, 3})) == frame_verdict::accepted);
+  CAF_CHECK(link.receive(link.one.make_frame(frame_kind::fragment, {"x", 2, 3})) == frame_verdict::violation);
 }
 
 CAF_TEST(a body that is larger than a frame breaks the connection) {
   session_limits limits;
   limits.frame_bytes_max = 100;
   pair_of_sessions link{limits};
-  CAF_CHECK(link.take(link.data(make_append(1, std::string(200, 'x')))) == frame_verdict::violation);
+  CAF_CHECK(link.receive(link.data(make_append(1, std::string(200, 'x')))) == frame_verdict::violation);
 }
 
 CAF_TEST(a body that cannot be read breaks the connection) {
   pair_of_sessions link;
-  CAF_CHECK(link.take(link.one.make_frame(frame_kind::data, {"\x01\x63", 0, 0})) == frame_verdict::violation);
+  CAF_CHECK(link.receive(link.one.make_frame(frame_kind::data, {"\x01\x63", 0, 0})) == frame_verdict::violation);
   CAF_CHECK_NOT_EQUAL(link.two.violation().find("kind 99"), std::string::npos);
 }

@@ -67,12 +67,12 @@ public:
       case 9: x.body = read_index_reply{number(), log_index{number()}}; break;
       case 10: x.body = chunk(); break;
       case 11:
-        x.body = snapshot_reply{number(), static_cast<snapshot_answer>(random_() % 3), number(), log_index{number()}};
+        x.body = snapshot_reply{number(), static_cast<snapshot_response>(random_() % 3), number(), log_index{number()}};
         break;
       case 12:
         x.body = node_call{number(), bytes{std::string(random_() % 40, 'c')}, raft_id{number()}, raft_id{7}};
         break;
-      case 13: x.body = node_answer{number(), bytes{std::string(random_() % 40, 'a')}}; break;
+      case 13: x.body = node_response{number(), bytes{std::string(random_() % 40, 'a')}}; break;
       case 14: x.body = node_gossip{bytes{std::string(random_() % 40, 'g')}}; break;
       default: x.body = timeout_now{}; break;
     }

@@ -54,7 +54,7 @@ CAF_TEST(each frame passes the broker of its sender and that of its receiver) {
   test_node one{node_1};
   test_node two{node_2};
   two.open_link(one.self());
-  CAF_REQUIRE(!two.status(node_1).connected); // the link exists now, so the gateway refuses no hello
+  CAF_REQUIRE(!two.status(node_1).connected); // the link exists now, so the gateway rejects no hello
   one.open_link(two.self());
   CAF_REQUIRE(one.await_connected(node_2));
   constexpr std::size_t count = 500;
@@ -67,7 +67,7 @@ CAF_TEST(each frame passes the broker of its sender and that of its receiver) {
   for (auto [node, peer] : {std::pair{&one, node_2}, std::pair{&two, node_1}}) {
     const auto& broker = net::state_of(node->system())->counters;
     CAF_CHECK(node->await(peer, [&](const link_status& link) {
-      return broker.from_broker == link.frames_sent && broker.to_broker == link.frames_received + link.frames_refused;
+      return broker.from_broker == link.frames_sent && broker.to_broker == link.frames_received + link.frames_rejected;
     }));
     CAF_CHECK_GREATER(broker.from_broker.load(), count);
     CAF_CHECK_GREATER(broker.to_broker.load(), count);
@@ -84,7 +84,7 @@ CAF_TEST(the thread of the network neither calls nor destroys the functions of t
     std::mutex mutex;
     std::set<std::thread::id> threads;
   } seen;
-  std::atomic<int> strangers{0};
+  std::atomic<int> outsiders{0};
   std::atomic<int> delivered{0};
   std::thread::id network;
   {
@@ -94,17 +94,17 @@ CAF_TEST(the thread of the network neither calls nor destroys the functions of t
                       held->note();
                       ++delivered;
                     };
-                    x.introduced = [held, &strangers](const node_info& peer) {
+                    x.introduced = [held, &outsiders](const node_info& peer) {
                       held->note();
-                      strangers += peer.id == node_3;
+                      outsiders += peer.id == node_3;
                     };
                     x.name_of = [held](raft_id) {
                       held->note();
                       return std::string{"a node"};
                     };
-                    x.card = [held] {
+                    x.identity = [held] {
                       held->note();
-                      return node_card{};
+                      return peer_identity{};
                     };
                   }};
     network = two.system().middleman().backend().thread_id();
@@ -113,7 +113,7 @@ CAF_TEST(the thread of the network neither calls nor destroys the functions of t
     CAF_REQUIRE(join_nodes(one, two));
     one.send(node_2, {make_heartbeat(1)});
     three.open_link(two.self(), true);
-    CAF_REQUIRE(eventually([&] { return delivered > 0 && strangers > 0; }));
+    CAF_REQUIRE(eventually([&] { return delivered > 0 && outsiders > 0; }));
   }
   CAF_CHECK(network != std::thread::id{} && !seen.threads.contains(network));
 }
@@ -172,7 +172,7 @@ CAF_TEST(both links come up again if CAF ends the handle of the peer) {
   CAF_CHECK_EQUAL(one.in().await(node_2, 1).size(), 1u);
 }
 
-CAF_TEST(what cannot be sent for want of a connection is dropped and counted) {
+CAF_TEST(messages without a connection are dropped and counted) {
   test_node one{node_1};
   raw_listener silent{0};
   one.open_link({node_2, silent.where()});
@@ -187,12 +187,12 @@ CAF_TEST(a port in use is an error that names it) {
   CAF_MESSAGE(two.error());
 }
 
-CAF_TEST(a host name that is none of this machine is an error that names it) {
+CAF_TEST(a host name of another machine is an error that names it) {
   test_node one{node_1, 0, "test", [](transport_context& x) { x.self.address.host = "example.org"; }};
   CAF_CHECK_NOT_EQUAL(one.error().find("example.org"), std::string::npos);
 }
 
-CAF_TEST(localhost and version six of the internet protocol will do) {
+CAF_TEST(localhost and IPv6 addresses work) {
   for (const auto* host : {"localhost", "::1"}) {
     auto at = [host](transport_context& x) { x.self.address.host = host; };
     test_node one{node_1, 0, "test", at};
@@ -215,7 +215,7 @@ CAF_TEST(a port is free again when the transport has stopped) {
   CAF_CHECK_EQUAL(again.error(), "");
 }
 
-CAF_TEST(a node of another cluster is refused) {
+CAF_TEST(a node of another cluster is rejected) {
   test_node one{node_1, 0, "red"};
   test_node two{node_2, 0, "blue"};
   test_node three{node_3, 0, "blue"};
@@ -229,7 +229,7 @@ CAF_TEST(a node of another cluster is refused) {
   CAF_CHECK(two.status(node_3).connected);
 }
 
-CAF_TEST(a node without a link is refused) {
+CAF_TEST(a node without a link is rejected) {
   test_node one{node_1};
   test_node two{node_2};
   one.open_link(two.self());
@@ -251,7 +251,7 @@ CAF_TEST(shutdown does not wait for a connection that hangs) {
     CAF_CHECK(!one.status(node_2).connected);
   }
   // With CAF's own connect, the actor system could not end for about 130 seconds.
-  CAF_CHECK(std::chrono::steady_clock::now() - begin < patience);
+  CAF_CHECK(std::chrono::steady_clock::now() - begin < timeout);
 }
 
 CAF_TEST(an actor system that was not set up gives an error and not a crash) {
@@ -273,9 +273,9 @@ CAF_TEST(an actor system runs one node at a time) {
   transport_context context;
   context.self = {node_2, {"127.0.0.1", 0}};
   context.cluster_id = "test";
-  auto refused = second->start(one.system(), context);
-  CAF_REQUIRE(!refused.ok());
-  CAF_CHECK_NOT_EQUAL(refused.error().message.find("an actor system of its own"), std::string::npos);
+  auto rejected = second->start(one.system(), context);
+  CAF_REQUIRE(!rejected.ok());
+  CAF_CHECK_NOT_EQUAL(rejected.error().message.find("an actor system of its own"), std::string::npos);
   one.stop();
   CAF_CHECK(second->start(one.system(), context).ok());
   second->stop();

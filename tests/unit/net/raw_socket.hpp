@@ -1,4 +1,4 @@
-/// TCP client with the bytes of a test.
+/// TCP client that sends raw bytes.
 #pragma once
 
 #include <cerrno>
@@ -95,7 +95,7 @@ private:
   bool connected_ = false;
 };
 
-/// Listens on a free port of this machine. It accepts connections at most, and never answers.
+/// Listens on a free port of this machine. It accepts connections at most, and never responds.
 class raw_listener {
 public:
   explicit raw_listener(int backlog = 16) : fd_{::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)} {

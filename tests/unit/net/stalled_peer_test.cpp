@@ -1,7 +1,7 @@
 /// Peers that accept connections, but do not behave correctly.
 #define CAF_SUITE net_stalled_peer
 
-#include "net/link/pace.hpp"
+#include "net/link/send_window.hpp"
 #include "tests/support/skip.hpp"
 #include "tests/support/this_process.hpp"
 #include "tests/unit/net/fake_peer.hpp"
@@ -69,7 +69,7 @@ CAF_TEST(a peer that accepts and never reads costs a bounded amount of memory an
   flood();
   auto status = one.status(node_3);
   CAF_CHECK_GREATER(status.dropped_messages, 1000u);
-  CAF_CHECK_GREATER_OR_EQUAL(status.unacked_bytes, net::link_pace::window_min);
+  CAF_CHECK_GREATER_OR_EQUAL(status.unacked_bytes, net::send_window::window_min);
   CAF_CHECK_LESS_OR_EQUAL(status.unacked_bytes, window_bytes + frame_bytes);
   CAF_CHECK_LESS_OR_EQUAL(status.queued_bytes, queue_bytes + 2 * frame_bytes);
 #ifndef __SANITIZE_ADDRESS__ // it keeps freed memory
@@ -102,7 +102,7 @@ CAF_TEST(a peer that accepts and never sends its handshake is dialed again) {
   CAF_CHECK(one.await_connected(node_3));
 }
 
-CAF_TEST(a peer that never answers a hello is called again with another epoch) {
+CAF_TEST(a peer that never responds to a hello is dialed again with another epoch) {
   one.open_link(peer.info());
   peer.accept();
   auto first = peer.read_frame();
@@ -110,19 +110,19 @@ CAF_TEST(a peer that never answers a hello is called again with another epoch) {
   auto next = peer.read_frame();
   while (next.kind == net::frame_kind::hello && next.epoch == first.epoch)
     next = peer.read_frame();
-  CAF_CHECK(next.kind == net::frame_kind::refusal); // which stands for the end of the connection
+  CAF_CHECK(next.kind == net::frame_kind::rejection); // which stands for the end of the connection
   peer.accept();
   auto second = peer.read_frame();
   CAF_REQUIRE(second.kind == net::frame_kind::hello);
   CAF_CHECK_NOT_EQUAL(first.epoch, second.epoch);
-  peer.welcome(first); // answers the wrong hello
-  CAF_CHECK(one.await(node_3, [](const link_status& x) { return x.frames_refused == 1; }));
+  peer.welcome(first); // responds to the wrong hello
+  CAF_CHECK(one.await(node_3, [](const link_status& x) { return x.frames_rejected == 1; }));
   CAF_CHECK(!one.status(node_3).connected);
   check_other_link();
 }
 
-CAF_TEST(a lost hello is repeated on its connection) {
-  test_node patient{node_1, 0, "test", [](transport_context& x) { x.handshake_timeout = patience; }};
+CAF_TEST(a lost hello is retransmitted on its connection) {
+  test_node patient{node_1, 0, "test", [](transport_context& x) { x.handshake_timeout = timeout; }};
   patient.open_link(peer.info());
   peer.accept();
   auto first = peer.read_frame();

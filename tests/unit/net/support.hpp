@@ -37,7 +37,7 @@ public:
   /// Waits for `n` messages of `from`, and returns all of them.
   std::vector<raft_message> await(raft_id from, std::size_t n) {
     std::unique_lock guard{mutex_};
-    changed_.wait_for(guard, patience, [&] { return messages_[from].size() >= n; });
+    changed_.wait_for(guard, timeout, [&] { return messages_[from].size() >= n; });
     return messages_[from];
   }
 
@@ -104,12 +104,12 @@ public:
     links_.emplace(peer.id, net_->open_link(peer, introduces_itself));
   }
 
-  /// Returns the id of the node at `where`. 0: no answer.
+  /// Returns the id of the node at `where`. 0: no response.
   raft_id identify(const endpoint& where) {
     auto told = std::make_shared<std::promise<raft_id>>();
-    auto answer = told->get_future();
+    auto response = told->get_future();
     net_->identify(where, [told](raft_id x) { told->set_value(x); });
-    return answer.get();
+    return response.get();
   }
 
   void close_link(raft_id peer) {

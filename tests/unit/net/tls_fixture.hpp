@@ -1,4 +1,4 @@
-/// Common part of the tests of TLS: an authority, nodes with certificates in files, pairs of channels.
+/// Common part of the tests of TLS: a CA, nodes with certificates in files, pairs of channels.
 #pragma once
 
 #include <string>
@@ -15,7 +15,7 @@ namespace kommander::test {
 /// One side of a connection.
 struct tls_party {
   certificate_request request;
-  const credentials* signed_by = nullptr; ///< Null: the fixture's authority, unless `signs_itself`.
+  const credentials* signed_by = nullptr; ///< Null: the fixture's CA, unless `signs_itself`.
   bool signs_itself = false;
   security_config settings; ///< The fixture creates the files that are not set here.
   bool demands = true;
@@ -49,8 +49,8 @@ struct tls_fixture {
       out.certificate_file = made.certificate_file;
       out.private_key_file = made.private_key_file;
     }
-    if (out.authorities_file.empty() && out.pinned_certificates.empty() && !out.allow_insecure_certificate_validation)
-      out.authorities_file = made.authorities_file;
+    if (out.ca_file.empty() && out.pinned_certificates.empty() && !out.allow_insecure_certificate_validation)
+      out.ca_file = made.ca_file;
     return out;
   }
 

@@ -22,7 +22,7 @@ struct fixture : tls_fixture {
   std::shared_ptr<const tls_factory> from = load(dialing, from_settings);
   std::shared_ptr<const tls_factory> to = load(accepting, settings_of(accepting, "accepting"));
 
-  std::string refusal() {
+  std::string rejection() {
     auto made = tls_factory::load(from_settings, true);
     auto message = made ? std::string{} : made.error().message;
     CAF_MESSAGE(message);
@@ -35,7 +35,7 @@ struct fixture : tls_fixture {
   }
 
   /// Returns the error of a reload with this certificate, after a check that the previous one is still in use.
-  std::string refusal_of(const credentials& own) {
+  std::string rejection_of(const credentials& own) {
     replace(own);
     auto again = from->reload();
     CAF_CHECK(!again && contains(again.error().message, from->reload_problem() + "; the previous certificates stay"));
@@ -60,12 +60,12 @@ CAF_TEST_FIXTURE_SCOPE(tls_reload_tests, fixture)
 
 CAF_TEST(a file that is missing is named) {
   for (auto member :
-       {&security_config::certificate_file, &security_config::private_key_file, &security_config::authorities_file}) {
+       {&security_config::certificate_file, &security_config::private_key_file, &security_config::ca_file}) {
     auto good = from_settings;
     from_settings.*member = directory / "nowhere.pem";
-    CAF_CHECK(contains(refusal(), "nowhere.pem\" cannot be opened: No such file"));
+    CAF_CHECK(contains(rejection(), "nowhere.pem\" cannot be opened: No such file"));
     from_settings.*member = directory.path();
-    CAF_CHECK(contains(refusal(), "cannot be read: Is a directory"));
+    CAF_CHECK(contains(rejection(), "cannot be read: Is a directory"));
     from_settings = good;
   }
 }
@@ -75,12 +75,12 @@ CAF_TEST(a file that is broken is named) {
   const auto bad_texts = {std::string{}, std::string{"nothing of use"}, whole.substr(0, whole.size() / 2),
                           whole + whole.substr(0, whole.size() / 2), std::string(100'000, '\xff')};
   for (auto member :
-       {&security_config::certificate_file, &security_config::private_key_file, &security_config::authorities_file})
+       {&security_config::certificate_file, &security_config::private_key_file, &security_config::ca_file})
     for (const auto& text : bad_texts) {
       auto good = from_settings;
       from_settings.*member = directory / "broken.pem";
       write_text(directory / "broken.pem", text);
-      CAF_CHECK(contains(refusal(), "broken.pem\" has no "));
+      CAF_CHECK(contains(rejection(), "broken.pem\" has no "));
       from_settings = good;
     }
 }
@@ -88,13 +88,13 @@ CAF_TEST(a file that is broken is named) {
 CAF_TEST(a file of gigabytes is not read) {
   write_text(directory / "large.pem", "");
   std::filesystem::resize_file(directory / "large.pem", std::uintmax_t{1} << 33);
-  from_settings.authorities_file = directory / "large.pem";
-  CAF_CHECK(contains(refusal(), "is larger than 1 MiB"));
+  from_settings.ca_file = directory / "large.pem";
+  CAF_CHECK(contains(rejection(), "is larger than 1 MiB"));
 }
 
-CAF_TEST(a key of another certificate is refused) {
+CAF_TEST(a key of another certificate is rejected) {
   write_text(from_settings.private_key_file, issue(node_request(1)).key_text());
-  CAF_CHECK(contains(refusal(), "dialing.key\" does not belong to certificate_file"));
+  CAF_CHECK(contains(rejection(), "dialing.key\" does not belong to certificate_file"));
 }
 
 CAF_TEST(a key with a password opens only with that password in PEM and in PKCS 12) {
@@ -112,43 +112,44 @@ CAF_TEST(a key with a password opens only with that password in PEM and in PKCS 
     if (content == bundle.get())
       from_settings.certificate_file = from_settings.private_key_file;
     from_settings.private_key_password.clear();
-    CAF_CHECK(contains(refusal(), "dialing.key\" has a password: set private_key_password_file"));
+    CAF_CHECK(contains(rejection(), "dialing.key\" has a password: set private_key_password_file"));
     from_settings.private_key_password_file = directory / "password";
     write_text(directory / "password", "\n");
-    CAF_CHECK(contains(refusal(), "has no password in its first line"));
+    CAF_CHECK(contains(rejection(), "has no password in its first line"));
     write_text(directory / "password", "another secret\n");
-    CAF_CHECK(contains(refusal(), "does not open with the given password"));
+    CAF_CHECK(contains(rejection(), "does not open with the given password"));
     write_text(directory / "password", "a secret\r\na further line\n");
     from = load(dialing, from_settings);
     CAF_CHECK(opens());
     from_settings.private_key_password = "a secret";
-    CAF_CHECK(contains(refusal(), "both are set"));
+    CAF_CHECK(contains(rejection(), "both are set"));
     from_settings.private_key_password_file.clear();
-    CAF_CHECK_EQUAL(refusal(), "");
+    CAF_CHECK_EQUAL(rejection(), "");
   }
 }
 
-CAF_TEST(a certificate that peers would refuse does not replace a good one) {
+CAF_TEST(a certificate that peers would reject does not replace a good one) {
   auto changed = [&](auto change) {
     auto request = dialing.request;
     change(request);
     return issue(request, &authority);
   };
-  CAF_CHECK(contains(refusal_of(changed([](auto& x) {
+  CAF_CHECK(contains(rejection_of(changed([](auto& x) {
                        x.end = -1h;
                        x.begin = -2h;
                      })),
                      "has expired on"));
-  CAF_CHECK(contains(refusal_of(changed([](auto& x) { x.begin = 1h; })), "is not valid before"));
-  CAF_CHECK(contains(refusal_of(changed([](auto& x) { x.usage = "serverAuth"; })), "purpose"));
-  CAF_CHECK(contains(refusal_of(changed([](auto& x) { x.usage = "clientAuth"; })), "purpose"));
-  CAF_CHECK(contains(refusal_of(changed([](auto& x) { x.names[0] = "IP:10.0.0.9"; })), "no address and no host name"));
+  CAF_CHECK(contains(rejection_of(changed([](auto& x) { x.begin = 1h; })), "is not valid before"));
+  CAF_CHECK(contains(rejection_of(changed([](auto& x) { x.usage = "serverAuth"; })), "purpose"));
+  CAF_CHECK(contains(rejection_of(changed([](auto& x) { x.usage = "clientAuth"; })), "purpose"));
   CAF_CHECK(
-    contains(refusal_of(issue(node_request(4), &authority)), "names node 4, but the previous one names node 1"));
-  CAF_CHECK(contains(refusal_of(issue(dialing.request, &other_authority)), "no authority of authorities_file"));
-  write_text(from_settings.authorities_file, other_authority.certificate_text()); // all files of another cluster
-  CAF_CHECK(contains(refusal_of(issue(dialing.request, &other_authority)), "lacks the previous one"));
-  write_text(from_settings.authorities_file, authority.certificate_text());
+    contains(rejection_of(changed([](auto& x) { x.names[0] = "IP:10.0.0.9"; })), "no address and no host name"));
+  CAF_CHECK(
+    contains(rejection_of(issue(node_request(4), &authority)), "names node 4, but the previous one names node 1"));
+  CAF_CHECK(contains(rejection_of(issue(dialing.request, &other_authority)), "no CA in ca_file"));
+  write_text(from_settings.ca_file, other_authority.certificate_text()); // all files of another cluster
+  CAF_CHECK(contains(rejection_of(issue(dialing.request, &other_authority)), "lacks the previous one"));
+  write_text(from_settings.ca_file, authority.certificate_text());
   replace(changed([](auto& x) { x.names.push_back("DNS:ledger-1.example"); }));
   CAF_CHECK(from->reload());
   CAF_CHECK_EQUAL(from->reload_problem(), "");
@@ -166,7 +167,7 @@ CAF_TEST(a pinned certificate is replaced only by a pinned one) {
   CAF_CHECK(from->reload());
 }
 
-CAF_TEST(an expired certificate and one of an authority that only peers know are renewed) {
+CAF_TEST(an expired certificate and one of a CA that only peers know are renewed) {
   auto old = dialing.request;
   old.begin = -2h;
   old.end = -1h;
@@ -181,7 +182,7 @@ CAF_TEST(an expired certificate and one of an authority that only peers know are
   CAF_CHECK(from->reload());
 }
 
-CAF_TEST(a certificate that has come too early is taken when it is valid) {
+CAF_TEST(a certificate that is not valid yet is loaded once it is valid) {
   auto early = issue(dialing.request, &authority);
   X509_gmtime_adj(X509_getm_notBefore(early.certificate.get()), 2);
   CAF_REQUIRE(X509_sign(early.certificate.get(), authority.key.get(), EVP_sha256()) > 0);
@@ -190,18 +191,18 @@ CAF_TEST(a certificate that has come too early is taken when it is valid) {
     auto again = from->reload_if_changed();
     return again && *again;
   };
-  CAF_CHECK(eventually(is_taken, patience, 50ms));
+  CAF_CHECK(eventually(is_taken, timeout, 50ms));
   CAF_CHECK(from->reload_problem().empty() && opens());
 }
 
-CAF_TEST(a connection to one port makes the other ports of the node look at the files) {
+CAF_TEST(a connection to one port makes the other ports of the node check the files) {
   auto quiet = tls_factory::load(from_settings, true, false, {}, 0s);
   auto visited = tls_factory::load(from_settings, true, true, {}, 0s);
   CAF_REQUIRE(quiet && visited);
   from = *visited;
   replace(issue(dialing.request, &other_authority));
   CAF_CHECK(opens());
-  CAF_CHECK(contains((*quiet)->reload_problem(), "no authority"));
+  CAF_CHECK(contains((*quiet)->reload_problem(), "no CA"));
   replace(issue(dialing.request, &authority));
   CAF_CHECK(opens());
   CAF_CHECK_EQUAL((*quiet)->reload_problem(), "");
@@ -239,15 +240,15 @@ CAF_TEST(a peer has a common name only if its verified certificate has exactly o
   CAF_CHECK_EQUAL(x.dialing.channel->peer().common_name + x.dialing.channel->peer().fingerprint, "");
 }
 
-CAF_TEST(settings that cannot be right together are refused) {
+CAF_TEST(contradictory settings are rejected) {
   auto good = from_settings;
   from_settings.private_key_file.clear();
-  CAF_CHECK(contains(refusal(), "both or none"));
+  CAF_CHECK(contains(rejection(), "both or none"));
   from_settings.certificate_file.clear();
-  CAF_CHECK(contains(refusal(), "certificate_file: is empty"));
+  CAF_CHECK(contains(rejection(), "certificate_file: is empty"));
   from_settings = good;
-  from_settings.authorities_file.clear();
-  CAF_CHECK(contains(refusal(), "authorities_file and pinned_certificates: both are empty"));
+  from_settings.ca_file.clear();
+  CAF_CHECK(contains(rejection(), "ca_file and pinned_certificates: both are empty"));
 }
 
 CAF_TEST(new certificates are used by new connections and the old ones go on) {
@@ -292,7 +293,7 @@ CAF_TEST(only files that have changed are read again) {
   CAF_CHECK(opens());
 }
 
-CAF_TEST(connections see to it themselves that files are read again) {
+CAF_TEST(new connections trigger a reload of the files) {
   auto made = tls_factory::load(from_settings, true, false, {}, 0s);
   CAF_REQUIRE(made);
   from = *made;
@@ -307,13 +308,13 @@ CAF_TEST(connections see to it themselves that files are read again) {
   CAF_CHECK_EQUAL(x.accepting.channel->peer().name, "CN=node 1 renewed");
 }
 
-CAF_TEST(files are not looked at with each connection) {
+CAF_TEST(files are not checked for each connection) {
   replace(issue(certificate_request{}, &authority));
   CAF_CHECK(opens());
   CAF_CHECK(!from->reload_if_changed()); // the files are invalid, and only this call notices it
 }
 
-CAF_TEST(broken new files leave the old ones in use and are told once) {
+CAF_TEST(broken new files leave the old ones in use and are reported once) {
   auto good = issue(dialing.request, &authority);
   write_text(from_settings.certificate_file, good.certificate_text()); // and its key is not there yet
   auto again = from->reload_if_changed();
@@ -330,8 +331,7 @@ CAF_TEST(broken new files leave the old ones in use and are told once) {
 }
 
 CAF_TEST(files that are gone leave the old ones in use) {
-  for (const auto& file :
-       {from_settings.certificate_file, from_settings.private_key_file, from_settings.authorities_file}) {
+  for (const auto& file : {from_settings.certificate_file, from_settings.private_key_file, from_settings.ca_file}) {
     std::filesystem::rename(file, file + ".away");
     auto again = from->reload_if_changed();
     CAF_CHECK(!again && keeps_the_old_ones(again.error()) && contains(again.error().message, file));
@@ -350,7 +350,7 @@ CAF_TEST(a certificate without a node does not replace one with a node) {
   CAF_CHECK(opens());
 }
 
-CAF_TEST(a certificate of another node is refused with both ids at the start and later) {
+CAF_TEST(a certificate of another node is rejected with both ids at the start and later) {
   auto made = tls_factory::load(from_settings, true, false, raft_id{7});
   CAF_REQUIRE(!made);
   CAF_CHECK_EQUAL(made.error().message,
@@ -376,9 +376,9 @@ CAF_TEST(a certificate of another node is refused with both ids at the start and
   CAF_CHECK(opens());
 }
 
-CAF_TEST(an authority is replaced while nodes can always connect) {
-  // First all nodes trust both authorities, then all get new certificates, then the old authority is removed.
-  auto trust = [&](const security_config& x, const std::string& text) { write_text(x.authorities_file, text); };
+CAF_TEST(a CA is replaced while nodes can always connect) {
+  // First all nodes trust both CAs, then all get new certificates, then the old CA is removed.
+  auto trust = [&](const security_config& x, const std::string& text) { write_text(x.ca_file, text); };
   auto to_settings = settings_of(accepting, "accepting");
   auto both = authority.certificate_text() + other_authority.certificate_text();
   trust(from_settings, both);

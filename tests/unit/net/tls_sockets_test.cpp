@@ -28,7 +28,7 @@ net::socket_counters& counters(test_node& x) {
 }
 
 struct certificates : tls_fixture {
-  /// Settings of node `id`, with a certificate of the common authority.
+  /// Settings of node `id`, with a certificate of the common CA.
   security_config node(std::uint64_t id) {
     return holder(node_request(id));
   }
@@ -96,7 +96,7 @@ CAF_TEST(a message of megabytes goes both ways) {
     CAF_REQUIRE(body != nullptr && body->entries.size() == 1);
     CAF_CHECK(body->entries[0].payload.view() == std::string(std::size_t{3} << 20, 'x'));
   }
-  CAF_CHECK_EQUAL(counters(x).unproved + counters(y).unproved, 0u);
+  CAF_CHECK_EQUAL(counters(x).auth_failures + counters(y).auth_failures, 0u);
 }
 
 CAF_TEST(certificates that cannot be used keep a node from starting) {
@@ -123,20 +123,20 @@ CAF_TEST(a peer without a valid certificate gets no data) {
   CAF_CHECK_EQUAL(heard_with(holder(certificate_request{})), "");
   CAF_CHECK_EQUAL(heard_with(holder(node_request(3), &other_authority)), "");
   CAF_CHECK_EQUAL(heard_with(node(3), false), "");
-  CAF_CHECK(eventually([&] { return counters(nine).unproved == 6; }));
+  CAF_CHECK(eventually([&] { return counters(nine).auth_failures == 6; }));
   CAF_CHECK_NOT_EQUAL(heard_with(node(3)), "");
 }
 
-CAF_TEST(plain packets to TLS are refused unanswered) {
+CAF_TEST(plaintext packets to a TLS port are rejected without a response) {
   CAF_CHECK(keeps_silent(target()));
 }
 
-CAF_TEST(a node without TLS and one with it get nowhere) {
+CAF_TEST(a node without TLS and one with it cannot connect) {
   test_node plain{node_3};
   plain.open_link(nine.self(), true);
-  CAF_CHECK(eventually([&] { return counters(nine).unproved >= 2; })); // the node connects again
+  CAF_CHECK(eventually([&] { return counters(nine).auth_failures >= 2; })); // the node connects again
   nine.open_link(plain.self(), true);
-  CAF_CHECK(eventually([&] { return counters(plain).broken_packets >= 1; }));
+  CAF_CHECK(eventually([&] { return counters(plain).malformed_packets >= 1; }));
   CAF_CHECK(!plain.status(node_9).connected && !nine.status(node_3).connected);
 }
 
@@ -148,7 +148,7 @@ CAF_TEST(a node with the certificate of another one does not start) {
 CAF_TEST(a node with the certificate of another node is not accepted as the dialed one) {
   test_node four{raft_id{4}, 0, "test", with(node(4))};
   nine.open_link({node_3, four.self().address}, true);
-  CAF_CHECK(eventually([&] { return counters(nine).unproved >= 2; })); // the node connects again
+  CAF_CHECK(eventually([&] { return counters(nine).auth_failures >= 2; })); // the node connects again
   CAF_CHECK(!nine.status(node_3).connected);
 }
 
@@ -178,9 +178,9 @@ CAF_TEST(a slow handshake ends the connection) {
   CAF_CHECK_GREATER_OR_EQUAL(counters(nine).handshake_timeouts.load(), 2u);
 }
 
-CAF_TEST(a session over TLS that was recorded is of no use) {
+CAF_TEST(a recorded TLS session cannot be replayed) {
   test_node three{node_3, 0, "test", with(node(3))};
-  CAF_CHECK(refuses_a_repetition(three, nine));
+  CAF_CHECK(rejects_a_repetition(three, nine));
 }
 
 CAF_TEST(an altered byte in TLS ends the connection and the link heals) {

@@ -1,4 +1,4 @@
-// Peers that TLS accepts, and peers that it refuses.
+// Peers that TLS accepts, and peers that it rejects.
 #define CAF_SUITE net_tls
 #include <caf/test/unit_test.hpp>
 
@@ -15,15 +15,15 @@ using namespace std::chrono_literals;
 namespace {
 
 struct fixture : tls_fixture {
-  /// Opens a pair. True if the dialing side has refused with the reason `why`, and has not sent this reason.
-  bool dialing_refuses(const std::string& why) {
+  /// Opens a pair. True if the dialing side has rejected with the reason `why`, and has not sent this reason.
+  bool dialing_rejects(const std::string& why) {
     auto x = pair();
     auto opened = x.open();
     CAF_MESSAGE(x.errors());
     return !opened && !x.dialing.channel->is_open() && x.dialing.out.empty() && contains(x.dialing.error, why);
   }
 
-  bool accepting_refuses(const std::string& why) {
+  bool accepting_rejects(const std::string& why) {
     auto x = pair();
     auto opened = x.open();
     CAF_MESSAGE(x.errors());
@@ -37,7 +37,7 @@ struct fixture : tls_fixture {
     return opened;
   }
 
-  std::string refusal_of(const tls_party& x, const security_config& settings) {
+  std::string rejection_of(const tls_party& x, const security_config& settings) {
     auto made = tls_factory::load(settings, x.demands);
     auto message = made ? std::string{} : made.error().message;
     CAF_MESSAGE(message);
@@ -67,11 +67,11 @@ CAF_TEST_FIXTURE_SCOPE(tls_tests, fixture)
 CAF_TEST(two nodes with certificates learn the id of each other) {
   auto x = pair();
   CAF_REQUIRE(x.open());
-  CAF_CHECK(x.accepting.channel->peer().proved);
+  CAF_CHECK(x.accepting.channel->peer().authenticated);
   CAF_CHECK_EQUAL(x.accepting.channel->peer().node, raft_id{1});
   CAF_CHECK(!x.accepting.channel->peer().client);
   CAF_CHECK_EQUAL(x.accepting.channel->peer().name, "CN=node 1");
-  CAF_CHECK(x.dialing.channel->peer().proved);
+  CAF_CHECK(x.dialing.channel->peer().authenticated);
   CAF_CHECK_EQUAL(x.dialing.channel->peer().node, raft_id{2});
   x.dialing.say("good day");
   x.accepting.say("to you too");
@@ -83,8 +83,8 @@ CAF_TEST(two nodes with certificates learn the id of each other) {
 CAF_TEST(the peer is unknown before the connection is open) {
   auto x = pair();
   x.start();
-  CAF_CHECK(!x.dialing.channel->peer().proved);
-  CAF_CHECK(!x.accepting.channel->peer().proved);
+  CAF_CHECK(!x.dialing.channel->peer().authenticated);
+  CAF_CHECK(!x.accepting.channel->peer().authenticated);
   CAF_CHECK(x.dialing.channel->binding().empty());
   x.dialing.say("too early");
   CAF_CHECK(contains(x.dialing.error, "before the connection is open"));
@@ -99,46 +99,46 @@ CAF_TEST(only both ends know the same binding) {
   CAF_CHECK_NOT_EQUAL(x.dialing.channel->binding(), y.dialing.channel->binding());
 }
 
-CAF_TEST(what is protected is described) {
+CAF_TEST(a channel describes its protection) {
   auto from = load(dialing, settings_of(dialing, "dialing"));
-  CAF_CHECK(contains(from->describe(), "TLS 1.3 with certificates of both sides, signed by an authority of "));
+  CAF_CHECK(contains(from->describe(), "TLS 1.3 with certificates of both sides, signed by a CA in "));
   CAF_CHECK_EQUAL(from->own_name().node, raft_id{1});
   CAF_CHECK_EQUAL(from->warning(), "");
 }
 
 // -- validity ---------------------------------------------------------------------------------------------------------
 
-CAF_TEST(a server with an expired certificate is refused) {
+CAF_TEST(a server with an expired certificate is rejected) {
   accepting.request.begin = -48h;
   accepting.request.end = -1h;
-  CAF_CHECK(dialing_refuses("has expired"));
+  CAF_CHECK(dialing_rejects("has expired"));
 }
 
-CAF_TEST(a node that dials with an expired certificate is refused) {
+CAF_TEST(a node that dials with an expired certificate is rejected) {
   dialing.request.begin = -48h;
   dialing.request.end = -1h;
-  CAF_CHECK(accepting_refuses("\"CN=node 1\" has expired"));
+  CAF_CHECK(accepting_rejects("\"CN=node 1\" has expired"));
 }
 
-CAF_TEST(a certificate that does not hold yet is refused on either side) {
+CAF_TEST(a certificate that is not valid yet is rejected on either side) {
   accepting.request.begin = 1h;
-  CAF_CHECK(dialing_refuses("is not valid before"));
+  CAF_CHECK(dialing_rejects("is not valid before"));
   accepting.request.begin = -1h;
   dialing.request.begin = 1h;
-  CAF_CHECK(accepting_refuses("is not valid before"));
+  CAF_CHECK(accepting_rejects("is not valid before"));
 }
 
-CAF_TEST(certificates of an expired authority are refused) {
+CAF_TEST(certificates of an expired CA are rejected) {
   certificate_request old;
   old.authority = true;
   old.names.clear();
   old.begin = -48h;
   old.end = -1h;
   authority = issue(old);
-  CAF_CHECK(dialing_refuses("has expired"));
+  CAF_CHECK(dialing_rejects("has expired"));
 }
 
-CAF_TEST(a certificate that ends soon or has ended is warned of) {
+CAF_TEST(an expiring or expired certificate causes a warning) {
   dialing.request.end = 24h * 13;
   CAF_CHECK(contains(load(dialing, settings_of(dialing, "dialing"))->warning(), "expires soon"));
   dialing.request.begin = -48h;
@@ -150,17 +150,17 @@ CAF_TEST(a certificate that ends soon or has ended is warned of) {
 
 // -- chain and host ---------------------------------------------------------------------------------------------------
 
-CAF_TEST(a certificate of another authority is refused on either side) {
+CAF_TEST(a certificate of another CA is rejected on either side) {
   accepting.signed_by = &other_authority;
-  CAF_CHECK(dialing_refuses("is not accepted"));
+  CAF_CHECK(dialing_rejects("is not accepted"));
   accepting.signed_by = nullptr;
   dialing.signed_by = &other_authority;
-  CAF_CHECK(accepting_refuses("is not accepted"));
+  CAF_CHECK(accepting_rejects("is not accepted"));
 }
 
-CAF_TEST(a certificate that has signed itself is refused) {
+CAF_TEST(a self signed certificate is rejected) {
   dialing.signs_itself = true;
-  CAF_CHECK(accepting_refuses("is not accepted"));
+  CAF_CHECK(accepting_rejects("is not accepted"));
 }
 
 CAF_TEST(a node cannot vouch for others with its own certificate) {
@@ -174,7 +174,7 @@ CAF_TEST(a node cannot vouch for others with its own certificate) {
   CAF_CHECK(contains(x.accepting.error, "is not accepted"));
 }
 
-CAF_TEST(a chain through an authority between is followed) {
+CAF_TEST(a chain through an intermediate CA is followed) {
   certificate_request between;
   between.subject = "between";
   between.authority = true;
@@ -191,7 +191,7 @@ CAF_TEST(a chain through an authority between is followed) {
   CAF_CHECK(together.open());
 }
 
-CAF_TEST(a chain of nine certificates is refused and one of eight is followed) {
+CAF_TEST(a chain of nine certificates is rejected and one of eight is followed) {
   auto to = load(accepting, settings_of(accepting, "accepting"));
   for (auto steps : {8, 7}) {
     certificate_request between;
@@ -216,9 +216,9 @@ CAF_TEST(a chain of nine certificates is refused and one of eight is followed) {
   }
 }
 
-CAF_TEST(a server with a certificate for another address is refused) {
+CAF_TEST(a server with a certificate for another address is rejected) {
   accepting.request.names = {"IP:127.0.0.2", "DNS:127.0.0.1", "URI:kommander:node:2"};
-  CAF_CHECK(dialing_refuses("is not accepted: IP address mismatch"));
+  CAF_CHECK(dialing_rejects("is not accepted: IP address mismatch"));
 }
 
 CAF_TEST(a server is found by its name and not by the subject of its certificate) {
@@ -242,21 +242,21 @@ CAF_TEST(a server is found by its name and not by the subject of its certificate
   CAF_CHECK(contains(with_host(std::string{"a.example\0.evil", 15}), "no name to check"));
 }
 
-CAF_TEST(a certificate for other purposes is refused) {
+CAF_TEST(a certificate for other purposes is rejected) {
   accepting.request.usage = "clientAuth";
-  CAF_CHECK(dialing_refuses("is not accepted"));
+  CAF_CHECK(dialing_rejects("is not accepted"));
   accepting.request.usage = "";
   dialing.request.usage = "serverAuth";
-  CAF_CHECK(accepting_refuses("is not accepted"));
+  CAF_CHECK(accepting_rejects("is not accepted"));
   dialing.request.usage = "serverAuth,clientAuth";
   CAF_CHECK(opens());
 }
 
 // -- names ------------------------------------------------------------------------------------------------------------
 
-CAF_TEST(another node than the one that was dialed is refused) {
+CAF_TEST(another node than the one that was dialed is rejected) {
   accepting.request = node_request(3);
-  CAF_CHECK(dialing_refuses("belongs to node 3, but node 2 was dialed"));
+  CAF_CHECK(dialing_rejects("belongs to node 3, but node 2 was dialed"));
 }
 
 CAF_TEST(any node is accepted if it is dialed without an id) {
@@ -266,27 +266,27 @@ CAF_TEST(any node is accepted if it is dialed without an id) {
   CAF_CHECK_EQUAL(x.dialing.channel->peer().node, raft_id{2});
 }
 
-CAF_TEST(a certificate that names no node is refused on either side) {
+CAF_TEST(a certificate that names no node is rejected on either side) {
   auto both = settings_of(dialing, "named");
   dialing.settings = settings_of(dialing, "dialing", issue(certificate_request{}, &authority));
-  CAF_CHECK(contains(refusal_of(dialing, dialing.settings), "names no node"));
+  CAF_CHECK(contains(rejection_of(dialing, dialing.settings), "names no node"));
   // Other programs may not check their own certificate.
-  tls_party stranger = dialing;
-  stranger.demands = false;
-  auto from = load(stranger, settings_of(stranger, "dialing", issue(certificate_request{}, &authority)));
+  tls_party foreign_peer = dialing;
+  foreign_peer.demands = false;
+  auto from = load(foreign_peer, settings_of(foreign_peer, "dialing", issue(certificate_request{}, &authority)));
   auto to = load(accepting, settings_of(accepting, "accepting"));
   auto x = pair(*from, *to);
   CAF_CHECK(!x.open());
   CAF_CHECK(contains(x.accepting.error, "names no node"));
   auto node = load(dialing, both);
-  stranger.settings = {};
-  auto server = load(stranger, settings_of(stranger, "server", issue(certificate_request{}, &authority)));
+  foreign_peer.settings = {};
+  auto server = load(foreign_peer, settings_of(foreign_peer, "server", issue(certificate_request{}, &authority)));
   auto y = pair(*node, *server);
   CAF_CHECK(!y.open());
   CAF_CHECK(contains(y.dialing.error, "names no node"));
 }
 
-CAF_TEST(names that are not exactly ours are refused) {
+CAF_TEST(names that are not exactly ours are rejected) {
   for (const auto* bad :
        {"kommander:node:0", "kommander:node:01", "kommander:node:", "kommander:node:-1", "kommander:node:1%20",
         "kommander:node:18446744073709551616", "kommander:node:1x", "kommander:clients",
@@ -313,7 +313,7 @@ CAF_TEST(a certificate has the name of a node) {
   CAF_CHECK_EQUAL(name->label, "ledger-2.example");
 }
 
-CAF_TEST(a certificate with two node names is refused) {
+CAF_TEST(a certificate with two node names is rejected) {
   for (const auto* second : {"URI:kommander:node:1", "URI:kommander:node:2", "URI:kommander:client"}) {
     auto request = node_request(1);
     request.names.push_back(second);
@@ -322,7 +322,7 @@ CAF_TEST(a certificate with two node names is refused) {
   }
 }
 
-CAF_TEST(only what is a URI names a node) {
+CAF_TEST(only a URI can name a node) {
   auto request = node_request(1);
   request.subject = "kommander:node:5";
   request.names = {"DNS:kommander:node:6", "email:kommander:node:7", "URI:https://example/kommander:node:8"};
@@ -334,19 +334,19 @@ CAF_TEST(only what is a URI names a node) {
 
 CAF_TEST(clients are let in only where they are expected and never dialed) {
   dialing.request.names = {"URI:kommander:client"};
-  CAF_CHECK(accepting_refuses("belongs to a client"));
+  CAF_CHECK(accepting_rejects("belongs to a client"));
   accepting.admits_clients = true;
   auto x = pair();
   CAF_REQUIRE(x.open());
   CAF_CHECK(x.accepting.channel->peer().client);
   CAF_CHECK(!x.accepting.channel->peer().node);
   accepting.request.names.back() = "URI:kommander:client";
-  CAF_CHECK(dialing_refuses("a server uses it"));
+  CAF_CHECK(dialing_rejects("a server uses it"));
 }
 
 // -- certificates of one side ---------------------------------------------------------------------------------------
 
-CAF_TEST(a peer without a certificate is refused where one is required) {
+CAF_TEST(a peer without a certificate is rejected where one is required) {
   dialing.demands = false;
   auto without = settings_of(dialing, "dialing");
   without.certificate_file.clear();
@@ -366,8 +366,8 @@ CAF_TEST(with the certificate of the server only the client stays unknown) {
   auto from = load(dialing, without);
   auto x = pair(*from, *load(accepting, settings_of(accepting, "accepting")));
   CAF_REQUIRE(x.open());
-  CAF_CHECK(!x.accepting.channel->peer().proved);
-  CAF_CHECK(x.dialing.channel->peer().proved);
+  CAF_CHECK(!x.accepting.channel->peer().authenticated);
+  CAF_CHECK(x.dialing.channel->peer().authenticated);
   CAF_CHECK(!x.dialing.channel->peer().node);
   // A certificate that names a node must still be the right one.
   accepting.request = node_request(3);
@@ -389,17 +389,17 @@ CAF_TEST(insecure validation accepts any server and proves nothing) {
   accepting.request.names = {"URI:kommander:node:9"};
   auto x = pair();
   CAF_REQUIRE(x.open());
-  CAF_CHECK(!x.dialing.channel->peer().proved);
+  CAF_CHECK(!x.dialing.channel->peer().authenticated);
   CAF_CHECK(!x.dialing.channel->peer().node);
-  CAF_CHECK(!x.accepting.channel->peer().proved);
+  CAF_CHECK(!x.accepting.channel->peer().authenticated);
 }
 
 CAF_TEST(insecure validation never goes with mutual TLS) {
   auto settings = settings_of(dialing, "dialing");
   settings.allow_insecure_certificate_validation = true;
-  CAF_CHECK(contains(refusal_of(dialing, settings), "allow_insecure_certificate_validation"));
+  CAF_CHECK(contains(rejection_of(dialing, settings), "allow_insecure_certificate_validation"));
   dialing.demands = false; // as a client of a cluster might try
-  CAF_CHECK(contains(refusal_of(dialing, settings), "allow_insecure_certificate_validation"));
+  CAF_CHECK(contains(rejection_of(dialing, settings), "allow_insecure_certificate_validation"));
 }
 
 // -- pins -------------------------------------------------------------------------------------------------------------
@@ -440,17 +440,17 @@ CAF_TEST(pins are read in any usual form) {
   CAF_CHECK(pinned_pair(blanks).open());
 }
 
-CAF_TEST(a certificate that is not pinned is refused although an authority has signed it) {
+CAF_TEST(a certificate that is not pinned is rejected although a CA has signed it) {
   dialing.settings.pinned_certificates = {issue(node_request(2), &authority).pin()};
-  CAF_CHECK(dialing_refuses("not a pinned one"));
+  CAF_CHECK(dialing_rejects("not a pinned one"));
 }
 
-CAF_TEST(pins instead of an authority also limit the dialing nodes) {
+CAF_TEST(pins instead of a CA also limit the dialing nodes) {
   accepting.settings.pinned_certificates = {issue(node_request(1), &authority).pin()};
-  CAF_CHECK(accepting_refuses("not a pinned one"));
+  CAF_CHECK(accepting_rejects("not a pinned one"));
 }
 
-CAF_TEST(a pinned certificate is refused when it has expired or does not hold yet) {
+CAF_TEST(a pinned certificate is rejected when it has expired or is not valid yet) {
   accepting.request.begin = -2h;
   accepting.request.end = -1h;
   auto x = pinned_pair(as_it_is);
@@ -470,13 +470,13 @@ CAF_TEST(a pinned certificate must name the right node) {
   CAF_CHECK(contains(x.dialing.error, "node 2 was dialed"));
 }
 
-CAF_TEST(a pin that is none is an error that names it) {
+CAF_TEST(an invalid pin is an error that names it) {
   auto good = issue(node_request(1)).pin();
   for (const auto& bad : {std::string{}, std::string{"12:34"}, good + "0", good.substr(1), good + ":00", "sha1:" + good,
                           std::string(64, 'g')}) {
     auto settings = settings_of(dialing, "dialing");
     settings.pinned_certificates = {good, bad};
-    auto why = refusal_of(dialing, settings);
+    auto why = rejection_of(dialing, settings);
     CAF_CHECK(contains(why, "pinned_certificates: \"" + bad.substr(0, 64)));
     CAF_CHECK(contains(why, "64 hexadecimal digits"));
   }

@@ -181,7 +181,7 @@ CAF_TEST(a changed byte anywhere in the handshake opens nothing) {
   CAF_CHECK(size > 1000u);
 }
 
-CAF_TEST(a changed byte anywhere in a record is refused and nothing of it comes through) {
+CAF_TEST(a changed byte anywhere in a record is rejected and nothing of it comes through) {
   const std::string text = "a text of some length, so that there is something to change";
   auto from = load(dialing, settings_of(dialing, "dialing"));
   auto to = load(accepting, settings_of(accepting, "accepting"));
@@ -193,14 +193,14 @@ CAF_TEST(a changed byte anywhere in a record is refused and nothing of it comes 
     size = x.dialing.out.size();
     x.dialing.out[at] = static_cast<char>(x.dialing.out[at] ^ (1 << (at % 8)));
     x.run();
-    auto refused = !x.accepting.error.empty() && !x.accepting.channel->is_open();
+    auto rejected = !x.accepting.error.empty() && !x.accepting.channel->is_open();
     auto longer = at == 3 || at == 4; // a longer length: the receiver may wait for the record
-    CAF_CHECK(refused || longer);
+    CAF_CHECK(rejected || longer);
     CAF_CHECK_EQUAL(text_of(x.accepting.plain), "");
   }
 }
 
-CAF_TEST(records that come twice or in another order are refused) {
+CAF_TEST(records that come twice or in another order are rejected) {
   auto spoil = [this](auto change) {
     auto x = pair();
     CAF_REQUIRE(x.open());
@@ -223,7 +223,7 @@ CAF_TEST(records that come twice or in another order are refused) {
   CAF_CHECK(spoil([&](auto, auto b) { return b; }) == std::pair(std::string{}, true));
 }
 
-CAF_TEST(records of one side sent back to it are refused) {
+CAF_TEST(records of one side sent back to it are rejected) {
   auto x = pair();
   CAF_REQUIRE(x.open());
   x.dialing.say("to the other one");
@@ -256,7 +256,7 @@ CAF_TEST(a recorded session cannot be played back) {
   CAF_CHECK(!again->is_open());
 }
 
-CAF_TEST(a cut stream gives whole records only) {
+CAF_TEST(a truncated stream yields only whole records) {
   auto x = pair();
   CAF_REQUIRE(x.open());
   x.dialing.say(std::string(40'000, 'x'));
@@ -269,7 +269,7 @@ CAF_TEST(a cut stream gives whole records only) {
   CAF_CHECK(x.accepting.channel->is_open());
 }
 
-CAF_TEST(other protocols are refused at once) {
+CAF_TEST(other protocols are rejected at once) {
   for (const auto& text : {std::string(32, '\0'), std::string{"GET / HTTP/1.1\r\nHost: x\r\n\r\n"},
                            std::string{"SSH-2.0-OpenSSH\r\n"}, noise(100), std::string(100, '\xff')}) {
     auto x = accepting_end();
@@ -284,14 +284,14 @@ CAF_TEST(other protocols are refused at once) {
   }
 }
 
-CAF_TEST(a channel that has refused stays refused) {
+CAF_TEST(a failed channel stays failed) {
   auto x = pair();
   CAF_REQUIRE(x.open());
   x.dialing.out.assign(100, 'x');
   x.run();
   CAF_CHECK(!x.accepting.error.empty());
   CAF_CHECK(!x.accepting.channel->is_open());
-  CAF_CHECK(!x.accepting.channel->peer().proved);
+  CAF_CHECK(!x.accepting.channel->peer().authenticated);
   x.dialing.say("still here");
   channel_bytes plain, out;
   CAF_CHECK(!x.accepting.channel->receive(x.dialing.out, plain, out));
@@ -299,7 +299,7 @@ CAF_TEST(a channel that has refused stays refused) {
   CAF_CHECK(plain.empty() && out.empty());
 }
 
-CAF_TEST(a length that cannot be is refused when it is announced) {
+CAF_TEST(an impossible length is rejected when it is announced) {
   auto x = pair();
   CAF_REQUIRE(x.open());
   auto header = record_header(0xffff);
@@ -308,7 +308,7 @@ CAF_TEST(a length that cannot be is refused when it is announced) {
   CAF_CHECK(contains(x.accepting.error, "length too long"));
 }
 
-CAF_TEST(a handshake message of sixteen megabytes is refused when it is announced) {
+CAF_TEST(a handshake message of sixteen megabytes is rejected when it is announced) {
   auto x = accepting_end();
   auto text = record_header(4) + std::string{"\x01\xff\xff\xff", 4};
   x.hear(text);
@@ -330,7 +330,7 @@ CAF_TEST(a handshake that does not end is cut off) {
   CAF_CHECK(sent < 70'000);
 }
 
-CAF_TEST(many megabytes in one go are refused before they are read) {
+CAF_TEST(many megabytes in one go are rejected before they are read) {
   auto x = accepting_end();
   std::string text;
   auto first = std::string{"\x01\x01\x86\xa0", 4};
@@ -342,7 +342,7 @@ CAF_TEST(many megabytes in one go are refused before they are read) {
   CAF_CHECK(contains(x.error, "exceeds 65536 bytes"));
 }
 
-CAF_TEST(a client that speaks TLS 1 point 2 at most is refused) {
+CAF_TEST(a client that speaks TLS 1 point 2 at most is rejected) {
   openssl_peer peer{false};
   SSL_CTX_set_max_proto_version(peer.context(), TLS1_2_VERSION);
   peer.open();
@@ -351,7 +351,7 @@ CAF_TEST(a client that speaks TLS 1 point 2 at most is refused) {
   CAF_CHECK(contains(x.error, "unsupported protocol"));
 }
 
-CAF_TEST(a server that speaks TLS 1 point 2 at most is refused) {
+CAF_TEST(a server that speaks TLS 1 point 2 at most is rejected) {
   openssl_peer peer{true};
   auto own = issue(node_request(2), &authority);
   SSL_CTX_use_certificate(peer.context(), own.certificate.get());
@@ -363,7 +363,7 @@ CAF_TEST(a server that speaks TLS 1 point 2 at most is refused) {
   CAF_CHECK(!x.error.empty() || !x.channel->is_open());
 }
 
-CAF_TEST(no tickets are given and no session is taken up again) {
+CAF_TEST(no session tickets are issued and no session is resumed) {
   auto own = issue(node_request(1), &authority);
   openssl_peer peer{false};
   SSL_CTX_use_certificate(peer.context(), own.certificate.get());
@@ -379,7 +379,7 @@ CAF_TEST(no tickets are given and no session is taken up again) {
   ERR_clear_error();
 }
 
-CAF_TEST(the errors of others in the thread are neither read nor left) {
+CAF_TEST(the OpenSSL error queue of the thread is neither misread nor left dirty) {
   auto x = pair();
   ERR_raise(ERR_LIB_USER, ERR_R_INTERNAL_ERROR);
   CAF_REQUIRE(x.open());

@@ -33,7 +33,7 @@ struct disk {
   std::uint64_t renewed_at = 0; ///< Value of `writes` at the last renewal.
   bool runs = false;
 
-  [[nodiscard]] node_card card() const {
+  [[nodiscard]] peer_identity identity() const {
     return {disk_owner, 1, starts.number, starts.values, starts.renewals};
   }
 };
@@ -47,11 +47,11 @@ public:
   member(const member&) = delete; // its recorder refers to it
   member& operator=(const member&) = delete;
 
-  /// Without the open write.
+  /// Without the pending write.
   void restart() {
     connected.reset();
     writing_.reset();
-    identity_ = std::make_unique<node_identity>(node_card{raft_id{1}, 1, 1, {1}},
+    identity_ = std::make_unique<node_identity>(peer_identity{raft_id{1}, 1, 1, {1}},
                                                 has_record_ ? *parse_known_starts(record_) : known_starts{});
     identity_->set_recorder([this](std::string value) { writing_ = std::move(value); });
   }
@@ -65,11 +65,11 @@ public:
   }
 
   bool accepts(const disk& peer) {
-    return identity_->objection(peer.card(), somewhere, nullptr).empty();
+    return identity_->check_peer(peer.identity(), somewhere, nullptr).empty();
   }
 
   void receive(const disk& peer) {
-    if (identity_->may_take_from(disk_owner))
+    if (identity_->accepts_messages_from(disk_owner))
       received = peer.writes;
   }
 
@@ -171,13 +171,13 @@ constexpr std::uint64_t seeds = 3000;
 
 } // namespace
 
-CAF_TEST(members never accept an old copy of a disk whatever restarts) {
+CAF_TEST(members never accept a stale copy of a disk whatever restarts) {
   for (std::uint64_t seed = 1; seed <= seeds; ++seed)
     if (auto missing = simulation{seed, true}.run(); missing > 0)
       CAF_ERROR("seed " << seed << ": a copy without the last " << missing << " writes was accepted");
 }
 
-CAF_TEST(members that forget the starts of their peers accept an old copy) {
+CAF_TEST(members that forget the starts of their peers accept a stale copy) {
   auto finds = [](std::uint64_t seed) { return simulation{seed, false}.run() > 0; };
   std::uint64_t seed = 1;
   while (seed <= seeds && !finds(seed))

@@ -17,7 +17,7 @@ partition_info active(partition_id id, std::uint64_t created) {
 
 } // namespace
 
-CAF_TEST(a record is read as it was written and a damaged one is refused) {
+CAF_TEST(a record is read as it was written and a damaged one is rejected) {
   hosted_record x{map_version{300}, {}};
   auto routed = active(partition_id{7}, 44);
   routed.routed = true;
@@ -27,11 +27,11 @@ CAF_TEST(a record is read as it was written and a damaged one is refused) {
   auto born = active(partition_id{1000}, 299);
   born.created_by_split = true;
   auto gone = active(partition_id{1001}, 299);
-  x.partitions.emplace(routed.id, hosted_partition{birth_of(routed)});
-  x.partitions.emplace(born.id, hosted_partition{birth_of(born), true});
-  x.partitions.emplace(gone.id,
-                       hosted_partition{birth_of(gone), false, true, hard_state{raft_term{300}, raft_id{77}, true}});
-  CAF_CHECK(x.partitions.at(routed.id).birth.current == generation{1});
+  x.partitions.emplace(routed.id, hosted_partition{initial_info_of(routed)});
+  x.partitions.emplace(born.id, hosted_partition{initial_info_of(born), true});
+  x.partitions.emplace(
+    gone.id, hosted_partition{initial_info_of(gone), false, true, hard_state{raft_term{300}, raft_id{77}, true}});
+  CAF_CHECK(x.partitions.at(routed.id).initial.current == generation{1});
   auto written = encode(x);
   auto read = decode_hosted_record(written);
   CAF_REQUIRE(read.has_value());
@@ -44,8 +44,8 @@ CAF_TEST(a record is read as it was written and a damaged one is refused) {
   CAF_CHECK(!decode_hosted_record(written));
 }
 
-CAF_TEST(a partition that is away without its votes is refused) {
-  const auto birth = birth_of(active(partition_id{7}, 1));
+CAF_TEST(a partition that is away without its votes is rejected) {
+  const auto birth = initial_info_of(active(partition_id{7}, 1));
   const hosted_record x{map_version{3}, {{birth.id, {birth, false, true}}}};
   CAF_CHECK(!decode_hosted_record(encode(x)));
 }

@@ -52,7 +52,7 @@ std::shared_ptr<const partition_map> make_map(std::uint64_t version, std::vector
   return x;
 }
 
-/// A node with a core and a disk. It carries out all orders immediately, and can crash after a number of steps.
+/// A node with a core and a disk. It carries out all actions immediately, and can crash after a number of steps.
 class node {
 public:
   std::set<partition_id> runs;
@@ -65,36 +65,36 @@ public:
     core_ = hosting_core{*decode_hosted_record(encode(disk)), self};
     runs.clear();
     for (const auto& [id, x] : disk.partitions)
-      if (!x.ending && !x.away)
+      if (!x.dropping && !x.moved_away)
         run(id);
   }
 
   /// Returns false if the node has crashed before the last step.
-  bool follow(const std::shared_ptr<const partition_map>& map, std::size_t steps_max = 1000) {
-    core_.follow(map);
+  bool apply_roster(const std::shared_ptr<const partition_map>& map, std::size_t steps_max = 1000) {
+    core_.apply_map(map);
     return work(steps_max);
   }
 
   bool work(std::size_t steps_max) {
     for (;;) {
-      auto x = core_.take_orders();
+      auto x = core_.take_actions();
       if (!x.record && x.stop.empty() && x.recover.empty() && x.load_votes.empty() && x.drop.empty())
         return true;
       if (x.record) {
         if (steps_max-- == 0)
           return false;
         disk = *x.record;
-        core_.recorded(true);
+        core_.on_recorded(true);
       }
       for (auto id : x.stop) {
         runs.erase(id);
-        core_.ended(id);
+        core_.on_stopped(id);
       }
       for (auto id : x.recover) {
         if (steps_max-- == 0)
           return false;
         run(id);
-        core_.started(id);
+        core_.on_started(id);
       }
       for (auto id : x.load_votes) {
         if (steps_max-- == 0)
@@ -109,7 +109,7 @@ public:
         dropped_.insert(id);
         if (steps_max-- == 0)
           return false;
-        core_.dropped(id);
+        core_.on_dropped(id);
       }
     }
   }
@@ -120,12 +120,12 @@ public:
 
 private:
   void run(partition_id id) {
-    auto kept = disk.partitions.at(id).kept;
-    if (dropped_.contains(id) && !kept)
+    auto saved_vote = disk.partitions.at(id).saved_vote;
+    if (dropped_.contains(id) && !saved_vote)
       forgetful.insert(id);
     dropped_.erase(id);
-    if (!logs.contains(id) && kept)
-      promised[id] = *kept;
+    if (!logs.contains(id) && saved_vote)
+      promised[id] = *saved_vote;
     runs.insert(id);
     logs.insert(id);
   }
@@ -138,119 +138,119 @@ private:
 
 CAF_TEST(a partition is recorded before its log is read) {
   hosting_core core;
-  CAF_CHECK(core.follow(make_map(1, {active(p1), active(p2)})));
-  auto x = core.take_orders();
+  CAF_CHECK(core.apply_map(make_map(1, {active(p1), active(p2)})));
+  auto x = core.take_actions();
   CAF_REQUIRE(x.record.has_value());
   CAF_CHECK_EQUAL(x.record->partitions.size(), 2u);
-  CAF_CHECK(x.record->seen == map_version{1});
+  CAF_CHECK(x.record->last_map == map_version{1});
   CAF_CHECK(x.recover.empty());
-  CAF_CHECK(core.take_orders().recover.empty());
-  core.recorded(true);
-  CAF_CHECK(core.take_orders().recover == (ids{p1, p2}));
-  CAF_CHECK(core.wants(p1));
+  CAF_CHECK(core.take_actions().recover.empty());
+  core.on_recorded(true);
+  CAF_CHECK(core.take_actions().recover == (ids{p1, p2}));
+  CAF_CHECK(core.should_host(p1));
 }
 
 CAF_TEST(an old map is ignored) {
   hosting_core core{{map_version{5}, {}}};
-  CAF_CHECK(!core.follow(make_map(0, {})));
-  CAF_CHECK(!core.follow(make_map(4, {active(p1)})));
+  CAF_CHECK(!core.apply_map(make_map(0, {})));
+  CAF_CHECK(!core.apply_map(make_map(4, {active(p1)})));
   CAF_CHECK(core.map() == nullptr);
-  CAF_CHECK(core.follow(make_map(5, {active(p1)})));
-  CAF_CHECK(!core.follow(make_map(5, {active(p1), active(p2)})));
-  CAF_CHECK(core.follow(make_map(6, {active(p1)})));
+  CAF_CHECK(core.apply_map(make_map(5, {active(p1)})));
+  CAF_CHECK(!core.apply_map(make_map(5, {active(p1), active(p2)})));
+  CAF_CHECK(core.apply_map(make_map(6, {active(p1)})));
   CAF_CHECK(core.find(p2) == nullptr);
 }
 
 CAF_TEST(changes are collected while a record is being stored) {
   hosting_core core;
-  core.follow(make_map(1, {active(p1)}));
-  CAF_REQUIRE(core.take_orders().record.has_value());
-  core.follow(make_map(2, {active(p1), active(p2, 2)}));
-  core.follow(make_map(3, {active(p1), active(p2, 2), active(p3, 3)}));
-  CAF_CHECK(!core.take_orders().record);
-  core.recorded(true);
-  auto x = core.take_orders();
+  core.apply_map(make_map(1, {active(p1)}));
+  CAF_REQUIRE(core.take_actions().record.has_value());
+  core.apply_map(make_map(2, {active(p1), active(p2, 2)}));
+  core.apply_map(make_map(3, {active(p1), active(p2, 2), active(p3, 3)}));
+  CAF_CHECK(!core.take_actions().record);
+  core.on_recorded(true);
+  auto x = core.take_actions();
   CAF_CHECK(x.recover == ids{p1}); // the others are not recorded yet
   CAF_REQUIRE(x.record.has_value());
   CAF_CHECK_EQUAL(x.record->partitions.size(), 3u);
-  core.recorded(true);
-  CAF_CHECK(core.take_orders().recover == (ids{p2, p3}));
+  core.on_recorded(true);
+  CAF_CHECK(core.take_actions().recover == (ids{p2, p3}));
 }
 
 CAF_TEST(a map that changes no partition is not recorded) {
   hosting_core core;
-  core.follow(make_map(1, {active(p1)}));
-  core.take_orders();
-  core.recorded(true);
-  core.take_orders();
-  core.started(p1);
-  CAF_CHECK(core.follow(make_map(2, {active(p1)})));
-  CAF_CHECK(!core.take_orders().record);
+  core.apply_map(make_map(1, {active(p1)}));
+  core.take_actions();
+  core.on_recorded(true);
+  core.take_actions();
+  core.on_started(p1);
+  CAF_CHECK(core.apply_map(make_map(2, {active(p1)})));
+  CAF_CHECK(!core.take_actions().record);
 }
 
 CAF_TEST(the log of a removed partition is dropped after its end and its record) {
   for (auto recorded_first : {false, true}) {
     hosting_core core{{map_version{1}, {{p1, {active(p1)}}}}};
-    core.follow(make_map(2, {removed(p1)}));
-    auto x = core.take_orders();
+    core.apply_map(make_map(2, {removed(p1)}));
+    auto x = core.take_actions();
     CAF_CHECK(x.stop == ids{p1});
     CAF_REQUIRE(x.record.has_value());
-    CAF_CHECK(x.record->partitions.at(p1).ending);
-    CAF_CHECK(!core.wants(p1));
+    CAF_CHECK(x.record->partitions.at(p1).dropping);
+    CAF_CHECK(!core.should_host(p1));
     if (recorded_first)
-      core.recorded(true);
+      core.on_recorded(true);
     else
-      core.ended(p1);
-    CAF_CHECK(core.take_orders().drop.empty());
+      core.on_stopped(p1);
+    CAF_CHECK(core.take_actions().drop.empty());
     if (recorded_first)
-      core.ended(p1);
+      core.on_stopped(p1);
     else
-      core.recorded(true);
-    CAF_CHECK(core.take_orders().drop == ids{p1});
-    core.dropped(p1);
-    auto last = core.take_orders();
+      core.on_recorded(true);
+    CAF_CHECK(core.take_actions().drop == ids{p1});
+    core.on_dropped(p1);
+    auto last = core.take_actions();
     CAF_REQUIRE(last.record.has_value());
     CAF_CHECK(last.record->partitions.empty());
-    CAF_CHECK(last.record->seen == map_version{2});
+    CAF_CHECK(last.record->last_map == map_version{2});
   }
 }
 
 CAF_TEST(a partition that is removed before it has started is not started) {
   hosting_core core;
-  core.follow(make_map(1, {active(p1), active(p2)}));
-  core.take_orders();
-  core.follow(make_map(2, {removed(p1), active(p2)})); // while it is being recorded
-  core.recorded(true);
-  auto x = core.take_orders();
+  core.apply_map(make_map(1, {active(p1), active(p2)}));
+  core.take_actions();
+  core.apply_map(make_map(2, {removed(p1), active(p2)})); // while it is being recorded
+  core.on_recorded(true);
+  auto x = core.take_actions();
   CAF_CHECK(x.recover == ids{p2});
   CAF_CHECK(x.drop.empty());
-  core.follow(make_map(3, {removed(p1), removed(p2)})); // while its log is being read
-  core.recorded(true);
-  CAF_CHECK(core.take_orders().drop == ids{p1});
-  CAF_CHECK(!core.wants(p2));
-  core.recorded(true);
-  CAF_CHECK(core.take_orders().drop.empty());
-  core.ended(p2);
-  CAF_CHECK(core.take_orders().drop == ids{p2});
+  core.apply_map(make_map(3, {removed(p1), removed(p2)})); // while its log is being read
+  core.on_recorded(true);
+  CAF_CHECK(core.take_actions().drop == ids{p1});
+  CAF_CHECK(!core.should_host(p2));
+  core.on_recorded(true);
+  CAF_CHECK(core.take_actions().drop.empty());
+  core.on_stopped(p2);
+  CAF_CHECK(core.take_actions().drop == ids{p2});
 }
 
 CAF_TEST(the log of a failed partition is dropped after its removal) {
   hosting_core core{{map_version{1}, {{p1, {active(p1)}}}}};
-  core.ended(p1);
-  CAF_CHECK(core.take_orders().drop.empty());
-  core.follow(make_map(2, {removed(p1)}));
-  auto x = core.take_orders();
+  core.on_stopped(p1);
+  CAF_CHECK(core.take_actions().drop.empty());
+  core.apply_map(make_map(2, {removed(p1)}));
+  auto x = core.take_actions();
   CAF_CHECK(x.stop.empty());
   CAF_CHECK(x.drop.empty());
-  core.recorded(true);
-  CAF_CHECK(core.take_orders().drop == ids{p1});
+  core.on_recorded(true);
+  CAF_CHECK(core.take_actions().drop == ids{p1});
 }
 
 CAF_TEST(a partition that was removed while the node was down is dropped after the restart) {
   hosting_core core{{map_version{1}, {{p1, {active(p1), true}}, {p2, {active(p2)}}}}};
-  CAF_CHECK(core.take_orders().load_votes == ids{p1}); // it may be removed or on other nodes
-  core.follow(make_map(9, {removed(p1), removed(p2), removed(p3, 4)}));
-  auto x = core.take_orders();
+  CAF_CHECK(core.take_actions().load_votes == ids{p1}); // it may be removed or on other nodes
+  core.apply_map(make_map(9, {removed(p1), removed(p2), removed(p3, 4)}));
+  auto x = core.take_actions();
   CAF_CHECK(x.stop == ids{p2});
   CAF_CHECK(x.recover.empty());
   CAF_CHECK(core.find(p3) == nullptr);
@@ -273,18 +273,18 @@ CAF_TEST(a partition that the map has forgotten is dropped with its record) {
 
 CAF_TEST(no partition starts without a stored record) {
   hosting_core core{{map_version{1}, {{p1, {active(p1)}}}}};
-  core.follow(make_map(2, {active(p1), active(p2, 2)}));
-  core.take_orders();
-  core.recorded(false);
-  auto x = core.take_orders();
-  CAF_CHECK(x.given_up == ids{p2});
+  core.apply_map(make_map(2, {active(p1), active(p2, 2)}));
+  core.take_actions();
+  core.on_recorded(false);
+  auto x = core.take_actions();
+  CAF_CHECK(x.failed_starts == ids{p2});
   CAF_CHECK(!x.record && x.recover.empty());
-  core.follow(make_map(3, {removed(p1), active(p2, 2), active(p3, 3)}));
-  x = core.take_orders();
-  CAF_CHECK(x.given_up == ids{p3});
+  core.apply_map(make_map(3, {removed(p1), active(p2, 2), active(p3, 3)}));
+  x = core.take_actions();
+  CAF_CHECK(x.failed_starts == ids{p3});
   CAF_CHECK(x.stop == ids{p1});
-  core.ended(p1);
-  CAF_CHECK(core.take_orders().drop.empty()); // otherwise a restart would start it without its log
+  core.on_stopped(p1);
+  CAF_CHECK(core.take_actions().drop.empty()); // otherwise a restart would start it without its log
 }
 
 CAF_TEST(the next start repairs a crash between any two steps) {
@@ -317,13 +317,13 @@ CAF_TEST(the next start repairs a crash between any two steps) {
 
 CAF_TEST(a partition on other nodes does not run) {
   hosting_core core{{}, self};
-  core.follow(make_map(1, {placed(p1, elsewhere), placed(p2, here)}));
+  core.apply_map(make_map(1, {placed(p1, elsewhere), placed(p2, here)}));
   CAF_CHECK(core.find(p1) == nullptr);
-  CAF_CHECK(core.wants(p2));
+  CAF_CHECK(core.should_host(p2));
   auto on_the_way = placed(p3, elsewhere, 2);
   on_the_way.placement.former = here;
-  core.follow(make_map(2, {placed(p1, elsewhere), placed(p2, here), on_the_way}));
-  CAF_CHECK(core.wants(p3));
+  core.apply_map(make_map(2, {placed(p1, elsewhere), placed(p2, here), on_the_way}));
+  CAF_CHECK(core.should_host(p3));
 }
 
 CAF_TEST(the votes are stored before the log is dropped) {
@@ -334,8 +334,8 @@ CAF_TEST(the votes are stored before the log is dropped) {
   CAF_CHECK(x.follow(make_map(2, {placed(p1, elsewhere, 2)})));
   CAF_CHECK(x.runs.empty() && x.logs.empty());
   const auto& record = x.disk.partitions.at(p1);
-  CAF_CHECK(record.away && !record.ending);
-  CAF_CHECK(record.kept == (hard_state{raft_term{7}, raft_id{2}}));
+  CAF_CHECK(record.moved_away && !record.dropping);
+  CAF_CHECK(record.saved_vote == (hard_state{raft_term{7}, raft_id{2}}));
   CAF_CHECK(x.core().find(p1) == nullptr);
   CAF_CHECK(x.follow(make_map(3, {placed(p1, here, 3)})));
   CAF_CHECK(x.runs == std::set{p1});
@@ -344,65 +344,65 @@ CAF_TEST(the votes are stored before the log is dropped) {
 
 CAF_TEST(a partition that returns at once starts after its old log is dropped) {
   hosting_core core{{map_version{1}, {{p1, {active(p1)}}}}, self};
-  core.follow(make_map(2, {placed(p1, elsewhere, 2)}));
-  CAF_CHECK(core.take_orders().stop == ids{p1});
-  core.follow(make_map(3, {placed(p1, here, 3)}));
-  CAF_CHECK(core.take_orders().recover.empty());
-  core.ended(p1);
-  core.recorded(true);
-  CAF_CHECK(core.take_orders().load_votes == ids{p1});
+  core.apply_map(make_map(2, {placed(p1, elsewhere, 2)}));
+  CAF_CHECK(core.take_actions().stop == ids{p1});
+  core.apply_map(make_map(3, {placed(p1, here, 3)}));
+  CAF_CHECK(core.take_actions().recover.empty());
+  core.on_stopped(p1);
+  core.on_recorded(true);
+  CAF_CHECK(core.take_actions().load_votes == ids{p1});
   core.votes_loaded(p1, {raft_term{2}, {}});
-  CAF_CHECK(core.take_orders().record.has_value());
-  core.recorded(true);
-  CAF_CHECK(core.take_orders().drop == ids{p1});
-  core.dropped(p1);
-  auto last = core.take_orders();
+  CAF_CHECK(core.take_actions().record.has_value());
+  core.on_recorded(true);
+  CAF_CHECK(core.take_actions().drop == ids{p1});
+  core.on_dropped(p1);
+  auto last = core.take_actions();
   CAF_REQUIRE(last.record.has_value());
-  CAF_CHECK(last.record->partitions.at(p1).kept.has_value());
-  CAF_CHECK(!last.record->partitions.at(p1).away);
-  core.recorded(true);
-  CAF_CHECK(core.take_orders().recover == ids{p1});
+  CAF_CHECK(last.record->partitions.at(p1).saved_vote.has_value());
+  CAF_CHECK(!last.record->partitions.at(p1).moved_away);
+  core.on_recorded(true);
+  CAF_CHECK(core.take_actions().recover == ids{p1});
 }
 
 CAF_TEST(the stored votes of a returned partition hold until its log contains them) {
   hosted_partition away{active(p1)};
-  away.away = true;
-  away.kept = hard_state{raft_term{7}, raft_id{2}};
+  away.moved_away = true;
+  away.saved_vote = hard_state{raft_term{7}, raft_id{2}};
   hosting_core core{{map_version{1}, {{p1, away}}}, self};
-  core.follow(make_map(2, {placed(p1, here, 2)}));
-  core.take_orders();
-  core.recorded(true);
-  CAF_CHECK(core.take_orders().recover == ids{p1});
-  core.started(p1);
-  core.follow(make_map(3, {placed(p1, elsewhere, 3)}));
-  CAF_CHECK(core.take_orders().stop == ids{p1});
-  core.ended(p1);
-  core.recorded(true);
-  CAF_CHECK(core.take_orders().load_votes == ids{p1});
+  core.apply_map(make_map(2, {placed(p1, here, 2)}));
+  core.take_actions();
+  core.on_recorded(true);
+  CAF_CHECK(core.take_actions().recover == ids{p1});
+  core.on_started(p1);
+  core.apply_map(make_map(3, {placed(p1, elsewhere, 3)}));
+  CAF_CHECK(core.take_actions().stop == ids{p1});
+  core.on_stopped(p1);
+  core.on_recorded(true);
+  CAF_CHECK(core.take_actions().load_votes == ids{p1});
   core.votes_loaded(p1, {}); // the first write has not reached the disk
-  auto orders = core.take_orders();
-  CAF_REQUIRE(orders.record.has_value());
-  CAF_CHECK(orders.record->partitions.at(p1).kept == away.kept);
+  auto actions = core.take_actions();
+  CAF_REQUIRE(actions.record.has_value());
+  CAF_CHECK(actions.record->partitions.at(p1).saved_vote == away.saved_vote);
 }
 
 CAF_TEST(a log that follows a newer placement than the map is kept) {
   hosting_core core{{map_version{1}, {{p1, {active(p1)}}}}, self};
-  core.follow(make_map(2, {placed(p1, elsewhere, 2)}));
-  CAF_CHECK(core.take_orders().stop == ids{p1});
-  core.ended(p1);
-  core.recorded(true);
-  CAF_CHECK(core.take_orders().load_votes == ids{p1});
+  core.apply_map(make_map(2, {placed(p1, elsewhere, 2)}));
+  CAF_CHECK(core.take_actions().stop == ids{p1});
+  core.on_stopped(p1);
+  core.on_recorded(true);
+  CAF_CHECK(core.take_actions().load_votes == ids{p1});
   core.votes_loaded(p1, {raft_term{2}, {}}, map_version{4}); // the group already has the node back
-  core.take_orders();
-  core.recorded(true);
-  CAF_CHECK(core.take_orders().drop.empty());
+  core.take_actions();
+  core.on_recorded(true);
+  CAF_CHECK(core.take_actions().drop.empty());
   auto returns = core;
-  returns.follow(make_map(4, {placed(p1, here, 4)}));
-  CAF_CHECK(!returns.take_orders().record->partitions.at(p1).ending);
-  returns.recorded(true);
-  CAF_CHECK(returns.take_orders().recover == ids{p1});
-  core.follow(make_map(5, {placed(p1, elsewhere, 5)})); // or it has left again
-  CAF_CHECK(core.take_orders().drop == ids{p1});
+  returns.apply_map(make_map(4, {placed(p1, here, 4)}));
+  CAF_CHECK(!returns.take_actions().record->partitions.at(p1).dropping);
+  returns.on_recorded(true);
+  CAF_CHECK(returns.take_actions().recover == ids{p1});
+  core.apply_map(make_map(5, {placed(p1, elsewhere, 5)})); // or it has left again
+  CAF_CHECK(core.take_actions().drop == ids{p1});
 }
 
 CAF_TEST(a removed partition that was away leaves the record) {
@@ -440,8 +440,8 @@ CAF_TEST(a partition leaves and returns in spite of a crash between any two step
 
 CAF_TEST(a log with unreadable votes is kept) {
   hosting_core core{{map_version{1}, {{p1, {active(p1), true}}}}, self};
-  CAF_CHECK(core.take_orders().load_votes == ids{p1}); // the node does not call `votes_loaded` after a failure
-  core.follow(make_map(2, {placed(p1, here, 2)}));
-  auto x = core.take_orders();
+  CAF_CHECK(core.take_actions().load_votes == ids{p1}); // the node does not call `votes_loaded` after a failure
+  core.apply_map(make_map(2, {placed(p1, here, 2)}));
+  auto x = core.take_actions();
   CAF_CHECK(!x.record && x.recover.empty() && x.drop.empty());
 }

@@ -17,7 +17,7 @@ struct waiting : stage {
           [this](const wait_for_join&) { return waits.on_join(); });
   }
 
-  leader_waits waits{node, leaders, places, helpers.member};
+  leader_waits waits{node, leaders, locator, helpers.member};
 };
 
 } // namespace
@@ -28,12 +28,12 @@ CAF_TEST(a wait ends with a leader or with its timeout or with the node) {
   auto patient = x.ask(wait_for_leader{p, 0ms, 9s});
   auto demanding = x.ask(wait_for_leader{p, 5s, 9s});
   x.pass(1s);
-  x.run([&] { x.waits.answer_waits(); });
+  x.run([&] { x.waits.complete_waits(); });
   CAF_CHECK(brief->value()->code == status::proposal_timeout && !*patient);
   x.set_leader(p, n1);
-  x.run([&] { x.waits.answer_waits(); });
+  x.run([&] { x.waits.complete_waits(); });
   CAF_CHECK(patient->value()->leader.id == n1 && !*demanding);
-  x.run([&] { x.waits.end_all("over"); });
+  x.run([&] { x.waits.fail_all("over"); });
   CAF_CHECK(demanding->value()->code == status::stopping);
 }
 
@@ -42,7 +42,7 @@ CAF_TEST(a join before the cluster exists waits for the member actor until its t
   auto early = x.ask(wait_for_join{});
   x.pass(x.node.config.join_timeout);
   auto late = x.ask(wait_for_join{});
-  x.run([&] { x.waits.refuse_late_joins(); });
+  x.run([&] { x.waits.expire_joins(); });
   CAF_CHECK(early->value()->code == status::proposal_timeout && !*late);
   x.helpers.member = x.fake<member_actor>([](const await_voter&) {
     return membership_result{status::errored, {}, "from the member"};

@@ -2,7 +2,7 @@
 #define CAF_SUITE node_parts
 #include <caf/test/unit_test.hpp>
 
-#include "actors/node/own_record.hpp"
+#include "actors/node/node_metadata.hpp"
 #include "tests/unit/node/node_stage.hpp"
 
 using namespace node_test;
@@ -12,18 +12,18 @@ CAF_TEST(the log has ended when each of its writers and readers has) {
   x.host.on_down = [&](const caf::down_msg& down) { CAF_CHECK(x.logs.on_down(down.source)); };
   CAF_CHECK(!x.logs.on_down(x.host.address()));
   x.run([&] { shut_down(x.logs.writer_of(p)); });
-  CAF_CHECK(!x.logs.writer_of(p) && x.logs.reader_of(p) && !x.logs.have_ended());
-  x.run([&] { x.logs.end(); });
-  CAF_CHECK(x.logs.have_ended());
+  CAF_CHECK(!x.logs.writer_of(p) && x.logs.reader_of(p) && !x.logs.all_stopped());
+  x.run([&] { x.logs.shutdown(); });
+  CAF_CHECK(x.logs.all_stopped());
   x.logs.close();
   CAF_CHECK(x.logs.log() == nullptr);
 }
 
 CAF_TEST(a node shows a renewal of its start only when it is stored) {
   stage x;
-  own_record record{x.node, x.logs, 1};
+  node_metadata record{x.node, x.logs, 1};
   std::vector<wal_metadata_set> stored;
-  x.serve([&](const wal_metadata_set& answer) { stored.push_back(answer); });
+  x.serve([&](const wal_metadata_set& response) { stored.push_back(response); });
   x.run([&] {
     record.start();
     record.renew_start();
@@ -34,17 +34,17 @@ CAF_TEST(a node shows a renewal of its start only when it is stored) {
     x.run([&] { record.renew_start(); });
   }
   CAF_REQUIRE(stored.size() == 1);
-  CAF_CHECK(x.node.identity->card().renewals.front() == 0);
+  CAF_CHECK(x.node.identity->identity().renewals.front() == 0);
   record.on_stored(stored.front());
-  CAF_CHECK(x.node.identity->card().renewals.front() == 1);
+  CAF_CHECK(x.node.identity->identity().renewals.front() == 1);
   x.run([&] { record.renew_start(); });
   record.on_stored({starts_key, "the disk has failed"});
-  CAF_CHECK(x.node.identity->card().renewals.front() == 1);
+  CAF_CHECK(x.node.identity->identity().renewals.front() == 1);
 }
 
 CAF_TEST(a node stores its first cluster and a format that it cannot read) {
   stage x;
-  own_record record{x.node, x.logs, 1};
+  node_metadata record{x.node, x.logs, 1};
   x.serve([](const wal_metadata_set&) {});
   x.run([&] {
     record.learn_cluster(7);

@@ -1,4 +1,4 @@
-/// Starts with a log that has lost its end, has moved, or was superseded.
+/// Starts with a log that has lost its tail, has moved, or was superseded.
 #define CAF_SUITE log_guard
 #include <caf/test/unit_test.hpp>
 
@@ -22,8 +22,8 @@ struct guarded_log {
   std::map<partition_id, recovered_partition> recovered;
 
   explicit guarded_log(const std::vector<raft_id>& members = {n1, n2, n3}) {
-    CAF_REQUIRE(log.set_metadata(first_members_key, format_node_list(members)));
-    hosted.partitions[data].birth.initial_voters = members;
+    CAF_REQUIRE(log.set_metadata(initial_members_key, format_node_list(members)));
+    hosted.partitions[data].initial.initial_voters = members;
     log.files = {5, 6};
     CAF_REQUIRE(start("first:1"));
   }
@@ -49,8 +49,8 @@ bool names(const failure_or<done>& outcome, const std::string& words) {
 
 } // namespace
 
-CAF_TEST(a restart is no move but a copy and another host are) {
-  const start_place before{"a:1", {5, 6}};
+CAF_TEST(a restart does not count as a move but a copy or another host does) {
+  const start_location before{"a:1", {5, 6}};
   CAF_CHECK(!has_moved(before, before));
   CAF_CHECK(!has_moved(before, {"a:1", {5, 7}})); // the machine has restarted
   CAF_CHECK(!has_moved(before, {"b:1", {5, 6}})); // the lock of the same files keeps the old process out
@@ -85,18 +85,18 @@ CAF_TEST(the quarantine of all replicas is durable before the log forgets its lo
 
 CAF_TEST(a replica that has returned to a moved node keeps its term and its quarantine) {
   guarded_log node;
-  node.hosted.partitions[data].kept = hard_state{raft_term{9}, n2};
+  node.hosted.partitions[data].saved_vote = hard_state{raft_term{9}, n2};
   node.log.files = {7, 8};
   CAF_REQUIRE(node.start("second:1"));
   CAF_CHECK(node.recovered.at(data).state == (hard_state{raft_term{9}, n2, true, true}));
 }
 
-CAF_TEST(a loss that no other voter can repair refuses the start and names the remedy) {
+CAF_TEST(a loss that no other voter can repair fails the start and names the remedy) {
   guarded_log alone{{n1}};
   alone.log.lost = {"the end is lost", false};
   CAF_CHECK(names(alone.start("first:1"), "recover --force"));
   guarded_log with_single_replica;
-  with_single_replica.hosted.partitions[data].birth.initial_voters = {n1};
+  with_single_replica.hosted.partitions[data].initial.initial_voters = {n1};
   with_single_replica.log.lost = {"the end is lost", false};
   CAF_CHECK(names(with_single_replica.start("first:1"), "Partition 4 has no other voter"));
   guarded_log without_values;

@@ -59,50 +59,51 @@ CAF_TEST(a test can choose the disk number) {
   CAF_CHECK(bound(*new_log(), n1, 0) == n1);
 }
 
-CAF_TEST(the log of another node is refused with both names) {
+CAF_TEST(the log of another node is rejected with both names) {
   auto log = new_log();
   auto id = bound(*log, n1);
-  auto refused = bind_node(*log, n2, {});
-  CAF_REQUIRE(!refused);
-  CAF_CHECK(says(refused.error(), "belongs to node 1,"));
-  CAF_CHECK(says(refused.error(), "this node is node 2:"));
+  auto rejected = bind_node(*log, n2, {});
+  CAF_REQUIRE(!rejected);
+  CAF_CHECK(says(rejected.error(), "belongs to node 1,"));
+  CAF_CHECK(says(rejected.error(), "this node is node 2:"));
   node_directory nodes;
   nodes.set_names({{n1, "ann"}, {n2, "bob"}});
   CAF_CHECK(says(bind_node(*log, n2, {}, nodes).error(), "belongs to ann, but this node is bob:"));
   CAF_CHECK(bound(*log, n1) == id);
 }
 
-CAF_TEST(a start that was refused leaves no name in an unused log) {
+CAF_TEST(a start that was rejected leaves no name in an unused log) {
   auto log = new_log();
   auto first = bound(*log, n1);
   CAF_REQUIRE(log->set_metadata(cluster_name_key, "shop"));
-  CAF_REQUIRE(forget_refused_start(*log, n1, "shop")); // nothing to forget
+  CAF_REQUIRE(reset_unused_log(*log, n1, "shop")); // nothing to forget
   CAF_CHECK(bound(*log, n1) == first);
-  CAF_REQUIRE(log->set_metadata(first_members_key, to_string(first))); // it was about to found a cluster of its own
-  CAF_REQUIRE(forget_refused_start(*log, n2, "shop"));
+  CAF_REQUIRE(
+    log->set_metadata(initial_members_key, to_string(first))); // it was about to bootstrap a cluster of its own
+  CAF_REQUIRE(reset_unused_log(*log, n2, "shop"));
   CAF_CHECK(is_same_node(bound(*log, n2), n2));
-  CAF_CHECK(*log->get_metadata(first_members_key) == "");
-  CAF_REQUIRE(log->set_metadata(first_members_key, std::string{joined_later})); // it was about to join
-  CAF_REQUIRE(forget_refused_start(*log, n1, "shop"));
+  CAF_CHECK(*log->get_metadata(initial_members_key) == "");
+  CAF_REQUIRE(log->set_metadata(initial_members_key, std::string{joined_later})); // it was about to join
+  CAF_REQUIRE(reset_unused_log(*log, n1, "shop"));
   CAF_CHECK(is_same_node(bound(*log, n1), n1));
 }
 
 CAF_TEST(a log that was used keeps its names) {
-  auto founded = new_log();
-  bound(*founded, n1);
-  CAF_REQUIRE(founded->set_metadata(first_members_key, "1,2,3"));
+  auto bootstrapped = new_log();
+  bound(*bootstrapped, n1);
+  CAF_REQUIRE(bootstrapped->set_metadata(initial_members_key, "1,2,3"));
   auto voted = new_log();
   bound(*voted, n1);
   partition_write vote;
   vote.state = hard_state{raft_term{1}, n1};
   CAF_REQUIRE(voted->write({&vote, 1}));
-  for (auto* log : {founded.get(), voted.get()}) {
-    CAF_REQUIRE(forget_refused_start(*log, n2, "shop"));
+  for (auto* log : {bootstrapped.get(), voted.get()}) {
+    CAF_REQUIRE(reset_unused_log(*log, n2, "shop"));
     CAF_CHECK(!bind_node(*log, n2, {}));
   }
 }
 
-CAF_TEST(unreadable ids and numbers of starts are refused) {
+CAF_TEST(unreadable ids and numbers of starts are rejected) {
   for (const auto* text : {"0", "x", "1,2", "none"}) {
     auto log = new_log();
     CAF_REQUIRE(log->set_metadata(node_id_key, text));
@@ -111,19 +112,19 @@ CAF_TEST(unreadable ids and numbers of starts are refused) {
   for (const auto* text : {"1", "0123456789abcdef", "-1"}) {
     auto log = new_log();
     CAF_REQUIRE(log->set_metadata("starts", text));
-    CAF_CHECK(!count_start(*log));
+    CAF_CHECK(!record_start(*log));
   }
 }
 
 CAF_TEST(the starts from a disk are counted) {
   auto log = new_log();
   for (std::uint64_t expected = 1; expected <= 20; ++expected) {
-    auto start = count_start(*log);
+    auto start = record_start(*log);
     CAF_REQUIRE(start);
     CAF_CHECK_EQUAL(start->number, expected);
     CAF_CHECK_EQUAL(start->values.size(), expected);
   }
-  CAF_CHECK(count_start(*new_log())->number == 1u);
+  CAF_CHECK(record_start(*new_log())->number == 1u);
 }
 
 CAF_TEST(a log belongs to no cluster until one is written) {
@@ -143,9 +144,9 @@ CAF_TEST(a node does not start after the loss of its vote) {
   compacted.boundary = {log_index{1}, raft_term{5}};
   // An entry of a later term shows that the record is missing or old.
   for (const auto& found : {damaged, compacted, with_last_term(5)}) {
-    auto refused = check_vote(partition_id{3}, found);
-    CAF_REQUIRE(!refused);
-    CAF_CHECK(says(refused.error(), "partition 3: "));
-    CAF_CHECK(says(refused.error(), "empty log"));
+    auto rejected = check_vote(partition_id{3}, found);
+    CAF_REQUIRE(!rejected);
+    CAF_CHECK(says(rejected.error(), "partition 3: "));
+    CAF_CHECK(says(rejected.error(), "empty log"));
   }
 }

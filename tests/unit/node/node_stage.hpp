@@ -1,8 +1,8 @@
 /// An actor in virtual time that runs single parts of a node, and substitutes for the actors around them.
 #pragma once
 
-#include "actors/node/helpers.hpp"
-#include "actors/node/whereabouts.hpp"
+#include "actors/node/helper_actors.hpp"
+#include "actors/node/leader_locator.hpp"
 #include "kommander/call.hpp"
 #include "kommander/testing/virtual_scheduler.hpp"
 #include "tests/support/system_config.hpp"
@@ -117,9 +117,9 @@ class stage {
     node_parts made;
     made.config.detached_wal_actors = false;
     made.self = {n1, address_of(n1)};
-    made.first_members = {made.self};
+    made.initial_members = {made.self};
     made.contacts = {{n2, address_of(n2)}, {n3, address_of(n3)}};
-    made.identity = std::make_shared<node_identity>(node_card{n1, 0, 1, {5}, {0}});
+    made.identity = std::make_shared<node_identity>(peer_identity{n1, 0, 1, {5}, {0}});
     made.links->set_self(made.self);
     made.links->set_names({{n1, "n1"}, {n2, "n2"}, {n3, "n3"}});
     made.log = memory_wal()().value();
@@ -137,7 +137,7 @@ public:
   ~stage() {
     caf::anon_send_exit(handle_, caf::exit_reason::kill);
     scheduler_.settle();
-    logs.end();
+    logs.shutdown();
     for (const auto& each : fakes_)
       shut_down(each);
     scheduler_.settle();
@@ -164,23 +164,23 @@ public:
     return caf::actor_cast<Handle>(spawn_fake([=](caf::event_based_actor*) { return caf::behavior{handlers...}; }));
   }
 
-  /// Sends a request to the host. The result is unset until the answer has come.
-  template <class Request, class Answer = answer_of<Request>>
-  std::shared_ptr<std::optional<failure_or<Answer>>> ask(Request request) {
-    auto answer = std::make_shared<std::optional<failure_or<Answer>>>();
+  /// Sends a request to the host. The result is unset until the response has come.
+  template <class Request, class Response = response_of<Request>>
+  std::shared_ptr<std::optional<failure_or<Response>>> ask(Request request) {
+    auto response = std::make_shared<std::optional<failure_or<Response>>>();
     spawn_fake([=, to = caf::actor_cast<caf::strong_actor_ptr>(handle_)](caf::event_based_actor* self) {
       detail::send_request(*self, to, caf::make_message(request), [=](auto* content, const caf::error& why) {
-        *answer = content != nullptr ? failure_or<Answer>{*cafx::take<Answer>(*content)} : failure_of(why);
+        *response = content != nullptr ? failure_or<Response>{*cafx::take<Response>(*content)} : failure_of(why);
       });
       return caf::behavior{[](bool) {}};
     });
     scheduler_.settle();
-    return answer;
+    return response;
   }
 
-  /// Throws if the answer does not come at once.
+  /// Throws if the response does not come at once.
   template <class Request>
-  answer_of<Request> answer(Request request) {
+  response_of<Request> respond(Request request) {
     return ask(std::move(request))->value().value();
   }
 
@@ -204,10 +204,10 @@ public:
   std::shared_ptr<wal> log = parts.log;
   node_context node{parts, &host};
   leadership_core leaders{n1};
-  replica_shares shares{node.config, n1};
+  replica_resources shares{node.config, n1};
   log_actors logs{node, parts};
   member_links members{node, std::make_shared<noting_transport>(*this)};
-  whereabouts places{node, leaders, members};
+  leader_locator locator{node, leaders, members};
   replica_table running;
   helper_handles helpers;
 
@@ -225,8 +225,8 @@ struct staged_replicas {
   explicit staged_replicas(stage& on) : x{on} {
     x.serve(
       [this](const wal_metadata_set& stored) {
-        replicas.core().recorded(stored.failure.empty());
-        replicas.host();
+        replicas.core().on_recorded(stored.failure.empty());
+        replicas.reconcile();
       },
       [this](wal_recovered& found) { replicas.on_recovered(found); }, [](const leader_update&) {},
       [](const restore_started&) {}, [](const restore_finished&) {}, [](const batch_tick&) {});

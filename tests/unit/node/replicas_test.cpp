@@ -1,10 +1,10 @@
-// The start and the end of replicas, the alerts that they get, and their load.
+// The start and the end of replicas, the notifications that they get, and their load.
 #define CAF_SUITE node_parts
 #include <caf/test/unit_test.hpp>
 
 #include "actors/node/load_meter.hpp"
 #include "actors/node/node_log.hpp"
-#include "actors/node/replica_alerts.hpp"
+#include "actors/node/replica_notifier.hpp"
 #include "tests/unit/node/node_stage.hpp"
 
 using namespace node_test;
@@ -20,8 +20,8 @@ void add_replica(stage& x, partition_id id, raft_id leader) {
 
 void follow_map(staged_replicas& hosted) {
   hosted.x.run([&] {
-    hosted.replicas.core().follow(two_partitions());
-    hosted.replicas.host();
+    hosted.replicas.core().apply_map(two_partitions());
+    hosted.replicas.reconcile();
     CAF_CHECK(!hosted.replicas.running().contains(p));
   });
 }
@@ -43,8 +43,7 @@ CAF_TEST(a factory that throws stops only its partition) {
   staged_replicas hosted{x};
   hosted.factory_throws = true;
   follow_map(hosted);
-  CAF_CHECK(x.take_notes()
-            == texts{"partition 1 could not be started: the factory of state machines has failed: no room"});
+  CAF_CHECK(x.take_notes() == texts{"partition 1 could not be started: the state machine factory has failed: no room"});
   CAF_CHECK(x.node.routes->find(system_partition) && !x.node.routes->find(p));
 }
 
@@ -53,35 +52,35 @@ CAF_TEST(a replica ends with its reader) {
   staged_replicas hosted{x};
   x.run([&] { shut_down(x.logs.reader_of(system_partition)); });
   CAF_CHECK(contains(x.take_notes().at(0), "its access to the log has ended"));
-  CAF_CHECK(hosted.replicas.have_ended() && !x.node.routes->find(system_partition));
-  CAF_CHECK(contains(x.node.disk->log_failure(), "an actor of the log has ended"));
+  CAF_CHECK(hosted.replicas.all_stopped() && !x.node.routes->find(system_partition));
+  CAF_CHECK(contains(x.node.disk->log_failure(), "a WAL actor has ended"));
 }
 
 CAF_TEST(followers learn of the own maintenance at once and leaders in portions) {
   stage x;
-  replica_alerts alerts{x.node, x.running, x.shares, x.leaders};
-  for (std::uint64_t id = 0; id < hand_overs_max + 5; ++id)
+  replica_notifier alerts{x.node, x.running, x.shares, x.leaders};
+  for (std::uint64_t id = 0; id < concurrent_transfers_max + 5; ++id)
     add_replica(x, partition_id{id}, id < 2 ? n2 : n1);
   auto roster = roster_of(1, {n1, n2});
   roster.members.front().maintenance = true;
-  x.run([&] { alerts.follow_maintenance(roster); });
-  CAF_CHECK(x.take_notes().size() == 2 + hand_overs_max);
-  CAF_CHECK(alerts.is_in_maintenance() && !alerts.is_relieved());
-  x.run([&] { alerts.relieve_leaders(); });
+  x.run([&] { alerts.update_maintenance(roster); });
+  CAF_CHECK(x.take_notes().size() == 2 + concurrent_transfers_max);
+  CAF_CHECK(alerts.is_in_maintenance() && !alerts.is_drained());
+  x.run([&] { alerts.drain_leaders(); });
   CAF_CHECK(x.take_notes().size() == 3);
-  CAF_CHECK(alerts.is_relieved());
+  CAF_CHECK(alerts.is_drained());
 }
 
 CAF_TEST(a suspicion wakes the quiesced replicas that follow the node or lead) {
   stage x;
-  replica_alerts alerts{x.node, x.running, x.shares, x.leaders};
+  replica_notifier alerts{x.node, x.running, x.shares, x.leaders};
   add_replica(x, system_partition, n1);
   add_replica(x, p, n2);
   add_replica(x, q, n3);
   auto view = view_of(liveness::suspect, liveness::alive);
-  x.run([&] { alerts.believe(view); });
+  x.run([&] { alerts.update_liveness(view); });
   CAF_CHECK((x.take_notes() == texts{"0 suspects 2", "1 suspects 2"}));
-  x.run([&] { alerts.wake_under_suspicion(q, led_by(n2), *view); });
+  x.run([&] { alerts.wake_if_suspected(q, led_by(n2), *view); });
   CAF_CHECK(x.take_notes() == texts{"2 suspects 2"});
 }
 
@@ -92,11 +91,11 @@ CAF_TEST(the load is measured once per second and a stall counts for a minute) {
   add_replica(x, p, n1);
   add_replica(x, q, n2);
   auto report = [&](time_span later) { return meter.report(x.running, x.leaders, x.node.now() + later); };
-  meter.disk_has_stalled(x.node.now());
+  meter.on_disk_stalled(x.node.now());
   CAF_CHECK(report(0s).leaders == 2);
   x.running[p].proposed = 100;
-  CAF_CHECK((report(999ms).led == std::vector<led_load>{{p, 0, 0}}));
-  CAF_CHECK((report(2s).led == std::vector<led_load>{{p, 2, 50}}));
+  CAF_CHECK((report(999ms).led == std::vector<leader_load_entry>{{p, 0, 0}}));
+  CAF_CHECK((report(2s).led == std::vector<leader_load_entry>{{p, 2, 50}}));
   CAF_CHECK(report(59s).reluctant);
   CAF_CHECK(!report(60s).reluctant);
 }

@@ -14,7 +14,7 @@ struct described : stage {
     serve([this](const get_status& x) { return collector.on_get_status(x); });
   }
 
-  status_collector collector{node, {logs, members, running, shares, leaders, places, helpers}};
+  status_collector collector{node, {logs, members, running, shares, leaders, locator, helpers}};
 };
 
 } // namespace
@@ -28,7 +28,7 @@ CAF_TEST(a status has all replicas in order and also those that end or have fail
   x.run([&] { shut_down(x.running[p].actor); });
   x.leaders.add(q);
   x.leaders.fail(q, "broken");
-  auto found = x.answer(get_status{});
+  auto found = x.respond(get_status{});
   texts failures;
   for (const auto& each : found.partitions)
     failures.push_back(each.failure);
@@ -36,9 +36,9 @@ CAF_TEST(a status has all replicas in order and also those that end or have fail
   CAF_CHECK(found.disconnected == std::vector{n3});
 }
 
-CAF_TEST(a node without links and replicas has a status but refuses a long list of partitions) {
+CAF_TEST(a node without links and replicas has a status but rejects a long list of partitions) {
   described x;
-  CAF_CHECK(x.answer(get_status{}).self.id == n1);
+  CAF_CHECK(x.respond(get_status{}).self.id == n1);
   CAF_CHECK(x.ask(get_status{std::vector<partition_id>(1025, p)})->value().error().code == status::invalid_argument);
 }
 
@@ -46,7 +46,7 @@ CAF_TEST(the shown settings have no secret) {
   raft_config config;
   config.security.shared_secret = "hidden";
   auto set = 0;
-  for (const auto& [name, value] : shown_settings(config).settings) {
+  for (const auto& [name, value] : redacted_settings(config).settings) {
     CAF_CHECK(!contains(value, "hidden"));
     set += value == "set" ? 1 : 0;
   }

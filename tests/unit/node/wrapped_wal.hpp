@@ -20,19 +20,19 @@ public:
   /// A failure becomes the result of the call, which then has no effect.
   std::function<failure_or<done>()> before_change = []() -> failure_or<done> { return done{}; };
 
-  lost_end lost;   ///< Result of `loss`.
-  log_place files; ///< Result of `place`.
+  tail_loss lost;        ///< Result of `loss`.
+  log_fingerprint files; ///< Result of `fingerprint`.
 
-  [[nodiscard]] lost_end loss() const override {
+  [[nodiscard]] tail_loss loss() const override {
     return lost;
   }
 
-  failure_or<done> forget_loss() override {
+  failure_or<done> clear_loss() override {
     lost = {};
     return done{};
   }
 
-  [[nodiscard]] log_place place() const override {
+  [[nodiscard]] log_fingerprint fingerprint() const override {
     return files;
   }
 

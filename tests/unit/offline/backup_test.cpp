@@ -52,20 +52,20 @@ struct journal : test::map_rules {
 /// Node with data on disk, frequent compaction and an HTTP port.
 class stored_node {
 public:
-  stored_node(const std::string& name, const std::string& folder, const std::string& others = {},
+  stored_node(const std::string& name, const std::string& directory, const std::string& others = {},
               bool keeps_data = true, std::uint32_t version = 1)
     : port{free_port()} {
     auto settings = raft_config::quick();
     settings.node_name = name;
     settings.port = raft_port;
     settings.http_port = port;
-    settings.data_dir = folder;
+    settings.data_dir = directory;
     settings.join = others;
     settings.initial_partitions = 2;
     settings.compact_every_operations = 50;
     test::map_options options;
     if (keeps_data)
-      options.folder = folder + "/data";
+      options.directory = directory + "/data";
     options.save_every = 20;
     auto started = spawn_raft(system_, settings, machine_handle{test::spawn_map<journal>(system_, options), version});
     if (!started)
@@ -83,7 +83,7 @@ public:
     auto found = call(node, query{partition, bytes{type}});
     if (!found)
       CAF_FAIL(found.error().message);
-    return std::string{found->answer.view()};
+    return std::string{found->response.view()};
   }
 
   [[nodiscard]] std::string member(const std::string& name) const {
@@ -137,7 +137,7 @@ private:
   void run() {
     for (std::uint64_t number = 1; !stops_; ++number) {
       for (auto partition : {first, second})
-        while (!call(node_, numbered(partition, number))) // a repeated request is applied once
+        while (!call(node_, numbered(partition, number))) // a retried request is applied once
           continue;
       written_ = number;
       written_.notify_all();
@@ -182,7 +182,7 @@ private:
       return !ends_;
     });
     if (is_first)
-      number_.set_value("refused");
+      number_.set_value("rejected");
   }
 
   std::promise<std::string> number_;
@@ -191,8 +191,8 @@ private:
 };
 
 /// Copies all partitions as an operator would with curl. Returns the time of the backup.
-std::uint64_t copy_all(const stored_node& from, const std::string& folder) {
-  std::filesystem::create_directories(folder);
+std::uint64_t copy_all(const stored_node& from, const std::string& directory) {
+  std::filesystem::create_directories(directory);
   httplib::Client client{"127.0.0.1", from.port};
   client.set_read_timeout(40s);
   std::uint64_t time = 0;
@@ -205,7 +205,7 @@ std::uint64_t copy_all(const stored_node& from, const std::string& folder) {
     if (state->status == 409)
       continue; // the log is complete
     CAF_REQUIRE_EQUAL(state->status, 200);
-    store(state_file_of(folder, id), state->body);
+    store(state_file_of(directory, id), state->body);
     next[id] = std::to_string(std::stoull(state->get_header_value("Kommander-Index")) + 1);
     time = std::max<std::uint64_t>(time, std::stoull(state->get_header_value("Kommander-Time")));
   }
@@ -216,7 +216,7 @@ std::uint64_t copy_all(const stored_node& from, const std::string& folder) {
     auto log = client.Get("/v1/partitions/" + to_string(id) + "/log?from=" + index + "&until=" + std::to_string(time));
     CAF_REQUIRE(log);
     CAF_REQUIRE_EQUAL(log->status, 200);
-    store(log_file_of(folder, id), log->body);
+    store(log_file_of(directory, id), log->body);
   }
   return time;
 }
@@ -234,12 +234,12 @@ std::uint64_t last_number(const std::string& text) {
   return std::stoull(text.substr(begin == std::string::npos ? 0 : begin + 1));
 }
 
-std::uint64_t restore(const std::string& backup, const std::string& folder, const std::string& member) {
+std::uint64_t restore(const std::string& backup, const std::string& directory, const std::string& member) {
   auto node = parse_member(member);
   CAF_REQUIRE(node.ok());
   node->node.name = node->name;
-  std::filesystem::create_directories(folder);
-  auto report = restore_offline(rocksdb_wal(folder + "/log"), {backup, node->node});
+  std::filesystem::create_directories(directory);
+  auto report = restore_offline(rocksdb_wal(directory + "/log"), {backup, node->node});
   if (!report)
     CAF_FAIL(report.error().message);
   return report->map.roster.members.size();
@@ -255,12 +255,12 @@ struct crafted_backup {
     auto manual = text_for(first, "text", "undecided");
     manual.auto_commit = false;
     CAF_REQUIRE(call(old.node, manual).ok());
-    time = copy_all(old, folder);
-    CAF_REQUIRE(seal_backup(folder, time).ok());
+    time = copy_all(old, directory);
+    CAF_REQUIRE(seal_backup(directory, time).ok());
   }
 
   failure_or<backup_report> restore(const wal_factory& log = memory_wal()) const {
-    return restore_offline(log, {folder, {raft_id{1}, {"127.0.0.1", 1}, "n1"}});
+    return restore_offline(log, {directory, {raft_id{1}, {"127.0.0.1", 1}, "n1"}});
   }
 
   /// Writes a manifest with the right digest.
@@ -271,8 +271,8 @@ struct crafted_backup {
   }
 
   test::temporary_directory files{true};
-  std::string folder = files / "backup";
-  std::string manifest = folder + "/manifest.json";
+  std::string directory = files / "backup";
+  std::string manifest = directory + "/manifest.json";
   std::uint64_t time = 0;
 };
 
@@ -304,7 +304,7 @@ std::string with_other_entry(const std::string& lines, std::mt19937_64& random) 
 
 } // namespace
 
-CAF_TEST(a hold retains the entries after a state until its log is read or its visitor leaves) {
+CAF_TEST(a hold retains the entries after a state until its log is read or its client leaves) {
   test::temporary_directory files{true};
   stored_node one{"n1", files / "n1"};
   CAF_REQUIRE(call(one.node, wait_for_leader{second}).ok());
@@ -312,9 +312,9 @@ CAF_TEST(a hold retains the entries after a state until its log is read or its v
   httplib::Client client{"127.0.0.1", one.port};
   client.set_read_timeout(40s);
   auto get = [&](partition_id id, const std::string& what) {
-    auto answer = client.Get("/v1/partitions/" + to_string(id) + "/" + what);
-    CAF_REQUIRE(answer);
-    return *answer;
+    auto response = client.Get("/v1/partitions/" + to_string(id) + "/" + what);
+    CAF_REQUIRE(response);
+    return *response;
   };
   writer load{one.node};
   load.await(30);
@@ -323,7 +323,7 @@ CAF_TEST(a hold retains the entries after a state until its log is read or its v
   std::map<partition_id, log_index> copied;
   for (auto id : {first, second})
     copied[id] = log_index{std::stoull(get(id, "state?" + parameter).get_header_value("Kommander-Index"))};
-  CAF_CHECK(test::eventually([&] { return replica(second).compaction == compaction_obstacle::hold; }));
+  CAF_CHECK(test::eventually([&] { return replica(second).compaction == compaction_blocker::hold; }));
   CAF_CHECK(replica(second).first <= copied[second] + 1);
 
   auto until = "&until=" + std::to_string(call(one.node, get_status{})->clock.milliseconds()) + "&";
@@ -365,7 +365,7 @@ CAF_TEST(a backup under writes becomes a larger cluster with other names) {
   std::filesystem::create_directories(files / "new1");
   std::filesystem::copy(files / "old/data", files / "new1/data", std::filesystem::copy_options::recursive);
   CAF_CHECK_EQUAL(restore(backup, files / "new1", "m1@127.0.0.1:4000"), 1u);
-  may_load = false; // the log is committed before the state machine tells what it holds
+  may_load = false; // the log is committed before the state machine reports what it holds
   stored_node one{"m1", files / "new1"};
   CAF_CHECK(test::eventually([&] {
     auto status = call(one.node, get_status{{first, second}});
@@ -434,7 +434,7 @@ CAF_TEST(data that are only in the log are restored from the log) {
   }
 }
 
-CAF_TEST(a restored cluster keeps the version of each entry and refuses an older state machine) {
+CAF_TEST(a restored cluster keeps the version of each entry and rejects an older state machine) {
   for (auto keeps_data : {false, true}) {
     test::temporary_directory files{true};
     auto backup = files / "backup";
@@ -515,12 +515,12 @@ CAF_TEST(each damaged or missing file is found) {
 
 CAF_TEST(a backup is sealed only if its rows match their totals) {
   crafted_backup x{true};
-  auto path = state_file_of(x.folder, first);
+  auto path = state_file_of(x.directory, first);
   auto library = load(path);
-  library.resize(library.size() - check_backup(x.folder)->partitions.at(1).state_bytes);
+  library.resize(library.size() - check_backup(x.directory)->partitions.at(1).state_bytes);
   auto seal = [&](const std::string& data) {
     store(path, library + data);
-    return seal_backup(x.folder, x.time);
+    return seal_backup(x.directory, x.time);
   };
   const row_storage::export_header header{"rules", {}};
   const row_storage::row_body body{bytes{std::string(600'000, 'v')}};
@@ -539,7 +539,7 @@ CAF_TEST(a backup is sealed only if its rows match their totals) {
 CAF_TEST(a restore notices a file that shrinks after its check) {
   for (auto has_states : {true, false}) {
     crafted_backup x{has_states};
-    auto path = has_states ? state_file_of(x.folder, first) : log_file_of(x.folder, first);
+    auto path = has_states ? state_file_of(x.directory, first) : log_file_of(x.directory, first);
     auto restored = x.restore([&] {
       std::filesystem::resize_file(path, has_states ? std::filesystem::file_size(path) - 1 : 0);
       return memory_wal()();
@@ -571,7 +571,7 @@ CAF_TEST(a leader without a majority does not end the log of a backup) {
   CAF_CHECK(waits);
 }
 
-CAF_TEST(a manifest with a right digest and wrong content is refused) {
+CAF_TEST(a manifest with a right digest and wrong content is rejected) {
   using json = nlohmann::ordered_json;
   crafted_backup backup{true};
   const auto good = json::parse(load(backup.manifest))["backup"];
@@ -584,53 +584,54 @@ CAF_TEST(a manifest with a right digest and wrong content is refused) {
       auto changed = good;
       changed[json::json_pointer{field}] = value;
       backup.store_manifest(changed);
-      CAF_CHECK(!check_backup(backup.folder) && !backup.restore());
+      CAF_CHECK(!check_backup(backup.directory) && !backup.restore());
     }
   std::string deep = std::string(500'000, '[') + std::string(500'000, ']');
   store(backup.manifest, R"({"digest":"","backup":)" + deep + "}");
-  CAF_CHECK(!check_backup(backup.folder));
+  CAF_CHECK(!check_backup(backup.directory));
   backup.store_manifest(good);
-  CAF_REQUIRE(check_backup(backup.folder).ok());
-  for (const auto& path : {backup.manifest, state_file_of(backup.folder, first), log_file_of(backup.folder, first)}) {
+  CAF_REQUIRE(check_backup(backup.directory).ok());
+  for (const auto& path :
+       {backup.manifest, state_file_of(backup.directory, first), log_file_of(backup.directory, first)}) {
     auto content = load(path);
-    auto expect_refusal = [&] {
-      CAF_CHECK(!check_backup(backup.folder) && !backup.restore());
-      CAF_CHECK(path == backup.manifest || !seal_backup(backup.folder, backup.time));
+    auto expect_rejection = [&] {
+      CAF_CHECK(!check_backup(backup.directory) && !backup.restore());
+      CAF_CHECK(path == backup.manifest || !seal_backup(backup.directory, backup.time));
       std::filesystem::remove(path);
     };
     store(path, deep);
-    expect_refusal();
+    expect_rejection();
     store(path, {});
     std::filesystem::resize_file(path, std::uint64_t{1} << 40); // a hole
-    expect_refusal();
+    expect_rejection();
     CAF_REQUIRE_EQUAL(::mkfifo(path.c_str(), 0600), 0);
-    expect_refusal();
+    expect_rejection();
     std::filesystem::create_symlink("/dev/zero", path);
-    expect_refusal();
+    expect_rejection();
     std::filesystem::create_directory(path);
-    expect_refusal();
+    expect_rejection();
     store(path, content);
   }
   CAF_CHECK(backup.restore().ok());
 }
 
-CAF_TEST(mutated files with a new seal are restored or refused) {
+CAF_TEST(mutated files with a new seal are restored or rejected) {
   std::mt19937_64 random{1};
   for (auto has_states : {true, false}) {
     crafted_backup backup{has_states};
-    std::size_t refused = 0, restored = 0;
+    std::size_t rejected = 0, restored = 0;
     for (auto round = 0; round < 600; ++round) {
       partition_id id{random() % 2};
       auto is_state = has_states && random() % 4 != 0;
-      auto path = is_state ? state_file_of(backup.folder, id) : log_file_of(backup.folder, id);
+      auto path = is_state ? state_file_of(backup.directory, id) : log_file_of(backup.directory, id);
       auto content = load(path);
       if (content.empty())
         continue;
       store(path, is_state || random() % 4 == 0 ? mutated(content, random) : with_other_entry(content, random));
-      ++(seal_backup(backup.folder, backup.time) && backup.restore() ? restored : refused);
+      ++(seal_backup(backup.directory, backup.time) && backup.restore() ? restored : rejected);
       store(path, content);
     }
-    CAF_CHECK(refused > 20 && restored > 20);
+    CAF_CHECK(rejected > 20 && restored > 20);
   }
 }
 

@@ -70,23 +70,23 @@ CAF_TEST(replicas stop at the same entry for a copy and then continue) {
     CAF_CHECK_EQUAL(watch->open_exports, 0u);
 }
 
-CAF_TEST(a copy of a passed entry is refused) {
+CAF_TEST(a copy of a passed entry is rejected) {
   vault_cluster x;
   x.propose(30);
   x.check_replicas();
-  auto is_refused = [](const state_part& part) {
+  auto is_rejected = [](const state_part& part) {
     return part.code == status::errored && part.reason.find("has passed entry") != std::string::npos;
   };
-  CAF_CHECK(is_refused(x.await(ask_state(x, 1, 1, 0, 3))));
+  CAF_CHECK(is_rejected(x.await(ask_state(x, 1, 1, 0, 3))));
   // The leader's snapshot leads a replica over the wanted entry.
   auto late = x.left_behind();
   auto open = ask_state(x, late, 1, 0, x.status_of(late).last.value() + 5);
   x.network->heal();
-  CAF_CHECK(is_refused(x.await(open)));
+  CAF_CHECK(is_rejected(x.await(open)));
   x.check();
 }
 
-CAF_TEST(a copy that is given up does not hold the partition up) {
+CAF_TEST(an abandoned copy does not block the partition) {
   vault_cluster x;
   x.propose(10);
   auto at = x.status_of(1).commit.value() + 5;
@@ -114,7 +114,7 @@ CAF_TEST(the log is read in order and only as far as it is committed) {
   CAF_CHECK_EQUAL(x.await(waiting).entries.front().index.value(), next);
 }
 
-CAF_TEST(a compacted entry is refused with the first available one) {
+CAF_TEST(a compacted entry is rejected with the first available one) {
   vault_cluster x;
   x.propose(100);
   x.check();

@@ -58,7 +58,7 @@ void fill(wal& log) {
     CAF_REQUIRE(log.set_metadata(key, "value of " + key));
   hosted_record hosted;
   for (std::uint64_t id : {1, 2})
-    hosted.partitions[partition_id{id}].birth.id = partition_id{id};
+    hosted.partitions[partition_id{id}].initial.id = partition_id{id};
   for (const auto& [key, value] : std::map<std::string, std::string>{{"cluster_id", "orders"},
                                                                      {"starts", "binary"},
                                                                      {recoveries_key, "2"},
@@ -135,9 +135,9 @@ CAF_TEST(a log without a node is not copied and no other log is overwritten) {
   auto other = memory_wal();
   fill(*open(from));
   CAF_REQUIRE(open(other)->set_metadata(node_id_key, "9"));
-  auto refused = copy_offline(from, other);
-  CAF_REQUIRE(!refused);
-  CAF_CHECK(refused.error().message.find("node 9") != std::string::npos);
+  auto rejected = copy_offline(from, other);
+  CAF_REQUIRE(!rejected);
+  CAF_CHECK(rejected.error().message.find("node 9") != std::string::npos);
   CAF_CHECK_EQUAL(open(other)->recover(partition_id{1})->last.value(), 0u);
 }
 

@@ -1,8 +1,8 @@
-/// Recovery of a stopped node's log: entries, refusals and crashes.
+/// Recovery of a stopped node's log: entries, rejections and crashes.
 #define CAF_SUITE recovery
 
 #include "actors/common/log_metadata.hpp"
-#include "actors/coordinator/founding/founding_actor.hpp"
+#include "actors/coordinator/bootstrap/bootstrap_actor.hpp"
 #include "actors/node/hosted_record.hpp"
 #include "actors/node/node_log.hpp"
 #include "actors/raft/configuration.hpp"
@@ -38,7 +38,7 @@ constexpr raft_id d1 = with_disk(n1), d2 = with_disk(n2), d3 = with_disk(n3);
 constexpr raft_term old_term{7};
 constexpr std::uint64_t old_cluster = 0xa1;
 
-/// A port of this machine that accepts or refuses connections.
+/// A port of this machine that accepts or rejects connections.
 class port {
 public:
   explicit port(bool listens) : socket_{::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)} {
@@ -86,18 +86,18 @@ partition_write content(std::uint64_t partition, std::vector<entry> entries) {
   return x;
 }
 
-/// Writes the log of node 3 in a cluster of nodes 1, 2 and 3. Partition 1 has the first members as voters, partition 2
+/// Writes the log of node 3 in a cluster of nodes 1, 2 and 3. Partition 1 has the initial members as voters, partition 2
 /// only nodes 2 and 3, and partition 4 a joint configuration. Partition 9 was removed.
 void fill(wal& log) {
   hosted_record hosted;
   for (std::uint64_t id : {1, 2, 4, 9}) {
-    hosted.partitions[partition_id{id}].birth.id = partition_id{id};
-    hosted.partitions[partition_id{id}].birth.initial_voters = {d1, d2, d3};
+    hosted.partitions[partition_id{id}].initial.id = partition_id{id};
+    hosted.partitions[partition_id{id}].initial.initial_voters = {d1, d2, d3};
   }
-  hosted.partitions[partition_id{9}].ending = true;
+  hosted.partitions[partition_id{9}].dropping = true;
   CAF_REQUIRE(log.set_metadata("cluster_id", "orders"));
   CAF_REQUIRE(log.set_metadata(node_id_key, to_string(d3)));
-  CAF_REQUIRE(log.set_metadata(first_members_key, format_node_list({d1, d2, d3})));
+  CAF_REQUIRE(log.set_metadata(initial_members_key, format_node_list({d1, d2, d3})));
   CAF_REQUIRE(write_cluster(log, old_cluster));
   CAF_REQUIRE(log.set_metadata(hosted_record::name, encode(hosted)));
   auto pair = group_configuration::of({d2, d3});
@@ -236,16 +236,16 @@ CAF_TEST(an inspection changes nothing) {
   CAF_CHECK(report->groups[1].term == old_term);
 }
 
-CAF_TEST(a recovery is refused while a majority may be alive unless it is forced) {
+CAF_TEST(a recovery is rejected while a majority may be alive unless it is forced) {
   stored_node node{memory_wal()};
   port gone{false};
   port here{true};
   auto request = request_with(here, gone);
-  auto refused = recover_offline(node.factory, request);
-  CAF_REQUIRE(!refused);
-  CAF_MESSAGE(refused.error().message);
-  CAF_CHECK(refused.error().code == status::insufficient_voters);
-  CAF_CHECK(contains(refused.error().message, "node 1 accepts connections at " + to_string(here.where())));
+  auto rejected = recover_offline(node.factory, request);
+  CAF_REQUIRE(!rejected);
+  CAF_MESSAGE(rejected.error().message);
+  CAF_CHECK(rejected.error().code == status::insufficient_voters);
+  CAF_CHECK(contains(rejected.error().message, "node 1 accepts connections at " + to_string(here.where())));
   CAF_CHECK(node.is_untouched());
   // A voter without an address may be alive.
   request = request_with(gone, gone);
@@ -283,7 +283,7 @@ CAF_TEST(the report warns of a live minority) {
   CAF_CHECK(contains(report->warnings[0], "node 1"));
 }
 
-CAF_TEST(invalid requests are refused and change nothing) {
+CAF_TEST(invalid requests are rejected and change nothing) {
   stored_node node{memory_wal()};
   port gone{false};
   auto complaint = [&](const std::function<void(recovery_request&)>& change) {
@@ -303,14 +303,14 @@ CAF_TEST(invalid requests are refused and change nothing) {
   CAF_CHECK(!inspect_offline([]() -> failure_or<std::unique_ptr<wal>> { throw std::runtime_error{"broken"}; }));
 }
 
-CAF_TEST(a log in use is refused) {
+CAF_TEST(a log in use is rejected) {
   temporary_directory where{true};
   stored_node node{rocksdb_wal(where.path())};
   auto held = node.open();
   port gone{false};
-  auto refused = recover_offline(node.factory, request_with(gone, gone));
-  CAF_REQUIRE(!refused);
-  CAF_CHECK(contains(refused.error().message, where.path()));
+  auto rejected = recover_offline(node.factory, request_with(gone, gone));
+  CAF_REQUIRE(!rejected);
+  CAF_CHECK(contains(rejected.error().message, where.path()));
 }
 
 CAF_TEST(a recovery of a learner or an incomplete or empty log must be forced) {
@@ -320,10 +320,10 @@ CAF_TEST(a recovery of a learner or an incomplete or empty log must be forced) {
   quarantined.partition = partition_id{1};
   quarantined.state = hard_state{old_term, {}, true};
   hosted_record with_empty;
-  with_empty.partitions[partition_id{1}].birth.id = partition_id{1};
-  with_empty.partitions[partition_id{1}].birth.initial_voters = {d1, d2, d3};
-  with_empty.partitions[partition_id{6}].birth.id = partition_id{6};
-  with_empty.partitions[partition_id{6}].birth.initial_voters = {d1, d2, d3};
+  with_empty.partitions[partition_id{1}].initial.id = partition_id{1};
+  with_empty.partitions[partition_id{1}].initial.initial_voters = {d1, d2, d3};
+  with_empty.partitions[partition_id{6}].initial.id = partition_id{6};
+  with_empty.partitions[partition_id{6}].initial.initial_voters = {d1, d2, d3};
   const std::pair<std::string, std::function<void(wal&)>> cases[] = {
     {"partition 1: this node is not one of its voters",
      [&](wal& log) { CAF_REQUIRE(log.write(std::vector{content(1, {configuration(2, 7, others)})})); }},
@@ -335,8 +335,8 @@ CAF_TEST(a recovery of a learner or an incomplete or empty log must be forced) {
     stored_node node{memory_wal()};
     change(*node.open());
     auto request = request_with(gone, gone);
-    auto refused = recover_offline(node.factory, request);
-    CAF_CHECK(!refused && contains(refused.error().message, why));
+    auto rejected = recover_offline(node.factory, request);
+    CAF_CHECK(!rejected && contains(rejected.error().message, why));
     CAF_CHECK_EQUAL(node.cluster(), old_cluster);
     request.force = true;
     CAF_CHECK(recover_offline(node.factory, request));
@@ -362,10 +362,10 @@ CAF_TEST(a recovery that loses partitions on other nodes must be forced) {
   const partition_write all[] = {std::move(more)};
   CAF_REQUIRE(node.open()->write(all));
   port gone{false};
-  auto refused = recover_offline(node.factory, request_with(gone, gone));
-  CAF_REQUIRE(!refused.ok());
+  auto rejected = recover_offline(node.factory, request_with(gone, gone));
+  CAF_REQUIRE(!rejected.ok());
   CAF_CHECK_NOT_EQUAL(
-    refused.error().message.find("partition 5: it was on nodes 2, and this log has none of its entries"),
+    rejected.error().message.find("partition 5: it was on nodes 2, and this log has none of its entries"),
     std::string::npos);
 }
 
@@ -383,8 +383,8 @@ CAF_TEST(a recovery that removes damaged entries must be forced) {
     };
   });
   auto request = request_with(gone, gone);
-  auto refused = recover_offline(damaged, request);
-  CAF_CHECK(!refused && contains(refused.error().message, "does not verify"));
+  auto rejected = recover_offline(damaged, request);
+  CAF_CHECK(!rejected && contains(rejected.error().message, "does not verify"));
   CAF_CHECK(node.is_untouched());
   request.force = true;
   CAF_CHECK(recover_offline(damaged, request));
@@ -417,7 +417,7 @@ CAF_TEST(a damaged log of a node alone is recovered and its map gets the new id)
   }
 }
 
-CAF_TEST(a recovery after a crash has no quorum in the old cluster and can be repeated) {
+CAF_TEST(a recovery after a crash has no quorum in the old cluster and can be retried) {
   port gone{false};
   auto steps = 0;
   for (auto survived = 0;; ++survived) {

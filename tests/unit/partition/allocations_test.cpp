@@ -1,8 +1,8 @@
-// The way of entries from a frame to the log and to the state machine allocates for an entry only to copy a long type.
+// On the path from a frame to the log and the state machine, an entry allocates only to copy a long type.
 #define CAF_SUITE allocations
 #include "tests/unit/raft/core_owner.hpp"
 
-#include "actors/partition/delivery_core.hpp"
+#include "actors/partition/apply/delivery_core.hpp"
 #include "kommander/wal.hpp"
 #include "net/codec/message_codec.hpp"
 #include "tests/support/allocation.hpp"
@@ -30,7 +30,7 @@ public:
     delivery_.push(std::move(output.apply));
     while (auto batch = delivery_.next()) {
       delivered += batch->entries.size();
-      delivery_.answered();
+      delivery_.on_applied();
     }
     core_.step(applied_input{delivery_.handled()});
     auto made = test::allocation_count() - before;

@@ -1,4 +1,4 @@
-/// Committed entries that wait for an export, and captures of the library's state.
+/// Committed entries that wait for an export, and captures of the replicated state.
 #define CAF_SUITE commit_queue
 #include "tests/unit/partition/copying_replica.hpp"
 
@@ -17,7 +17,7 @@ entry entry_at(std::uint64_t index, std::uint64_t proposal, entry_kind kind = en
 
 CAF_TEST(entries wait behind the proposal that a copy wants) {
   test::copying_replica x;
-  test::answer_slot<state_part> part;
+  test::response_slot<state_part> part;
   x.copies.handle(copy_state{x.p, 1, 0, 4096, log_index{2}}, part.to());
   x.queue.add({entry_at(1, 1), entry_at(2, 2), entry_at(3, 2), entry_at(4, 3)});
   x.queue.push();

@@ -1,8 +1,8 @@
-// Compaction of the log, which depends on the state machine, the kept state and holds.
+// Compaction of the log, which depends on the state machine, the state record and holds.
 #define CAF_SUITE compaction
 #include <caf/test/unit_test.hpp>
 
-#include "actors/partition/compaction_core.hpp"
+#include "actors/partition/compaction/compaction_core.hpp"
 
 using namespace kommander;
 
@@ -32,8 +32,8 @@ std::uint64_t carry_out(compaction_core& core, std::uint64_t boundary = 0) {
   while (auto step = core.next()) {
     if (step->up_to)
       boundary = step->up_to.value();
-    CAF_REQUIRE(boundary <= core.kept().value());
-    core.ended(at(boundary));
+    CAF_REQUIRE(boundary <= core.record_index().value());
+    core.complete_step(at(boundary));
   }
   return boundary;
 }
@@ -49,34 +49,34 @@ CAF_TEST(without a checkpoint and a durable index nothing is compacted) {
   CAF_CHECK(!core.next());
 }
 
-CAF_TEST(entries before a checkpoint are compacted after the state machine has answered for it) {
+CAF_TEST(entries before a checkpoint are compacted after the state machine has confirmed it) {
   auto core = silent();
   core.committed(100, 0);
-  core.checkpoint_at(at(80));
+  core.add_checkpoint(at(80));
   core.capture(state_at(80));
   core.handled(at(79), {});
   CAF_CHECK(!core.next());
   core.handled(at(100), {});
   auto step = core.next();
   CAF_REQUIRE(step.has_value());
-  CAF_CHECK(step->keep == state_at(80));
+  CAF_CHECK(step->record == state_at(80));
   CAF_CHECK_EQUAL(step->up_to.value(), 40u); // entries_max
   CAF_CHECK(!core.next());                   // one step at a time
-  core.ended(at(40));
+  core.complete_step(at(40));
   CAF_CHECK_EQUAL(carry_out(core, 40), 80u);
 }
 
 CAF_TEST(each checkpoint stores the state even if no pass is due) {
   auto core = silent();
   core.committed(5, 0);
-  core.checkpoint_at(at(5));
+  core.add_checkpoint(at(5));
   core.capture(state_at(5));
   core.handled(at(5), {});
   auto step = core.next();
   CAF_REQUIRE(step.has_value());
-  CAF_CHECK(step->keep == state_at(5));
+  CAF_CHECK(step->record == state_at(5));
   CAF_CHECK(!step->up_to);
-  core.ended({});
+  core.complete_step({});
   CAF_CHECK(!core.next());
 }
 
@@ -93,11 +93,11 @@ CAF_TEST(a pass begins after the configured number of entries or bytes) {
     core.handled(at(30), at(30));
     CAF_CHECK_EQUAL(carry_out(core), 30u);
     grow(99);
-    core.checkpoint_at(at(31));
+    core.add_checkpoint(at(31));
     core.capture(state_at(31));
     core.handled(at(31), at(31));
     CAF_CHECK_EQUAL(carry_out(core, 30), 30u); // the state is kept, but the next pass is not due
-    CAF_CHECK_EQUAL(core.kept().value(), 31u);
+    CAF_CHECK_EQUAL(core.record_index().value(), 31u);
     grow(1);
     CAF_CHECK_EQUAL(carry_out(core, 30), 31u);
   }
@@ -108,7 +108,7 @@ CAF_TEST(a checkpoint neither overtakes nor holds back a durable index) {
   core.committed(200, 0);
   for (auto i : {50, 100, 150})
     core.capture(state_at(i));
-  core.checkpoint_at(at(100));
+  core.add_checkpoint(at(100));
   core.handled(at(150), at(60));
   CAF_CHECK_EQUAL(carry_out(core), 50u);
   core.committed(100, 0);
@@ -142,10 +142,10 @@ CAF_TEST(few captures wait and the oldest is among them) {
   CAF_CHECK_EQUAL(carry_out(core), 10u);
   core.handled(at(60), at(60));
   carry_out(core, 10);
-  CAF_CHECK_EQUAL(core.kept().value(), 60u);
+  CAF_CHECK_EQUAL(core.record_index().value(), 60u);
 }
 
-CAF_TEST(a hold retains entries but does not delay the kept state) {
+CAF_TEST(a hold retains entries but does not delay the state record) {
   auto core = reporting();
   core.hold(1, at(30));
   core.hold(2, at(21));
@@ -153,7 +153,7 @@ CAF_TEST(a hold retains entries but does not delay the kept state) {
   core.capture(state_at(90));
   core.handled(at(100), at(100));
   CAF_CHECK_EQUAL(carry_out(core), 20u);
-  CAF_CHECK_EQUAL(core.kept().value(), 90u);
+  CAF_CHECK_EQUAL(core.record_index().value(), 90u);
   core.release(2);
   core.committed(100, 0);
   CAF_CHECK_EQUAL(carry_out(core, 20), 29u);
@@ -175,7 +175,7 @@ CAF_TEST(a pass that was held back ends as soon as the tail is free) {
   CAF_CHECK_EQUAL(carry_out(core), 20u);
   CAF_CHECK(core.limit() == compaction_limit::tail);
   core.keep_tail(at(25));
-  CAF_CHECK_EQUAL(carry_out(core, 20), 20u); // no write for each answer of a follower
+  CAF_CHECK_EQUAL(carry_out(core, 20), 20u); // no write for each response of a follower
   core.keep_tail(at(95));
   CAF_CHECK_EQUAL(carry_out(core, 20), 90u);
   CAF_CHECK(!core.is_due());
@@ -192,21 +192,21 @@ CAF_TEST(a compaction that is due names its limit and the time without progress)
   core.capture(state_at(100));
   CAF_CHECK(core.limit() == compaction_limit::none); // it may save soon
   core.committed(100, 0);
-  core.look(time_point{seconds{5}});
+  core.update(time_point{seconds{5}});
   CAF_CHECK(core.limit() == compaction_limit::machine);
   core.hold(1, at(1));
   core.handled(at(200), at(200));
   CAF_CHECK_EQUAL(carry_out(core), 0u);
-  core.look(time_point{seconds{45}});
+  core.update(time_point{seconds{45}});
   CAF_CHECK(core.limit() == compaction_limit::hold);
   CAF_CHECK(core.stalled_for(time_point{seconds{45}}) == seconds{40});
   core.release(1);
   CAF_CHECK_EQUAL(carry_out(core), 100u);
-  core.look(time_point{seconds{46}});
+  core.update(time_point{seconds{46}});
   CAF_CHECK(core.stalled_for(time_point{seconds{50}}) == seconds{0});
 }
 
-CAF_TEST(a failed write is repeated with its state unless a snapshot has replaced it) {
+CAF_TEST(a failed write is retried with its state unless a snapshot has replaced it) {
   for (auto installs : {false, true}) {
     auto core = reporting();
     core.committed(100, 0);
@@ -218,13 +218,13 @@ CAF_TEST(a failed write is repeated with its state unless a snapshot has replace
     CAF_CHECK(!core.next());
     if (installs)
       core.installed(at(500), {});
-    core.look(time_point{std::chrono::seconds{1}});
+    core.update(time_point{std::chrono::seconds{1}});
     auto again = core.next();
-    // The snapshot has a write of its own. A repetition could store its boundary before its state.
+    // The snapshot has a write of its own. A retry could store its boundary before its state.
     CAF_REQUIRE(again.has_value() == !installs);
     if (again) {
-      CAF_CHECK(again->repeats && again->keep == state_at(30));
-      core.ended(at(30));
+      CAF_CHECK(again->is_retry && again->record == state_at(30));
+      core.complete_step(at(30));
     }
     CAF_CHECK(core.limit() == compaction_limit::none);
     CAF_CHECK(!core.next());
@@ -235,7 +235,7 @@ CAF_TEST(a disk that is nearly full makes a pass due early) {
   compaction_core core{{}, {{}, {}, {}, at(0)}};
   core.committed(10, 2'000'000);
   CAF_CHECK(!core.is_due() && !core.wants_capture());
-  core.hurry(true);
+  core.set_urgent(true);
   CAF_CHECK(core.is_due() && core.wants_capture());
 }
 
@@ -247,7 +247,7 @@ CAF_TEST(a blocked pass ends and the next pass tries again) {
   auto step = core.next();
   CAF_REQUIRE(step.has_value());
   CAF_CHECK_EQUAL(step->up_to.value(), 30u);
-  core.ended({}); // a transfer needs all entries
+  core.complete_step({}); // a transfer needs all entries
   CAF_CHECK(!core.next());
   core.committed(100, 0);
   CAF_CHECK_EQUAL(carry_out(core), 30u);
@@ -259,24 +259,24 @@ CAF_TEST(a proposal that is larger than a step goes as a whole) {
   core.capture(state_at(95));
   core.handled(at(100), at(100));
   CAF_CHECK_EQUAL(core.next()->up_to.value(), 40u);
-  core.ended({});
+  core.complete_step({});
   CAF_CHECK_EQUAL(core.next()->up_to.value(), 80u);
-  core.ended(at(70));
+  core.complete_step(at(70));
   CAF_CHECK_EQUAL(carry_out(core, 70), 95u);
 }
 
 CAF_TEST(an import resets the compaction) {
   auto core = reporting();
   core.committed(500, 0);
-  core.checkpoint_at(at(40));
+  core.add_checkpoint(at(40));
   core.capture(state_at(40));
   core.installed(at(1000), at(900));
-  CAF_CHECK_EQUAL(core.kept().value(), 1000u);
+  CAF_CHECK_EQUAL(core.record_index().value(), 1000u);
   CAF_CHECK_EQUAL(core.checkpoint().value(), 900u);
   CAF_CHECK_EQUAL(core.captures(), 0u);
   CAF_CHECK(!core.next());
   core.committed(100, 0);
-  core.checkpoint_at(at(1100));
+  core.add_checkpoint(at(1100));
   core.capture(state_at(1100));
   core.handled(at(1100), at(1100));
   CAF_CHECK_EQUAL(carry_out(core, 1000), 1100u);
@@ -296,7 +296,7 @@ struct log_with_history {
       core.keep_history(history);
       if (auto step = core.next()) { // each step takes the time of one entry
         cuts += step->up_to ? 1 : 0;
-        core.ended(at(boundary = std::max(boundary, step->up_to.value())));
+        core.complete_step(at(boundary = std::max(boundary, step->up_to.value())));
       }
       CAF_REQUIRE(core.limit() == compaction_limit::none);
     }
@@ -308,7 +308,7 @@ struct log_with_history {
 
 } // namespace
 
-CAF_TEST(a log keeps its history and is still cut in few steps) {
+CAF_TEST(a log keeps its history and is still compacted in few steps) {
   log_with_history x;
   x.grow(300);
   CAF_CHECK_EQUAL(x.boundary, 0u);

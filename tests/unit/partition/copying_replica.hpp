@@ -1,8 +1,8 @@
 /// A `lone_replica` with the parts that store, export and import its state.
 #pragma once
 
-#include "actors/partition/commit_queue.hpp"
-#include "actors/partition/snapshot_transfer.hpp"
+#include "actors/partition/apply/commit_queue.hpp"
+#include "actors/partition/snapshot/snapshot_transfer.hpp"
 #include "tests/unit/partition/lone_replica.hpp"
 
 namespace kommander::test {
@@ -25,7 +25,7 @@ struct copying_replica : lone_replica {
   void on_applied(const applied& reply) override {
     compactor.plan.handled(machine.delivery.handled(), reply.durable_index);
     after_delivery();
-    replica.flush_soon();
+    replica.schedule_flush();
   }
 
   void on_delivery() override {
@@ -33,8 +33,8 @@ struct copying_replica : lone_replica {
     snapshots.continue_import(!queue.empty());
   }
 
-  durable_vote_and_log durability{replica, parts};
-  replica_watch watch;
+  raft_storage durability{replica, parts};
+  replica_monitor watch;
   snapshot_export exports;
   log_compactor compactor{replica, machine, durability, watch, exports, parts};
   copy_service copies{replica, machine, exports, parts.reader};

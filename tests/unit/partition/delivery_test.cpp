@@ -1,4 +1,4 @@
-#include "actors/partition/delivery_core.hpp"
+#include "actors/partition/apply/delivery_core.hpp"
 
 #define CAF_SUITE delivery
 #include <caf/test/unit_test.hpp>
@@ -41,7 +41,7 @@ CAF_TEST(one message is outstanding at a time) {
   core.push(entries(3, {command}));
   CAF_CHECK(!core.next());
   CAF_CHECK(core.handled() == log_index{0});
-  core.answered();
+  core.on_applied();
   CAF_CHECK(core.handled() == log_index{2});
   auto second = core.next();
   CAF_REQUIRE(second.has_value());
@@ -68,10 +68,10 @@ CAF_TEST(the rest of a stopped message comes before the entries that already wai
   stopped.back().payload = bytes{"third"};
   core.stopped(stopped);
   CAF_CHECK_EQUAL(core.waiting(), 6u);
-  core.answered();
+  core.on_applied();
   auto rest = core.next().value();
   CAF_CHECK(rest.entries == std::vector{stopped.back()});
-  core.answered();
+  core.on_applied();
   auto later = core.next().value();
   CAF_CHECK_EQUAL(indexes(later), (numbers{4, 5, 6, 7}));
 }
@@ -92,7 +92,7 @@ CAF_TEST(an entry without a message is handled after all earlier entries) {
   CAF_CHECK_EQUAL(indexes(*batch), (numbers{2, 4}));
   core.push(entries(6, {noop}));
   CAF_CHECK(core.handled() == log_index{1});
-  core.answered();
+  core.on_applied();
   CAF_CHECK(core.handled() == log_index{6});
   CAF_CHECK(!core.next());
 }
@@ -106,7 +106,7 @@ CAF_TEST(a message never mixes restored entries with new ones) {
   CAF_CHECK(restored->restore);
   CAF_CHECK_EQUAL(indexes(*restored), (numbers{5, 6}));
   CAF_CHECK(!core.restored());
-  core.answered();
+  core.on_applied();
   CAF_CHECK(core.restored());
   auto later = core.next();
   CAF_REQUIRE(later.has_value());
@@ -120,7 +120,7 @@ CAF_TEST(a restore that ends with a silent entry ends without a message) {
   auto batch = core.next();
   CAF_REQUIRE(batch.has_value());
   CAF_CHECK_EQUAL(indexes(*batch), (numbers{1}));
-  core.answered();
+  core.on_applied();
   CAF_CHECK(core.restored());
 }
 
@@ -138,34 +138,34 @@ CAF_TEST(entries that the state machine holds are not delivered again) {
   CAF_CHECK_EQUAL(indexes(*batch), (numbers{3, 4}));
 }
 
-CAF_TEST(delivery is not at rest while the state machine is ahead of the log) {
+CAF_TEST(delivery is not idle while the state machine is ahead of the log) {
   delivery_core core{replicated_state{log_index{0}}, log_index{0}};
   core.skip_until(log_index{5});
   CAF_CHECK(core.is_ahead());
-  CAF_CHECK(!core.rests());
+  CAF_CHECK(!core.is_idle());
   core.push(entries(1, {command, command, command, command}));
   CAF_CHECK(core.handled() == log_index{4});
-  CAF_CHECK(!core.rests());
+  CAF_CHECK(!core.is_idle());
   core.push(entries(5, {command, command}));
-  CAF_CHECK(!core.rests());
+  CAF_CHECK(!core.is_idle());
   CAF_CHECK_EQUAL(indexes(*core.next()), (numbers{6}));
-  core.answered();
-  CAF_CHECK(core.rests());
+  core.on_applied();
+  CAF_CHECK(core.is_idle());
 }
 
 CAF_TEST(after an import delivery continues behind it even if the state machine was ahead before) {
   delivery_core core{replicated_state{log_index{3}}, log_index{3}};
   core.skip_until(log_index{50});
-  CAF_CHECK(core.taken_over() == log_index{0});
+  CAF_CHECK(core.snapshot_index() == log_index{0});
   core.installed(replicated_state{log_index{20}});
-  CAF_CHECK(core.taken_over() == log_index{20}); // the outcome of these entries is unknown
+  CAF_CHECK(core.snapshot_index() == log_index{20}); // the outcome of these entries is unknown
   CAF_CHECK(core.handled() == log_index{20});
-  CAF_CHECK(core.rests());
+  CAF_CHECK(core.is_idle());
   core.push(entries(21, {command}));
   CAF_CHECK_EQUAL(indexes(*core.next()), (numbers{21}));
 }
 
-CAF_TEST(the outcome of an entry is kept until its proposer has the answer) {
+CAF_TEST(the outcome of an entry is kept until its proposer has the response) {
   delivery_core core{replicated_state{}, log_index{0}};
   entry nonsense;
   nonsense.index = log_index{1};
@@ -181,7 +181,7 @@ CAF_TEST(the outcome of an entry is kept until its proposer has the answer) {
   core.push({nonsense});
   core.forget_outcomes(core.handled()); // it is not handled yet
   core.next();
-  core.answered();
+  core.on_applied();
   CAF_CHECK(core.handled() == log_index{4});
   core.forget_outcomes(core.handled());
   CAF_CHECK(!core.take_outcome(log_index{4}));
@@ -194,31 +194,31 @@ CAF_TEST(entries after the restore that were in the log come one at a time) {
     auto batch = core.next();
     CAF_REQUIRE(batch.has_value());
     CAF_CHECK_EQUAL(indexes(*batch), expected);
-    core.answered();
+    core.on_applied();
   }
-  CAF_CHECK(core.rests());
+  CAF_CHECK(core.is_idle());
 }
 
 CAF_TEST(a skipped entry is not delivered and an undecided skip delays the entry) {
   delivery_core core{replicated_state{log_index{0}}, log_index{0}};
-  CAF_CHECK(core.leave_out({{log_index{2}, log_index{9}}}, log_index{5}) == log_index{0});
+  CAF_CHECK(core.set_skipped({{log_index{2}, log_index{9}}}, log_index{5}) == log_index{0});
   core.push(entries(1, {command, command, command}));
   CAF_CHECK_EQUAL(indexes(*core.next()), (numbers{1}));
-  core.answered();
+  core.on_applied();
   CAF_CHECK(!core.next()); // entry 9 is not committed
-  CAF_CHECK(core.leave_out({{log_index{2}, log_index{9}}}, log_index{9}) == log_index{0});
+  CAF_CHECK(core.set_skipped({{log_index{2}, log_index{9}}}, log_index{9}) == log_index{0});
   CAF_CHECK(core.handled() == log_index{2});
   CAF_CHECK_EQUAL(indexes(*core.next()), (numbers{3}));
-  core.answered();
-  CAF_CHECK(core.leave_out({{log_index{2}, log_index{9}}}, log_index{10}) == log_index{0});
+  core.on_applied();
+  CAF_CHECK(core.set_skipped({{log_index{2}, log_index{9}}}, log_index{10}) == log_index{0});
 }
 
 CAF_TEST(a delayed entry is delivered when the decision to skip it is removed from the log) {
   delivery_core core{replicated_state{log_index{0}}, log_index{0}};
-  core.leave_out({{log_index{1}, log_index{9}}}, log_index{5});
+  core.set_skipped({{log_index{1}, log_index{9}}}, log_index{5});
   core.push(entries(1, {command, command}));
   CAF_CHECK(!core.next());
-  core.leave_out({}, log_index{8});
+  core.set_skipped({}, log_index{8});
   CAF_CHECK_EQUAL(indexes(*core.next()), (numbers{1, 2}));
 }
 
@@ -226,18 +226,18 @@ CAF_TEST(a skipped entry that was already applied is reported) {
   delivery_core core{replicated_state{log_index{0}}, log_index{0}};
   core.push(entries(1, {command, command}));
   core.next();
-  core.answered();
-  CAF_CHECK(core.leave_out({{log_index{2}, log_index{3}}}, log_index{3}) == log_index{2});
+  core.on_applied();
+  CAF_CHECK(core.set_skipped({{log_index{2}, log_index{3}}}, log_index{3}) == log_index{2});
 }
 
 CAF_TEST(delivery passes the entry at which the state machine has stopped when it is skipped) {
   delivery_core core{replicated_state{log_index{0}}, log_index{0}};
   core.push(entries(1, {command, noop}));
   core.next();
-  CAF_CHECK(!core.may_pass());
-  core.leave_out({{log_index{1}, log_index{3}}}, log_index{3});
-  CAF_REQUIRE(core.may_pass());
-  core.pass();
+  CAF_CHECK(!core.can_skip());
+  core.set_skipped({{log_index{1}, log_index{3}}}, log_index{3});
+  CAF_REQUIRE(core.can_skip());
+  core.skip_outstanding();
   CAF_CHECK(core.handled() == log_index{2});
-  CAF_CHECK(core.leave_out({{log_index{1}, log_index{3}}}, log_index{4}) == log_index{0});
+  CAF_CHECK(core.set_skipped({{log_index{1}, log_index{3}}}, log_index{4}) == log_index{0});
 }

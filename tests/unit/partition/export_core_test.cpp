@@ -1,6 +1,6 @@
 /// The order of an export's parts, and the pace of writes beside it.
 #define CAF_SUITE export_core
-#include "actors/partition/export_core.hpp"
+#include "actors/partition/snapshot/export_core.hpp"
 
 #include <caf/test/unit_test.hpp>
 
@@ -9,7 +9,7 @@ using namespace std::chrono_literals;
 
 namespace {
 
-using turn = export_core::turn;
+using action = export_core::action;
 
 constexpr raft_term term{3};
 constexpr time_point start{1000s};
@@ -20,34 +20,34 @@ range_export request_for(bytes cursor = {}, std::uint64_t attempt = 5) {
 }
 
 const range_part& take_part(export_core& x, bool last = false, bool fenced = false, time_point now = start) {
-  x.ask(fenced, now);
-  return x.answered(bytes{std::string(100, 'd')}, bytes{"position"}, last);
+  x.begin_part(fenced, now);
+  return x.complete_part(bytes{std::string(100, 'd')}, bytes{"position"}, last);
 }
 
 void write(export_core& x, std::size_t size, std::uint32_t key_hash = 1000) {
   entry next;
   next.payload = bytes{std::string(size, 'w')};
   next.key_hash = key_hash;
-  x.note_committed(next);
+  x.on_committed(next);
 }
 
 } // namespace
 
 CAF_TEST(a request gets the next part or the same one and never an earlier one) {
   export_core x{request_for(), term, 1, 0};
-  CAF_CHECK(x.turn_of(request_for()) == turn::next);
-  CAF_CHECK(x.ask(false, start).empty());
-  CAF_CHECK(x.turn_of(request_for()) == turn::wait);
-  auto first = x.answered(bytes{"a"}, bytes{"same"}, false).cursor;
-  CAF_CHECK(x.turn_of(request_for()) == turn::again && !x.yields_to(request_for()));
-  CAF_CHECK(x.turn_of(request_for(first)) == turn::next);
-  CAF_CHECK(x.ask(false, start).view() == "same");
-  auto second = x.answered(bytes{"b"}, bytes{"same"}, false).cursor; // only changes, so the position stays
-  CAF_CHECK(x.turn_of(request_for()) == turn::lost);
-  CAF_CHECK(x.turn_of(request_for(first)) == turn::again && x.turn_of(request_for(second)) == turn::next);
-  CAF_CHECK(x.turn_of(request_for(second, 4)) == turn::lost);
-  CAF_CHECK(!x.yields_to(request_for({}, 4)) && x.yields_to(request_for({}, 6))
-            && !x.yields_to(request_for(second, 6)));
+  CAF_CHECK(x.classify(request_for()) == action::next);
+  CAF_CHECK(x.begin_part(false, start).empty());
+  CAF_CHECK(x.classify(request_for()) == action::wait);
+  auto first = x.complete_part(bytes{"a"}, bytes{"same"}, false).cursor;
+  CAF_CHECK(x.classify(request_for()) == action::again && !x.is_superseded_by(request_for()));
+  CAF_CHECK(x.classify(request_for(first)) == action::next);
+  CAF_CHECK(x.begin_part(false, start).view() == "same");
+  auto second = x.complete_part(bytes{"b"}, bytes{"same"}, false).cursor; // only changes, so the position stays
+  CAF_CHECK(x.classify(request_for()) == action::lost);
+  CAF_CHECK(x.classify(request_for(first)) == action::again && x.classify(request_for(second)) == action::next);
+  CAF_CHECK(x.classify(request_for(second, 4)) == action::lost);
+  CAF_CHECK(!x.is_superseded_by(request_for({}, 4)) && x.is_superseded_by(request_for({}, 6))
+            && !x.is_superseded_by(request_for(second, 6)));
 }
 
 CAF_TEST(the cursor of one export continues no other export of the same attempt) {
@@ -55,9 +55,9 @@ CAF_TEST(the cursor of one export continues no other export of the same attempt)
   auto cursor = take_part(x).cursor;
   for (auto other : {export_core{request_for(), term + 1, 1, 0}, export_core{request_for(), term, 2, 0}}) {
     take_part(other);
-    CAF_CHECK(other.turn_of(request_for(cursor)) == turn::lost);
+    CAF_CHECK(other.classify(request_for(cursor)) == action::lost);
   }
-  CAF_CHECK(x.lives(term, {}) && !x.lives(term + 1, {}));
+  CAF_CHECK(x.is_valid_in(term, {}) && !x.is_valid_in(term + 1, {}));
 }
 
 CAF_TEST(only a part under the fence is the last one) {
@@ -69,9 +69,9 @@ CAF_TEST(only a part under the fence is the last one) {
 
 CAF_TEST(a part without a cursor ends the export before the fence) {
   export_core x{request_for(), term, 1, 0};
-  x.ask(false, start);
-  CAF_CHECK(x.answered(bytes{"a"}, {}, true).code == status::errored);
-  CAF_CHECK(x.turn_of(request_for()) == turn::again);
+  x.begin_part(false, start);
+  CAF_CHECK(x.complete_part(bytes{"a"}, {}, true).code == status::errored);
+  CAF_CHECK(x.classify(request_for()) == action::again);
 }
 
 CAF_TEST(a copy that never catches up asks for the fence) {
@@ -87,24 +87,24 @@ CAF_TEST(writes to moving keys wait until the copy has made up for them) {
   take_part(x);
   write(x, 10'000, 999);
   write(x, 200);
-  CAF_CHECK(!x.holds(start));
+  CAF_CHECK(!x.should_wait(start));
   write(x, 100);
-  CAF_CHECK(x.holds(start));
+  CAF_CHECK(x.should_wait(start));
   take_part(x);
-  CAF_CHECK(x.holds(start));
+  CAF_CHECK(x.should_wait(start));
   take_part(x);
-  CAF_CHECK(!x.holds(start));
+  CAF_CHECK(!x.should_wait(start));
   write(x, 10'000);
   take_part(x, true);
-  CAF_CHECK(!x.holds(start));
+  CAF_CHECK(!x.should_wait(start));
 }
 
 CAF_TEST(each wait is short and none follows a silent copy) {
   export_core x{request_for(), term, 1, 0};
   take_part(x);
   write(x, 10'000);
-  CAF_CHECK(x.holds(start) && x.holds(start + 199ms) && !x.holds(start + 200ms));
-  CAF_CHECK(x.holds(start + 300ms) && !x.holds(start + 400ms) && !x.holds(start + 1h));
+  CAF_CHECK(x.should_wait(start) && x.should_wait(start + 199ms) && !x.should_wait(start + 200ms));
+  CAF_CHECK(x.should_wait(start + 300ms) && !x.should_wait(start + 400ms) && !x.should_wait(start + 1h));
 }
 
 CAF_TEST(an export ends after too many changes without a request) {
@@ -114,9 +114,9 @@ CAF_TEST(an export ends after too many changes without a request) {
   for (auto round = 0; round < 2; ++round) {
     take_part(x);
     for (auto i = 0; i < 127; ++i)
-      x.note_committed(next);
-    CAF_CHECK(x.lives(term, {}));
+      x.on_committed(next);
+    CAF_CHECK(x.is_valid_in(term, {}));
   }
-  x.note_committed(next);
-  CAF_CHECK(!x.lives(term, {}));
+  x.on_committed(next);
+  CAF_CHECK(!x.is_valid_in(term, {}));
 }

@@ -1,4 +1,4 @@
-/// Inputs of the core, the flushes that they ask for, and the life of a replica.
+/// Inputs of the core, the flushes that they ask for, and the lifecycle of a replica.
 #define CAF_SUITE local_replica
 #include "tests/unit/partition/lone_replica.hpp"
 
@@ -51,12 +51,12 @@ CAF_TEST(after many inputs the flush overtakes the waiting requests) {
   }
 }
 
-CAF_TEST(an input wakes a replica that sleeps) {
+CAF_TEST(an input wakes a quiesced replica) {
   test::lone_replica x;
   x.start();
-  CAF_CHECK(x.replica.sleep() && !x.parts.sleep->is_awake(x.p));
+  CAF_CHECK(x.replica.sleep() && !x.parts.active->is_active(x.p));
   x.write("a");
-  CAF_CHECK(!x.replica.sleeps() && x.parts.sleep->is_awake(x.p));
+  CAF_CHECK(!x.replica.is_sleeping() && x.parts.active->is_active(x.p));
 }
 
 CAF_TEST(a replica keeps its first failure and carries out nothing further) {
@@ -66,6 +66,6 @@ CAF_TEST(a replica keeps its first failure and carries out nothing further) {
   x.replica.fail("second");
   x.write("a");
   CAF_CHECK_EQUAL(x.failures, 1u);
-  CAF_CHECK(x.replica.refuse_stopped()->reason == "first" && !x.replica.known_leader());
+  CAF_CHECK(x.replica.check_running()->reason == "first" && !x.replica.known_leader());
   CAF_CHECK(x.script->heard.empty());
 }

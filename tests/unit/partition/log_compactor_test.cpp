@@ -16,7 +16,7 @@ struct fixture : test::copying_replica {
   /// Writes entries that the state machine holds durably, and lets a compaction begin.
   void fill() {
     for (auto i = 0; i < 8; ++i) {
-      script->answer.durable_index = core.log().last() + 1;
+      script->response.durable_index = core.log().last() + 1;
       write("a");
     }
     run([&] { compactor.after_delivery(); });
@@ -32,12 +32,12 @@ CAF_TEST(a compaction writes the state that covers its boundary) {
   const auto& step = x.compactions[0];
   CAF_CHECK(step.boundary.index && step.boundary.index <= step.kept->index && step.commit >= step.kept->index);
   x.run([&] { x.compactor.on_compacted({x.p, "the disk is full"}); });
-  CAF_CHECK(!x.compactor.rests()); // a tick must repeat the write
+  CAF_CHECK(!x.compactor.is_idle()); // a tick must retry the write
 }
 
 CAF_TEST(retained entries stay until their release) {
   fixture x;
-  test::answer_slot<operation_result> held, released, late;
+  test::response_slot<operation_result> held, released, late;
   x.submit(x.compactor, retain{x.p, log_index{2}, x.stand_in}, held);
   x.fill();
   x.run([&] { x.compactor.on_compacted({x.p, {}}); });

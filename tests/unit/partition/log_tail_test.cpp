@@ -4,8 +4,8 @@
 
 #include <list>
 
-#include "actors/partition/log_history.hpp"
-#include "actors/partition/log_tail.hpp"
+#include "actors/partition/compaction/log_history.hpp"
+#include "actors/partition/compaction/log_tail.hpp"
 
 using namespace kommander;
 
@@ -22,7 +22,7 @@ struct fixture {
   }
 
   /// Returns the first entry that stays. 0: none.
-  std::uint64_t first_kept(log_tail& of, std::vector<tail_need> needs, bool disk_is_low = false) const {
+  std::uint64_t first_kept(log_tail& of, std::vector<tail_requirement> needs, bool disk_is_low = false) const {
     auto chosen = of.choose(needs, sizes, log_index{1000}, disk_is_low);
     return chosen ? chosen->after.value() + 1 : 0;
   }
@@ -63,11 +63,11 @@ CAF_TEST_FIXTURE_SCOPE(log_tail_tests, fixture)
 
 CAF_TEST(the earliest follower within the limit decides) {
   CAF_CHECK_EQUAL(first_kept(tail, {{log_index{900}}, {log_index{700}}, {log_index{699}}}), 701u);
-  CAF_CHECK(tail.holds());
-  CAF_CHECK_EQUAL(budget->taken().bytes, 3000u);
+  CAF_CHECK(tail.retains_entries());
+  CAF_CHECK_EQUAL(budget->used().bytes, 3000u);
   CAF_CHECK_EQUAL(first_kept(tail, {{log_index{699}}}), 0u);
-  CAF_CHECK(!tail.holds());
-  CAF_CHECK_EQUAL(budget->taken().bytes, 0u);
+  CAF_CHECK(!tail.retains_entries());
+  CAF_CHECK_EQUAL(budget->used().bytes, 0u);
 }
 
 CAF_TEST(the tails of all partitions stay within the budget of the node) {
@@ -81,7 +81,7 @@ CAF_TEST(the tails of all partitions stay within the budget of the node) {
   CAF_CHECK_EQUAL(first_kept(tail, {{log_index{900}}}), 901u);
 }
 
-CAF_TEST(followers that are away leave half of the budget to those that answer) {
+CAF_TEST(followers that are away leave half of the budget to those that respond) {
   log_tail second{limits, budget};
   CAF_CHECK_EQUAL(first_kept(tail, {{log_index{800}, true}}), 801u);
   CAF_CHECK_EQUAL(first_kept(second, {{log_index{800}, true}}), 0u);
@@ -113,5 +113,5 @@ CAF_TEST(the histories of a node stay within its limit and each partition has so
   CAF_CHECK_EQUAL(all.front().choose(1'000'000, true), 0u);
   CAF_CHECK_EQUAL(all.back().choose(1'000'000, false), 400u);
   all.clear();
-  CAF_CHECK(budget->taken() == queue_cost{});
+  CAF_CHECK(budget->used() == queue_cost{});
 }

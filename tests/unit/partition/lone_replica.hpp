@@ -8,20 +8,20 @@
 #include <string>
 #include <vector>
 
-#include "actors/partition/machine_driver.hpp"
+#include "actors/partition/apply/machine_driver.hpp"
 #include "kommander/testing/virtual_scheduler.hpp"
 #include "tests/support/system_config.hpp"
 
 namespace kommander::test {
 
-/// A state machine that notes each message as a line, and answers as the test says. It throws at the payload "poison".
+/// A state machine that records each message as a line, and responds as the test says. It throws at the payload "poison".
 struct machine_script {
   std::vector<std::string> heard;
-  bool holds = false; ///< True if answers to entries wait for `drop_partition`.
+  bool holds = false; ///< True if responses to entries are held back.
   bool imports = true;
-  applied answer;
+  applied response;
   durable_state durable;
-  state_chunk range{bytes{"keys"}, {}, true}; ///< Answer to `export_range`.
+  state_chunk range{bytes{"keys"}, {}, true}; ///< Response to `export_range`.
   std::optional<hash_range> keys;             ///< As in the last query.
   std::vector<caf::typed_response_promise<applied>> held;
 };
@@ -36,12 +36,12 @@ inline divisible_state_machine::behavior_type play(divisible_state_machine::poin
       if (committed.entries.back().payload.view() == "poison")
         throw std::runtime_error{"cannot parse this"};
       if (!x->holds)
-        return x->answer;
+        return x->response;
       return x->held.emplace_back(self->make_response_promise<caf::typed_response_promise<applied>>());
     },
     [=](const drop_partition&) {
       for (auto& promise : std::exchange(x->held, {}))
-        promise.deliver(x->answer);
+        promise.deliver(x->response);
     },
     [=](const get_durable_index&) { return x->durable; },
     [=](const export_state& part) {
@@ -57,19 +57,19 @@ inline divisible_state_machine::behavior_type play(divisible_state_machine::poin
       return note("import range"), import_result{x->imports, "no room"};
     },
     [=](const drop_range&) { return note("drop range"), applied{}; },
-    [=](const machine_query& question) { return x->keys = question.keys, machine_answer{question.payload}; },
+    [=](const machine_query& question) { return x->keys = question.keys, machine_response{question.payload}; },
   };
 }
 
 using script_lines = std::vector<std::string>;
 
-/// Takes the answer to a request.
+/// Takes the response to a request.
 template <class Result>
-struct answer_slot : std::optional<Result> {
+struct response_slot : std::optional<Result> {
   responder<Result> to() {
     return [this](Result result) {
       if (this->has_value())
-        throw std::logic_error{"a request has two answers"};
+        throw std::logic_error{"a request has two responses"};
       this->emplace(std::move(result));
     };
   }
@@ -104,13 +104,13 @@ public:
   /// Runs `action` within the stand-in, and then all messages that follow from it.
   void run(std::function<void()> action) {
     action_ = std::move(action);
-    caf::anon_send(stand_in, ticket_alarm{});
+    caf::anon_send(stand_in, ticket_timer{});
     scheduler.settle();
   }
 
   /// Passes a request to a part.
   template <class Part, class Request, class Result>
-  void submit(Part& part, Request request, answer_slot<Result>& slot) {
+  void submit(Part& part, Request request, response_slot<Result>& slot) {
     run([&] { part.handle(request, slot.to()); });
   }
 
@@ -118,7 +118,7 @@ public:
     scheduler.run_for(time);
     run([&] {
       replica.tick();
-      replica.flush_soon();
+      replica.schedule_flush();
     });
   }
 
@@ -126,7 +126,7 @@ public:
   void start() {
     run([&] {
       replica.start({});
-      replica.step(machine_holds_input{});
+      replica.step(machine_index_input{});
       machine.begin_delivery();
     });
     for (auto i = 0; i < 100 && parts.options.group.voters.size() == 1 && !core.is_ready(); ++i)
@@ -210,14 +210,14 @@ private:
     result.options.partition = p;
     result.options.self = n1;
     result.options.group.voters = std::move(voters);
-    result.birth.routed = true;
+    result.initial_config.routed = true;
     result.slow_commits = std::make_shared<slow_operation_log>("partition", "a commit", std::chrono::hours{1});
     result.counters = std::make_shared<node_counters>();
     result.proposals = std::make_shared<budget_share>(std::make_shared<node_budget>(queue_cost{1000, 1 << 20}));
     result.links = std::make_shared<node_directory>();
     result.clock = std::make_shared<node_clock>(n1);
-    result.sleep = std::make_shared<awake_partitions>();
-    result.lines = std::make_shared<crowd_log>(component_logger("partition"));
+    result.active = std::make_shared<active_partitions>();
+    result.logger = std::make_shared<throttled_logger>(component_logger("partition"));
     result.writer = caf::actor_cast<wal_writer>(stand_in);
     result.reader = caf::actor_cast<wal_reader>(stand_in);
     result.observer = caf::actor_cast<caf::weak_actor_ptr>(stand_in);
@@ -229,7 +229,7 @@ private:
 
   caf::behavior take_messages() {
     return {
-      [this](const ticket_alarm&) { std::exchange(action_, {})(); },
+      [this](const ticket_timer&) { std::exchange(action_, {})(); },
       [this](const flush_output&) { flush(); },
       [this](const wal_write& x) { writes.push_back(x); },
       [this](const wal_compact& x) { compactions.push_back(x); },
@@ -244,7 +244,7 @@ private:
 
   void flush() {
     ++flushes;
-    replica.flush_came();
+    replica.clear_flush_pending();
     replica.flush([this](raft_core& own) {
       auto out = own.take_output();
       store(out);

@@ -1,4 +1,4 @@
-/// Entries for the state machine, its answers, and its halts.
+/// Entries for the state machine, its responses, and its halts.
 #define CAF_SUITE machine_driver
 #include "tests/unit/partition/lone_replica.hpp"
 
@@ -7,7 +7,7 @@
 using namespace kommander;
 using namespace std::chrono_literals;
 
-CAF_TEST(the next entries follow the answer to the last ones) {
+CAF_TEST(the next entries follow the response to the last ones) {
   test::lone_replica x;
   x.start();
   x.script->holds = true;
@@ -20,14 +20,14 @@ CAF_TEST(the next entries follow the answer to the last ones) {
   CAF_CHECK(x.machine.settled() == second && !x.machine.is_awaited() && !x.machine.silent_for());
 }
 
-CAF_TEST(the reason of a refused entry is kept for its caller) {
+CAF_TEST(the reason of a rejected entry is kept for its caller) {
   test::lone_replica x;
   x.start();
-  x.script->answer.results = {{x.core.log().last() + 1, bytes{"no funds"}, true}};
+  x.script->response.results = {{x.core.log().last() + 1, bytes{"no funds"}, true}};
   auto index = x.write("a");
   propose_result result{status::success, x.core.log().find(index)->time, index, {}, {}};
   x.machine.delivery.explain(index, {}, result);
-  CAF_CHECK(result.code == status::refused && result.reason == "no funds");
+  CAF_CHECK(result.code == status::rejected && result.reason == "no funds");
   CAF_CHECK(x.errors == test::script_lines{"no funds"});
   CAF_CHECK(!x.machine.halted());
 }
@@ -39,7 +39,7 @@ CAF_TEST(an exception halts the state machine until its entry is skipped) {
   auto next = x.write("b");
   CAF_REQUIRE(x.machine.halted_by(halt_cause::thrown) && x.machine.halted()->entry == poison);
   CAF_CHECK(x.script->heard == test::script_lines{"apply poison"});
-  CAF_CHECK(x.machine.settled() == next && x.machine.refuse_now()->code == status::errored);
+  CAF_CHECK(x.machine.settled() == next && x.machine.check_leading()->code == status::errored);
   auto ticket = x.machine.halted()->ticket;
   x.run([&] { x.replica.step(skip_input{proposal_id{1}, poison}); });
   CAF_CHECK(!x.machine.halted() && x.machine.skipped(ticket) == poison);
@@ -51,11 +51,11 @@ CAF_TEST(only partition 0 continues without a state machine that has ended) {
     test::lone_replica x{{raft_id{1}}, [&](partition_parts& parts) { parts.options.partition = id; }};
     x.start();
     x.run([&] { x.machine.on_ended({}); });
-    CAF_CHECK(x.replica.works() == !id && x.machine.halted_by(halt_cause::ended) == !id);
+    CAF_CHECK(x.replica.is_running() == !id && x.machine.halted_by(halt_cause::ended) == !id);
   }
 }
 
-CAF_TEST(a silent state machine of partition 0 continues with its answer) {
+CAF_TEST(a silent state machine of partition 0 continues with its response) {
   test::lone_replica x{{raft_id{1}}, [](partition_parts& parts) { parts.options.partition = {}; }};
   x.start();
   x.script->holds = true;

@@ -1,4 +1,4 @@
-#include "actors/partition/page_reader.hpp"
+#include "actors/partition/read/page_reader.hpp"
 
 #define CAF_SUITE page_reader
 #include <caf/test/unit_test.hpp>
@@ -26,7 +26,7 @@ struct logged_replica {
     delivery.push({next});
   }
 
-  /// The state machine refuses the payload "no".
+  /// The state machine rejects the payload "no".
   void write(const char* text, std::uint32_t key_hash = 5) {
     commit(bytes{text}, key_hash);
     apply();
@@ -37,7 +37,7 @@ struct logged_replica {
       std::vector<entry_result> results;
       for (const auto& each : batch->entries)
         results.push_back({each.index, {}, each.payload.view() == "no"});
-      delivery.answered(results);
+      delivery.on_applied(results);
     }
   }
 
@@ -53,9 +53,9 @@ struct logged_replica {
   applied_page read(const read_applied& request) {
     feed_view view{here, delivery, log_index{1}, delivery.handled()};
     page_reader reader{request};
-    auto page = reader.look(view);
+    auto page = reader.try_complete(view);
     if (!page)
-      page = reader.take(std::span{log}.first(view.last.value()), view, encoder);
+      page = reader.consume(std::span{log}.first(view.last.value()), view, encoder);
     return page ? *page : reader.progress();
   }
 
@@ -77,23 +77,24 @@ std::string text_of(const applied_page& page) {
 
 } // namespace
 
-CAF_TEST(the record keeps its exceptions up to the kept state) {
+CAF_TEST(the record keeps its exceptions up to the state record) {
   applied_record record{log_index{}};
   for (std::uint64_t index : {63, 64, 70, 71, 200})
-    record.note(log_index{index}, index == 64 ? entry_fate::unknown : entry_fate::passed);
+    record.set_status(log_index{index}, index == 64 ? apply_status::unknown : apply_status::not_applied);
   applied_record again{log_index{70}, record.encode(log_index{70})};
-  CAF_CHECK(!again.forgotten() && again.fate_of(log_index{64}) == entry_fate::unknown);
-  CAF_CHECK(again.fate_of(log_index{63}) == entry_fate::passed && again.fate_of(log_index{70}) == entry_fate::passed);
-  CAF_CHECK(again.fate_of(log_index{71}) == entry_fate::applied && again.blocks() == 2);
+  CAF_CHECK(!again.forgotten() && again.status_at(log_index{64}) == apply_status::unknown);
+  CAF_CHECK(again.status_at(log_index{63}) == apply_status::not_applied
+            && again.status_at(log_index{70}) == apply_status::not_applied);
+  CAF_CHECK(again.status_at(log_index{71}) == apply_status::applied && again.blocks() == 2);
   again.forget(log_index{69});
-  CAF_CHECK(again.blocks() == 1 && again.fate_of(log_index{70}) == entry_fate::passed);
+  CAF_CHECK(again.blocks() == 1 && again.status_at(log_index{70}) == apply_status::not_applied);
   CAF_CHECK(applied_record{log_index{70}}.forgotten() == log_index{70});
 }
 
 CAF_TEST(a full record forgets its oldest entries) {
   applied_record record{log_index{}};
   for (std::uint64_t block = 0; block <= applied_record::blocks_max; ++block)
-    record.note(log_index{block * 64 + 1}, entry_fate::passed);
+    record.set_status(log_index{block * 64 + 1}, apply_status::not_applied);
   CAF_CHECK(record.blocks() == applied_record::blocks_max && record.forgotten() == log_index{63});
 }
 
@@ -108,7 +109,7 @@ CAF_TEST(a page has the handled entries of its keys within its limits) {
   CAF_CHECK_EQUAL(text_of(x.read(from(2, {0, 9}))), "b keyless ");
   CAF_CHECK_EQUAL(text_of(x.read(from(1, {10, 99}))), "other ");
   CAF_CHECK_EQUAL(text_of(x.read({from(1).from, log_index{4}})), "a b ");
-  auto small = x.read({from(1).from, after_all, 1});
+  auto small = x.read({from(1).from, end_of_log, 1});
   CAF_CHECK(text_of(small) == "a " && small.next.at(0).next == log_index{2});
 }
 
@@ -121,10 +122,10 @@ CAF_TEST(reads with the same entries share their memory) {
   CAF_CHECK_EQUAL(x.encoder.size(), wide.entries.size());
 }
 
-CAF_TEST(a removed entry is not in a page) {
+CAF_TEST(a skipped entry is not in a page) {
   logged_replica x;
   x.commit(bytes{"poison"});
-  x.delivery.leave_out({{log_index{1}, log_index{1}}}, log_index{1});
+  x.delivery.set_skipped({{log_index{1}, log_index{1}}}, log_index{1});
   x.write("a");
   CAF_CHECK_EQUAL(text_of(x.read(from(1))), "a ");
 }
@@ -172,7 +173,7 @@ CAF_TEST(keys leave with the release and not with a fence that is lifted) {
   auto page = x.read(from(1));
   CAF_REQUIRE(text_of(page) == "a " && page.next.size() == 2);
   CAF_CHECK((page.next[0]
-             == log_cursor{cursor_stage::arriving, there, after_all, {50, 99}, true, true, second.operation, here}));
+             == log_cursor{cursor_stage::arriving, there, end_of_log, {50, 99}, true, true, second.operation, here}));
   CAF_CHECK((page.next[1] == from(6, {0, 49}).from));
   auto keys_at = [&](std::uint64_t index) {
     return to_string(x.read({{cursor_stage::starting, here, log_index{index}}}).next.at(0).keys);
@@ -187,7 +188,7 @@ CAF_TEST(a position before the remembered moves is an error) {
   CAF_CHECK(x.read(from(1)).code == status::snapshot_required);
   CAF_CHECK(x.read(from(2)).code == status::success);
   auto arrival = [&](std::uint64_t id) {
-    return x.read({{cursor_stage::arriving, here, after_all, {}, true, true, operation_id{id}, there}});
+    return x.read({{cursor_stage::arriving, here, end_of_log, {}, true, true, operation_id{id}, there}});
   };
   CAF_CHECK(arrival(1).code == status::snapshot_required);
   CAF_CHECK(arrival(2).next.at(0).next == log_index{3});

@@ -1,6 +1,6 @@
-/// Proposals that become entries, and those that are refused.
+/// Proposals that become entries, and those that are rejected.
 #define CAF_SUITE proposal_admission
-#include "actors/partition/proposal_admission.hpp"
+#include "actors/partition/write/proposal_admission.hpp"
 
 #include <caf/test/unit_test.hpp>
 
@@ -15,10 +15,10 @@ struct fixture : test::replying_replica {
   /// A request without a key gets one that stays in the partition.
   propose_result offer(propose request) {
     request.key = request.key ? request.key : request_key::of_hash(0);
-    parts.proposals->try_take(cost_of(request));
-    test::answer_slot<propose_result> result;
+    parts.proposals->try_acquire(cost_of(request));
+    test::response_slot<propose_result> result;
     submit(part, request, result);
-    CAF_CHECK(parts.proposals->budget().taken() == queue_cost{});
+    CAF_CHECK(parts.proposals->budget().used() == queue_cost{});
     return result.value();
   }
 
@@ -27,9 +27,9 @@ struct fixture : test::replying_replica {
 
 } // namespace
 
-CAF_TEST(a refused proposal appends nothing and returns its charge) {
+CAF_TEST(a rejected proposal appends nothing and returns its charge) {
   fixture x;
-  test::answer_slot<control_result> fenced;
+  test::response_slot<control_result> fenced;
   x.submit(x.moves, x.step_of(ownership_step::fence), fenced);
   x.parts.payload_bytes_max = 3;
   auto last = x.core.log().last();
@@ -41,7 +41,7 @@ CAF_TEST(a refused proposal appends nothing and returns its charge) {
   CAF_CHECK(x.core.log().last() == last && !x.part.leads(key_hash_max) && x.part.leads(0));
 }
 
-CAF_TEST(a repeated proposal gets the first result without an entry) {
+CAF_TEST(a retried proposal gets the first result without an entry) {
   fixture x;
   propose request{x.p, "test", "a"};
   request.client = client_id{7};
@@ -64,20 +64,20 @@ CAF_TEST(the leader rolls back a proposal that is not decided in time) {
   CAF_CHECK(!x.part.next_expiry() && x.part.list_tickets().tickets.empty() && x.script->heard.empty());
 }
 
-CAF_TEST(proposals that wait for the clock leave room for others and end with their partition) {
+CAF_TEST(proposals that wait for the clock leave capacity for others and end with their partition) {
   fixture x;
   propose early{x.p, "test", bytes{std::string(300'000, 'a')}};
   early.key = request_key::of_hash(0);
   early.not_before = {(x.parts.clock->milliseconds(x.replica.now()) + 1000) << hlc_timestamp::counter_bits};
-  test::answer_slot<propose_result> waiting, rejected, plain;
+  test::response_slot<propose_result> waiting, rejected, plain;
   for (auto* result : {&waiting, &rejected, &plain}) {
     if (result == &plain)
       early.not_before = {};
-    CAF_REQUIRE(x.parts.proposals->try_take(cost_of(early)));
+    CAF_REQUIRE(x.parts.proposals->try_acquire(cost_of(early)));
     x.submit(x.part, early, *result);
   }
   x.run([&] { x.part.admit_deferred(); });
   CAF_CHECK(!waiting && rejected.is(status::proposal_queue_full) && plain.is(status::success));
   x.run([&] { x.part.fail_deferred(status::stopping, "the node stops"); });
-  CAF_CHECK(waiting.is(status::stopping) && x.parts.proposals->budget().taken() == queue_cost{});
+  CAF_CHECK(waiting.is(status::stopping) && x.parts.proposals->budget().used() == queue_cost{});
 }

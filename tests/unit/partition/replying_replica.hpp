@@ -1,7 +1,7 @@
 /// A `lone_replica` that leads, with the parts that most requests need.
 #pragma once
 
-#include "actors/partition/range_mover.hpp"
+#include "actors/partition/snapshot/range_mover.hpp"
 #include "tests/unit/partition/lone_replica.hpp"
 
 namespace kommander::test {
@@ -13,14 +13,14 @@ struct replying_replica : lone_replica {
 
   void on_output(raft_output& out) override {
     for (const auto& reply : out.replies)
-      moves.note_reply(reply);
-    callers.answer(out.replies);
+      moves.on_core_reply(reply);
+    callers.respond(out.replies);
   }
 
   void on_delivery() override {
-    moves.check_refused_import();
+    moves.check_rejected_import();
     moves.continue_exports();
-    callers.answer_late();
+    callers.respond_applied();
   }
 
   void on_step(const entry& step) override {
@@ -37,7 +37,7 @@ struct replying_replica : lone_replica {
     return {p, encode(change)};
   }
 
-  replies callers{replica, machine, parts};
+  pending_replies callers{replica, machine, parts};
   range_mover moves{replica, machine, callers};
 };
 

@@ -1,5 +1,5 @@
-/// Results of the state machine on their way to the first caller, and to the callers that repeat a request.
-#include "actors/partition/delivery_core.hpp"
+/// Results of the state machine on their way to the first caller, and to the callers that retry a request.
+#include "actors/partition/apply/delivery_core.hpp"
 
 #define CAF_SUITE results
 #include <caf/test/unit_test.hpp>
@@ -8,7 +8,7 @@ using namespace kommander;
 
 namespace {
 
-/// Replica with a state machine that answers each payload with itself, and refuses those that begin with '-'.
+/// Replica with a state machine that echoes each payload, and rejects those that begin with '-'.
 struct echo_replica {
   explicit echo_replica(replicated_state start = replicated_state{{}, owner(1)}) : core{std::move(start), {}} {}
 
@@ -38,12 +38,12 @@ struct echo_replica {
         if (each.kind == entry_kind::command && !each.payload.empty())
           results.push_back({each.index, each.payload, each.payload.view().starts_with('-')});
       stored.add(results, {});
-      core.answered(results);
+      core.on_applied(results);
     }
   }
 
   /// Returns what the caller of this entry gets.
-  propose_result answer(const entry& last) {
+  propose_result respond(const entry& last) {
     auto outcome = core.take_outcome(last.index).value_or(entry_outcome{status::success, last.time, last.index, {}});
     propose_result result{outcome.code, outcome.ticket, outcome.index, {}, outcome.reason};
     if (result.code == status::success)
@@ -56,10 +56,10 @@ struct echo_replica {
                      entry_kind kind = entry_kind::command) {
     auto last = commit(origin, payloads, kind);
     apply();
-    return answer(last);
+    return respond(last);
   }
 
-  /// Takes over the library's state of another partition, as in a merge.
+  /// Takes over the replicated state of another partition, as in a merge.
   void take_over(const echo_replica& source) {
     ownership_change step;
     step.what = {operation_id{++operations}, partition_id{9}, partition_id{1}, false, {}, true};
@@ -85,8 +85,8 @@ entry_origin request(std::uint64_t client, std::uint64_t sequence = 1) {
   return {client_id{client}, sequence};
 }
 
-bool says(const propose_result& result, std::string_view answer) {
-  return result.code == status::success && result.answer.view() == answer;
+bool says(const propose_result& result, std::string_view response) {
+  return result.code == status::success && result.response.view() == response;
 }
 
 } // namespace
@@ -95,32 +95,32 @@ CAF_TEST(each caller of one message gets its own result) {
   echo_replica x;
   auto first = x.commit({}, {"one"});
   auto silent = x.commit({}, {""});
-  auto refusal = x.commit({}, {"-no"});
+  auto rejection = x.commit({}, {"-no"});
   x.apply();
-  CAF_CHECK(says(x.answer(first), "one") && says(x.answer(silent), ""));
-  auto result = x.answer(refusal);
-  CAF_CHECK(result.code == status::refused && result.reason == "-no" && result.answer.empty());
+  CAF_CHECK(says(x.respond(first), "one") && says(x.respond(silent), ""));
+  auto result = x.respond(rejection);
+  CAF_CHECK(result.code == status::rejected && result.reason == "-no" && result.response.empty());
   CAF_CHECK(x.core.state().results().size() == 0);
 }
 
-CAF_TEST(several payloads have a result each and so has their repetition) {
+CAF_TEST(several payloads have a result each and so has their retry) {
   echo_replica x;
   const std::vector<payload_result> all{{bytes{"a"}}, {bytes{"-b"}, true}, {}};
   for (const auto& result : {x.ask(request(1), {"a", "-b", ""}), x.ask(request(1))}) {
-    CAF_CHECK(result.code == status::refused && result.results == all);
+    CAF_CHECK(result.code == status::rejected && result.results == all);
     CAF_CHECK(result.reason == "-b (payload 2 of 3; the state machine has applied 2 of them)");
   }
   x.ask(request(2), {"", ""});
   CAF_CHECK(x.ask(request(2)).results.size() == 2);
 }
 
-CAF_TEST(a repeated commit gets the result but a repeated manual proposal does not ) {
+CAF_TEST(a retried commit gets the result but a retried manual proposal does not ) {
   echo_replica x;
   const std::vector<std::string> prepared{std::string{prepare(0, bytes{"-sold out"}).view()}};
   auto ticket = x.ask(request(1), prepared, entry_kind::prepared).ticket;
   const std::vector<std::string> decision{std::string{encode(ticket_decision{ticket}).view()}};
   CAF_CHECK(x.ask({}, decision, entry_kind::decision).reason == "-sold out");
-  CAF_CHECK(x.ask({}, decision, entry_kind::decision).code == status::refused);
+  CAF_CHECK(x.ask({}, decision, entry_kind::decision).code == status::rejected);
   CAF_CHECK(says(x.ask(request(1), prepared, entry_kind::prepared), ""));
 }
 
@@ -136,21 +136,21 @@ CAF_TEST(a captured state gets the results that arrive later) {
   CAF_CHECK(careless.ask(request(1)).code == status::result_lost);
 }
 
-CAF_TEST(only stored results answer for the entries that a restart does not deliver) {
+CAF_TEST(only stored results are returned for entries that a restart does not deliver) {
   echo_replica x;
   x.ask(request(1), {"-no"});
   x.ask(request(2), {"two"});
   x.ask(request(3), {""});
   auto restart = [&](std::optional<stored_results> stored) {
     echo_replica next;
-    next.core.push({x.log.front()}); // before the answer of the state machine
+    next.core.push({x.log.front()}); // before the response of the state machine
     next.core.skip_until(x.log.back().index, std::move(stored));
     next.core.push({x.log.begin() + 1, x.log.end()});
     CAF_CHECK(!next.core.next());
     return next;
   };
   auto whole = restart(x.stored);
-  CAF_CHECK(whole.ask(request(1)).code == status::refused);
+  CAF_CHECK(whole.ask(request(1)).code == status::rejected);
   CAF_CHECK(says(whole.ask(request(2)), "two") && says(whole.ask(request(3)), ""));
   x.stored.add({}, log_index{1});
   auto later = restart(x.stored);
@@ -159,11 +159,11 @@ CAF_TEST(only stored results answer for the entries that a restart does not deli
   CAF_CHECK(none.code == status::result_lost && none.reason.find("durable_state::results") != std::string::npos);
 }
 
-CAF_TEST(a removed entry is refused on each replica) {
+CAF_TEST(a skipped entry is rejected on each replica) {
   echo_replica x;
   auto poison = x.commit(request(1), {"poison"});
-  x.core.leave_out({{poison.index, poison.index}}, poison.index);
-  CAF_CHECK(x.ask(request(1)).code == status::refused);
+  x.core.set_skipped({{poison.index, poison.index}}, poison.index);
+  CAF_CHECK(x.ask(request(1)).code == status::rejected);
 }
 
 CAF_TEST(results move with their sessions and an open one is completed by the next move) {
@@ -181,15 +181,15 @@ CAF_TEST(results move with their sessions and an open one is completed by the ne
     CAF_CHECK(says(each->ask(request(2)), "two") && says(each->ask(request(3)), ""));
 }
 
-CAF_TEST(an answer above the maximum is lost with its size) {
+CAF_TEST(a response above the maximum is lost with its size) {
   echo_replica x;
-  CAF_CHECK(x.ask(request(1), {std::string(result_bytes_max, 'x')}).answer.size() == result_bytes_max);
+  CAF_CHECK(x.ask(request(1), {std::string(result_bytes_max, 'x')}).response.size() == result_bytes_max);
   for (const auto& result : {x.ask(request(2), {std::string(result_bytes_max, 'x'), "y"}), x.ask(request(2))})
     CAF_CHECK(result.code == status::result_lost && result.reason.find("262145 bytes") != std::string::npos);
   CAF_CHECK(x.ask({}, {std::string(2 * result_bytes_max, '-')}).reason.size() == 1024);
 }
 
-CAF_TEST(the oldest answers make room and their requests are not applied again) {
+CAF_TEST(the oldest responses are evicted and their requests are not applied again) {
   echo_replica x;
   const std::string large(100'000, 'x');
   for (std::uint64_t client = 1; client <= 100; ++client) {
@@ -201,7 +201,7 @@ CAF_TEST(the oldest answers make room and their requests are not applied again) 
   CAF_CHECK(x.core.state().encode_moving({}).size() <= result_table::moved_bytes_max + 10'000);
 }
 
-CAF_TEST(a busy session does not displace the answer of an idle one) {
+CAF_TEST(a busy session does not displace the response of an idle one) {
   echo_replica x;
   x.ask(request(1), {"idle"});
   for (std::uint64_t sequence = 1; sequence <= 10'000; ++sequence)
@@ -221,17 +221,17 @@ CAF_TEST(a proposal that is committed in two parts keeps the positions of its re
   CAF_CHECK(x.ask(request(1)).reason.starts_with("-no (payload 2 of 2"));
 }
 
-CAF_TEST(a removed entry of a restored log is no success) {
+CAF_TEST(a skipped entry of a restored log is not a success) {
   echo_replica x;
   x.commit(request(1), {""}, entry_kind::noop);
   CAF_CHECK(x.ask(request(1)).code == status::result_lost);
 }
 
-CAF_TEST(full sessions with answers fit into the first part of a move) {
+CAF_TEST(full sessions with responses fit into the first part of a move) {
   echo_replica x;
   for (std::uint64_t client = 1; client <= session_table::moved_with_results_max; ++client) {
     for (std::uint64_t i = 1; i <= session_table::results_max; ++i)
-      x.commit(request(~client, dated_sequence_min + i), {std::string(100, 'x')});
+      x.commit(request(~client, time_based_sequence_min + i), {std::string(100, 'x')});
     x.apply();
   }
   CAF_CHECK(x.core.state().encode_moving({}).size() <= std::size_t{3} << 20);

@@ -2,7 +2,7 @@
 #define CAF_SUITE snapshot_stream
 #include <caf/test/unit_test.hpp>
 
-#include "actors/partition/snapshot_stream.hpp"
+#include "actors/partition/snapshot/snapshot_stream.hpp"
 
 using namespace kommander;
 
@@ -16,7 +16,7 @@ public:
   std::string content;
   std::size_t questions = 0;
 
-  snapshot_export::answer operator()(const snapshot_export::question& x) {
+  snapshot_export::response operator()(const snapshot_export::machine_request& x) {
     ++questions;
     auto from = x.cursor.empty() ? 0 : std::stoul(std::string{x.cursor.view()});
     auto n = std::min(x.bytes_max, content.size() - from);
@@ -39,12 +39,12 @@ sent send_all(snapshot_export& from, exporting_machine& machine, const bytes& st
     if (from.wants_begin())
       from.begin(log_index{20}, state);
     for (;;) {
-      auto questions = from.take_questions();
+      auto questions = from.take_requests();
       if (questions.empty())
         break;
       CAF_REQUIRE_EQUAL(questions.size(), 1u);
       CAF_REQUIRE_EQUAL(questions[0].index.value(), 20u);
-      from.answered(peer, session, machine(questions[0]));
+      from.on_response(peer, session, machine(questions[0]));
     }
     auto chunks = from.take_chunks();
     CAF_REQUIRE_EQUAL(chunks.size(), 1u);
@@ -69,7 +69,7 @@ taken take_all(snapshot_import& into, const sent& x) {
   taken result;
   for (const auto& chunk : x.chunks) {
     auto decision = into.take({1, {log_index{20}, raft_term{2}}, chunk.offset, chunk.data, chunk.last});
-    CAF_REQUIRE(decision.what != snapshot_import::outcome::refused);
+    CAF_REQUIRE(decision.what != snapshot_import::outcome::rejected);
     if (decision.what == snapshot_import::outcome::stored)
       continue;
     CAF_REQUIRE_EQUAL(decision.to_machine.offset, result.machine.size());
@@ -109,18 +109,18 @@ CAF_TEST(both states arrive unchanged for all sizes) {
       }
 }
 
-CAF_TEST(the first question is sent when the state of the library is captured) {
+CAF_TEST(the first request is sent when the replicated state is captured) {
   snapshot_export from;
   from.read({peer, 1, 0, 10});
   CAF_CHECK(from.wants_begin());
-  CAF_CHECK(from.take_questions().empty());
+  CAF_CHECK(from.take_requests().empty());
   from.begin(log_index{20}, bytes{std::string(1000, 's')}); // enough for a hundred parts without the state machine
   CAF_CHECK(!from.wants_begin());
-  auto questions = from.take_questions();
+  auto questions = from.take_requests();
   CAF_REQUIRE_EQUAL(questions.size(), 1u);
   CAF_CHECK(questions[0].cursor.empty());
   CAF_CHECK(from.take_chunks().empty());
-  from.answered(peer, 1, {bytes{"x"}, bytes{"1"}, true});
+  from.on_response(peer, 1, {bytes{"x"}, bytes{"1"}, true});
   CAF_CHECK_EQUAL(from.take_chunks().size(), 1u);
 }
 
@@ -133,8 +133,8 @@ CAF_TEST(a large state is not held as a whole) {
     from.read({peer, 1, offset, 1000});
     if (from.wants_begin())
       from.begin(log_index{20}, bytes{"state"});
-    for (auto& x : from.take_questions())
-      from.answered(peer, 1, machine(x));
+    for (auto& x : from.take_requests())
+      from.on_response(peer, 1, machine(x));
     most = std::max(most, from.buffered());
     auto chunks = from.take_chunks();
     CAF_REQUIRE_EQUAL(chunks.size(), 1u);
@@ -146,12 +146,12 @@ CAF_TEST(a large state is not held as a whole) {
   CAF_CHECK(most < 2100);
 }
 
-CAF_TEST(a failure or an answer without progress makes the session unavailable) {
+CAF_TEST(a failure or a response without progress makes the session unavailable) {
   auto failures_after = [](auto what) {
     snapshot_export from;
     from.read({peer, 3, 0, 10});
     from.begin(log_index{20}, bytes{"state"});
-    from.take_questions();
+    from.take_requests();
     what(from);
     CAF_CHECK(from.take_chunks().empty());
     auto failures = from.take_failures();
@@ -159,13 +159,13 @@ CAF_TEST(a failure or an answer without progress makes the session unavailable) 
     return failures.size();
   };
   CAF_CHECK_EQUAL(failures_after([](auto& x) { x.failed(peer, 3); }), 1u);
-  CAF_CHECK_EQUAL(failures_after([](auto& x) { x.answered(peer, 3, {{}, bytes{"c"}, false}); }), 1u);
-  CAF_CHECK_EQUAL(failures_after([](auto& x) { x.answered(peer, 3, {bytes{"d"}, {}, false}); }), 1u);
+  CAF_CHECK_EQUAL(failures_after([](auto& x) { x.on_response(peer, 3, {{}, bytes{"c"}, false}); }), 1u);
+  CAF_CHECK_EQUAL(failures_after([](auto& x) { x.on_response(peer, 3, {bytes{"d"}, {}, false}); }), 1u);
   CAF_CHECK_EQUAL(failures_after([](auto& x) { x.read({peer, 3, 5, 10}); }), 1u); // this offset was never sent
   CAF_CHECK_EQUAL(failures_after([](auto& x) {
                     x.close(peer, 3);
                     x.failed(peer, 3);
-                    x.answered(peer, 3, {bytes{"d"}, {}, true});
+                    x.on_response(peer, 3, {bytes{"d"}, {}, true});
                   }),
                   0u); // the session is over
 }
@@ -183,27 +183,27 @@ CAF_TEST(only sessions with an export are reported as closed) {
 
 CAF_TEST(a new session replaces the previous one) {
   snapshot_import into;
-  CAF_CHECK(into.take(part(0, empty_head + "old", false)).what == snapshot_import::outcome::passed);
+  CAF_CHECK(into.take(part(0, empty_head + "old", false)).what == snapshot_import::outcome::forwarded);
   CAF_CHECK(into.reached_machine());
   CAF_CHECK(into.take(part(0, empty_head.substr(0, 2), false, 2)).what == snapshot_import::outcome::stored);
   CAF_CHECK_EQUAL(into.session(), 2u);
   CAF_CHECK(!into.reached_machine());
-  CAF_CHECK(into.take(part(7, "more", false, 1)).what == snapshot_import::outcome::refused);
+  CAF_CHECK(into.take(part(7, "more", false, 1)).what == snapshot_import::outcome::rejected);
   auto next = into.take(part(2, empty_head.substr(2) + "new", true, 2));
-  CAF_CHECK(next.what == snapshot_import::outcome::passed);
+  CAF_CHECK(next.what == snapshot_import::outcome::forwarded);
   CAF_CHECK_EQUAL(next.to_machine.offset, 0u);
   CAF_CHECK(next.to_machine.last);
 }
 
-CAF_TEST(a truncated stream is refused) {
+CAF_TEST(a truncated stream is rejected) {
   std::string head{"\5\0\0\0", 4};
   for (const auto& whole : {std::string{}, std::string{"\5"}, head, head + "four"}) {
     snapshot_import into;
-    CAF_CHECK(into.take(part(0, whole, true)).what == snapshot_import::outcome::refused);
+    CAF_CHECK(into.take(part(0, whole, true)).what == snapshot_import::outcome::rejected);
   }
   snapshot_import into;
   auto whole = into.take(part(0, head + "fives", true)); // an empty machine
-  CAF_CHECK(whole.what == snapshot_import::outcome::passed);
+  CAF_CHECK(whole.what == snapshot_import::outcome::forwarded);
   CAF_CHECK(whole.to_machine.last);
   CAF_CHECK(into.state() == bytes{"fives"});
 }

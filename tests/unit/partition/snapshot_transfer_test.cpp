@@ -16,10 +16,10 @@ struct follower_fixture : test::copying_replica {
   /// Receives a snapshot from node 2, with the bytes that a real export has made. Returns its index.
   log_index receive_snapshot(std::uint32_t version = 1) {
     test::copying_replica source{
-      {n1}, [=](partition_parts& own) { own.machine.version = own.birth.initial_machine_version = version; }};
+      {n1}, [=](partition_parts& own) { own.machine.version = own.initial_config.initial_machine_version = version; }};
     source.start();
     source.write("a");
-    test::answer_slot<state_part> part;
+    test::response_slot<state_part> part;
     source.submit(source.copies, copy_state{p, 1, 0, 4096}, part);
     snapshot_chunk chunk{1, {part.value().index, raft_term{1}}, {}, {}, 0, part->data, 0, true};
     chunk.digest = chain_digest(0, chunk);
@@ -35,15 +35,15 @@ CAF_TEST(a snapshot replaces the state and the log after the import) {
   auto index = x.receive_snapshot();
   CAF_CHECK(x.script->heard == test::script_lines{"import state"});
   CAF_CHECK(x.machine.state().index() == index && x.core.log().boundary().index == index);
-  CAF_CHECK(x.compactor.plan.kept() == index && x.parts.counters->snapshots_installed.value() == 1);
+  CAF_CHECK(x.compactor.plan.record_index() == index && x.parts.counters->snapshots_installed.value() == 1);
 }
 
-CAF_TEST(a refused snapshot changes nothing) {
+CAF_TEST(a rejected snapshot changes nothing) {
   follower_fixture x;
   x.script->imports = false;
   x.receive_snapshot();
   CAF_CHECK((x.script->heard == test::script_lines{"import state", "abort import"}));
-  CAF_CHECK(!x.machine.state().index() && !x.core.log().boundary().index && x.replica.works());
+  CAF_CHECK(!x.machine.state().index() && !x.core.log().boundary().index && x.replica.is_running());
 }
 
 CAF_TEST(a snapshot of a higher version stops the partition before the state machine gets a part) {

@@ -1,5 +1,5 @@
-/// The version of the state machine in the library's state, and in the messages of the delivery.
-#include "actors/partition/delivery_core.hpp"
+/// The version of the state machine in the replicated state, and in the messages of the delivery.
+#include "actors/partition/apply/delivery_core.hpp"
 #include "actors/replicated/operation_steps.hpp"
 #include "actors/replicated/version_raise.hpp"
 #include "tests/unit/replicated/rosters.hpp"
@@ -33,7 +33,7 @@ struct versioned_log {
   /// Returns the next messages in the form "v1: 1 2; v2: 4; ".
   std::string messages() {
     std::string text;
-    for (; auto batch = core.next(); core.answered()) {
+    for (; auto batch = core.next(); core.on_applied()) {
       text += "v" + std::to_string(batch->version) + ":";
       for (const auto& each : batch->entries)
         text += " " + to_string(each.index);
@@ -85,23 +85,23 @@ CAF_TEST(a state machine gets nothing once the log has a version that it lacks) 
   CAF_CHECK(x.core.is_too_old() && !x.core.next());
 }
 
-CAF_TEST(a question gets the version of the entries that the state machine has) {
+CAF_TEST(a query gets the version of the entries that the state machine has) {
   versioned_log x;
   x.write();
   x.control(version_raise{2});
   x.write();
   CAF_REQUIRE(x.core.next());
-  CAF_CHECK(x.core.version_of_machine() == 1u);
-  x.core.answered();
-  CAF_CHECK(x.core.version_of_machine() == 2u);
+  CAF_CHECK(x.core.current_version() == 1u);
+  x.core.on_applied();
+  CAF_CHECK(x.core.current_version() == 2u);
 
   versioned_log ahead;
   ahead.core.skip_until(log_index{3});
   ahead.write();
-  CAF_CHECK(!ahead.core.version_of_machine());
+  CAF_CHECK(!ahead.core.current_version());
   ahead.control(version_raise{2});
   ahead.write();
-  CAF_CHECK(ahead.core.version_of_machine() == 2u);
+  CAF_CHECK(ahead.core.current_version() == 2u);
   ahead.write();
   CAF_CHECK_EQUAL(ahead.messages(), "v2: 4; ");
 

@@ -1,4 +1,4 @@
-/// Open requests and concurrent calls between nodes.
+/// Pending requests and concurrent calls between nodes.
 #define CAF_SUITE node_request
 
 #include "actors/peers/call_table.hpp"
@@ -15,7 +15,7 @@ constexpr raft_id other{3};
 constexpr time_point start{};
 
 call_table small() {
-  return call_table{{.timeout = 10s, .base = 1000, .open_max = 3, .served_max = 2, .remembered_max = 4}};
+  return call_table{{.timeout = 10s, .base = 1000, .open_max = 3, .served_max = 2, .dedup_window = 4}};
 }
 
 } // namespace
@@ -27,7 +27,7 @@ CAF_TEST(ids ascend from the base and none is used twice) {
   CAF_CHECK_EQUAL(x.open(start).value(), 1002u);
 }
 
-CAF_TEST(the number of open requests is limited) {
+CAF_TEST(the number of pending requests is limited) {
   auto x = small();
   auto first = x.open(start);
   x.open(start);
@@ -37,7 +37,7 @@ CAF_TEST(the number of open requests is limited) {
   CAF_CHECK(x.open(start));
 }
 
-CAF_TEST(only the asked node can answer and only an open request) {
+CAF_TEST(only the asked node can respond and only a pending request) {
   auto x = small();
   auto id = x.open(start);
   CAF_CHECK(!x.expects(id, peer));
@@ -54,7 +54,7 @@ CAF_TEST(only the asked node can answer and only an open request) {
   CAF_CHECK(x.is_idle());
 }
 
-CAF_TEST(a request that was not sent expects no answer) {
+CAF_TEST(a request that was not sent expects no response) {
   auto x = small();
   CAF_CHECK(!x.expects(x.open(start), raft_id{}));
 }
@@ -75,34 +75,34 @@ CAF_TEST(the number of concurrent calls per peer is limited) {
   auto x = small();
   CAF_CHECK(x.admit(peer, call_id{1}, start) == admitted);
   CAF_CHECK(x.admit(peer, call_id{2}, start) == admitted);
-  CAF_CHECK(x.admit(peer, call_id{3}, start) == refused);
+  CAF_CHECK(x.admit(peer, call_id{3}, start) == rejected);
   CAF_CHECK(x.admit(other, call_id{3}, start) == admitted);
   x.served(peer, call_id{1});
   CAF_CHECK(x.admit(peer, call_id{4}, start) == admitted);
 }
 
-CAF_TEST(a call without an answer stops counting after its timeout) {
+CAF_TEST(a call without a response stops counting after its timeout) {
   using enum call_table::admission;
   auto x = small();
   CAF_CHECK(x.admit(peer, call_id{1}, start) == admitted);
   CAF_CHECK(x.admit(peer, call_id{2}, start + 3s) == admitted);
-  CAF_CHECK(x.admit(peer, call_id{3}, start + 9s) == refused);
-  CAF_CHECK(x.admit(peer, call_id{3}, start + 10s) == repeated); // its caller has got the refusal
+  CAF_CHECK(x.admit(peer, call_id{3}, start + 9s) == rejected);
+  CAF_CHECK(x.admit(peer, call_id{3}, start + 10s) == duplicate); // its caller has got the rejection
   CAF_CHECK(x.admit(peer, call_id{4}, start + 10s) == admitted);
-  CAF_CHECK(x.admit(peer, call_id{5}, start + 10s) == refused);
+  CAF_CHECK(x.admit(peer, call_id{5}, start + 10s) == rejected);
   x.served(peer, call_id{1}); // too late
-  CAF_CHECK(x.admit(peer, call_id{6}, start + 10s) == refused);
+  CAF_CHECK(x.admit(peer, call_id{6}, start + 10s) == rejected);
 }
 
-CAF_TEST(a repeated call is carried out once) {
+CAF_TEST(a duplicate call runs once) {
   using enum call_table::admission;
   auto x = small();
   for (std::uint64_t i = 1; i <= 5; ++i) {
     CAF_CHECK(x.admit(peer, call_id{i}, start) == admitted);
     x.served(peer, call_id{i});
-    CAF_CHECK(x.admit(peer, call_id{i}, start) == repeated);
+    CAF_CHECK(x.admit(peer, call_id{i}, start) == duplicate);
   }
-  CAF_CHECK(x.admit(peer, call_id{2}, start) == repeated);
+  CAF_CHECK(x.admit(peer, call_id{2}, start) == duplicate);
   CAF_CHECK(x.admit(other, call_id{2}, start) == admitted); // other nodes use the same numbers
   CAF_CHECK(x.admit(peer, call_id{1}, start) == admitted);  // the oldest call is forgotten
 }

@@ -44,7 +44,7 @@ propose a_proposal() {
   x.key = "orders/1";
   x.expected_term = raft_term{6};
   x.not_before = {99, 2};
-  x.decide_within = std::chrono::milliseconds{-5}; // the leader refuses it
+  x.decide_within = std::chrono::milliseconds{-5}; // the leader rejects it
   return x;
 }
 
@@ -68,11 +68,11 @@ std::vector<node_request> requests() {
     group_request{partition_id{1}, true, {raft_id{1}}, {}},
     group_request{partition_id{1}, true, {raft_id{1}}, {raft_id{2}}, {}, map_version{1000}},
     member_request{text("joins")},
-    handover_request{partition_id{7}, raft_id{2}},
+    leader_transfer_request{partition_id{7}, raft_id{2}},
     leader_load_request{},
     progress_request{raft_id{300}},
-    founding_request{{raft_id{1}, raft_id{2}}, {}, 0},
-    founding_request{{raft_id{1}, raft_id{2}}, a_cluster(), 5},
+    bootstrap_request{{raft_id{1}, raft_id{2}}, {}, 0},
+    bootstrap_request{{raft_id{1}, raft_id{2}}, a_cluster(), 5},
     forwarded_request{a_proposal()},
     forwarded_request{
       propose_batch{partition_id{3}, {{"T", text("x")}, {"", {}, false, generation{3}, "key"}}, client_id{8}, 2}},
@@ -114,15 +114,16 @@ std::vector<node_reply> replies() {
     load_report{status::stopping, {}, "stopping", false, {}},
     progress_report{status::success, raft_id{1}, {}, 3, 200},
     progress_report{status::member_not_found, {}, "no learner", 0, 0},
-    founding_reply{status::success, raft_id{(9ull << 32) + 1}, {}, {}, 5},
-    founding_reply{status::success, raft_id{(9ull << 32) + 1}, {}, a_cluster(), 6},
+    bootstrap_reply{status::success, raft_id{(9ull << 32) + 1}, {}, {}, 5},
+    bootstrap_reply{status::success, raft_id{(9ull << 32) + 1}, {}, a_cluster(), 6},
     forwarded_reply{status::node_is_not_leader, raft_id{2}, "it is not the leader", {}},
     forwarded_reply{status::success, raft_id{1}, {}, propose_result{status::success, {7, 1}, log_index{3}, {}, {}}},
     forwarded_reply{
-      status::refused,
+      status::rejected,
       raft_id{1},
       {},
-      propose_result{status::refused, {7, 1}, log_index{3}, {}, "no", 0, text("a"), {{text("a")}, {text("no"), true}}}},
+      propose_result{
+        status::rejected, {7, 1}, log_index{3}, {}, "no", 0, text("a"), {{text("a")}, {text("no"), true}}}},
     forwarded_reply{status::success, raft_id{1}, {}, propose_batch_result{{propose_result{}, propose_result{}}}},
     forwarded_reply{
       status::success, raft_id{1}, {}, query_result{status::success, text("5"), log_index{9}, {}, {}, {}}},
@@ -170,24 +171,24 @@ CAF_TEST(requests and replies survive their encoding) {
   }
 }
 
-CAF_TEST(a truncated or extended message is refused) {
-  auto refused = [](const bytes& whole, auto decode) {
+CAF_TEST(a truncated or extended message is rejected) {
+  auto rejected = [](const bytes& whole, auto decode) {
     for (std::size_t n = 0; n < whole.size(); ++n)
       CAF_CHECK(!decode(whole.slice(0, n)));
     CAF_CHECK(!decode(bytes{std::string{whole.view()} + '\0'}));
   };
   for (const auto& x : encoded(requests()))
-    refused(x, decode_node_request);
+    rejected(x, decode_node_request);
   for (const auto& x : encoded(replies()))
-    refused(x, decode_node_reply);
+    rejected(x, decode_node_reply);
 }
 
-CAF_TEST(a damaged message is refused or decodes to another valid message) {
+CAF_TEST(a damaged message is rejected or decodes to another valid message) {
   spoil(encoded(requests()), decode_node_request);
   spoil(encoded(replies()), decode_node_reply);
 }
 
-CAF_TEST(invalid requests are refused) {
+CAF_TEST(invalid requests are rejected) {
   CAF_CHECK(!decode_node_request(encode(node_request{control_proposal{partition_id{1}, {}}})));
   auto x = an_export();
   x.bytes_max = 0;
@@ -203,7 +204,7 @@ CAF_TEST(invalid requests are refused) {
   CAF_CHECK(!decode_node_reply(encode(node_reply{unknown})));
 }
 
-CAF_TEST(invalid groups are refused) {
+CAF_TEST(invalid groups are rejected) {
   auto is_goal = [](std::vector<raft_id> voters, std::vector<raft_id> learners) {
     return decode_node_request(encode(node_request{group_request{partition_id{1}, true, voters, learners}}))
       .has_value();
@@ -226,8 +227,8 @@ CAF_TEST(invalid groups are refused) {
   CAF_CHECK(!is_report([](auto& x) { x.voters = {raft_id{2}, raft_id{1}}; }));
 }
 
-CAF_TEST(invalid loads and progress are refused) {
-  auto is_load = [](std::vector<led_load> led) {
+CAF_TEST(invalid loads and progress are rejected) {
+  auto is_load = [](std::vector<leader_load_entry> led) {
     return decode_node_reply(encode(node_reply{load_report{status::success, raft_id{1}, {}, false, led}})).has_value();
   };
   partition_id a{3}, b{4};
@@ -238,7 +239,7 @@ CAF_TEST(invalid loads and progress are refused) {
     return decode_node_reply(encode(node_reply{progress_report{status::success, {}, {}, caught_up, all}})).has_value();
   };
   CAF_CHECK(is_progress(3, 3) && !is_progress(4, 3));
-  CAF_CHECK(!decode_node_request(encode(node_request{handover_request{a, {}}}))); // no target
+  CAF_CHECK(!decode_node_request(encode(node_request{leader_transfer_request{a, {}}}))); // no target
   CAF_CHECK(!decode_node_request(encode(node_request{progress_request{}})));
 }
 
@@ -264,7 +265,7 @@ CAF_TEST(the lists of a group are bounded) {
   CAF_CHECK(!report(group_members_max + 1, 0) && !report(1, group_members_max + 1));
 }
 
-CAF_TEST(a long reason is cut) {
+CAF_TEST(a long reason is truncated) {
   control_result x;
   x.reason = std::string(5000, 'r');
   auto found = decode_node_reply(encode(node_reply{x}));
@@ -272,26 +273,26 @@ CAF_TEST(a long reason is cut) {
   CAF_CHECK_EQUAL(std::get<control_result>(*found).reason, std::string(1024, 'r'));
 }
 
-CAF_TEST(a refusal has the type of the expected reply) {
+CAF_TEST(a rejection has the type of the expected reply) {
   for (const auto& x : requests()) {
-    auto refusal = refusal_of(x, status::node_is_not_leader, raft_id{2}, "not here");
-    CAF_CHECK(answers(refusal, x));
+    auto rejection = rejection_of(x, status::node_is_not_leader, raft_id{2}, "not here");
+    CAF_CHECK(is_reply_to(rejection, x));
     std::visit(
       [](const auto& y) {
         CAF_CHECK(y.code == status::node_is_not_leader);
         CAF_CHECK(y.leader == raft_id{2});
         CAF_CHECK_EQUAL(y.reason, "not here");
       },
-      refusal);
+      rejection);
   }
-  CAF_CHECK(!answers(control_result{}, an_export()));
-  CAF_CHECK(!answers(control_result{}, group_request{}) && !answers(group_report{}, member_request{}));
+  CAF_CHECK(!is_reply_to(control_result{}, an_export()));
+  CAF_CHECK(!is_reply_to(control_result{}, group_request{}) && !is_reply_to(group_report{}, member_request{}));
   CAF_CHECK(partition_of(an_export()) == partition_id{1});
   CAF_CHECK(partition_of(group_request{partition_id{5}, false, {}, {}}) == partition_id{5});
   CAF_CHECK(partition_of(member_request{text("joins")}) == partition_id{0});
   CAF_CHECK(partition_of(requests()[1]) == partition_id{65'000});
-  CAF_CHECK(partition_of(handover_request{partition_id{7}, raft_id{2}}) == partition_id{7});
+  CAF_CHECK(partition_of(leader_transfer_request{partition_id{7}, raft_id{2}}) == partition_id{7});
   CAF_CHECK(is_for_node(leader_load_request{}) && is_for_node(progress_request{raft_id{1}}));
-  CAF_CHECK(is_for_node(founding_request{}));
-  CAF_CHECK(!is_for_node(handover_request{}) && !is_for_node(member_request{}));
+  CAF_CHECK(is_for_node(bootstrap_request{}));
+  CAF_CHECK(!is_for_node(leader_transfer_request{}) && !is_for_node(member_request{}));
 }

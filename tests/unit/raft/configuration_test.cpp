@@ -66,7 +66,7 @@ CAF_TEST(the first step of a change is direct for one voter and joint for more) 
   }
 }
 
-CAF_TEST(a list of more nodes than the limit is refused) {
+CAF_TEST(a list of more nodes than the limit is rejected) {
   ids many;
   for (std::uint64_t i = 1; i <= configuration_nodes_max; ++i)
     many.push_back(i);
@@ -96,14 +96,14 @@ CAF_TEST(majorities before and after each step have a voter in common) {
       for (unsigned bits = 0; bits < 32; ++bits) {
         found_apart += wins(now, bits) && wins(next, ~bits & 31u) ? 1 : 0;
         if (next.is_joint())
-          found_apart += wins(next, bits) && wins(final_step(next), ~bits & 31u) ? 1 : 0;
+          found_apart += wins(next, bits) && wins(leave_joint(next), ~bits & 31u) ? 1 : 0;
       }
     }
   CAF_CHECK_EQUAL(found_apart, 0u);
 }
 
 CAF_TEST(a joint configuration ends in its new voters and learners) {
-  CAF_CHECK(final_step(group({4, 5}, {1}, {1, 2, 3})) == group({4, 5}, {1}));
+  CAF_CHECK(leave_joint(group({4, 5}, {1}, {1, 2, 3})) == group({4, 5}, {1}));
 }
 
 CAF_TEST(a joint configuration needs both majorities) {

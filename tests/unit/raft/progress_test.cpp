@@ -34,9 +34,9 @@ CAF_TEST(a new peer is probed with one append at a time) {
   CAF_CHECK_EQUAL(peer.next().value(), 10u);
 }
 
-CAF_TEST(a heartbeat reply lets a lost probe be repeated) {
+CAF_TEST(a heartbeat reply allows a lost probe to be retransmitted) {
   peer.sent(log_index{12}, 100);
-  peer.heard_heartbeat();
+  peer.on_heartbeat_reply();
   CAF_CHECK(peer.may_send());
   CAF_CHECK_EQUAL(peer.next().value(), 10u);
 }
@@ -50,7 +50,7 @@ CAF_TEST(a peer that has acknowledged all of a snapshot itself is not probed beh
   CAF_CHECK_EQUAL(peer.next().value(), 21u);
 }
 
-CAF_TEST(the answer to a probe starts replication and its entries count as in flight) {
+CAF_TEST(the response to a probe starts replication and its entries count as in flight) {
   peer.sent(log_index{12}, 100);
   CAF_CHECK(peer.accepted(log_index{9}));
   CAF_CHECK(peer.mode() == replication_mode::replicate);
@@ -60,7 +60,7 @@ CAF_TEST(the answer to a probe starts replication and its entries count as in fl
   CAF_CHECK_EQUAL(peer.inflight_bytes(), 100u);
 }
 
-CAF_TEST(an answer that covers the whole probe leaves nothing in flight) {
+CAF_TEST(a response that covers the whole probe leaves nothing in flight) {
   peer.sent(log_index{12}, 100);
   CAF_CHECK(peer.accepted(log_index{12}));
   CAF_CHECK_EQUAL(peer.next().value(), 13u);
@@ -103,7 +103,7 @@ CAF_TEST(replication is pipelined up to the limit of bytes) {
   CAF_CHECK(peer.may_send());
 }
 
-CAF_TEST(an answer removes only completely covered appends from the window) {
+CAF_TEST(a response removes only completely covered appends from the window) {
   confirm(9);
   peer.sent(log_index{11}, 10);
   peer.sent(log_index{14}, 20);
@@ -116,7 +116,7 @@ CAF_TEST(an answer removes only completely covered appends from the window) {
   CAF_CHECK_EQUAL(peer.inflight_bytes(), 0u);
 }
 
-CAF_TEST(an answer below the match index changes nothing) {
+CAF_TEST(a response below the match index changes nothing) {
   confirm(9);
   peer.sent(log_index{11}, 10);
   peer.accepted(log_index{11});
@@ -126,34 +126,34 @@ CAF_TEST(an answer below the match index changes nothing) {
   CAF_CHECK_EQUAL(peer.next().value(), 12u);
 }
 
-CAF_TEST(an answer above the sent entries moves the next index) {
+CAF_TEST(a response above the sent entries moves the next index) {
   confirm(9);
   CAF_CHECK(peer.accepted(log_index{20}));
   CAF_CHECK_EQUAL(peer.match().value(), 20u);
   CAF_CHECK_EQUAL(peer.next().value(), 21u);
 }
 
-CAF_TEST(a refused probe is tried again further back) {
+CAF_TEST(a rejected probe is retried further back) {
   peer.sent(log_index{12}, 100);
-  CAF_CHECK(peer.refused(log_index{9}, log_index{4}));
+  CAF_CHECK(peer.rejected(log_index{9}, log_index{4}));
   CAF_CHECK(peer.mode() == replication_mode::probe);
   CAF_CHECK_EQUAL(peer.next().value(), 5u);
   CAF_CHECK(peer.may_send());
 }
 
-CAF_TEST(a refusal of an earlier probe is out of date) {
+CAF_TEST(a rejection of an earlier probe is out of date) {
   peer.sent(log_index{12}, 100);
-  CAF_CHECK(!peer.refused(log_index{7}, log_index{4}));
-  CAF_CHECK(!peer.refused(log_index{12}, log_index{4}));
+  CAF_CHECK(!peer.rejected(log_index{7}, log_index{4}));
+  CAF_CHECK(!peer.rejected(log_index{12}, log_index{4}));
   CAF_CHECK_EQUAL(peer.next().value(), 10u);
   CAF_CHECK(!peer.may_send());
 }
 
-CAF_TEST(a refusal during replication restarts probing and empties the window) {
+CAF_TEST(a rejection during replication restarts probing and empties the window) {
   confirm(9);
   peer.sent(log_index{11}, 10);
   peer.sent(log_index{13}, 20);
-  CAF_CHECK(peer.refused(log_index{11}, log_index{10}));
+  CAF_CHECK(peer.rejected(log_index{11}, log_index{10}));
   CAF_CHECK(peer.mode() == replication_mode::probe);
   CAF_CHECK_EQUAL(peer.next().value(), 11u);
   CAF_CHECK_EQUAL(peer.inflight_messages(), 0u);
@@ -161,18 +161,18 @@ CAF_TEST(a refusal during replication restarts probing and empties the window) {
   CAF_CHECK(peer.may_send());
 }
 
-CAF_TEST(a refusal below the match index is out of date during replication) {
+CAF_TEST(a rejection below the match index is out of date during replication) {
   confirm(9);
   peer.sent(log_index{11}, 10);
-  CAF_CHECK(!peer.refused(log_index{9}, log_index{3}));
+  CAF_CHECK(!peer.rejected(log_index{9}, log_index{3}));
   CAF_CHECK(peer.mode() == replication_mode::replicate);
   CAF_CHECK_EQUAL(peer.inflight_messages(), 1u);
 }
 
-CAF_TEST(a refusal never moves the next index below the match index) {
+CAF_TEST(a rejection never moves the next index below the match index) {
   confirm(9);
   peer.sent(log_index{11}, 10);
-  CAF_CHECK(peer.refused(log_index{11}, log_index{2}));
+  CAF_CHECK(peer.rejected(log_index{11}, log_index{2}));
   CAF_CHECK_EQUAL(peer.next().value(), 10u);
   CAF_CHECK_EQUAL(peer.match().value(), 9u);
 }
@@ -197,14 +197,14 @@ CAF_TEST(a probe after a restart does not count the entries of an earlier probe)
   CAF_CHECK_EQUAL(peer.inflight_messages(), 0u);
 }
 
-CAF_TEST(a peer that needs a snapshot is sent no appends and refuses nothing) {
+CAF_TEST(a peer that needs a snapshot is sent no appends and rejects nothing) {
   confirm(9);
   peer.sent(log_index{11}, 10);
   peer.needs_snapshot();
   CAF_CHECK(peer.mode() == replication_mode::snapshot);
   CAF_CHECK(!peer.may_send());
   CAF_CHECK_EQUAL(peer.inflight_bytes(), 0u);
-  CAF_CHECK(!peer.refused(log_index{11}, log_index{10}));
+  CAF_CHECK(!peer.rejected(log_index{11}, log_index{10}));
   CAF_CHECK(peer.mode() == replication_mode::snapshot);
 }
 
@@ -215,7 +215,7 @@ CAF_TEST(a paused peer gets no entries and continues after its match index) {
   peer.pause();
   CAF_CHECK(!peer.may_send());
   CAF_CHECK_EQUAL(peer.inflight_messages(), 0u);
-  peer.accepted(log_index{13}); // a late answer
+  peer.accepted(log_index{13}); // a late response
   CAF_CHECK(!peer.may_send());
   peer.resume();
   CAF_CHECK(peer.may_send());
@@ -234,7 +234,7 @@ CAF_TEST(a pause during probing keeps the next index) {
   auto next = peer.next();
   peer.sent(next, 10);
   peer.pause();
-  peer.heard_heartbeat();
+  peer.on_heartbeat_reply();
   CAF_CHECK(!peer.may_send());
   peer.resume();
   CAF_CHECK(peer.mode() == replication_mode::probe);

@@ -113,7 +113,7 @@ CAF_TEST(an empty group commits no entry and elects no leader) {
 CAF_TEST(an election is won by a majority and lost when a majority is impossible) {
   struct row {
     std::size_t voters;
-    std::vector<raft_id> granted, refused;
+    std::vector<raft_id> granted, rejected;
     vote_result expected;
   };
   const std::vector<row> table{
@@ -135,7 +135,7 @@ CAF_TEST(an election is won by a majority and lost when a majority is impossible
     {5, nodes({1, 2}), nodes({3, 4, 5}), vote_result::lost},
   };
   for (const auto& x : table)
-    CAF_CHECK(tally(group_of(x.voters), x.granted, x.refused) == x.expected);
+    CAF_CHECK(tally(group_of(x.voters), x.granted, x.rejected) == x.expected);
 }
 
 CAF_TEST(votes of unknown nodes do not count) {

@@ -15,7 +15,7 @@ maintenance_input maintenance_of(std::initializer_list<std::uint64_t> nodes) {
   return result;
 }
 
-/// Passes time while these peers answer the leader. Returns the nodes that were told to campaign.
+/// Passes time while these peers respond to the leader. Returns the nodes that were told to campaign.
 std::vector<raft_id> pass(owner& x, time_span time, std::initializer_list<std::uint64_t> peers) {
   std::vector<raft_id> told;
   for (auto end = x.now + time; x.now < end;) {
@@ -77,18 +77,18 @@ CAF_TEST(the only voter leads in maintenance as well) {
   CAF_CHECK(x.core.is_ready());
 }
 
-CAF_TEST(a leader in maintenance hands over to a voter outside maintenance) {
+CAF_TEST(a leader in maintenance transfers leadership to a voter outside maintenance) {
   auto x = leader_of_three();
   x.core.step(maintenance_of({1, 2}));
   CAF_CHECK(pass(x, milliseconds{300}, {2, 3}) == std::vector{raft_id{3}});
-  CAF_CHECK(x.core.is_handing_over());
+  CAF_CHECK(x.core.is_transferring_leadership());
 }
 
 CAF_TEST(a leader in maintenance keeps its leadership while no other node can take it) {
   auto x = leader_of_three();
   x.core.step(maintenance_of({1, 2}));
   CAF_CHECK(pass(x, milliseconds{10'000}, {2}).empty()); // node 3 is down
-  CAF_CHECK(x.core.is_ready() && !x.core.is_handing_over());
+  CAF_CHECK(x.core.is_ready() && !x.core.is_transferring_leadership());
   x.core.step(maintenance_of({1}));
   CAF_CHECK(pass(x, milliseconds{300}, {2}) == std::vector{raft_id{2}});
 }
@@ -98,7 +98,7 @@ CAF_TEST(a leader in maintenance accepts proposals again if its successor does n
   time_span timeout = x.core.options().end_election_timeout;
   x.core.step(maintenance_of({1, 2}));
   CAF_CHECK_EQUAL(pass(x, timeout + milliseconds{200}, {2, 3}).size(), 1u);
-  CAF_CHECK(x.core.is_ready() && !x.core.is_handing_over());
+  CAF_CHECK(x.core.is_ready() && !x.core.is_transferring_leadership());
   CAF_CHECK(pass(x, 3 * timeout, {2, 3}).empty());
   CAF_CHECK_EQUAL(pass(x, 2 * timeout, {2, 3}).size(), 1u);
 }
@@ -111,9 +111,9 @@ CAF_TEST(a leader whose maintenance ends before the transfer keeps leading) {
   CAF_CHECK(x.core.is_ready());
 }
 
-CAF_TEST(a group does not become quiescent before its leader in maintenance has handed over) {
+CAF_TEST(a group does not become quiescent before its leader in maintenance has transferred leadership) {
   auto x = leader_of_three(true, true);
-  CAF_CHECK(pass(x, milliseconds{900}, {2, 3}).empty()); // a new leader waits, but stays awake
+  CAF_CHECK(pass(x, milliseconds{900}, {2, 3}).empty()); // a new leader waits, but stays active
   CAF_CHECK(!pass(x, milliseconds{300}, {2, 3}).empty());
 }
 
@@ -134,7 +134,7 @@ CAF_TEST(a leader does not transfer to a named node in maintenance) {
   x.carry_out();
   CAF_REQUIRE(!x.replies.empty());
   CAF_CHECK_EQUAL(x.replies.back().code, status::errored);
-  CAF_CHECK(!x.core.is_handing_over());
+  CAF_CHECK(!x.core.is_transferring_leadership());
 }
 
 CAF_TEST(a node in maintenance follows the request of a leader without another successor) {

@@ -103,7 +103,7 @@ CAF_TEST(held entries are combined into one write and one message) {
   CAF_CHECK(!x.core.has_output());
 }
 
-CAF_TEST(heartbeats and answers and commits are not held) {
+CAF_TEST(heartbeats and responses and commits are not held) {
   owner x{options_for({1, 2, 3})};
   x.lead();
   x.core.step(proposal(1, {"a"}));
@@ -190,7 +190,7 @@ CAF_TEST(an entry that was never delivered cannot be applied) {
   CAF_CHECK(x.core.has_failed());
 }
 
-CAF_TEST(a repeated answer of the state machine changes nothing) {
+CAF_TEST(a duplicate response of the state machine changes nothing) {
   owner x{options_for({1})};
   x.lead();
   x.core.step(applied_input{log_index{1}});
@@ -230,7 +230,7 @@ CAF_TEST(the output reports changes of role and leader and readiness) {
 
 // -- applying -------------------------------------------------------------------------------------------------------
 
-CAF_TEST(entries are delivered in parts after each answer) {
+CAF_TEST(entries are delivered in parts after each response) {
   auto options = options_for({1});
   options.apply_bytes_max = 120; // two entries of weight 53
   owner x{options};
@@ -244,7 +244,7 @@ CAF_TEST(entries are delivered in parts after each answer) {
   CAF_CHECK_EQUAL(output.apply.front().index.value(), 2u);
   CAF_CHECK(!x.core.has_output());
   CAF_CHECK(x.core.take_output().apply.empty());
-  x.core.step(applied_input{log_index{2}}); // a part of them: one caller gets an answer, and no entries are delivered
+  x.core.step(applied_input{log_index{2}}); // a part of them: one caller gets a response, and no entries are delivered
   output = x.core.take_output();
   CAF_CHECK_EQUAL(output.replies.size(), 1u);
   CAF_CHECK(output.apply.empty());
@@ -281,7 +281,7 @@ CAF_TEST(entries reach the state machine as they were proposed) {
   CAF_CHECK((x.replies[0] == core_reply{proposal_id{1}, status::success, log_index{3}, {77, 3}}));
 }
 
-CAF_TEST(a follower commits a removed entry only together with the decision) {
+CAF_TEST(a follower commits a skipped entry only together with the decision) {
   owner x{options_for({1, 2, 3})};
   x.lead();
   x.core.step(proposal(1, {"bad"}));
@@ -298,7 +298,7 @@ CAF_TEST(a follower commits a removed entry only together with the decision) {
   CAF_CHECK(x.core.configurations().skipped() == (std::vector<skipped_entry>{{log_index{2}, log_index{4}}}));
   CAF_CHECK(std::ranges::any_of(
     x.replies, [](const core_reply& y) { return y.id == proposal_id{3} && y.code == status::success; }));
-  // Node 3 has acknowledged the removed entry and the next one, but not the decision.
+  // Node 3 has acknowledged the skipped entry and the next one, but not the decision.
   auto told = [&](log_index acknowledged) {
     x.receive(3, 1, append_reply{false, acknowledged, {}, {}});
     auto highest = log_index{};

@@ -1,4 +1,4 @@
-// Attempts for reads that begin before earlier ones have their answers.
+// Attempts for reads that begin before earlier ones have their responses.
 #define CAF_SUITE raft_core_overlap
 #include <caf/test/unit_test.hpp>
 
@@ -13,8 +13,8 @@ struct overlapping : owner {
   overlapping() : owner{options_for({1, 2, 3})} {
     lead();
     advance(milliseconds{100});
-    answer(2, self().round);
-    answer(3, self().round);
+    respond(2, self().round);
+    respond(3, self().round);
     first = self().round + 1;
   }
 
@@ -22,7 +22,7 @@ struct overlapping : owner {
     return std::get<leader>(core.role());
   }
 
-  std::vector<raft_message> answer(std::uint64_t from, std::uint64_t round) {
+  std::vector<raft_message> respond(std::uint64_t from, std::uint64_t round) {
     receive(from, core.current_term().value(), heartbeat_reply{round});
     return carry_out();
   }
@@ -56,27 +56,27 @@ CAF_TEST(a round confirms the reads before it and no later one) {
   read(5);
   overlap(); // no read waits for a round
   CAF_CHECK_EQUAL(self().round, first + 4);
-  answer(2, first);
+  respond(2, first);
   CAF_CHECK_EQUAL(replies.size(), 1u);
-  answer(3, first + 3);
+  respond(3, first + 3);
   CAF_CHECK_EQUAL(replies.size(), 4u);
 }
 
-CAF_TEST(a peer that owes only overlapping rounds is heard until it misses periodic ones) {
+CAF_TEST(a peer that owes only overlapping rounds counts as active until it misses periodic ones) {
   read(20);
-  CAF_CHECK(self().hears(self().peers.at(raft_id{2})));
+  CAF_CHECK(self().is_healthy(self().peers.at(raft_id{2})));
   for (auto i = 0; i < 10; ++i) { // further reads do not delay the periodic rounds
     advance(milliseconds{50});
     read(1);
   }
-  CAF_CHECK(!self().hears(self().peers.at(raft_id{2})));
+  CAF_CHECK(!self().is_healthy(self().peers.at(raft_id{2})));
 }
 
 CAF_TEST(each request of a peer is confirmed by a round after it) {
   for (std::uint64_t request = 1; request <= 3; ++request)
     ask(request);
   std::vector<std::uint64_t> confirmed;
-  for (const auto& each : answer(3, first + 1))
+  for (const auto& each : respond(3, first + 1))
     if (const auto* reply = std::get_if<read_index_reply>(&each.body))
       confirmed.push_back(reply->request);
   CAF_CHECK((confirmed == std::vector<std::uint64_t>{1, 2}));

@@ -16,7 +16,7 @@ bool votes(owner& x) {
   return false;
 }
 
-/// Returns the answer of a leader with `last` entries, which counts all of them as durable on the asking node.
+/// Returns the response of a leader with `last` entries, which counts all of them as durable on the asking node.
 catch_up_reply reply_of_leader(const std::vector<raft_message>& messages, std::uint64_t last) {
   for (const auto& x : messages)
     if (const auto* request = std::get_if<catch_up_request>(&x.body))
@@ -58,7 +58,7 @@ CAF_TEST(a replica that may lack entries votes only when it has those of its lea
   }
 }
 
-CAF_TEST(a disk is an old copy if the leader has counted more acknowledgements) {
+CAF_TEST(a disk is a stale copy if the leader has counted more acknowledgements) {
   for (std::uint64_t counted : {1u, 3u}) {
     raft_core_start start;
     start.recovered = recovered_log(1);
@@ -95,16 +95,16 @@ CAF_TEST(a leader does not count on a quarantined voter) {
   };
   auto hears = [&] {
     const auto& self = std::get<leader>(x.core.role());
-    return self.hears(self.peers.at(raft_id{2}));
+    return self.is_healthy(self.peers.at(raft_id{2}));
   };
   beat(true);
-  CAF_CHECK(!hears());
+  CAF_CHECK(!is_healthy());
   beat(false);
-  CAF_CHECK(hears());
+  CAF_CHECK(is_healthy());
   beat(true);
-  CAF_CHECK(!hears());
+  CAF_CHECK(!is_healthy());
   x.receive(2, x.core.current_term().value(), heartbeat_reply{1}); // a late one
-  CAF_CHECK(!hears());
+  CAF_CHECK(!is_healthy());
 }
 
 CAF_TEST(a transfer prefers a voter that may campaign) {
@@ -134,7 +134,7 @@ CAF_TEST(a follower reports whether its log may lack entries) {
       for (const auto& message : x.carry_out())
         if (const auto* reply = std::get_if<heartbeat_reply>(&message.body))
           return reply->quarantined;
-      CAF_FAIL("no answer");
+      CAF_FAIL("no response");
     };
     CAF_CHECK_EQUAL(says(), verifies);
     if (!verifies)
@@ -145,7 +145,7 @@ CAF_TEST(a follower reports whether its log may lack entries) {
   }
 }
 
-CAF_TEST(a replica votes only after the answer of its state machine or when that hangs) {
+CAF_TEST(a replica votes only after the response of its state machine or when that hangs) {
   for (auto hangs : {false, true}) {
     raft_core_start start;
     start.recovered = recovered_log(1);
@@ -154,7 +154,7 @@ CAF_TEST(a replica votes only after the answer of its state machine or when that
     x.advance(3 * x.core.options().end_election_timeout);
     CAF_CHECK(std::holds_alternative<follower>(x.core.role()));
     CAF_CHECK(!votes(x));
-    hangs ? x.core.step(machine_input{true}) : x.core.step(machine_holds_input{log_index{1}});
+    hangs ? x.core.step(machine_input{true}) : x.core.step(machine_index_input{log_index{1}});
     CAF_CHECK(votes(x));
   }
 }
@@ -168,21 +168,21 @@ CAF_TEST(a single voter does not lead with a log that is shorter than its state 
     x.advance(milliseconds{100});
     x.carry_out();
     CAF_CHECK_EQUAL(x.core.log().last().value(), 3u); // a no-op would hide a part of the loss
-    x.core.step(machine_holds_input{log_index{held}});
+    x.core.step(machine_index_input{log_index{held}});
     x.carry_out();
     CAF_CHECK_EQUAL(x.core.is_leader(), held == 3);
   }
 }
 
-CAF_TEST(an unconfirmed replica needs answers until the other voters have no majority with its old process) {
+CAF_TEST(an unconfirmed replica needs responses until the other voters have no majority with its old process) {
   for (auto [voters, needed] : {std::pair{1u, 0u}, {2u, 1u}, {3u, 2u}, {4u, 2u}, {5u, 3u}, {7u, 4u}}) {
     group_configuration group;
     for (std::uint64_t i = 1; i <= voters; ++i)
       group.voters.emplace_back(i);
-    replica_doubts doubts{true};
-    unsigned answers = 0;
-    while (!doubts.conclude(group, raft_id{1}))
-      doubts.heard(raft_id{++answers + 1u}, {});
-    CAF_CHECK_EQUAL(answers, needed);
+    vote_restrictions doubts{true};
+    unsigned responses = 0;
+    while (!doubts.try_finish_poll(group, raft_id{1}))
+      doubts.record_response(raft_id{++responses + 1u}, {});
+    CAF_CHECK_EQUAL(responses, needed);
   }
 }

@@ -35,8 +35,8 @@ raft_core_options sleepy(std::initializer_list<std::uint64_t> voters) {
   return options;
 }
 
-/// Answers the leader's messages: all peers are up to date, and those in `sleepers` become quiescent on request.
-void answer_all(owner& x, const std::vector<raft_message>& messages, const std::vector<std::uint64_t>& sleepers) {
+/// Responds to the leader's messages: all peers are up to date, and those in `sleepers` become quiescent on request.
+void respond_to_all(owner& x, const std::vector<raft_message>& messages, const std::vector<std::uint64_t>& sleepers) {
   for (const auto& each : messages) {
     auto term = each.term.value();
     auto peer = each.to.value();
@@ -52,7 +52,7 @@ void answer_all(owner& x, const std::vector<raft_message>& messages, const std::
 void run(owner& x, time_span span, const std::vector<std::uint64_t>& sleepers) {
   for (time_span passed{0}; passed < span; passed += milliseconds{50}) {
     x.advance(milliseconds{50});
-    answer_all(x, x.carry_out(), sleepers);
+    respond_to_all(x, x.carry_out(), sleepers);
   }
 }
 
@@ -103,7 +103,7 @@ CAF_TEST(a leader waits for an idle time before it quiesces) {
     x.advance(milliseconds{50});
     auto messages = x.carry_out();
     wishes = count_heartbeats(messages, true);
-    answer_all(x, messages, {});
+    respond_to_all(x, messages, {});
     CAF_CHECK(wishes == 0 || x.now - begin >= quiet);
   }
   CAF_CHECK_EQUAL(wishes, 2u);
@@ -135,7 +135,7 @@ CAF_TEST(no core quiesces without the option) {
     x.advance(milliseconds{50});
     auto messages = x.carry_out();
     wishes += count_heartbeats(messages, true);
-    answer_all(x, messages, {2, 3});
+    respond_to_all(x, messages, {2, 3});
   }
   CAF_CHECK_EQUAL(wishes, 0u);
   CAF_CHECK(!x.core.is_quiesced());
@@ -168,7 +168,7 @@ CAF_TEST(an old heartbeat does not quiesce a follower during an import) {
   CAF_CHECK_EQUAL(x.core.applied_index().value(), 9u);
 }
 
-CAF_TEST(entries that are not applied keep a leader awake) {
+CAF_TEST(entries that are not applied keep a leader active) {
   owner x{sleepy({1, 2, 3})};
   x.lead();
   x.core.step(proposal(1, {"a"}));
@@ -181,7 +181,7 @@ CAF_TEST(entries that are not applied keep a leader awake) {
         x.core.step(durable_input{output.write});
       if (!output.apply.empty())
         handed_out = output.apply.back().index;
-      answer_all(x, output.messages, {2, 3});
+      respond_to_all(x, output.messages, {2, 3});
     }
   }
   CAF_REQUIRE_EQUAL(handed_out, x.core.log().last());
@@ -242,7 +242,7 @@ CAF_TEST(other messages do not wake a quiescent leader) {
   CAF_CHECK(x.core.is_quiesced());
 }
 
-CAF_TEST(answers to an earlier round do not quiesce a leader) {
+CAF_TEST(responses to an earlier round do not quiesce a leader) {
   sleeper x;
   auto old_round = std::get<leader>(x.core.role()).round;
   auto term = x.core.current_term().value();
@@ -254,7 +254,7 @@ CAF_TEST(answers to an earlier round do not quiesce a leader) {
   CAF_CHECK(x.core.is_quiesced());
 }
 
-CAF_TEST(a call of an awake follower restarts the idle time) {
+CAF_TEST(a call of an active follower restarts the idle time) {
   owner x{sleepy({1, 2, 3})};
   x.lead();
   run(x, 2 * quiet, {2});
@@ -354,7 +354,7 @@ CAF_TEST(a follower that reads entries for its state machine does not quiesce) {
   CAF_CHECK(x.core.is_quiesced());
 }
 
-CAF_TEST(a quiescent follower votes for its restarted leader and refuses others) {
+CAF_TEST(a quiescent follower votes for its restarted leader and rejects others) {
   for (std::uint64_t candidate : {2, 3}) {
     sleeping_follower x;
     x.now += milliseconds{60'000};

@@ -29,7 +29,7 @@ CAF_TEST(a leader keeps at most its cache in memory for a dead follower) {
     x.core.step(
       proposal(i, {"128 bytes 128 bytes 128 bytes 128 bytes 128 bytes 128 bytes 128 bytes 128 bytes 128 byte"}));
     x.carry_out();
-    x.receive(2, 1, append_reply{false, x.core.log().last(), {}, {}}); // node 3 never answers
+    x.receive(2, 1, append_reply{false, x.core.log().last(), {}, {}}); // node 3 never responds
     x.carry_out();
     x.replies.clear();
     x.applied.clear();
@@ -50,7 +50,7 @@ CAF_TEST(a burst of large entries waits in memory for a state machine that works
     for (std::uint64_t i = 1; i <= count; ++i)
       x.core.step(proposal(i, {std::string(size, 'x').c_str()}));
     x.carry_out();
-    x.receive(2, 1, append_reply{false, x.core.log().last(), {}, {}}); // node 3 never answers
+    x.receive(2, 1, append_reply{false, x.core.log().last(), {}, {}}); // node 3 never responds
     return x.core.take_output().apply;
   };
   owner few{options}, many{options}, hanging{options};
@@ -115,7 +115,7 @@ CAF_TEST(the write queue of a follower exceeds its limit by at most one append) 
     (by_bytes ? options.wal_queue_bytes_max : options.wal_queue_entries_max) = by_bytes ? 10'000 : 10;
     owner x{options};
     log_position previous;
-    std::size_t refused = 0;
+    std::size_t rejected = 0;
     for (std::uint64_t i = 1; i <= 100; ++i) {
       x.core.step(from_leader(append_request{previous, {}, {entry_at(i, 900)}}));
       if (x.core.log().last() == log_index{i})
@@ -123,12 +123,12 @@ CAF_TEST(the write queue of a follower exceeds its limit by at most one append) 
       for (const auto& message : x.core.take_output().messages) // the disk writes nothing
         if (const auto* reply = std::get_if<append_reply>(&message.body)) {
           CAF_CHECK(reply->saturated && reply->rejected);
-          ++refused;
+          ++rejected;
         }
       if (x.core.log().last() < log_index{i})
         break;
     }
-    CAF_CHECK(refused == 0 || x.core.backlog().entries <= 11u);
+    CAF_CHECK(rejected == 0 || x.core.backlog().entries <= 11u);
     CAF_CHECK(x.core.backlog().entries >= 9u && x.core.backlog().entries <= 11u);
     CAF_CHECK(x.core.backlog().bytes <= 12'000u);
   }
@@ -154,7 +154,7 @@ CAF_TEST(a follower reports a full write queue until half of it is free) {
   x.carry_out();
   for (std::uint64_t i = 1; i <= 4; ++i) {
     x.core.step(from_leader(append_request{{log_index{i - 1}, raft_term{i > 1 ? 1u : 0u}}, {}, {entry_at(i, 10)}}));
-    CAF_CHECK(!says_saturated()); // no entry was refused yet
+    CAF_CHECK(!says_saturated()); // no entry was rejected yet
   }
   x.core.step(from_leader(append_request{{log_index{4}, raft_term{1}}, {}, {entry_at(5, 10)}}));
   CAF_CHECK_EQUAL(x.core.log().last(), log_index{4});
@@ -166,7 +166,7 @@ CAF_TEST(a follower reports a full write queue until half of it is free) {
   CAF_CHECK(!says_saturated());
 }
 
-CAF_TEST(a saturated peer gets no entries and its refusal commits nothing) {
+CAF_TEST(a saturated peer gets no entries and its rejection commits nothing) {
   owner x{options_for({1, 2, 3})};
   x.lead();
   auto term = x.core.current_term().value();

@@ -97,7 +97,7 @@ CAF_TEST(one follower of each partition campaigns early and the partitions of a 
   CAF_CHECK_EQUAL(early, (std::vector<std::uint64_t>{4, 5, 1, 2}));
 }
 
-CAF_TEST(a follower that has lost its leader repeats its first pre vote after one heartbeat interval) {
+CAF_TEST(a follower that has lost its leader retransmits its first pre vote after one heartbeat interval) {
   auto options = options_for({1, 2, 3});
   options.enable_pre_vote = true;
   owner x{options, after_a_term(), 1};
@@ -205,7 +205,7 @@ CAF_TEST(a failed core sends no prepared messages) {
 
 CAF_TEST(a granted vote delays the own campaign) {
   owner x{options_for({1, 2, 3}), recovered_log(3)};
-  x.receive(2, 5, vote_request{false, true, {}}); // adopts the term and refuses
+  x.receive(2, 5, vote_request{false, true, {}}); // adopts the term and rejects
   auto before = x.core.next_deadline();
   x.advance(milliseconds{300});
   x.receive(2, 5, vote_request{false, true, {}});
@@ -258,7 +258,7 @@ CAF_TEST(delivery begins after the applied index even above the commit index) {
   }
 }
 
-CAF_TEST(a node that is no voter never campaigns) {
+CAF_TEST(a node that is not a voter never campaigns) {
   owner x{options_for({2, 3, 4})};
   x.advance(milliseconds{10'000});
   CAF_CHECK(!x.core.has_output());
@@ -276,7 +276,7 @@ CAF_TEST(a new replica that begins after the first election gets a heartbeat at 
   CAF_CHECK(sent.front().to == raft_id{3} && std::holds_alternative<heartbeat>(sent.front().body));
 }
 
-CAF_TEST(a change that cannot be committed is answered in time) {
+CAF_TEST(a change that cannot be committed gets a response in time) {
   owner x{options_for({1, 2, 3})};
   x.lead();
   x.core.step(change_configuration_input{proposal_id{9}, {raft_id{1}, raft_id{2}}, {}});
@@ -296,7 +296,7 @@ CAF_TEST(a change that cannot be committed is answered in time) {
   CAF_CHECK_EQUAL(replies.front().code, status::concurrent_membership_change);
 }
 
-CAF_TEST(a change is refused while leadership is handed over) {
+CAF_TEST(a change is rejected while leadership is being transferred) {
   owner x{options_for({1, 2, 3})};
   x.lead();
   x.core.step(transfer_input{proposal_id{8}, raft_id{2}});
@@ -378,7 +378,7 @@ CAF_TEST(a committed proposal counts against the limit until it is applied) {
   CAF_CHECK(output.replies[0].code == status::proposal_queue_full);
 }
 
-CAF_TEST(a commit makes room within the limit of bytes) {
+CAF_TEST(a commit frees capacity within the limit of bytes) {
   auto options = options_for({1});
   options.proposal_queue_bytes_max = 200;
   owner x{options};

@@ -8,7 +8,7 @@ using namespace kommander::core_tests;
 namespace {
 
 constexpr std::uint64_t unknown_node = 9;
-constexpr auto patience = milliseconds{4000}; ///< Twice the longest election timeout.
+constexpr auto timeout = milliseconds{4000}; ///< Twice the longest election timeout.
 
 const std::vector<raft_message_body> claims{
   append_request{{}, {}, {entry{log_index{1}, raft_term{2}, {}, entry_kind::noop, {}, {}}}},
@@ -22,7 +22,7 @@ struct belief {
   raft_term term;
   raft_id leader;
   bool leads;
-  std::size_t answers;
+  std::size_t responses;
 
   friend bool operator==(const belief&, const belief&) = default;
 };
@@ -31,7 +31,7 @@ belief belief_of(owner& x) {
   return {x.core.current_term(), x.core.leader_id(), x.core.is_leader(), x.carry_out().size()};
 }
 
-/// True if `body` from an unknown node is counted, but changes nothing and gets no answer.
+/// True if `body` from an unknown node is counted, but changes nothing and gets no response.
 bool is_ignored(owner& x, std::uint64_t term, const raft_message_body& body) {
   x.carry_out();
   auto before = belief_of(x);
@@ -54,7 +54,7 @@ void hear_leader(owner& x, time_span span) {
 CAF_TEST(an unknown node does not lead followers that hear a leader) {
   owner x{options_for({1, 2, 3})};
   for (int i = 0; i < 3; ++i) {
-    hear_leader(x, 2 * patience);
+    hear_leader(x, 2 * timeout);
     for (const auto& claim : claims)
       for (auto term : {1u, 2u, 1000u})
         CAF_CHECK(is_ignored(x, term, claim));
@@ -64,7 +64,7 @@ CAF_TEST(an unknown node does not lead followers that hear a leader) {
 CAF_TEST(an unknown node does not depose a leader) {
   owner x{options_for({1})};
   x.lead();
-  x.advance(3 * patience);
+  x.advance(3 * timeout);
   for (const auto& claim : claims)
     for (auto ahead : {0u, 1u, 1000u})
       CAF_CHECK(is_ignored(x, x.core.current_term().value() + ahead, claim));
@@ -80,7 +80,7 @@ CAF_TEST(without check quorum an unknown node of a later term deposes a leader) 
   CAF_CHECK(x.core.leader_id() == raft_id{unknown_node});
 }
 
-CAF_TEST(an answer of an unknown node deposes no leader) {
+CAF_TEST(a response of an unknown node deposes no leader) {
   owner x{options_for({1, 2, 3})};
   x.lead();
   auto before = belief_of(x);
@@ -95,7 +95,7 @@ CAF_TEST(an unknown leader is accepted only after a long time without a leader) 
   for (const auto& claim : claims) {
     owner x{options_for({1, 2, 3})};
     hear_leader(x, milliseconds{1000});
-    x.advance(patience - milliseconds{1});
+    x.advance(timeout - milliseconds{1});
     CAF_CHECK(is_ignored(x, 5, claim));
     x.advance(milliseconds{1});
     x.receive(unknown_node, 5, claim);
@@ -106,7 +106,7 @@ CAF_TEST(an unknown leader is accepted only after a long time without a leader) 
 CAF_TEST(a node ignores unknown leaders after its start and after a pause) {
   owner x{options_for({1, 2, 3})};
   CAF_CHECK(is_ignored(x, 5, heartbeat{}));
-  x.now += 10 * patience;
+  x.now += 10 * timeout;
   x.core.tick(x.now);
   CAF_CHECK(is_ignored(x, 5, heartbeat{}));
 }

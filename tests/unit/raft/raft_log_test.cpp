@@ -142,7 +142,7 @@ CAF_TEST(the last entry of a term not above another is found at or below an inde
 
 // -- content -----------------------------------------------------------------------------------------------------
 
-CAF_TEST(a cut removes the entries and runs above it) {
+CAF_TEST(a truncation removes the entries and runs above it) {
   auto log = log_of({1, 1, 2, 2, 3});
   log.truncate_from(log_index{4});
   CAF_CHECK(log.last_position() == (log_position{log_index{3}, raft_term{2}}));
@@ -155,7 +155,7 @@ CAF_TEST(a cut removes the entries and runs above it) {
   CAF_CHECK(log.find(log_index{3})->term == raft_term{5});
 }
 
-CAF_TEST(a cut may reach below the entries in memory) {
+CAF_TEST(a truncation may reach below the entries in memory) {
   raft_log log{recovered_example(), unlimited};
   log.append(make_entry(16, 8));
   log.truncate_from(log_index{12});
@@ -166,14 +166,14 @@ CAF_TEST(a cut may reach below the entries in memory) {
   CAF_CHECK(indexes_of(log.slice(log_index{12}, log_index{12}, unlimited)) == indexes{12});
 }
 
-CAF_TEST(a cut above the end or at the boundary changes nothing) {
+CAF_TEST(a truncation above the end or at the boundary changes nothing) {
   raft_log log{recovered_example(), unlimited};
   log.truncate_from(log_index{16});
   log.truncate_from(log_index{10});
   CAF_CHECK(log.last_position() == (log_position{log_index{15}, raft_term{8}}));
 }
 
-CAF_TEST(a cut to the boundary leaves an empty log) {
+CAF_TEST(a truncation to the boundary leaves an empty log) {
   raft_log log{recovered_example(), unlimited};
   log.truncate_from(log_index{11});
   CAF_CHECK(log.last_position() == (log_position{log_index{10}, raft_term{3}}));
@@ -273,7 +273,7 @@ CAF_TEST(the cache drops proposals whole) {
   CAF_CHECK_EQUAL(log.memory_bytes(), 3 * one);
 }
 
-CAF_TEST(entries hold together by ticket and term and not without a ticket) {
+CAF_TEST(entries form one proposal only if they share a ticket and a term) {
   auto x = make_entry(1, 1), y = make_entry(2, 1);
   CAF_CHECK(!same_proposal(x, y));
   x.time = y.time = {5, 1};

@@ -16,17 +16,17 @@ void add(read_queue& queue, std::uint64_t id, int deadline = 1000, read_policy p
   queue.add(proposal_id{id}, policy, at(deadline));
 }
 
-settled_read read(std::uint64_t id, std::uint64_t index = 0) {
+completed_read read(std::uint64_t id, std::uint64_t index = 0) {
   return {proposal_id{id}, log_index{index}};
 }
 
-using reads = std::vector<settled_read>;
+using reads = std::vector<completed_read>;
 
 } // namespace
 
 CAF_TEST(an empty queue needs no attempt) {
   read_queue queue;
-  CAF_CHECK(!queue.wants_attempt());
+  CAF_CHECK(!queue.needs_attempt());
   CAF_CHECK_EQUAL(queue.oldest_attempt(), 0u);
   CAF_CHECK(queue.deadline() == time_point::max());
   queue.begin(1);
@@ -38,14 +38,14 @@ CAF_TEST(an attempt confirms only earlier reads) {
   read_queue queue;
   add(queue, 1);
   add(queue, 2);
-  CAF_CHECK(queue.wants_attempt());
+  CAF_CHECK(queue.needs_attempt());
   queue.begin(4);
-  CAF_CHECK(!queue.wants_attempt());
+  CAF_CHECK(!queue.needs_attempt());
   add(queue, 3);
-  CAF_CHECK(queue.wants_attempt());
+  CAF_CHECK(queue.needs_attempt());
   queue.confirm(4, log_index{7});
   CAF_CHECK(queue.take_applied(log_index{7}) == (reads{read(1, 7), read(2, 7)}));
-  CAF_CHECK(queue.wants_attempt());
+  CAF_CHECK(queue.needs_attempt());
   queue.begin(5);
   queue.confirm(4, log_index{8});
   CAF_CHECK(queue.take_applied(log_index{9}).empty());
@@ -92,8 +92,8 @@ CAF_TEST(forgotten attempts confirm no further reads) {
   queue.confirm(1, log_index{2});
   add(queue, 2);
   queue.begin(2);
-  queue.forget_attempts();
-  CAF_CHECK(queue.wants_attempt());
+  queue.reset_attempts();
+  CAF_CHECK(queue.needs_attempt());
   CAF_CHECK_EQUAL(queue.oldest_attempt(), 0u);
   queue.confirm(2, log_index{3});
   CAF_CHECK(queue.take_applied(log_index{3}) == reads{read(1, 2)});

@@ -26,7 +26,7 @@ protocol_settings small_limits() {
 struct sending {
   snapshot_sender sender{small_limits()};
   time_point now{};
-  snapshot_sender::head head{{log_index{9}, raft_term{2}}, {}, {}};
+  snapshot_sender::header head{{log_index{9}, raft_term{2}}, {}, {}};
 
   snapshot_chunk_input part(const snapshot_read& asked, const char* data, bool last = false) {
     return {asked.peer, asked.session, head.position.index, asked.offset, bytes{data}, last};
@@ -34,21 +34,21 @@ struct sending {
 
   /// Takes a part that leaves at once, and returns it.
   snapshot_chunk send(const snapshot_chunk_input& read, std::uint64_t round = 0) {
-    sender.take(read, head, now);
-    const auto* chunk = sender.next_part(peer, now, round);
+    sender.on_chunk(read, head, now);
+    const auto* chunk = sender.next_chunk(peer, now, round);
     CAF_REQUIRE(chunk != nullptr);
     return *chunk;
   }
 
-  /// Passes an answer of the peer, and returns the read that follows.
-  std::optional<snapshot_read> wanted(snapshot_session session, std::uint64_t offset, std::uint64_t round = 0) {
-    sender.wanted(peer, session, offset, now, round);
+  /// Passes a response of the peer, and returns the read that follows.
+  std::optional<snapshot_read> on_ack(snapshot_session session, std::uint64_t offset, std::uint64_t round = 0) {
+    sender.on_ack(peer, session, offset, now, round);
     return sender.next_read(peer);
   }
 
-  /// True if the answer to a heartbeat makes a part leave again.
-  bool repeats(std::uint64_t round_heard, std::uint64_t round, time_point at) {
-    return sender.repeats(peer, round_heard, at) && sender.next_part(peer, at, round) != nullptr;
+  /// True if the response to a heartbeat causes a retransmission.
+  bool maybe_retransmit(std::uint64_t acked_round, std::uint64_t round, time_point at) {
+    return sender.maybe_retransmit(peer, acked_round, at) && sender.next_chunk(peer, at, round) != nullptr;
   }
 };
 
@@ -59,24 +59,24 @@ struct streaming : sending {
   offsets in_flight;
 
   streaming() {
-    sender.take(part(*sender.open(peer, now), "abcd"), head, now);
+    sender.on_chunk(part(*sender.open(peer, now), "abcd"), head, now);
     fill();
   }
 
   void fill() {
     while (auto read = sender.next_read(peer))
-      sender.take(part(*read, "abcd"), head, now);
-    while (const auto* chunk = sender.next_part(peer, now))
+      sender.on_chunk(part(*read, "abcd"), head, now);
+    while (const auto* chunk = sender.next_chunk(peer, now))
       in_flight.push_back(chunk->offset);
   }
 
-  /// Answers all parts in flight after `time`, for `count` round trips. Returns the parts in flight after each.
+  /// Responds to all parts in flight after `time`, for `count` round trips. Returns the parts in flight after each.
   offsets trips(int count, std::chrono::milliseconds time) {
     offsets result;
     for (auto i = 0; i < count; ++i) {
       now += time;
       for (auto offset : std::exchange(in_flight, {})) {
-        sender.wanted(peer, sender.session_of(peer), offset + 4, now);
+        sender.on_ack(peer, sender.session_of(peer), offset + 4, now);
         fill();
       }
       result.push_back(in_flight.size());
@@ -103,8 +103,8 @@ struct receiving {
   }
 
   /// Processes and stores a chunk. Returns the requested offset.
-  std::uint64_t take(const snapshot_chunk& x) {
-    auto decision = receiver.take(peer, x, now);
+  std::uint64_t on_chunk(const snapshot_chunk& x) {
+    auto decision = receiver.on_chunk(peer, x, now);
     CAF_REQUIRE(decision.write.has_value());
     auto reply = receiver.stored({decision.write->session, x.offset + x.data.size()}, now);
     return reply ? reply->offset : 0;
@@ -163,43 +163,43 @@ CAF_TEST(a session continues when the peer requests the next part) {
   auto first = sender.open(peer, now);
   CAF_REQUIRE(first.has_value());
   CAF_CHECK(!sender.open(peer, now)); // the peer has a session
-  CAF_CHECK(sender.next_part(peer, now) == nullptr);
+  CAF_CHECK(sender.next_chunk(peer, now) == nullptr);
   CAF_REQUIRE(sender.expects(part(*first, "abcd")));
   auto before = send(part(*first, "abcd")).digest;
   CAF_CHECK(!sender.expects(part(*first, "abcd"))); // the part is known
-  CAF_REQUIRE_EQUAL(sender.parts_of(peer), 1u);
-  CAF_CHECK(!wanted(first->session, 2));     // an offset within the part
-  CAF_CHECK(!wanted(first->session + 1, 4)); // of another session
-  auto second = wanted(first->session, 4);
+  CAF_REQUIRE_EQUAL(sender.buffered_chunks(peer), 1u);
+  CAF_CHECK(!on_ack(first->session, 2));     // an offset within the part
+  CAF_CHECK(!on_ack(first->session + 1, 4)); // of another session
+  auto second = on_ack(first->session, 4);
   CAF_REQUIRE(second.has_value());
   CAF_CHECK_EQUAL(second->offset, 4u);
-  CAF_CHECK(!wanted(first->session, 4)); // a duplicate
+  CAF_CHECK(!on_ack(first->session, 4)); // a duplicate
   auto last = send(part(*second, "e", true));
   CAF_CHECK(last.last);
   CAF_CHECK_EQUAL(last.digest, chain_digest(before, last));
-  CAF_CHECK(!wanted(first->session, 5)); // this was the last part
+  CAF_CHECK(!on_ack(first->session, 5)); // this was the last part
 }
 
-CAF_TEST(a part is not repeated for the heartbeats that were ahead of it) {
+CAF_TEST(a chunk is not retransmitted for heartbeats that were sent before it) {
   send(part(*sender.open(peer, now), "abcd"), 20);
   for (std::uint64_t heard = 10; heard <= 20; ++heard)
-    CAF_CHECK(!repeats(heard, heard + 10, now += std::chrono::milliseconds{500}));
-  CAF_CHECK(repeats(21, 31, now));
-  CAF_CHECK(!repeats(31, 40, now + seconds{4}));
+    CAF_CHECK(!maybe_retransmit(heard, heard + 10, now += std::chrono::milliseconds{500}));
+  CAF_CHECK(maybe_retransmit(21, 31, now));
+  CAF_CHECK(!maybe_retransmit(31, 40, now + seconds{4}));
 }
 
-CAF_TEST(the pauses between repetitions grow and a slow answer delays the next repetition) {
+CAF_TEST(the retransmission backoff grows and a slow response delays the next retransmission) {
   constexpr std::chrono::milliseconds beat{50};
   auto first = *sender.open(peer, now);
   send(part(first, "abcd"), 0);
   std::vector<std::uint64_t> repeated;
   for (std::uint64_t round = 1; round <= 20; ++round)
-    if (repeats(round, round, now += beat))
+    if (maybe_retransmit(round, round, now += beat))
       repeated.push_back(round);
   CAF_CHECK((repeated == std::vector<std::uint64_t>{1, 3, 7, 15}));
-  send(part(*wanted(first.session, 4), "ef"), 20); // after five heartbeats
-  CAF_CHECK(!repeats(29, 29, now + 9 * beat));
-  CAF_CHECK(repeats(30, 30, now + 10 * beat));
+  send(part(*on_ack(first.session, 4), "ef"), 20); // after five heartbeats
+  CAF_CHECK(!maybe_retransmit(29, 29, now + 9 * beat));
+  CAF_CHECK(maybe_retransmit(30, 30, now + 10 * beat));
 }
 
 CAF_TEST(a part with a wrong position or size does not fit) {
@@ -208,7 +208,7 @@ CAF_TEST(a part with a wrong position or size does not fit) {
   CAF_CHECK(!sender.fits(part(first, "")));      // empty, but not the last part
   CAF_CHECK(sender.fits(part(first, "", true)));
   send(part(first, "abcd"));
-  auto second = part(*wanted(first.session, 4), "ef");
+  auto second = part(*on_ack(first.session, 4), "ef");
   CAF_CHECK(sender.fits(second));
   second.index = log_index{10};
   CAF_CHECK(!sender.fits(second)); // of another state
@@ -217,8 +217,8 @@ CAF_TEST(a part with a wrong position or size does not fit) {
 CAF_TEST(a peer that has lost its parts gets a new session) {
   auto first = *sender.open(peer, now);
   send(part(first, "abcd"));
-  send(part(*wanted(first.session, 4), "efgh"));
-  CAF_CHECK(!wanted(first.session, 0));
+  send(part(*on_ack(first.session, 4), "efgh"));
+  CAF_CHECK(!on_ack(first.session, 0));
   CAF_CHECK(sender.take_closed() == (std::vector<snapshot_close>{{peer, first.session}}));
   auto again = sender.open(peer, now);
   CAF_REQUIRE(again.has_value());
@@ -237,7 +237,7 @@ CAF_TEST(sessions are bounded in number and in time) {
   CAF_CHECK(sender.open(third, time_point{seconds{10}}));
 }
 
-CAF_TEST(a session that failed is not repeated at once) {
+CAF_TEST(a session that failed is not retried at once) {
   sender.open(peer, now);
   sender.fail(peer, now);
   CAF_CHECK(!sender.open(peer, time_point{seconds{9}}));
@@ -248,34 +248,34 @@ CAF_TEST(a session that failed is not repeated at once) {
 CAF_TEST(the lowest position of a snapshot limits compaction) {
   auto first = *sender.open(peer, now);
   CAF_CHECK_EQUAL(sender.lowest_position(log_index{20}), log_index{20}); // the position is still unknown
-  sender.take(part(first, "abcd"), head, now);
+  sender.on_chunk(part(first, "abcd"), head, now);
   CAF_CHECK_EQUAL(sender.lowest_position(log_index{20}), log_index{9});
   CAF_CHECK_EQUAL(sender.lowest_position(log_index{5}), log_index{5});
   sender.close(peer);
   CAF_CHECK_EQUAL(sender.lowest_position(log_index{20}), log_index{20});
 }
 
-CAF_TEST(the last part leaves when all others are stored) {
+CAF_TEST(the last chunk is sent when all others are stored) {
   auto first = *sender.open(peer, now);
   send(part(first, "abcd"));
-  send(part(*wanted(first.session, 4), "efgh"));
-  sender.take(part(*sender.next_read(peer), "i", true), head, now);
-  CAF_CHECK(sender.next_part(peer, now) == nullptr);
-  CAF_CHECK(!wanted(first.session, 8));
-  const auto* last = sender.next_part(peer, now);
+  send(part(*on_ack(first.session, 4), "efgh"));
+  sender.on_chunk(part(*sender.next_read(peer), "i", true), head, now);
+  CAF_CHECK(sender.next_chunk(peer, now) == nullptr);
+  CAF_CHECK(!on_ack(first.session, 8));
+  const auto* last = sender.next_chunk(peer, now);
   CAF_CHECK(last != nullptr && last->last);
 }
 
 CAF_TEST(the window does not outgrow a slow export) {
   auto read = *sender.open(peer, now);
-  for (auto i = 0; i < 20; ++i) { // each answer comes before the next part is read
+  for (auto i = 0; i < 20; ++i) { // each response comes before the next part is read
     send(part(read, "abcd"));
-    read = *wanted(read.session, read.offset + 4);
+    read = *on_ack(read.session, read.offset + 4);
   }
   send(part(read, "abcd"));
   while (auto next = sender.next_read(peer))
     send(part(*next, "abcd"));
-  CAF_CHECK_EQUAL(sender.parts_of(peer), 2u);
+  CAF_CHECK_EQUAL(sender.buffered_chunks(peer), 2u);
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()
@@ -285,7 +285,7 @@ CAF_TEST_FIXTURE_SCOPE(window_tests, streaming)
 CAF_TEST(the window doubles with each round trip up to inflight_bytes_max) {
   CAF_CHECK_EQUAL(in_flight.size(), 1u);
   CAF_CHECK((trips(5, milliseconds{200}) == offsets{2, 4, 8, 8, 8}));
-  CAF_CHECK_EQUAL(sender.parts_of(peer), 8u);
+  CAF_CHECK_EQUAL(sender.buffered_chunks(peer), 8u);
 }
 
 CAF_TEST(a queue halves the window with each round trip) {
@@ -298,20 +298,20 @@ CAF_TEST(a slow link carries one part at a time) {
   CAF_CHECK((trips(3, milliseconds{501}) == offsets{1, 1, 1}));
 }
 
-CAF_TEST(an answer stands for the lost answers before it and a late one changes nothing) {
+CAF_TEST(a response covers earlier lost responses and a late one changes nothing) {
   trips(2, milliseconds{20});
   auto session = sender.session_of(peer);
-  sender.wanted(peer, session, in_flight[2] + 4, now);
-  CAF_CHECK_EQUAL(sender.parts_of(peer), 1u);
-  sender.wanted(peer, session, in_flight[0] + 4, now);
-  CAF_CHECK_EQUAL(sender.parts_of(peer), 1u);
+  sender.on_ack(peer, session, in_flight[2] + 4, now);
+  CAF_CHECK_EQUAL(sender.buffered_chunks(peer), 1u);
+  sender.on_ack(peer, session, in_flight[0] + 4, now);
+  CAF_CHECK_EQUAL(sender.buffered_chunks(peer), 1u);
 }
 
-CAF_TEST(lost parts leave again in order after a heartbeat) {
+CAF_TEST(lost chunks are retransmitted in order after a heartbeat) {
   trips(2, milliseconds{20});
   auto lost = std::exchange(in_flight, {});
-  CAF_CHECK(!sender.repeats(peer, 1, now + milliseconds{199}));
-  CAF_REQUIRE(sender.repeats(peer, 1, now += milliseconds{200}));
+  CAF_CHECK(!sender.maybe_retransmit(peer, 1, now + milliseconds{199}));
+  CAF_REQUIRE(sender.maybe_retransmit(peer, 1, now += milliseconds{200}));
   for (auto offset : lost) {
     fill();
     CAF_CHECK((in_flight == offsets{offset}));
@@ -327,39 +327,39 @@ CAF_TEST_FIXTURE_SCOPE_END()
 CAF_TEST_FIXTURE_SCOPE(receiver_tests, receiving)
 
 CAF_TEST(chunks are stored in order and each one is requested after the previous one) {
-  CAF_CHECK_EQUAL(take(chunk(0, "abcd")), 4u);
-  auto second = receiver.take(peer, chunk(4, "ef"), now);
+  CAF_CHECK_EQUAL(on_chunk(chunk(0, "abcd")), 4u);
+  auto second = receiver.on_chunk(peer, chunk(4, "ef"), now);
   CAF_REQUIRE(second.write.has_value());
   CAF_CHECK(!second.reply);
-  auto again = receiver.take(peer, chunk(4, "ef"), now);
-  CAF_CHECK(!again.write && !again.reply); // the answer follows when the part is stored
+  auto again = receiver.on_chunk(peer, chunk(4, "ef"), now);
+  CAF_CHECK(!again.write && !again.reply); // the response follows when the part is stored
   auto reply = receiver.stored({second.write->session, 6}, now);
   CAF_REQUIRE(reply.has_value());
-  CAF_CHECK(*reply == (snapshot_reply{5, snapshot_answer::wants, 6, {}}));
+  CAF_CHECK(*reply == (snapshot_reply{5, snapshot_response::wants, 6, {}}));
   CAF_CHECK(!receiver.stored({second.write->session, 6}, now));
 }
 
 CAF_TEST(several chunks wait to be stored and the last one is taken after them) {
-  take(chunk(0, "abcd"));
-  CAF_CHECK(receiver.take(peer, chunk(4, "ef"), now).write);
-  CAF_CHECK(receiver.take(peer, chunk(6, "gh"), now).write);
+  on_chunk(chunk(0, "abcd"));
+  CAF_CHECK(receiver.on_chunk(peer, chunk(4, "ef"), now).write);
+  CAF_CHECK(receiver.on_chunk(peer, chunk(6, "gh"), now).write);
   auto last = chunk(8, "i", true);
   for (auto end : {6u, 8u}) {
-    CAF_CHECK(!receiver.take(peer, last, now).write);
-    CAF_CHECK((receiver.stored({receiver.number(), end}, now) == snapshot_reply{5, snapshot_answer::wants, end, {}}));
+    CAF_CHECK(!receiver.on_chunk(peer, last, now).write);
+    CAF_CHECK((receiver.stored({receiver.number(), end}, now) == snapshot_reply{5, snapshot_response::wants, end, {}}));
   }
   CAF_CHECK(!receiver.stored({receiver.number(), 9}, now)); // it has not arrived
-  CAF_CHECK(receiver.take(peer, last, now).write);
+  CAF_CHECK(receiver.on_chunk(peer, last, now).write);
 }
 
-CAF_TEST(a chunk out of order is answered with the next position) {
-  auto early = receiver.take(peer, chunk(4, "ef"), now);
+CAF_TEST(the response to a chunk out of order has the next position) {
+  auto early = receiver.on_chunk(peer, chunk(4, "ef"), now);
   CAF_REQUIRE(early.reply.has_value());
   CAF_CHECK_EQUAL(early.reply->offset, 0u);
   CAF_CHECK_EQUAL(receiver.number(), 0u);
-  take(chunk(0, "abcd"));
+  on_chunk(chunk(0, "abcd"));
   for (auto offset : {0u, 8u}) {
-    auto wrong = receiver.take(peer, chunk(offset, "x"), now);
+    auto wrong = receiver.on_chunk(peer, chunk(offset, "x"), now);
     CAF_CHECK(!wrong.write);
     CAF_REQUIRE(wrong.reply.has_value());
     CAF_CHECK_EQUAL(wrong.reply->offset, 4u);
@@ -367,10 +367,10 @@ CAF_TEST(a chunk out of order is answered with the next position) {
 }
 
 CAF_TEST(a wrong digest ends the session) {
-  take(chunk(0, "abcd"));
+  on_chunk(chunk(0, "abcd"));
   auto bad = chunk(4, "ef");
   bad.data = bytes{"eF"};
-  auto decision = receiver.take(peer, bad, now);
+  auto decision = receiver.on_chunk(peer, bad, now);
   CAF_CHECK(!decision.write);
   CAF_REQUIRE(decision.reply.has_value());
   CAF_CHECK_EQUAL(decision.reply->offset, 0u);
@@ -383,21 +383,21 @@ CAF_TEST(an altered position or configuration ends the session) {
   good.configuration_index = log_index{3};
   good.configuration = encode(group_configuration::of({raft_id{1}}));
   good.digest = chain_digest(0, good);
-  CAF_CHECK(snapshot_receiver::begins_well(good));
+  CAF_CHECK(snapshot_receiver::is_valid_first_chunk(good));
   for (const auto& bad : all_altered(good)) {
-    CAF_CHECK(!snapshot_receiver::begins_well(bad));
-    auto decision = receiver.take(peer, bad, now);
+    CAF_CHECK(!snapshot_receiver::is_valid_first_chunk(bad));
+    auto decision = receiver.on_chunk(peer, bad, now);
     CAF_CHECK(!decision.write);
     CAF_REQUIRE(decision.reply.has_value());
     CAF_CHECK_EQUAL(decision.reply->offset, 0u);
     CAF_CHECK_EQUAL(receiver.number(), 0u);
   }
-  take(good);
+  on_chunk(good);
   auto end = good;
   end.offset = 2;
   end.digest = chain_digest(good.digest, end);
   end.last = true; // a truncated snapshot
-  CAF_CHECK(!receiver.take(peer, end, now).write);
+  CAF_CHECK(!receiver.on_chunk(peer, end, now).write);
   CAF_CHECK_EQUAL(receiver.number(), 0u);
 }
 
@@ -407,29 +407,29 @@ CAF_TEST(a snapshot may have any size and its parts may exceed the own limit) {
   digest = 0;
   for (auto i = 0; i < 40; ++i, part.offset += part.data.size()) {
     digest = part.digest = chain_digest(digest, part);
-    CAF_REQUIRE_EQUAL(take(part), part.offset + part.data.size());
+    CAF_REQUIRE_EQUAL(on_chunk(part), part.offset + part.data.size());
   }
 }
 
 CAF_TEST(a first chunk of another leader replaces the running session) {
-  take(chunk(0, "abcd"));
+  on_chunk(chunk(0, "abcd"));
   auto old = receiver.number();
-  auto decision = receiver.take(other, chunk(0, "ab"), now);
+  auto decision = receiver.on_chunk(other, chunk(0, "ab"), now);
   CAF_REQUIRE(decision.write.has_value());
   CAF_CHECK(decision.write->session > old);
   CAF_CHECK(!receiver.stored({old, 2}, now)); // from the replaced session
 }
 
 CAF_TEST(a session without progress ends but an import does not ) {
-  take(chunk(0, "abcd"));
+  on_chunk(chunk(0, "abcd"));
   CAF_CHECK_EQUAL(receiver.deadline(), time_point{seconds{10}});
   receiver.expire(time_point{seconds{10}});
   CAF_CHECK_EQUAL(receiver.number(), 0u);
-  take(chunk(0, "ab", true));
+  on_chunk(chunk(0, "ab", true));
   CAF_CHECK(receiver.is_importing());
   receiver.expire(time_point{seconds{1000}});
   CAF_CHECK(receiver.is_importing());
-  CAF_CHECK(receiver.finish(true) == (snapshot_reply{5, snapshot_answer::installed, 0, log_index{9}}));
+  CAF_CHECK(receiver.finish(true) == (snapshot_reply{5, snapshot_response::installed, 0, log_index{9}}));
   CAF_CHECK(!receiver.is_importing());
 }
 
@@ -456,7 +456,7 @@ CAF_TEST(a log compacts up to what is durable committed and applied and never wi
   CAF_CHECK_EQUAL(x.core.applied_index().value(), 5u);
 }
 
-CAF_TEST(the boundary after an import is written before the leader gets an answer) {
+CAF_TEST(the boundary after an import is written before the leader gets a response) {
   owner x{options_for({1, 2, 3})};
   x.receive(2, 3, heartbeat{});
   x.carry_out();
@@ -484,14 +484,14 @@ CAF_TEST(the boundary after an import is written before the leader gets an answe
   x.core.step(durable_input{out.write});
   auto said = x.core.take_output().messages;
   auto told = std::count_if(said.begin(), said.end(), [](const raft_message& m) {
-    return m.body == raft_message_body{snapshot_reply{7, snapshot_answer::installed, 0, log_index{9}}};
+    return m.body == raft_message_body{snapshot_reply{7, snapshot_response::installed, 0, log_index{9}}};
   });
   CAF_CHECK_EQUAL(told, 1);
 }
 
 CAF_TEST(entries in the state machine are committed as soon as the log is known to contain them) {
   owner x{options_for({1, 2, 3}), recovered_log(5, 2), 1, log_index{2}};
-  x.core.step(machine_holds_input{log_index{4}});
+  x.core.step(machine_index_input{log_index{4}});
   x.carry_out();
   CAF_CHECK_EQUAL(x.core.commit_index().value(), 2u); // later entries may differ from the committed ones
   while (!x.core.is_leader()) {
@@ -501,7 +501,7 @@ CAF_TEST(entries in the state machine are committed as soon as the log is known 
         x.receive(each.to.value(), each.term.value(), vote_reply{request->pre_vote, true});
   }
   CAF_CHECK_EQUAL(x.core.commit_index().value(), 4u);
-  x.core.step(machine_holds_input{log_index{99}}); // at most the entries from before this leadership
+  x.core.step(machine_index_input{log_index{99}}); // at most the entries from before this leadership
   CAF_CHECK_EQUAL(x.core.commit_index().value(), 5u);
 }
 
@@ -565,7 +565,7 @@ CAF_TEST(a state machine ahead of its log accepts no altered boundary) {
     core.step(raft_message{partition_id{7}, raft_id{2}, raft_id{1}, raft_term{1}, x});
     auto out = core.take_output();
     CAF_CHECK(!out.install && out.snapshot_writes.empty());
-    auto asks_anew = raft_message_body{snapshot_reply{7, snapshot_answer::wants, 0, {}}};
+    auto asks_anew = raft_message_body{snapshot_reply{7, snapshot_response::wants, 0, {}}};
     CAF_CHECK(
       std::any_of(out.messages.begin(), out.messages.end(), [&](const auto& m) { return m.body == asks_anew; }));
   }

@@ -79,7 +79,7 @@ CAF_TEST(each command survives its encoding) {
     CAF_CHECK(decode_map_command(encode(x)) == x);
 }
 
-CAF_TEST(a truncated or extended command is refused) {
+CAF_TEST(a truncated or extended command is rejected) {
   CAF_CHECK(!decode_map_command({}));
   for (const auto& x : commands()) {
     auto text = text_of(x);
@@ -89,7 +89,7 @@ CAF_TEST(a truncated or extended command is refused) {
   }
 }
 
-CAF_TEST(a command with invalid fields is refused) {
+CAF_TEST(a command with invalid fields is rejected) {
   auto spoilt = [](map_command x, std::size_t at, char with) {
     auto text = text_of(x);
     text.at(at) = with;
@@ -109,7 +109,7 @@ CAF_TEST(a command with invalid fields is refused) {
   CAF_CHECK(!decode_map_command(encode(beyond)));
 }
 
-CAF_TEST(a command with an invalid member is refused) {
+CAF_TEST(a command with an invalid member is rejected) {
   auto is_read = [](map_command x) { return decode_map_command(encode(x)).has_value(); };
   auto with = [](auto change) {
     auto x = joining(7);
@@ -155,7 +155,7 @@ CAF_TEST(reasons are bounded) {
   CAF_CHECK(!decode_map_command(bytes{std::move(text)}));
 }
 
-CAF_TEST(a damaged command is refused or decodes to another valid command) {
+CAF_TEST(a damaged command is rejected or decodes to another valid command) {
   mutator chance{1};
   auto valid = commands();
   std::size_t read = 0;
@@ -226,8 +226,8 @@ CAF_TEST(the steps of a split contain the ranges and generations of the map) {
 CAF_TEST(the steps of a merge contain the ranges and generations of the map) {
   map_story log{2};
   auto id = log.merge(1, 2);
-  CAF_CHECK(moving_of(log.operation(id)).all && moving_of(log.operation(id)).routed);
-  CAF_CHECK(moving_of(log.operation(id)).range == log.partition(1).range);
+  CAF_CHECK(moving_state_of(log.operation(id)).all && moving_state_of(log.operation(id)).routed);
+  CAF_CHECK(moving_state_of(log.operation(id)).range == log.partition(1).range);
   auto rolled_back = log;
   rolled_back.advance(id, phase::copying, phase::rolling_back, "r");
   auto unfence = change_of(ownership_step::unfence, rolled_back.operation(id), rolled_back.state.map());
@@ -249,5 +249,5 @@ CAF_TEST(the target is activated without data if the application moves them) {
   log.create(9);
   auto removal = log.remove(9);
   CAF_CHECK(!copies_state(log.operation(removal)));
-  CAF_CHECK(moving_of(log.operation(removal)).all && !moving_of(log.operation(removal)).routed);
+  CAF_CHECK(moving_state_of(log.operation(removal)).all && !moving_state_of(log.operation(removal)).routed);
 }

@@ -150,7 +150,7 @@ private:
                                              : phase::failed;
     if (x->phase < phase::committed && random_.chance(0.2))
       to = phase::rolling_back;
-    return map_advance{x->id, x->phase, to, "trouble"};
+    return map_advance{x->id, x->phase, to, "failure"};
   }
 
   random_source random_;
@@ -203,7 +203,7 @@ CAF_TEST(each sequence of commands leaves a valid map) {
   CAF_CHECK(changes * scale > 5000 && ended * scale > 1000 && merges * scale > 20 && rosters * scale > 1500);
 }
 
-CAF_TEST(a damaged map is refused or decodes to another valid map) {
+CAF_TEST(a damaged map is rejected or decodes to another valid map) {
   std::vector<std::string> samples;
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     writer next{seed};
@@ -236,7 +236,7 @@ CAF_TEST(a damaged map is refused or decodes to another valid map) {
   CAF_CHECK(read > 1000);
 }
 
-CAF_TEST(a truncated map is refused) {
+CAF_TEST(a truncated map is rejected) {
   map_story log{3};
   log.split(1);
   log.commit(map_cancel{log.last.operation});

@@ -93,7 +93,7 @@ CAF_TEST(a partition without keys is created at once) {
   CAF_CHECK(log.create(0).partition == id(3));
 }
 
-CAF_TEST(a creation with a partition id can be repeated) {
+CAF_TEST(a creation with a partition id can be retried) {
   map_story log{1};
   CAF_CHECK_EQUAL(log.word(map_create{id(9), false, {}}), "changed");
   CAF_CHECK_EQUAL(log.word(map_create{id(9), false, {}}), "success");
@@ -231,7 +231,7 @@ CAF_TEST(a rollback of a split restores the source and removes the target) {
   }
 }
 
-CAF_TEST(a split with a target id can be repeated) {
+CAF_TEST(a split with a target id can be retried) {
   map_story log{1};
   auto split = log.split(1, 1000, 7);
   CAF_CHECK_EQUAL(log.word(split_of(1, 1000, 7)), "active_proposal");
@@ -263,7 +263,7 @@ CAF_TEST(a merge gives all keys to a neighbour) {
     CAF_CHECK(log.partition(survivor).current == generation{2});
     CAF_CHECK_EQUAL(log.word(removal_of(survivor, true)), "active_proposal");
     log.advance(merge, phase::committed, phase::done);
-    CAF_CHECK_EQUAL(log.word(merge_of(source, survivor)), "success"); // repeated
+    CAF_CHECK_EQUAL(log.word(merge_of(source, survivor)), "success"); // a duplicate
     CAF_CHECK(log.last.operation == merge);
   }
 }
@@ -309,7 +309,7 @@ CAF_TEST(the removal of a routed partition needs an explicit permission) {
   CAF_CHECK(log.partition(1).state == partition_state::removed);
   CAF_CHECK(log.state.map().route(0) == nullptr);
   log.advance(removal, phase::committed, phase::done);
-  CAF_CHECK_EQUAL(log.word(removal_of(1, true)), "success"); // repeated
+  CAF_CHECK_EQUAL(log.word(removal_of(1, true)), "success"); // a duplicate
   log.create(9);
   CAF_CHECK_EQUAL(log.word(removal_of(9, false)), "changed");
 }
@@ -322,7 +322,7 @@ CAF_TEST(a lost partition is removed by force in one step) {
   CAF_CHECK_EQUAL(log.word(forced_removal_of(2)), "changed");
   CAF_CHECK(log.partition(2).state == partition_state::removed);
   CAF_CHECK(log.operation(log.last.operation).phase == phase::done);
-  CAF_CHECK_EQUAL(log.word(forced_removal_of(2)), "success"); // repeated
+  CAF_CHECK_EQUAL(log.word(forced_removal_of(2)), "success"); // a duplicate
   CAF_CHECK_EQUAL(log.word(forced_removal_of(9)), "unknown_partition");
 }
 
@@ -336,7 +336,7 @@ CAF_TEST(a removal by force rolls back an operation that waits for the partition
       if (begun == phase::committed)
         log.advance(merge, phase::fencing, phase::committed);
       if (begun == phase::rolling_back)
-        log.advance(merge, phase::copying, phase::rolling_back, "trouble");
+        log.advance(merge, phase::copying, phase::rolling_back, "failure");
       log.word(forced_removal_of(lost));
       CAF_CHECK(log.partition(lost).state == partition_state::removed);
       auto is_final = begun == phase::committed;
@@ -373,7 +373,7 @@ CAF_TEST(a partition has at most one operation in progress) {
   CAF_CHECK_EQUAL(log.word(split_of(4)), "active_proposal"); // a target
 }
 
-CAF_TEST(the map keeps all open operations and the last 64 ended ones) {
+CAF_TEST(the map keeps all pending operations and the last 64 ended ones) {
   map_story log{2};
   auto long_one = log.split(1);
   auto first = log.create(0).operation;
@@ -469,15 +469,15 @@ CAF_TEST(the final phase shows whether the operation was cancelled or has failed
     log.advance(x, phase::rolling_back, named);
     CAF_CHECK(log.operation(x).phase == phase::cancelled);
     auto y = log.split(2);
-    log.advance(y, phase::copying, phase::rolling_back, "trouble");
+    log.advance(y, phase::copying, phase::rolling_back, "failure");
     CAF_CHECK_EQUAL(log.word(map_cancel{y}), "success"); // too late to be the cause
     log.advance(y, phase::rolling_back, named);
     CAF_CHECK(log.operation(y).phase == phase::failed);
-    CAF_CHECK_EQUAL(log.operation(y).reason, "trouble");
+    CAF_CHECK_EQUAL(log.operation(y).reason, "failure");
   }
 }
 
-CAF_TEST(a long reason is cut off) {
+CAF_TEST(a long reason is truncated) {
   map_story log{1};
   auto x = log.split(1);
   log.advance(x, phase::copying, phase::rolling_back, std::string(100'000, 'x'));

@@ -97,7 +97,7 @@ public:
     advance(id, phase::committed, phase::done);
   }
 
-  void fail(operation_id id, phase from, std::string reason = "trouble") {
+  void fail(operation_id id, phase from, std::string reason = "failure") {
     advance(id, from, phase::rolling_back, std::move(reason));
     advance(id, phase::rolling_back, phase::failed);
   }

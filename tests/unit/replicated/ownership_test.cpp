@@ -1,4 +1,4 @@
-/// Ownership of keys according to a partition's log, with late and repeated steps.
+/// Ownership of keys according to a partition's log, with late and duplicate steps.
 #include "actors/replicated/map_fields.hpp"
 #include "actors/replicated/ownership.hpp"
 
@@ -51,7 +51,7 @@ ownership target() {
 }
 
 bool takes(const ownership& x, std::uint32_t key_hash, std::uint64_t expected = 0) {
-  return !x.refusal(key_hash, generation{expected}).has_value();
+  return !x.rejection(key_hash, generation{expected}).has_value();
 }
 
 } // namespace

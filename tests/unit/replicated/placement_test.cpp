@@ -5,9 +5,9 @@
 #include <set>
 
 #include "actors/coordinator/placement/placement_planner.hpp"
-#include "actors/peers/remote_leaders.hpp"
+#include "actors/peers/leader_cache.hpp"
 #include "actors/replicated/placement_steps.hpp"
-#include "actors/replicated/replica_choice.hpp"
+#include "actors/replicated/replica_selector.hpp"
 #include "tests/unit/replicated/map_story.hpp"
 
 using namespace kommander;
@@ -132,7 +132,7 @@ CAF_TEST(each partition keeps a replica outside maintenance) {
   CAF_CHECK_EQUAL(begin(replicas[0]), "changed");
   CAF_CHECK_EQUAL(begin(replicas[1]), "insufficient_voters");
   CAF_CHECK_NOT_EQUAL(x.story.last.reason.find("partition 1 has no replica on another voter"), std::string::npos);
-  CAF_CHECK_EQUAL(begin(replicas[0]), "success"); // repeated
+  CAF_CHECK_EQUAL(begin(replicas[0]), "success"); // a duplicate
   for (std::uint64_t id = 1; id <= 4; ++id)
     if (std::ranges::find(replicas, raft_id{id}) == replicas.end()) {
       CAF_CHECK_EQUAL(begin(raft_id{id}), "changed");
@@ -171,7 +171,7 @@ CAF_TEST(a preferred leader is a member or a zone of members) {
   CAF_CHECK_EQUAL(map.preference_of(x.story.partition(1)).zone, "b");
 }
 
-CAF_TEST(too many replicas are refused) {
+CAF_TEST(too many replicas are rejected) {
   stage x{3, 1, 3};
   CAF_CHECK_EQUAL(x.story.word(map_replication{partition_id{}, 65}), "invalid_argument");
   CAF_CHECK_EQUAL(x.story.word(map_create{partition_id{9}, false, {}, 65}), "invalid_argument");
@@ -227,7 +227,7 @@ CAF_TEST(a switch to an evicted node turns back) {
   CAF_CHECK(!x.where(1).hosts(raft_id{3}));
 }
 
-CAF_TEST(a step for another version is refused) {
+CAF_TEST(a step for another version is rejected) {
   stage x{3, 1, 2};
   const auto old = x.where(1).version;
   CAF_CHECK_EQUAL(x.place(1, placement_phase::adding, {1, 3}), "changed");
@@ -367,7 +367,7 @@ CAF_TEST(a partition that has lost its majority does not move and does not stop 
   };
   CAF_CHECK(moved(100) == hurt);
   CAF_CHECK_EQUAL(moved(1).size(), 1u);
-  // The moves continue when one of the two nodes is back, although it is no voter of the roster.
+  // The moves continue when one of the two nodes is back, although it is not a voter of the roster.
   auto with_one = x.plan({1, 2, 4, 5});
   CAF_CHECK_EQUAL(with_one.size(), hurt.size() + lost.size());
 }
@@ -425,44 +425,44 @@ CAF_TEST(a partition that follows the roster may be on every member) {
   map.roster = {roster_version{1}, first_members(3)};
   map.partitions.push_back({});
   map.partitions.back().id = partition_id{1};
-  CAF_CHECK(remote_leaders::places_of(&map, partition_id{1}).replicas == ids({1, 2, 3}));
+  CAF_CHECK(leader_cache::candidates_for(&map, partition_id{1}).replicas == ids({1, 2, 3}));
   map.partitions.back().placement.replicas = ids({2});
-  CAF_CHECK(remote_leaders::places_of(&map, partition_id{1}).replicas == ids({2}));
-  CAF_CHECK(!remote_leaders::places_of(&map, partition_id{2}).is_placed());
-  CAF_CHECK(!remote_leaders::places_of(nullptr, partition_id{1}).is_placed());
+  CAF_CHECK(leader_cache::candidates_for(&map, partition_id{1}).replicas == ids({2}));
+  CAF_CHECK(!leader_cache::candidates_for(&map, partition_id{2}).is_placed());
+  CAF_CHECK(!leader_cache::candidates_for(nullptr, partition_id{1}).is_placed());
 }
 
 CAF_TEST(a node that has denied its leadership is not asked as the leader) {
-  remote_leaders x;
+  leader_cache x;
   const partition_id p{1};
   CAF_CHECK(!x.has_denied(p, raft_id{2}));
-  x.told(p, raft_id{2}, status::node_is_not_leader, raft_id{3});
+  x.record_response(p, raft_id{2}, status::node_is_not_leader, raft_id{3});
   CAF_CHECK(x.has_denied(p, raft_id{2}));
   CAF_CHECK(!x.has_denied(p, raft_id{3}));
-  x.told(p, raft_id{3}, status::success, raft_id{3});
+  x.record_response(p, raft_id{3}, status::success, raft_id{3});
   CAF_CHECK(x.has_denied(p, raft_id{2}));
-  x.told(p, raft_id{2}, status::success, raft_id{2});
+  x.record_response(p, raft_id{2}, status::success, raft_id{2});
   CAF_CHECK(!x.has_denied(p, raft_id{2}));
 }
 
 CAF_TEST(without a known leader the replicas are asked in turn) {
-  remote_leaders x;
+  leader_cache x;
   partition_placement where;
   where.replicas = ids({2, 4, 6});
   const partition_id p{1};
   const raft_id self{9};
   CAF_CHECK_EQUAL(x.target(p, where, self), raft_id{2});
-  x.told(p, raft_id{2}, status::node_is_not_leader, {});
+  x.record_response(p, raft_id{2}, status::node_is_not_leader, {});
   CAF_CHECK_EQUAL(x.target(p, where, self), raft_id{4});
-  x.told(p, raft_id{4}, status::node_is_not_leader, raft_id{6});
+  x.record_response(p, raft_id{4}, status::node_is_not_leader, raft_id{6});
   CAF_CHECK_EQUAL(x.target(p, where, self), raft_id{6});
-  x.told(p, raft_id{6}, status::success, raft_id{6});
+  x.record_response(p, raft_id{6}, status::success, raft_id{6});
   CAF_CHECK_EQUAL(x.target(p, where, self), raft_id{6});
-  x.told(p, raft_id{6}, status::proposal_timeout, {});
+  x.record_response(p, raft_id{6}, status::proposal_timeout, {});
   CAF_CHECK_EQUAL(x.target(p, where, self), raft_id{6}); // the next one in turn
-  x.told(p, raft_id{6}, status::proposal_timeout, {});
+  x.record_response(p, raft_id{6}, status::proposal_timeout, {});
   CAF_CHECK_EQUAL(x.target(p, where, self), raft_id{2});
-  x.told(p, raft_id{2}, status::node_is_not_leader, raft_id{6});
+  x.record_response(p, raft_id{2}, status::node_is_not_leader, raft_id{6});
   where.replicas = ids({2, 4}); // node 6 has no replica
   CAF_CHECK_EQUAL(x.target(p, where, self), raft_id{4});
   CAF_CHECK_EQUAL(x.target(p, {}, self), raft_id{});
@@ -474,20 +474,21 @@ CAF_TEST(without a known leader the replicas are asked in turn) {
 }
 
 CAF_TEST(a node with an old roster is not taken for the leader) {
-  remote_leaders x;
+  leader_cache x;
   partition_placement where;
   where.replicas = ids({1, 2, 3});
   const partition_id p{1};
   const raft_id self{5};
   CAF_CHECK_EQUAL(x.target(p, where, self), raft_id{1});
-  x.told(p, raft_id{1}, status::restore_in_progress, {});
+  x.record_response(p, raft_id{1}, status::restore_in_progress, {});
   CAF_CHECK_EQUAL(x.target(p, where, self), raft_id{2});
-  x.told(p, raft_id{2}, status::restore_in_progress, raft_id{2}); // a leader that still applies earlier entries
+  x.record_response(p, raft_id{2}, status::restore_in_progress,
+                    raft_id{2}); // a leader that still applies earlier entries
   CAF_CHECK_EQUAL(x.target(p, where, self), raft_id{2});
 }
 
-CAF_TEST(a node that is named by others but does not lead does not stop the turns) {
-  remote_leaders x;
+CAF_TEST(a node that is named by others but does not lead does not stop the rotation) {
+  leader_cache x;
   partition_placement where;
   where.phase = placement_phase::switching;
   where.replicas = ids({1});
@@ -497,11 +498,11 @@ CAF_TEST(a node that is named by others but does not lead does not stop the turn
   for (auto i = 0; i < 8 && !asked.contains(raft_id{1}); ++i) {
     auto to = x.target(p, where, raft_id{4});
     if (i == 0) {
-      x.told(p, to, status::proposal_timeout, {}); // node 2 does not lead yet
+      x.record_response(p, to, status::proposal_timeout, {}); // node 2 does not lead yet
       continue;
     }
     asked.insert(to);
-    x.told(p, to, status::node_is_not_leader, to == raft_id{2} ? raft_id{} : raft_id{2});
+    x.record_response(p, to, status::node_is_not_leader, to == raft_id{2} ? raft_id{} : raft_id{2});
   }
   CAF_CHECK(asked.contains(raft_id{1}));
 }

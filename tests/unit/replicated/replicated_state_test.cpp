@@ -13,7 +13,7 @@ using namespace kommander;
 
 namespace {
 
-using knowledge = session_table::knowledge;
+using request_state = session_table::request_state;
 constexpr std::uint64_t hour = session_table::expiry_milliseconds;
 
 bytes text(std::string x) {
@@ -78,7 +78,7 @@ private:
 
 // -- sessions -------------------------------------------------------------------------------------------------------
 
-CAF_TEST(a repeated request is not delivered and gets the position of the first one) {
+CAF_TEST(a retried request is not delivered and gets the position of the first one) {
   story log;
   log.request(7, 1);
   auto first = log.ticket();
@@ -142,24 +142,24 @@ CAF_TEST(a session ends an hour after the last request by the time of the log) {
   CAF_CHECK(log.request(7, 1).deliver.has_value()); // a new session
 }
 
-CAF_TEST(the refusal of a counted session names a number that begins a dated one) {
+CAF_TEST(the rejection of a counter based session names a number that begins a time based one) {
   story log;
-  log.state = replicated_state{{}, {}, {.counted = 3}};
+  log.state = replicated_state{{}, {}, {.counter_based = 3}};
   for (std::uint64_t i = 1; i <= 3; ++i)
     log.request(i, 1);
-  auto refused = log.request(9999, 1);
-  CAF_CHECK(!refused.deliver);
-  CAF_REQUIRE(refused.outcome && refused.outcome->code == status::proposal_queue_full);
+  auto rejected = log.request(9999, 1);
+  CAF_CHECK(!rejected.deliver);
+  CAF_REQUIRE(rejected.outcome && rejected.outcome->code == status::proposal_queue_full);
   CAF_CHECK(log.request(1, 2).deliver.has_value()); // existing sessions continue
-  const auto& reason = refused.outcome->reason;
+  const auto& reason = rejected.outcome->reason;
   CAF_CHECK(log.request(9998, std::stoull(reason.substr(reason.rfind(' ')))).deliver.has_value());
   log.milliseconds += hour + 1;
   CAF_CHECK(log.request(9999, 1).deliver.has_value());
   CAF_CHECK_EQUAL(log.state.sessions().size(), 1u);
 }
 
-CAF_TEST(a closed session refuses its repeated and its late requests) {
-  for (auto first : {std::uint64_t{1}, dated_sequence_min}) {
+CAF_TEST(a closed session rejects duplicate and late requests) {
+  for (auto first : {std::uint64_t{1}, time_based_sequence_min}) {
     story log;
     log.request(7, first);
     CAF_CHECK(
@@ -221,7 +221,7 @@ CAF_TEST(a ticket that is rolled back is never delivered) {
   CAF_CHECK(log.state.tickets().open().empty());
 }
 
-CAF_TEST(a repeated decision succeeds with the first index and the opposite one is refused) {
+CAF_TEST(a duplicate decision succeeds with the first index and the opposite one is rejected) {
   story log;
   auto ticket = log.prepare_many({"a"});
   auto first = log.decide(ticket, verdict::commit);
@@ -244,7 +244,7 @@ CAF_TEST(a decision about an unknown ticket or a part of one changes nothing) {
   CAF_CHECK_EQUAL(log.delivered.size(), 2u);
 }
 
-CAF_TEST(a decision of another owner has no effect also after a snapshot) {
+CAF_TEST(a decision of another owner has no effect even after a snapshot) {
   story log;
   log.commit({{{}, {}, {}, entry_kind::prepared, "t", prepare(0, text("p"), 77, 5)}});
   auto ticket = log.ticket();
@@ -291,7 +291,7 @@ CAF_TEST(invalid entries change nothing) {
 
 namespace {
 
-/// A random log of all kinds, with repetitions and decisions that contradict each other.
+/// A random log of all kinds, with retries and decisions that contradict each other.
 void grow(story& log, std::mt19937_64& random, std::vector<hlc_timestamp>& tickets) {
   log.milliseconds += random() % 200'000;
   switch (random() % 6) {
@@ -351,7 +351,7 @@ CAF_TEST(no request is delivered twice in a session and no ticket gets two decis
   }
 }
 
-CAF_TEST(a damaged state is refused or read within its bounds) {
+CAF_TEST(a damaged state is rejected or read within its bounds) {
   story log;
   std::mt19937_64 random{1};
   std::vector<hlc_timestamp> tickets;
@@ -454,27 +454,27 @@ CAF_TEST(sessions and deadlines keep their remaining time when they move to a lo
     CAF_CHECK(state.milliseconds() == x.source.state.milliseconds()); // before the leader proposes the activation
     x.target.commit({control(change_of(ownership_step::activate))});
     CAF_CHECK(state.tickets().open().at(ticket).decide_before == (there + 500) * 1000);
-    CAF_CHECK_EQUAL(state.sessions().counted(std::chrono::milliseconds{there + 500}), 1u);
-    CAF_CHECK_EQUAL(state.sessions().counted(std::chrono::milliseconds{there + 501}), 0u);
+    CAF_CHECK_EQUAL(state.sessions().counter_based(std::chrono::milliseconds{there + 500}), 1u);
+    CAF_CHECK_EQUAL(state.sessions().counter_based(std::chrono::milliseconds{there + 501}), 0u);
   }
 }
 
-CAF_TEST(a fence refuses only the moving keys) {
+CAF_TEST(a fence rejects only the moving keys) {
   two_partitions x;
   const auto& owner = x.source.state.owner();
-  CAF_CHECK(!owner.refusal(1500, {}) && !owner.refusal(5, {}) && !owner.refusal(any_key, {}));
+  CAF_CHECK(!owner.rejection(1500, {}) && !owner.rejection(5, {}) && !owner.rejection(any_key, {}));
   CAF_CHECK(!x.source.commit({control(change_of(ownership_step::fence))}).outcome);
-  CAF_CHECK(owner.refusal(1500, {}).has_value());
-  CAF_CHECK(!owner.refusal(5, {}));
-  CAF_CHECK(owner.refusal(any_key, {}).has_value()); // the key may be one of the moving ones
-  CAF_CHECK(!owner.refusal(any_key, generation{2})); // the present generation includes the fence
-  CAF_CHECK(owner.refusal(5, generation{1}).has_value());
+  CAF_CHECK(owner.rejection(1500, {}).has_value());
+  CAF_CHECK(!owner.rejection(5, {}));
+  CAF_CHECK(owner.rejection(any_key, {}).has_value()); // the key may be one of the moving ones
+  CAF_CHECK(!owner.rejection(any_key, generation{2})); // the present generation includes the fence
+  CAF_CHECK(owner.rejection(5, generation{1}).has_value());
   x.source.commit({control(change_of(ownership_step::unfence, 3))});
-  CAF_CHECK(!owner.refusal(1500, {}) && !owner.refusal(any_key, generation{3}));
+  CAF_CHECK(!owner.rejection(1500, {}) && !owner.rejection(any_key, generation{3}));
   auto late = x.source.commit({control(change_of(ownership_step::fence))});
   CAF_REQUIRE(late.outcome.has_value());
   CAF_CHECK(late.outcome->code == status::errored);
-  CAF_CHECK(!owner.refusal(1500, {}));
+  CAF_CHECK(!owner.rejection(1500, {}));
 }
 
 CAF_TEST(keys are readable only where the state machine has passed their arrival) {
@@ -501,22 +501,22 @@ CAF_TEST(keys are readable only where the state machine has passed their arrival
 CAF_TEST(a target serves after its complete import and activation) {
   two_partitions x;
   const auto& owner = x.target.state.owner();
-  CAF_CHECK(owner.refusal(1500, {}).has_value());
+  CAF_CHECK(owner.rejection(1500, {}).has_value());
   x.source.commit({control(change_of(ownership_step::fence))});
   CAF_CHECK(x.import("a", 0, false).deliver.has_value());
   auto early = x.target.commit({control(change_of(ownership_step::activate))});
   CAF_REQUIRE(early.outcome.has_value());
   CAF_CHECK(early.outcome->code == status::errored);
-  CAF_CHECK(!x.import("a", 0, false).deliver);           // a repetition
+  CAF_CHECK(!x.import("a", 0, false).deliver);           // a duplicate
   CAF_CHECK(x.import("b", 2, true).outcome.has_value()); // part 1 is missing
   CAF_CHECK(x.import("c", 1, true).deliver.has_value());
-  CAF_CHECK(owner.refusal(1500, {}).has_value());
+  CAF_CHECK(owner.rejection(1500, {}).has_value());
   CAF_CHECK(!x.target.commit({control(change_of(ownership_step::activate))}).outcome);
-  CAF_CHECK(!owner.refusal(1500, {}) && owner.refusal(5, {}).has_value());
+  CAF_CHECK(!owner.rejection(1500, {}) && owner.rejection(5, {}).has_value());
   CAF_CHECK(x.import("late", 0, true, 9).outcome.has_value());
 }
 
-CAF_TEST(a later attempt starts again and an earlier one is refused) {
+CAF_TEST(a later attempt starts again and an earlier one is rejected) {
   two_partitions x;
   x.source.commit({control(change_of(ownership_step::fence))});
   CAF_CHECK(x.import("a", 0, false, 1).deliver.has_value());
@@ -535,9 +535,9 @@ CAF_TEST(the new owner of a key knows the requests that were applied before the 
   x.source.commit({control(change_of(ownership_step::fence))});
   x.import("a");
   CAF_CHECK_EQUAL(x.target.state.sessions().size(), 0u); // not before it serves
-  CAF_CHECK(!x.target.state.taken_over_at());
+  CAF_CHECK(!x.target.state.last_import_index());
   x.target.commit({control(change_of(ownership_step::activate))});
-  CAF_CHECK(x.target.state.taken_over_at() == x.target.state.index()); // later entries use them
+  CAF_CHECK(x.target.state.last_import_index() == x.target.state.index()); // later entries use them
   auto copy = replicated_state::decode(x.target.state.encode());
   CAF_REQUIRE(copy.has_value());
   CAF_CHECK(*copy == x.target.state);
@@ -580,7 +580,7 @@ CAF_TEST(the state that was imported for a rolled back merge is dropped) {
   CAF_CHECK(x.target.commit({control(change_of(ownership_step::discard))}).deliver.has_value());
   CAF_CHECK_EQUAL(x.target.state.sessions().size(), 0u);
   CAF_CHECK(x.target.state.tickets().open().empty());
-  CAF_CHECK(!x.target.commit({control(change_of(ownership_step::discard))}).deliver); // a repetition
+  CAF_CHECK(!x.target.commit({control(change_of(ownership_step::discard))}).deliver); // a duplicate
 }
 
 CAF_TEST(a number that a client has used for two requests gets session expired) {
@@ -591,10 +591,10 @@ CAF_TEST(a number that a client has used for two requests gets session expired) 
   one.request(8, 1);
   auto table = one.state.sessions();
   table.add(other.state.sessions());
-  CAF_CHECK(table.look_up({client_id{7}, 1}, one.milliseconds).what == knowledge::expired);
-  CAF_CHECK(table.look_up({client_id{7}, 2}, one.milliseconds).what == knowledge::expired);
-  CAF_CHECK(table.look_up({client_id{8}, 1}, one.milliseconds).what == knowledge::done);
-  CAF_CHECK(table.look_up({client_id{8}, 2}, one.milliseconds).what == knowledge::fresh);
+  CAF_CHECK(table.look_up({client_id{7}, 1}, one.milliseconds).what == request_state::expired);
+  CAF_CHECK(table.look_up({client_id{7}, 2}, one.milliseconds).what == request_state::expired);
+  CAF_CHECK(table.look_up({client_id{8}, 1}, one.milliseconds).what == request_state::done);
+  CAF_CHECK(table.look_up({client_id{8}, 2}, one.milliseconds).what == request_state::fresh);
 }
 
 CAF_TEST(merged sessions contain the results of both partitions) {
@@ -605,10 +605,10 @@ CAF_TEST(merged sessions contain the results of both partitions) {
   for (std::uint64_t i = 71; i <= 80; ++i)
     source.request(7, i);
   table.add(source.state.sessions());
-  CAF_CHECK(table.look_up({client_id{7}, 80}, source.milliseconds).what == knowledge::done);
-  CAF_CHECK(table.look_up({client_id{7}, 20}, source.milliseconds).what == knowledge::done);
-  CAF_CHECK(table.look_up({client_id{7}, 10}, source.milliseconds).what == knowledge::expired);
-  CAF_CHECK(table.look_up({client_id{7}, 81}, source.milliseconds).what == knowledge::fresh);
+  CAF_CHECK(table.look_up({client_id{7}, 80}, source.milliseconds).what == request_state::done);
+  CAF_CHECK(table.look_up({client_id{7}, 20}, source.milliseconds).what == request_state::done);
+  CAF_CHECK(table.look_up({client_id{7}, 10}, source.milliseconds).what == request_state::expired);
+  CAF_CHECK(table.look_up({client_id{7}, 81}, source.milliseconds).what == request_state::fresh);
 }
 
 CAF_TEST(the state of a partition in the middle of a move survives its encoding) {

@@ -73,8 +73,8 @@ CAF_TEST(a restored map has one member with all partitions) {
   for (std::uint32_t factor : {0u, 2u}) {
     auto map = three_members(factor);
     auto before = map.map();
-    map_restore founding{member(9), 5};
-    CAF_REQUIRE(map.apply(log_index{}, founding).code == status::success);
+    map_restore bootstrap{member(9), 5};
+    CAF_REQUIRE(map.apply(log_index{}, bootstrap).code == status::success);
     const auto& after = map.map();
     CAF_CHECK(after.version > before.version);
     CAF_CHECK_EQUAL(after.cluster, 5u);

@@ -46,7 +46,7 @@ constexpr const char* the_six = "v6: 1 voter, 2 voter, 3 voter, 4 learner, 5 lea
 
 } // namespace
 
-CAF_TEST(the first members all vote) {
+CAF_TEST(the initial members all vote) {
   map_story x{2, 3};
   CAF_CHECK_EQUAL(text_of(roster(x)), "v1: 1 voter, 2 voter, 3 voter");
   CAF_CHECK(roster(x).find(raft_id{2})->address == address_of(2));
@@ -57,7 +57,7 @@ CAF_TEST(the first members all vote) {
   CAF_CHECK(x.partition(2).initial_voters == ids({1, 2, 3}));
 }
 
-CAF_TEST(only id and address and zone of the first members count) {
+CAF_TEST(only id and address and zone of the initial members count) {
   auto members = first_members(2);
   members[1].role = member_role::leaving;
   members[1].joined = roster_version{9};
@@ -67,7 +67,7 @@ CAF_TEST(only id and address and zone of the first members count) {
   CAF_CHECK(roster(x) == roster(map_story{1, 2}));
 }
 
-CAF_TEST(invalid first members are refused) {
+CAF_TEST(invalid initial members are rejected) {
   struct row {
     std::function<void(std::vector<member_info>&)> spoil;
     std::string reason;
@@ -75,15 +75,16 @@ CAF_TEST(invalid first members are refused) {
   const std::vector<row> table{
     {[](auto& x) { x.clear(); }, "a cluster begins with 1 to 64 members, not with 0"},
     {[](auto& x) { x = first_members(65); }, "a cluster begins with 1 to 64 members, not with 65"},
-    {[](auto& x) { x[0].id = {}; }, "node 0 follows node 0, but the first members must ascend by id, from 1"},
-    {[](auto& x) { std::swap(x[0], x[1]); }, "node 1 follows node 2, but the first members must ascend by id, from 1"},
-    {[](auto& x) { x[1].id = x[0].id; }, "node 1 follows node 1, but the first members must ascend by id, from 1"},
+    {[](auto& x) { x[0].id = {}; }, "node 0 follows node 0, but the initial members must be sorted by id, from 1"},
+    {[](auto& x) { std::swap(x[0], x[1]); },
+     "node 1 follows node 2, but the initial members must be sorted by id, from 1"},
+    {[](auto& x) { x[1].id = x[0].id; }, "node 1 follows node 1, but the initial members must be sorted by id, from 1"},
     {[](auto& x) { x[2].address.host.clear(); },
-     "node 3 cannot be a first member: its host has 0 bytes, but must have 1 to 255"},
+     "node 3 cannot be an initial member: its host has 0 bytes, but must have 1 to 255"},
     {[](auto& x) { x[2].address.host = std::string(256, 'h'); },
-     "node 3 cannot be a first member: its host has 256 bytes, but must have 1 to 255"},
+     "node 3 cannot be an initial member: its host has 256 bytes, but must have 1 to 255"},
     {[](auto& x) { x[0].zone = std::string(65, 'z'); },
-     "node 1 cannot be a first member: its zone has 65 bytes, but may have at most 64"},
+     "node 1 cannot be an initial member: its zone has 65 bytes, but may have at most 64"},
   };
   for (const auto& [spoil, reason] : table) {
     auto members = first_members(3);
@@ -160,7 +161,7 @@ CAF_TEST(each step has a defined outcome for each role) {
       CAF_CHECK_EQUAL(text_of(roster(x)), then);
       CAF_CHECK(x.state.map().version == version + 1);
       auto wants_to_leave = what.what == step::leave && !what.evicted;
-      CAF_CHECK_EQUAL(x.word(what), wants_to_leave ? "drain_in_progress" : "success"); // repeated
+      CAF_CHECK_EQUAL(x.word(what), wants_to_leave ? "drain_in_progress" : "success"); // a duplicate
     } else {
       CAF_CHECK_EQUAL(x.last.reason, then);
       CAF_CHECK_EQUAL(text_of(roster(x)), the_six);
@@ -206,7 +207,7 @@ CAF_TEST(the last voter does not leave) {
 CAF_TEST(one voter stays outside maintenance) {
   map_story x{1};
   CAF_CHECK_EQUAL(x.word(step_of(step::begin_maintenance, 1)), "changed");
-  CAF_CHECK_EQUAL(x.word(step_of(step::begin_maintenance, 1)), "success"); // repeated
+  CAF_CHECK_EQUAL(x.word(step_of(step::begin_maintenance, 1)), "success"); // a duplicate
   CAF_CHECK_EQUAL(x.word(step_of(step::begin_maintenance, 2)), "changed");
   CAF_CHECK(roster(x).in_maintenance() == ids({1, 2}));
   CAF_CHECK_EQUAL(x.word(step_of(step::begin_maintenance, 3)), "insufficient_voters");
@@ -232,21 +233,21 @@ CAF_TEST(maintenance lasts over a new address and a new disk) {
   CAF_CHECK(roster(x).find(raft_id{with_new_disk(2)})->maintenance);
 }
 
-CAF_TEST(a step for another version is refused) {
+CAF_TEST(a step for another version is rejected) {
   auto x = six();
   auto change = step_of(step::promote, 4);
   for (std::uint64_t version : {1u, 5u, 7u}) {
     change.expected = roster_version{version};
     CAF_CHECK_EQUAL(x.word(change), "stale_membership");
     CAF_CHECK_EQUAL(x.last.reason, "the change of node 4 is for roster version " + std::to_string(version)
-                                     + ", but the present one is 6");
+                                     + ", but the current one is 6");
   }
   change.expected = roster_version{6};
   CAF_CHECK_EQUAL(x.word(change), "changed");
   CAF_CHECK_EQUAL(x.word(change), "stale_membership");
 }
 
-CAF_TEST(of two leaves for one version only the first begins and it may be repeated) {
+CAF_TEST(of two leaves for one version only the first begins and it may be retried) {
   map_story x{1, 4};
   auto leave_of = [](std::uint64_t id) {
     auto change = step_of(step::leave, id);
@@ -293,7 +294,7 @@ CAF_TEST(a removed node joins again as a learner) {
   CAF_CHECK(roster(x).find(raft_id{6})->joined == roster_version{8});
 }
 
-CAF_TEST(a removal refuses each disk of the node from its start until the node is admitted) {
+CAF_TEST(a removal rejects each disk of the node from its start until the node is admitted) {
   map_story x{1};
   CAF_CHECK_EQUAL(x.word(removal_of(3)), "changed");
   CAF_CHECK_EQUAL(x.word(removal_of(3)), "drain_in_progress");
@@ -323,7 +324,7 @@ CAF_TEST(a removal also marks a node that is leaving or gone) {
   }
 }
 
-CAF_TEST(a removal that is refused or withdrawn marks no node) {
+CAF_TEST(a removal that is rejected or withdrawn marks no node) {
   map_story x{1};
   auto stale = removal_of(3);
   stale.expected = roster_version{9};
@@ -337,7 +338,7 @@ CAF_TEST(a removal that is refused or withdrawn marks no node) {
   CAF_CHECK(x.state.map().former_members.empty());
 }
 
-CAF_TEST(the map forgets no removed node and refuses a removal beyond the maximum) {
+CAF_TEST(the map forgets no removed node and rejects a removal beyond the maximum) {
   map_story x{1};
   auto comes_and_goes = [&](const member_change& leave) {
     x.commit(joining(leave.node.value()));
@@ -345,7 +346,7 @@ CAF_TEST(the map forgets no removed node and refuses a removal beyond the maximu
     x.commit(step_of(step::remove, leave.node.value()));
     return word;
   };
-  comes_and_goes(step_of(step::leave, 9)); // makes room later
+  comes_and_goes(step_of(step::leave, 9)); // frees capacity later
   for (std::uint64_t id = 10; id < 10 + former_members_max; ++id)
     CAF_REQUIRE_EQUAL(comes_and_goes(removal_of(id)), "changed");
   CAF_CHECK_EQUAL(comes_and_goes(step_of(step::leave, 4)), "changed");
@@ -374,7 +375,7 @@ CAF_TEST(a node with another disk replaces its lost member) {
   auto third = to_string(raft_id{with_new_disk(2, 2)});
   CAF_CHECK_EQUAL(x.word(returning(2, 2)), "changed");
   CAF_CHECK_EQUAL(text_of(roster(x)), "v2: 1 voter, 2 leaving evicted, 3 voter, " + second + " learner");
-  CAF_CHECK_EQUAL(x.word(returning(2, 2)), "success"); // repeated
+  CAF_CHECK_EQUAL(x.word(returning(2, 2)), "success"); // a duplicate
   // The new disk is lost as well, before the first one has left.
   CAF_CHECK_EQUAL(x.word(returning(2, 2, 2)), "active_proposal");
   CAF_CHECK_EQUAL(x.word(returning(2, with_new_disk(2), 2)), "changed");
@@ -407,7 +408,7 @@ CAF_TEST(a partition is created with the present voters) {
   CAF_CHECK(x.partition(1).initial_voters == ids({1, 2, 3}));
 }
 
-CAF_TEST(a roster that no steps can produce is refused) {
+CAF_TEST(a roster that no steps can produce is rejected) {
   auto is_read = [](auto change) {
     auto map = six().state;
     std::string text;

@@ -1,4 +1,4 @@
-/// The store on whole nodes: deadlines, splits and merges, and a log that has lost its end.
+/// The store on whole nodes: deadlines, splits and merges, and a log that has lost its tail.
 #define CAF_SUITE store_cluster
 
 #include <caf/test/unit_test.hpp>
@@ -36,11 +36,11 @@ public:
   }
 
   void write(std::uint32_t key_hash, const script& steps) {
-    propose_surely(request_key::of_hash(key_hash), "script", std::string{encode(steps).view()});
+    propose_with_retry(request_key::of_hash(key_hash), "script", std::string{encode(steps).view()});
   }
 
   std::string list(partition_id id = one, const std::string& prefix = {}) {
-    return std::string{call(leader_of(id), query{id, bytes{prefix}}).value().answer.view()};
+    return std::string{call(leader_of(id), query{id, bytes{prefix}}).value().response.view()};
   }
 
   void pass(std::chrono::milliseconds span) {
@@ -83,11 +83,11 @@ store_rules rules_with_dates() {
 worker_actor::behavior_type keeper(worker_actor::pointer self, const worker_context& here, int* tasks) {
   return {[=](const worker_task& task) {
     ++*tasks;
-    auto promise = self->make_response_promise<worker_answer>();
+    auto promise = self->make_response_promise<worker_response>();
     script postpone{put(std::string{task.payload.view()}, "postponed", 1s)};
     ask(
       self, here.log, propose{.type = "script", .payloads = encode(postpone), .key = task.key},
-      [=](const propose_result&) mutable { promise.deliver(worker_answer{}); },
+      [=](const propose_result&) mutable { promise.deliver(worker_response{}); },
       [=](const caf::error& why) mutable { promise.deliver(why); });
     return promise;
   }};
@@ -136,7 +136,7 @@ struct nodes_with_files {
 
 } // namespace
 
-CAF_TEST(rows end on time without a reader and their partition rests meanwhile) {
+CAF_TEST(rows expire on time without a reader while their partition is quiesced) {
   script_cluster nodes;
   nodes.write(1, {put("late", "", 1h)});
   nodes.pass(1s);
@@ -217,7 +217,7 @@ CAF_TEST(dates end within a minute after the clock has jumped past them) {
   script_cluster nodes{{}, rules_with_dates()};
   nodes.write(1, {put("early", "", 30min)});
   nodes.pass(1s);
-  auto clock = nodes.answer(nodes.leader_of(one), get_clock{});
+  auto clock = nodes.respond(nodes.leader_of(one), get_clock{});
   auto later = clock.now();
   later.time += std::uint64_t{std::chrono::milliseconds{50min}.count()} << hlc_timestamp::counter_bits;
   CAF_REQUIRE(clock.advance(later).ok());
@@ -228,7 +228,7 @@ CAF_TEST(dates end within a minute after the clock has jumped past them) {
 
 CAF_TEST(many due rows end soon and one that stays gets a finding) {
   script_cluster nodes;
-  nodes.write(0, {put("bad", "refusing", 1s)});
+  nodes.write(0, {put("bad", "rejecting", 1s)});
   for (std::uint32_t key_hash = 1; key_hash <= 150; ++key_hash) {
     script many;
     for (std::uint32_t i = 0; i < (key_hash == 1 ? 1000U : 5U); ++i)
@@ -238,10 +238,10 @@ CAF_TEST(many due rows end soon and one that stays gets a finding) {
   auto leader = nodes.leader_of(one);
   auto before = nodes.status_of(leader).applied;
   nodes.pass(31s);
-  CAF_CHECK_EQUAL(nodes.list(), "bad=refusing ");
+  CAF_CHECK_EQUAL(nodes.list(), "bad=rejecting ");
   CAF_CHECK(distance(before, nodes.status_of(leader).applied) < 200);
   auto names_cause = [](const auto& each) { return contains(each.text, "rows of the store stay due"); };
-  nodes.wait_until([&] { return std::ranges::any_of(nodes.answer(leader, get_diagnosis{}).findings, names_cause); },
+  nodes.wait_until([&] { return std::ranges::any_of(nodes.respond(leader, get_diagnosis{}).findings, names_cause); },
                    "a finding names the rows");
 }
 
@@ -251,7 +251,7 @@ CAF_TEST(a worker gets the due rows although it starts late and may postpone the
   auto pass_without_problem = [&](int seconds) {
     for (auto i = 0; i < 20 * seconds; ++i) {
       nodes.pass(50ms);
-      for (const auto& each : nodes.answer(nodes.leader_of(one), get_diagnosis{}).findings)
+      for (const auto& each : nodes.respond(nodes.leader_of(one), get_diagnosis{}).findings)
         CAF_REQUIRE(!contains(each.text, "stay due"));
     }
   };
@@ -275,7 +275,7 @@ CAF_TEST(a worker that never starts gets a finding) {
     return contains(each.text, "worker \"keeper\" of partition 1 is not registered");
   };
   nodes.wait_until(
-    [&] { return std::ranges::any_of(nodes.answer(nodes.leader_of(one), get_diagnosis{}).findings, names_cause); },
+    [&] { return std::ranges::any_of(nodes.respond(nodes.leader_of(one), get_diagnosis{}).findings, names_cause); },
     "a finding names the worker");
 }
 
@@ -283,7 +283,7 @@ CAF_TEST(a merge of partitions without keys is rolled back and both go on) {
   constexpr partition_id seven{7}, eight{8};
   script_cluster nodes;
   auto write = [&](partition_id id, const std::string& name) {
-    nodes.propose_surely(id, "script", std::string{encode(script{put(name, "")}).view()}, "a");
+    nodes.propose_with_retry(id, "script", std::string{encode(script{put(name, "")}).view()}, "a");
   };
   for (auto id : {seven, eight}) {
     CAF_REQUIRE(nodes.call(1, create_partition{id}));

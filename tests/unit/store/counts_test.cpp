@@ -24,19 +24,19 @@ struct random_rows {
   void change(std::uint64_t entries) {
     for (; entries > 0; --entries) {
       auto key_hash = static_cast<std::uint32_t>(random() % 20) * spacing;
-      auto is_refused = random() % 10 == 0;
+      auto is_rejected = random() % 10 == 0;
       script steps;
       for (auto i = 0; i < 3; ++i) {
         auto name = std::to_string(random() % 3) + (random() % 5 == 0 ? "" : "/") + std::to_string(random() % 3);
         steps.push_back(
           {random() % 3 == 0 ? verb::erase : verb::put, name, std::string(random() % 2, 'x'), random() % 2 == 0});
-        if (!is_refused && steps.back().what == verb::put)
+        if (!is_rejected && steps.back().what == verb::put)
           listed[{key_hash, name}] = steps.back().listed;
-        else if (!is_refused)
+        else if (!is_rejected)
           listed.erase({key_hash, name});
       }
-      if (is_refused)
-        steps.push_back({verb::refuse});
+      if (is_rejected)
+        steps.push_back({verb::reject});
       x.apply(key_hash, steps);
     }
   }
@@ -62,7 +62,7 @@ step plain_row(std::string name) {
 
 } // namespace
 
-CAF_TEST(counts stay exact through refusals and restarts and snapshots and moves) {
+CAF_TEST(counts stay exact through rejections and restarts and snapshots and moves) {
   constexpr hash_range low{0, 74'999}, high{75'000, key_hash_max}; // the border is within a bucket
   constexpr partition_id copy{3};
   for (unsigned seed = 1; seed <= 5; ++seed) {

@@ -1,4 +1,4 @@
-/// Each file of a store or a log, with each fault at each position, under each operation: the result is right, or an error.
+/// Each file of a store or a log, with each fault at each position, under each operation: the result is correct, or an error.
 #define CAF_SUITE damage_matrix
 
 #include <caf/test/unit_test.hpp>
@@ -51,7 +51,7 @@ std::vector<fault> faults_in(const std::string& directory) {
   return all;
 }
 
-/// Fails only one read, so that a second look finds nothing.
+/// Fails only one read, so that a second read finds nothing.
 class flaky_disk final : public rocksdb::FileSystemWrapper {
 public:
   explicit flaky_disk(fault planned) : FileSystemWrapper{Default()}, fault_{std::move(planned)} {}
@@ -223,7 +223,7 @@ struct layered_store : direct_store {
 
 // -- operations -----------------------------------------------------------------------------------------------------
 
-/// Returns the data that the caller would get or send on. Copies are judged before an import could reject them.
+/// Returns the data that the caller would get or send on. Copies are checked before an import could reject them.
 using store_operation = std::function<std::string(row_storage::partition_store&)>;
 
 template <class Request>
@@ -334,24 +334,24 @@ CAF_TEST(a checked iterator shows no wrong record and a compaction loses none) {
   layered_store original;
   auto unchecked_errors = 0;
   for (auto how : {pass::forward, pass::backward, pass::after_compaction}) {
-    auto right = shown_records(original.path, no_fault, how);
-    CAF_REQUIRE(right.size() > 50'000 && right.ends_with('.'));
+    auto permission = shown_records(original.path, no_fault, how);
+    CAF_REQUIRE(permission.size() > 50'000 && permission.ends_with('.'));
     for (const auto& each : faults_in(original.path)) {
       if (!each.file.ends_with(".sst"))
         continue;
-      CAF_CHECK_EQUAL(right.starts_with(shown_records(original.path, each, how)) ? "" : each.text(), "");
+      CAF_CHECK_EQUAL(permission.starts_with(shown_records(original.path, each, how)) ? "" : each.text(), "");
       if (unchecked_errors == 0)
-        unchecked_errors += right.starts_with(shown_records(original.path, each, how, false)) ? 0 : 1;
+        unchecked_errors += permission.starts_with(shown_records(original.path, each, how, false)) ? 0 : 1;
     }
   }
   CAF_CHECK(unchecked_errors > 0 || ROCKSDB_MAJOR != 7); // the faults do reach RocksDB's bug
 }
 
-CAF_TEST(each operation on a damaged store is right or fails) {
+CAF_TEST(each operation on a damaged store is correct or fails) {
   layered_store original;
   for (const auto& [name, work] : store_operations) {
-    auto right = run_on_store(original, no_fault, false, work);
-    CAF_REQUIRE(right && !right->empty());
+    auto permission = run_on_store(original, no_fault, false, work);
+    CAF_REQUIRE(permission && !permission->empty());
     auto failures = 0;
     for (const auto& each : faults_in(original.path)) {
       // A running store reads only tables and blob files, and a start is the same before each operation.
@@ -360,7 +360,7 @@ CAF_TEST(each operation on a damaged store is right or fails) {
         if (is_running ? has_rows : name == "merge") {
           auto found = run_on_store(original, each, is_running, work);
           failures += found ? 0 : 1;
-          CAF_CHECK_EQUAL(!found || found == right ? "" : name + ": " + each.text(), "");
+          CAF_CHECK_EQUAL(!found || found == permission ? "" : name + ": " + each.text(), "");
         }
     }
     CAF_CHECK(failures > 0);
@@ -385,8 +385,8 @@ CAF_TEST(a damaged log on RocksDB has the right entries or reports the damage) {
     if (term < 3)
       rewrite_into(7 - static_cast<int>(term), path);
   }
-  auto right = read_log(path, no_fault);
-  CAF_REQUIRE(right && right->starts_with("61"));
+  auto permission = read_log(path, no_fault);
+  CAF_REQUIRE(permission && permission->starts_with("61"));
   for (const auto& each : faults_in(path))
-    CAF_CHECK_EQUAL(read_log(path, each).value_or(*right) == *right ? "" : each.text(), "");
+    CAF_CHECK_EQUAL(read_log(path, each).value_or(*permission) == *permission ? "" : each.text(), "");
 }

@@ -37,10 +37,10 @@ public:
     return at(id).handle(apply_entries{id, {entry_of(++last[id], key_hash, steps, now)}, false, results_kept});
   }
 
-  /// Returns the answer of an entry, or the reason of its refusal.
+  /// Returns the response of an entry, or the reason of its rejection.
   std::string said(std::uint32_t key_hash, const script& steps, partition_id id = one) {
     auto results = apply(key_hash, steps, id).results;
-    return results.empty() ? std::string{} : std::string{results[0].answer.view()};
+    return results.empty() ? std::string{} : std::string{results[0].response.view()};
   }
 
   std::string list(partition_id id = one, std::optional<hash_range> keys = {}, const std::string& prefix = {}) {
@@ -91,7 +91,7 @@ public:
   /// Returns the number of records in RocksDB.
   std::size_t records() const {
     std::size_t count = 0;
-    shared->db.walk({}, "\xff", [&](auto, auto) { return ++count > 0; });
+    shared->db.iterate({}, "\xff", [&](auto, auto) { return ++count > 0; });
     return count;
   }
 

@@ -84,7 +84,7 @@ CAF_TEST(a partition continues after a full disk at each operation) {
           if (attempts > 0)
             x.shared->db.sync();
           return work();
-        } catch (const row_storage::must_wait&) {
+        } catch (const row_storage::resource_exhausted&) {
           CAF_REQUIRE(attempts < 5);
           if (attempts > 0)
             plan->fails_from = UINT64_MAX;
@@ -161,7 +161,7 @@ CAF_TEST(messages wait on a full disk and continue by themselves) {
   auto plan = plan_of(disk_fault::full);
   threaded_store x{env_of(plan)};
   CAF_REQUIRE(x.start().ok());
-  CAF_CHECK(x.ask<durable_state>(get_durable_index{one})->directory == x.folder());
+  CAF_CHECK(x.ask<durable_state>(get_durable_index{one})->directory == x.directory());
   CAF_REQUIRE(x.ask<applied>(numbered(1)).ok());
   auto all = x.ask<state_chunk>(export_state{one, 1, {}, {}, 1 << 20}).value().data;
   plan->fails_from = 0;
@@ -202,12 +202,12 @@ CAF_TEST(a failing disk gives errors with the cause at each operation and at eac
     log_index durable;
     has_failed = false;
     for (std::uint64_t i = 1; i <= 3; ++i) {
-      auto answer = x.ask<applied>(numbered(i));
-      CAF_CHECK(!(answer && has_failed));
+      auto response = x.ask<applied>(numbered(i));
+      CAF_CHECK(!(response && has_failed));
       auto synced = x.ask<durable_state>(get_durable_index{one});
-      has_failed = !answer || !synced;
+      has_failed = !response || !synced;
       durable = synced ? synced->index : durable;
-      CAF_CHECK(answer || contains(answer.error().message, "Input/output error"));
+      CAF_CHECK(response || contains(response.error().message, "Input/output error"));
       CAF_CHECK(synced || contains(synced.error().message, "no entry is at fault"));
     }
     if (!has_failed)
@@ -224,11 +224,11 @@ CAF_TEST(a failing disk gives errors with the cause at each operation and at eac
 CAF_TEST(rules that catch an error of the disk do not decide the entry) {
   auto rules = script_rules();
   rules.apply = [](const entry& next, entry_rows& rows) -> bytes {
-    throw refused{thrown_by([&] { run_script(next, rows); })};
+    throw rejection{thrown_by([&] { run_script(next, rows); })};
   };
   direct_store x{rules};
   rocksdb::WriteBatch damage;
-  damage.Put(row_storage::joined('p', one.value(), "0r", std::uint32_t{1}, "k"), "\xff");
+  damage.Put(row_storage::concat_key('p', one.value(), "0r", std::uint32_t{1}, "k"), "\xff");
   x.shared->db.write(damage);
   CAF_CHECK(contains(thrown_by([&] { x.apply(1, {{verb::get, "k"}}); }), "damaged row"));
   CAF_CHECK(x.shared->db.health->is_stopped());

@@ -1,4 +1,4 @@
-/// A store that fails: its detection, the rebuild from other replicas, its limits, and refused starts.
+/// A store that fails: its detection, the rebuild from other replicas, its limits, and rejected starts.
 #define CAF_SUITE store_failure
 
 #include <caf/test/unit_test.hpp>
@@ -66,7 +66,7 @@ public:
   }
 
   void write(const std::string& name, const std::string& value, std::uint32_t key_hash = 1) {
-    propose_surely(request_key::of_hash(key_hash), "script", std::string{encode(script{put(name, value)}).view()});
+    propose_with_retry(request_key::of_hash(key_hash), "script", std::string{encode(script{put(name, value)}).view()});
   }
 
   /// Reads the node's own copy, and requires the right value or an error.
@@ -74,8 +74,8 @@ public:
     query local{one, bytes{"large"}};
     local.policy = read_policy::local;
     local.forward = false;
-    auto found = answer(number, local);
-    require(found.code != status::success || found.answer.view() == "large=" + large_value + " ", "a read is right");
+    auto found = respond(number, local);
+    require(found.code != status::success || found.response.view() == "large=" + large_value + " ", "a read is right");
     return found.code == status::success;
   }
 
@@ -85,7 +85,7 @@ public:
   }
 
   node_status state(std::size_t number) {
-    return answer(number, get_status{});
+    return respond(number, get_status{});
   }
 
   void await_rebuild(std::size_t number, std::uint64_t count = 1) {
@@ -131,15 +131,16 @@ std::string scrub_all(row_storage::database& db) {
 
 } // namespace
 
-CAF_TEST(a leader that cannot read hands over and is rebuilt without serving from the empty store) {
+CAF_TEST(a leader that cannot read transfers leadership and is rebuilt without serving from the empty store) {
   damaged_cluster x;
   x.lose<snapshot_chunk>();
   x.damage(1);
   for (auto i = 0; i < 100; ++i, x.scheduler.run_for(50ms))
     CAF_REQUIRE(!x.serves(1));
   CAF_CHECK(x.leader_of(one) != 1 && x.state(1).store_rebuilding && fs::exists(x.directory(1) + "/failed-1/CURRENT"));
-  CAF_CHECK(!x.answer(1, get_diagnosis{}).is_ready());
-  CAF_CHECK(std::ranges::count(x.answer(2, get_diagnosis{}).findings, finding_code::store_failed, &finding::code) == 1);
+  CAF_CHECK(!x.respond(1, get_diagnosis{}).is_ready());
+  CAF_CHECK(std::ranges::count(x.respond(2, get_diagnosis{}).findings, finding_code::store_failed, &finding::code)
+            == 1);
   x.write("small", "meanwhile");
   x.lose<>();
   x.await_rebuild(1);
@@ -149,10 +150,10 @@ CAF_TEST(a leader that cannot read hands over and is rebuilt without serving fro
     x.move_leader(partition_id{id}, 1);
   x.write("idle", "so far", key_hash_max / 2);
   x.check_replicas();
-  CAF_CHECK(x.answer(1, get_diagnosis{}).is_ready());
+  CAF_CHECK(x.respond(1, get_diagnosis{}).is_ready());
 }
 
-CAF_TEST(damage that an entry meets is no rejection and ends in a rebuild) {
+CAF_TEST(damage that an entry meets is not a rejection and ends in a rebuild) {
   damaged_cluster x;
   flip_bit(x.directory(1));
   x.write("large", "replaced");
@@ -165,7 +166,7 @@ CAF_TEST(damage that an export meets lets the one healthy replica fill both othe
   flip_bit(x.directory(1));
   x.stop(3);
   x.scheduler.settle();
-  fs::remove_all(x.directory(3)); // the remedy after a refused start
+  fs::remove_all(x.directory(3)); // the remedy after a rejected start
   CAF_REQUIRE(x.start(3).ok());
   x.await_rebuild(1);
   x.await_rebuild(3);
@@ -180,7 +181,7 @@ CAF_TEST(two failed stores wait for the healthy one) {
   x.damage(2);
   x.await_blocker(1, "last copy");
   x.await_blocker(2, "last copy");
-  CAF_CHECK(x.answer(1, reseed{one}).code == status::storage_failed);
+  CAF_CHECK(x.respond(1, reseed{one}).code == status::storage_failed);
   CAF_REQUIRE(x.start(3).ok());
   x.await_rebuild(1);
   x.await_rebuild(2);
@@ -205,7 +206,7 @@ CAF_TEST(a finding of the scrub stops a store only if other replicas can take ov
   damaged_cluster x;
   x.stop(3);
   for (auto each : x.up())
-    x.health[each]->note_damage("a wrong checksum");
+    x.health[each]->record_corruption("a wrong checksum");
   x.await_blocker(1, "last copy");
   CAF_CHECK(x.serves(1));
   x.write("small", "still writable");
@@ -286,7 +287,7 @@ CAF_TEST(unfinished rebuilds keep a limited number of databases) {
   direct_store x;
   auto& db = x.shared->db;
   for (std::size_t i = 0; i <= row_storage::rebuilds_max; ++i) {
-    std::ofstream{db.folder() + "/rebuilds"} << "1\n2\n3\n"; // long ago
+    std::ofstream{db.directory() + "/rebuilds"} << "1\n2\n3\n"; // long ago
     db.health->stop("an error");
     db.replace();
   }
@@ -330,13 +331,13 @@ CAF_TEST(an application cannot turn a read error into a result or a rejection) {
   CAF_REQUIRE(x.start().ok());
   CAF_REQUIRE(x.ask<applied>(apply_entries{one, {entry_of(1, 1, {put("large", large_value)})}}).ok());
   CAF_REQUIRE(x.start().ok());
-  flip_bit(x.folder());
+  flip_bit(x.directory());
   CAF_CHECK(contains(x.list(one), "Corruption") && contains(x.list(two), "Corruption"));
   for (auto rejects : {false, true}) {
     CAF_REQUIRE(x.start().ok() && x.ask<durable_state>(get_durable_index{one}).ok());
     auto handler = [&](const key_rows& rows) {
       if (!thrown_by([&] { return rows.get("large"); }).empty() && rejects)
-        throw refused{"no such row"};
+        throw rejection{"no such row"};
     };
     CAF_CHECK(contains(thrown_by([&] { x.store->read(one, request_key::of_hash(1), handler); }), "Corruption"));
   }
@@ -352,7 +353,7 @@ CAF_TEST(damage that only a compaction reads stops the store) {
     db.sync(); // also waits for compactions
   };
   write("small-value");
-  flip_bit(db.folder(), "small-value");
+  flip_bit(db.directory(), "small-value");
   for (auto i = 0; i < 20 && !db.health->is_stopped(); ++i)
     thrown_by([&] { write("newer"); });
   CAF_CHECK(db.health->is_stopped() && contains(db.health->describe().failure, "Corruption"));
@@ -374,21 +375,21 @@ CAF_TEST(the scrub finds damage in table and blob files with and without file ch
         plain.enable_blob_files = true;
         plain.min_blob_size = 4096;
         plain.compression = rocksdb::kNoCompression;
-        auto former = wal_test::open_plainly(where.folder, plain);
+        auto former = wal_test::open_plainly(where.directory, plain);
         CAF_REQUIRE(former->Write({}, &batch).ok() && former->Flush({}).ok());
       }
       db.emplace(where, "scripts");
       CAF_CHECK_EQUAL(scrub_all(*db), "");
-      flip_bit(where.folder, text);
+      flip_bit(where.directory, text);
       CAF_CHECK(contains(scrub_all(*db), "Corruption") && !db->health->is_stopped());
     }
 }
 
-CAF_TEST(a refused start changes no file) {
+CAF_TEST(a rejected start changes no file) {
   direct_store x;
   x.apply(1, {put("large", large_value)});
   x.shared->db.sync();
-  auto intact = wal_test::image_of(x.shared->db.folder());
+  auto intact = wal_test::image_of(x.shared->db.directory());
   auto path = x.directory / "copy";
   auto open = [&](const char* rules) { return thrown_by([&] { row_storage::database{{path, least_memory}, rules}; }); };
   for (const auto& [name, content] : intact) {

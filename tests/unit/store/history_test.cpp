@@ -160,8 +160,8 @@ CAF_TEST(a range is not empty for an older snapshot or after a concurrent put) {
   empty_ranges::writer unfinished{cache, early};
   empty_ranges::reader first{cache, "a", "f"}, second{cache, "m", "z"};
   empty_ranges::writer{cache, late};
-  first.found_empty("a", "f", 5);
-  second.found_empty("m", "z", 5);
+  first.record_empty("a", "f", 5);
+  second.record_empty("m", "z", 5);
   CAF_CHECK(first.skip("a", 5) == "c" && second.skip("m", 5) == "p" && first.skip("a", 4) == "a");
 }
 
@@ -169,7 +169,7 @@ CAF_TEST(the cache of empty ranges forgets old ones at its memory limit) {
   row_storage::empty_ranges cache;
   row_storage::empty_ranges::reader scan{cache, "a", "z"};
   for (std::size_t i = 0; i < cache.bytes_max / 4000; ++i)
-    scan.found_empty(job_name(i), job_name(i) + std::string(4000, 'x'), 1);
+    scan.record_empty(job_name(i), job_name(i) + std::string(4000, 'x'), 1);
   CAF_CHECK(scan.skip(job_name(0), 1) == job_name(0));
 }
 
@@ -187,7 +187,7 @@ CAF_TEST(a scan on another thread sees one state while a row jumps among tombsto
   CAF_CHECK(is_whole);
 }
 
-CAF_TEST(near the reserve a small removal returns its space also after a restart) {
+CAF_TEST(near the reserve a small removal returns its space even after a restart) {
   for (std::size_t value_bytes : {3000, 50'000}) { // in table files, and in blob files
     filled_store full{value_bytes};
     for (std::uint32_t tenth : {1, 2}) {

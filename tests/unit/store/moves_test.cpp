@@ -59,7 +59,7 @@ CAF_TEST(a range arrives completely although entries change it during the export
   }
 }
 
-CAF_TEST(a repeated request gets the same part and loses no change) {
+CAF_TEST(a retried request gets the same part and loses no change) {
   direct_store x;
   x.apply(1, {put("a", "1"), put("b", "1")});
   export_range request{moving(), 1, {}, 1 << 20, {}, false};
@@ -153,7 +153,7 @@ CAF_TEST(the latest time moves with its keys and counts only for them) {
   direct_store x{rules};
   x.last[one] = 499;
   CAF_CHECK_EQUAL(x.said(1, {put("a", "")}), "0");
-  x.apply(1, {{verb::refuse}});
+  x.apply(1, {{verb::reject}});
   x.copy_keys({0, 9});
   CAF_CHECK_EQUAL(x.said(10, {}, two), "0");
   CAF_REQUIRE(import_whole(x, x.snapshot(two).data).ok);
@@ -216,7 +216,7 @@ CAF_TEST(a restart deletes an unfinished import) {
   CAF_CHECK(!x.open(two).index && x.records() == before);
 }
 
-CAF_TEST(damaged and foreign data are refused and change nothing) {
+CAF_TEST(damaged and foreign data are rejected and change nothing) {
   direct_store x;
   x.apply(1, {put("a", "1", 1s), put("b", "2")});
   x.apply(7, {put("own", "")}, two);
@@ -239,7 +239,7 @@ CAF_TEST(an export fails if a row has vanished or reappeared without an error) {
       direct_store x;
       for (std::uint32_t i = 1; i <= 4; ++i)
         x.apply(i, {put("a", "1")});
-      auto key = row_storage::joined('p', one.value(), "0r", std::uint32_t{3}, vanishes ? "a" : "b");
+      auto key = row_storage::concat_key('p', one.value(), "0r", std::uint32_t{3}, vanishes ? "a" : "b");
       rocksdb::WriteBatch batch;
       CAF_REQUIRE((vanishes ? batch.Delete(key) : batch.Put(key, std::string(1, '\0'))).ok());
       x.shared->db.write(batch);
@@ -248,7 +248,7 @@ CAF_TEST(an export fails if a row has vanished or reappeared without an error) {
     }
 }
 
-CAF_TEST(a snapshot with any flipped bit or missing end is right or rejected) {
+CAF_TEST(a snapshot with any flipped bit or lost tail is correct or rejected) {
   direct_store x;
   x.apply(1, {put("a", "1", 1s), put("b", "2")});
   const std::string data{x.snapshot().data.view()};
@@ -280,7 +280,7 @@ CAF_TEST(exports of release 0 9 have no totals and are accepted) {
   direct_store x;
   std::string data;
   row_storage::pack_header(data, {"scripts", {}});
-  row_storage::pack_row(data, row_storage::joined(std::uint32_t{1}, "a"), row_storage::row_body{bytes{"1"}, true});
+  row_storage::pack_row(data, row_storage::concat_key(std::uint32_t{1}, "a"), row_storage::row_body{bytes{"1"}, true});
   CAF_CHECK(import_whole(x, bytes{data}).ok);
   CAF_CHECK(x.at(two).handle(import_range{moving(), log_index{60}, 0, bytes{data}, true}).ok);
   CAF_CHECK_EQUAL(x.list(two), "a=1 ");

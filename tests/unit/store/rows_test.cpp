@@ -33,9 +33,9 @@ struct due_driver {
   }
 };
 
-std::uintmax_t size_of_files(const std::string& folder) {
+std::uintmax_t size_of_files(const std::string& directory) {
   std::uintmax_t size = 0;
-  for (const auto& file : std::filesystem::directory_iterator{folder}) {
+  for (const auto& file : std::filesystem::directory_iterator{directory}) {
     std::error_code is_deleted;
     if (auto own = file.file_size(is_deleted); !is_deleted)
       size += own;
@@ -55,24 +55,24 @@ CAF_TEST(an entry reads its own changes and only the rows of its key) {
   CAF_CHECK_EQUAL(x.list(one, hash_range{2, 2}), "a=other b=other ");
 }
 
-CAF_TEST(a refusal undoes its entry and an exception keeps the entries before it) {
+CAF_TEST(a rejection undoes its entry and an exception keeps the entries before it) {
   direct_store x;
-  auto answer = x.at().handle(apply_entries{
+  auto response = x.at().handle(apply_entries{
     one,
-    {entry_of(1, 1, {put("a", "1")}), entry_of(2, 1, {put("a", "2"), put("a", "3"), put("b", "2"), {verb::refuse}}),
+    {entry_of(1, 1, {put("a", "1")}), entry_of(2, 1, {put("a", "2"), put("a", "3"), put("b", "2"), {verb::reject}}),
      entry_of(3, any_key, {put("c", "3")}), entry_of(4, 1, {{verb::scan}}), entry_of(5, 1, {erase("a"), {verb::fail}}),
      entry_of(6, 1, {put("d", "")})}});
-  CAF_REQUIRE_EQUAL(answer.results.size(), 3u);
-  CAF_CHECK(answer.results[0].refused && answer.results[1].refused);
-  CAF_CHECK(contains(std::string{answer.results[1].answer.view()}, "no key"));
-  CAF_CHECK(answer.results[2].answer.view() == "a=1 ");
-  CAF_CHECK(answer.stop && answer.stop->rest.size() == 2);
+  CAF_REQUIRE_EQUAL(response.results.size(), 3u);
+  CAF_CHECK(response.results[0].rejected && response.results[1].rejected);
+  CAF_CHECK(contains(std::string{response.results[1].response.view()}, "no key"));
+  CAF_CHECK(response.results[2].response.view() == "a=1 ");
+  CAF_CHECK(response.stop && response.stop->rest.size() == 2);
   x.restart();
   CAF_CHECK(x.open().index == log_index{4});
   CAF_CHECK_EQUAL(x.list(), "a=1 ");
 }
 
-CAF_TEST(an entry above a limit is refused) {
+CAF_TEST(an entry above a limit is rejected) {
   direct_store x;
   std::string most(row_value_bytes_max, 'x');
   CAF_CHECK_EQUAL(x.said(1, {put(std::string(row_name_bytes_max, 'n'), most)}), "");
@@ -123,7 +123,7 @@ CAF_TEST(a list passes over a limited number of other rows) {
   };
   direct_store x{rules};
   script many;
-  for (std::size_t i = 0; i < row_storage::passed_rows_max + 1; ++i)
+  for (std::size_t i = 0; i < row_storage::skipped_rows_max + 1; ++i)
     many.push_back(put(std::to_string(100'000 + i), ""));
   x.apply(1, many);
   x.apply(2, {put("z", "own"), {verb::put, "y", "not listed"}});
@@ -131,17 +131,17 @@ CAF_TEST(a list passes over a limited number of other rows) {
   CAF_CHECK(next == "110000");
 }
 
-CAF_TEST(results are stored until the log has kept them and a repeated entry changes nothing) {
+CAF_TEST(results are stored until the log has kept them and a duplicate entry changes nothing) {
   direct_store x;
   auto first = x.apply(1, {{verb::get, "a"}, put("a", "1")}).results.at(0);
   x.apply(1, {put("b", "2")});
-  auto refusal = x.apply(1, {{verb::refuse}}).results.at(0);
+  auto rejection = x.apply(1, {{verb::reject}}).results.at(0);
   x.restart();
-  CAF_CHECK((x.open().results == stored_results{{}, {first, refusal}}));
+  CAF_CHECK((x.open().results == stored_results{{}, {first, rejection}}));
   auto before = x.records();
   x.results_kept = log_index{2};
   auto last = x.apply(1, {{verb::get, "a"}, put("a", "2")}).results.at(0);
-  CAF_CHECK((x.open().results == stored_results{log_index{2}, {refusal, last}}));
+  CAF_CHECK((x.open().results == stored_results{log_index{2}, {rejection, last}}));
   CAF_CHECK(x.records() == before);
   --x.last[one];
   CAF_CHECK(x.apply(1, {{verb::get, "a"}, put("a", "3")}).results.at(0) == last);
@@ -240,13 +240,13 @@ CAF_TEST(the records of sizes stay few and give the same size after each restart
   direct_store x;
   std::mt19937 random{1};
   for (auto round = 0; round < 12; ++round) {
-    applied answer;
+    applied response;
     for (auto i = 0; i < 97; ++i) {
       auto key_hash = static_cast<std::uint32_t>(random() % 50) << 20;
-      answer = x.apply(key_hash, {random() % 3 == 0 ? erase("k") : put("k", std::string(random() % 900, 'x'))});
+      response = x.apply(key_hash, {random() % 3 == 0 ? erase("k") : put("k", std::string(random() % 900, 'x'))});
     }
     x.restart();
-    CAF_CHECK(x.open().state_bytes == answer.state_bytes);
+    CAF_CHECK(x.open().state_bytes == response.state_bytes);
   }
   CAF_CHECK(x.records() < 100);
 }
@@ -264,18 +264,18 @@ CAF_TEST(the sizes of all buckets fit into one record) {
 
 CAF_TEST(the size is exact and the middle halves it) {
   direct_store x;
-  CAF_CHECK(x.open().state_bytes == 1 && x.open().middle == state_middle{});
+  CAF_CHECK(x.open().state_bytes == 1 && x.open().middle == state_midpoint{});
   for (auto i = 0; i < 200; ++i)
     CAF_REQUIRE(x.apply(70'000, {put("k", std::string(60'000, 'x'))}).state_bytes == 60'033);
-  CAF_CHECK((x.open().middle == state_middle{65'536, 0}));
+  CAF_CHECK((x.open().middle == state_midpoint{65'536, 0}));
   x.apply(70'000, {erase("k")});
   std::mt19937 random{1};
   std::map<std::uint32_t, std::uint64_t> sizes;
-  applied answer;
+  applied response;
   for (auto i = 0; i < 1000; ++i) {
     auto key_hash = static_cast<std::uint32_t>(random() % 3'000'000);
     std::string value(key_hash < 500'000 ? 5000 : 10, 'x');
-    answer = x.apply(key_hash, {put("k", value)});
+    response = x.apply(key_hash, {put("k", value)});
     sizes[key_hash] = 33 + value.size();
   }
   auto below = [&](std::uint32_t end) {
@@ -284,9 +284,9 @@ CAF_TEST(the size is exact and the middle halves it) {
       sum += key_hash < end ? size : 0;
     return sum;
   };
-  CAF_CHECK(answer.state_bytes == below(any_key) && answer.middle.bytes_below == below(answer.middle.key_hash));
-  CAF_CHECK(answer.middle.bytes_below > answer.state_bytes * 4 / 10);
-  CAF_CHECK(answer.middle.bytes_below < answer.state_bytes * 6 / 10);
+  CAF_CHECK(response.state_bytes == below(any_key) && response.middle.bytes_below == below(response.middle.key_hash));
+  CAF_CHECK(response.middle.bytes_below > response.state_bytes * 4 / 10);
+  CAF_CHECK(response.middle.bytes_below < response.state_bytes * 6 / 10);
   CAF_CHECK(x.drop({100'001, 400'002}).state_bytes == below(any_key) - below(400'003) + below(100'001));
   auto size = x.open().state_bytes;
   x.restart();
@@ -503,8 +503,8 @@ CAF_TEST(a step passes a limited number of deleted deadlines and misses no row) 
   CAF_CHECK(x.open().state_bytes == 1);
 }
 
-CAF_TEST(rows that stay due get growing pauses and delay no others) {
-  for (const auto* kind : {"stubborn", "refusing", "throwing"}) {
+CAF_TEST(rows that stay due get a growing backoff and delay no others) {
+  for (const auto* kind : {"stubborn", "rejecting", "throwing"}) {
     direct_store x;
     due_driver worker{x};
     for (std::uint32_t i = 1; i <= 300; ++i)

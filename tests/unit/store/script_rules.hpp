@@ -10,7 +10,7 @@ namespace store_test {
 
 using namespace kommander;
 
-enum class verb : std::uint8_t { put, erase, get, scan, refuse, fail, expire };
+enum class verb : std::uint8_t { put, erase, get, scan, reject, fail, expire };
 
 struct step {
   verb what = verb::put;
@@ -35,7 +35,7 @@ inline std::string text_of(const row& found) {
   return found.name + "=" + std::string{found.value.view()} + " ";
 }
 
-/// `expire` leaves a row with the value "stubborn", and refuses one with "refusing".
+/// `expire` leaves a row with the value "stubborn", and rejects one with "rejecting".
 inline bytes run_script(const entry& next, entry_rows& rows) {
   std::string said;
   auto tell = [&](const row& found) {
@@ -50,12 +50,12 @@ inline bytes run_script(const entry& next, entry_rows& rows) {
       case verb::erase: rows.erase(each.name); break;
       case verb::get: tell(rows.get(each.name).value_or(row{each.name, bytes{"none"}})); break;
       case verb::scan: rows.scan({each.name}, tell); break;
-      case verb::refuse: throw refused{"no"};
+      case verb::reject: throw rejection{"no"};
       case verb::fail: throw std::runtime_error{"broken rule"};
       case verb::expire:
         auto old = rows.get(each.name);
-        if (old && old->value.view() == "refusing")
-          throw refused{"it stays"};
+        if (old && old->value.view() == "rejecting")
+          throw rejection{"it stays"};
         if (old && old->deadline && *old->deadline < next.steady_time && old->value.view() != "stubborn")
           rows.erase(each.name);
     }

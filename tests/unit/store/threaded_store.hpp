@@ -12,10 +12,11 @@
 
 namespace store_test {
 
-/// Returns when no store has the folder open.
-inline void await_closed(const std::string& folder) {
-  for (rocksdb::FileLock* lock = nullptr; lock == nullptr && std::filesystem::exists(folder); std::this_thread::yield())
-    if (rocksdb::Env::Default()->LockFile(folder + "/LOCK", &lock).ok())
+/// Returns when no store has the directory open.
+inline void await_closed(const std::string& directory) {
+  for (rocksdb::FileLock* lock = nullptr; lock == nullptr && std::filesystem::exists(directory);
+       std::this_thread::yield())
+    if (rocksdb::Env::Default()->LockFile(directory + "/LOCK", &lock).ok())
       rocksdb::Env::Default()->UnlockFile(lock).PermitUncheckedError();
 }
 
@@ -31,7 +32,7 @@ public:
 
   failure_or<done> start() {
     end();
-    auto opened = open_store(system, {folder(), least_memory, true, env_.get()}, rules_);
+    auto opened = open_store(system, {directory(), least_memory, true, env_.get()}, rules_);
     if (!opened)
       return opened.error();
     store = *opened;
@@ -43,41 +44,41 @@ public:
   void end() {
     machine = nullptr;
     store.reset();
-    await_closed(folder());
+    await_closed(directory());
   }
 
-  /// Returns when the store has the question. An error has the text of its exception.
-  template <class Answer, class Question>
-  std::future<failure_or<Answer>> send(Question question) {
+  /// Returns when the store has the request. An error has the text of its exception.
+  template <class Response, class Request>
+  std::future<failure_or<Response>> send(Request question) {
     std::promise<void> sent;
     auto has_sent = sent.get_future();
-    auto answer = std::async(std::launch::async, [this, question, sent = std::move(sent)]() mutable {
+    auto response = std::async(std::launch::async, [this, question, sent = std::move(sent)]() mutable {
       caf::scoped_actor self{system};
       auto open = self->request(machine, caf::infinite, std::move(question));
       sent.set_value();
-      failure_or<Answer> found{failure{status::errored, {}}};
-      open.receive([&](Answer& x) { found = std::move(x); },
+      failure_or<Response> found{failure{status::errored, {}}};
+      open.receive([&](Response& x) { found = std::move(x); },
                    [&](const caf::error& why) {
-                     found = failure{status::errored, cafx::thrown_text(why).value_or("no exception")};
+                     found = failure{status::errored, cafx::exception_message(why).value_or("no exception")};
                    });
       return found;
     });
     has_sent.wait();
-    return answer;
+    return response;
   }
 
-  template <class Answer, class Question>
-  failure_or<Answer> ask(Question question) {
-    return send<Answer>(std::move(question)).get();
+  template <class Response, class Request>
+  failure_or<Response> ask(Request question) {
+    return send<Response>(std::move(question)).get();
   }
 
   /// Returns the listed rows, or the text of the error.
   std::string list(partition_id id) {
-    auto found = ask<machine_answer>(machine_query{id, {}});
+    auto found = ask<machine_response>(machine_query{id, {}});
     return found ? std::string{found->payload.view()} : found.error().message;
   }
 
-  [[nodiscard]] std::string folder() const {
+  [[nodiscard]] std::string directory() const {
     return directory_ / "store";
   }
 

@@ -1,4 +1,4 @@
-/// The store as an actor with its own threads: conformance, independent partitions, and its folder.
+/// The store as an actor with its own threads: conformance, independent partitions, and its directory.
 #define CAF_SUITE store_threads
 
 #include <caf/test/unit_test.hpp>
@@ -123,11 +123,11 @@ CAF_TEST(the store passes the conformance cases) {
     const std::vector<script> kinds{{erase(name)},
                                     {put(name, std::to_string(number), std::chrono::milliseconds{number % 30})},
                                     {{verb::get, name}, put(name, "swapped"), put("other", "also")},
-                                    {put(name, "undone"), {verb::refuse}},
+                                    {put(name, "undone"), {verb::reject}},
                                     {put(name, std::to_string(number))}};
     return entry_of(number, route_key(std::to_string(number % 3)), kinds[number % 5]);
   };
-  with.questions.emplace_back();
+  with.queries.emplace_back();
   for (const auto& each : testing::machine_conformance_cases()) {
     CAF_MESSAGE(each.name);
     CAF_CHECK_EQUAL(each.run(with), "");
@@ -142,7 +142,7 @@ CAF_TEST(a blocked entry delays only its own partition) {
   gate.set_closed(true);
   auto blocked = x.send<applied>(single(one, 1, 0, "first"));
   CAF_CHECK(gate.holds(1));
-  auto behind = x.send<machine_answer>(machine_query{one, {}});
+  auto behind = x.send<machine_response>(machine_query{one, {}});
   std::uint64_t index = 0; // the other partition also gets its syncs
   CAF_CHECK(test::eventually([&] { return x.ask<applied>(single(two, ++index, 1))->durable_index > log_index{}; }));
   gate.set_closed(false);
@@ -190,8 +190,8 @@ CAF_TEST(a thousand partitions share a bounded number of threads) {
     self->send(x.machine, single(partition_id{id}, 1, 0));
   CAF_CHECK(gate.holds(row_storage::threads_max));
   gate.set_closed(false);
-  for (auto answers = 0; answers < 1000; ++answers)
-    self->receive([](const applied& answer) { CAF_REQUIRE(answer.state_bytes == 33); });
+  for (auto responses = 0; responses < 1000; ++responses)
+    self->receive([](const applied& response) { CAF_REQUIRE(response.state_bytes == 33); });
   std::lock_guard guard{mutex};
   CAF_CHECK(threads.size() == row_storage::threads_max);
 }
@@ -205,10 +205,10 @@ CAF_TEST(a blocked partition holds a limited number of queries) {
   caf::scoped_actor self{x.system};
   for (std::size_t i = 1; i < row_storage::waiting_messages_max; ++i)
     self->send(x.machine, machine_query{one, {}});
-  CAF_CHECK(contains(x.list(one), "repeat the query later"));
+  CAF_CHECK(contains(x.list(one), "retry later"));
   gate.set_closed(false);
   for (std::size_t i = 1; i < row_storage::waiting_messages_max; ++i)
-    self->receive([](const machine_answer&) {});
+    self->receive([](const machine_response&) {});
   CAF_CHECK_EQUAL(x.list(one), "k= ");
 }
 
@@ -236,10 +236,10 @@ CAF_TEST(a read and an entry never wait for each other) {
 CAF_TEST(a read beside entries and snapshots and removals and the end of the store sees its row or throws) {
   threaded_store x;
   CAF_REQUIRE(x.start().ok());
-  std::atomic<std::uint64_t> answered{0}, reads{0};
+  std::atomic<std::uint64_t> responded{0}, reads{0};
   auto reader = std::async(std::launch::async, [&, store = *x.store] {
     for (std::string error; !contains(error, "the store has closed"); std::this_thread::yield()) {
-      auto least = answered.load();
+      auto least = responded.load();
       std::optional<row> found;
       error = thrown_by(
         [&] { store.read(one, request_key::of_hash(1), [&](const key_rows& rows) { found = rows.get("k"); }); });
@@ -251,7 +251,7 @@ CAF_TEST(a read beside entries and snapshots and removals and the end of the sto
   });
   for (std::uint64_t i = 1; i <= 30; ++i) {
     CAF_CHECK(x.ask<applied>(single(one, i, 1, std::to_string(i))).ok());
-    answered = i;
+    responded = i;
     auto all = x.ask<state_chunk>(export_state{one, 1, {}, {}, 1 << 20}).value().data;
     CAF_CHECK(x.ask<import_result>(import_state{one, 1, log_index{i}, 0, all, true}).value().ok);
   }
@@ -263,39 +263,39 @@ CAF_TEST(a read beside entries and snapshots and removals and the end of the sto
   CAF_CHECK(reader.get());
 }
 
-CAF_TEST(a manifest with a damaged type of record is refused with its name) {
+CAF_TEST(a manifest with a damaged type of record is rejected with its name) {
   threaded_store x;
   CAF_REQUIRE(x.start().ok());
   x.end();
   std::string name;
-  std::ifstream{x.folder() + "/CURRENT"} >> name;
-  std::fstream manifest{x.folder() + "/" + name, std::ios::in | std::ios::out | std::ios::binary};
+  std::ifstream{x.directory() + "/CURRENT"} >> name;
+  std::fstream manifest{x.directory() + "/" + name, std::ios::in | std::ios::out | std::ios::binary};
   auto second_record = 7 + manifest.seekg(4).get();
   CAF_REQUIRE(manifest.seekp(second_record + 6).put(5).flush().good());
-  auto opened = open_store(x.system, {x.folder()}, script_rules());
+  auto opened = open_store(x.system, {x.directory()}, script_rules());
   CAF_REQUIRE(!opened.ok());
   CAF_CHECK(contains(opened.error().message, name + " has a record with a wrong type"));
 }
 
-CAF_TEST(the folder is private and a wrong one is refused with its name) {
+CAF_TEST(the directory is private and a wrong one is rejected with its name) {
   threaded_store x;
   CAF_REQUIRE(x.start().ok());
-  CAF_CHECK(std::filesystem::status(x.folder()).permissions() == std::filesystem::perms::owner_all);
+  CAF_CHECK(std::filesystem::status(x.directory()).permissions() == std::filesystem::perms::owner_all);
   x.end();
-  auto refusal = [&](const store_options& options, const store_rules& rules = script_rules()) {
+  auto rejection = [&](const store_options& options, const store_rules& rules = script_rules()) {
     auto opened = open_store(x.system, options, rules);
     return opened ? std::string{} : opened.error().message;
   };
   auto others = script_rules();
   others.name = "others";
-  CAF_CHECK(contains(refusal({x.folder()}, others), "the rows of \"scripts\", but the rules are \"others\""));
-  CAF_CHECK(contains(refusal({"/proc/no/such/place"}), "the store in /proc/no/such/place"));
-  CAF_CHECK(contains(refusal({x.folder(), least_memory - 1}), "at least 8388608"));
-  CAF_CHECK(contains(refusal({x.folder()}, {}), "no apply"));
+  CAF_CHECK(contains(rejection({x.directory()}, others), "the rows of \"scripts\", but the rules are \"others\""));
+  CAF_CHECK(contains(rejection({"/proc/no/such/place"}), "the store in /proc/no/such/place"));
+  CAF_CHECK(contains(rejection({x.directory(), least_memory - 1}), "at least 8388608"));
+  CAF_CHECK(contains(rejection({x.directory()}, {}), "no apply"));
   rocksdb::Options options;
   options.create_if_missing = true;
   rocksdb::DB* foreign = nullptr;
-  CAF_REQUIRE(rocksdb::DB::Open(options, x.folder() + "2", &foreign).ok());
+  CAF_REQUIRE(rocksdb::DB::Open(options, x.directory() + "2", &foreign).ok());
   CAF_CHECK(std::unique_ptr<rocksdb::DB> { foreign } -> Put({}, "a", "b").ok());
-  CAF_CHECK(contains(refusal({x.folder() + "2"}), "another database"));
+  CAF_CHECK(contains(rejection({x.directory() + "2"}), "another database"));
 }

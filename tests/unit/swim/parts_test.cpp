@@ -21,15 +21,15 @@ namespace {
 const raft_id a{1}, b{2}, c{3}, d{4}, e{5};
 constexpr time_point start{};
 
-rumour alive(raft_id x, std::uint64_t incarnation) {
+gossip_update alive(raft_id x, std::uint64_t incarnation) {
   return {x, liveness::alive, incarnation, {}};
 }
 
-rumour suspect(raft_id x, std::uint64_t incarnation, raft_id accuser = b) {
+gossip_update suspect(raft_id x, std::uint64_t incarnation, raft_id accuser = b) {
   return {x, liveness::suspect, incarnation, accuser};
 }
 
-rumour dead(raft_id x, std::uint64_t incarnation, raft_id accuser = b) {
+gossip_update dead(raft_id x, std::uint64_t incarnation, raft_id accuser = b) {
   return {x, liveness::dead, incarnation, accuser};
 }
 
@@ -38,7 +38,7 @@ struct list_of {
     list.set(members, start, random);
   }
 
-  merge_outcome hear(const rumour& x) {
+  merge_outcome hear(const gossip_update& x) {
     return list.merge(x, times, now);
   }
 
@@ -62,13 +62,13 @@ public:
     x.incarnation = number();
     x.roster_version = random_() >> (random_() % 64);
     for (auto n = random_() % 4; n > 0; --n)
-      x.rumours.push_back(any_rumour());
+      x.updates.push_back(any_rumour());
     if (x.kind <= swim_kind::nack)
       x.probe = number();
     if (x.kind >= swim_kind::ping_request && x.kind <= swim_kind::nack)
       x.subject = raft_id{number()};
     if (x.kind == swim_kind::ping_request)
-      x.patience = milliseconds{static_cast<std::int64_t>(random_() % 10'000)};
+      x.timeout = milliseconds{static_cast<std::int64_t>(random_() % 10'000)};
     if (x.kind == swim_kind::roster)
       x.roster = bytes{std::string(random_() % 50, 'm')};
     return x;
@@ -83,8 +83,8 @@ private:
     return random_() >> (2 + random_() % 62);
   }
 
-  rumour any_rumour() {
-    rumour x{raft_id{random_() | 1}, static_cast<liveness>(random_() % 3), number(), {}};
+  gossip_update any_rumour() {
+    gossip_update x{raft_id{random_() | 1}, static_cast<liveness>(random_() % 3), number(), {}};
     if (x.state != liveness::alive)
       x.accuser = raft_id{random_() | 1};
     return x;
@@ -93,10 +93,10 @@ private:
   std::mt19937_64 random_{7};
 };
 
-swim_message news_of(std::uint64_t incarnation, std::vector<rumour> rumours = {}) {
+swim_message news_of(std::uint64_t incarnation, std::vector<gossip_update> updates = {}) {
   swim_message x;
   x.incarnation = incarnation;
-  x.rumours = std::move(rumours);
+  x.updates = std::move(updates);
   return x;
 }
 
@@ -112,7 +112,7 @@ CAF_TEST(messages of all kinds survive their encoding) {
   }
 }
 
-CAF_TEST(a truncated or extended message is refused) {
+CAF_TEST(a truncated or extended message is rejected) {
   message_maker maker;
   for (int i = 0; i < 500; ++i) {
     auto body = encode(maker.next());
@@ -122,7 +122,7 @@ CAF_TEST(a truncated or extended message is refused) {
   }
 }
 
-CAF_TEST(a damaged message is refused or valid) {
+CAF_TEST(a damaged message is rejected or valid) {
   message_maker maker;
   for (int i = 0; i < 100'000; ++i) {
     std::string body{encode(maker.next()).view()};
@@ -132,7 +132,7 @@ CAF_TEST(a damaged message is refused or valid) {
     if (!x)
       continue;
     CAF_REQUIRE(x->incarnation <= incarnation_max);
-    for (const auto& y : x->rumours)
+    for (const auto& y : x->updates)
       CAF_REQUIRE(y.subject && y.incarnation <= incarnation_max && y.state <= liveness::dead);
   }
 }
@@ -142,16 +142,16 @@ CAF_TEST(the encoding of a message does not change) {
   x.kind = swim_kind::ping_request;
   x.incarnation = 300;
   x.roster_version = 4;
-  x.rumours = {suspect(raft_id{7}, 5, raft_id{9})};
+  x.updates = {suspect(raft_id{7}, 5, raft_id{9})};
   x.probe = 6;
   x.subject = raft_id{7};
-  x.patience = milliseconds{200};
+  x.timeout = milliseconds{200};
   const char golden[] =
     "\x01\x02\xac\x02\x04\x01\x07\0\0\0\0\0\0\0\x01\x05\x09\0\0\0\0\0\0\0\x06\x07\0\0\0\0\0\0\0\xc8\x01";
   CAF_CHECK(encode(x).view() == std::string_view(golden, sizeof golden - 1));
 }
 
-CAF_TEST(unknown versions and incarnations above the maximum are refused) {
+CAF_TEST(unknown versions and incarnations above the maximum are rejected) {
   auto body = std::string{encode(news_of(1)).view()};
   CAF_CHECK(decode_swim_message(bytes{body}));
   auto other = body;
@@ -170,28 +170,28 @@ CAF_TEST(unknown versions and incarnations above the maximum are refused) {
 
 CAF_TEST(the higher incarnation counts and then the worse state) {
   struct row {
-    rumour before, heard;
+    gossip_update before, heard;
     liveness after;
     std::uint64_t incarnation;
     merge_outcome outcome;
   };
   using enum merge_outcome;
   const row rows[] = {
-    {alive(c, 3), alive(c, 2), liveness::alive, 3, old},
-    {alive(c, 3), alive(c, 3), liveness::alive, 3, old},
+    {alive(c, 3), alive(c, 2), liveness::alive, 3, unchanged},
+    {alive(c, 3), alive(c, 3), liveness::alive, 3, unchanged},
     {alive(c, 3), alive(c, 4), liveness::alive, 4, changed},
-    {alive(c, 3), suspect(c, 2), liveness::alive, 3, old},
+    {alive(c, 3), suspect(c, 2), liveness::alive, 3, unchanged},
     {alive(c, 3), suspect(c, 3), liveness::suspect, 3, changed},
     {alive(c, 3), suspect(c, 9), liveness::suspect, 9, changed},
-    {alive(c, 3), dead(c, 2), liveness::alive, 3, old},
+    {alive(c, 3), dead(c, 2), liveness::alive, 3, unchanged},
     {alive(c, 3), dead(c, 3), liveness::suspect, 3, changed}, // it may still refute
     {alive(c, 3), dead(c, 9), liveness::suspect, 9, changed},
-    {suspect(c, 3), alive(c, 3), liveness::suspect, 3, old},
+    {suspect(c, 3), alive(c, 3), liveness::suspect, 3, unchanged},
     {suspect(c, 3), alive(c, 4), liveness::alive, 4, changed},
-    {suspect(c, 3), suspect(c, 3), liveness::suspect, 3, old},
+    {suspect(c, 3), suspect(c, 3), liveness::suspect, 3, unchanged},
     {suspect(c, 3), suspect(c, 3, d), liveness::suspect, 3, changed}, // a confirmation
     {suspect(c, 3), suspect(c, 4), liveness::suspect, 4, changed},
-    {suspect(c, 3), dead(c, 3), liveness::suspect, 3, old},
+    {suspect(c, 3), dead(c, 3), liveness::suspect, 3, unchanged},
   };
   for (const auto& x : rows) {
     list_of all{{a, b, c, d}};
@@ -206,16 +206,16 @@ CAF_TEST(only its own higher incarnation revives a dead member) {
   auto buried = [] {
     list_of all{{a, b, c}};
     all.hear(suspect(c, 3));
-    all.now.lived += seconds{60};
+    all.now.active_time += seconds{60};
     CAF_CHECK_EQUAL(all.list.expire(all.now).size(), 1u);
     return all;
   };
   auto all = buried();
   for (const auto& x : {alive(c, 3), alive(c, 2), suspect(c, 3), dead(c, 3)})
-    CAF_CHECK(all.hear(x) == merge_outcome::old);
+    CAF_CHECK(all.hear(x) == merge_outcome::unchanged);
   CAF_CHECK(all.hear(dead(c, 4)) == merge_outcome::changed);
   CAF_CHECK(all.at(c).state == liveness::dead);
-  CAF_CHECK(all.hear(alive(c, 4)) == merge_outcome::old);
+  CAF_CHECK(all.hear(alive(c, 4)) == merge_outcome::unchanged);
   CAF_CHECK(all.hear(alive(c, 5)) == merge_outcome::changed);
   CAF_CHECK(all.at(c).state == liveness::alive);
   all = buried();
@@ -223,7 +223,7 @@ CAF_TEST(only its own higher incarnation revives a dead member) {
   CAF_CHECK(all.at(c).state == liveness::suspect);
 }
 
-CAF_TEST(beliefs rise for each sequence of rumours) {
+CAF_TEST(member states only advance for any sequence of gossip updates) {
   seeded_random random{5};
   for (int round = 0; round < 2000; ++round) {
     list_of all{{a, b, c}};
@@ -231,7 +231,7 @@ CAF_TEST(beliefs rise for each sequence of rumours) {
       auto before = std::pair{all.at(c).incarnation, all.at(c).state};
       auto version = all.list.version();
       auto state = static_cast<liveness>(random.below(3));
-      all.now.lived += seconds{static_cast<int>(random.below(20))};
+      all.now.active_time += seconds{static_cast<int>(random.below(20))};
       if (random.below(4) == 0)
         all.list.expire(all.now);
       else
@@ -244,12 +244,12 @@ CAF_TEST(beliefs rise for each sequence of rumours) {
   }
 }
 
-CAF_TEST(rumours about other nodes and about this node change no belief) {
+CAF_TEST(gossip updates about unknown nodes and about this node change no member state) {
   list_of all{{a, b}};
   auto version = all.list.version();
   for (auto id : {a, d})
     for (const auto& x : {alive(id, 5), suspect(id, 5), dead(id, 5)})
-      CAF_CHECK(all.hear(x) == merge_outcome::old);
+      CAF_CHECK(all.hear(x) == merge_outcome::unchanged);
   CAF_CHECK_EQUAL(all.list.version(), version);
   CAF_CHECK_EQUAL(all.list.view().nodes.size(), 1u);
 }
@@ -266,7 +266,7 @@ CAF_TEST(a member that returns to the roster has no earlier state) {
   CAF_CHECK(all.at(c).since == start + seconds{10});
 }
 
-CAF_TEST(a view contains the begin of each state) {
+CAF_TEST(a view contains the start time of each state) {
   list_of all{{a, b, c}};
   all.now.now = start + seconds{20};
   all.hear(suspect(c, 1));
@@ -353,16 +353,16 @@ CAF_TEST(one member watches each alive member and none watches the others) {
 CAF_TEST(suspicions last longer in larger clusters and shorter when they are confirmed) {
   struct row {
     std::size_t members;
-    milliseconds least;
+    milliseconds shortest;
     std::size_t confirmations;
   };
-  for (auto [members, least, confirmations] :
+  for (auto [members, shortest, confirmations] :
        {row{2, seconds{5}, 0}, row{3, seconds{5}, 0}, row{4, seconds{5}, 2}, row{10, seconds{5}, 2},
         row{100, seconds{10}, 2}, row{1000, seconds{15}, 2}}) {
     auto x = suspicion_times_for(seconds{5}, members);
-    CAF_CHECK_EQUAL(std::chrono::round<milliseconds>(x.least).count(), least.count());
+    CAF_CHECK_EQUAL(std::chrono::round<milliseconds>(x.shortest).count(), shortest.count());
     CAF_CHECK_EQUAL(x.confirmations, confirmations);
-    CAF_CHECK(x.most == (confirmations == 0 ? x.least : 6 * x.least));
+    CAF_CHECK(x.longest == (confirmations == 0 ? x.shortest : 6 * x.shortest));
   }
   suspicion x{start + seconds{100}, a, {seconds{5}, seconds{30}, 2}};
   CAF_CHECK(x.deadline() == start + seconds{130});
@@ -374,7 +374,7 @@ CAF_TEST(suspicions last longer in larger clusters and shorter when they are con
   CAF_CHECK(x.deadline() == start + seconds{105});
   CAF_CHECK(!x.confirm(d)); // there are enough confirmations
   suspicion y{start + seconds{100}, a, {seconds{5}, seconds{30}, 2}};
-  y.conclude();
+  y.expedite();
   CAF_CHECK(y.deadline() == start + seconds{105});
 }
 
@@ -382,29 +382,29 @@ CAF_TEST(a reported death reduces a suspicion to its minimum time) {
   list_of all{{a, b, c, d}};
   all.hear(suspect(c, 1));
   all.hear(dead(c, 1));
-  all.now.lived += milliseconds{4999};
+  all.now.active_time += milliseconds{4999};
   CAF_CHECK(all.list.expire(all.now).empty());
-  all.now.lived += milliseconds{1};
+  all.now.active_time += milliseconds{1};
   CAF_CHECK(all.list.expire(all.now) == std::vector{dead(c, 1)});
 }
 
 // -- gossip ---------------------------------------------------------------------------------------------------------
 
-CAF_TEST(each rumour is sent a limited number of times and the least sent ones go first) {
+CAF_TEST(each gossip update is sent a limited number of times and the least sent ones go first) {
   gossip_queue queue;
   queue.push(alive(b, 1));
   queue.push(suspect(c, 1));
-  CAF_CHECK(queue.take(rumour_bytes_max, 3, {}) == std::vector{suspect(c, 1)});
-  CAF_CHECK(queue.take(rumour_bytes_max, 3, {}) == std::vector{alive(b, 1)});
+  CAF_CHECK(queue.take(gossip_update_bytes_max, 3, {}) == std::vector{suspect(c, 1)});
+  CAF_CHECK(queue.take(gossip_update_bytes_max, 3, {}) == std::vector{alive(b, 1)});
   queue.push(dead(d, 1));
-  CAF_CHECK(queue.take(rumour_bytes_max, 3, {}) == std::vector{dead(d, 1)});
+  CAF_CHECK(queue.take(gossip_update_bytes_max, 3, {}) == std::vector{dead(d, 1)});
   std::size_t told = 0;
   while (!queue.empty())
-    told += queue.take(10 * rumour_bytes_max, 3, {}).size();
+    told += queue.take(10 * gossip_update_bytes_max, 3, {}).size();
   CAF_CHECK_EQUAL(told, 9u - 3u);
 }
 
-CAF_TEST(a newer rumour replaces the older one and is sent as often) {
+CAF_TEST(a newer gossip update replaces the older one and is sent as often) {
   gossip_queue queue;
   queue.push(suspect(c, 1));
   CAF_CHECK_EQUAL(queue.take(1000, 2, {}).size(), 1u);
@@ -419,20 +419,20 @@ CAF_TEST(a newer rumour replaces the older one and is sent as often) {
   CAF_CHECK(queue.empty());
 }
 
-CAF_TEST(rumours are sent more often in larger clusters) {
-  CAF_CHECK_EQUAL(times_to_tell(3), 4u);
-  CAF_CHECK_EQUAL(times_to_tell(9), 4u);
-  CAF_CHECK_EQUAL(times_to_tell(10), 8u);
-  CAF_CHECK_EQUAL(times_to_tell(300), 12u);
+CAF_TEST(gossip updates are sent more often in larger clusters) {
+  CAF_CHECK_EQUAL(retransmit_limit(3), 4u);
+  CAF_CHECK_EQUAL(retransmit_limit(9), 4u);
+  CAF_CHECK_EQUAL(retransmit_limit(10), 8u);
+  CAF_CHECK_EQUAL(retransmit_limit(300), 12u);
 }
 
 CAF_TEST(the health score has bounds) {
   local_health x{3};
   x.improve();
   CAF_CHECK_EQUAL(x.factor(), 1);
-  x.worsen(2);
+  x.degrade(2);
   CAF_CHECK_EQUAL(x.factor(), 3);
-  x.worsen(100);
+  x.degrade(100);
   CAF_CHECK_EQUAL(x.score(), 3u);
   x.improve();
   CAF_CHECK_EQUAL(x.score(), 2u);

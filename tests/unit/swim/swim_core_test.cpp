@@ -60,15 +60,15 @@ struct stage {
     return look();
   }
 
-  /// Ticks like the actor, and calls `answer` for each packet.
-  std::vector<sent> live(time_span time, const std::function<void(stage&, const sent&)>& answer = {}) {
+  /// Ticks like the actor, and calls `response` for each packet.
+  std::vector<sent> live(time_span time, const std::function<void(stage&, const sent&)>& response = {}) {
     std::vector<sent> all;
     for (auto end = now + time; now < end;) {
       now += options.tick_interval();
       core->tick(now);
       for (auto& x : look()) {
-        if (answer)
-          answer(*this, x);
+        if (response)
+          respond(*this, x);
         all.push_back(x);
       }
     }
@@ -83,19 +83,19 @@ struct stage {
   time_point now{};
   std::unique_ptr<swim_core> core;
   liveness_view_ptr view;
-  std::optional<heard_roster> roster;
+  std::optional<gossiped_roster> roster;
 };
 
-swim_message message(swim_kind kind, std::uint64_t incarnation = 1, std::vector<rumour> rumours = {}) {
+swim_message message(swim_kind kind, std::uint64_t incarnation = 1, std::vector<gossip_update> updates = {}) {
   swim_message x;
   x.kind = kind;
   x.incarnation = incarnation;
-  x.rumours = std::move(rumours);
+  x.updates = std::move(updates);
   return x;
 }
 
-swim_message ping(std::uint64_t number, std::uint64_t incarnation = 1, std::vector<rumour> rumours = {}) {
-  auto x = message(swim_kind::ping, incarnation, std::move(rumours));
+swim_message ping(std::uint64_t number, std::uint64_t incarnation = 1, std::vector<gossip_update> updates = {}) {
+  auto x = message(swim_kind::ping, incarnation, std::move(updates));
   x.probe = number;
   return x;
 }
@@ -107,16 +107,16 @@ swim_message about(swim_kind kind, std::uint64_t number, raft_id subject) {
   return x;
 }
 
-/// Answers all pings with incarnation 1, except those to `silent`.
-std::function<void(stage&, const sent&)> all_but(std::set<raft_id> silent, bool helpers_answer = true) {
+/// Responds to all pings with incarnation 1, except those to `silent`.
+std::function<void(stage&, const sent&)> all_but(std::set<raft_id> silent, bool helpers_response = true) {
   return [=](stage& at, const sent& x) {
     if (silent.contains(x.to))
       return;
     if (x.what.kind == swim_kind::ping) {
-      auto answer = message(swim_kind::ack);
-      answer.probe = x.what.probe;
-      at.hear(x.to, answer);
-    } else if (x.what.kind == swim_kind::ping_request && helpers_answer) {
+      auto response = message(swim_kind::ack);
+      response.probe = x.what.probe;
+      at.hear(x.to, response);
+    } else if (x.what.kind == swim_kind::ping_request && helpers_response) {
       at.hear(x.to, about(swim_kind::nack, x.what.probe, x.what.subject));
     }
   };
@@ -128,20 +128,20 @@ std::vector<sent> of_kind(const std::vector<sent>& all, swim_kind kind) {
   return result;
 }
 
-bool tells(const sent& x, const rumour& y) {
-  return std::ranges::find(x.what.rumours, y) != x.what.rumours.end();
+bool tells(const sent& x, const gossip_update& y) {
+  return std::ranges::find(x.what.updates, y) != x.what.updates.end();
 }
 
-rumour suspect(raft_id x, std::uint64_t incarnation, raft_id accuser = b) {
+gossip_update suspect(raft_id x, std::uint64_t incarnation, raft_id accuser = b) {
   return {x, liveness::suspect, incarnation, accuser};
 }
 
-rumour dead(raft_id x, std::uint64_t incarnation) {
+gossip_update dead(raft_id x, std::uint64_t incarnation) {
   return {x, liveness::dead, incarnation, b};
 }
 
 void bury(stage& at, raft_id x) {
-  at.hear(b, message(swim_kind::news, 1, {suspect(x, 1), dead(x, 1)}));
+  at.hear(b, message(swim_kind::gossip, 1, {suspect(x, 1), dead(x, 1)}));
   at.live(seconds{6}, all_but({x}));
   CAF_REQUIRE(at.state(x) == liveness::dead);
 }
@@ -150,15 +150,15 @@ void bury(stage& at, raft_id x) {
 
 // -- probes ---------------------------------------------------------------------------------------------------------
 
-CAF_TEST(each ping is answered at once also if the sender is not a member) {
+CAF_TEST(each ping gets an immediate response even if the sender is not a member) {
   stage at{{self, b}};
   for (auto from : {b, non_member}) {
-    auto answers = at.hear(from, ping(77));
-    CAF_REQUIRE_EQUAL(answers.size(), 1u);
-    CAF_CHECK(answers[0].to == from);
-    CAF_CHECK(answers[0].what.kind == swim_kind::ack);
-    CAF_CHECK_EQUAL(answers[0].what.probe, 77u);
-    CAF_CHECK_EQUAL(answers[0].what.incarnation, 100u);
+    auto responses = at.hear(from, ping(77));
+    CAF_REQUIRE_EQUAL(responses.size(), 1u);
+    CAF_CHECK(responses[0].to == from);
+    CAF_CHECK(responses[0].what.kind == swim_kind::ack);
+    CAF_CHECK_EQUAL(responses[0].what.probe, 77u);
+    CAF_CHECK_EQUAL(responses[0].what.incarnation, 100u);
   }
 }
 
@@ -177,12 +177,12 @@ CAF_TEST(two members are pinged per interval and all in turn) {
 
 CAF_TEST(a silent member is pinged again and through helpers and then suspected) {
   stage at{{self, b, c, d}};
-  at.live(milliseconds{2900}, all_but({})); // the end of a turn
+  at.live(milliseconds{2900}, all_but({})); // the end of a protocol period
   std::vector<std::pair<swim_kind, time_span>> story;
-  auto answer = all_but({b});
+  auto response = all_but({b});
   std::optional<time_point> first;
   while (at.state(b) == liveness::alive && at.now < time_point{seconds{6}})
-    for (const auto& x : at.live(at.options.tick_interval(), answer)) {
+    for (const auto& x : at.live(at.options.tick_interval(), response)) {
       auto is_first = x.what.kind == swim_kind::ping && x.to == b && !first;
       if (is_first)
         first = at.now;
@@ -192,31 +192,31 @@ CAF_TEST(a silent member is pinged again and through helpers and then suspected)
   const std::vector<std::pair<swim_kind, time_span>> expected{
     {swim_kind::ping, milliseconds{0}},           {swim_kind::ping, milliseconds{300}},
     {swim_kind::ping, milliseconds{500}},         {swim_kind::ping_request, milliseconds{500}},
-    {swim_kind::ping_request, milliseconds{500}}, {swim_kind::news, milliseconds{1000}}};
+    {swim_kind::ping_request, milliseconds{500}}, {swim_kind::gossip, milliseconds{1000}}};
   CAF_REQUIRE(story.size() >= expected.size());
   story.resize(expected.size());
   CAF_CHECK(story == expected);
   CAF_CHECK(at.state(b) == liveness::suspect);
-  CAF_CHECK_EQUAL(at->health_score(), 0u); // the helpers have answered
+  CAF_CHECK_EQUAL(at->health_score(), 0u); // the helpers have responded
 }
 
-CAF_TEST(a suspect gets the rumour at once) {
+CAF_TEST(a suspect gets the gossip update at once) {
   stage at{{self, b, c, d}};
   auto all = at.live(seconds{3}, all_but({b}));
   CAF_CHECK(at.state(b) == liveness::suspect);
-  auto told = std::ranges::find_if(all, [](const sent& x) { return x.to == b && x.what.kind == swim_kind::news; });
+  auto told = std::ranges::find_if(all, [](const sent& x) { return x.to == b && x.what.kind == swim_kind::gossip; });
   CAF_REQUIRE(told != all.end());
   CAF_CHECK(tells(*told, suspect(b, 1, self)) || tells(*told, suspect(b, 0, self)));
 }
 
-CAF_TEST(an answer through a helper counts and keeps the incarnation) {
+CAF_TEST(a response through a helper counts and keeps the incarnation) {
   stage at{{self, b, c, d}};
-  at.hear(b, message(swim_kind::news, 7));
+  at.hear(b, message(swim_kind::gossip, 7));
   auto through = [](stage& x, const sent& y) {
     if (y.what.kind == swim_kind::ping_request && y.what.subject == b) {
-      auto answer = about(swim_kind::indirect_ack, y.what.probe, b);
-      answer.rumours = {{b, liveness::alive, 5, {}}}; // sent before a refutation of b
-      x.hear(y.to, answer);
+      auto response = about(swim_kind::indirect_ack, y.what.probe, b);
+      response.updates = {{b, liveness::alive, 5, {}}}; // sent before a refutation of b
+      x.hear(y.to, response);
     }
     all_but({b})(x, y);
   };
@@ -241,10 +241,10 @@ CAF_TEST(silent helpers raise the health score and the timeouts) {
   CAF_CHECK_EQUAL(at->health_score(), 0u);
 }
 
-CAF_TEST(a helper pings for another node and sends a nack without an answer) {
+CAF_TEST(a helper pings for another node and sends a nack without a response) {
   stage at{{self, b, c, d}};
   auto request = about(swim_kind::ping_request, 55, c);
-  request.patience = milliseconds{300};
+  request.timeout = milliseconds{300};
   auto pinged = of_kind(at.hear(b, request), swim_kind::ping);
   CAF_REQUIRE_EQUAL(pinged.size(), 1u);
   CAF_CHECK(pinged[0].to == c);
@@ -253,10 +253,10 @@ CAF_TEST(a helper pings for another node and sends a nack without an answer) {
   CAF_CHECK(nacks[0].to == b && nacks[0].what.probe == 55 && nacks[0].what.subject == c);
   auto late = message(swim_kind::ack, 8);
   late.probe = pinged[0].what.probe;
-  auto answers = at.hear(c, late);
-  CAF_REQUIRE_EQUAL(answers.size(), 1u);
-  CAF_CHECK(answers[0].to == b && answers[0].what.kind == swim_kind::indirect_ack && answers[0].what.probe == 55);
-  CAF_CHECK(answers[0].what.rumours.front() == (rumour{c, liveness::alive, 8, {}}));
+  auto responses = at.hear(c, late);
+  CAF_REQUIRE_EQUAL(responses.size(), 1u);
+  CAF_CHECK(responses[0].to == b && responses[0].what.kind == swim_kind::indirect_ack && responses[0].what.probe == 55);
+  CAF_CHECK(responses[0].what.updates.front() == (gossip_update{c, liveness::alive, 8, {}}));
   CAF_CHECK(of_kind(at.hear(c, late), swim_kind::indirect_ack).empty());
 }
 
@@ -265,7 +265,7 @@ CAF_TEST(pings for other nodes are limited and further requests get a nack at on
   std::size_t pings = 0, nacks = 0;
   for (std::uint64_t i = 1; i <= 10; ++i) {
     auto request = about(swim_kind::ping_request, i, c);
-    request.patience = milliseconds{300};
+    request.timeout = milliseconds{300};
     for (int twice = 0; twice < 2; ++twice) {
       auto all = at.hear(b, request);
       pings += of_kind(all, swim_kind::ping).size();
@@ -280,56 +280,56 @@ CAF_TEST(pings for other nodes are limited and further requests get a nack at on
 
 // -- refutations ----------------------------------------------------------------------------------------------------
 
-CAF_TEST(a node refutes each rumour about itself with a higher incarnation) {
+CAF_TEST(a node refutes each gossip update about itself with a higher incarnation) {
   for (auto from : {b, non_member})
     for (auto state : {liveness::suspect, liveness::dead})
       for (std::uint64_t incarnation : {99, 100, 500}) {
         stage at{{self, b, c}};
-        auto answers = at.hear(from, ping(1, 1, {{self, state, incarnation, c}}));
+        auto responses = at.hear(from, ping(1, 1, {{self, state, incarnation, c}}));
         auto expected = incarnation < 100 ? 100 : incarnation + 1;
         CAF_CHECK_EQUAL(at->incarnation(), expected);
-        CAF_REQUIRE(!answers.empty());
-        CAF_CHECK_EQUAL(std::uint64_t{of_kind(answers, swim_kind::ack).front().what.incarnation}, expected);
+        CAF_REQUIRE(!responses.empty());
+        CAF_CHECK_EQUAL(std::uint64_t{of_kind(responses, swim_kind::ack).front().what.incarnation}, expected);
         CAF_CHECK_EQUAL(at->counters().refutations, incarnation < 100 ? 0u : 1u);
-        CAF_CHECK_EQUAL(at->news(), incarnation < 100 ? 0u : 1u); // for the other members
+        CAF_CHECK_EQUAL(at->pending_updates(), incarnation < 100 ? 0u : 1u); // for the other members
       }
 }
 
 CAF_TEST(a node that restarts with an earlier clock gets a higher incarnation) {
   stage at{{self, b, c}};
-  at.hear(b, message(swim_kind::news, 1, {{self, liveness::alive, 5000, {}}}));
+  at.hear(b, message(swim_kind::gossip, 1, {{self, liveness::alive, 5000, {}}}));
   CAF_CHECK_EQUAL(at->incarnation(), 5001u);
   CAF_CHECK_EQUAL(at->counters().refutations, 0u);
-  at.hear(b, message(swim_kind::news, 1, {{self, liveness::alive, 5001, {}}}));
+  at.hear(b, message(swim_kind::gossip, 1, {{self, liveness::alive, 5001, {}}}));
   CAF_CHECK_EQUAL(at->incarnation(), 5001u);
   at.hear(
-    b, message(swim_kind::news, 1, {{self, liveness::suspect, incarnation_max, b}})); // the maximum cannot be refuted
+    b, message(swim_kind::gossip, 1, {{self, liveness::suspect, incarnation_max, b}})); // the maximum cannot be refuted
   CAF_CHECK_EQUAL(at->incarnation(), 5001u);
 }
 
-CAF_TEST(a ping to a dead member contains the rumour and its answer revives it) {
+CAF_TEST(a ping to a dead member contains the gossip update and its response revives it) {
   stage at{{self, b, c}};
   bury(at, c);
   auto pings = at.live(seconds{10}, all_but({c}));
   auto told = std::ranges::find_if(pings, [](const sent& x) { return x.to == c && x.what.kind == swim_kind::ping; });
   CAF_REQUIRE(told != pings.end());
-  CAF_REQUIRE(!told->what.rumours.empty());
-  CAF_CHECK(told->what.rumours.front().subject == c && told->what.rumours.front().state == liveness::dead);
-  auto answer = message(swim_kind::ack, told->what.rumours.front().incarnation + 1);
-  at.hear(c, answer);
+  CAF_REQUIRE(!told->what.updates.empty());
+  CAF_CHECK(told->what.updates.front().subject == c && told->what.updates.front().state == liveness::dead);
+  auto response = message(swim_kind::ack, told->what.updates.front().incarnation + 1);
+  at.hear(c, response);
   CAF_CHECK(at.state(c) == liveness::alive);
 }
 
-CAF_TEST(a dead member that sends messages gets the rumour and needs a higher incarnation) {
+CAF_TEST(a dead member that sends messages gets the gossip update and needs a higher incarnation) {
   stage at{{self, b, c}};
   bury(at, c);
-  auto answers = at.hear(c, message(swim_kind::news, 1));
-  CAF_REQUIRE(!answers.empty());
-  CAF_CHECK(answers[0].to == c && answers[0].what.rumours.front() == dead(c, 1));
-  CAF_CHECK(of_kind(at.hear(c, message(swim_kind::news, 1)), swim_kind::news).empty()); // at a limited rate
+  auto responses = at.hear(c, message(swim_kind::gossip, 1));
+  CAF_REQUIRE(!responses.empty());
+  CAF_CHECK(responses[0].to == c && responses[0].what.updates.front() == dead(c, 1));
+  CAF_CHECK(of_kind(at.hear(c, message(swim_kind::gossip, 1)), swim_kind::gossip).empty()); // at a limited rate
   CAF_CHECK(at.state(c) == liveness::dead);
   auto ack = of_kind(at.hear(c, ping(3, 1)), swim_kind::ack);
-  CAF_CHECK(ack.size() == 1 && ack[0].what.rumours.front() == dead(c, 1));
+  CAF_CHECK(ack.size() == 1 && ack[0].what.updates.front() == dead(c, 1));
   at.hear(c, ping(4, 2));
   CAF_CHECK(at.state(c) == liveness::alive);
 }
@@ -345,7 +345,7 @@ CAF_TEST(a failed ping of a dead member asks no helpers and does not change the 
 
 // -- time -----------------------------------------------------------------------------------------------------------
 
-CAF_TEST(after a pause of this node unread answers cause no suspicion) {
+CAF_TEST(after a pause of this node unread responses cause no suspicion) {
   stage at{{self, b, c, d}};
   at.live(seconds{5}, all_but({}));
   for (auto pause : {milliseconds{800}, milliseconds{3000}, milliseconds{600'000}}) {
@@ -368,7 +368,7 @@ CAF_TEST(after a pause of this node unread answers cause no suspicion) {
 
 CAF_TEST(a pause of this node extends a suspicion) {
   stage at{{self, b, c}};
-  at.hear(b, message(swim_kind::news, 1, {suspect(c, 1)}));
+  at.hear(b, message(swim_kind::gossip, 1, {suspect(c, 1)}));
   at.live(seconds{3}, all_but({c}));
   at.now += seconds{100};
   at.live(seconds{1}, all_but({c}));
@@ -386,15 +386,15 @@ CAF_TEST(a clock that goes back does not stop the pings) {
 
 // -- limits and other nodes -----------------------------------------------------------------------------------------
 
-CAF_TEST(rumours from or about a node that is not a member are ignored) {
+CAF_TEST(gossip updates from or about a node that is not a member are ignored) {
   stage at{{self, b, c}};
-  at.hear(b, message(swim_kind::news));
+  at.hear(b, message(swim_kind::gossip));
   auto before = at.view->version;
-  at.hear(non_member, message(swim_kind::news, 9, {suspect(b, 50), dead(c, 50)}));
+  at.hear(non_member, message(swim_kind::gossip, 9, {suspect(b, 50), dead(c, 50)}));
   at.hear(non_member, message(swim_kind::sync, 9, {suspect(b, 50)}));
-  at.hear(b, message(swim_kind::news, 1, {suspect(non_member, 3), {non_member, liveness::alive, 3, {}}}));
+  at.hear(b, message(swim_kind::gossip, 1, {suspect(non_member, 3), {non_member, liveness::alive, 3, {}}}));
   CAF_CHECK_EQUAL(at.view->version, before);
-  CAF_CHECK_EQUAL(at->news(), 0u);
+  CAF_CHECK_EQUAL(at->pending_updates(), 0u);
 }
 
 CAF_TEST(packets and queues stay within their limits) {
@@ -405,7 +405,7 @@ CAF_TEST(packets and queues stay within their limits) {
   swim_message all;
   all.kind = swim_kind::sync;
   for (std::uint64_t i = 3; i <= 500; ++i)
-    all.rumours.push_back(suspect(raft_id{i}, 1));
+    all.updates.push_back(suspect(raft_id{i}, 1));
   at->step(b, encode(all), at.now);
   for (int i = 0; i < 60; ++i) {
     at.now += at.options.tick_interval();
@@ -416,7 +416,7 @@ CAF_TEST(packets and queues stay within their limits) {
       CAF_CHECK_LESS_OR_EQUAL(x.body.size(), at.options.packet_bytes_max + (is_state ? at.options.state_bytes_max : 0));
     }
   }
-  CAF_CHECK(at->news() <= 499);
+  CAF_CHECK(at->pending_updates() <= 499);
 }
 
 CAF_TEST(a large state is sent in parts) {
@@ -427,7 +427,7 @@ CAF_TEST(a large state is sent in parts) {
   std::set<raft_id> told;
   for (int i = 0; i < 8; ++i)
     for (const auto& x : of_kind(at.hear(b, message(swim_kind::sync)), swim_kind::sync_reply))
-      for (const auto& y : x.what.rumours)
+      for (const auto& y : x.what.updates)
         told.insert(y.subject);
   CAF_CHECK_EQUAL(told.size(), 99u);
 }
@@ -436,7 +436,7 @@ CAF_TEST(invalid packets are counted and change nothing) {
   stage at{{self, b}};
   for (const auto* x : {"", "\x01", "\x02\x05", "garbage"})
     at->step(b, bytes::copy(x), at.now);
-  CAF_CHECK_EQUAL(at->counters().unreadable, 4u);
+  CAF_CHECK_EQUAL(at->counters().malformed, 4u);
   CAF_CHECK(at.look().empty());
 }
 

@@ -24,7 +24,7 @@ void settle(swim_world& world) {
   world.forget_counts();
 }
 
-/// Returns how often `viewer` has changed a belief to `state`.
+/// Returns how often `viewer` has changed a member state to `state`.
 std::size_t turns_of(const swim_world& world, std::size_t viewer, liveness state) {
   return static_cast<std::size_t>(std::ranges::count_if(
     world.turns(), [&](const turn_of_belief& x) { return x.viewer == raft_id{viewer} && x.state == state; }));
@@ -129,7 +129,7 @@ CAF_TEST(a node with one direction of its links is dead until the repair) {
       CAF_REQUIRE(world.run_until([&] { return world.all_believe(4, liveness::dead); }, long_time));
       world.run_for(seconds{60});
       CAF_CHECK_EQUAL(world.wrong(liveness::dead), 0u);
-      world.mend_all();
+      world.resolve_all();
       CAF_REQUIRE(world.run_until([&] { return world.all_know_the_truth(); }, seconds{30}));
       world.run_for(seconds{60});
       CAF_CHECK(world.all_know_the_truth());
@@ -147,7 +147,7 @@ CAF_TEST(the halves of a divided network find each other again without wrong dea
       auto apart = [&] { return world.all_believe(1, liveness::alive) || world.belief(n, 1) != liveness::dead; };
       CAF_REQUIRE(world.run_until([&] { return !apart(); }, long_time));
       world.run_for(seconds{90});
-      world.mend_all();
+      world.resolve_all();
       world.forget_counts();
       CAF_REQUIRE(world.run_until([&] { return world.all_know_the_truth(); }, seconds{30}));
       world.run_for(seconds{60});
@@ -178,12 +178,12 @@ struct tally {
   std::size_t dead = 0;
 };
 
-/// Pauses some nodes repeatedly for up to 8 s, as on overloaded machines. Counts the beliefs about the other, healthy
+/// Pauses some nodes repeatedly for up to 8 s, as on overloaded machines. Counts the state changes of the other, healthy
 /// nodes.
-tally run_with_hiccups(const lifeguard& parts, std::uint64_t seed) {
+tally run_with_hiccups(const lifeguard& extensions, std::uint64_t seed) {
   auto options = cluster_of(20, seed);
   options.loss_percent = 3;
-  options.swim.parts = parts;
+  options.swim.extensions = extensions;
   swim_world world{options};
   settle(world);
   constexpr std::size_t troubled = 5;
@@ -213,7 +213,7 @@ tally run_with_hiccups(const lifeguard& parts, std::uint64_t seed) {
 
 } // namespace
 
-CAF_TEST(slow nodes doubt themselves first) {
+CAF_TEST(slow nodes suspect their own health first) {
   const std::pair<const char*, lifeguard> variants[] = {
     {"SWIM with suspicion alone", {false, false, false, false}}, {"and own time", {false, false, false, true}},
     {"and local health", {true, false, false, false}},           {"and confirmations", {false, true, false, false}},
@@ -221,10 +221,10 @@ CAF_TEST(slow nodes doubt themselves first) {
   };
   std::puts("15 healthy nodes of 20, with repeated pauses of the others: suspected, dead (sum over viewers and seeds)");
   std::vector<tally> sums;
-  for (const auto& [name, parts] : variants) {
+  for (const auto& [name, extensions] : variants) {
     tally sum;
     for (std::uint64_t seed = 1; seed <= seeds_of(4); ++seed) {
-      auto x = run_with_hiccups(parts, seed);
+      auto x = run_with_hiccups(extensions, seed);
       sum.suspected += x.suspected;
       sum.dead += x.dead;
     }
@@ -259,8 +259,8 @@ void any_fault(swim_world& world) {
     case 0: return world.is_up(x) ? world.kill(x) : world.restart(x);
     case 1: return world.pause(x);
     case 2: return world.resume(x);
-    case 3: return x != y ? world.cut(x, y) : world.mend_all();
-    case 4: return world.mend(x, y);
+    case 3: return x != y ? world.cut(x, y) : world.resolve_all();
+    case 4: return world.resolve(x, y);
     case 5: return world.cut_off(x, world.random().below(2) == 0, world.random().below(2) == 0);
     case 6: return world.set_loss(static_cast<int>(world.random().below(40)));
     case 7: return world.slow_down(x, milliseconds{world.random().below(80)});
@@ -269,7 +269,7 @@ void any_fault(swim_world& world) {
 }
 
 void heal(swim_world& world) {
-  world.mend_all();
+  world.resolve_all();
   world.set_loss(0);
   for (std::size_t i = 1; i <= world.size(); ++i) {
     world.slow_down(i, milliseconds{0});

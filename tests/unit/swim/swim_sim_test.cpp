@@ -30,17 +30,17 @@ std::size_t any_node(swim_world& world) {
   return 1 + world.random().below(world.size());
 }
 
-struct figures {
+struct detection_stats {
   time_span first{0}; ///< Time until the first suspicion.
   time_span all{0};   ///< Time until all nodes suspect it or declare it dead.
   time_span dead{0};  ///< Time until it is dead to all nodes.
 };
 
-figures kill_one(swim_world& world) {
+detection_stats kill_one(swim_world& world) {
   auto victim = any_node(world);
   world.kill(victim);
   constexpr auto most = seconds{120};
-  figures x;
+  detection_stats x;
   auto first = world.run_until([&] { return world.is_doubted(victim); }, most);
   auto all = world.run_until(
     [&] {
@@ -60,7 +60,7 @@ figures kill_one(swim_world& world) {
   return x;
 }
 
-void keep_worst(figures& worst, const figures& x) {
+void keep_worst(detection_stats& worst, const detection_stats& x) {
   worst.first = std::max(worst.first, x.first);
   worst.all = std::max(worst.all, x.all);
   worst.dead = std::max(worst.dead, x.dead);
@@ -81,7 +81,7 @@ CAF_TEST(the packet rate per node does not depend on the size of the cluster) {
     auto most = static_cast<double>(*std::ranges::max_element(sent)) / 60;
     std::printf("%5zu %20.2f %8.2f %18.0f %16zu\n", n, mean, most,
                 static_cast<double>(world.bytes_sent()) / 60 / static_cast<double>(n), world.largest_packet());
-    // Per second two pings and two answers. Every five seconds two syncs and two answers.
+    // Per second two pings and two responses. Every five seconds two syncs and two responses.
     CAF_CHECK(mean > 4.6 && mean < 4.9);
     CAF_CHECK(most < 5.5);
     CAF_CHECK(world.turns().empty());
@@ -91,7 +91,7 @@ CAF_TEST(the packet rate per node does not depend on the size of the cluster) {
 CAF_TEST(a dead node is suspected within two intervals and a timeout and then dead to all) {
   std::puts("nodes  worst of seeds: first suspected, by all, dead to all (s)");
   for (auto n : sizes) {
-    figures worst;
+    detection_stats worst;
     for (std::uint64_t seed = 1; seed <= seeds_of(n > 100 ? 5 : n > 30 ? 10 : 40); ++seed) {
       swim_world world{cluster_of(n, seed)};
       world.run_for(seconds{8} + milliseconds{world.random().below(2000)});
@@ -103,7 +103,7 @@ CAF_TEST(a dead node is suspected within two intervals and a timeout and then de
     CAF_CHECK_LESS_OR_EQUAL(worst.first, time_span{milliseconds{2500}});
     CAF_CHECK_LESS_OR_EQUAL(worst.all, time_span{seconds{3}});
     // With quick confirmations, the time is only a little above the minimum.
-    CAF_CHECK_LESS_OR_EQUAL(worst.dead, suspicion_times_for(seconds{5}, n).least + time_span{seconds{9}});
+    CAF_CHECK_LESS_OR_EQUAL(worst.dead, suspicion_times_for(seconds{5}, n).shortest + time_span{seconds{9}});
   }
 }
 

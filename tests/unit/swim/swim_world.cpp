@@ -197,7 +197,7 @@ void swim_world::cut(std::size_t from, std::size_t to) {
   cuts_.emplace(from - 1, to - 1);
 }
 
-void swim_world::mend(std::size_t from, std::size_t to) {
+void swim_world::resolve(std::size_t from, std::size_t to) {
   cuts_.erase({from - 1, to - 1});
 }
 
@@ -210,7 +210,7 @@ void swim_world::cut_off(std::size_t node, bool sending, bool receiving) {
   }
 }
 
-void swim_world::mend_all() {
+void swim_world::resolve_all() {
   cuts_.clear();
 }
 

@@ -33,7 +33,7 @@ struct world_options {
   swim_options swim; ///< Options of all nodes, except id, incarnation and seed.
 };
 
-/// Change of a belief about another node.
+/// Change in the state of another node, as one node sees it.
 struct turn_of_belief {
   time_point when{};
   raft_id viewer;
@@ -51,7 +51,7 @@ public:
   void run_for(time_span time);
 
   /// Runs until `condition` holds, and returns the needed time. Unset after the time `most`. Checks the condition after
-  /// each change of a belief or roster.
+  /// each change of a member state or roster.
   std::optional<time_span> run_until(const std::function<bool()>& condition, time_span most);
 
   [[nodiscard]] time_point now() const noexcept {
@@ -69,9 +69,9 @@ public:
   /// Sets the time that the node needs for each event.
   void slow_down(std::size_t node, milliseconds work);
   void cut(std::size_t from, std::size_t to);
-  void mend(std::size_t from, std::size_t to);
+  void resolve(std::size_t from, std::size_t to);
   void cut_off(std::size_t node, bool sending, bool receiving);
-  void mend_all();
+  void resolve_all();
   void set_loss(int percent);
   void set_members(const std::vector<raft_id>& members);
 
@@ -89,10 +89,10 @@ public:
     return nodes_.at(node - 1).up;
   }
 
-  /// Returns the belief of `viewer` about `subject`.
+  /// Returns the state of `subject` as `viewer` sees it.
   [[nodiscard]] liveness belief(std::size_t viewer, std::size_t subject) const;
 
-  /// True if all running nodes except `subject` have this belief about it.
+  /// True if all running nodes except `subject` see it in this state.
   [[nodiscard]] bool all_believe(std::size_t subject, liveness state) const;
   [[nodiscard]] bool is_doubted(std::size_t subject) const;
   /// True if all running nodes know the state of all nodes.
@@ -120,7 +120,7 @@ public:
 
   void forget_counts();
 
-  [[nodiscard]] std::vector<heard_roster>& rosters(std::size_t node) {
+  [[nodiscard]] std::vector<gossiped_roster>& rosters(std::size_t node) {
     return nodes_.at(node - 1).rosters;
   }
 
@@ -158,7 +158,7 @@ private:
     time_point busy_until{};
     std::vector<event> inbox; ///< Events of a pause.
     liveness_view_ptr view;
-    std::vector<heard_roster> rosters;
+    std::vector<gossiped_roster> rosters;
   };
 
   void start(std::size_t index);
@@ -179,7 +179,7 @@ private:
   std::vector<event> events_; ///< Heap with the earliest event first.
   std::deque<event> ticks_;   ///< Regular ticks. They are most of the events, and arise in the order of their times.
   std::uint64_t order_ = 0;
-  std::uint64_t changes_ = 0; ///< Number of changed beliefs and rosters.
+  std::uint64_t changes_ = 0; ///< Number of changed member states and rosters.
   time_point now_{};
   std::vector<turn_of_belief> turns_;
   std::vector<std::uint64_t> packets_;

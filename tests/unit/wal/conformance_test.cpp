@@ -28,9 +28,9 @@ struct fixture_on_disk {
   explicit fixture_on_disk(const std::function<wal_factory(std::string)>& adapter, std::size_t syncs_max = 1) {
     auto path = directory / "log";
     fixture.open = adapter(path);
-    fixture.syncs_a_write_max = syncs_max;
-    fixture.remember_as_killed = [this, path] { killed = image_of_one_moment(path); };
-    fixture.bring_back = [this, path] { restore(path, killed); };
+    fixture.syncs_per_write_max = syncs_max;
+    fixture.capture_crash_image = [this, path] { killed = image_of_one_moment(path); };
+    fixture.restore_crash_image = [this, path] { restore(path, killed); };
   }
 
   temporary_directory directory{true};
@@ -97,5 +97,5 @@ CAF_TEST(the cases detect each wrong log) {
   }
   // The base of the wrong logs must pass all cases.
   for (const auto& x : wal_conformance_cases())
-    CAF_CHECK_EQUAL(x.run({right_log(), 1, {}, {}}), "");
+    CAF_CHECK_EQUAL(x.run({permission_log(), 1, {}, {}}), "");
 }

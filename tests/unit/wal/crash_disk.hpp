@@ -1,4 +1,4 @@
-/// File system for RocksDB that records syncs, and takes a picture of the directory before each operation: the files
+/// File system for RocksDB that records syncs, and takes an image of the directory before each operation: the files
 /// after the death of the process or the machine. Include it after caf/test/unit_test.hpp.
 #pragma once
 
@@ -25,7 +25,7 @@ struct directory_picture {
   std::size_t acknowledged = 0;
 };
 
-/// Fate of bytes that were not synced.
+/// What happens to unsynced bytes.
 enum class unsynced { kept, gone, torn };
 
 /// Returns the directory for the next start.
@@ -62,7 +62,7 @@ public:
     acknowledged_ = calls;
   }
 
-  /// Takes a picture, and then runs `operation`. `note` records its changes.
+  /// Takes an image, and then runs `operation`. `note` records its changes.
   template <class Operation, class Note>
   rocksdb::IOStatus run(Operation operation, Note note) {
     std::lock_guard guard{mutex_};
@@ -73,7 +73,7 @@ public:
     return done;
   }
 
-  /// Returns all pictures, including one of the present state.
+  /// Returns all images, including one of the present state.
   std::vector<directory_picture> pictures() {
     std::lock_guard guard{mutex_};
     take_picture();

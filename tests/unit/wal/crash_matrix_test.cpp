@@ -36,7 +36,7 @@ void check_recovery(const std::string& path, const image& files, std::size_t ack
   auto content = content_of(**log);
   auto found = calls_in(content, acknowledged, acknowledged + 1);
   if (!found)
-    CAF_FAIL("after " << acknowledged << " calls the log shows neither these nor one more: " << content.trouble);
+    CAF_FAIL("after " << acknowledged << " calls the log shows neither these nor one more: " << content.last_error);
   if (!goes_on)
     return;
   CAF_REQUIRE_EQUAL(make_calls(**log, *found), call_count);
@@ -145,7 +145,7 @@ CAF_TEST(a disk that fails or is full at each call) {
       auto acknowledged = make_calls(*log, i);
       CAF_REQUIRE(acknowledged < i + 3);
       if (acknowledged < call_count)
-        CAF_REQUIRE(refusal_of(script().make(acknowledged, *log)) == status::storage_failed);
+        CAF_REQUIRE(rejection_of(script().make(acknowledged, *log)) == status::storage_failed);
       log.reset();
       auto again = open(rocksdb_wal(path, small_files));
       CAF_REQUIRE(calls_in(content_of(*again), acknowledged, acknowledged + 1).has_value());
@@ -171,9 +171,9 @@ CAF_TEST(a disk that fails at each read while a log is opened and read) {
     plan->fails_from = n;
     auto log = rocksdb_log::open(path, small_files, std::make_shared<unreadable_disk>(plan));
     auto content = log ? content_of(**log) : log_content{};
-    auto trouble = log ? content.trouble : log.error().message;
-    CAF_REQUIRE(contains(trouble, path) || content == script().after(made));
-    told += trouble.empty() ? 0 : 1;
+    auto last_error = log ? content.last_error : log.error().message;
+    CAF_REQUIRE(contains(last_error, path) || content == script().after(made));
+    told += last_error.empty() ? 0 : 1;
     if (log)
       log->reset();
     auto again = open(rocksdb_wal(path, small_files));
@@ -200,7 +200,7 @@ CAF_TEST(a flipped bit in any byte of any record is reported) {
     value_of(log->set_metadata("scripted", "value"));
   }
   auto before = content_of(*open(rocksdb_wal(path, small_files)));
-  CAF_REQUIRE_EQUAL(before.trouble, "");
+  CAF_REQUIRE_EQUAL(before.last_error, "");
   std::mt19937_64 random{41};
   auto key_of = [&](tag what) { return rocksdb::Slice{wal_keys::key{what, p}}.ToString(); };
   std::vector<std::string> keys{rocksdb::Slice{wal_keys::of_entry(p, log_index{2})}.ToString(),
@@ -224,7 +224,7 @@ CAF_TEST(a flipped bit in any byte of any record is reported) {
       changed[i] = static_cast<char>(changed[i] ^ (1 << (random() % 8)));
       store(changed);
       auto log = open(rocksdb_wal(path, small_files));
-      CAF_CHECK(contains(content_of(*log).trouble, path));
+      CAF_CHECK(contains(content_of(*log).last_error, path));
       ++met()["flipped"];
     }
     store(value);

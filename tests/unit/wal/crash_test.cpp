@@ -17,7 +17,7 @@ const rocksdb_wal_options small_files{true, std::size_t{256} << 10};
 /// Directory before and after its last write, with the position of the write in the newest log file.
 class last_write {
 public:
-  /// The last write has entries of `size` bytes in two partitions, and cuts the tail of one of them.
+  /// The last write has entries of `size` bytes in two partitions, and truncates the tail of one of them.
   explicit last_write(std::uint64_t count, std::size_t size) : count_{count}, size_{size} {
     auto log = open(rocksdb_wal(directory_ / "log", small_files));
     auto x = append(1, 1, 4, 1);

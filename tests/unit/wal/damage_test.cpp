@@ -125,7 +125,7 @@ CAF_TEST(an intact entry of another partition is named) {
   check_damage(x, 5, "belongs to another key");
 }
 
-CAF_TEST(an entry that is cut short is named) {
+CAF_TEST(a truncated entry is named) {
   for (std::size_t size : {0, 5, 20}) {
     tampered_log x;
     x.tamper([size](rocksdb::DB& db) {
@@ -171,7 +171,7 @@ CAF_TEST(without its boundary a partition is not recovered and the record is nam
   CAF_CHECK_EQUAL(recover(*log, 2).last.value(), 10u);
 }
 
-CAF_TEST(without its kept state a partition is not recovered and the record is named) {
+CAF_TEST(without its state record a partition is not recovered and the record is named) {
   tampered_log x;
   {
     partition_write keeping;
@@ -184,7 +184,7 @@ CAF_TEST(without its kept state a partition is not recovered and the record is n
   auto found = log->recover(partition_id{1});
   CAF_REQUIRE(!found);
   CAF_CHECK(found.error().code == status::storage_failed);
-  CAF_CHECK(contains(found.error().message, "the kept state of partition 1"));
+  CAF_CHECK(contains(found.error().message, "the replica state of partition 1"));
   CAF_CHECK(contains(found.error().message, x.path()));
   CAF_CHECK_EQUAL(recover(*log, 2).last.value(), 10u);
 }
@@ -211,7 +211,7 @@ CAF_TEST(damaged term and vote are reported as lost and the entries are kept) {
   CAF_CHECK_EQUAL(after.damage, "");
 }
 
-CAF_TEST(without its commit index a log may have lost entries and can be cut) {
+CAF_TEST(without its commit index a log may have lost entries and can be truncated) {
   tampered_log x;
   x.tamper([](rocksdb::DB& db) { tampered_log::change_bit(db, wal_keys::key{tag::commit, partition_id{1}}); });
   auto log = open(rocksdb_wal(x.path()));
@@ -231,7 +231,7 @@ CAF_TEST(without its commit index a log may have lost entries and can be cut) {
   CAF_CHECK_EQUAL(after.damage, "");
 }
 
-CAF_TEST(a value of the node with a changed bit is an error that names it) {
+CAF_TEST(node metadata with a changed bit cause an error that names the key) {
   tampered_log x;
   x.tamper([](rocksdb::DB& db) { tampered_log::change_bit(db, wal_keys::of_metadata("node")); });
   auto found = open(rocksdb_wal(x.path()))->get_metadata("node");

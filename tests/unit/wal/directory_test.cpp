@@ -26,7 +26,7 @@ unsigned mode_of(const std::string& path) {
 }
 
 /// Returns the error for `path`, which must name it.
-std::string refusal_to_open(const std::string& path) {
+std::string rejection_to_open(const std::string& path) {
   auto opened = rocksdb_wal(path)();
   if (opened)
     CAF_FAIL("a log was opened in " << path);
@@ -92,16 +92,16 @@ CAF_TEST(an existing directory keeps its mode) {
   CAF_CHECK_EQUAL(mode_of(parent / "log"), 0750u);
 }
 
-CAF_TEST(a path that cannot be a directory is refused by name) {
+CAF_TEST(a path that cannot be a directory is rejected by name) {
   temporary_directory parent;
   std::ofstream{parent / "file"} << "content";
-  CAF_CHECK(contains(refusal_to_open(parent / "file"), "not a directory"));
-  CAF_CHECK(contains(refusal_to_open(parent / "file/log"), "Not a directory"));
-  CAF_CHECK(contains(refusal_to_open(""), "the path is empty"));
-  refusal_to_open("/proc/kommander/log"); // not even root can create this directory
+  CAF_CHECK(contains(rejection_to_open(parent / "file"), "not a directory"));
+  CAF_CHECK(contains(rejection_to_open(parent / "file/log"), "Not a directory"));
+  CAF_CHECK(contains(rejection_to_open(""), "the path is empty"));
+  rejection_to_open("/proc/kommander/log"); // not even root can create this directory
 }
 
-CAF_TEST(a directory without permission is refused by name) {
+CAF_TEST(a directory without permission is rejected by name) {
   temporary_directory parent;
   std::filesystem::create_directory(parent / "log");
   CAF_REQUIRE_EQUAL(::chmod((parent / "log").c_str(), 0500), 0);
@@ -113,9 +113,9 @@ CAF_TEST(a directory without permission is refused by name) {
       return kommander::test::skip("root cannot act as another user on this machine");
     ::setfsuid(other_user);
   }
-  auto refusal = refusal_to_open(parent / "log");
+  auto rejection = rejection_to_open(parent / "log");
   ::setfsuid(own_user);
-  CAF_CHECK(contains(refusal, "Permission denied"));
+  CAF_CHECK(contains(rejection, "Permission denied"));
   if (own_user == 0)
     CAF_CHECK(rocksdb_wal(parent / "log")().ok());
 }
@@ -126,7 +126,7 @@ CAF_TEST(an open log cannot be opened again in the same process) {
   temporary_directory parent;
   auto log = open(rocksdb_wal(parent / "log"));
   write(*log, append(1, 1, 3, 1));
-  CAF_CHECK(contains(refusal_to_open(parent / "log"), "locked"));
+  CAF_CHECK(contains(rejection_to_open(parent / "log"), "locked"));
   write(*log, append(1, 4, 4, 1)); // the first log still works
   log.reset();
   CAF_CHECK(holds(*open(rocksdb_wal(parent / "log")), 1, make_entries(1, 4, 1)));
@@ -137,17 +137,17 @@ CAF_TEST(a log cannot be opened until the process that uses it has ended) {
   write(*open(rocksdb_wal(parent / "log")), append(1, 1, 3, 1));
   {
     other_process other{parent / "log"};
-    CAF_CHECK(contains(refusal_to_open(parent / "log"), "another process"));
+    CAF_CHECK(contains(rejection_to_open(parent / "log"), "another process"));
   }
   CAF_CHECK(holds(*open(rocksdb_wal(parent / "log")), 1, make_entries(1, 3, 1)));
 }
 
 // -- foreign databases --------------------------------------------------------------------------------------------
 
-CAF_TEST(a database of another program is refused and not changed) {
+CAF_TEST(a database of another program is rejected and not changed) {
   temporary_directory parent;
   CAF_REQUIRE(open_plainly(parent / "log")->Put({}, "theirs", "value").ok());
-  CAF_CHECK(contains(refusal_to_open(parent / "log"), "not a log of this library"));
+  CAF_CHECK(contains(rejection_to_open(parent / "log"), "not a log of this library"));
   auto database = open_plainly(parent / "log");
   std::unique_ptr<rocksdb::Iterator> it{database->NewIterator({})};
   it->SeekToFirst();
@@ -157,11 +157,11 @@ CAF_TEST(a database of another program is refused and not changed) {
   CAF_CHECK(!it->Valid());
 }
 
-CAF_TEST(another format version is refused and both versions are named) {
+CAF_TEST(another format version is rejected and both versions are named) {
   temporary_directory parent;
   write(*open(rocksdb_wal(parent / "log")), append(1, 1, 3, 1));
   CAF_REQUIRE(open_plainly(parent / "log")->Put({}, wal_keys::of_metadata("kommander.format"), "2").ok());
-  auto message = refusal_to_open(parent / "log");
+  auto message = rejection_to_open(parent / "log");
   CAF_CHECK(contains(message, "format version '2'"));
   CAF_CHECK(contains(message, "reads version '1'"));
   CAF_REQUIRE(open_plainly(parent / "log")->Put({}, wal_keys::of_metadata("kommander.format"), "1").ok());
@@ -208,7 +208,7 @@ CAF_TEST(the remains of a log count as a log but other files do not ) {
   }
 }
 
-CAF_TEST(a log with a lost or emptied metadata file is refused without a change) {
+CAF_TEST(a log with a lost or emptied metadata file is rejected without a change) {
   quiet silent;
   const std::pair<const char*, const char*> cases[] = {
     {"rocksdb", "CURRENT"}, {"rocksdb", "MANIFEST"}, {"segment", "segment-log"}, {"sqlite", "shard-0.sqlite"}};

@@ -109,9 +109,9 @@ CAF_TEST(a full disk is named in the error and a new start continues when it has
   CAF_REQUIRE(!written);
   CAF_CHECK(contains(written.error().message, "No space left on device"));
   CAF_CHECK_EQUAL(read(*log, 1, 1, 1, 1).size(), 1u); // existing entries can be read
-  CAF_CHECK(refusal_of(log->compact(partition_id{1}, at(1, 1))) == status::storage_failed);
-  CAF_CHECK(refusal_of(log->drop(partition_id{2})) == status::storage_failed);
-  CAF_CHECK(refusal_of(log->set_metadata("node", "1")) == status::storage_failed);
+  CAF_CHECK(rejection_of(log->compact(partition_id{1}, at(1, 1))) == status::storage_failed);
+  CAF_CHECK(rejection_of(log->drop(partition_id{2})) == status::storage_failed);
+  CAF_CHECK(rejection_of(log->set_metadata("node", "1")) == status::storage_failed);
   log.reset();
   check_acknowledged(path, 1);
   auto again = open(rocksdb_wal(path, small_files));

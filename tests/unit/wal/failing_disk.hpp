@@ -20,7 +20,7 @@ struct fault_plan {
     return operations++ >= fails_from;
   }
 
-  [[nodiscard]] rocksdb::IOStatus trouble() const {
+  [[nodiscard]] rocksdb::IOStatus last_error() const {
     if (kind == disk_fault::full)
       return rocksdb::IOStatus::NoSpace("No space left on device");
     return rocksdb::IOStatus::IOError("Input/output error");
@@ -42,7 +42,7 @@ public:
     // A full disk stores the part that fits.
     if (plan_->kind == disk_fault::full)
       FSWritableFileOwnerWrapper::Append({data.data(), data.size() / 2}, options, debug).PermitUncheckedError();
-    return plan_->trouble();
+    return plan_->last_error();
   }
 
   rocksdb::IOStatus Append(const rocksdb::Slice& data, const rocksdb::IOOptions& options,
@@ -51,11 +51,11 @@ public:
   }
 
   rocksdb::IOStatus Sync(const rocksdb::IOOptions& options, rocksdb::IODebugContext* debug) override {
-    return plan_->fails_now() ? plan_->trouble() : FSWritableFileOwnerWrapper::Sync(options, debug);
+    return plan_->fails_now() ? plan_->last_error() : FSWritableFileOwnerWrapper::Sync(options, debug);
   }
 
   rocksdb::IOStatus Fsync(const rocksdb::IOOptions& options, rocksdb::IODebugContext* debug) override {
-    return plan_->fails_now() ? plan_->trouble() : FSWritableFileOwnerWrapper::Fsync(options, debug);
+    return plan_->fails_now() ? plan_->last_error() : FSWritableFileOwnerWrapper::Fsync(options, debug);
   }
 
 private:
@@ -78,7 +78,7 @@ public:
                                     std::unique_ptr<rocksdb::FSWritableFile>* file,
                                     rocksdb::IODebugContext* debug) override {
     if (plan_->fails_now())
-      return plan_->trouble();
+      return plan_->last_error();
     auto made = target()->NewWritableFile(name, options, file, debug);
     if (made.ok())
       *file = std::make_unique<failing_file>(std::move(*file), plan_);

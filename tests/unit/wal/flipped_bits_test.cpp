@@ -1,4 +1,4 @@
-// Flipped bits in the files of a closed database. The log must refuse it, report the damage, or have all acknowledged
+// Flipped bits in the files of a closed database. The log must reject it, report the damage, or have all acknowledged
 // entries. No entry may be lost silently.
 #define CAF_SUITE wal_damage
 #include <caf/test/unit_test.hpp>
@@ -93,13 +93,13 @@ crashed_log make_crashed_log(const std::string& path) {
   return result;
 }
 
-enum class outcome { refused, reported, intact, last_write_cut, lost };
+enum class outcome { rejected, reported, intact, last_write_cut, lost };
 
 outcome open_and_compare(const std::string& path, const crashed_log& expected) {
   auto log = rocksdb_wal(path, small_files)();
   if (!log) {
     CAF_REQUIRE(contains(log.error().message, path));
-    return outcome::refused;
+    return outcome::rejected;
   }
   auto found = views_of(**log);
   if (found == expected.content)
@@ -154,9 +154,9 @@ CAF_TEST(no flipped bit in any file loses acknowledged entries silently) {
       if (result == outcome::lost || (result == outcome::last_write_cut && !is_tail))
         CAF_ERROR("a bit flipped at offset " << offset << " of " << name << " loses entries in silence");
     }
-  CAF_MESSAGE("refused " << outcomes[outcome::refused] << ", reported " << outcomes[outcome::reported] << ", intact "
-                         << outcomes[outcome::intact] << ", last write cut " << outcomes[outcome::last_write_cut]);
-  CAF_CHECK(outcomes[outcome::refused] > 100);
+  CAF_MESSAGE("rejected " << outcomes[outcome::rejected] << ", reported " << outcomes[outcome::reported] << ", intact "
+                          << outcomes[outcome::intact] << ", last write cut " << outcomes[outcome::last_write_cut]);
+  CAF_CHECK(outcomes[outcome::rejected] > 100);
   CAF_CHECK(outcomes[outcome::reported] > 100);
 }
 
@@ -175,7 +175,7 @@ CAF_TEST(no type of a record makes the opening hang) {
   };
   for (auto type : {5, 6, 7, 8, 9, 10, 11, 12, 130, 131, 255}) {
     CAF_MESSAGE("type " << type);
-    CAF_CHECK(with_type(manifest, second_record, type) == outcome::refused);
+    CAF_CHECK(with_type(manifest, second_record, type) == outcome::rejected);
     CAF_CHECK(with_type(newest_log_file(crashed.files), crashed.last_write_begins, type) == outcome::last_write_cut);
   }
 }
@@ -189,11 +189,11 @@ CAF_TEST(a lost sector in the middle of a log file is damage) {
     auto damaged = crashed.files;
     damaged[newest].replace(begin, 512, 512, '\0');
     restore(directory / "copy", damaged);
-    CAF_REQUIRE(open_and_compare(directory / "copy", crashed) == outcome::refused);
+    CAF_REQUIRE(open_and_compare(directory / "copy", crashed) == outcome::rejected);
   }
 }
 
-CAF_TEST(a missing table file is refused) {
+CAF_TEST(a missing table file is rejected) {
   quiet logs;
   temporary_directory directory{true};
   auto crashed = make_crashed_log(directory / "log");
@@ -203,6 +203,6 @@ CAF_TEST(a missing table file is refused) {
     auto damaged = crashed.files;
     damaged.erase(name);
     restore(directory / "copy", damaged);
-    CAF_CHECK(open_and_compare(directory / "copy", crashed) == outcome::refused);
+    CAF_CHECK(open_and_compare(directory / "copy", crashed) == outcome::rejected);
   }
 }

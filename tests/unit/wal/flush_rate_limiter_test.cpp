@@ -20,13 +20,13 @@ namespace {
 
 using clock = std::chrono::steady_clock;
 
-constexpr auto piece = pace_account::piece_bytes;
-constexpr auto factor = pace_account::bytes_per_logged_byte;
+constexpr auto piece = flush_budget::burst_bytes;
+constexpr auto factor = flush_budget::bytes_per_logged_byte;
 
 /// Account without a saved budget, at a fixed time.
 struct fixture {
   clock::time_point now{1h};
-  pace_account account{now};
+  flush_budget account{now};
 
   fixture() {
     CAF_REQUIRE_EQUAL(pieces_now(), 1);
@@ -124,8 +124,8 @@ CAF_TEST(without a load table files have the minimum rate) {
   std::int64_t written = 0;
   for (auto begin = now; now < begin + 10s; now += 1ms)
     written += pieces_now() * piece;
-  CAF_CHECK_LESS_OR_EQUAL(written, 10 * pace_account::bytes_per_second_min);
-  CAF_CHECK_GREATER_OR_EQUAL(written, 9 * pace_account::bytes_per_second_min);
+  CAF_CHECK_LESS_OR_EQUAL(written, 10 * flush_budget::bytes_per_second_min);
+  CAF_CHECK_GREATER_OR_EQUAL(written, 9 * flush_budget::bytes_per_second_min);
 }
 
 CAF_TEST(a wait is as long as announced) {
@@ -140,21 +140,21 @@ CAF_TEST(a wait is as long as announced) {
 CAF_TEST(writes to the log raise the rate of table files) {
   constexpr auto small = piece / factor / 2;
   for (int i = 0; i < 100; ++i) { // at a fixed time, so the budget does not grow with time
-    CAF_CHECK(!account.logged(small));
+    CAF_CHECK(!account.on_log_write(small));
     CAF_CHECK(!take_piece());
-    CAF_CHECK(account.logged(small));
+    CAF_CHECK(account.on_log_write(small));
     CAF_CHECK_EQUAL(pieces_now(), 1);
   }
 }
 
 CAF_TEST(a large write adds its whole budget and small ones add up to a limit) {
-  account.logged(100 * piece);
+  account.on_log_write(100 * piece);
   CAF_CHECK_EQUAL(pieces_now(), 100 * factor);
   for (int i = 0; i < 1000; ++i)
-    account.logged(1000);
-  CAF_CHECK_EQUAL(pieces_now(), pace_account::saved_bytes_max / piece);
-  account.logged(100 * piece);
-  account.logged(1); // does not reduce the budget
+    account.on_log_write(1000);
+  CAF_CHECK_EQUAL(pieces_now(), flush_budget::credit_bytes_max / piece);
+  account.on_log_write(100 * piece);
+  account.on_log_write(1); // does not reduce the budget
   CAF_CHECK_EQUAL(pieces_now(), 100 * factor);
 }
 

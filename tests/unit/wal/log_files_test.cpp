@@ -1,4 +1,4 @@
-// Check of RocksDB's log files without a database. It must distinguish losses from incomplete last writes, also over
+// Check of RocksDB's log files without a database. It must distinguish losses from torn last writes, also over
 // several files.
 #define CAF_SUITE wal_damage
 #include <caf/test/unit_test.hpp>
@@ -54,7 +54,7 @@ CAF_TEST(log files that continue the previous one are valid) {
   auto at = records_of(file);
   for (auto cut : at) {
     CAF_CHECK_EQUAL(complaint_about({{"000004.log", file.substr(0, cut)}, {"000006.log", file.substr(cut)}}), "");
-    // The files are read in the order of their numbers, also if some names have more digits.
+    // The files are read in the order of their numbers, even if some names have more digits.
     CAF_CHECK_EQUAL(complaint_about({{"999999.log", file.substr(0, cut)}, {"1000000.log", file.substr(cut)}}), "");
     // Zeros of a file that was not closed.
     CAF_CHECK_EQUAL(complaint_about({{"000004.log", file.substr(0, cut) + std::string(100000, '\0')},
@@ -63,14 +63,14 @@ CAF_TEST(log files that continue the previous one are valid) {
   }
 }
 
-CAF_TEST(a torn record that was repeated in the next file is no loss) {
+CAF_TEST(a torn record that was rewritten in the next file is not a loss) {
   auto file = sample_file();
   auto at = records_of(file);
   CAF_CHECK_EQUAL(complaint_about({{"000004.log", file.substr(0, at[3] + 20)}, {"000006.log", file.substr(at[3])}}),
                   "");
 }
 
-CAF_TEST(a record that is missing between two files is a loss and its place is named) {
+CAF_TEST(a record that is missing between two files is a loss and its location is named) {
   auto file = sample_file();
   auto at = records_of(file);
   for (std::size_t i = 1; i + 1 < at.size(); ++i) {

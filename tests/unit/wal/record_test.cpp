@@ -183,7 +183,7 @@ CAF_TEST(every changed bit of every kind of record is found) {
     }
 }
 
-CAF_TEST(every record that is cut or grown is found) {
+CAF_TEST(every truncated or extended record is detected) {
   for (const auto& x : samples()) {
     for (std::size_t size = 0; size < x.record.size(); ++size) {
       auto v = x.decode(bytes{x.record.substr(0, size)});
@@ -322,7 +322,7 @@ CAF_TEST(records are appended to the output) {
   CAF_CHECK_EQUAL(out.substr(6), alone);
 }
 
-CAF_TEST(every verdict has a text) {
+CAF_TEST(every verdict has a description) {
   for (auto v : {record::verdict::good, record::verdict::too_short, record::verdict::bad_checksum,
                  record::verdict::unknown_version, record::verdict::misplaced, record::verdict::malformed})
     CAF_CHECK(to_string(v).substr(0, 2) == "it");

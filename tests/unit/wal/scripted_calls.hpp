@@ -18,14 +18,14 @@ struct log_content {
   std::vector<recovered_partition> found;
   std::vector<std::vector<entry>> entries;
   std::string metadata;
-  std::string trouble; ///< Error that prevented a complete result. Empty: none.
+  std::string last_error; ///< Error that prevented a complete result. Empty: none.
 
   friend bool operator==(const log_content& x, const log_content& y) {
     auto same = [](const recovered_partition& a, const recovered_partition& b) {
       return a.state == b.state && a.boundary == b.boundary && a.last == b.last && a.terms == b.terms
              && a.commit == b.commit && a.configs == b.configs && a.kept == b.kept;
     };
-    return x.trouble.empty() && y.trouble.empty() && x.metadata == y.metadata && x.entries == y.entries
+    return x.last_error.empty() && y.last_error.empty() && x.metadata == y.metadata && x.entries == y.entries
            && std::equal(x.found.begin(), x.found.end(), y.found.begin(), y.found.end(), same);
   }
 };
@@ -35,7 +35,7 @@ inline log_content content_of(wal& log) {
   for (std::uint64_t p = 1; p <= scripted_partitions; ++p) {
     auto found = log.recover(partition_id{p});
     if (!found || !found->damage.empty()) {
-      result.trouble = found ? found->damage : found.error().message;
+      result.last_error = found ? found->damage : found.error().message;
       return result;
     }
     auto first = found->boundary.index + 1;
@@ -43,7 +43,7 @@ inline log_content content_of(wal& log) {
     if (found->last >= first) {
       auto all = log.read(partition_id{p}, first, found->last, SIZE_MAX);
       if (!all) {
-        result.trouble = all.error().message;
+        result.last_error = all.error().message;
         return result;
       }
       entries = *all;
@@ -54,7 +54,7 @@ inline log_content content_of(wal& log) {
   if (metadata)
     result.metadata = *metadata;
   else
-    result.trouble = metadata.error().message;
+    result.last_error = metadata.error().message;
   return result;
 }
 

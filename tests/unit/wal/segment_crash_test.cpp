@@ -1,5 +1,5 @@
 // Crash matrix of the segment log: a scripted sequence of calls, interrupted before each operation of the file system, on
-// disks that fail or are full at each operation, and with flipped bits. The files are small, so that each is used again
+// disks that fail or are full at each operation, and with flipped bits. The files are small, so that each is recycled
 // several times, and old records always lie behind the new ones. The second half of each file gets direct writes.
 #define CAF_SUITE wal_segment
 #include <caf/test/unit_test.hpp>
@@ -26,7 +26,7 @@ void check_recovery(const std::string& path, const image& files, std::size_t ack
   auto content = content_of(**log);
   auto found = calls_in(content, acknowledged, acknowledged + 1);
   if (!found)
-    CAF_FAIL("after " << acknowledged << " calls the log shows neither these nor one more: " << content.trouble);
+    CAF_FAIL("after " << acknowledged << " calls the log shows neither these nor one more: " << content.last_error);
   if (!goes_on)
     return;
   CAF_REQUIRE_EQUAL(make_calls(**log, *found), call_count);
@@ -88,7 +88,7 @@ CAF_TEST(the log recovers from a crash before each operation of the file system)
     auto header = segment_format::decode_header(x.second);
     return header ? header->generation : 0;
   });
-  CAF_CHECK(segment_format::decode_header(newest->second)->generation > segments_in(files)); // files are used again
+  CAF_CHECK(segment_format::decode_header(newest->second)->generation > segments_in(files)); // files are recycled
 }
 
 CAF_TEST(the log recovers from a crash while it is opened) {
@@ -139,7 +139,7 @@ CAF_TEST(a disk that fails at any operation is reported and no write follows) {
       ++failed;
       disk->before = [](operation) { return 0; }; // a repaired disk does not make the log usable
       auto again = script().make(acknowledged, **log);
-      CAF_REQUIRE(refusal_of(again) == status::storage_failed);
+      CAF_REQUIRE(rejection_of(again) == status::storage_failed);
       CAF_REQUIRE(contains(again.error().message, path));
     } else {
       CAF_REQUIRE(contains(log.error().message, path));
@@ -150,13 +150,13 @@ CAF_TEST(a disk that fails at any operation is reported and no write follows) {
   CAF_CHECK(failed > 100);
 }
 
-CAF_TEST(a full disk refuses calls without damage and accepts them when it has room) {
+CAF_TEST(a full disk rejects calls without damage and accepts them when it has space) {
   quiet logs;
   temporary_directory directory{true};
   auto path = directory / "log";
   auto disk = std::make_shared<watched_segments>();
   auto log = value_of(segment_log::open(path, small_files, disk));
-  std::size_t refused = 0;
+  std::size_t rejected = 0;
   std::size_t allocations = 0;
   for (std::size_t i = 0; i < call_count; ++i) {
     auto is_full = i % 2 == 0;
@@ -166,15 +166,15 @@ CAF_TEST(a full disk refuses calls without damage and accepts them when it has r
     };
     auto made = script().make(i, *log);
     if (!made) {
-      ++refused;
+      ++rejected;
       CAF_CHECK(contains(made.error().message, "No space left on device"));
       CAF_REQUIRE(content_of(*log) == script().after(i));
       is_full = false;
       value_of(script().make(i, *log));
     }
   }
-  CAF_MESSAGE(refused << " calls refused, " << allocations << " new files");
-  CAF_CHECK(refused > 0);
+  CAF_MESSAGE(rejected << " calls rejected, " << allocations << " new files");
+  CAF_CHECK(rejected > 0);
   log.reset();
   CAF_CHECK(content_of(*open(segment_wal(path, small_files))) == script().after(call_count));
 }
@@ -195,9 +195,9 @@ CAF_TEST(a disk that fails at any read is reported and nothing is lost) {
     disk->before = [&](operation next) { return next == operation::read && reads++ >= n ? EIO : 0; };
     auto log = segment_log::open(path, small_files, disk);
     auto content = log ? content_of(**log) : log_content{};
-    auto trouble = log ? content.trouble : log.error().message;
-    CAF_REQUIRE(contains(trouble, path) || content == script().after(made));
-    told += trouble.empty() ? 0 : 1;
+    auto last_error = log ? content.last_error : log.error().message;
+    CAF_REQUIRE(contains(last_error, path) || content == script().after(made));
+    told += last_error.empty() ? 0 : 1;
     is_done = reads <= n;
     if (log)
       log->reset();
@@ -233,7 +233,7 @@ CAF_TEST(a last write that ends at any byte is complete or missing) {
   CAF_CHECK(holds(*open(segment_wal(path, small_files)), 1, make_entries(1, 4, 1, 300)));
 }
 
-CAF_TEST(an incomplete write never shows an old record of the same place) {
+CAF_TEST(a torn write never shows an old record of the same location) {
   quiet logs;
   temporary_directory directory{true};
   auto path = directory / "log";
@@ -269,7 +269,7 @@ CAF_TEST(an incomplete write never shows an old record of the same place) {
   CAF_CHECK(rounds > 190);
 }
 
-CAF_TEST(a flipped bit below the last write is never taken for an incomplete write) {
+CAF_TEST(a flipped bit below the last write is never taken for a torn write) {
   quiet logs;
   temporary_directory directory{true};
   auto path = directory / "log";
@@ -281,7 +281,7 @@ CAF_TEST(a flipped bit below the last write is never taken for an incomplete wri
   value_of(log->write(group(5)));
   auto files = image_of(path);
   log.reset();
-  std::size_t refused = 0;
+  std::size_t rejected = 0;
   for (std::size_t at = 0; at < settled; ++at) {
     auto changed = files;
     changed[file][at] = static_cast<char>(changed[file][at] ^ (1 << (at % 8)));
@@ -289,7 +289,7 @@ CAF_TEST(a flipped bit below the last write is never taken for an incomplete wri
     auto opened = segment_wal(path, small_files)();
     if (!opened) {
       CAF_REQUIRE(contains(opened.error().message, file));
-      ++refused;
+      ++rejected;
       continue;
     }
     for (std::uint64_t p : {1, 2}) {
@@ -297,8 +297,8 @@ CAF_TEST(a flipped bit below the last write is never taken for an incomplete wri
       CAF_REQUIRE(!found.damage.empty() || holds(**opened, p, make_entries(1, 5, 1, 300)));
     }
   }
-  CAF_MESSAGE(refused << " of " << settled << " logs refused");
-  CAF_CHECK(refused >= 4 * segment_format::head_bytes);
+  CAF_MESSAGE(rejected << " of " << settled << " logs rejected");
+  CAF_CHECK(rejected >= 4 * segment_format::head_bytes);
 }
 
 CAF_TEST(a flipped bit is reported or changes nothing) {
@@ -309,11 +309,11 @@ CAF_TEST(a flipped bit is reported or changes nothing) {
   {
     auto log = open(segment_wal(path, small_files));
     CAF_REQUIRE_EQUAL(make_calls(*log, 0, made), made);
-    value_of(log->set_metadata("last", "write")); // damage there looks like an incomplete write
+    value_of(log->set_metadata("last", "write")); // damage there looks like a torn write
   }
   auto files = image_of(path);
   std::mt19937_64 random{7};
-  std::size_t refused = 0;
+  std::size_t rejected = 0;
   std::size_t reported = 0;
   std::size_t flips = 0;
   for (const auto& [name, content] : files) {
@@ -325,17 +325,17 @@ CAF_TEST(a flipped bit is reported or changes nothing) {
       restore(path, changed);
       auto log = segment_wal(path, small_files)();
       if (!log) {
-        ++refused;
+        ++rejected;
         CAF_REQUIRE(contains(log.error().message, path));
         continue;
       }
       auto found = content_of(**log);
-      reported += found.trouble.empty() ? 0 : 1;
-      if (found.trouble.empty() ? !(found == script().after(made)) : !contains(found.trouble, path))
+      reported += found.last_error.empty() ? 0 : 1;
+      if (found.last_error.empty() ? !(found == script().after(made)) : !contains(found.last_error, path))
         CAF_FAIL("byte " << at << " of " << name << " was changed, and the log shows other content without a word");
     }
   }
-  CAF_MESSAGE(flips << " flips: " << refused << " logs refused, " << reported << " records reported");
-  CAF_CHECK(refused > 20);
+  CAF_MESSAGE(flips << " flips: " << rejected << " logs rejected, " << reported << " records reported");
+  CAF_CHECK(rejected > 20);
   CAF_CHECK(reported > 20);
 }

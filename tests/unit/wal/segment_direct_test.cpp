@@ -130,18 +130,18 @@ CAF_TEST(a reader beside direct writes finds each written entry) {
   auto log = open(segment_wal(directory / "log", always_direct));
   write(*log, append(1, 1, 1, 1, 700));
   std::atomic<std::uint64_t> last{1};
-  auto is_right = true;
+  auto is_permission = true;
   std::jthread reader{[&](const std::stop_token& stop) {
-    while (is_right && !stop.stop_requested()) {
+    while (is_permission && !stop.stop_requested()) {
       log_index index{last.load()};
       auto found = log->read(partition_id{1}, index, index, 0);
-      is_right = found && found->front() == make_entry(index.value(), 1, 700);
+      is_permission = found && found->front() == make_entry(index.value(), 1, 700);
     }
   }};
   for (; last < 1000; ++last)
     write(*log, append(1, last + 1, last + 1, 1, 700));
   reader = {};
-  CAF_CHECK(is_right);
+  CAF_CHECK(is_permission);
   CAF_CHECK(holds(*log, 1, make_entries(1, 1000, 1, 700)));
 }
 
@@ -158,7 +158,7 @@ CAF_TEST(reads of scattered records fetch each part of the file once) {
   CAF_CHECK((disk->fetched == std::vector<std::uint64_t>{0, mebibyte / 4}));
 }
 
-CAF_TEST(cleaning reads only the parts of a segment with valid records) {
+CAF_TEST(cleaning reads only the parts of a segment with live records) {
   quiet logs;
   temporary_directory directory{true};
   auto disk = std::make_shared<watched_segments>();

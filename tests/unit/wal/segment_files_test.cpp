@@ -18,7 +18,7 @@ namespace {
 constexpr std::size_t segment_bytes = std::size_t{64} << 10;
 const segment_wal_options small_segments{true, segment_bytes};
 
-std::string refusal_to_open(const std::string& path, segment_wal_options options = small_segments) {
+std::string rejection_to_open(const std::string& path, segment_wal_options options = small_segments) {
   auto opened = segment_wal(path, options)();
   if (opened)
     CAF_FAIL("a log was opened in " << path);
@@ -59,7 +59,7 @@ CAF_TEST(a partition without writes does not keep old segments) {
     most = std::max(most, bytes_in(path));
   }
   CAF_MESSAGE("at most " << most << " bytes on disk");
-  // Twice the valid records, four segments with invalid ones, four spare files, and two that are changing.
+  // Twice the live records, four segments with dead ones, four spare files, and two that are changing.
   CAF_CHECK(most <= 2 * 91'000 + 10 * segment_bytes + 4096);
   for (int i = 0; i < 2; ++i) {
     CAF_CHECK(holds(*log, 1, quiet_entries));
@@ -72,7 +72,7 @@ CAF_TEST(a partition without writes does not keep old segments) {
   }
 }
 
-CAF_TEST(writes behind a hole in the newest file are no incomplete last write) {
+CAF_TEST(writes behind a hole in the newest file are no torn last write) {
   temporary_directory directory{true};
   auto path = directory / "log";
   constexpr off_t mebibyte = 1 << 20;
@@ -87,7 +87,7 @@ CAF_TEST(writes behind a hole in the newest file are no incomplete last write) {
     CAF_REQUIRE_EQUAL(fallocate(descriptor, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, mebibyte, 2 * mebibyte), 0);
     ::close(descriptor);
   }
-  CAF_CHECK(contains(refusal_to_open(path, large), "a later one is intact"));
+  CAF_CHECK(contains(rejection_to_open(path, large), "a later one is intact"));
 }
 
 CAF_TEST(a damaged record is still reported after it was copied) {
@@ -135,7 +135,7 @@ CAF_TEST(the last write remains even if it has copied a damaged record) {
   CAF_CHECK_EQUAL(recover(*log, 1).damaged_at.value(), 2u);
 }
 
-CAF_TEST(reads see complete entries while files are used again) {
+CAF_TEST(reads see complete entries while files are recycled) {
   temporary_directory directory{true};
   auto log = open(segment_wal(directory / "log", small_segments));
   write(*log, append(2, 1, 1, 1, 2000));
@@ -193,11 +193,11 @@ CAF_TEST(directory and files are for their owner only) {
   }
 }
 
-CAF_TEST(a second log on the same directory is refused in this process and in another) {
+CAF_TEST(a second log on the same directory is rejected in this process and in another) {
   temporary_directory directory;
   auto path = directory / "log";
   auto log = open(segment_wal(path));
-  CAF_CHECK(contains(refusal_to_open(path), "locked"));
+  CAF_CHECK(contains(rejection_to_open(path), "locked"));
   log.reset();
   log = open(segment_wal(path));
   auto child = ::fork();
@@ -223,7 +223,7 @@ CAF_TEST(logs of other kinds are not changed) {
     CAF_CHECK(holds(*open(wal_by_name(name, directory / name)), 1, make_entries(1, 3, 1)));
   }
   auto unknown = wal_by_name("tape", directory / "tape")();
-  CAF_CHECK(refusal_of(unknown) == status::invalid_argument);
+  CAF_CHECK(rejection_of(unknown) == status::invalid_argument);
   CAF_CHECK(contains(unknown.error().message, "'tape'"));
 }
 
@@ -274,38 +274,38 @@ CAF_TEST(a missing or foreign file is reported) {
   auto files = image_of(path);
   CAF_REQUIRE_EQUAL(files.size(), 7u); // four segments, two marks and the lock
   for (const auto& [name, content] : files) {
-    if (name == "LOCK" || name == "end-mark" || name == "segment-4.log") // `wal_lost_end` has the last two
+    if (name == "LOCK" || name == "end-mark" || name == "segment-4.log") // `wal_lost_tail` has the last two
       continue;
     auto changed = files;
     changed.erase(name);
     restore(path, changed);
-    CAF_CHECK(contains(refusal_to_open(path), "missing"));
+    CAF_CHECK(contains(rejection_to_open(path), "missing"));
   }
   { open(segment_wal(directory / "other", small_segments)); }
   auto changed = files;
   changed["segment-9.log"] = image_of(directory / "other")["segment-1.log"];
   restore(path, changed);
-  CAF_CHECK(contains(refusal_to_open(path), "belongs to another log"));
+  CAF_CHECK(contains(rejection_to_open(path), "belongs to another log"));
   changed = files;
   changed["segment-9.log"] = files["segment-2.log"];
   restore(path, changed);
-  CAF_CHECK(contains(refusal_to_open(path), "is a copy of another one"));
+  CAF_CHECK(contains(rejection_to_open(path), "is a copy of another one"));
   changed = files;
   auto& mark = changed["segment-log"];
   mark.replace(mark.find("format 1"), 8, "format 2");
   restore(path, changed);
-  auto why = refusal_to_open(path);
+  auto why = rejection_to_open(path);
   CAF_CHECK(contains(why, "format version '2'"));
   CAF_CHECK(contains(why, "reads version '1'"));
   restore(path, files);
   CAF_CHECK(holds(*open(segment_wal(path, small_segments)), 1, make_entries(1, 100, 1, 2000)));
 }
 
-CAF_TEST(a segment size beyond the limits is refused) {
+CAF_TEST(a segment size beyond the limits is rejected) {
   temporary_directory directory;
   for (auto size : {std::size_t{1000}, std::size_t{2} << 30}) {
     auto opened = segment_wal(directory / "log", {true, size})();
-    CAF_CHECK(refusal_of(opened) == status::invalid_argument);
+    CAF_CHECK(rejection_of(opened) == status::invalid_argument);
     CAF_CHECK(contains(opened.error().message, std::to_string(size)));
   }
 }

@@ -45,7 +45,7 @@ image torn(const picture& x, std::mt19937_64& random) {
   return result;
 }
 
-/// Makes calls, and takes a picture before every third operation.
+/// Makes calls, and takes an image before every third operation.
 std::vector<picture> watch_calls(const std::string& path) {
   std::vector<picture> pictures;
   std::size_t acknowledged = 0;
@@ -74,7 +74,7 @@ void check_recovery(const std::string& path, const image& files, std::size_t ack
   auto content = content_of(**log);
   auto found = calls_in(content, acknowledged, acknowledged + 1);
   if (!found)
-    CAF_FAIL("after " << acknowledged << " calls the log shows neither these nor one more: " << content.trouble);
+    CAF_FAIL("after " << acknowledged << " calls the log shows neither these nor one more: " << content.last_error);
   if (!goes_on)
     return;
   CAF_REQUIRE_EQUAL(make_calls(**log, *found), call_count);
@@ -124,7 +124,7 @@ CAF_TEST(a disk that fails or is full is reported and no write follows) {
           ++failed;
           for (int i = 0; i < 2; ++i) {
             auto again = script().make(acknowledged, **log);
-            CAF_REQUIRE(refusal_of(again) == status::storage_failed);
+            CAF_REQUIRE(rejection_of(again) == status::storage_failed);
             CAF_REQUIRE(contains(again.error().message, path));
           }
         }
@@ -205,7 +205,7 @@ CAF_TEST(a last write that ends at any byte is complete or missing) {
     }
 }
 
-CAF_TEST(a flipped bit in the write - ahead file below its last write is refused) {
+CAF_TEST(a flipped bit in the write - ahead file below its last write is rejected) {
   quiet logs;
   temporary_directory directory{true};
   auto path = directory / "log";
@@ -256,13 +256,13 @@ CAF_TEST(a flipped bit in a database file is reported or changes nothing) {
     restore(path, changed);
     auto log = sqlite_wal(path)();
     auto content = log ? content_of(**log) : log_content{};
-    auto trouble = log ? content.trouble : log.error().message;
-    if (trouble.empty()) {
+    auto last_error = log ? content.last_error : log.error().message;
+    if (last_error.empty()) {
       if (!(content == expected))
         CAF_FAIL("byte " << at << " was changed, and the log shows other content without a word");
     } else {
       ++told;
-      CAF_REQUIRE(contains(trouble, path));
+      CAF_REQUIRE(contains(last_error, path));
     }
   }
   CAF_MESSAGE(told << " of " << flips << " flips were told, the others lie in pages that hold nothing");
@@ -284,7 +284,7 @@ CAF_TEST(a flipped bit in a record with a valid page is reported) {
     value_of(log->set_metadata("scripted", "value"));
   }
   auto before = content_of(*open(sqlite_wal(path)));
-  CAF_REQUIRE_EQUAL(before.trouble, "");
+  CAF_REQUIRE_EQUAL(before.last_error, "");
   using wal_record::tag;
   std::vector<std::string> keys{wal_keys::of_metadata("scripted"),
                                 std::string{wal_keys::of_entry(p, log_index{2}).view()}};
@@ -308,7 +308,7 @@ CAF_TEST(a flipped bit in a record with a valid page is reported) {
     auto size = store(SIZE_MAX);
     for (std::size_t i = 0; i < size; ++i) {
       store(i);
-      CAF_CHECK(contains(content_of(*open(sqlite_wal(path))).trouble, path));
+      CAF_CHECK(contains(content_of(*open(sqlite_wal(path))).last_error, path));
     }
     store(SIZE_MAX);
   }

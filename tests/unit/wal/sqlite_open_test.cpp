@@ -14,7 +14,7 @@ using namespace wal_test;
 
 namespace {
 
-std::string refusal_to_open(const std::string& path, sqlite_wal_options options = {}) {
+std::string rejection_to_open(const std::string& path, sqlite_wal_options options = {}) {
   auto opened = sqlite_wal(path, options)();
   if (opened)
     CAF_FAIL("a log was opened in " << path);
@@ -46,11 +46,11 @@ CAF_TEST(directory and files are for their owner only) {
     CAF_CHECK_EQUAL(mode_of(directory / "a/b/" + file), 0600u);
 }
 
-CAF_TEST(a second log on the same directory is refused in this process and in another) {
+CAF_TEST(a second log on the same directory is rejected in this process and in another) {
   temporary_directory directory;
   auto path = directory / "log";
   auto log = open(sqlite_wal(path));
-  CAF_CHECK(contains(refusal_to_open(path), "locked"));
+  CAF_CHECK(contains(rejection_to_open(path), "locked"));
   log.reset();
   log = open(sqlite_wal(path));
   auto child = ::fork();
@@ -66,7 +66,7 @@ CAF_TEST(a second log on the same directory is refused in this process and in an
 CAF_TEST(logs of other kinds are not changed) {
   temporary_directory directory;
   { write(*open(rocksdb_wal(directory / "rocks")), append(1, 1, 3, 1)); }
-  CAF_CHECK(contains(refusal_to_open(directory / "rocks"), "rocksdb_wal"));
+  CAF_CHECK(contains(rejection_to_open(directory / "rocks"), "rocksdb_wal"));
   CAF_CHECK(holds(*open(rocksdb_wal(directory / "rocks")), 1, make_entries(1, 3, 1)));
   { write(*open(sqlite_wal(directory / "sqlite")), append(1, 1, 3, 1)); }
   auto opened = rocksdb_wal(directory / "sqlite")();
@@ -75,15 +75,15 @@ CAF_TEST(logs of other kinds are not changed) {
   CAF_CHECK(holds(*open(sqlite_wal(directory / "sqlite")), 1, make_entries(1, 3, 1)));
 }
 
-CAF_TEST(a database of another program is refused and not changed) {
+CAF_TEST(a database of another program is rejected and not changed) {
   temporary_directory directory;
   std::filesystem::create_directory(directory / "log");
   run(directory / "log/shard-0.sqlite", "CREATE TABLE customers(name TEXT)");
-  CAF_CHECK(contains(refusal_to_open(directory / "log"), "not a log of this library"));
+  CAF_CHECK(contains(rejection_to_open(directory / "log"), "not a log of this library"));
   run(directory / "log/shard-0.sqlite", "INSERT INTO customers VALUES('still there')");
 }
 
-CAF_TEST(another format version is refused) {
+CAF_TEST(another format version is rejected) {
   temporary_directory directory;
   auto path = directory / "log";
   { open(sqlite_wal(path)); }
@@ -94,7 +94,7 @@ CAF_TEST(another format version is refused) {
     database->put(wal_keys::of_metadata(wal_keys::format_name), "2");
     value_of(database->commit());
   }
-  auto why = refusal_to_open(path);
+  auto why = rejection_to_open(path);
   CAF_CHECK(contains(why, "format version '2'"));
   CAF_CHECK(contains(why, "reads version '1'"));
 }
@@ -104,13 +104,13 @@ CAF_TEST(the number of shards is fixed) {
   auto path = directory / "log";
   { write(*open(sqlite_wal(path, {3, true})), append(1, 1, 3, 1), append(2, 1, 3, 1), append(3, 1, 3, 1)); }
   for (std::uint32_t shards : {1, 2, 4})
-    CAF_CHECK(contains(refusal_to_open(path, {shards, true}), "shard"));
+    CAF_CHECK(contains(rejection_to_open(path, {shards, true}), "shard"));
   auto log = open(sqlite_wal(path, {3, true}));
   for (std::uint64_t p : {1, 2, 3})
     CAF_CHECK(holds(*log, p, make_entries(1, 3, 1)));
   for (std::uint32_t shards : {0, 65}) {
     auto opened = sqlite_wal(directory / "other", {shards, true})();
-    CAF_CHECK(refusal_of(opened) == status::invalid_argument);
+    CAF_CHECK(rejection_of(opened) == status::invalid_argument);
   }
 }
 
@@ -122,15 +122,15 @@ CAF_TEST(a shard that is missing or exchanged is reported) {
   auto changed = files;
   changed.erase("shard-1.sqlite");
   restore(path, changed);
-  CAF_CHECK(contains(refusal_to_open(path, {2, true}), "shard-1.sqlite"));
+  CAF_CHECK(contains(rejection_to_open(path, {2, true}), "shard-1.sqlite"));
   changed = files;
   changed.erase("shard-0.sqlite");
   restore(path, changed);
-  CAF_CHECK(contains(refusal_to_open(path, {2, true}), "shard-1.sqlite"));
+  CAF_CHECK(contains(rejection_to_open(path, {2, true}), "shard-1.sqlite"));
   changed = files;
   std::swap(changed["shard-0.sqlite"], changed["shard-1.sqlite"]);
   restore(path, changed);
-  CAF_CHECK(contains(refusal_to_open(path, {2, true}), "shard-"));
+  CAF_CHECK(contains(rejection_to_open(path, {2, true}), "shard-"));
   restore(path, files);
   CAF_CHECK(holds(*open(sqlite_wal(path, {2, true})), 1, make_entries(1, 3, 1)));
 }

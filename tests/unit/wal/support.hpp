@@ -140,7 +140,7 @@ inline std::unique_ptr<wal> open(const wal_factory& factory) {
 /// Opens or creates a database as another program would.
 inline std::unique_ptr<rocksdb::DB> open_plainly(const std::string& path, rocksdb::Options options = {}) {
   options.create_if_missing = true;
-  options.allow_fallocate = false; // a folder in memory would clear 70 MiB for each file
+  options.allow_fallocate = false; // a directory in memory would clear 70 MiB for each file
   options.max_file_opening_threads = 1;
   rocksdb::DB* database = nullptr;
   if (auto opened = rocksdb::DB::Open(options, path, &database); !opened.ok())
@@ -171,7 +171,7 @@ inline std::vector<entry> read(wal& log, std::uint64_t partition, std::uint64_t 
 
 /// Returns the status of a call that must fail.
 template <class T>
-status refusal_of(const failure_or<T>& x) {
+status rejection_of(const failure_or<T>& x) {
   return x ? status::success : x.error().code;
 }
 

@@ -28,9 +28,9 @@ public:
     // nop
   }
 
-  rocksdb::IOStatus Read(std::size_t size, const rocksdb::IOOptions& options, rocksdb::Slice* found, char* room,
+  rocksdb::IOStatus Read(std::size_t size, const rocksdb::IOOptions& options, rocksdb::Slice* found, char* scratch,
                          rocksdb::IODebugContext* debug) override {
-    return plan_->run([&] { return FSSequentialFileOwnerWrapper::Read(size, options, found, room, debug); });
+    return plan_->run([&] { return FSSequentialFileOwnerWrapper::Read(size, options, found, scratch, debug); });
   }
 
 private:
@@ -46,8 +46,9 @@ public:
   }
 
   rocksdb::IOStatus Read(std::uint64_t offset, std::size_t size, const rocksdb::IOOptions& options,
-                         rocksdb::Slice* found, char* room, rocksdb::IODebugContext* debug) const override {
-    return plan_->run([&] { return FSRandomAccessFileOwnerWrapper::Read(offset, size, options, found, room, debug); });
+                         rocksdb::Slice* found, char* scratch, rocksdb::IODebugContext* debug) const override {
+    return plan_->run(
+      [&] { return FSRandomAccessFileOwnerWrapper::Read(offset, size, options, found, scratch, debug); });
   }
 
 private:

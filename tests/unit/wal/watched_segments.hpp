@@ -44,9 +44,9 @@ public:
     return error;
   }
 
-  int fetch(const open_file& file, std::uint64_t offset, std::size_t size) override {
+  int prefetch(const open_file& file, std::uint64_t offset, std::size_t size) override {
     fetched.push_back(offset);
-    return segment_disk::fetch(file, offset, size);
+    return segment_disk::prefetch(file, offset, size);
   }
 
   int allocate(const open_file& file, std::uint64_t size) override {

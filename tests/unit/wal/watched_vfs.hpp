@@ -89,7 +89,7 @@ private:
       [](sqlite3_file* y, sqlite3_int64* size) { return of(y).xFileSize(below(y), size); },
       [](sqlite3_file* y, int level) { return of(y).xLock(below(y), level); },
       [](sqlite3_file* y, int level) { return of(y).xUnlock(below(y), level); },
-      [](sqlite3_file* y, int* answer) { return of(y).xCheckReservedLock(below(y), answer); },
+      [](sqlite3_file* y, int* response) { return of(y).xCheckReservedLock(below(y), response); },
       [](sqlite3_file* y, int what, void* with) { return of(y).xFileControl(below(y), what, with); },
       [](sqlite3_file* y) { return of(y).xSectorSize(below(y)); },
       [](sqlite3_file* y) { return of(y).xDeviceCharacteristics(below(y)); },
@@ -122,9 +122,9 @@ private:
       auto* z = static_cast<sqlite3_vfs*>(y->pAppData);
       return z->xDelete(z, name, sync);
     };
-    x.xAccess = [](sqlite3_vfs* y, const char* name, int flags, int* answer) {
+    x.xAccess = [](sqlite3_vfs* y, const char* name, int flags, int* response) {
       auto* z = static_cast<sqlite3_vfs*>(y->pAppData);
-      return z->xAccess(z, name, flags, answer);
+      return z->xAccess(z, name, flags, response);
     };
     x.xFullPathname = [](sqlite3_vfs* y, const char* name, int size, char* into) {
       auto* z = static_cast<sqlite3_vfs*>(y->pAppData);

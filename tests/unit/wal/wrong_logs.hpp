@@ -166,7 +166,7 @@ struct writes_part_by_part : passing_log {
   }
 };
 
-struct hides_refusals : passing_log {
+struct hides_rejections : passing_log {
   using passing_log::passing_log;
 
   failure_or<done> write(std::span<const partition_write> writes) override {
@@ -432,7 +432,7 @@ wal_factory log_over_memory() {
   };
 }
 
-inline wal_factory right_log() {
+inline wal_factory permission_log() {
   return log_over_memory<passing_log>();
 }
 
@@ -448,7 +448,7 @@ inline std::vector<wrong_log> wrong_logs() {
     {"reads in the wrong order", log_over_memory<reads_backwards>},
     {"votes of one call in the wrong order", log_over_memory<carries_out_states_in_the_wrong_order>},
     {"a call is not atomic", log_over_memory<writes_part_by_part>},
-    {"invalid writes are dropped silently", log_over_memory<hides_refusals>},
+    {"invalid writes are dropped silently", log_over_memory<hides_rejections>},
     {"the term of the boundary is lost", log_over_memory<loses_the_term_of_the_boundary>},
     {"the copy of a compacted configuration is lost", log_over_memory<loses_compacted_configurations>},
     {"reads end within a proposal", log_over_memory<reads_within_proposals>},

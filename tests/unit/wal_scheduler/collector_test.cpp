@@ -9,7 +9,7 @@ using namespace wal_scheduler_test;
 
 namespace {
 
-/// A collector before a writer that only notes its messages, and that ends at a `wal_flush`.
+/// A collector before a writer that only records its messages, and that ends at a `wal_flush`.
 struct collector_fixture : fixture {
   collector_fixture() {
     writer = system().spawn([to = seen](wal_writer::pointer self) -> wal_writer::behavior_type {

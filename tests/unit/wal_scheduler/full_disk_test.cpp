@@ -15,12 +15,12 @@ namespace {
 
 constexpr std::uint64_t mib = std::uint64_t{1} << 20;
 
-wal_space with_room(std::uint64_t room, std::uint64_t size = 10'000 * mib) {
+wal_space with_free_space(std::uint64_t room, std::uint64_t size = 10'000 * mib) {
   return {"/data", size, room, room};
 }
 
 disk_level level_of(const wal_space& log, disk_level before = disk_level::ample) {
-  return judge_room(log, false, {}, 100 * mib, before).level;
+  return evaluate_disks(log, false, {}, 100 * mib, before).level;
 }
 
 /// A node's log that counts its openings.
@@ -33,10 +33,10 @@ struct node_log {
           },
           state} {}
 
-  /// Repeats a change as the writer does. `free_space` runs after the first refusal.
+  /// Retries a change as the writer does. `free_space` runs after the first rejection.
   failure_or<done> repeat(const std::function<failure_or<done>()>& change, const std::function<void()>& free_space) {
     auto outcome = change();
-    for (auto i = 0; i < 100 && refusal_of(outcome) == status::disk_full; ++i) {
+    for (auto i = 0; i < 100 && rejection_of(outcome) == status::disk_full; ++i) {
       if (i == 2)
         free_space();
       outcome = change();
@@ -49,7 +49,7 @@ struct node_log {
   reopening_wal log;
 };
 
-/// Makes changes of each kind, and checks the result, also after a restart. Returns the number of further openings.
+/// Makes changes of each kind, and checks the result, even after a restart. Returns the number of further openings.
 int change_everything(const wal_factory& factory, const std::function<void()>& arm,
                       const std::function<void()>& free_space) {
   partition_write snapshot;
@@ -89,25 +89,25 @@ int change_everything(const wal_factory& factory, const std::function<void()>& a
 } // namespace
 
 CAF_TEST(a disk is low below twice the reserve and full below the reserve) {
-  CAF_CHECK(level_of(with_room(200 * mib)) == disk_level::ample);
-  CAF_CHECK(level_of(with_room(199 * mib)) == disk_level::low);
-  CAF_CHECK(level_of(with_room(100 * mib)) == disk_level::low);
-  CAF_CHECK(level_of(with_room(99 * mib)) == disk_level::full);
-  CAF_CHECK(level_of(with_room(124 * mib), disk_level::full) == disk_level::full);
-  CAF_CHECK(level_of(with_room(125 * mib), disk_level::full) == disk_level::low);
-  CAF_CHECK(level_of(with_room(20 * mib, 100 * mib)) == disk_level::ample); // a tenth of a small disk
+  CAF_CHECK(level_of(with_free_space(200 * mib)) == disk_level::ample);
+  CAF_CHECK(level_of(with_free_space(199 * mib)) == disk_level::low);
+  CAF_CHECK(level_of(with_free_space(100 * mib)) == disk_level::low);
+  CAF_CHECK(level_of(with_free_space(99 * mib)) == disk_level::full);
+  CAF_CHECK(level_of(with_free_space(124 * mib), disk_level::full) == disk_level::full);
+  CAF_CHECK(level_of(with_free_space(125 * mib), disk_level::full) == disk_level::low);
+  CAF_CHECK(level_of(with_free_space(20 * mib, 100 * mib)) == disk_level::ample); // a tenth of a small disk
   CAF_CHECK(level_of({}) == disk_level::ample);
 }
 
 CAF_TEST(the disk of a state machine and a quota count as well) {
   wal_space store[] = {{"/store", 10'000 * mib, 50 * mib, 50 * mib}};
-  auto facts = judge_room(with_room(5000 * mib), false, store, 100 * mib, disk_level::ample);
+  auto facts = evaluate_disks(with_free_space(5000 * mib), false, store, 100 * mib, disk_level::ample);
   CAF_CHECK(facts.level == disk_level::full && facts.machine_is_full);
   CAF_CHECK_EQUAL(
     facts.shortage,
-    "the disk of the state machine in '/store' has room for 50 MiB, but needs 125 MiB (disk_reserve_bytes)");
+    "the disk of the state machine in '/store' has space for 50 MiB, but needs 125 MiB (disk_reserve_bytes)");
   CAF_CHECK_EQUAL(facts.free_bytes, 5000 * mib);
-  facts = judge_room(with_room(5000 * mib), true, {}, 0, disk_level::ample);
+  facts = evaluate_disks(with_free_space(5000 * mib), true, {}, 0, disk_level::ample);
   CAF_CHECK(facts.level == disk_level::full && !facts.machine_is_full);
   CAF_CHECK(contains(facts.shortage, "quota"));
 }
@@ -149,16 +149,16 @@ CAF_TEST(a log in RocksDB continues after a full disk at each operation) {
   CAF_CHECK(faults > 12);
 }
 
-CAF_TEST(the log is not opened again before the disk has room) {
+CAF_TEST(the log is not opened again before the disk has space) {
   quiet no_lines;
   auto store = make_memory_wal_store();
   node_log node{memory_wal(store)};
   write(node.log, append(1, 1, 2, 1));
   set_space(*store, 1000 * mib, 0);
   for (auto i = 0; i < 10; ++i)
-    CAF_CHECK(refusal_of(try_write(node.log, append(1, 3, 3, 1))) == status::disk_full);
+    CAF_CHECK(rejection_of(try_write(node.log, append(1, 3, 3, 1))) == status::disk_full);
   set_space(*store, 1000 * mib, mib);
-  CAF_CHECK(refusal_of(try_write(node.log, append(1, 3, 3, 1))) == status::disk_full);
+  CAF_CHECK(rejection_of(try_write(node.log, append(1, 3, 3, 1))) == status::disk_full);
   CAF_CHECK(node.log.waits_for_space());
   CAF_CHECK(holds(node.log, 1, make_entries(1, 2, 1)));
   CAF_CHECK_EQUAL(node.openings, 0);
@@ -180,12 +180,12 @@ CAF_TEST(a log that has lost its content while it was closed stops for good) {
                                set_space(*first, 1000 * mib, 500 * mib);
                                store = make_memory_wal_store();
                              });
-  CAF_CHECK(refusal_of(outcome) == status::storage_failed);
+  CAF_CHECK(rejection_of(outcome) == status::storage_failed);
   CAF_CHECK(contains(node.state->log_failure(), "'node_id' has changed"));
-  CAF_CHECK(refusal_of(node.log.recover(partition_id{1})) == status::storage_failed);
+  CAF_CHECK(rejection_of(node.log.recover(partition_id{1})) == status::storage_failed);
 }
 
-CAF_TEST(a log that has lost its end while it was closed stops for good) {
+CAF_TEST(a log that has lost its tail while it was closed stops for good) {
   quiet no_lines;
   temporary_directory directory{true};
   auto disk = std::make_shared<watched_segments>();
@@ -200,23 +200,23 @@ CAF_TEST(a log that has lost its end while it was closed stops for good) {
         std::ofstream{directory / ("log/" + name), std::ios::binary} << content;
     return factory();
   }};
-  CAF_CHECK(node.log.place() != log_place{});
+  CAF_CHECK(node.log.fingerprint() != log_fingerprint{});
   write(node.log, append(1, 1, 1, 1));
   older = image_of(directory / "log");
   write(node.log, append(2, 1, 1, 1));
   disk->before = [&](watched_segments::operation) { return cuts ? 0 : ENOSPC; };
   auto outcome = node.repeat([&] { return try_write(node.log, append(1, 2, 2, 1)); }, [&] { cuts = true; });
-  CAF_CHECK(refusal_of(outcome) == status::storage_failed);
+  CAF_CHECK(rejection_of(outcome) == status::storage_failed);
   CAF_CHECK(contains(node.state->log_failure(), "has lost its end"));
 }
 
-CAF_TEST(another error of the disk is never repeated) {
+CAF_TEST(another error of the disk is never retried) {
   auto store = make_memory_wal_store();
   node_log node{memory_wal(store)};
-  CAF_CHECK(refusal_of(try_write(node.log, append(1, 5, 5, 1))) == status::invalid_argument);
+  CAF_CHECK(rejection_of(try_write(node.log, append(1, 5, 5, 1))) == status::invalid_argument);
   CAF_CHECK_EQUAL(node.state->log_failure(), "");
   fail_writes(*store, 0, "Input/output error");
-  CAF_CHECK(refusal_of(try_write(node.log, append(1, 1, 1, 1))) == status::storage_failed);
+  CAF_CHECK(rejection_of(try_write(node.log, append(1, 1, 1, 1))) == status::storage_failed);
   CAF_CHECK(contains(node.state->log_failure(), "Input/output error"));
   CAF_CHECK(!node.log.waits_for_space());
 }

@@ -53,12 +53,12 @@ public:
 private:
   using client = cafx::typed<void(wal_read_done), void(wal_recovered)>;
 
-  struct answers {
+  struct responses {
     std::vector<wal_read_done> reads;
     std::vector<wal_recovered> recovered;
   };
 
-  std::shared_ptr<answers> received_ = std::make_shared<answers>();
+  std::shared_ptr<responses> received_ = std::make_shared<responses>();
   wal_reader reader_;
   client client_;
 };
@@ -67,7 +67,7 @@ private:
 
 CAF_TEST_FIXTURE_SCOPE(wal_reader_tests, reader_fixture)
 
-CAF_TEST(the answer repeats the values of the request) {
+CAF_TEST(the response echoes the values of the request) {
   ask(1, 3, 6);
   run();
   CAF_REQUIRE_EQUAL(reads().size(), 1u);
@@ -90,7 +90,7 @@ CAF_TEST(a read respects its size limit) {
   CAF_CHECK_EQUAL(reads()[1].entries.size(), 2u);
 }
 
-CAF_TEST(requests are answered in their order) {
+CAF_TEST(requests get their responses in order) {
   for (std::uint64_t i = 1; i <= 10; ++i)
     ask(1, i, i);
   run();

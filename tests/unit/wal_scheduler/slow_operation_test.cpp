@@ -35,21 +35,21 @@ CAF_TEST_FIXTURE_SCOPE(slow_operation_tests, slow_log_fixture)
 CAF_TEST(operations below the limit are not logged) {
   slow_operation_log log{"slow_test", "a step", 50ms, 1h};
   for (auto i = 0; i < 100; ++i)
-    log.note(49ms);
+    log.record(49ms);
   CAF_CHECK_EQUAL(text.str(), "");
 }
 
 CAF_TEST(slow operations are logged once per period) {
   slow_operation_log log{"slow_test", "a step", 50ms, 1h};
   for (auto i = 0; i < 100; ++i)
-    log.note(70ms);
+    log.record(70ms);
   CAF_CHECK_EQUAL(text.str(), "a step took 70 ms (1 slow operations since the last such line)\n");
 }
 
 CAF_TEST(the next line counts the operations that were not logged) {
   slow_operation_log log{"slow_test", "a step", 50ms, 0ms};
-  log.note(50ms);
-  log.note(60ms);
+  log.record(50ms);
+  log.record(60ms);
   CAF_CHECK_EQUAL(text.str(), "a step took 50 ms (1 slow operations since the last such line)\n"
                               "a step took 60 ms (1 slow operations since the last such line)\n");
 }

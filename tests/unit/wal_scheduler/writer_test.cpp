@@ -1,4 +1,4 @@
-// The writer: the groups of one sync, the order of writes, and the answers after a failed write.
+// The writer: the groups of one sync, the order of writes, and the responses after a failed write.
 #define CAF_SUITE wal_scheduler
 #include <caf/test/unit_test.hpp>
 
@@ -10,20 +10,20 @@ using namespace wal_scheduler_test;
 
 namespace {
 
-/// An answer of the writer.
-struct answer {
+/// A response of the writer.
+struct response {
   std::uint64_t partition;
   std::uint64_t sequence;
   std::string failure;
 
-  bool operator==(const answer&) const = default;
+  bool operator==(const response&) const = default;
 };
 
-using answers = std::vector<answer>;
+using responses = std::vector<response>;
 
 class writer_fixture : public fixture {
 public:
-  writer_fixture() : received_{std::make_shared<answers>()} {
+  writer_fixture() : received_{std::make_shared<responses>()} {
     client_ = system().spawn([received = received_]() -> wal_write_client::behavior_type {
       return {[received](const wal_written& x) {
         received->push_back({x.partition.value(), x.sequence.value(), x.failure});
@@ -47,7 +47,7 @@ public:
     send_write(partition, last, make_entry(last, 1, size));
   }
 
-  /// Sends a write with a hole before its entry, which every log refuses.
+  /// Sends a write with a hole before its entry, which every log rejects.
   void send_bad(std::uint64_t partition) {
     auto sequence = ++last_[partition];
     send_write(partition, sequence, make_entry(sequence + 1000, 1, 10));
@@ -67,7 +67,7 @@ public:
     caf::anon_send(writer_, std::move(message));
   }
 
-  /// The answers to the former.
+  /// The responses to the former.
   std::shared_ptr<std::vector<std::string>> compactions = std::make_shared<std::vector<std::string>>();
 
   void send_drop(std::uint64_t partition) {
@@ -79,7 +79,7 @@ public:
     caf::anon_send(writer_, std::move(message));
   }
 
-  /// The answers to the former.
+  /// The responses to the former.
   std::shared_ptr<std::vector<std::string>> drops = std::make_shared<std::vector<std::string>>();
 
   void send_metadata(std::string key, std::string value) {
@@ -92,11 +92,11 @@ public:
     caf::anon_send(writer_, std::move(message));
   }
 
-  /// The answers to the former.
+  /// The responses to the former.
   std::shared_ptr<std::vector<std::string>> stored = std::make_shared<std::vector<std::string>>();
 
-  /// Returns the answers since the last call.
-  answers take_answers() {
+  /// Returns the responses since the last call.
+  responses take_responses() {
     return std::exchange(*received_, {});
   }
 
@@ -138,7 +138,7 @@ private:
       caf::anon_send(writer_, wal_writes{{std::move(message)}});
   }
 
-  std::shared_ptr<answers> received_;
+  std::shared_ptr<responses> received_;
   wal_write_client client_;
   wal_writer writer_;
   std::map<std::uint64_t, std::uint64_t> last_;
@@ -162,7 +162,7 @@ CAF_TEST(the state is written and the log compacted after all earlier writes) {
   send(1);
   run();
   CAF_CHECK(*compactions == strings{""});
-  CAF_CHECK(take_answers() == (answers{{1, 5, ""}, {1, 6, ""}}));
+  CAF_CHECK(take_responses() == (responses{{1, 5, ""}, {1, 6, ""}}));
   auto found = log().recover(partition_id{1});
   CAF_REQUIRE(found.ok());
   CAF_CHECK(found->boundary == (log_position{log_index{3}, raft_term{1}}));
@@ -179,7 +179,7 @@ CAF_TEST(a partition is dropped after all earlier writes) {
   send_drop(1);
   run();
   CAF_CHECK(*drops == strings{"1: "});
-  CAF_CHECK(take_answers() == (answers{{1, 3, ""}, {2, 1, ""}}));
+  CAF_CHECK(take_responses() == (responses{{1, 3, ""}, {2, 1, ""}}));
   CAF_CHECK_EQUAL(log().recover(partition_id{1})->last.value(), 0u);
   CAF_CHECK_EQUAL(log().recover(partition_id{2})->last.value(), 1u);
 }
@@ -206,7 +206,7 @@ CAF_TEST(a failed drop or value is reported with the reason) {
   CAF_CHECK(*stored == strings{"color: the disk is full"});
 }
 
-CAF_TEST(a value of the node is stored before it is answered) {
+CAF_TEST(node metadata are stored before the response) {
   start();
   send_metadata("color", "red");
   send_metadata("color", "blue");
@@ -215,16 +215,16 @@ CAF_TEST(a value of the node is stored before it is answered) {
   CAF_CHECK(*log().get_metadata("color") == "blue");
 }
 
-CAF_TEST(a write before a value of the node is not delayed) {
+CAF_TEST(a write before a metadata write is not delayed) {
   start();
   send(1);
   send_metadata("color", "red");
   run();
-  CAF_CHECK(take_answers() == (answers{{1, 1, ""}}));
+  CAF_CHECK(take_responses() == (responses{{1, 1, ""}}));
   CAF_CHECK_EQUAL(stored->size(), 1u);
 }
 
-CAF_TEST(nothing is compacted if the kept state cannot be written) {
+CAF_TEST(nothing is compacted if the state record cannot be written) {
   start();
   for (auto i = 0; i < 5; ++i)
     send(1);
@@ -280,11 +280,11 @@ CAF_TEST(a full group does not linger) {
   CAF_CHECK(groups() == (strings{"1:1 2:1", "3:1"}));
 }
 
-CAF_TEST(each partition of a group gets one answer by its highest sequence) {
+CAF_TEST(each partition of a group gets one response by its highest sequence) {
   for (std::uint64_t p : {1, 2, 1, 1})
     send(p);
   run();
-  CAF_CHECK(take_answers() == (answers{{1, 3, ""}, {2, 1, ""}}));
+  CAF_CHECK(take_responses() == (responses{{1, 3, ""}, {2, 1, ""}}));
 }
 
 CAF_TEST(writes that arrive during a write form the next group) {
@@ -298,16 +298,16 @@ CAF_TEST(writes that arrive during a write form the next group) {
   run();
   CAF_CHECK(groups() == (strings{"1:1", "1:2 2:1 3:1 2:2"}));
   CAF_CHECK_EQUAL(log().sync_count(), 2u);
-  CAF_CHECK(take_answers() == (answers{{1, 1, ""}, {1, 2, ""}, {2, 2, ""}, {3, 1, ""}}));
+  CAF_CHECK(take_responses() == (responses{{1, 1, ""}, {1, 2, ""}, {2, 2, ""}, {3, 1, ""}}));
 }
 
 CAF_TEST(a single write does not wait) {
   send(5);
   run();
-  CAF_CHECK(take_answers() == (answers{{5, 1, ""}}));
+  CAF_CHECK(take_responses() == (responses{{5, 1, ""}}));
   send(5);
   run();
-  CAF_CHECK(take_answers() == (answers{{5, 2, ""}}));
+  CAF_CHECK(take_responses() == (responses{{5, 2, ""}}));
   CAF_CHECK(groups() == (strings{"5:1", "5:2"}));
 }
 
@@ -317,7 +317,7 @@ CAF_TEST(a group respects its limit of partitions) {
     send(p);
   run();
   CAF_CHECK(groups() == (strings{"1:1 2:1 1:2", "3:1 1:3", "4:1 3:2"}));
-  CAF_CHECK(take_answers() == (answers{{1, 2, ""}, {2, 1, ""}, {1, 3, ""}, {3, 1, ""}, {3, 2, ""}, {4, 1, ""}}));
+  CAF_CHECK(take_responses() == (responses{{1, 2, ""}, {2, 1, ""}, {1, 3, ""}, {3, 1, ""}, {3, 2, ""}, {4, 1, ""}}));
 }
 
 CAF_TEST(a limit of 0 partitions counts as 1) {
@@ -335,10 +335,10 @@ CAF_TEST(a group respects its size limit and a larger write goes alone) {
     send(1, size);
   run();
   CAF_CHECK(groups() == (strings{"1:1 1:2", "1:3", "1:4", "1:5"}));
-  CAF_CHECK(take_answers() == (answers{{1, 2, ""}, {1, 3, ""}, {1, 4, ""}, {1, 5, ""}}));
+  CAF_CHECK(take_responses() == (responses{{1, 2, ""}, {1, 3, ""}, {1, 4, ""}, {1, 5, ""}}));
 }
 
-CAF_TEST(all answered writes are in the log in order) {
+CAF_TEST(all acknowledged writes are in the log in order) {
   options.wal_group_partitions_max = 3;
   options.group_bytes_max = 400;
   for (int round = 0; round < 50; ++round) {
@@ -356,8 +356,8 @@ CAF_TEST(all answered writes are in the log in order) {
       CAF_REQUIRE_EQUAL((*found)[i].payload.size(), i);
   }
   std::map<std::uint64_t, std::uint64_t> highest;
-  for (const auto& x : take_answers()) {
-    CAF_REQUIRE(x.sequence > highest[x.partition]); // each write is answered once, ascending
+  for (const auto& x : take_responses()) {
+    CAF_REQUIRE(x.sequence > highest[x.partition]); // each write is acknowledged once, ascending
     highest[x.partition] = x.sequence;
   }
   for (std::uint64_t p : {1, 2, 3, 4, 5})
@@ -371,13 +371,13 @@ CAF_TEST(a failed group write is reported to each partition with its first write
   for (std::uint64_t p : {1, 2, 1, 1})
     send(p);
   run();
-  CAF_CHECK(take_answers() == (answers{{1, 1, "the disk is full"}, {2, 1, "the disk is full"}}));
+  CAF_CHECK(take_responses() == (responses{{1, 1, "the disk is full"}, {2, 1, "the disk is full"}}));
   CAF_CHECK_EQUAL(log().groups.size(), 1u); // the entry may be on disk, so there is no second attempt
   CAF_CHECK_EQUAL(options.counters->group_writes.load(), 0u);
   CAF_CHECK_EQUAL(options.counters->failed_groups.load(), 1u);
 }
 
-CAF_TEST(a failed partition is refused while others continue) {
+CAF_TEST(a failed partition is rejected while others continue) {
   log().before_write = [this](const group&) -> std::optional<failure> {
     if (log().groups.size() == 1)
       return disk_trouble();
@@ -385,11 +385,11 @@ CAF_TEST(a failed partition is refused while others continue) {
   };
   send(1);
   run();
-  CAF_CHECK(take_answers() == (answers{{1, 1, "the disk is full"}}));
+  CAF_CHECK(take_responses() == (responses{{1, 1, "the disk is full"}}));
   for (std::uint64_t p : {1, 2, 1})
     send(p);
   run();
-  CAF_CHECK(take_answers() == (answers{{1, 2, "the disk is full"}, {1, 3, "the disk is full"}, {2, 1, ""}}));
+  CAF_CHECK(take_responses() == (responses{{1, 2, "the disk is full"}, {1, 3, "the disk is full"}, {2, 1, ""}}));
   CAF_CHECK(groups() == (strings{"1:1", "2:1"}));
 }
 
@@ -404,39 +404,39 @@ CAF_TEST(writes after a failed write of their partition are never written) {
     send(p);
   run();
   CAF_CHECK(groups() == (strings{"1:1", "1:2", "2:1"}));
-  CAF_CHECK(take_answers() == (answers{{1, 1, ""}, {1, 2, "the disk is full"}, {2, 1, ""}}));
+  CAF_CHECK(take_responses() == (responses{{1, 1, ""}, {1, 2, "the disk is full"}, {2, 1, ""}}));
   CAF_CHECK_EQUAL(log().recover(partition_id{1})->last.value(), 1u);
 }
 
-CAF_TEST(data that the log refuses fails its own partition only) {
+CAF_TEST(data that the log rejects fails its own partition only) {
   send(1);
   send_bad(2);
   send(3);
   send(1);
   run();
-  auto found = take_answers();
+  auto found = take_responses();
   CAF_REQUIRE_EQUAL(found.size(), 3u);
-  CAF_CHECK(found[0] == (answer{1, 2, ""}));
+  CAF_CHECK(found[0] == (response{1, 2, ""}));
   CAF_CHECK_EQUAL(found[1].partition, 2u);
   CAF_CHECK_EQUAL(found[1].sequence, 1u);
   CAF_CHECK(found[1].failure.find("entry 1001 where 1 is next") != std::string::npos);
-  CAF_CHECK(found[2] == (answer{3, 1, ""}));
+  CAF_CHECK(found[2] == (response{3, 1, ""}));
   CAF_CHECK_EQUAL(options.counters->group_writes.load(), 2u);
   send(2);
   send(3);
   run();
-  found = take_answers();
+  found = take_responses();
   CAF_REQUIRE_EQUAL(found.size(), 2u);
   CAF_CHECK_EQUAL(found[0].partition, 2u);
   CAF_CHECK(!found[0].failure.empty());
-  CAF_CHECK(found[1] == (answer{3, 2, ""}));
+  CAF_CHECK(found[1] == (response{3, 2, ""}));
 }
 
-CAF_TEST(refused data of a single partition are not tried again) {
+CAF_TEST(rejected data of a single partition are not retried) {
   send(1);
   send_bad(1);
   run();
-  auto found = take_answers();
+  auto found = take_responses();
   CAF_REQUIRE_EQUAL(found.size(), 1u);
   CAF_CHECK_EQUAL(found[0].sequence, 1u); // neither of the two is durable
   CAF_CHECK(!found[0].failure.empty());
@@ -454,11 +454,11 @@ CAF_TEST(an error during the second attempt fails the partitions that it affects
   send_bad(2);
   send(3);
   run();
-  auto found = take_answers(); // the group, then 1, 2 and 3 alone
+  auto found = take_responses(); // the group, then 1, 2 and 3 alone
   CAF_REQUIRE_EQUAL(found.size(), 3u);
-  CAF_CHECK(found[0] == (answer{1, 1, ""}));
-  CAF_CHECK(found[1] == (answer{2, 1, "the disk is full"}));
-  CAF_CHECK(found[2] == (answer{3, 1, ""}));
+  CAF_CHECK(found[0] == (response{1, 1, ""}));
+  CAF_CHECK(found[1] == (response{2, 1, "the disk is full"}));
+  CAF_CHECK(found[2] == (response{3, 1, ""}));
 }
 
 // -- the end -------------------------------------------------------------------------------------------------------
@@ -471,7 +471,7 @@ CAF_TEST(a writer that has ended writes nothing and releases the log) {
   stop();
   send(1);
   run();
-  CAF_CHECK(take_answers().empty());
+  CAF_CHECK(take_responses().empty());
   CAF_CHECK(log().groups.empty());
   CAF_CHECK_EQUAL(watched.use_count(), before);
 }
@@ -499,11 +499,11 @@ CAF_TEST(a writer with its own thread writes its group although no further write
     return std::nullopt;
   };
   send(1);
-  auto answered = 0;
-  for (auto waits = true; waits && answered < 81;)
-    self->receive([&](const wal_written&) { ++answered; },
+  auto responded = 0;
+  for (auto waits = true; waits && responded < 81;)
+    self->receive([&](const wal_written&) { ++responded; },
                   caf::after(std::chrono::seconds{20}) >> [&] { waits = false; });
-  CAF_CHECK_EQUAL(answered, 81);
+  CAF_CHECK_EQUAL(responded, 81);
   self->send_exit(writer, caf::exit_reason::user_shutdown);
   self->wait_for(writer);
   CAF_CHECK_EQUAL(log->groups.size(), 3u);

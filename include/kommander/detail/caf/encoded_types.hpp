@@ -1,5 +1,5 @@
-/// Makes each type with an encoding (kommander/encoding.hpp) a message of CAF, without a line of the application. An `inspect` or
-/// a type id of the application has precedence.
+/// Makes every encodable type (kommander/encoding.hpp) usable as a CAF message without boilerplate. An application's
+/// own `inspect` or type id takes precedence.
 #pragma once
 
 #include <string>
@@ -11,16 +11,16 @@
 
 namespace kommander::cafx {
 
-/// Returns the name for CAF's texts.
+/// Returns the type name that CAF prints.
 template <class T>
-const char* shown_name() noexcept {
+const char* printable_type_name() noexcept {
   if constexpr (detail::has_fields<T>)
     return kommander_type_name(detail::fields_of<T>{});
   else
     return typeid(T).name();
 }
 
-/// Message of one signature of a typed handle. `void`: the signature has several elements.
+/// The input type of a typed actor signature, or `void` if it has several.
 template <class Signature>
 struct input_of {
   using type = void;
@@ -37,22 +37,22 @@ struct input_of<Out(In)> {
   using type = In;
 };
 
-/// CAF has the ids of all integers.
+/// Excludes integers, which already have CAF type ids.
 template <class T>
 concept gets_free_id = detail::has_encoding<T> && !detail::plain_integer<T> && std::is_copy_constructible_v<T>;
 
 /// Registers a local type with the highest free id below those of the library, and returns that id.
 caf::type_id_t add_with_free_id(caf::detail::meta_object type);
 
-/// Stands for the id of `T`, which the process assigns at its start. CAF needs a constant only for types that it serializes. Ids
-/// from a hash of the name would collide in one of ten programs with a hundred types.
+/// A type id assigned at process startup. CAF needs a constant only for types that it serializes. Hashing the name
+/// instead would cause a collision in one in ten programs with a hundred types.
 template <class T>
 struct free_id {
   operator caf::type_id_t() const { // NOLINT: implicit on purpose
     static_cast<void>(is_registered);
     static const auto id = [] {
-      auto type = operations_of<T>(shown_name<T>());
-      type.stringify = [](std::string& text, const void*) { text += shown_name<T>(); };
+      auto type = operations_of<T>(printable_type_name<T>());
+      type.stringify = [](std::string& text, const void*) { text += printable_type_name<T>(); };
       return add_with_free_id(type);
     }();
     return id;
@@ -96,7 +96,7 @@ struct input_of<caf::typed_mpi<type_list<In>, Out>> {
   using type = In;
 };
 
-/// CAF knows the other types with an encoding, and needs nothing for an empty struct.
+/// CAF already supports the other encodable types and empty structs.
 template <class T>
 concept gets_inspect = (detail::has_fields<T> && !std::is_empty_v<T>)
                        || detail::is_instance<T, std::optional> || detail::is_instance<T, std::variant>;
@@ -105,11 +105,11 @@ concept gets_inspect = (detail::has_fields<T> && !std::is_empty_v<T>)
 
 namespace caf {
 
-/// The look-up finds it through the inspector. Each other `inspect` is more specialized, because of the `&&`.
+/// Found by ADL on the inspector. The `&&` makes every other `inspect` overload more specialized.
 template <class Inspector, kommander::cafx::gets_inspect T>
 typename std::decay_t<Inspector>::result_type inspect(Inspector&& f, T& x) {
   if constexpr (std::is_same_v<Inspector, detail::stringification_inspector&>) {
-    return f(meta::type_name(kommander::cafx::shown_name<T>())); // contents stay out of logs
+    return f(meta::type_name(kommander::cafx::printable_type_name<T>())); // contents stay out of logs
   } else if constexpr (kommander::cafx::is_loading<std::decay_t<Inspector>>) {
     std::string data;
     if (auto failed = f(data))

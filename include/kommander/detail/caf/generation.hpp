@@ -1,4 +1,4 @@
-/// Selects the header for the installed generation of CAF. Both define the same names, which v0_17.hpp explains.
+/// Selects the header for the installed CAF version. Both define the same names, documented in v0_17.hpp.
 #pragma once
 
 #include <caf/all.hpp>
@@ -9,5 +9,5 @@
 #elif !defined(CAF_VERSION_MAJOR) && CAF_VERSION >= 1706 && CAF_VERSION < 1800
 #  include "kommander/detail/caf/v0_17.hpp"
 #else
-#  error "Kommander needs CAF 0.17.6 or CAF 1.x: install one of them, and set CAF_ROOT to its folder"
+#  error "Kommander needs CAF 0.17.6 or CAF 1.x: install one of them, and set CAF_ROOT to its directory"
 #endif

@@ -1,4 +1,4 @@
-/// Handlers of state machines and workers that may throw. The header of each generation makes CAF call them with `call_guarded`.
+/// Lets state machine and worker handlers throw. The version-specific headers route CAF's calls through `call_guarded`.
 #pragma once
 
 #include <exception>
@@ -10,21 +10,21 @@
 
 namespace kommander::cafx {
 
-/// True for messages with handlers that may throw. The exception becomes the answer, and the actor continues. Without
-/// this, CAF ends the actor and all partitions that it serves.
+/// True for messages whose handlers may throw. The exception becomes the response and the actor survives. Otherwise CAF
+/// would terminate the actor, and with it all partitions that it serves.
 template <class Message>
 inline constexpr bool survives_exceptions = false;
 
-/// Returns the answer of a handler that has thrown `what`.
-caf::error exception_answer(const std::exception_ptr& what);
+/// Converts a handler's exception into its error response.
+caf::error exception_response(const std::exception_ptr& what);
 
-/// Returns the text of the exception if `answer` comes from `exception_answer`.
-std::optional<std::string> thrown_text(const caf::error& answer);
+/// Returns the exception's message if `response` comes from `exception_response`.
+std::optional<std::string> exception_message(const caf::error& response);
 
-/// True if that exception is a `kommander::refused`.
-bool is_thrown_refusal(const caf::error& answer);
+/// True if that exception was a `kommander::rejection`.
+bool is_thrown_rejection(const caf::error& response);
 
-/// Logs an exception of a handler without an answer.
+/// Logs an exception from a one-way handler.
 void log_thrown(const std::exception_ptr& what);
 
 /// True if the first parameter of the handler `F` is a message with `survives_exceptions`.
@@ -32,7 +32,7 @@ template <class F>
 concept guarded_handler = survives_exceptions<
   std::decay_t<caf::detail::tl_head_t<typename caf::detail::get_callable_trait<F>::type::arg_types>>>;
 
-/// Result type of a handler, extended by an error.
+/// A handler's result type, widened to hold an error.
 template <class T>
 struct with_error {
   using type = caf::result<T>;
@@ -61,8 +61,8 @@ struct with_error<caf::expected<T>> {
 /// Returns the result of `handler`, or its exception as an error.
 template <class Handler>
 auto call_guarded(Handler handler) {
-  using answer = std::decay_t<decltype(handler())>;
-  if constexpr (std::is_void_v<answer>) {
+  using response = std::decay_t<decltype(handler())>;
+  if constexpr (std::is_void_v<response>) {
     try {
       handler();
     } catch (...) {
@@ -70,11 +70,11 @@ auto call_guarded(Handler handler) {
     }
     return caf::unit;
   } else {
-    using answer_or_error = typename with_error<answer>::type;
+    using response_or_error = typename with_error<response>::type;
     try {
-      return answer_or_error(handler());
+      return response_or_error(handler());
     } catch (...) {
-      return answer_or_error(exception_answer(std::current_exception()));
+      return response_or_error(exception_response(std::current_exception()));
     }
   }
 }

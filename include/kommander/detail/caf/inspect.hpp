@@ -1,9 +1,9 @@
-/// Lists fields for the inspectors of both generations of CAF. It includes no header of CAF, so pure types can use it.
+/// Field inspection for both CAF versions. Includes no CAF header, so pure types can use it.
 #pragma once
 
 namespace kommander::cafx {
 
-/// Saves, loads or prints `fields` in their order. An `inspect` function returns the result.
+/// Saves, loads or prints `fields` in order. Return its result from `inspect`.
 template <class Inspector, class... Fields>
 auto inspect_each(Inspector& f, Fields&... fields) {
   if constexpr (!requires { f.has_human_readable_format(); })

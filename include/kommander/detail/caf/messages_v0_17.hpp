@@ -1,7 +1,7 @@
-/// Smaller containers for the library's messages and their handlers. CAF 0.17 compiles some sixty functions for each message type in each file
-/// that sends it. These specializations share all but a few of them, and behave in the same way.
+/// Leaner containers for the library's messages and handlers. CAF 0.17 instantiates some sixty functions per message
+/// type in every file that sends it. These specializations behave the same but share nearly all of that code.
 ///
-/// They exist only for speed: without them, a file with actors compiles 20 % longer (tests/bench/mechanisms.md).
+/// They exist only for build speed: without them, actor files take 20 % longer to compile (tests/bench/mechanisms.md).
 #pragma once
 
 #include <string>
@@ -22,7 +22,7 @@ concept declared_message = local_name<T>
   is_inspected(type);
 };
 
-/// Operations of a message type. Those for inspectors are null for a local message.
+/// Type-erased operations of a message type. The inspector functions are null for a local message.
 struct value_type {
   const std::type_info* info;
   const char* name;
@@ -104,13 +104,13 @@ struct value_type_of {
   }();
 };
 
-/// Many handlers with one message each. CAF would keep them in a tuple, and compare the name of each one's type.
+/// Dispatch table for single-argument handlers. CAF would keep them in a tuple and compare type names one by one.
 class handler_table : public caf::detail::behavior_impl {
 public:
   explicit handler_table(std::size_t size);
   ~handler_table() override;
 
-  caf::match_case::result invoke(caf::detail::invoke_result_visitor& answer, caf::type_erased_tuple& content) final;
+  caf::match_case::result invoke(caf::detail::invoke_result_visitor& response, caf::type_erased_tuple& content) final;
 
 protected:
   /// Takes ownership of `handler`.
@@ -165,7 +165,7 @@ private:
   T held_;
 };
 
-/// CAF would search several lists of types for each of these answers.
+/// Saves CAF a search through several type lists for each of these traits.
 template <kommander::cafx::declared_message T>
 struct caf::is_serializable_or_whitelisted<T> : std::true_type {};
 

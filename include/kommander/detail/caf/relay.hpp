@@ -1,4 +1,4 @@
-/// A relay: an actor that passes its requests on in the thread of their sender. So they keep their order, also across several relays.
+/// A relay is an actor that forwards requests on the sender's thread, which keeps them in order even across relays.
 #pragma once
 
 #include <functional>
@@ -8,27 +8,27 @@
 
 namespace kommander::cafx {
 
-/// Way back to the sender of one message, for any thread. It keeps the relay alive.
-struct way_back {
+/// Where to send the response to one message. Usable from any thread; keeps the relay alive.
+struct reply_route {
   caf::strong_actor_ptr relay;
-  caf::strong_actor_ptr sender; ///< Null: anonymous.
+  caf::strong_actor_ptr sender; ///< Null if anonymous.
   caf::message_id id;
 
-  /// Sends the answer. As in CAF, the sender of a one-way message gets it too, unless it is empty.
-  void answer(caf::message content) const;
+  /// Sends the response. As in CAF, the sender of a one-way message gets it too, unless it is empty.
+  void respond(caf::message content) const;
 
-  /// Answers a request with the error. A one-way message gets a line in the log instead, because an error would end its sender.
-  /// `what` names the message for that line.
-  void fail(const failure& why, std::string_view what) const;
+  /// Fails a request. For a one-way message, logs the error under the name `what` instead, because an error message
+  /// would terminate the sender.
+  void fail(const failure& error, std::string_view what) const;
 };
 
-/// Takes a message, and must not block or throw. False: the message is unknown, and the relay refuses it.
-using relay_handler = std::function<bool(message_content& content, const way_back& back)>;
+/// Handles a message without blocking or throwing. Returns false for an unknown one, which the relay then rejects.
+using relay_handler = std::function<bool(message_content& content, const reply_route& route)>;
 
-/// Starts a relay. It ends with its last reference, or after `end_relay`. `take` gets messages until the last reference has gone.
-caf::strong_actor_ptr spawn_relay(caf::actor_system& system, relay_handler take);
+/// Spawns a relay that lives until `end_relay` or its last reference. `handler` is called as long as references exist.
+caf::strong_actor_ptr spawn_relay(caf::actor_system& system, relay_handler handler);
 
-/// Ends a relay, and so informs its monitors.
+/// Terminates a relay, which notifies its monitors.
 void end_relay(const caf::strong_actor_ptr& relay);
 
 } // namespace kommander::cafx

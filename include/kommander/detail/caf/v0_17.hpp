@@ -1,4 +1,4 @@
-/// The vocabulary of caf_compat.hpp in the spelling of CAF 0.17.
+/// The CAF 0.17 half of caf_compat.hpp.
 #pragma once
 
 #include <chrono>
@@ -19,7 +19,7 @@ namespace kommander::cafx {
 /// Major version of CAF.
 inline constexpr int major_version = 0;
 
-/// Beginning of the names of CAF's own settings.
+/// Prefix of CAF's own setting names.
 inline constexpr std::string_view setting_prefix = "";
 
 template <class>
@@ -46,7 +46,7 @@ using byte_buffer = std::vector<char>;
 /// Content of a received message.
 using message_content = caf::type_erased_tuple;
 
-/// Moves the only element out of a message. Unset: the message has another type.
+/// Moves the only element out of a message. Returns nothing on a type mismatch.
 template <class T>
 std::optional<T> take(message_content& received) {
   return received.match_elements<T>() ? std::optional<T>{received.move_if_unshared<T>(0)} : std::nullopt;
@@ -58,7 +58,7 @@ auto& state(Self* self) {
   return self->state;
 }
 
-/// Returns `limit` as the timeout of a request.
+/// Converts `limit` to a request timeout.
 inline caf::duration timeout(std::chrono::milliseconds limit) {
   return caf::duration{limit};
 }
@@ -69,7 +69,7 @@ void add_types(caf::actor_system_config& config) {
   config.add_message_types<Block>();
 }
 
-/// Returns a value of the configuration. Unset: it has another type or range.
+/// Converts a configuration value. Returns nothing if it has the wrong type or is out of range.
 template <class T>
 std::optional<T> value_as(const caf::config_value& value) {
   auto found = caf::get_if<T>(&value);
@@ -102,13 +102,13 @@ inspect_result<Inspector> inspect_then(Inspector& f, [[maybe_unused]] Then then,
   }
 }
 
-/// Returns the result of an `inspect` that has loaded a value.
+/// Converts a validity check after loading into an `inspect` result.
 inline caf::error loaded(bool is_valid) {
   return is_valid ? caf::error{} : caf::error{caf::sec::invalid_argument};
 }
 
-/// Returns `values` in CAF's binary format. Empty: a value has no such format. Only whole messages and handles need
-/// `system`.
+/// Serializes `values` in CAF's binary format, or returns an empty string if one is not serializable. Only whole
+/// messages and handles need `system`.
 template <class... Ts>
 std::string save(caf::actor_system* system, Ts... values) {
   byte_buffer buffer;
@@ -116,7 +116,7 @@ std::string save(caf::actor_system* system, Ts... values) {
   return out(values...) ? std::string{} : std::string{buffer.begin(), buffer.end()};
 }
 
-/// Reverses `save`. Returns false if `from` does not begin with such values.
+/// The inverse of `save`. Returns false if `from` does not start with such values.
 template <class... Ts>
 bool load(caf::actor_system* system, std::span<const char> from, Ts&... values) {
   caf::binary_deserializer in{system != nullptr ? system->dummy_execution_unit() : nullptr, from.data(), from.size()};
@@ -127,7 +127,7 @@ bool load(caf::actor_system* system, std::span<const char> from, Ts&... values) 
 
 namespace kommander {
 
-/// Format of `bytes` on the wire: length and raw bytes, like a string. Loading checks the length before allocation.
+/// Serializes `bytes` like a string: length, then content. Loading checks the length before allocating.
 template <class Inspector>
 typename Inspector::result_type inspect(Inspector& f, bytes& x) {
   if constexpr (std::is_same_v<Inspector, caf::serializer>) {
@@ -150,7 +150,7 @@ typename Inspector::result_type inspect(Inspector& f, bytes& x) {
   }
 }
 
-/// CAF 0.17 does not know `std::optional`.
+/// CAF 0.17 does not support `std::optional`.
 template <class Inspector, class Tag>
 typename Inspector::result_type inspect(Inspector& f, std::optional<tagged_number<Tag>>& x) {
   auto is_set = x.has_value();
@@ -166,8 +166,8 @@ typename Inspector::result_type inspect(Inspector& f, std::optional<tagged_numbe
 
 namespace caf {
 
-/// CAF calls each handler through an `lfinvoker`. An exception handler of the actor would be too late: CAF then ends the
-/// actor in any case.
+/// CAF calls each handler through an `lfinvoker`. The actor's exception handler would be too late, because CAF always
+/// terminates the actor after it.
 #define KOMMANDER_GUARD_HANDLERS(is_void)                                                                              \
   template <class F>                                                                                                   \
   requires kommander::cafx::guarded_handler<F>                                                                         \
@@ -194,8 +194,8 @@ KOMMANDER_GUARD_HANDLERS(false)
 #define KOMMANDER_EACH_INSPECTOR(what, type)                                                                           \
   what(caf::serializer, type) what(caf::deserializer, type) what(caf::detail::stringification_inspector, type)
 
-/// Declares a message that never leaves its process, outside of all namespaces. `id` is its type id, which no other type
-/// of the program may have. It needs neither `inspect` nor registration.
+/// Declares a process-local message, which needs neither `inspect` nor registration. Use it at global scope, with a
+/// type `id` that is unique in the program.
 #define KOMMANDER_LOCAL_MESSAGE(id, type)                                                                              \
   CAF_ALLOW_UNSAFE_MESSAGE_TYPE(type)                                                                                  \
   template <>                                                                                                          \

@@ -1,4 +1,4 @@
-/// The vocabulary of caf_compat.hpp in the spelling of CAF 1.x. v0_17.hpp explains the names.
+/// The CAF 1.x half of caf_compat.hpp. The names are documented in v0_17.hpp.
 #pragma once
 
 #include <chrono>
@@ -50,8 +50,8 @@ inline caf::timespan timeout(std::chrono::milliseconds limit) {
   return limit;
 }
 
-/// Registers CAF's own types, and gives its table room for all ids of the library. CAF moves the table when it grows,
-/// which running actors would not survive.
+/// Registers CAF's own types and sizes its type table for all of the library's ids. Growing the table later would
+/// reallocate it under running actors.
 void prepare_type_table();
 
 template <class Block>
@@ -62,7 +62,7 @@ void add_types(caf::actor_system_config&) {
 
 template <class T>
 std::optional<T> value_as(const caf::config_value& value) {
-  // CAF would convert each value to a text, and a number to a switch.
+  // CAF would convert anything to a string, and a number to a bool.
   if constexpr (std::is_same_v<T, std::string> || std::is_same_v<T, bool>)
     if (!caf::holds_alternative<T>(value))
       return std::nullopt;
@@ -113,7 +113,7 @@ bool load(caf::actor_system* system, std::span<const char> from, Ts&... values) 
 
 // -- messages that never leave the process ----------------------------------------------------------------------------
 
-/// Completes `type` with functions that refuse to serialize it, and registers it. Returns true.
+/// Registers `type` with serialization functions that always fail. Returns true.
 bool add_local_type(caf::type_id_t id, caf::detail::meta_object type);
 
 /// Returns the functions that create, copy and destroy a `T`.
@@ -160,7 +160,7 @@ bool inspect(Inspector& f, bytes& x) {
   }
 }
 
-/// Enumerations of the library are numbers on the wire, as in CAF 0.17.
+/// The library's enums are serialized as integers, as in CAF 0.17.
 template <class Inspector, class Enum>
 requires std::is_enum_v<Enum>
 bool inspect(Inspector& f, Enum& x) {

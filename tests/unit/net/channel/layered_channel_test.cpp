@@ -55,7 +55,7 @@ channel_ptr make_end(channel_side side, std::uint64_t outer_id, std::uint64_t in
 
 } // namespace
 
-CAF_TEST(the inner channel opens within the outer one and carries what is said) {
+CAF_TEST(the inner channel opens within the outer one and carries data) {
   channel_end dialing{make_end(channel_side::dialing, 1, 1, "same")};
   channel_end accepting{make_end(channel_side::accepting, 2, 2, "same")};
   CAF_CHECK(!dialing.say("too early"));
@@ -85,7 +85,7 @@ CAF_TEST(an outer channel without a binding is not enough) {
   CAF_CHECK_EQUAL(accepting.error, "the outer channel has no binding");
 }
 
-CAF_TEST(both channels must speak of the same node) {
+CAF_TEST(both channels must authenticate the same node) {
   channel_end dialing{make_end(channel_side::dialing, 1, 3, "same")};
   channel_end accepting{make_end(channel_side::accepting, 2, 2, "same")};
   CAF_CHECK(!talk(dialing, accepting));

@@ -1,4 +1,4 @@
-/// Records: an altered, repeated, missing or reordered record ends the connection.
+/// Records: an altered, replayed, missing or reordered record ends the connection.
 #define CAF_SUITE net_records
 
 #include "net/security/records.hpp"
@@ -43,7 +43,7 @@ CAF_TEST(what is written can be read in pieces of any size) {
   }
 }
 
-CAF_TEST(a changed byte anywhere in a record is noticed and nothing of the record is let through) {
+CAF_TEST(a changed byte anywhere in a record is detected and none of its data is delivered) {
   record_writer writer{key};
   auto wire = write(writer, "0123456789");
   for (std::size_t at = 0; at < wire.size(); ++at)
@@ -70,11 +70,11 @@ CAF_TEST(records are read in the order in which they were written and once) {
   record_reader shortened{key};
   CAF_CHECK_EQUAL(read(shortened, first), "1");
   CAF_CHECK_EQUAL(read(shortened, third), "-");
-  record_reader right{key};
-  CAF_CHECK_EQUAL(read(right, first + second + third), "123");
+  record_reader permission{key};
+  CAF_CHECK_EQUAL(read(permission, first + second + third), "123");
 }
 
-CAF_TEST(records of another key are not taken) {
+CAF_TEST(records with another key are rejected) {
   record_writer writer{key};
   record_reader reader{key_array{3, 2, 1}};
   CAF_CHECK_EQUAL(read(reader, write(writer, "x")), "-");
@@ -83,7 +83,7 @@ CAF_TEST(records of another key are not taken) {
   CAF_CHECK(!without.write("x", out).ok());
 }
 
-CAF_TEST(a length is refused before anything is kept for it) {
+CAF_TEST(an invalid length is rejected before memory is allocated) {
   for (const auto& head :
        {std::string(4, '\0'), std::string{"\x00\x01\x00\x01", 4}, std::string{"\x7f\xff\xff\xff", 4}}) {
     record_reader reader{key};
@@ -94,11 +94,11 @@ CAF_TEST(a length is refused before anything is kept for it) {
   }
 }
 
-CAF_TEST(the code is that of the standard) {
+CAF_TEST(the MAC and the key derivation match the RFC test vectors) {
   // RFC 4231, case 2.
   key_array jefe{'J', 'e', 'f', 'e'}; // HMAC pads a shorter key with zeros
   key_array out;
-  keyed_hash hash{jefe};
+  hmac_sha256 hash{jefe};
   for (auto i = 0; i < 2; ++i) {
     CAF_REQUIRE(hash.compute({"what do ya want ", "for nothing?"}, out));
     CAF_CHECK_EQUAL(unsigned{out[0]}, 0x5bu);

@@ -43,14 +43,14 @@ std::string obstacle(channel_end dialing, channel_end accepting) {
 
 } // namespace
 
-CAF_TEST(two nodes with one secret come together and know each other) {
+CAF_TEST(two nodes with the same secret authenticate each other) {
   auto dialing = dialing_end(settings_of(1));
   auto accepting = accepting_end(settings_of(2));
   CAF_CHECK(!dialing.say("too early"));
   CAF_CHECK(!accepting.say("too early"));
   CAF_REQUIRE(talk(dialing, accepting));
   CAF_REQUIRE(dialing.is_open() && accepting.is_open());
-  CAF_CHECK(dialing.channel->peer().proved && !dialing.channel->peer().client);
+  CAF_CHECK(dialing.channel->peer().authenticated && !dialing.channel->peer().client);
   CAF_CHECK(dialing.channel->peer().node == raft_id{2});
   CAF_CHECK(accepting.channel->peer().node == raft_id{1});
   CAF_CHECK(dialing.say("hello"));
@@ -88,7 +88,7 @@ CAF_TEST(bytes may come one by one or all at once) {
   CAF_CHECK_EQUAL(text_of(early.plain), "at once");
 }
 
-CAF_TEST(the accepting side refuses another secret) {
+CAF_TEST(the accepting side rejects another secret) {
   auto dialing = dialing_end(settings_of(1, other_secret));
   auto accepting = accepting_end(settings_of(2));
   CAF_CHECK(!talk(dialing, accepting));
@@ -114,27 +114,27 @@ CAF_TEST(a changed byte anywhere in the handshake is noticed) {
     for (std::size_t at = 0; at < example.said[message].size(); ++at) {
       auto dialing = dialing_end(settings_of(1));
       auto accepting = accepting_end(settings_of(2));
-      auto refused = false;
+      auto rejected = false;
       for (std::size_t i = 0; i <= message; ++i) {
         auto& from = i % 2 == 0 ? dialing : accepting;
         auto& to = i % 2 == 0 ? accepting : dialing;
         auto wire = from.take();
         if (i == message)
           wire[at] = static_cast<char>(wire[at] ^ 0x40);
-        refused = !to.hear(wire);
+        rejected = !to.hear(wire);
       }
       // A changed greeting may still be valid. Then the proofs differ.
-      refused = refused || !talk(dialing, accepting);
+      rejected = rejected || !talk(dialing, accepting);
       auto both = dialing.is_open() && accepting.is_open();
       if (both || (message < 3 && accepting.is_open()) || (message == 3 && dialing.is_open()))
         CAF_ERROR("message " << message << ", byte " << at << " was changed, and neither side noticed");
       // If the length was changed, one side waits for more bytes until its time ends.
-      if (!refused && (at != greeting_magic.size() + 1))
+      if (!rejected && (at != greeting_magic.size() + 1))
         CAF_ERROR("message " << message << ", byte " << at << " was changed, and neither side reported an error");
     }
 }
 
-CAF_TEST(a handshake that was recorded is of no use) {
+CAF_TEST(a recorded handshake cannot be replayed) {
   open_pair recorded;
   CAF_REQUIRE(recorded.dialing.is_open());
   auto accepting = accepting_end(settings_of(2));
@@ -146,12 +146,12 @@ CAF_TEST(a handshake that was recorded is of no use) {
   CAF_CHECK(!dialing.hear(recorded.said[3]));
 }
 
-CAF_TEST(what a side has said is no answer to it) {
+CAF_TEST(a reflected handshake message is rejected) {
   auto dialing = dialing_end(settings_of(1), 0);
   auto own = dialing.take();
   CAF_CHECK(!dialing.hear(own));
   CAF_CHECK_EQUAL(dialing.error, "it returns this node's own greeting");
-  // A greeting that returns to its sender is refused, even if it claims the other side: its number is the same.
+  // A greeting that returns to its sender is rejected, even if it claims the other side: its number is the same.
   auto again = dialing_end(settings_of(1), 0);
   auto dressed = *decode_greeting(std::string_view{again.take()}.substr(greeting_head_bytes));
   dressed.side = channel_side::accepting;
@@ -168,7 +168,7 @@ CAF_TEST(what a side has said is no answer to it) {
 }
 
 CAF_TEST(two connections to one node cannot be played against each other) {
-  // An attacker opens two connections, and lets the victim answer its own challenge.
+  // An attacker opens two connections, and lets the victim respond to its own challenge.
   auto first = accepting_end(settings_of(2));
   auto victim = dialing_end(settings_of(1));
   auto second = accepting_end(settings_of(2));
@@ -181,16 +181,16 @@ CAF_TEST(two connections to one node cannot be played against each other) {
   CAF_CHECK(first.hear(proof));
 }
 
-CAF_TEST(a node of another cluster with the same secret is refused) {
+CAF_TEST(a node of another cluster with the same secret is rejected) {
   auto other = settings_of(1);
   other.cluster = "other";
   CAF_CHECK_EQUAL(obstacle(dialing_end(other), accepting_end(settings_of(2))), "it belongs to another cluster");
-  // If an attacker changes the mark, the connection is refused later.
+  // If an attacker changes the mark, the connection is rejected later.
   auto dialing = dialing_end(other);
   auto accepting = accepting_end(settings_of(2));
   auto forge = [](std::string wire, const std::string& cluster) {
     auto x = *decode_greeting(std::string_view{wire}.substr(greeting_head_bytes));
-    x.cluster_mark = mark_of_cluster(cluster);
+    x.cluster_hash = hash_cluster_id(cluster);
     return encode_greeting(x);
   };
   CAF_CHECK(accepting.hear(forge(dialing.take(), "test")));
@@ -206,7 +206,7 @@ CAF_TEST(each node must be the dialed one and never this node) {
   CAF_CHECK_EQUAL(obstacle(dialing_end(settings_of(2), 0), accepting_end(settings_of(2))),
                   "it claims to be this node, 2");
   CAF_CHECK_EQUAL(obstacle(dialing_end(settings_of(0)), accepting_end(settings_of(2))), "it does not tell its node id");
-  // A member answers in the name of another one.
+  // A member responds in the name of another one.
   auto dialing = dialing_end(settings_of(1), 2);
   auto liar = accepting_end(settings_of(3));
   auto greeting = dialing.take();
@@ -225,7 +225,7 @@ CAF_TEST(clients and nodes have ports of their own) {
   auto dialing = dialing_end(client, 0);
   auto accepting = accepting_end(port);
   CAF_REQUIRE(talk(dialing, accepting));
-  CAF_CHECK(accepting.channel->peer().proved && accepting.channel->peer().client);
+  CAF_CHECK(accepting.channel->peer().authenticated && accepting.channel->peer().client);
   CAF_CHECK(!accepting.channel->peer().node);
   CAF_CHECK(dialing.channel->peer().node == raft_id{2} && !dialing.channel->peer().client);
   CAF_CHECK_EQUAL(obstacle(dialing_end(client, 0), accepting_end(settings_of(2))),
@@ -234,13 +234,13 @@ CAF_TEST(clients and nodes have ports of their own) {
                   "clients and nodes use different ports: this one is for clients");
 }
 
-CAF_TEST(both ends see the same channel around them or none) {
+CAF_TEST(both ends must have the same channel binding or none) {
   CAF_CHECK_EQUAL(obstacle(dialing_end(settings_of(1), 2, "tls"), accepting_end(settings_of(2), "tls")), "none");
   CAF_CHECK_EQUAL(obstacle(dialing_end(settings_of(1), 2, "tls"), accepting_end(settings_of(2), "other")), not_known);
   CAF_CHECK_EQUAL(obstacle(dialing_end(settings_of(1), 2), accepting_end(settings_of(2), "tls")), not_known);
 }
 
-CAF_TEST(a secret is replaced while all nodes keep talking) {
+CAF_TEST(a secret is rotated without losing connectivity) {
   struct stage {
     std::string secret, accepted;
   };
@@ -257,7 +257,7 @@ CAF_TEST(a secret is replaced while all nodes keep talking) {
   CAF_CHECK_EQUAL(obstacle(dialing_end(settings_of(1, "")), accepting_end(settings_of(2, "new"))), not_known);
 }
 
-CAF_TEST(another protocol is refused at its first byte) {
+CAF_TEST(another protocol is rejected at its first byte) {
   auto plain = accepting_end(settings_of(2));
   CAF_CHECK(!plain.hear(std::string(1, '\x02')));
   CAF_CHECK_EQUAL(plain.error, "it does not begin with a greeting: check that it uses a shared secret");
@@ -290,7 +290,7 @@ CAF_TEST(the keys differ from connection to connection and from side to side) {
   CAF_CHECK(!two.accepting.hear(first)); // replayed on another connection
   CAF_CHECK(!one.dialing.hear(first));   // reflected to its sender
   CAF_CHECK(one.accepting.hear(first));
-  CAF_CHECK(!one.accepting.hear(first)); // repeated on the same connection
+  CAF_CHECK(!one.accepting.hear(first)); // replayed on the same connection
 }
 
 CAF_TEST(the same random numbers give the same bytes and nothing else does) {
@@ -305,7 +305,7 @@ CAF_TEST(the same random numbers give the same bytes and nothing else does) {
   CAF_CHECK(run(long_secret) != run(other_secret));
 }
 
-CAF_TEST(without random numbers nothing begins) {
+CAF_TEST(a handshake does not start without random numbers) {
   auto dialing = dialing_end(settings_of(1), 2, {}, [](std::span<unsigned char>) { return false; });
   CAF_CHECK_EQUAL(dialing.error, "the system has no random numbers");
   CAF_CHECK(dialing.take().empty());

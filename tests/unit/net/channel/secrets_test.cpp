@@ -45,12 +45,12 @@ shared_secrets loaded(const security_config& x) {
   return found ? *found : shared_secrets{};
 }
 
-std::string refusal(const security_config& x) {
+std::string rejection(const security_config& x) {
   auto found = load_secrets(x);
   return found ? "none" : found.error().message;
 }
 
-std::string refusal(const security_config& x, const std::string& host) {
+std::string rejection(const security_config& x, const std::string& host) {
   auto found = make_channel_factory(x, {channel_purpose::nodes, raft_id{1}, "test", {host, 4001}});
   return found ? "none" : found.error().message;
 }
@@ -71,32 +71,33 @@ CAF_TEST(a secret comes from the settings or a file or the environment) {
   CAF_CHECK_EQUAL(std::string{loaded(x).accepted}, enough);
 }
 
-CAF_TEST(exactly one source must have something) {
-  CAF_CHECK_EQUAL(refusal(security_config{}), "exactly one of shared_secret, shared_secret_file and "
-                                              "shared_secret_variable must be set, but 0 are");
+CAF_TEST(exactly one source must provide the secret) {
+  CAF_CHECK_EQUAL(rejection(security_config{}), "exactly one of shared_secret, shared_secret_file and "
+                                                "shared_secret_variable must be set, but 0 are");
   auto two = with(enough);
   two.shared_secret_file = "x";
-  CAF_CHECK_EQUAL(refusal(two), "exactly one of shared_secret, shared_secret_file and "
-                                "shared_secret_variable must be set, but 2 are");
-  CAF_CHECK_EQUAL(refusal(with(" \t")), "shared_secret is blank, but a secret needs at least 32 bytes");
-  CAF_CHECK_EQUAL(refusal(with(std::string(4097, 's'))), "shared_secret has 4097 bytes, but a secret has at most 4096");
+  CAF_CHECK_EQUAL(rejection(two), "exactly one of shared_secret, shared_secret_file and "
+                                  "shared_secret_variable must be set, but 2 are");
+  CAF_CHECK_EQUAL(rejection(with(" \t")), "shared_secret is blank, but a secret needs at least 32 bytes");
+  CAF_CHECK_EQUAL(rejection(with(std::string(4097, 's'))),
+                  "shared_secret has 4097 bytes, but a secret has at most 4096");
   file blank{"\nsecret on the second line\n"};
   security_config x;
   x.shared_secret_file = blank.path;
-  CAF_CHECK_EQUAL(refusal(x),
+  CAF_CHECK_EQUAL(rejection(x),
                   "shared_secret_file \"" + blank.path + "\" is blank, but a secret needs at least 32 bytes");
   x.shared_secret_file = "/nowhere/secret";
-  CAF_CHECK_EQUAL(refusal(x), "shared_secret_file names \"/nowhere/secret\", which cannot be read");
+  CAF_CHECK_EQUAL(rejection(x), "shared_secret_file names \"/nowhere/secret\", which cannot be read");
   x.shared_secret_file = "/";
-  CAF_CHECK(refusal(x) != "none");
+  CAF_CHECK(rejection(x) != "none");
   x = {};
   x.shared_secret_variable = "KOMMANDER_NO_SUCH";
-  CAF_CHECK_EQUAL(refusal(x),
+  CAF_CHECK_EQUAL(rejection(x),
                   "shared_secret_variable names KOMMANDER_NO_SUCH, but the environment has no such variable");
   auto both = with(enough);
   both.accepted_secret = enough;
   both.accepted_secret_file = "x";
-  CAF_CHECK_EQUAL(refusal(both), "accepted_secret and accepted_secret_file exclude each other, but both are set");
+  CAF_CHECK_EQUAL(rejection(both), "accepted_secret and accepted_secret_file exclude each other, but both are set");
 }
 
 CAF_TEST(clients have secrets of their own or those of nodes) {
@@ -117,35 +118,35 @@ CAF_TEST(clients have secrets of their own or those of nodes) {
   CAF_CHECK_EQUAL(loaded(x).first, enough); // the secret of the nodes is unchanged
 }
 
-CAF_TEST(a secret of clients that makes them nodes is refused) {
-  auto refusal_of = [](const security_config& x) {
+CAF_TEST(a client secret that would also authenticate nodes is rejected) {
+  auto rejection_of = [](const security_config& x) {
     auto found = load_client_secrets(x);
     return found ? "none" : found.error().message;
   };
   auto x = with(enough);
   x.client_secret = enough;
-  CAF_CHECK_EQUAL(refusal_of(x),
+  CAF_CHECK_EQUAL(rejection_of(x),
                   "client_secret is also a secret of the nodes, so clients could act as nodes: use another one");
   x.client_secret = std::string(32, 'c');
   x.accepted_client_secret = enough;
-  CAF_CHECK_EQUAL(refusal_of(x),
+  CAF_CHECK_EQUAL(rejection_of(x),
                   "client_secret is also a secret of the nodes, so clients could act as nodes: use another one");
   x.accepted_client_secret.clear();
   x.accepted_secret = x.client_secret;
-  CAF_CHECK_EQUAL(refusal_of(x),
+  CAF_CHECK_EQUAL(rejection_of(x),
                   "client_secret is also a secret of the nodes, so clients could act as nodes: use another one");
   x = with(enough);
   x.accepted_client_secret = std::string(32, 'c');
   CAF_CHECK_EQUAL(
-    refusal_of(x),
+    rejection_of(x),
     "accepted_client_secret is set, but client_secret is not: set client_secret, or remove accepted_client_secret");
   x.client_secret = " ";
-  CAF_CHECK_EQUAL(refusal_of(x), "client_secret is blank, but a secret needs at least 32 bytes");
+  CAF_CHECK_EQUAL(rejection_of(x), "client_secret is blank, but a secret needs at least 32 bytes");
   x.client_secret_file = "x";
-  CAF_CHECK_EQUAL(refusal_of(x), "client_secret and client_secret_file exclude each other, but both are set");
+  CAF_CHECK_EQUAL(rejection_of(x), "client_secret and client_secret_file exclude each other, but both are set");
 }
 
-CAF_TEST(short secrets are taken with a warning that does not tell them) {
+CAF_TEST(short secrets are accepted with a warning that does not reveal them) {
   CAF_CHECK(loaded(with(enough)).warnings.empty());
   auto weak = with("short");
   weak.accepted_secret = std::string(31, 'a');
@@ -158,28 +159,28 @@ CAF_TEST(short secrets are taken with a warning that does not tell them) {
 
 CAF_TEST(a port beyond loopback needs authentication or an explicit setting) {
   for (const auto* host : {"127.0.0.1", "127.8.9.10", "::1", "localhost"})
-    CAF_CHECK_EQUAL(refusal({}, host), "none");
+    CAF_CHECK_EQUAL(rejection({}, host), "none");
   for (const auto* host : {"10.0.0.1", "0.0.0.0", "::", "fe80::1"})
-    CAF_CHECK(refusal({}, host).starts_with("host is \"" + std::string{host} + "\", which other machines can reach"));
+    CAF_CHECK(rejection({}, host).starts_with("host is \"" + std::string{host} + "\", which other machines can reach"));
   security_config allowed;
   allowed.allow_unauthenticated_cluster = true;
-  CAF_CHECK_EQUAL(refusal(allowed, "10.0.0.1"), "none");
+  CAF_CHECK_EQUAL(rejection(allowed, "10.0.0.1"), "none");
   auto made = make_channel_factory(allowed, {channel_purpose::nodes, raft_id{1}, "test", {"10.0.0.1", 4001}});
   CAF_CHECK_EQUAL(made->warnings.size(), 1u);
 }
 
-CAF_TEST(an invalid pin is refused without TLS as well) {
+CAF_TEST(an invalid pin is rejected without TLS as well) {
   auto x = with(enough);
   x.pinned_certificates = {"zz"};
-  CAF_CHECK_EQUAL(refusal(x, "127.0.0.1"), "pinned_certificates: \"zz\" is no SHA-256: set 64 hexadecimal digits");
+  CAF_CHECK_EQUAL(rejection(x, "127.0.0.1"), "pinned_certificates: \"zz\" is no SHA-256: set 64 hexadecimal digits");
 }
 
 CAF_TEST(a secret without TLS needs loopback or an explicit setting) {
   auto made = make_channel_factory(with(enough), {channel_purpose::nodes, raft_id{1}, "test", {"127.0.0.1", 4001}});
   CAF_REQUIRE(made.ok());
   CAF_CHECK_EQUAL(made->description, "a shared secret: signed, but not encrypted");
-  CAF_CHECK(refusal(with(enough), "10.0.0.1") != "none"); // this address needs TLS, but there is no certificate
+  CAF_CHECK(rejection(with(enough), "10.0.0.1") != "none"); // this address needs TLS, but there is no certificate
   auto plain = with(enough);
   plain.require_tls = false;
-  CAF_CHECK_EQUAL(refusal(plain, "10.0.0.1"), "none");
+  CAF_CHECK_EQUAL(rejection(plain, "10.0.0.1"), "none");
 }

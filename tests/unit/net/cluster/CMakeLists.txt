@@ -3,7 +3,7 @@ target_link_libraries(net_cluster PRIVATE kommander_flags PUBLIC kommander OpenS
 target_include_directories(net_cluster PUBLIC "${PROJECT_SOURCE_DIR}")
 kommander_compile_as(net_cluster actor_test)
 
-kommander_tests(net_cluster SOURCES crowd_test.cpp replay_test.cpp identities_test.cpp caf_settings_test.cpp following_test.cpp
+kommander_tests(net_cluster SOURCES flood_test.cpp replay_test.cpp identities_test.cpp caf_settings_test.cpp following_test.cpp
                 LINK net_cluster cluster_fixture kommander)
 
 # Debian's CAF has its OpenSSL module. Other installations may lack it.

@@ -1,4 +1,4 @@
-/// Each setting of CAF works, or the start is refused with its name. net/caf-settings.md has the same tables.
+/// Each setting of CAF works, or the start is rejected with its name. net/caf-settings.md has the same tables.
 #define CAF_SUITE net_caf_settings
 
 #include <fstream>
@@ -22,7 +22,7 @@ namespace {
 using adjustment = std::function<void(caf::actor_system_config&)>;
 
 struct row {
-  std::vector<std::string> options; ///< Without CAF's prefix. A refusal must name the first one.
+  std::vector<std::string> options; ///< Without CAF's prefix. A rejection must name the first one.
   bool is_for_0_17 = false;         ///< True if CAF 1.x lacks one of them.
 };
 
@@ -37,7 +37,7 @@ const std::vector<row> working{
    true},
 };
 
-const std::vector<row> refused{
+const std::vector<row> rejected{
   {{"scheduler.max-threads=0"}},
   {{"scheduler.max-throughput=0"}},
   {{"scheduler.policy=testing"}, true},
@@ -64,15 +64,15 @@ struct adjusted_config : caf::actor_system_config {
   }
 };
 
-/// Connects a client to node 1, and asks for its status. Returns the error; empty: the node has answered.
+/// Connects a client to node 1, and asks for its status. Returns the error; empty: the node has responded.
 std::string ask_as_client(const raft_cluster& nodes, const adjustment& adjust) {
   adjusted_config config{adjust};
   caf::actor_system system{config};
-  auto node = connect(system, nodes.client_address(1), patience, {with_secret(), raft_cluster::cluster_id(), {}});
+  auto node = connect(system, nodes.client_address(1), timeout, {with_secret(), raft_cluster::cluster_id(), {}});
   if (!node)
     return node.error().message;
-  auto answer = call(*node, get_status{});
-  return answer ? "" : answer.error().message;
+  auto response = call(*node, get_status{});
+  return response ? "" : response.error().message;
 }
 
 /// The nodes have a secret, so the sender of each frame is checked.
@@ -82,7 +82,9 @@ void check_works(const adjustment& adjust) {
   CAF_REQUIRE_EQUAL(nodes.start_all(), "");
   CAF_REQUIRE(nodes.commit(1));
   CAF_REQUIRE_EQUAL(nodes.verdict(), "");
-  auto connections = [&] { return nodes.counters(1).proved + nodes.counters(2).proved + nodes.counters(3).proved; };
+  auto connections = [&] {
+    return nodes.counters(1).authenticated + nodes.counters(2).authenticated + nodes.counters(3).authenticated;
+  };
   auto before = connections();
   CAF_CHECK(nodes.commit(100));
   CAF_CHECK_EQUAL(nodes.verdict(), "");
@@ -90,7 +92,7 @@ void check_works(const adjustment& adjust) {
   CAF_CHECK_EQUAL(ask_as_client(nodes, adjust), "");
 }
 
-void check_refused(const adjustment& adjust, const std::string& option) {
+void check_rejected(const adjustment& adjust, const std::string& option) {
   adjusted_config config{adjust};
   caf::actor_system system{config};
   raft_config settings;
@@ -98,7 +100,7 @@ void check_refused(const adjustment& adjust, const std::string& option) {
   caf::scoped_actor machine{system}; // an actor on a scheduler that does not run would never end
   auto node =
     spawn_raft(system, settings, {memory_wal(), middleman_transport(), {}}, caf::actor_cast<state_machine>(machine));
-  auto client = connect(system, {"127.0.0.1", 1}, patience);
+  auto client = connect(system, {"127.0.0.1", 1}, timeout);
   CAF_REQUIRE(!node && !client);
   auto name = std::string{cafx::setting_prefix} + option.substr(0, option.find('='));
   auto value = option.substr(option.find('=') + 1);
@@ -111,7 +113,7 @@ void check_refused(const adjustment& adjust, const std::string& option) {
 
 } // namespace
 
-CAF_TEST(nodes commit and a client gets an answer with each accepted setting) {
+CAF_TEST(nodes commit and a client gets a response with each accepted setting) {
   for (const auto& [options, is_for_0_17] : working) {
     CAF_MESSAGE(options.front());
     if (!is_for_0_17 || cafx::major_version == 0)
@@ -119,20 +121,20 @@ CAF_TEST(nodes commit and a client gets an answer with each accepted setting) {
   }
 }
 
-CAF_TEST(a node and a client refuse each other setting with its name and value and a remedy) {
-  for (const auto& [options, is_for_0_17] : refused)
+CAF_TEST(a node and a client reject each other setting with its name and value and a remedy) {
+  for (const auto& [options, is_for_0_17] : rejected)
     if (!is_for_0_17 || cafx::major_version == 0)
-      check_refused(command_line(options), options.front());
+      check_rejected(command_line(options), options.front());
 }
 
-CAF_TEST(a setting is also refused if it comes from code or from a file) {
+CAF_TEST(a setting is also rejected if it comes from code or from a file) {
   const std::string option = "middleman.max-consecutive-reads=0";
-  check_refused([](auto& config) { cafx::set_number(config, "middleman.max-consecutive-reads", 0); }, option);
+  check_rejected([](auto& config) { cafx::set_number(config, "middleman.max-consecutive-reads", 0); }, option);
   temporary_directory directory{true};
   auto file = directory / "caf.conf";
   std::string group = "middleman {\n  max-consecutive-reads = 0\n}\n";
   std::ofstream{file} << (cafx::major_version == 0 ? group : "caf {\n" + group + "}\n");
-  check_refused([&](auto& config) { CAF_REQUIRE(!config.parse(std::vector{"--config-file=" + file})); }, option);
+  check_rejected([&](auto& config) { CAF_REQUIRE(!config.parse(std::vector{"--config-file=" + file})); }, option);
 }
 
 CAF_TEST(a client with other identifiers than the node learns the name of the setting) {

@@ -17,7 +17,7 @@ namespace {
 
 const std::string secret_of_clients = "the secret of clients is as long";
 const std::string next_secret_of_clients = "the one that replaces it later on";
-const raft_id stranger_id{7};
+const raft_id outsider_id{7};
 
 security_config with_two_secrets(std::uint64_t = 0) {
   auto x = with_secret();
@@ -38,9 +38,9 @@ struct outsider {
   network_config config;
   caf::actor_system system{config};
 
-  /// True if the client port of node 1 accepts the process, and answers.
+  /// True if the client port of node 1 accepts the process, and responds.
   bool reaches(raft_cluster& nodes, const security_config& security) {
-    auto found = connect(system, nodes.client_address(1), patience, {security, raft_cluster::cluster_id(), {}});
+    auto found = connect(system, nodes.client_address(1), timeout, {security, raft_cluster::cluster_id(), {}});
     if (!found)
       return false;
     auto seen = call(*found, get_status{});
@@ -50,7 +50,7 @@ struct outsider {
 
 /// True if the Raft port of node 1 accepts `secret`.
 bool opens_raft_port(raft_cluster& nodes, const std::string& secret, net::channel_purpose purpose) {
-  auto self = purpose == net::channel_purpose::nodes ? stranger_id : raft_id{};
+  auto self = purpose == net::channel_purpose::nodes ? outsider_id : raft_id{};
   secret_socket x{nodes.raft_address(1), {purpose, self, raft_cluster::cluster_id(), secret, {}}, node_1};
   return x.is_open();
 }
@@ -64,18 +64,18 @@ bool reaches_raft_port(raft_cluster& nodes, const security_config& security) {
 }
 
 /// Authenticated node that is not a member.
-struct stranger_node {
+struct outsider_node {
   raft_cluster& nodes;
-  test_node self{stranger_id, 0, raft_cluster::cluster_id(), [](transport_context& x) {
+  test_node self{outsider_id, 0, raft_cluster::cluster_id(), [](transport_context& x) {
                    x.security = with_secret();
-                   x.card = [] {
-                     node_card own;
+                   x.identity = [] {
+                     peer_identity own;
                      own.format = format_max(); // or the members would reject it for its release
                      return own;
                    };
                  }};
 
-  explicit stranger_node(raft_cluster& all) : nodes{all} {
+  explicit outsider_node(raft_cluster& all) : nodes{all} {
     for (std::uint64_t id = 1; id <= 3; ++id)
       self.open_link({raft_id{id}, nodes.raft_address(id)}, true);
     for (std::uint64_t id = 1; id <= 3; ++id)
@@ -87,7 +87,7 @@ struct stranger_node {
     for (std::uint64_t id = 1; id <= 3; ++id)
       for (const auto& x : bodies)
         for (std::uint64_t partition : {0, 1})
-          self.send(raft_id{id}, {{partition_id{partition}, stranger_id, raft_id{id}, raft_term{term}, x}});
+          self.send(raft_id{id}, {{partition_id{partition}, outsider_id, raft_id{id}, raft_term{term}, x}});
   }
 
   /// Checks that the nodes have processed all frames, because they have acknowledged the last one.
@@ -131,36 +131,36 @@ CAF_TEST(a certificate of a client opens the client port and not the one for nod
   auto certificate = office.for_client();
   CAF_CHECK(client.reaches(nodes, certificate));
   CAF_CHECK(!reaches_raft_port(nodes, certificate));
-  CAF_CHECK(reaches_raft_port(nodes, office(stranger_id.value())));
+  CAF_CHECK(reaches_raft_port(nodes, office(outsider_id.value())));
 }
 
-CAF_TEST(a node that is no member cannot have a leader deposed by asking for votes) {
+CAF_TEST(a node outside the cluster cannot depose a leader by requesting votes) {
   raft_cluster nodes{with_secret};
   CAF_REQUIRE_EQUAL(nodes.start_all(), "");
   CAF_REQUIRE(nodes.commit(20));
   auto term = nodes.term(1);
-  stranger_node stranger{nodes};
+  outsider_node foreign_peer{nodes};
   for (std::uint64_t ahead = 1; ahead <= 50; ++ahead)
-    stranger.say(term + ahead, {vote_request{}, vote_request{false, true, {}}, vote_request{true, false, {}},
-                                vote_request{false, true, {log_index{1'000'000}, raft_term{term + ahead}}}});
-  stranger.await_heard();
+    foreign_peer.say(term + ahead, {vote_request{}, vote_request{false, true, {}}, vote_request{true, false, {}},
+                                    vote_request{false, true, {log_index{1'000'000}, raft_term{term + ahead}}}});
+  foreign_peer.await_heard();
   check_undisturbed(nodes, term);
 }
 
-CAF_TEST(a node that is no member cannot have a leader deposed by saying that it leads) {
+CAF_TEST(a node outside the cluster cannot depose a leader by claiming to lead) {
   raft_cluster nodes{with_secret};
   CAF_REQUIRE_EQUAL(nodes.start_all(), "");
   CAF_REQUIRE(nodes.commit(20));
   auto term = nodes.term(1);
-  stranger_node stranger{nodes};
+  outsider_node foreign_peer{nodes};
   for (std::uint64_t ahead = 0; ahead <= 50; ++ahead) {
     auto claimed = term + ahead * ahead * ahead * 1000;
     entry own{log_index{1}, raft_term{claimed}, {}, entry_kind::command, "entry", bytes{"a stranger's"}};
-    stranger.say(claimed, {heartbeat{}, append_request{{}, log_index{1}, {own}},
-                           snapshot_chunk{1, {log_index{1'000'000}, raft_term{claimed}}, {}, {}, 0, {}, 1, true},
-                           timeout_now{}, heartbeat_reply{}, append_reply{true, {}, {}, {}}, vote_reply{}});
+    foreign_peer.say(claimed, {heartbeat{}, append_request{{}, log_index{1}, {own}},
+                               snapshot_chunk{1, {log_index{1'000'000}, raft_term{claimed}}, {}, {}, 0, {}, 1, true},
+                               timeout_now{}, heartbeat_reply{}, append_reply{true, {}, {}, {}}, vote_reply{}});
     CAF_CHECK(nodes.commit(1));
   }
-  stranger.await_heard();
+  foreign_peer.await_heard();
   check_undisturbed(nodes, term);
 }

@@ -144,7 +144,7 @@ net::socket_counters& raft_cluster::counters(std::uint64_t id) {
 }
 
 std::uint64_t raft_cluster::term(std::uint64_t id) {
-  auto found = call_unchecked(of(id).handle, wait_for_leader{partition_id{1}, {}, patience});
+  auto found = call_unchecked(of(id).handle, wait_for_leader{partition_id{1}, {}, timeout});
   return found ? found->term.value() : 0;
 }
 

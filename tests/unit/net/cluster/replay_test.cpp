@@ -13,24 +13,24 @@ using namespace kommander::test;
 
 namespace {
 
-/// Sends the recorded bytes again, and waits until node 3 has refused them.
+/// Sends the recorded bytes again, and waits until node 3 has rejected them.
 void play(raft_cluster& nodes, const std::string& recorded) {
-  CAF_REQUIRE(eventually([&] { return nodes.counters(3).proved >= 2; })); // both other nodes connect to it
-  auto proved = nodes.counters(3).proved.load();
-  auto unproved = nodes.counters(3).unproved.load();
+  CAF_REQUIRE(eventually([&] { return nodes.counters(3).authenticated >= 2; })); // both other nodes connect to it
+  auto authenticated = nodes.counters(3).authenticated.load();
+  auto auth_failures = nodes.counters(3).auth_failures.load();
   raw_socket socket{nodes.raft_address(3)};
   CAF_REQUIRE(socket.connected());
-  socket.send(recorded); // the node may cut the connection before the end
+  socket.send(recorded); // the node may close the connection before the end
   CAF_CHECK(socket.await_close());
-  CAF_CHECK(eventually([&] { return nodes.counters(3).unproved > unproved; }));
-  CAF_CHECK_EQUAL(nodes.counters(3).proved.load(), proved);
+  CAF_CHECK(eventually([&] { return nodes.counters(3).auth_failures > auth_failures; }));
+  CAF_CHECK_EQUAL(nodes.counters(3).authenticated.load(), authenticated);
 }
 
 void check_replay(const raft_cluster::security_maker& security) {
   raft_cluster nodes{security};
   tapped_wire wire{nodes.raft_address(3)};
   nodes.detour(1, 3, wire.where());
-  // Node 3 must not connect first: node 1 would learn its true address, which differs from the list, and refuse it.
+  // Node 3 must not connect first: node 1 would learn its true address, which differs from the list, and reject it.
   nodes.detour(3, 1, {nodes.raft_address(1).host, 0});
   for (std::uint64_t id : {3, 2, 1}) // node 1 connects at once: later it would take the address from the roster
     CAF_REQUIRE_EQUAL(nodes.start(id), "");

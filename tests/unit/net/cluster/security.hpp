@@ -20,7 +20,7 @@ inline security_config with_secret(std::uint64_t = 0) {
   return x;
 }
 
-/// An authority that signs for nodes at the cluster's address, and at 127.0.0.1.
+/// A CA that signs for nodes at the cluster's address, and at 127.0.0.1.
 class certificate_office {
 public:
   security_config operator()(std::uint64_t id) const {

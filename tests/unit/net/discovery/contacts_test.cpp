@@ -18,12 +18,12 @@ contact at(std::uint64_t id, const std::string& host, std::uint16_t port = 7000)
 }
 
 std::vector<contact> tidy(std::vector<contact> all) {
-  return net::tidy_contacts(std::move(all), self);
+  return net::normalize_contacts(std::move(all), self);
 }
 
 } // namespace
 
-CAF_TEST(contacts are in order and without repetition and without the node itself) {
+CAF_TEST(contacts are sorted and unique and exclude the node itself) {
   auto got = tidy({at(3, "10.0.0.3"), at(2, "10.0.0.2"), at(1, "10.0.0.9"), at(0, "10.0.0.1"), at(3, "10.0.0.3")});
   CAF_CHECK(got == (std::vector<contact>{at(2, "10.0.0.2"), at(3, "10.0.0.3")}));
 }
@@ -33,7 +33,7 @@ CAF_TEST(an address without a node is left out where a node is known) {
   CAF_CHECK(got == (std::vector<contact>{at(0, "10.0.0.4"), at(2, "10.0.0.2")}));
 }
 
-CAF_TEST(what is no address is left out) {
+CAF_TEST(invalid addresses are left out) {
   CAF_CHECK(tidy({at(2, ""), at(3, "10.0.0.3", 0)}).empty());
 }
 
@@ -46,7 +46,7 @@ CAF_TEST(contacts beyond the limit are left out) {
   CAF_CHECK(got.back() == all[contacts_max - 1]);
 }
 
-CAF_TEST(the members that were named are told once) {
+CAF_TEST(static members are reported once) {
   config cfg;
   caf::actor_system system{cfg};
   auto found = std::make_shared<found_contacts>();
@@ -56,7 +56,7 @@ CAF_TEST(the members that were named are told once) {
   CAF_CHECK(!x->start(system, context_of(self, found)));
 }
 
-CAF_TEST(what the application sets is told when it has changed) {
+CAF_TEST(contacts set by the application are reported when they change) {
   config cfg;
   caf::actor_system system{cfg};
   auto found = std::make_shared<found_contacts>();

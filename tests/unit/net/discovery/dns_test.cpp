@@ -1,4 +1,4 @@
-/// Discovery by a name, with a resolver that says what it is told, and with the system's.
+/// DNS discovery with a scripted resolver and with the system resolver.
 #define CAF_SUITE discovery_dns
 
 #include "net/discovery/resolve.hpp"
@@ -23,7 +23,7 @@ contact at(const std::string& host) {
   return {{}, {host, 7000}};
 }
 
-/// Not so where there is no /etc/hosts, as in a bare root directory.
+/// False without /etc/hosts, as in a bare root directory.
 bool system_knows_localhost() {
   auto hosts = net::resolve("localhost").hosts;
   auto knows = std::ranges::find(hosts, "127.0.0.1") != hosts.end();
@@ -32,10 +32,10 @@ bool system_knows_localhost() {
   return knows;
 }
 
-/// Returns the answers in turn, and repeats the last one.
+/// Returns the responses in turn, and then keeps the last one.
 struct scripted_resolver {
   std::mutex mutex;
-  std::deque<net::resolution> answers;
+  std::deque<net::resolution> responses;
   std::set<std::string> names;
   std::atomic<std::size_t> asked{0};
 
@@ -43,9 +43,9 @@ struct scripted_resolver {
     std::lock_guard guard{mutex};
     names.insert(name); // the checks of caf-test work only on the thread of the test
     ++asked;
-    auto x = answers.front();
-    if (answers.size() > 1)
-      answers.pop_front();
+    auto x = responses.front();
+    if (responses.size() > 1)
+      responses.pop_front();
     return x;
   }
 };
@@ -62,8 +62,8 @@ struct fixture {
       CAF_CHECK_EQUAL(name, "nodes.example");
   }
 
-  discovery_ptr start(std::deque<net::resolution> answers) {
-    script->answers = std::move(answers);
+  discovery_ptr start(std::deque<net::resolution> responses) {
+    script->responses = std::move(responses);
     auto x =
       net::make_dns_discovery({"nodes.example", 7000, 50ms}, [s = script](const std::string& n) { return (*s)(n); });
     CAF_REQUIRE(x->start(system, context_of(self, found)));
@@ -92,7 +92,7 @@ CAF_TEST(a failure keeps the contacts and a name without addresses has none) {
   CAF_CHECK_EQUAL(x->counters().failures, 2u);
 }
 
-CAF_TEST(more addresses than there is room for are cut) {
+CAF_TEST(addresses beyond the limit are dropped) {
   net::resolution many{true, {}, {}};
   for (auto i = 0; i < 1000; ++i)
     many.hosts.push_back("10.1." + std::to_string(i / 250) + "." + std::to_string(i % 250));
@@ -100,8 +100,8 @@ CAF_TEST(more addresses than there is room for are cut) {
   CAF_CHECK_EQUAL(found->await([](const auto& all) { return !all.empty(); }).size(), contacts_max);
 }
 
-CAF_TEST(addresses become contacts with ids as they tell them and those that do not are asked again) {
-  script->answers = {{true, {"10.0.0.1", "10.0.0.2", "10.0.0.3"}, {}}};
+CAF_TEST(contacts get their ids from id probes and failed probes are retried) {
+  script->responses = {{true, {"10.0.0.1", "10.0.0.2", "10.0.0.3"}, {}}};
   std::map<std::string, std::size_t> asked; // by the discovery's thread alone, until it has ended
   auto identify = [&](const endpoint& where, const std::function<void(raft_id)>& told) {
     auto times = ++asked[where.host];
@@ -120,8 +120,8 @@ CAF_TEST(addresses become contacts with ids as they tell them and those that do 
   CAF_CHECK((asked == std::map<std::string, std::size_t>{{"10.0.0.2", 1}, {"10.0.0.3", 3}})); // and not itself
 }
 
-CAF_TEST(what is told of an address that the name has lost is forgotten) {
-  script->answers = {{true, {"10.0.0.2"}, {}}, {true, {"10.0.0.3"}, {}}};
+CAF_TEST(the id of an address that has left DNS is forgotten) {
+  script->responses = {{true, {"10.0.0.2"}, {}}, {true, {"10.0.0.3"}, {}}};
   std::mutex mutex;
   std::map<std::string, std::function<void(raft_id)>> questions;
   auto identify = [&](const endpoint& where, std::function<void(raft_id)> told) {
@@ -167,16 +167,16 @@ CAF_TEST(a retry waits longer each time but never longer than a refresh) {
 
 CAF_TEST(the system knows this machine and both spellings of a numeric address) {
   if (system_knows_localhost())
-    CAF_CHECK(net::resolve("localhost").answered);
+    CAF_CHECK(net::resolve("localhost").responded);
   CAF_CHECK(net::resolve("192.0.2.7").hosts == std::vector<std::string>{"192.0.2.7"});
   CAF_CHECK(net::resolve("2001:DB8::0:7").hosts == std::vector<std::string>{"2001:db8::7"});
   CAF_CHECK(net::resolve("fe80::1").hosts.empty());
 }
 
-CAF_TEST(a name that is not there is told with its reason) {
+CAF_TEST(an unknown name is reported with the reason) {
   // A name that never exists (RFC 2606). Without a name server, the error is another one.
   auto x = net::resolve("no-such-node.invalid");
-  CAF_MESSAGE((x.answered ? "no addresses: " : "failed: ") << x.problem);
+  CAF_MESSAGE((x.responded ? "no addresses: " : "failed: ") << x.problem);
   CAF_CHECK(x.hosts.empty());
   CAF_CHECK(x.problem.find("no-such-node.invalid") != std::string::npos);
 }
@@ -194,7 +194,7 @@ CAF_TEST(localhost is discovered through the public interface) {
   x->stop();
 }
 
-CAF_TEST(settings that make no sense are named) {
+CAF_TEST(invalid settings are rejected by name) {
   config cfg;
   caf::actor_system system{cfg};
   auto found = std::make_shared<found_contacts>();

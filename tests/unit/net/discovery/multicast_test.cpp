@@ -17,7 +17,7 @@ using namespace std::chrono_literals;
 
 namespace {
 
-/// A port of this process's own, so that several runs of the tests do not meet.
+/// A port unique to this process, so that concurrent test runs do not collide.
 std::uint16_t own_port() {
   return static_cast<std::uint16_t>(20'000 + getpid() % 20'000);
 }
@@ -39,7 +39,7 @@ contact as_contact(const node_info& x) {
   return {x.id, x.address};
 }
 
-/// A node's part in it.
+/// One participating node.
 struct participant {
   std::shared_ptr<found_contacts> found = std::make_shared<found_contacts>();
   discovery_ptr discovery;
@@ -106,7 +106,7 @@ CAF_TEST(two nodes find each other) {
   CAF_CHECK(y.found->await_nodes(1) == std::vector<contact>{as_contact(node(1))});
 }
 
-CAF_TEST(three nodes find each other and one that goes is forgotten and one that returns elsewhere is found there) {
+CAF_TEST(three nodes find each other and forget one that leaves and find it at its new address) {
   if (lacks_multicast())
     return;
   participant x{system, node(1), quick("secret")};
@@ -165,7 +165,7 @@ CAF_TEST(malformed packets are counted and have no effect) {
   CAF_CHECK(x.found->await_nodes(1) == std::vector<contact>{as_contact(node(2))});
 }
 
-CAF_TEST(when a discovery has stopped it tells nothing and its thread ends) {
+CAF_TEST(a stopped discovery reports nothing and its thread exits) {
   if (lacks_multicast())
     return;
   auto before = threads();
@@ -182,7 +182,7 @@ CAF_TEST(when a discovery has stopped it tells nothing and its thread ends) {
   }
 }
 
-CAF_TEST(settings that make no sense are named with their value) {
+CAF_TEST(invalid settings are rejected with their name and value) {
   auto complaint = [&](const std::function<void(multicast_options&, node_info&)>& change) {
     auto options = quick();
     auto self = node(1);

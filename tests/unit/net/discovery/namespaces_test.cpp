@@ -1,4 +1,4 @@
-/// Nodes in network namespaces of their own, as in containers, on one bridge. Needs the right to make namespaces, and
+/// Nodes in network namespaces of their own, as in containers, on one bridge. Needs permission to create namespaces, and
 /// `ip`.
 #define CAF_SUITE discovery_namespaces
 
@@ -18,7 +18,7 @@ using namespace std::chrono_literals;
 
 namespace {
 
-/// A thread in a network namespace of its own, which does what it is told and waits in between.
+/// A thread that runs jobs in its own network namespace.
 class namespaced_thread {
 public:
   namespaced_thread() {
@@ -160,7 +160,7 @@ multicast_options quick() {
   return x;
 }
 
-/// A node's part in it. Sockets and threads belong to the namespace of the thread that made them.
+/// One participating node. Sockets and threads belong to the namespace of the thread that made them.
 struct participant {
   std::shared_ptr<found_contacts> found = std::make_shared<found_contacts>();
   discovery_ptr discovery;
@@ -220,7 +220,7 @@ CAF_TEST(a node that is cut off is forgotten and found again) {
   CAF_CHECK(y.found->await_nodes(1) == std::vector<contact>{at(0)});
 }
 
-CAF_TEST(a node at a loopback address is not told of on the network) {
+CAF_TEST(a node at a loopback address is not announced on the network) {
   config cfg;
   caf::actor_system system{cfg};
   virtual_network network{2};

@@ -1,4 +1,4 @@
-/// Packets of multicast discovery: there and back, and everything that is none.
+/// Multicast discovery packets: round trips and invalid input.
 #define CAF_SUITE discovery_packet
 
 #include "kommander/detail/encoding.hpp"
@@ -24,11 +24,11 @@ std::string key_of(const std::string& cluster, const std::string& secret = {}) {
   return make_packet_key(cluster, secret);
 }
 
-bool is(const std::variant<announcement, packet_refusal>& x, packet_refusal why) {
-  return x == std::variant<announcement, packet_refusal>{why};
+bool is(const std::variant<announcement, packet_rejection>& x, packet_rejection why) {
+  return x == std::variant<announcement, packet_rejection>{why};
 }
 
-/// `packet` with a checksum that is right for it, as any program could make.
+/// Returns `packet` with a valid checksum, which any program could compute.
 std::string with_checksum(std::string packet) {
   std::string sum;
   byte_writer{sum}.put_fixed64(hash64(std::string_view{packet}.substr(13)));
@@ -37,10 +37,10 @@ std::string with_checksum(std::string packet) {
 
 } // namespace
 
-CAF_TEST(what is encoded is decoded with the same key) {
+CAF_TEST(a packet survives its encoding with the same key) {
   announcement all[] = {sample(), sample(), sample()};
   all[1].address = {"", 1};
-  all[1].asks = false;
+  all[1].wants_announcements = false;
   all[2] = {raft_id{~std::uint64_t{0}}, ~std::uint64_t{0}, {std::string(packet_host_bytes_max, 'h'), 65'535}, false};
   for (const auto& x : all) {
     auto packet = encode_packet(x, key_of("here", "secret"));
@@ -53,20 +53,21 @@ CAF_TEST(what is encoded is decoded with the same key) {
 
 CAF_TEST(another cluster or another secret is foreign) {
   auto packet = encode_packet(sample(), key_of("here", "secret"));
-  CAF_CHECK(is(decode_packet(packet, key_of("there", "secret")), packet_refusal::foreign));
-  CAF_CHECK(is(decode_packet(packet, key_of("here", "other")), packet_refusal::foreign));
-  CAF_CHECK(is(decode_packet(packet, key_of("here")), packet_refusal::foreign));
+  CAF_CHECK(is(decode_packet(packet, key_of("there", "secret")), packet_rejection::foreign));
+  CAF_CHECK(is(decode_packet(packet, key_of("here", "other")), packet_rejection::foreign));
+  CAF_CHECK(is(decode_packet(packet, key_of("here")), packet_rejection::foreign));
   // The end of an id is not the beginning of a secret.
-  CAF_CHECK(is(decode_packet(packet, key_of("heres", "ecret")), packet_refusal::foreign));
-  CAF_CHECK(is(decode_packet(packet, key_of("", "heresecret")), packet_refusal::foreign));
+  CAF_CHECK(is(decode_packet(packet, key_of("heres", "ecret")), packet_rejection::foreign));
+  CAF_CHECK(is(decode_packet(packet, key_of("", "heresecret")), packet_rejection::foreign));
 }
 
-CAF_TEST(a packet that was cut or made longer is malformed) {
+CAF_TEST(a truncated or extended packet is malformed) {
   auto packet = encode_packet(sample(), key_of("here"));
   for (std::size_t n = 0; n < packet.size(); ++n)
-    CAF_CHECK(is(decode_packet(std::string_view{packet}.substr(0, n), key_of("here")), packet_refusal::malformed));
-  CAF_CHECK(is(decode_packet(packet + "x", key_of("here")), packet_refusal::malformed));
-  CAF_CHECK(is(decode_packet(packet + std::string(packet_bytes_max, 'x'), key_of("here")), packet_refusal::malformed));
+    CAF_CHECK(is(decode_packet(std::string_view{packet}.substr(0, n), key_of("here")), packet_rejection::malformed));
+  CAF_CHECK(is(decode_packet(packet + "x", key_of("here")), packet_rejection::malformed));
+  CAF_CHECK(
+    is(decode_packet(packet + std::string(packet_bytes_max, 'x'), key_of("here")), packet_rejection::malformed));
 }
 
 CAF_TEST(a changed bit is noticed wherever it is) {
@@ -75,7 +76,7 @@ CAF_TEST(a changed bit is noticed wherever it is) {
     auto changed = packet;
     changed[bit / 8] = static_cast<char>(changed[bit / 8] ^ (1 << (bit % 8)));
     auto got = decode_packet(changed, key_of("here"));
-    CAF_CHECK(is(got, bit / 8 == 4 ? packet_refusal::other_version : packet_refusal::malformed));
+    CAF_CHECK(is(got, bit / 8 == 4 ? packet_rejection::other_version : packet_rejection::malformed));
   }
 }
 
@@ -84,20 +85,20 @@ CAF_TEST(a valid checksum without the key does not make a packet valid) {
   for (std::size_t bit = 13 * 8; bit < packet.size() * 8; ++bit) {
     auto changed = packet;
     changed[bit / 8] = static_cast<char>(changed[bit / 8] ^ (1 << (bit % 8)));
-    CAF_CHECK(is(decode_packet(with_checksum(changed), key_of("here")), packet_refusal::foreign));
+    CAF_CHECK(is(decode_packet(with_checksum(changed), key_of("here")), packet_rejection::foreign));
   }
 }
 
-CAF_TEST(a node zero or a port zero or a host that is too long is malformed although the key is right) {
+CAF_TEST(a zero node id or port or an overlong host is malformed even with the correct key) {
   announcement all[] = {sample(), sample(), sample()};
   all[0].node = {};
   all[1].address.port = 0;
   all[2].address.host.assign(packet_host_bytes_max + 1, 'h');
   for (const auto& x : all)
-    CAF_CHECK(is(decode_packet(encode_packet(x, key_of("here")), key_of("here")), packet_refusal::malformed));
+    CAF_CHECK(is(decode_packet(encode_packet(x, key_of("here")), key_of("here")), packet_rejection::malformed));
 }
 
-CAF_TEST(random packets and random changes are never taken) {
+CAF_TEST(random packets and random changes are never accepted) {
   std::mt19937_64 random{seed};
   auto key = key_of("here");
   auto valid = encode_packet(sample(), key);

@@ -14,8 +14,8 @@ namespace discovery_test {
 using namespace kommander;
 
 using kommander::test::eventually;
-using kommander::test::patience;
 using kommander::test::skipped;
+using kommander::test::timeout;
 
 struct config : caf::actor_system_config {
   config() {
@@ -37,7 +37,7 @@ public:
   std::vector<contact> await(Predicate good) {
     std::unique_lock guard{mutex_};
     auto done = [&] { return !all_.empty() && good(all_.back()); };
-    if (!changed_.wait_for(guard, patience, done))
+    if (!changed_.wait_for(guard, timeout, done))
       CAF_ERROR("the contacts that were awaited did not come");
     return all_.empty() ? std::vector<contact>{} : all_.back();
   }

@@ -1,8 +1,8 @@
-/// Tokens, certificates, rights, and requests of foreign web pages.
+/// Tokens, certificates, permissions and cross-origin requests.
 #define CAF_SUITE http
 #include <caf/test/unit_test.hpp>
 
-#include "net/http/access.hpp"
+#include "net/http/server/access.hpp"
 #include "tests/support/certificates.hpp"
 #include "tests/support/eventually.hpp"
 #include "tests/support/text.hpp"
@@ -16,11 +16,11 @@ namespace {
 
 /// Settings of a node with a secret, and one token.
 struct token_setting {
-  explicit token_setting(const std::string& right = "administer") {
+  explicit token_setting(const std::string& permission = "administer") {
     settings.security.mode = auth_mode::shared_secret;
     settings.security.shared_secret = std::string(32, 's');
     settings.security.credentials_file =
-      test::write_credentials(directory / "credentials", credential_line("ann", right, token));
+      test::write_credentials(directory / "credentials", credential_line("ann", permission, token));
   }
 
   test::temporary_directory directory;
@@ -31,12 +31,12 @@ httplib::Headers bearer(const std::string& value) {
   return {{"Authorization", "Bearer " + value}};
 }
 
-int refusal_of(const std::string& host, std::map<std::string, std::string> headers, access_rules rules = {}) {
+int rejection_of(const std::string& host, std::map<std::string, std::string> headers, access_rules rules = {}) {
   headers["host"] = host;
   rules.control = net::access_control::open({}, std::make_shared<audit_trail>()).value();
   net::request_head head;
   head.request = {"GET", {}, {}, std::move(headers), {}};
-  net::shown_proof proof;
+  net::presented_credentials proof;
   try {
     check_access(head, route_of("GET", "/", {}), rules, proof);
     return 200;
@@ -55,9 +55,9 @@ CAF_TEST(a short token opens nothing although the file lists it) {
   web_node node{x.settings};
   CAF_REQUIRE(node.is_up());
   httplib::Client client{"127.0.0.1", node.port};
-  auto refused = get(client, "/v1/settings", bearer("fifteen-letters"));
-  CAF_CHECK_EQUAL(refused.status, 401);
-  CAF_CHECK(refused.text.find("fewer than 16 characters") != std::string::npos);
+  auto rejected = get(client, "/v1/settings", bearer("fifteen-letters"));
+  CAF_CHECK_EQUAL(rejected.status, 401);
+  CAF_CHECK(rejected.text.find("fewer than 16 characters") != std::string::npos);
   CAF_CHECK_EQUAL(get(client, "/v1/settings", bearer("sixteen-letters!")).status, 200);
 }
 
@@ -72,25 +72,25 @@ CAF_TEST(a node with a name of its own accepts the host name of its machine) {
   CAF_CHECK_EQUAL(get(client, "/metrics", {{"Host", machine + ".attacker.example"}}).status, 421);
 }
 
-CAF_TEST(requests of foreign pages are refused) {
+CAF_TEST(cross origin and DNS rebinding requests are rejected) {
   access_rules open;
   open.hosts = {"node.example"};
-  CAF_CHECK_EQUAL(refusal_of("127.0.0.1:80", {}), 200);
-  CAF_CHECK_EQUAL(refusal_of("[::1]:80", {}), 200);
-  CAF_CHECK_EQUAL(refusal_of("localhost", {}), 200);
-  CAF_CHECK_EQUAL(refusal_of("node.example:80", {}, open), 200);
-  CAF_CHECK_EQUAL(refusal_of("Node.Example:80", {}, open), 200);
-  CAF_CHECK_EQUAL(refusal_of("attacker.example:80", {}, open), 421);
-  CAF_CHECK_EQUAL(refusal_of("localhost:80", {{"origin", "http://localhost:80"}}), 200);
-  CAF_CHECK_EQUAL(refusal_of("localhost:80", {{"origin", "http://localhost:81"}}), 403);
-  CAF_CHECK_EQUAL(refusal_of("localhost:80", {{"origin", "null"}}), 403);
-  CAF_CHECK_EQUAL(refusal_of("localhost:80", {{"sec-fetch-site", "cross-site"}}), 403);
-  CAF_CHECK_EQUAL(refusal_of("localhost:80", {{"sec-fetch-site", "same-origin"}}), 200);
+  CAF_CHECK_EQUAL(rejection_of("127.0.0.1:80", {}), 200);
+  CAF_CHECK_EQUAL(rejection_of("[::1]:80", {}), 200);
+  CAF_CHECK_EQUAL(rejection_of("localhost", {}), 200);
+  CAF_CHECK_EQUAL(rejection_of("node.example:80", {}, open), 200);
+  CAF_CHECK_EQUAL(rejection_of("Node.Example:80", {}, open), 200);
+  CAF_CHECK_EQUAL(rejection_of("attacker.example:80", {}, open), 421);
+  CAF_CHECK_EQUAL(rejection_of("localhost:80", {{"origin", "http://localhost:80"}}), 200);
+  CAF_CHECK_EQUAL(rejection_of("localhost:80", {{"origin", "http://localhost:81"}}), 403);
+  CAF_CHECK_EQUAL(rejection_of("localhost:80", {{"origin", "null"}}), 403);
+  CAF_CHECK_EQUAL(rejection_of("localhost:80", {{"sec-fetch-site", "cross-site"}}), 403);
+  CAF_CHECK_EQUAL(rejection_of("localhost:80", {{"sec-fetch-site", "same-origin"}}), 200);
   web_node node;
   httplib::Client client{"127.0.0.1", node.port};
   CAF_REQUIRE(node.is_up());
-  CAF_CHECK_EQUAL(read_answer(client.Post("/v1/query", R"({"key": "k"})", "text/plain")).status, 415);
-  CAF_CHECK_EQUAL(read_answer(client.Post("/v1/query", R"({"key": "k"})", "application/json")).status, 200);
+  CAF_CHECK_EQUAL(read_response(client.Post("/v1/query", R"({"key": "k"})", "text/plain")).status, 415);
+  CAF_CHECK_EQUAL(read_response(client.Post("/v1/query", R"({"key": "k"})", "application/json")).status, 200);
 }
 
 CAF_TEST(a node with a secret needs the token except for probes) {
@@ -114,7 +114,7 @@ CAF_TEST(a node with a secret needs the token except for probes) {
   CAF_CHECK(settings.text.find(token) == std::string::npos);
 }
 
-CAF_TEST(without the right to administrate only the log is open) {
+CAF_TEST(without admin permission only the log is accessible) {
   token_setting secured{"write"};
   web_node node{secured.settings};
   CAF_REQUIRE(node.is_up());
@@ -126,20 +126,20 @@ CAF_TEST(without the right to administrate only the log is open) {
   auto self = get(client, "/v1/whoami", bearer(token)).content;
   CAF_CHECK((self
              == json{{"name", "ann"},
-                     {"right", "write"},
+                     {"permission", "write"},
                      {"prefixes", json::array()},
                      {"actors", json::array()},
                      {"address", "127.0.0.1"}}));
 }
 
-CAF_TEST(with certificates a visitor shows one or the token) {
+CAF_TEST(with certificates a client presents one or the token) {
   test::temporary_directory directory;
   auto authority = test::make_authority();
   auto own = test::issue(test::node_request(7), &authority);
   test::certificate_request wanted;
   wanted.names = {"URI:kommander:client"};
-  auto visitor = test::issue(wanted, &authority);
-  auto stranger = test::issue(wanted);
+  auto caller_certificate = test::issue(wanted, &authority);
+  auto foreign_peer = test::issue(wanted);
   auto settings = raft_config::quick();
   settings.node_id = 7;
   settings.security = test::write_settings(directory.path(), "node", own, {&authority});
@@ -152,14 +152,14 @@ CAF_TEST(with certificates a visitor shows one or the token) {
     auto client = shown != nullptr ? std::make_unique<httplib::SSLClient>("127.0.0.1", node.port,
                                                                           shown->certificate.get(), shown->key.get())
                                    : std::make_unique<httplib::SSLClient>("127.0.0.1", node.port);
-    client->set_ca_cert_path(settings.security.authorities_file.c_str());
-    auto answer = client->Get("/metrics", headers);
-    return answer ? answer->status : 0;
+    client->set_ca_cert_path(settings.security.ca_file.c_str());
+    auto response = client->Get("/metrics", headers);
+    return response ? response->status : 0;
   };
   CAF_CHECK_EQUAL(status_of(nullptr, {}), 401);
   CAF_CHECK_EQUAL(status_of(nullptr, bearer(token)), 200);
-  CAF_CHECK_EQUAL(status_of(&visitor, {}), 200);
-  CAF_CHECK_EQUAL(status_of(&stranger, bearer(token)), 0);
+  CAF_CHECK_EQUAL(status_of(&caller_certificate, {}), 200);
+  CAF_CHECK_EQUAL(status_of(&foreign_peer, bearer(token)), 0);
   httplib::Client plain{"127.0.0.1", node.port};
   CAF_CHECK_EQUAL(get(plain, "/livez").status, 0);
 }
@@ -168,28 +168,27 @@ CAF_TEST(new connections get a reloaded certificate and open ones continue) {
   tls_setting before, after;
   web_node node{before.settings};
   CAF_REQUIRE(node.is_up());
-  visitor open{node.port, before.dialing.get()};
+  raw_http_client open{node.port, before.dialing.get()};
   CAF_CHECK_EQUAL(open.ask("GET /livez").status, 200);
-  CAF_CHECK(!visitor(node.port, after.dialing.get()).send(request_text("GET /livez"))); // the handshake fails
-  const auto& authorities = before.settings.security.authorities_file;
-  test::write_text(authorities,
-                   test::read_file(authorities) + test::read_file(after.settings.security.authorities_file));
+  CAF_CHECK(!raw_http_client(node.port, after.dialing.get()).send(request_text("GET /livez"))); // the handshake fails
+  const auto& authorities = before.settings.security.ca_file;
+  test::write_text(authorities, test::read_file(authorities) + test::read_file(after.settings.security.ca_file));
   for (auto file : {&security_config::certificate_file, &security_config::private_key_file})
     std::filesystem::copy_file(after.settings.security.*file, before.settings.security.*file,
                                std::filesystem::copy_options::overwrite_existing);
   CAF_REQUIRE(net::tls_factory::reload_all());
-  CAF_CHECK_EQUAL(visitor(node.port, after.dialing.get()).ask("GET /livez").status, 200);
+  CAF_CHECK_EQUAL(raw_http_client(node.port, after.dialing.get()).ask("GET /livez").status, 200);
   CAF_CHECK_EQUAL(open.ask("GET /livez").status, 200);
 }
 
-CAF_TEST(a wrong file of credentials stops the start) {
+CAF_TEST(a wrong credentials file stops the start) {
   token_setting secured{"everything"};
   web_node node{secured.settings};
   CAF_MESSAGE(node.failure);
   CAF_CHECK(node.failure.find("line 1") != std::string::npos);
 }
 
-CAF_TEST(probes tell details only to a caller with a right) {
+CAF_TEST(probes show details only to an authorized caller) {
   token_setting secured{"monitor"};
   secured.settings.initial_members =
     "n1@127.0.0.1:" + std::to_string(free_port()) + ",n2@127.0.0.1:" + std::to_string(free_port());
@@ -201,14 +200,14 @@ CAF_TEST(probes tell details only to a caller with a right) {
   auto foreign = bearer(token);
   foreign.emplace("Sec-Fetch-Site", "cross-site");
   for (const auto& headers : {httplib::Headers{}, bearer("a wrong token"), foreign}) {
-    auto answer = get(client, "/readyz?verbose", headers);
-    CAF_CHECK_EQUAL(answer.status, 503);
-    CAF_CHECK_EQUAL(answer.text, "not ready\n");
+    auto response = get(client, "/readyz?verbose", headers);
+    CAF_CHECK_EQUAL(response.status, 503);
+    CAF_CHECK_EQUAL(response.text, "not ready\n");
   }
-  CAF_CHECK_EQUAL(audit_at(node.node)->refusals(access_port::http).unknown, 1u); // the wrong token
+  CAF_CHECK_EQUAL(audit_at(node.node)->rejections(access_port::http).unknown, 1u); // the wrong token
 }
 
-CAF_TEST(without authentication a file gives tokens their rights and foreign pages get nothing) {
+CAF_TEST(without authentication a file gives tokens their permissions and other origins get nothing) {
   test::temporary_directory directory;
   auto settings = raft_config::quick();
   settings.security.credentials_file =

@@ -18,13 +18,13 @@ http_route route_with_keys(decltype(http_route::handle) handle) {
   return route;
 }
 
-/// `token` belongs to ann. `/change` and `/keys` leave their answers to the test.
+/// `token` belongs to ann. `/change` and `/keys` leave their responses to the test.
 struct fixture {
   tls_setting tls;
   reply_queue held;
   web_node node{
     tls.settings,
-    {route_of("PUT", "/change", held.handler(), access_right::administer), route_with_keys(held.handler())}};
+    {route_of("PUT", "/change", held.handler(), access_level::administer), route_with_keys(held.handler())}};
   std::shared_ptr<audit_trail> audit;
 
   fixture() {
@@ -39,11 +39,11 @@ struct fixture {
     test::write_credentials(tls.settings.security.credentials_file,
                             lines + credential_line(mark, "monitor", test::token_of(mark)) + "* monitor\n");
     auto probe = [&] { return ask_as({test::token_of(mark)}, node.port, "GET /v1/whoami").status == 200; };
-    CAF_REQUIRE(test::eventually(probe, test::patience, std::chrono::milliseconds{100}));
+    CAF_REQUIRE(test::eventually(probe, test::timeout, std::chrono::milliseconds{100}));
   }
 
-  std::unique_ptr<visitor> sends(const std::string& line, const std::string& headers = {}) {
-    auto one = std::make_unique<visitor>(node.port, tls.dialing.get());
+  std::unique_ptr<raw_http_client> sends(const std::string& line, const std::string& headers = {}) {
+    auto one = std::make_unique<raw_http_client>(node.port, tls.dialing.get());
     one->send(request_text(line, headers));
     return one;
   }
@@ -95,14 +95,14 @@ struct certified_cluster {
       CAF_REQUIRE(node->is_up());
   }
 
-  /// Repeats a request at n1 while the cluster cannot take it.
-  web_answer ask(const web_caller& sender, const std::string& line, const json& body = {}) {
-    web_answer last;
+  /// Retries a request at n1 while the cluster cannot take it.
+  web_response ask(const web_caller& sender, const std::string& line, const json& body = {}) {
+    web_response last;
     auto is_final = [&] {
       last = ask_as(sender, nodes[0]->port, line, body.is_null() ? "" : body.dump());
       return last.status != 409 && last.status < 500;
     };
-    test::eventually(is_final, test::patience, std::chrono::milliseconds{50});
+    test::eventually(is_final, test::timeout, std::chrono::milliseconds{50});
     CAF_MESSAGE(line << ": " << last.text);
     return last;
   }
@@ -128,9 +128,9 @@ CAF_TEST(
     CAF_REQUIRE_EQUAL(ask_as({guess}, cluster.nodes[0]->port, "GET /v1/members?token=" + guess).status, 401);
   }
   auto audit = audit_at(cluster.nodes[0]->node);
-  CAF_CHECK_EQUAL(audit->refusals(access_port::http).unknown, 200u);
+  CAF_CHECK_EQUAL(audit->rejections(access_port::http).unknown, 200u);
   CAF_CHECK(
-    call(cluster.nodes[0]->node, get_metrics{})->text.find(R"(refusals_total{port="http",reason="unknown"} 200)")
+    call(cluster.nodes[0]->node, get_metrics{})->text.find(R"(rejections_total{port="http",reason="unknown"} 200)")
     != std::string::npos);
   const json removal{{"allow_unowned_range", true}, {"timeout_ms", 20'000}};
   for (const auto* shown : {&prometheus, &cluster.own[2]}) {
@@ -141,9 +141,9 @@ CAF_TEST(
   CAF_CHECK_EQUAL(cluster.ask({{}, &prometheus}, "GET /v1/partitions/2").status, 200);
   CAF_CHECK_EQUAL(cluster.ask({{}, &admin}, "POST /v1/partitions/2/remove", removal).status, 200);
   CAF_CHECK(log.says(
-    R"(credential="prometheus" address="127.0.0.1" request="POST /v1/partitions/2/remove" result="refused: )"));
+    R"(credential="prometheus" address="127.0.0.1" request="POST /v1/partitions/2/remove" result="rejected: )"));
   CAF_CHECK(
-    log.says(R"(credential="*node n3" address="127.0.0.1" request="GET /v1/partitions/2/state" result="refused: )"));
+    log.says(R"(credential="*node n3" address="127.0.0.1" request="GET /v1/partitions/2/state" result="rejected: )"));
   CAF_CHECK(log.says(R"(credential="admin" address="127.0.0.1" request="POST /v1/partitions/2/remove )"
                      R"({'allow_unowned_range':true,'timeout_ms':20000}" result="success")"));
   auto text = log.text();
@@ -163,19 +163,19 @@ CAF_TEST(a credential neither shares the session nor decides the proposal of ano
   const json decision{{"key", "k"}, {"ticket", manual.content.at("ticket")}};
   for (const auto* line : {"POST /v1/commit", "POST /v1/rollback"})
     CAF_CHECK_EQUAL(cluster.ask(bob, line, decision).status, 403);
-  CAF_CHECK_EQUAL(audit_at(cluster.nodes[0]->node)->refusals(access_port::http).forbidden, 2u);
+  CAF_CHECK_EQUAL(audit_at(cluster.nodes[0]->node)->rejections(access_port::http).forbidden, 2u);
   CAF_CHECK_EQUAL(cluster.ask(ann, "POST /v1/commit", decision).status, 200);
 }
 
 CAF_TEST_FIXTURE_SCOPE(audit_tests, fixture)
 
-CAF_TEST(a refused file of credentials has a finding until it is corrected) {
+CAF_TEST(a rejected credentials file has a finding until it is corrected) {
   auto has_finding = [&] {
     auto found = *call(node.node, get_diagnosis{});
-    return std::ranges::count(found.findings, finding_code::credentials_refused, &finding::code) == 1;
+    return std::ranges::count(found.findings, finding_code::credentials_rejected, &finding::code) == 1;
   };
   test::write_credentials(tls.settings.security.credentials_file, "ann everything\n");
-  CAF_CHECK(test::eventually(has_finding, test::patience, std::chrono::milliseconds{100}));
+  CAF_CHECK(test::eventually(has_finding, test::timeout, std::chrono::milliseconds{100}));
   give("");
   CAF_CHECK(!has_finding());
 }
@@ -187,16 +187,16 @@ CAF_TEST(a change has one line with its result) {
     {http_error({status::errored, "why\nnot"}), "errored: why\\x0anot"},
     {{418}, "HTTP status 418"}};
   texts results;
-  for (const auto& [answer, result] : cases) {
+  for (const auto& [response, result] : cases) {
     auto one = sends("PUT /change");
-    held.next()->send(answer);
-    CAF_CHECK_EQUAL(one->answer().status, answer.status);
+    held.next()->send(response);
+    CAF_CHECK_EQUAL(one->response().status, response.status);
     results.push_back(result);
     CAF_CHECK_EQUAL(results_of(*audit, "ann", "PUT /change"), results);
   }
 }
 
-CAF_TEST(a long change is visible before its end and has its result after the visitor has left) {
+CAF_TEST(a long change is visible before its end and has its result after the client has left) {
   auto one = sends("PUT /change");
   auto reply = held.next();
   CAF_CHECK(shows("PUT /change", {"running"}, true));
@@ -208,7 +208,7 @@ CAF_TEST(a long change is visible before its end and has its result after the vi
   CAF_CHECK(shows("PUT /change", {"running", "success"}, true));
 }
 
-CAF_TEST(a change without an answer and without a visitor has a line) {
+CAF_TEST(a change without a response and without a client has a line) {
   auto one = sends("PUT /change");
   auto reply = held.next();
   call_count closed;
@@ -216,39 +216,39 @@ CAF_TEST(a change without an answer and without a visitor has a line) {
   one = nullptr;
   CAF_REQUIRE(closed.reaches(1));
   reply = nullptr;
-  CAF_CHECK(shows("PUT /change", {"running", "unknown: the request has ended without an answer"}, true));
+  CAF_CHECK(shows("PUT /change", {"running", "unknown: the request has ended without a response"}, true));
 }
 
-CAF_TEST(the line of a download tells whether it was complete) {
+CAF_TEST(the line of a download reports whether it was complete) {
   auto whole = sends("GET /v1/partitions/1/log?follow=0");
   CAF_CHECK(shows("GET /v1/partitions/1/log?follow=0", {"success"}));
   CAF_CHECK_EQUAL(sends("GET /v1/partitions/1/log?follow=1")->head().status, 200);
   CAF_CHECK(shows("GET /v1/partitions/1/log?follow=1", {"closed before its end"}));
 }
 
-CAF_TEST(a refusal of a handler counts and has a line) {
+CAF_TEST(a rejection of a handler counts and has a line) {
   auto one = sends("GET /keys");
   held.next()->send(http_error({status::unauthorized, "not this key"}));
-  CAF_CHECK_EQUAL(one->answer().status, 403);
-  CAF_CHECK_EQUAL(audit->refusals(access_port::http).forbidden, 1u);
+  CAF_CHECK_EQUAL(one->response().status, 403);
+  CAF_CHECK_EQUAL(audit->rejections(access_port::http).forbidden, 1u);
   CAF_CHECK(std::ranges::any_of(audit->recent(), [](const audit_line& x) {
-    return x.is_refusal && x.credential == "ann" && x.request == "GET /keys" && x.result.ends_with("not this key");
+    return x.is_rejection && x.credential == "ann" && x.request == "GET /keys" && x.result.ends_with("not this key");
   }));
 }
 
 CAF_TEST(a token is rotated and revoked on an open connection) {
   auto one = sends("GET /metrics");
-  CAF_CHECK_EQUAL(one->answer().status, 200);
+  CAF_CHECK_EQUAL(one->response().status, 200);
   give(credential_line("ann", "administer", token, "token-sha256=" + net::token_hash(test::token_of("next"))));
   CAF_CHECK_EQUAL(one->ask("GET /v1/settings").status, 200);
   CAF_CHECK_EQUAL(ask_as({test::token_of("next")}, node.port, "GET /v1/settings").status, 200);
   give(credential_line("ann", "administer", test::token_of("next")));
   CAF_CHECK(one->rest() == ""); // an idle connection would keep its slot
-  CAF_CHECK_EQUAL(sends("GET /metrics")->answer().status, 401);
+  CAF_CHECK_EQUAL(sends("GET /metrics")->response().status, 401);
   CAF_CHECK_EQUAL(ask_as({test::token_of("next")}, node.port, "GET /v1/settings").status, 200);
 }
 
-CAF_TEST(a stream ends when its credential gets other prefixes or a lower right or is revoked) {
+CAF_TEST(a stream ends when its credential gets other prefixes or a lower access level or is revoked) {
   give(credential_line("ann", "read", token, "prefix=a/"));
   for (const auto& next :
        {credential_line("ann", "read", token, "prefix=b/"), credential_line("ann", "monitor", token)}) {
@@ -271,7 +271,7 @@ CAF_TEST(a stream continues while its credential stays and a slow body ends with
   reply->begin_stream({200, {}, "text/plain"});
   CAF_REQUIRE_EQUAL(one->head().status, 200);
   give(credential_line("ann", "administer", token) + credential_line("bob", "administer", test::token_of("bob")));
-  visitor slow{node.port, tls.dialing.get()};
+  raw_http_client slow{node.port, tls.dialing.get()};
   slow.send("PUT /change HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer " + test::token_of("bob")
             + "\r\nExpect: 100-continue\r\nContent-Length: 1\r\n\r\n");
   CAF_REQUIRE_EQUAL(slow.head().status, 100);
@@ -281,10 +281,10 @@ CAF_TEST(a stream continues while its credential stays and a slow body ends with
   CAF_CHECK(one->chunk() == "more");
 }
 
-CAF_TEST(readers of the log neither end a hold nor take the last places for copies) {
+CAF_TEST(readers of the log neither end a hold nor take the last slots for copies) {
   give(credential_line("ann", "read", token) + credential_line("admin", "administer", test::token_of("admin")));
-  CAF_CHECK_EQUAL(sends("GET /v1/partitions/1/log?hold=1")->answer().status, 403);
-  std::vector<std::unique_ptr<visitor>> readers;
+  CAF_CHECK_EQUAL(sends("GET /v1/partitions/1/log?hold=1")->response().status, 403);
+  std::vector<std::unique_ptr<raw_http_client>> readers;
   while (readers.size() < 21)
     CAF_REQUIRE_EQUAL(readers.emplace_back(sends("GET /v1/partitions/1/log"))->head().status, 200);
   CAF_CHECK_EQUAL(sends("GET /v1/partitions/1/log")->head().status, 503);

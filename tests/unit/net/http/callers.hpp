@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "tests/unit/net/http/visitor.hpp"
+#include "tests/unit/net/http/raw_http_client.hpp"
 
 namespace http_test {
 
@@ -22,14 +22,14 @@ inline test::credentials client_certificate(const std::string& name, const test:
 }
 
 /// Sends one request with TLS. Leaves a body in chunks unread, because it may have no end.
-inline web_answer ask_as(const web_caller& sender, std::uint16_t port, const std::string& line,
-                         const std::string& body = {}) {
+inline web_response ask_as(const web_caller& sender, std::uint16_t port, const std::string& line,
+                           const std::string& body = {}) {
   const auto* shown = sender.certificate;
   auto client = shown != nullptr
                   ? std::make_unique<httplib::SSLClient>("127.0.0.1", port, shown->certificate.get(), shown->key.get())
                   : std::make_unique<httplib::SSLClient>("127.0.0.1", port);
   client->enable_server_certificate_verification(false);
-  client->set_read_timeout(test::patience * 2);
+  client->set_read_timeout(test::timeout * 2);
   client->set_tcp_nodelay(true);
   httplib::Request request;
   request.method = line.substr(0, line.find(' '));
@@ -38,26 +38,26 @@ inline web_answer ask_as(const web_caller& sender, std::uint16_t port, const std
   request.set_header("Content-Type", "application/json");
   if (!sender.secret.empty())
     request.set_header("Authorization", "Bearer " + sender.secret);
-  web_answer answer;
+  web_response response;
   request.response_handler = [&](const httplib::Response& head) {
-    answer.status = head.status;
+    response.status = head.status;
     return !head.has_header("Transfer-Encoding");
   };
   auto whole = client->send(request);
-  return whole ? read_answer(whole) : answer;
+  return whole ? read_response(whole) : response;
 }
 
 inline std::shared_ptr<audit_trail> audit_at(const raft_actor& node) {
   return audit_of(caf::actor_cast<caf::strong_actor_ptr>(node)->home_system, node.id());
 }
 
-/// Returns the results in the lines of one credential, for requests with this beginning. Refusals are left out. So is "running"
+/// Returns the results in the lines of one credential, for requests with this beginning. Rejections are left out. So is "running"
 /// unless it is wanted, because a slow machine adds it to any request.
 inline std::vector<std::string> results_of(const audit_trail& audit, const std::string& credential,
                                            const std::string& request, bool with_running = false) {
   std::vector<std::string> results;
   for (const auto& x : audit.recent())
-    if (!x.is_refusal && x.credential == credential && x.request.starts_with(request)
+    if (!x.is_rejection && x.credential == credential && x.request.starts_with(request)
         && (with_running || x.result != "running"))
       results.push_back(x.result);
   return results;

@@ -31,13 +31,13 @@ struct fixture {
       CAF_REQUIRE(node->is_up());
   }
 
-  web_answer get_from(std::size_t i, const std::string& path) {
+  web_response get_from(std::size_t i, const std::string& path) {
     httplib::Client client{"127.0.0.1", nodes[i]->port};
     client.set_read_timeout(30);
     return get(client, path);
   }
 
-  web_answer post_to(std::size_t i, const std::string& path, const json& body) {
+  web_response post_to(std::size_t i, const std::string& path, const json& body) {
     httplib::Client client{"127.0.0.1", nodes[i]->port};
     client.set_read_timeout(30);
     return post(client, path, body);
@@ -128,7 +128,7 @@ CAF_TEST(the console shows a dead member with its time and its degraded partitio
   CAF_CHECK(risk["verdict"] == "dangerous" && risk["confirm"] == "n2");
 }
 
-CAF_TEST(a question for a risk must name exactly the parameters of its action) {
+CAF_TEST(a risk request must have exactly the parameters of its action) {
   for (const auto* query : {"", "action=burn", "action=merge&partition=1", "action=stop&member=n2&partition=1",
                             "action=split&partition=x", "action=replication"})
     CAF_CHECK_EQUAL(get_from(0, std::string{"/v1/risk?"} + query).status, 400);
@@ -192,9 +192,9 @@ CAF_TEST(without a majority a node is not ready and says why) {
   CAF_CHECK(get_from(0, "/v1/risk?action=split&partition=1").content["verdict"] == "impossible");
   CAF_CHECK(seen["findings"][0]["text"].get<std::string>().find("n2 and n3") != std::string::npos);
   CAF_CHECK(get_from(0, "/v1/partitions/1").content["events"][0]["text"] == "There is no leader.");
-  auto refused = post_to(0, "/v1/partitions/1/propose", {{"payload", "x"}, {"key", "k"}, {"timeout_ms", 300}});
-  CAF_MESSAGE(refused.text);
-  CAF_CHECK(refused.status == 503 || refused.status == 504);
+  auto rejected = post_to(0, "/v1/partitions/1/propose", {{"payload", "x"}, {"key", "k"}, {"timeout_ms", 300}});
+  CAF_MESSAGE(rejected.text);
+  CAF_CHECK(rejected.status == 503 || rejected.status == 504);
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()

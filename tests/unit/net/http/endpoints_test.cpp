@@ -1,4 +1,4 @@
-/// Answers of the HTTP port of a real node.
+/// Responses of the HTTP port of a real node.
 #define CAF_SUITE http
 #include <caf/test/unit_test.hpp>
 
@@ -24,7 +24,7 @@ struct fixture {
 
 CAF_TEST_FIXTURE_SCOPE(endpoint_tests, fixture)
 
-CAF_TEST(probes and metrics answer in text) {
+CAF_TEST(probes and metrics respond in text) {
   CAF_CHECK_EQUAL(get(client, "/livez").text, "ok\n");
   CAF_CHECK(test::eventually([&] { return get(client, "/readyz").status == 200; }));
   auto verbose = get(client, "/readyz?verbose").text;
@@ -47,7 +47,7 @@ CAF_TEST(the state of the node and the cluster has names instead of numbers) {
   CAF_CHECK(get(client, "/v1/partitions/1").content["members"][0]["role"] == "leader");
   CAF_CHECK(get(client, "/v1/operations").content.is_array());
   CAF_CHECK(get(client, "/v1/settings").content["http_port"] == std::to_string(node.port));
-  json cluster; // the node may have made its last survey before the election
+  json cluster; // the node may have last polled the cluster before the election
   test::eventually([&] { return (cluster = get(client, "/v1/cluster").content)["members"][0]["leads"] == 2; });
   CAF_MESSAGE(cluster.dump());
   CAF_CHECK(cluster["partitions"]["leader"] == (json{0, 0}));
@@ -55,17 +55,17 @@ CAF_TEST(the state of the node and the cluster has names instead of numbers) {
   CAF_CHECK_EQUAL(count_findings(cluster["findings"]), 0);
 }
 
-CAF_TEST(an entry is proposed and the state machine answers a query) {
+CAF_TEST(an entry is proposed and the state machine serves a query) {
   auto written =
     post(client, "/v1/partitions/1/propose", {{"key", "greeting"}, {"type", "greeting"}, {"payload", "grüße"}});
   CAF_MESSAGE(written.text);
   CAF_CHECK_EQUAL(written.status, 200);
   CAF_CHECK(written.content["outcome"] == "applied");
-  CAF_CHECK(post(client, "/v1/partitions/1/query", {{"payload", "greeting"}}).content["answer"] == "grüße");
+  CAF_CHECK(post(client, "/v1/partitions/1/query", {{"payload", "greeting"}}).content["response"] == "grüße");
   written = post(client, "/v1/partitions/1/propose", {{"key", "raw"}, {"type", "raw"}, {"payload_base64", "/wD+"}});
   CAF_CHECK_EQUAL(written.status, 200);
   auto raw = post(client, "/v1/partitions/1/query", {{"payload_base64", "cmF3"}, {"policy", "local"}}).content;
-  CAF_CHECK(raw["answer_base64"] == "/wD+");
+  CAF_CHECK(raw["response_base64"] == "/wD+");
 }
 
 CAF_TEST(a manual proposal is committed or rolled back) {
@@ -75,53 +75,53 @@ CAF_TEST(a manual proposal is committed or rolled back) {
   auto dropped = post(client, "/v1/partitions/1/propose", body).content["ticket"];
   CAF_CHECK_EQUAL(post(client, "/v1/partitions/1/rollback", {{"ticket", dropped}}).status, 200);
   CAF_CHECK_EQUAL(post(client, "/v1/partitions/1/commit", {{"ticket", kept}}).status, 200);
-  CAF_CHECK(post(client, "/v1/partitions/1/query", {{"payload", "manual"}}).content["answer"] == "kept");
+  CAF_CHECK(post(client, "/v1/partitions/1/query", {{"payload", "manual"}}).content["response"] == "kept");
   CAF_CHECK_EQUAL(post(client, "/v1/partitions/1/commit", {{"ticket", "yesterday"}}).status, 400);
 }
 
-CAF_TEST(a repeated proposal with a number is applied once) {
+CAF_TEST(a retried proposal with a number is applied once) {
   json body{{"key", "a"}, {"type", "a"}, {"payload", "x"}, {"client", 7}, {"sequence", 1}};
   auto first = post(client, "/v1/partitions/1/propose", body).content;
   CAF_CHECK(post(client, "/v1/partitions/1/propose", body).content["index"] == first["index"]);
 }
 
-CAF_TEST(a proposal by key gets the answer of the state machine and a refusal is never a success) {
+CAF_TEST(a proposal by key gets the response of the state machine and a rejection is never a success) {
   auto write = [&](json body) {
     body.update({{"key", "k"}, {"type", "k"}});
-    auto answer = post(client, "/v1/propose", body);
-    CAF_MESSAGE(answer.text);
-    return answer;
+    auto response = post(client, "/v1/propose", body);
+    CAF_MESSAGE(response.text);
+    return response;
   };
-  CAF_CHECK(write({{"payload_base64", "/wD+"}}).content["answer"] == "");
-  CAF_CHECK(write({{"payload", "one"}}).content["answer_base64"] == "/wD+");
-  auto refused = write({{"payload", "forbidden"}});
-  CAF_CHECK(refused.status == 422 && refused.type == "application/problem+json");
-  CAF_CHECK(refused.content["outcome"] == "refused" && refused.content["reason"] == "the word is forbidden");
+  CAF_CHECK(write({{"payload_base64", "/wD+"}}).content["response"] == "");
+  CAF_CHECK(write({{"payload", "one"}}).content["response_base64"] == "/wD+");
+  auto rejected = write({{"payload", "forbidden"}});
+  CAF_CHECK(rejected.status == 422 && rejected.type == "application/problem+json");
+  CAF_CHECK(rejected.content["outcome"] == "rejected" && rejected.content["reason"] == "the word is forbidden");
   auto several = write({{"payloads", json::array({"two", "forbidden"})}});
-  CAF_CHECK(several.status == 422 && several.content["index"] > refused.content["index"]);
-  CAF_CHECK(several.content["results"] == json::parse(R"([{"refused": false, "answer": "one"},
-                                                          {"refused": true, "reason": "the word is forbidden"}])"));
+  CAF_CHECK(several.status == 422 && several.content["index"] > rejected.content["index"]);
+  CAF_CHECK(several.content["results"] == json::parse(R"([{"rejected": false, "response": "one"},
+                                                          {"rejected": true, "reason": "the word is forbidden"}])"));
   auto ticket = write({{"payload", std::string(result_bytes_max + 1, 'w')}, {"auto_commit", false}}).content["ticket"];
   auto committed = post(client, "/v1/commit", {{"key", "k"}, {"ticket", ticket}});
-  CAF_CHECK(committed.content["answer"] == "two");
+  CAF_CHECK(committed.content["response"] == "two");
   auto lost = write({{"payload", "three"}});
   CAF_CHECK(lost.status == 410 && lost.content["code"] == "result_lost");
   auto found = post(client, "/v1/query", {{"key", "k"}, {"payload", "k"}});
   CAF_CHECK(parse_timestamp(found.content.value("time", "")).value_or(hlc_timestamp{}).milliseconds() > 0);
-  CAF_CHECK(found.content["answer"] == "three");
+  CAF_CHECK(found.content["response"] == "three");
 }
 
-CAF_TEST(a request without a clear destination is refused with the remedy) {
-  auto refusal_at = [&](const std::string& path, const json& body) {
-    auto answer = post(client, path, body);
-    return answer.status == 400 ? answer.content["reason"].get<std::string>() : answer.text;
+CAF_TEST(a request without a clear destination is rejected with the remedy) {
+  auto rejection_at = [&](const std::string& path, const json& body) {
+    auto response = post(client, path, body);
+    return response.status == 400 ? response.content["reason"].get<std::string>() : response.text;
   };
   json plain{{"payload", "x"}};
   json keyed{{"payload", "x"}, {"key", "k"}};
-  CAF_CHECK(refusal_at("/v1/propose", plain).starts_with("the request names neither a key nor a partition"));
-  CAF_CHECK(refusal_at("/v1/query", plain).starts_with("the request names neither a key nor a partition"));
-  CAF_CHECK(refusal_at("/v1/partitions/1/propose", plain).starts_with("the proposal has no key"));
-  CAF_CHECK(refusal_at("/v1/partitions/0/propose", keyed).starts_with("the request names a key and partition 0"));
+  CAF_CHECK(rejection_at("/v1/propose", plain).starts_with("the request names neither a key nor a partition"));
+  CAF_CHECK(rejection_at("/v1/query", plain).starts_with("the request names neither a key nor a partition"));
+  CAF_CHECK(rejection_at("/v1/partitions/1/propose", plain).starts_with("the proposal has no key"));
+  CAF_CHECK(rejection_at("/v1/partitions/0/propose", keyed).starts_with("the request names a key and partition 0"));
 }
 
 CAF_TEST(a proposal names its earliest time) {
@@ -163,13 +163,13 @@ CAF_TEST(preferred leaders are set and shown and removed) {
   CAF_CHECK(test::eventually([&] { return preferred()["partitions"][0]["preferred_leader"].is_null(); }));
 }
 
-CAF_TEST(refused changes name the reason) {
-  auto refused = post(client, "/v1/partitions/1/remove", json::object());
-  CAF_MESSAGE(refused.text);
-  CAF_CHECK(refused.status >= 400);
-  CAF_CHECK_EQUAL(refused.type, "application/problem+json");
-  CAF_CHECK(refused.content["status"] == refused.status);
-  CAF_CHECK(refused.content["outcome"] == "not_applied");
+CAF_TEST(rejected changes name the reason) {
+  auto rejected = post(client, "/v1/partitions/1/remove", json::object());
+  CAF_MESSAGE(rejected.text);
+  CAF_CHECK(rejected.status >= 400);
+  CAF_CHECK_EQUAL(rejected.type, "application/problem+json");
+  CAF_CHECK(rejected.content["status"] == rejected.status);
+  CAF_CHECK(rejected.content["outcome"] == "not_applied");
   CAF_CHECK_EQUAL(post(client, "/v1/leave", json::object()).status, 409); // the last voter
   CAF_CHECK_EQUAL(post(client, "/v1/members/n9/remove", json::object()).status, 404);
   CAF_CHECK_EQUAL(post(client, "/v1/partitions/1/transfer", {{"target", "n9"}}).status, 404);
@@ -197,21 +197,21 @@ CAF_TEST(events are streamed without taking a thread each) {
   std::vector<std::unique_ptr<httplib::Client>> clients;
   std::vector<std::thread> threads;
   std::atomic<int> streams{0};
-  std::atomic<int> refusals{0};
+  std::atomic<int> rejections{0};
   for (auto i = 0; i < 40; ++i) {
     auto& one = clients.emplace_back(std::make_unique<httplib::Client>("127.0.0.1", node.port));
     one->set_read_timeout(60);
     threads.emplace_back([&, other = one.get()] {
       other->Get(
         "/v1/events",
-        [&](const httplib::Response& answer) {
-          ++(answer.status == 200 ? streams : refusals);
-          return answer.status == 200;
+        [&](const httplib::Response& response) {
+          ++(response.status == 200 ? streams : rejections);
+          return response.status == 200;
         },
         [](const char*, std::size_t) { return true; });
     });
   }
-  CAF_CHECK(test::eventually([&] { return streams + refusals == 40; }));
+  CAF_CHECK(test::eventually([&] { return streams + rejections == 40; }));
   CAF_CHECK(streams >= 30);
   CAF_CHECK_EQUAL(get(client, "/livez").status, 200);
   node.stop_now(); // ends all streams

@@ -1,10 +1,10 @@
-/// Wrong, hostile and random requests: each gets an answer with its reason, and the node continues.
+/// Wrong, hostile and random requests: each gets a response with its reason, and the node continues.
 #define CAF_SUITE http
 #include <caf/test/unit_test.hpp>
 
 #include "actors/node/status_encoding.hpp"
-#include "net/http/problem.hpp"
-#include "net/http/wire.hpp"
+#include "net/http/server/problem.hpp"
+#include "net/http/server/wire.hpp"
 #include "tests/fuzz/mutation.hpp"
 #include "tests/support/eventually.hpp"
 #include "tests/unit/net/http/support.hpp"
@@ -16,7 +16,7 @@ namespace {
 
 constexpr std::size_t body_max = 1000;
 
-/// Returns the status of the refusal, or 200. 0: the head is incomplete.
+/// Returns the status of the rejection, or 200. 0: the head is incomplete.
 int judge(std::string input) try {
   auto head = net::request_reader{}.read_head(input);
   net::check_body_size(head ? head->body_bytes : 0, body_max);
@@ -42,19 +42,19 @@ struct fixture {
     return settings;
   }
 
-  /// Returns the status in the answer to raw bytes; 0 without an answer.
+  /// Returns the status in the response to raw bytes; 0 without a response.
   int status_of(const std::string& request) {
     test::raw_socket socket{node.where()};
     socket.send(request);
-    auto answer = socket.receive(12);
-    return answer.size() == 12 ? std::atoi(answer.c_str() + 9) : 0;
+    auto response = socket.receive(12);
+    return response.size() == 12 ? std::atoi(response.c_str() + 9) : 0;
   }
 
   int propose_status(const std::string& body) {
     httplib::Client client{"127.0.0.1", node.port};
-    auto answer = read_answer(client.Post("/v1/partitions/1/propose", body, "application/json"));
-    CAF_MESSAGE(answer.text);
-    return answer.status;
+    auto response = read_response(client.Post("/v1/partitions/1/propose", body, "application/json"));
+    CAF_MESSAGE(response.text);
+    return response.status;
   }
 
   bool is_alive() {
@@ -74,7 +74,7 @@ CAF_TEST(a valid head is passed on with its values unchanged) {
     {"host", "h:1"}, {"authorization", "Bearer 100%25"}, {"content-length", "7"}};
   CAF_CHECK(head->request.method == "POST" && head->target == "/a?b=c" && head->request.headers == headers);
   CAF_CHECK_EQUAL(head->body_bytes, 7u);
-  CAF_CHECK(head->form.keeps_alive);
+  CAF_CHECK(head->framing.keep_alive);
   CAF_CHECK_EQUAL(input, "body");
 }
 
@@ -125,7 +125,7 @@ CAF_TEST(each kind of invalid head has its status) {
   CAF_CHECK_EQUAL(judge_headers(many), 431);
 }
 
-CAF_TEST(the state of another node survives its way and damage is harmless) {
+CAF_TEST(the status of another node survives its encoding and damage is harmless) {
   node_status all;
   all.self = {raft_id{3}, {"::1", 7000}, "n3"};
   all.cluster_id = "default";
@@ -181,7 +181,7 @@ CAF_TEST(wrong bodies name the field and the rule) {
   CAF_CHECK_EQUAL(propose_status(R"({"payload":"x","key":"k"})"), 200);
 }
 
-CAF_TEST(silent visitors do not keep others out) {
+CAF_TEST(silent clients do not keep others out) {
   std::vector<std::unique_ptr<test::raw_socket>> silent;
   for (auto i = 0; i < 150; ++i)
     silent.push_back(std::make_unique<test::raw_socket>(node.where()));

@@ -1,8 +1,8 @@
-/// Visitors beyond the limits of the HTTP port: each gets a refusal or loses its connection, and the port continues.
+/// Clients beyond the limits of the HTTP port: each gets a rejection or loses its connection, and the port continues.
 #define CAF_SUITE http
 #include <caf/test/unit_test.hpp>
 
-#include "tests/unit/net/http/visitor.hpp"
+#include "tests/unit/net/http/raw_http_client.hpp"
 
 using namespace http_test;
 using namespace std::chrono_literals;
@@ -11,15 +11,15 @@ namespace {
 
 constexpr std::size_t mebibyte = 1 << 20;
 
-/// Opens `count` streams at `path`. The next one gets `refusal`, until a visitor leaves.
-void overfill(const std::string& path, std::size_t count, const std::string& refusal) {
+/// Opens `count` streams at `path`. The next one gets `rejection`, until a client leaves.
+void overfill(const std::string& path, std::size_t count, const std::string& rejection) {
   auto settings = raft_config::quick();
   settings.client_connections_max = 128;
   web_node node{settings};
   CAF_REQUIRE(node.is_up());
-  std::vector<std::unique_ptr<visitor>> streams;
+  std::vector<std::unique_ptr<raw_http_client>> streams;
   auto opens = [&] {
-    auto next = std::make_unique<visitor>(node.port);
+    auto next = std::make_unique<raw_http_client>(node.port);
     if (next->ask("GET " + path).status != 200)
       return false;
     streams.push_back(std::move(next));
@@ -27,10 +27,10 @@ void overfill(const std::string& path, std::size_t count, const std::string& ref
   };
   while (streams.size() < count)
     CAF_REQUIRE(opens());
-  auto refused = visitor{node.port}.ask("GET " + path);
-  CAF_MESSAGE(refused.body);
-  CAF_CHECK_EQUAL(refused.status, 503);
-  CAF_CHECK(refused.body.find(refusal) != std::string::npos);
+  auto rejected = raw_http_client{node.port}.ask("GET " + path);
+  CAF_MESSAGE(rejected.body);
+  CAF_CHECK_EQUAL(rejected.status, 503);
+  CAF_CHECK(rejected.body.find(rejection) != std::string::npos);
   streams.pop_back();
   CAF_CHECK(test::eventually([&] { // a stream of the log notices a closed connection with its next entries
     return call(node.node, propose{.type = "t", .payloads = "x", .key = "t"}).ok() && opens();
@@ -39,10 +39,10 @@ void overfill(const std::string& path, std::size_t count, const std::string& ref
 
 } // namespace
 
-CAF_TEST(a visitor that stops in any part of a request is given up) {
+CAF_TEST(a client that stalls in any part of a request is disconnected) {
   auto rest_after = [](net::http_limits limits, const std::string& text) {
     bare_port port{limits};
-    visitor one{port.port};
+    raw_http_client one{port.port};
     one.send(text);
     return one.rest().value_or("still open").substr(0, 12);
   };
@@ -51,12 +51,12 @@ CAF_TEST(a visitor that stops in any part of a request is given up) {
   CAF_CHECK_EQUAL(rest_after({.body = 100ms}, request_text("PUT /size", "Content-Length: 3\r\n") + "ab"),
                   "HTTP/1.1 408");
   tls_setting tls;
-  bare_port secure{{.handshake = 100ms}, net::tls_factory::load_for_visitors(tls.settings.security).value()};
-  visitor in_handshake{secure.port};
+  bare_port secure{{.handshake = 100ms}, net::tls_factory::load_for_http(tls.settings.security).value()};
+  raw_http_client in_handshake{secure.port};
   in_handshake.send("\x16\x03\x01");
   CAF_CHECK(in_handshake.rest() == "");
-  bare_port port{{.answer = 100ms}};
-  visitor deaf{port.port}, gone{port.port};
+  bare_port port{{.response = 100ms}};
+  raw_http_client deaf{port.port}, gone{port.port};
   call_count closed;
   auto reply = port.stream_to(deaf);
   reply->on_close(closed.callback());
@@ -67,12 +67,12 @@ CAF_TEST(a visitor that stops in any part of a request is given up) {
   CAF_CHECK(gone.rest() == "");
 }
 
-CAF_TEST(the kernel keeps few answers for a stranger that does not read) {
-  bare_port port{{.idle = 1h, .answer = 100ms}};
-  visitor deaf{port.port};
+CAF_TEST(the kernel buffers few responses for an unauthenticated client that does not read) {
+  bare_port port{{.idle = 1h, .response = 100ms}};
+  raw_http_client deaf{port.port};
   deaf.fix_receive_buffer();
   std::string requests;
-  for (auto i = 0; i < 5000; ++i) // the usual buffer of the kernel would take all answers
+  for (auto i = 0; i < 5000; ++i) // the usual buffer of the kernel would take all responses
     requests += "GET /probe HTTP/1.1\r\nHost: x\r\n\r\n";
   deaf.send(requests);
   CAF_CHECK(test::eventually([&] { return !deaf.send("\r\n"); }));
@@ -80,95 +80,96 @@ CAF_TEST(the kernel keeps few answers for a stranger that does not read) {
 
 CAF_TEST(an idle event stream gets comments) {
   bare_port port{{.silence = 10ms}};
-  visitor one{port.port};
+  raw_http_client one{port.port};
   auto reply = port.stream_to(one, "text/event-stream");
   CAF_CHECK(one.chunk() == ": still here\n\n" && one.chunk() == ": still here\n\n");
 }
 
-CAF_TEST(at a full port strangers replace each other and no other connection) {
+CAF_TEST(at a full port unauthenticated connections evict only each other) {
   bare_port port;
   port.resources->set_limit(client_resource::connections, 16);
-  visitor idle{port.port}, watching{port.port}, probing{port.port};
+  raw_http_client idle{port.port}, watching{port.port}, probing{port.port};
   CAF_REQUIRE_EQUAL(idle.ask("PUT /size").status, 200);
   auto stream = port.stream_to(watching);
-  visitors flood;
+  raw_http_clients flood;
   while (flood.size() < 100)
     flood.emplace_back(port.port, nullptr, "127.0.0.2").send(flood.size() % 2 == 0 ? "GET /pro" : "x\r\n\r\n..");
-  CAF_CHECK_EQUAL(visitor(port.port, nullptr, "127.0.0.2").ask("GET /probe").status, 200);
+  CAF_CHECK_EQUAL(raw_http_client(port.port, nullptr, "127.0.0.2").ask("GET /probe").status, 200);
   CAF_CHECK(flood.front().rest().has_value());
-  CAF_CHECK_EQUAL(probing.ask("GET /probe").status, 200); // the oldest stranger, but from another address
+  CAF_CHECK_EQUAL(probing.ask("GET /probe").status,
+                  200); // the oldest unauthenticated connection, but from another address
   CAF_CHECK_EQUAL(idle.ask("PUT /size").status, 200);
   stream->write("alive");
   CAF_CHECK(watching.chunk() == "alive");
 }
 
-CAF_TEST(a new visitor does not wait for a request of each stranger) {
+CAF_TEST(a new client does not wait for a request of each unauthenticated connection) {
   std::promise<void> gate;
   call_count stopped;
   std::atomic<std::size_t> flooding{0}, before_probe{0};
   bare_port port{{}, {}, [&, opened = gate.get_future().share()](const std::string& target) {
                    if (target == "/gate") {
                      stopped.callback()();
-                     opened.wait_for(test::patience);
+                     opened.wait_for(test::timeout);
                    }
                    flooding += target == "/flood" ? 1 : 0;
                    before_probe = target == "/probe" ? flooding.load() : before_probe.load();
                  }};
-  visitors flood;
+  raw_http_clients flood;
   while (flood.size() < 300)
     CAF_REQUIRE_EQUAL(flood.emplace_back(port.port).ask("GET /first").status, 404);
   flood.front().send(request_text("GET /gate"));
   CAF_REQUIRE(stopped.reaches(1));
   for (auto& each : flood)
     each.send(request_text("GET /flood") + request_text("GET /flood"));
-  visitor probing{port.port};
+  raw_http_client probing{port.port};
   probing.send(request_text("GET /probe"));
   gate.set_value();
-  CAF_CHECK_EQUAL(probing.answer().status, 200);
+  CAF_CHECK_EQUAL(probing.response().status, 200);
   CAF_CHECK_LESS(before_probe.load(), flood.size() / 2);
-  CAF_CHECK(flood.back().answer().status == 404 && flood.back().answer().status == 404);
+  CAF_CHECK(flood.back().response().status == 404 && flood.back().response().status == 404);
 }
 
-CAF_TEST(connections with credentials replace idle ones and leave places for probes) {
+CAF_TEST(connections with credentials replace idle ones and leave slots for probes) {
   bare_port port;
   port.resources->set_limit(client_resource::connections, 16);
-  visitor idle{port.port};
+  raw_http_client idle{port.port};
   CAF_REQUIRE_EQUAL(idle.ask("PUT /size").status, 200);
-  visitors busy;
+  raw_http_clients busy;
   std::vector<reply_ptr> replies;
   while (busy.size() < 11) {
     busy.emplace_back(port.port).send(request_text("GET /held"));
     replies.push_back(port.held.next());
   }
   CAF_CHECK(idle.rest() == "");
-  auto refused = visitor{port.port}.ask("PUT /size");
-  CAF_CHECK(refused.status == 503 && refused.body.find("connections: it holds 11") != std::string::npos);
-  CAF_CHECK_EQUAL(visitor(port.port, nullptr, "127.0.0.2").ask("PUT /size").status, 200);
-  CAF_CHECK_EQUAL(visitor{port.port}.ask("GET /probe").status, 200);
+  auto rejected = raw_http_client{port.port}.ask("PUT /size");
+  CAF_CHECK(rejected.status == 503 && rejected.body.find("connections: it holds 11") != std::string::npos);
+  CAF_CHECK_EQUAL(raw_http_client(port.port, nullptr, "127.0.0.2").ask("PUT /size").status, 200);
+  CAF_CHECK_EQUAL(raw_http_client{port.port}.ask("GET /probe").status, 200);
   replies.front()->send({});
-  CAF_CHECK_EQUAL(busy.front().answer().status, 200);
-  CAF_CHECK_EQUAL(visitor{port.port}.ask("PUT /size").status, 200);
+  CAF_CHECK_EQUAL(busy.front().response().status, 200);
+  CAF_CHECK_EQUAL(raw_http_client{port.port}.ask("PUT /size").status, 200);
 }
 
 CAF_TEST(unfinished handshakes are closed when they need too much memory) {
   tls_setting tls;
-  bare_port port{{.stranger_bytes = mebibyte, .handshake = 1h},
-                 net::tls_factory::load_for_visitors(tls.settings.security).value()};
-  visitor proved{port.port, tls.dialing.get()};
-  CAF_REQUIRE_EQUAL(proved.ask("PUT /size").status, 200);
-  visitors flood;
+  bare_port port{{.unauthenticated_bytes = mebibyte, .handshake = 1h},
+                 net::tls_factory::load_for_http(tls.settings.security).value()};
+  raw_http_client authenticated{port.port, tls.dialing.get()};
+  CAF_REQUIRE_EQUAL(authenticated.ask("PUT /size").status, 200);
+  raw_http_clients flood;
   while (flood.size() < 50)
     flood.emplace_back(port.port).send("\x16\x03\x01");
   CAF_CHECK(flood.front().rest() == "");
-  CAF_CHECK_EQUAL(visitor(port.port, tls.dialing.get()).ask("GET /probe").status, 200);
-  CAF_CHECK_EQUAL(proved.ask("PUT /size").status, 200);
+  CAF_CHECK_EQUAL(raw_http_client(port.port, tls.dialing.get()).ask("GET /probe").status, 200);
+  CAF_CHECK_EQUAL(authenticated.ask("PUT /size").status, 200);
 }
 
-CAF_TEST(a visitor that has left costs no handshake and one that sends in parts gets it) {
+CAF_TEST(a client that has left costs no handshake and one that sends in parts gets it) {
   struct gated_factory : net::channel_factory {
     net::channel_ptr make(net::channel_side side, raft_id expected, const std::string& host) const override {
       ++made;
-      opened.wait_for(test::patience);
+      opened.wait_for(test::timeout);
       return real->make(side, expected, host);
     }
 
@@ -183,22 +184,22 @@ CAF_TEST(a visitor that has left costs no handshake and one that sends in parts 
   tls_setting tls;
   std::promise<void> gate;
   auto factory = std::make_shared<gated_factory>();
-  factory->real = net::tls_factory::load_for_visitors(tls.settings.security).value();
+  factory->real = net::tls_factory::load_for_http(tls.settings.security).value();
   factory->opened = gate.get_future().share();
   bare_port port{{}, factory};
   net::channel_bytes hello;
   CAF_REQUIRE(tls.dialing->make(net::channel_side::dialing, {}, "127.0.0.1")->start(hello));
-  visitor in_parts{port.port};
+  raw_http_client in_parts{port.port};
   in_parts.send({hello.begin(), hello.begin() + 9});
   CAF_REQUIRE(test::eventually([&] { return factory->made == 1; }));
   in_parts.send({hello.begin() + 9, hello.end()});
   for (auto i = 0; i < 20; ++i) {
-    visitor leaving{port.port, tls.dialing.get()};
+    raw_http_client leaving{port.port, tls.dialing.get()};
     leaving.end_sending();
     CAF_REQUIRE(leaving.rest() == "");
   }
   gate.set_value();
-  CAF_CHECK_EQUAL(visitor(port.port, tls.dialing.get()).ask("GET /probe").status, 200);
+  CAF_CHECK_EQUAL(raw_http_client(port.port, tls.dialing.get()).ask("GET /probe").status, 200);
   CAF_CHECK_EQUAL(factory->made.load(), 2);
   CAF_CHECK(in_parts.take(2) == "\x16\x03");
 }
@@ -207,13 +208,14 @@ CAF_TEST(large bodies wait for memory and all arrive while small ones pass) {
   bare_port port{{.body_bytes = 2 * mebibyte}};
   std::vector<std::future<int>> senders;
   while (senders.size() < 40)
-    senders.push_back(std::async(
-      std::launch::async, [&] { return visitor{port.port}.ask("PUT /held", {}, std::string(mebibyte, 'x')).status; }));
+    senders.push_back(std::async(std::launch::async, [&] {
+      return raw_http_client{port.port}.ask("PUT /held", {}, std::string(mebibyte, 'x')).status;
+    }));
   std::size_t most = 0;
   for (std::size_t left = senders.size(); left > 0; --left) {
     CAF_REQUIRE(test::eventually([&] { return port.held.size() >= std::min<std::size_t>(left, 2); }));
     for (auto i = 0; i < 20; ++i) // each gives the port a turn to read more
-      CAF_REQUIRE_EQUAL(visitor{port.port}.ask("PUT /size", {}, "small").body, "5");
+      CAF_REQUIRE_EQUAL(raw_http_client{port.port}.ask("PUT /size", {}, "small").body, "5");
     most = std::max(most, port.held.size());
     port.held.next()->send({});
   }
@@ -224,18 +226,18 @@ CAF_TEST(large bodies wait for memory and all arrive while small ones pass) {
 
 CAF_TEST(slow senders lose the memory that others wait for) {
   bare_port port{{.body_bytes = mebibyte / 8, .body = 1h}};
-  visitors slow;
+  raw_http_clients slow;
   while (slow.size() < 4) // the buffers of the kernel take the bytes that the port does not read
     slow.emplace_back(port.port).send(request_text("PUT /size", "Content-Length: 2000000\r\n")
                                       + std::string(60'000, 'x'));
-  CAF_CHECK_EQUAL(visitor{port.port}.ask("PUT /size", {}, std::string(2 * mebibyte, 'x')).body, "2097152");
-  CAF_CHECK_EQUAL(slow.front().answer().status, 408);
+  CAF_CHECK_EQUAL(raw_http_client{port.port}.ask("PUT /size", {}, std::string(2 * mebibyte, 'x')).body, "2097152");
+  CAF_CHECK_EQUAL(slow.front().response().status, 408);
 }
 
-CAF_TEST(the slowest reader is closed when the unsent answers need too much memory) {
-  bare_port port{{.answer = 1h}};
+CAF_TEST(the slowest reader is closed when the unsent responses need too much memory) {
+  bare_port port{{.response = 1h}};
   port.resources->set_limit(client_resource::response_bytes, 80 * mebibyte);
-  visitor deaf{port.port}, reading{port.port};
+  raw_http_client deaf{port.port}, reading{port.port};
   std::vector<reply_ptr> replies;
   for (auto* each : {&deaf, &reading}) {
     each->send(request_text("GET /held"));
@@ -243,7 +245,7 @@ CAF_TEST(the slowest reader is closed when the unsent answers need too much memo
   }
   for (const auto& reply : replies)
     reply->send({200, std::string(48 * mebibyte, 'x')});
-  CAF_CHECK_EQUAL(reading.answer().body.size(), 48 * mebibyte);
+  CAF_CHECK_EQUAL(reading.response().body.size(), 48 * mebibyte);
   CAF_CHECK(deaf.rest().value().size() < 48 * mebibyte);
 }
 
@@ -252,37 +254,37 @@ CAF_TEST(a read waits for the response memory of its own consumer only) {
   port.resources->set_limit(client_resource::response_bytes, 64 * mebibyte);
   admission_control::claim at_other_port{port.resources, client_resource::response_bytes, {"*anonymous at 127.0.0.1"}};
   at_other_port.resize(32 * mebibyte);
-  visitor waiting{port.port};
+  raw_http_client waiting{port.port};
   waiting.send(request_text("GET /held"));
   CAF_REQUIRE(test::eventually([&] { return at_other_port.delays_reads(); }));
-  CAF_CHECK_EQUAL(visitor(port.port, nullptr, "127.0.0.2").ask("PUT /size").status, 200);
-  CAF_CHECK_EQUAL(visitor{port.port}.ask("POST /write").status, 200);
+  CAF_CHECK_EQUAL(raw_http_client(port.port, nullptr, "127.0.0.2").ask("PUT /size").status, 200);
+  CAF_CHECK_EQUAL(raw_http_client{port.port}.ask("POST /write").status, 200);
   CAF_CHECK_EQUAL(port.held.size(), 0u);
   at_other_port.resize(0);
   port.held.next()->send({});
-  CAF_CHECK_EQUAL(waiting.answer().status, 200);
+  CAF_CHECK_EQUAL(waiting.response().status, 200);
 }
 
 CAF_TEST(a read that waits too long for response memory is rejected) {
   bare_port port{{.body = 100ms}};
   port.resources->set_limit(client_resource::response_bytes, 0);
-  auto rejected = visitor{port.port}.ask("GET /held");
+  auto rejected = raw_http_client{port.port}.ask("GET /held");
   CAF_CHECK(rejected.status == 503 && rejected.body.find("response memory") != std::string::npos);
 }
 
 CAF_TEST(a stalled reader gives way to the reads that wait for its memory) {
-  bare_port port{{.body = 1h, .answer = 1h}};
+  bare_port port{{.body = 1h, .response = 1h}};
   port.resources->set_limit(client_resource::response_bytes, 64 * mebibyte);
-  visitor deaf{port.port};
+  raw_http_client deaf{port.port};
   deaf.send(request_text("GET /held"));
   port.held.next()->send({200, std::string(32 * mebibyte, 'x')});
   CAF_REQUIRE_EQUAL(deaf.head().status, 200);
-  CAF_CHECK_EQUAL(visitor{port.port}.ask("PUT /size").status, 200);
+  CAF_CHECK_EQUAL(raw_http_client{port.port}.ask("PUT /size").status, 200);
   CAF_CHECK(deaf.rest().value().size() < 32 * mebibyte);
 }
 
-CAF_TEST(a full lane refuses work and drops that of visitors that have left) {
-  net::work_lane lane{1, 3};
+CAF_TEST(a full thread pool rejects work and drops that of clients that have left) {
+  net::thread_pool lane{1, 3};
   std::promise<void> release;
   auto released = release.get_future();
   call_count begun;
@@ -303,10 +305,10 @@ CAF_TEST(a full lane refuses work and drops that of visitors that have left) {
   CAF_CHECK_EQUAL(order, "152"); // the senders take turns
 }
 
-CAF_TEST(a lane takes as many jobs in a burst as one by one) {
+CAF_TEST(a thread pool takes as many jobs in a burst as one by one) {
   for (auto round = 0; round < 20; ++round) {
     std::promise<void> release;
-    net::work_lane lane{16, 3};
+    net::thread_pool lane{16, 3};
     auto taken = 0;
     for (auto released = release.get_future().share(); lane.add({[released] { released.wait(); }});)
       ++taken;
@@ -315,18 +317,18 @@ CAF_TEST(a lane takes as many jobs in a burst as one by one) {
   }
 }
 
-CAF_TEST(a closed event stream makes room for the next one) {
+CAF_TEST(a closed event stream frees a slot for the next one) {
   overfill("/v1/events", 105, "streams: it holds 105");
 }
 
-CAF_TEST(a closed copy or hold makes room for the next one) {
+CAF_TEST(a closed copy or hold frees a slot for the next one) {
   overfill("/v1/partitions/1/log", 21, "copies: it holds 21");
   overfill("/v1/hold", 28, "copies: it holds 28");
 }
 
 CAF_TEST(a stream with too many unread events ends instead of skipping one) {
   bare_port port;
-  visitor one{port.port};
+  raw_http_client one{port.port};
   auto reply = port.stream_to(one);
   call_count sent;
   std::string most(8 * mebibyte, 'e');
@@ -337,7 +339,7 @@ CAF_TEST(a stream with too many unread events ends instead of skipping one) {
   CAF_CHECK(one.rest().value().find("gap") == std::string::npos);
 }
 
-CAF_TEST(too many values and too long a timeout are refused with the maximum) {
+CAF_TEST(too many values and too long a timeout are rejected with the maximum) {
   web_node node;
   CAF_REQUIRE(node.is_up());
   httplib::Client client{"127.0.0.1", node.port};

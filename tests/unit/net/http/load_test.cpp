@@ -1,4 +1,4 @@
-/// Thousands of connections and streams at a real node, and visitors that try to starve its probes.
+/// Thousands of connections and streams at a real node, and clients that try to starve its probes.
 #define CAF_SUITE http_load
 #include <caf/test/unit_test.hpp>
 
@@ -6,7 +6,7 @@
 
 #include "tests/support/skip.hpp"
 #include "tests/support/this_process.hpp"
-#include "tests/unit/net/http/visitor.hpp"
+#include "tests/unit/net/http/raw_http_client.hpp"
 
 using namespace http_test;
 
@@ -28,40 +28,40 @@ void hold(std::size_t count, const raft_config& settings, const net::channel_fac
   web_node node{settings};
   CAF_REQUIRE(node.is_up());
   auto threads = count_threads();
-  visitors all;
+  raw_http_clients all;
   while (all.size() < count)
     CAF_REQUIRE_EQUAL(all.emplace_back(node.port, tls).ask("GET /v1/operations").status, 200);
   const std::string question = R"({"key": "k", "policy": "local", "timeout_ms": 60000})";
   for (auto& each : all) // all at the same time
     each.send(request_text("POST /v1/query", json_type, question));
-  std::map<int, std::vector<visitor*>> by_status;
+  std::map<int, std::vector<raw_http_client*>> by_status;
   for (auto& each : all)
-    by_status[each.answer().status].push_back(&each);
-  // If the port is faster than the state machine, the node reaches its limit of 3,500 open queries, and only then refuses.
+    by_status[each.response().status].push_back(&each);
+  // If the port is faster than the state machine, the node reaches its limit of 3,500 open queries, and only then rejects.
   CAF_CHECK(by_status[200].size() >= std::min<std::size_t>(count, 3500));
   CAF_CHECK_EQUAL(by_status[200].size() + by_status[503].size(), all.size());
-  for (auto* refused : by_status[503])
-    CAF_CHECK_EQUAL(refused->ask("POST /v1/query", json_type, question).status, 200);
-  CAF_CHECK_EQUAL(visitor(node.port, tls).ask("GET /livez").status, 200);
+  for (auto* rejected : by_status[503])
+    CAF_CHECK_EQUAL(rejected->ask("POST /v1/query", json_type, question).status, 200);
+  CAF_CHECK_EQUAL(raw_http_client(node.port, tls).ask("GET /livez").status, 200);
   CAF_CHECK(count_threads() < threads + 16);
   node.stop_now();
-  CAF_CHECK(std::ranges::all_of(all, [](visitor& each) { return each.rest() == ""; }));
+  CAF_CHECK(std::ranges::all_of(all, [](raw_http_client& each) { return each.rest() == ""; }));
 }
 
 void probe(const web_node& node, const net::channel_factory* tls) {
-  CAF_CHECK_EQUAL(visitor(node.port, tls).ask("GET /livez").status, 200);
-  CAF_CHECK(visitor(node.port, tls).ask("GET /readyz").body.ends_with("ready\n"));
+  CAF_CHECK_EQUAL(raw_http_client(node.port, tls).ask("GET /livez").status, 200);
+  CAF_CHECK(raw_http_client(node.port, tls).ask("GET /readyz").body.ends_with("ready\n"));
 }
 
 } // namespace
 
-CAF_TEST(5000 connections get two answers each and end with the node) {
+CAF_TEST(5000 connections get two responses each and end with the node) {
   if (!lacks_descriptors())
     hold(5000, raft_config::quick(), nullptr);
 }
 
 // Fewer connections, because 5,000 handshakes take a minute on a slow processor.
-CAF_TEST(500 connections with TLS get two answers each and end with the node) {
+CAF_TEST(500 connections with TLS get two responses each and end with the node) {
   tls_setting tls;
   if (!lacks_descriptors())
     hold(500, tls.settings, tls.dialing.get());
@@ -74,7 +74,7 @@ CAF_TEST(1500 streams get their pieces and end with the node) {
   web_node node{raft_config::quick(), {route_of("GET", "/news", held.handler())}};
   CAF_REQUIRE(node.is_up());
   auto threads = count_threads();
-  visitors all;
+  raw_http_clients all;
   std::vector<reply_ptr> replies;
   call_count sent, closed;
   while (all.size() < 1500) {
@@ -97,21 +97,21 @@ CAF_TEST(1500 streams get their pieces and end with the node) {
   CAF_CHECK(!all.front().chunk()); // incomplete
 }
 
-CAF_TEST(visitors without credentials starve neither probes nor streams) {
+CAF_TEST(clients without credentials starve neither probes nor streams) {
   tls_setting tls;
   web_node node{tls.settings};
   CAF_REQUIRE(node.is_up());
-  visitor idle{node.port, tls.dialing.get()};
+  raw_http_client idle{node.port, tls.dialing.get()};
   CAF_REQUIRE_EQUAL(idle.ask("GET /v1/members").status, 200);
-  visitors strangers;
+  raw_http_clients outsiders;
   for (auto round = 0; round < 5; ++round) {
     for (auto i = 0; i < 10; ++i) {
-      strangers.emplace_back(node.port);
-      strangers.emplace_back(node.port).send("x\r\n\r\n..");
-      strangers.emplace_back(node.port, tls.dialing.get()); // only the first message of the handshake
-      strangers.emplace_back(node.port, tls.dialing.get()).send("x\r\n\r\n..");
-      strangers.emplace_back(node.port, tls.dialing.get()).send("GET /livez HT");
-      strangers.emplace_back(node.port, tls.dialing.get())
+      outsiders.emplace_back(node.port);
+      outsiders.emplace_back(node.port).send("x\r\n\r\n..");
+      outsiders.emplace_back(node.port, tls.dialing.get()); // only the first message of the handshake
+      outsiders.emplace_back(node.port, tls.dialing.get()).send("x\r\n\r\n..");
+      outsiders.emplace_back(node.port, tls.dialing.get()).send("GET /livez HT");
+      outsiders.emplace_back(node.port, tls.dialing.get())
         .send(request_text("GET /readyz?can_stop") + request_text("GET /"));
     }
     probe(node, tls.dialing.get());
@@ -119,18 +119,18 @@ CAF_TEST(visitors without credentials starve neither probes nor streams) {
   CAF_CHECK_EQUAL(idle.ask("GET /v1/members").status, 200);
 }
 
-CAF_TEST(changes that wait for a majority fill only their own lane) {
+CAF_TEST(changes that wait for a majority fill only their own thread pool) {
   auto nodes = three_nodes();
   CAF_REQUIRE(nodes[0]->is_up());
   nodes[1]->stop_now();
   nodes[2]->stop_now();
-  visitors slow;
+  raw_http_clients slow;
   while (slow.size() < 300)
     slow.emplace_back(nodes[0]->port).send(request_text("POST /v1/partitions", json_type, R"({"timeout_ms": 60000})"));
   probe(*nodes[0], nullptr); // all changes have arrived before its second request
-  CAF_CHECK_EQUAL(visitor{nodes[0]->port}.ask("GET /metrics").status, 200);
-  auto refused = visitor{nodes[0]->port}.ask("POST /v1/leave", json_type);
-  CAF_CHECK(refused.status == 503 && refused.body.find("too many requests of this kind") != std::string::npos);
+  CAF_CHECK_EQUAL(raw_http_client{nodes[0]->port}.ask("GET /metrics").status, 200);
+  auto rejected = raw_http_client{nodes[0]->port}.ask("POST /v1/leave", json_type);
+  CAF_CHECK(rejected.status == 503 && rejected.body.find("too many requests of this kind") != std::string::npos);
 }
 
 CAF_TEST(slow copies and a blocked handler delay no probe) {
@@ -139,21 +139,22 @@ CAF_TEST(slow copies and a blocked handler delay no probe) {
   auto block = [until = release.get_future().share(), note = blocked.callback()](const http_request&,
                                                                                  const reply_ptr& reply) {
     note();
-    until.wait_for(test::patience);
+    until.wait_for(test::timeout);
     reply->send({});
   };
   web_node node{raft_config::quick(), {route_of("GET", "/blocks", block)}};
   CAF_REQUIRE(node.is_up());
-  visitors slow;
+  raw_http_clients slow;
   for (const auto* line : {"GET /v1/hold", "GET /v1/partitions/1/digest?at=1000000"})
     for (auto i = 0; i < 100; ++i)
       slow.emplace_back(node.port).send(request_text(line));
   probe(node, nullptr);
-  CAF_CHECK_EQUAL(visitor{node.port}.ask("POST /v1/propose", json_type, R"({"key": "k", "payload": "x"})").status, 200);
+  CAF_CHECK_EQUAL(
+    raw_http_client{node.port}.ask("POST /v1/propose", json_type, R"({"key": "k", "payload": "x"})").status, 200);
   slow.emplace_back(node.port).send(request_text("GET /blocks"));
   CAF_REQUIRE(blocked.reaches(1));
   probe(node, nullptr);
-  CAF_CHECK_EQUAL(visitor{node.port}.ask("GET /metrics").status, 200);
+  CAF_CHECK_EQUAL(raw_http_client{node.port}.ask("GET /metrics").status, 200);
   release.set_value();
-  CAF_CHECK_EQUAL(slow.back().answer().status, 200);
+  CAF_CHECK_EQUAL(slow.back().response().status, 200);
 }

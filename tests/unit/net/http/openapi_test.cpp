@@ -1,9 +1,9 @@
-/// `/openapi.json` against the answers of all routes of the library, at three nodes.
+/// `/openapi.json` against the responses of all routes of the library, at three nodes.
 #define CAF_SUITE http_openapi
 #include <caf/test/unit_test.hpp>
 
 #include "tests/support/openapi.hpp"
-#include "tests/unit/net/http/visitor.hpp"
+#include "tests/unit/net/http/raw_http_client.hpp"
 
 using namespace http_test;
 
@@ -22,30 +22,30 @@ struct fixture {
       CAF_REQUIRE(node->is_up());
   }
 
-  web_answer checked(const std::string& method, const std::string& path, web_answer answer) {
-    CAF_CHECK_EQUAL(described.check(method, path, answer.status, answer.type, answer.text), "");
-    return answer;
+  web_response checked(const std::string& method, const std::string& path, web_response response) {
+    CAF_CHECK_EQUAL(described.check(method, path, response.status, response.type, response.text), "");
+    return response;
   }
 
-  /// Repeats a request until it has the status, and checks each answer.
+  /// Retries a request until it has the status, and checks each response.
   json read(const std::string& path, int status = 200) {
-    web_answer last;
-    test::eventually([&] { return (last = checked("GET", path, get(client, path))).status == status; }, test::patience,
+    web_response last;
+    test::eventually([&] { return (last = checked("GET", path, get(client, path))).status == status; }, test::timeout,
                      retry_pause);
     CAF_CHECK_EQUAL(path + " " + std::to_string(last.status), path + " " + std::to_string(status));
     return last.content;
   }
 
   json write(const std::string& path, const json& body = json::object(), int status = 200) {
-    web_answer last;
+    web_response last;
     test::eventually([&] { return (last = checked("POST", path, post(client, path, body))).status == status; },
-                     test::patience, retry_pause);
+                     test::timeout, retry_pause);
     CAF_CHECK_EQUAL(last.status == status ? "" : path + " " + last.text, "");
     return last.content;
   }
 
   void open_stream(const std::string& path) {
-    web_answer head;
+    web_response head;
     client.Get(
       path,
       [&](const httplib::Response& found) {
@@ -95,7 +95,7 @@ struct fixture {
 
 CAF_TEST_FIXTURE_SCOPE(openapi_tests, fixture)
 
-CAF_TEST(each route of the library answers as the document says) {
+CAF_TEST(each route of the library responds as the document says) {
   use_the_log("/v1");
   use_the_log("/v1/partitions/1");
   for (const auto* path : {"/v1/events", "/v1/hold", "/v1/partitions/1/log?from=1", "/v1/partitions/1/state"})

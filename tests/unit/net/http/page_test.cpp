@@ -32,15 +32,16 @@ CAF_TEST(the node serves each file of the console unchanged and no other one) {
   web_node node;
   CAF_REQUIRE(node.is_up());
   httplib::Client client{"127.0.0.1", node.port};
-  const std::filesystem::path folder = KOMMANDER_SOURCE_DIR "/net/http/console";
-  for (const auto& file : std::filesystem::recursive_directory_iterator{folder}) {
+  const std::filesystem::path directory = KOMMANDER_SOURCE_DIR "/net/http/console";
+  for (const auto& file : std::filesystem::recursive_directory_iterator{directory}) {
     if (!file.is_regular_file() || file.path().extension() == ".md")
       continue;
-    auto name = file.path().lexically_relative(folder).string();
-    auto answer = client.Get("/console/" + name);
-    CAF_REQUIRE(static_cast<bool>(answer));
-    CAF_CHECK_EQUAL(answer->body == test::read_file(file.path()) ? "" : name, ""); // net/CMakeLists.txt lists the files
-    CAF_CHECK(answer->get_header_value("Content-Security-Policy").starts_with("default-src 'none';"));
+    auto name = file.path().lexically_relative(directory).string();
+    auto response = client.Get("/console/" + name);
+    CAF_REQUIRE(static_cast<bool>(response));
+    CAF_CHECK_EQUAL(response->body == test::read_file(file.path()) ? "" : name,
+                    ""); // net/CMakeLists.txt lists the files
+    CAF_CHECK(response->get_header_value("Content-Security-Policy").starts_with("default-src 'none';"));
   }
   for (const auto* path : {"/console/missing.js", "/console/uplot", "/console/..%2Fport.cpp"})
     CAF_CHECK_EQUAL(get(client, path).status, 404);

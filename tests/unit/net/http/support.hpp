@@ -30,11 +30,11 @@ using json = nlohmann::json;
 
 inline constexpr const char* token = "0123456789abcdef-token";
 
-/// Remembers the last payload of each type, and answers questions for it. An entry gets the payload before it.
+/// Remembers the last payload of each type, and serves queries for it. An entry gets the payload before it.
 struct last_words : test::map_rules {
   bytes apply(const entry& next) override {
     if (next.payload.view() == "forbidden")
-      throw refused{"the word is forbidden"};
+      throw rejection{"the word is forbidden"};
     return bytes{std::exchange(values[next.type], std::string{next.payload.view()})};
   }
 
@@ -61,7 +61,7 @@ public:
       settings.node_name = "n1";
     test::map_options options;
     if (exports)
-      options.folder = directory_ / "state";
+      options.directory = directory_ / "state";
     auto machine = test::spawn_map<last_words>(system_, options);
     auto started = routes ? spawn_with(settings, routes(system_), machine) : spawn_raft(system_, settings, machine);
     if (started)
@@ -134,31 +134,31 @@ inline std::vector<std::unique_ptr<web_node>> three_nodes(const web_node::route_
   return nodes;
 }
 
-/// An answer with its body as JSON, if it has one.
-struct web_answer {
+/// A response with its body as JSON, if it has one.
+struct web_response {
   int status = 0;
   std::string type;
   std::string text;
   json content;
 };
 
-inline web_answer read_answer(const httplib::Result& result) {
+inline web_response read_response(const httplib::Result& result) {
   if (!result)
     return {0, {}, to_string(result.error()), {}};
   return {result->status, result->get_header_value("Content-Type"), result->body,
           json::parse(result->body, nullptr, false)};
 }
 
-inline web_answer get(httplib::Client& client, const std::string& path, const httplib::Headers& headers = {}) {
-  return read_answer(client.Get(path, headers));
+inline web_response get(httplib::Client& client, const std::string& path, const httplib::Headers& headers = {}) {
+  return read_response(client.Get(path, headers));
 }
 
-inline web_answer post(httplib::Client& client, const std::string& path, const json& body,
-                       const httplib::Headers& headers = {}) {
-  return read_answer(client.Post(path, headers, body.dump(), "application/json"));
+inline web_response post(httplib::Client& client, const std::string& path, const json& body,
+                         const httplib::Headers& headers = {}) {
+  return read_response(client.Post(path, headers, body.dump(), "application/json"));
 }
 
-/// Returns the number of findings, without those about the room on this machine's disk.
+/// Returns the number of findings, without those about free space on this machine's disk.
 inline std::ptrdiff_t count_findings(const json& findings) {
   return std::count_if(findings.begin(), findings.end(), [](const json& x) { return x["code"] != "disk_near_limit"; });
 }

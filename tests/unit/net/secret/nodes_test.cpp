@@ -85,7 +85,7 @@ struct fixture {
 CAF_TEST(a large message comes through in both directions) {
   test_node one{node_1, 0, "test", with(first_secret)};
   test_node two{node_2, 0, "test", with(first_secret)};
-  CAF_REQUIRE(join_nodes(two, one)); // node 1 dials, and must not be refused as unknown at first
+  CAF_REQUIRE(join_nodes(two, one)); // node 1 dials, and must not be rejected as unknown at first
   for (auto* pair : {&one, &two}) {
     auto& other = pair == &one ? two : one;
     auto large = make_append(7, std::string(std::size_t{3} << 20, 'x'));
@@ -97,8 +97,8 @@ CAF_TEST(a large message comes through in both directions) {
     CAF_REQUIRE(body != nullptr && body->entries.size() == 1);
     CAF_CHECK(body->entries[0].payload == std::get<append_request>(large.body).entries[0].payload);
   }
-  CAF_CHECK_EQUAL(counters(one).unproved + counters(two).unproved, 0u);
-  CAF_CHECK_EQUAL(counters(one).proved + counters(two).proved, 2u);
+  CAF_CHECK_EQUAL(counters(one).auth_failures + counters(two).auth_failures, 0u);
+  CAF_CHECK_EQUAL(counters(one).authenticated + counters(two).authenticated, 2u);
 }
 
 CAF_TEST(nodes with an old and a new secret find each other in whichever order they are restarted) {
@@ -109,7 +109,7 @@ CAF_TEST(nodes with an old and a new secret find each other in whichever order t
   CAF_CHECK(join_nodes(renewed, next));
 }
 
-CAF_TEST(settings that make no sense keep a node from starting) {
+CAF_TEST(invalid settings keep a node from starting) {
   test_node blank{node_1, 0, "test", with(" ")};
   CAF_CHECK_EQUAL(blank.error(), "shared_secret is blank, but a secret needs at least 32 bytes");
   test_node exposed{node_1, 0, "test", [](transport_context& x) { x.self.address.host = "0.0.0.0"; }};
@@ -123,30 +123,30 @@ CAF_TEST(settings that make no sense keep a node from starting) {
 
 CAF_TEST_FIXTURE_SCOPE(secret_tests, fixture)
 
-CAF_TEST(a node with another secret gets nowhere) {
+CAF_TEST(a node with another secret cannot connect) {
   test_node other{node_3, 0, "test", with(second_secret)};
   other.open_link(two.self(), true);
-  CAF_CHECK(eventually([&] { return counters(two).unproved >= 2; })); // the node connects again
+  CAF_CHECK(eventually([&] { return counters(two).auth_failures >= 2; })); // the node connects again
   CAF_CHECK(!other.status(node_9).connected);
   two.open_link(other.self(), true);
-  CAF_CHECK(eventually([&] { return counters(other).unproved >= 2; }));
+  CAF_CHECK(eventually([&] { return counters(other).auth_failures >= 2; }));
   CAF_CHECK(!two.status(node_3).connected);
   CAF_CHECK(heard_of().empty());
 }
 
-CAF_TEST(a node without a secret and one with it get nowhere) {
+CAF_TEST(a node without a secret and one with it cannot connect) {
   test_node plain{node_3};
   plain.open_link(two.self(), true);
-  CAF_CHECK(eventually([&] { return counters(two).unproved >= 2; }));
+  CAF_CHECK(eventually([&] { return counters(two).auth_failures >= 2; }));
   two.open_link(plain.self(), true);
-  CAF_CHECK(eventually([&] { return counters(plain).broken_packets >= 1; }));
+  CAF_CHECK(eventually([&] { return counters(plain).malformed_packets >= 1; }));
   CAF_CHECK(!plain.status(node_9).connected && !two.status(node_3).connected);
   CAF_CHECK(heard_of().empty());
 }
 
 CAF_TEST(a peer without authentication gets no data) {
   CAF_CHECK(keeps_silent(target()));
-  CAF_CHECK_GREATER_OR_EQUAL(counters(two).unproved.load(), 6u);
+  CAF_CHECK_GREATER_OR_EQUAL(counters(two).auth_failures.load(), 6u);
 }
 
 CAF_TEST(a slow authentication ends the connection) {
@@ -154,7 +154,7 @@ CAF_TEST(a slow authentication ends the connection) {
   CAF_CHECK_GREATER_OR_EQUAL(counters(two).handshake_timeouts.load(), 2u);
 }
 
-CAF_TEST(a member speaks in no other name than its own) {
+CAF_TEST(a member cannot impersonate another node) {
   secret_socket socket{target(), settings_of(node_3), node_9};
   CAF_REQUIRE(socket.is_open());
   impostor attacker{socket};
@@ -171,12 +171,12 @@ CAF_TEST(a client does not get into the port for nodes) {
   settings.purpose = net::channel_purpose::clients;
   secret_socket socket{target(), settings};
   CAF_CHECK(!socket.is_open());
-  CAF_CHECK(eventually([&] { return counters(two).unproved == 1; }));
+  CAF_CHECK(eventually([&] { return counters(two).auth_failures == 1; }));
 }
 
-CAF_TEST(a session that was recorded is of no use) {
+CAF_TEST(a recorded session cannot be replayed) {
   test_node three{node_3, 0, "test", with(first_secret)};
-  CAF_CHECK(refuses_a_repetition(three, two));
+  CAF_CHECK(rejects_a_repetition(three, two));
 }
 
 CAF_TEST(an altered byte ends the connection and the link heals) {
@@ -200,7 +200,7 @@ CAF_TEST(a flood of bad connections delays nodes only briefly and costs little m
   CAF_CHECK(three.await_connected(node_9));
 }
 
-CAF_TEST(what is begun from an address that has begun too much is reset so that nothing of it stays here) {
+CAF_TEST(connections from a throttled address are reset and leave no state) {
   std::list<raw_socket> silent;
   auto has_more = [&] {
     for (auto i = 0; i < 50; ++i)

@@ -30,7 +30,7 @@ struct fixture : tls_fixture {
 
 CAF_TEST_FIXTURE_SCOPE(secret_within_tls_tests, fixture)
 
-CAF_TEST(nodes with certificates and one secret come together and others do not ) {
+CAF_TEST(only nodes with certificates and the same secret connect) {
   test_node one{node_1, 0, "test", with(1, 's')};
   test_node two{node_2, 0, "test", with(2, 's')};
   CAF_REQUIRE_EQUAL(one.error() + two.error(), "");
@@ -43,7 +43,7 @@ CAF_TEST(nodes with certificates and one secret come together and others do not 
   other.open_link(two.self(), true);
   two.open_link(other.self(), true);
   auto& counters = net::state_of(two.system())->counters;
-  CAF_CHECK(other.await(node_2, [&](const link_status& x) { return !x.connected && counters.unproved > 1; }));
+  CAF_CHECK(other.await(node_2, [&](const link_status& x) { return !x.connected && counters.auth_failures > 1; }));
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()

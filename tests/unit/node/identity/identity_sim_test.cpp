@@ -1,7 +1,7 @@
 /// Copied, moved, lost and exchanged disks, and two clusters with the same settings, in random runs. Nothing that was
 /// acknowledged is lost, no entry is replaced, no read is stale, and all members vote again afterwards.
 ///
-/// KOMMANDER_SEED repeats one run, and KOMMANDER_SEEDS sets their number.
+/// KOMMANDER_SEED reproduces one run, and KOMMANDER_SEEDS sets their number.
 #define CAF_SUITE identity_sim
 #include <caf/test/unit_test.hpp>
 
@@ -73,7 +73,7 @@ private:
     return all_.production().at(of.number);
   }
 
-  /// A lost disk never answers a moved one. So the operator trusts a move until that disk is replaced, as the handbook says.
+  /// A lost disk never responds to a moved one. So the operator trusts a move until that disk is replaced, as the handbook says.
   void start(member& which, const endpoint& address) {
     all_.trusts_moves = is_replacing_;
     auto why = all_.start(which.number, address, "production", which.store);
@@ -112,7 +112,7 @@ private:
       crash(which);
     else if (fault < 15)
       pause(which);
-    else if (fault < 18 && process_of(which).core) // a first member must be at its address until there is a cluster
+    else if (fault < 18 && process_of(which).core) // an initial member must be at its address until there is a cluster
       move(which);
     else if (fault < 24)
       copies_.insert_or_assign(which.number, std::make_shared<disk>(*which.store));
@@ -134,13 +134,13 @@ private:
       return false;
     auto voters = all_.voters();
     auto votes = [&](const member& each) {
-      return process_of(each).core && std::ranges::count(voters, process_of(each).identity->card().node) == 1;
+      return process_of(each).core && std::ranges::count(voters, process_of(each).identity->identity().node) == 1;
     };
     return std::ranges::all_of(members_, votes);
   }
 
   /// The next disk may be lost when all members vote with their present ones. A node with a new disk does not know which
-  /// copies the others refuse, so the copies end before.
+  /// copies the others reject, so the copies end before.
   void lose_disk(member& which) {
     if (!all_vote())
       return;

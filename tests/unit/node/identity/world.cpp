@@ -44,7 +44,7 @@ std::string world::start(raft_id number, const endpoint& address, const std::str
   self.store = std::move(store);
   self.log = std::make_unique<disk_log>(self.store);
   self.renewed_at = tick_;
-  require(forget_refused_start(*self.log, number, "shop").ok(), "a process cannot read its own disk");
+  require(reset_unused_log(*self.log, number, "shop").ok(), "a process cannot read its own disk");
   auto id = bind_node(*self.log, number, {});
   if (!id)
     return id.error().message;
@@ -53,28 +53,28 @@ std::string world::start(raft_id number, const endpoint& address, const std::str
   require(guard_replicas(*self.log, {*id, to_string(address), trusts_moves}, {}, recovered).ok(),
           "a process cannot read its own disk");
   auto cluster = read_cluster(*self.log);
-  auto starts = count_start(*self.log);
+  auto starts = record_start(*self.log);
   auto known = parse_known_starts(self.store->metadata[known_starts_key]);
   require(cluster && starts && known, "a process cannot read its own disk");
   self.identity = std::make_unique<node_identity>(
-    node_card{*id, *cluster, starts->number, starts->values, starts->renewals}, std::move(*known));
+    peer_identity{*id, *cluster, starts->number, starts->values, starts->renewals}, std::move(*known));
   self.identity->set_recorder([&self](std::string value) { self.to_record.push_back(std::move(value)); });
-  self.joins = self.store->metadata[first_members_key] == joined_later;
-  if (!self.store->metadata[first_members_key].empty()) {
+  self.joins = self.store->metadata[initial_members_key] == joined_later;
+  if (!self.store->metadata[initial_members_key].empty()) {
     start_core(self);
   } else {
-    founding_options options;
+    bootstrap_options options;
     options.self = *id;
     options.random = random_();
     std::vector<node_info> addresses;
     for (const auto& [member, where] : *self.members) {
-      options.first_members.push_back(member);
+      options.initial_members.push_back(member);
       options.addresses.push_back(to_string(where));
       addresses.push_back({member, where});
     }
-    self.identity->set_first_members(addresses);
+    self.identity->set_initial_members(addresses);
     self.identity->set_cluster(0);
-    self.founding.emplace(options);
+    self.bootstrap.emplace(options);
   }
   processes.push_back(std::move(made));
   return {};
@@ -83,7 +83,7 @@ std::string world::start(raft_id number, const endpoint& address, const std::str
 bool world::start_copy(raft_id number, const endpoint& address, std::shared_ptr<disk> copy) {
   auto ids = parse_node_list(copy->metadata[node_id_key]);
   disk_log next{std::make_shared<disk>(*copy)};
-  auto starts = count_start(next); // begins with the next start
+  auto starts = record_start(next); // begins with the next start
   if (!ids || ids->size() != 1 || !starts || starts->number < 2)
     return false;
   std::set<raft_id> knowing;
@@ -104,7 +104,7 @@ void world::crash(std::size_t which) {
   auto& self = *processes[which];
   self.runs = false;
   self.core.reset();
-  self.founding.reset();
+  self.bootstrap.reset();
   self.links.clear();
 }
 
@@ -121,8 +121,8 @@ void world::step() {
     write_records(self);
     if ((tick_ + i) % ask_ticks == 0)
       connect(i);
-    if (self.founding)
-      run_founding(i);
+    if (self.bootstrap)
+      run_bootstrap(i);
     if (self.core)
       run_core(i);
   }
@@ -150,7 +150,7 @@ std::string world::describe() const {
     if (each->runs)
       text += "\n  " + each->environment + " " + to_string(each->number) + " at " + each->address.host
               + (each->is_paused ? ", paused" : "") + (each->identity->is_replaced() ? ", replaced" : "")
-              + (each->founding ? ", awaits its cluster" : "") + ", links " + std::to_string(each->links.size())
+              + (each->bootstrap ? ", awaits its cluster" : "") + ", links " + std::to_string(each->links.size())
               + (each->core ? ", term " + to_string(each->core->current_term()) + ", leader "
                                 + to_string(without_disk(each->core->leader_id())) + ", log "
                                 + to_string(each->core->log().last()) + ", applied "
@@ -198,115 +198,116 @@ void world::connect(std::size_t from) {
             && can_talk(self, *processes[to]))
           greet(from, to);
   };
-  auto card = self.identity->card();
-  for (auto [number, peer] : self.links) // a link shows the card again, with the starts that it knows
+  auto identity = self.identity->identity();
+  for (auto [number, peer] : self.links) // a link shows the identity again, with the starts that it knows
     if (are_linked(from, peer))
-      processes[peer]->identity->objection(card, self.address, nullptr);
+      processes[peer]->identity->check_peer(identity, self.address, nullptr);
   dial(*self.members);
   if (self.core)
     dial(moved);
 }
 
-/// Both sides check the other's card. A link to a process that answers is not replaced by another one with its name, unless
+/// Both sides check the other's identity. A link to a process that responds is not replaced by another one with its name, unless
 /// that one has started later from its disk, and the connected process renews its record no longer.
 void world::greet(std::size_t from, std::size_t to) {
   auto& caller = *processes[from];
   auto& called = *processes[to];
   if (auto linked = called.links.find(caller.number);
       linked != called.links.end() && linked->second != from && are_linked(to, linked->second)) {
-    auto before = processes[linked->second]->identity->card();
-    auto card = caller.identity->card();
-    if (card.node != before.node || card.start <= before.start)
+    auto before = processes[linked->second]->identity->identity();
+    auto identity = caller.identity->identity();
+    if (identity.node != before.node || identity.start <= before.start)
       return;
     if (tick_ - called.contended.emplace(caller.number, tick_).first->second < 3 * renewal_ticks)
       return;
   }
   called.contended.erase(caller.number);
   auto known = map_of(called);
-  if (auto why = called.identity->objection(caller.identity->card(), caller.address, known ? &*known : nullptr);
+  if (auto why = called.identity->check_peer(caller.identity->identity(), caller.address, known ? &*known : nullptr);
       !why.empty()) {
-    caller.identity->refused(why);
+    caller.identity->on_rejected(why);
     return;
   }
-  if (auto why = caller.identity->objection(called.identity->card(), called.address, nullptr); !why.empty()) {
-    called.identity->refused(why);
+  if (auto why = caller.identity->check_peer(called.identity->identity(), called.address, nullptr); !why.empty()) {
+    called.identity->on_rejected(why);
     return;
   }
   caller.links.insert_or_assign(called.number, to);
   called.links.insert_or_assign(caller.number, from);
 }
 
-/// A process renews the record of its start, and tells its peers. It records their starts.
+/// A process renews the start record, and tells its peers. It records their starts.
 void world::write_records(process& self) {
   for (auto& value : std::exchange(self.to_record, {}))
     self.identity->on_recorded(self.log->set_metadata(known_starts_key, value).ok());
   if (tick_ - self.renewed_at < renewal_ticks)
     return;
   self.renewed_at = tick_;
-  auto card = self.identity->card();
-  ++card.renewals.front();
-  if (!self.log->set_metadata(starts_key, encode(start_history{card.start, card.start_values, card.renewals})))
+  auto identity = self.identity->identity();
+  ++identity.renewals.front();
+  if (!self.log->set_metadata(starts_key,
+                              encode(start_history{identity.start, identity.start_values, identity.renewals})))
     return;
-  self.identity->renewed();
+  self.identity->on_renewed();
   for (auto [number, peer] : self.links)
     if (can_talk(self, *processes[peer])) {
-      processes[peer]->identity->objection(self.identity->card(), self.address, nullptr);
+      processes[peer]->identity->check_peer(self.identity->identity(), self.address, nullptr);
       processes[peer]->contended.erase(self.number);
     }
 }
 
-// -- founding ---------------------------------------------------------------------------------------------------------
+// -- bootstrap ---------------------------------------------------------------------------------------------------------
 
-founding_reply world::answer(process& to, raft_id from, const founding_request& what) {
-  if (!to.founding) {
-    auto cluster = to.identity->card().cluster;
-    auto members = parse_node_list(to.store->metadata[first_members_key]);
-    return {status::success, to.identity->card().node, {}, {cluster, members.value_or(std::vector<raft_id>{})}, 0};
+bootstrap_reply world::respond(process& to, raft_id from, const bootstrap_request& what) {
+  if (!to.bootstrap) {
+    auto cluster = to.identity->identity().cluster;
+    auto members = parse_node_list(to.store->metadata[initial_members_key]);
+    return {status::success, to.identity->identity().node, {}, {cluster, members.value_or(std::vector<raft_id>{})}, 0};
   }
-  to.founding->tick(now());
-  auto reply = to.founding->answer(from, what);
-  if (to.founding->decision())
+  to.bootstrap->tick(now());
+  auto reply = to.bootstrap->on_request(from, what);
+  if (to.bootstrap->decision())
     conclude(to);
   return reply;
 }
 
-void world::run_founding(std::size_t which) {
+void world::run_bootstrap(std::size_t which) {
   auto& self = *processes[which];
-  self.founding->tick(now());
+  self.bootstrap->tick(now());
   for (const auto& [number, peer] : self.links)
-    self.founding->called_by(number);
-  for (auto& [to, what] : self.founding->take_questions()) {
+    self.bootstrap->on_peer_connected(number);
+  for (auto& [to, what] : self.bootstrap->take_requests()) {
     auto found = self.links.find(to);
     if (found == self.links.end())
       continue;
     later([this, which, peer = found->second, number = to, question = std::move(what), asked_at = now()] {
       if (!are_linked(which, peer))
         return;
-      auto reply = answer(*processes[peer], processes[which]->identity->card().node, question);
+      auto reply = respond(*processes[peer], processes[which]->identity->identity().node, question);
       later([=, this] {
         auto& asking = *processes[which];
-        if (!are_linked(which, peer) || !asking.founding)
+        if (!are_linked(which, peer) || !asking.bootstrap)
           return;
-        asking.founding->tick(now());
-        asking.founding->answered(number, reply, asked_at);
+        asking.bootstrap->tick(now());
+        asking.bootstrap->on_response(number, reply, asked_at);
       });
     });
   }
-  if (self.founding->decision())
+  if (self.bootstrap->decision())
     conclude(self);
 }
 
 /// Stores the record of the cluster, and starts partition 0. A node that is not in the record joins as a new member.
 void world::conclude(process& self) {
-  auto record = *self.founding->decision();
-  self.founding.reset();
+  auto record = *self.bootstrap->decision();
+  self.bootstrap.reset();
   self.joins = record.members.empty();
   if (self.joins && self.environment != "production")
     return; // the roster has its name at another address
   require(self.environment == "production", "a staging server got into a cluster");
   auto members = self.joins ? std::string{joined_later} : format_node_list(record.members);
   if (!self.log->set_metadata(cluster_key, cluster_text(record.cluster))
-      || !self.log->set_metadata(first_members_key, members))
+      || !self.log->set_metadata(initial_members_key, members))
     return;
   self.identity->set_cluster(record.cluster);
   start_core(self);
@@ -316,8 +317,8 @@ void world::conclude(process& self) {
 
 void world::start_core(process& self) {
   raft_core_options options;
-  options.self = self.identity->card().node;
-  options.group.voters = *parse_node_list(self.store->metadata[first_members_key]);
+  options.self = self.identity->identity().node;
+  options.group.voters = *parse_node_list(self.store->metadata[initial_members_key]);
   options.heartbeat_interval = std::chrono::milliseconds{100};
   options.start_election_timeout = std::chrono::milliseconds{400};
   options.end_election_timeout = std::chrono::milliseconds{800};
@@ -327,7 +328,7 @@ void world::start_core(process& self) {
   begin.recovered = *self.log->recover({});
   begin.now = now();
   begin.seed = random_();
-  begin.question_base = self.identity->card().start << 32;
+  begin.read_request_base = self.identity->identity().start << 32;
   self.core.emplace(std::move(options), std::move(begin));
 }
 
@@ -349,8 +350,8 @@ void world::carry_out(std::size_t which, raft_output out) {
     if (auto found = self.links.find(without_disk(message.to)); found != self.links.end())
       later([this, which, peer = found->second, message = std::move(message)] {
         auto& to = *processes[peer];
-        if (are_linked(which, peer) && to.core && message.to == to.identity->card().node
-            && to.identity->may_take_from(message.from))
+        if (are_linked(which, peer) && to.core && message.to == to.identity->identity().node
+            && to.identity->accepts_messages_from(message.from))
           to.core->step(message);
       });
   if (out.needs_write()) {
@@ -364,13 +365,13 @@ void world::carry_out(std::size_t which, raft_output out) {
     core.step(entries_read_input{wanted.peer, found ? std::move(*found) : std::vector<entry>{}});
   }
   apply(self, out.apply);
-  answer_clients(self, out.replies);
+  response_clients(self, out.replies);
 }
 
 void world::apply(process& self, const std::vector<entry>& entries) {
   if (entries.empty())
     return;
-  auto& applied = clusters[self.identity->card().cluster].applied;
+  auto& applied = clusters[self.identity->identity().cluster].applied;
   for (const auto& each : entries) {
     auto position = each.index.value() - 1;
     require(position <= applied.size(), "a process has applied entry " + to_string(each.index) + " too early");
@@ -405,7 +406,7 @@ void world::replace_lost_disks(process& leader) {
     auto place = moved.find(each->number);
     if (!each->joins || !each->runs || !each->core || place == moved.end() || place->second != each->address)
       continue;
-    auto id = each->identity->card().node;
+    auto id = each->identity->identity().node;
     for (auto& voter : voters)
       if (is_same_node(voter, id) && voter != id) {
         voter = id;
@@ -420,16 +421,16 @@ void world::replace_lost_disks(process& leader) {
 void world::ask(process& self) {
   auto id = ++self.last_request * 2;
   self.core->step(propose_input{proposal_id{id},
-                                {{{id << 22, self.identity->card().start_values.front()},
+                                {{{id << 22, self.identity->identity().start_values.front()},
                                   entry_kind::command,
                                   "T",
                                   bytes{std::to_string(random_())}}}});
-  self.reads.emplace(id + 1, clusters[self.identity->card().cluster].acknowledged);
+  self.reads.emplace(id + 1, clusters[self.identity->identity().cluster].acknowledged);
   self.core->step(read_input{proposal_id{id + 1}});
 }
 
-void world::answer_clients(process& self, const std::vector<core_reply>& replies) {
-  auto& facts = clusters[self.identity->card().cluster];
+void world::response_clients(process& self, const std::vector<core_reply>& replies) {
+  auto& facts = clusters[self.identity->identity().cluster];
   for (const auto& reply : replies) {
     auto read = self.reads.extract(reply.id.value());
     if (reply.code != status::success)

@@ -1,7 +1,7 @@
 /// Processes on disks, and the network between them. Each process has the real `node_identity`, and the real cores for the
-/// founding of its cluster and for partition 0. Only the glue of the actors is rewritten.
+/// bootstrap of its cluster and for partition 0. Only the glue of the actors is rewritten.
 ///
-/// Production has three first members. A staging cluster has the same settings with other addresses, but the address of
+/// Production has three initial members. A staging cluster has the same settings with other addresses, but the address of
 /// production's third member was forgotten.
 #pragma once
 
@@ -15,7 +15,7 @@
 #include <string>
 #include <vector>
 
-#include "actors/coordinator/founding/founding_core.hpp"
+#include "actors/coordinator/bootstrap/bootstrap_core.hpp"
 #include "actors/node/node_identity.hpp"
 #include "actors/raft/raft_core.hpp"
 #include "tests/unit/node/identity/disk.hpp"
@@ -34,13 +34,13 @@ struct violation : std::runtime_error {
 
 inline constexpr time_span tick_length = std::chrono::milliseconds{10};
 
-/// First members by number, with their addresses.
+/// Initial members by number, with their addresses.
 using member_list = std::map<raft_id, endpoint>;
 
 /// Facts about a cluster that no fault may change.
 struct cluster_facts {
   std::vector<kommander::entry> applied; ///< From index 1.
-  kommander::log_index acknowledged;     ///< Last entry with a successful answer.
+  kommander::log_index acknowledged;     ///< Last entry with a successful response.
 };
 
 struct process {
@@ -52,13 +52,13 @@ struct process {
   std::shared_ptr<disk> store;
   std::unique_ptr<disk_log> log;
   std::unique_ptr<kommander::node_identity> identity;
-  std::optional<kommander::founding_core> founding;
+  std::optional<kommander::bootstrap_core> bootstrap;
   std::optional<kommander::raft_core> core; ///< Unset: the process belongs to no cluster, or only to its roster.
   std::vector<std::string> to_record;       ///< Starts of peers on their way to the disk.
   std::map<raft_id, std::size_t> links;     ///< Connected processes by their number.
   std::map<raft_id, std::uint64_t>
-    contended; ///< Ticks at which a later start from a connected peer's disk was refused.
-  std::map<std::uint64_t, kommander::log_index> reads; ///< Open reads, with the entries that they must cover.
+    contended; ///< Ticks at which a later start from a connected peer's disk was rejected.
+  std::map<std::uint64_t, kommander::log_index> reads; ///< Pending reads, with the entries that they must cover.
   std::uint64_t last_request = 0;
   bool runs = true;
   bool is_paused = false;
@@ -70,7 +70,7 @@ class world {
 public:
   explicit world(std::uint64_t seed);
 
-  /// Starts a process. Returns the reason if it refuses to start; it then does not run.
+  /// Starts a process. Returns the reason if it cannot start; it then does not run.
   std::string start(raft_id number, const endpoint& address, const std::string& environment,
                     std::shared_ptr<disk> store);
 
@@ -116,8 +116,8 @@ private:
   void later(std::function<void()> what);
   void connect(std::size_t from);
   void greet(std::size_t from, std::size_t to);
-  void run_founding(std::size_t which);
-  kommander::founding_reply answer(process& to, raft_id from, const kommander::founding_request& what);
+  void run_bootstrap(std::size_t which);
+  kommander::bootstrap_reply respond(process& to, raft_id from, const kommander::bootstrap_request& what);
   void conclude(process& self);
   void start_core(process& self);
   [[nodiscard]] std::optional<kommander::partition_map> map_of(const process& self) const;
@@ -125,7 +125,7 @@ private:
   void run_core(std::size_t which);
   void carry_out(std::size_t which, kommander::raft_output out);
   void apply(process& self, const std::vector<kommander::entry>& entries);
-  void answer_clients(process& self, const std::vector<kommander::core_reply>& replies);
+  void response_clients(process& self, const std::vector<kommander::core_reply>& replies);
   void ask(process& self);
   void write_records(process& self);
 

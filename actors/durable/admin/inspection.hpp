@@ -1,0 +1,51 @@
+/// Operator queries about durable actors. Each partition's store serves its own hash range, and the inspector merges
+/// the responses. The request types are in kommander/durable.hpp.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <utility>
+
+#include "actors/durable/rows.hpp"
+#include "actors/durable/runtime.hpp"
+
+namespace kommander::durable {
+
+/// Serves the `bytes` alternative of a `store_query`. Throws only on a disk error.
+bytes serve_inspection(const application& app, const bytes& payload, const machine_query& context,
+                       const partition_rows& rows);
+
+/// Computes `resolve_request::fingerprint` from the listed row's value or, for a channel, from its oldest outbox row.
+/// Retries do not change the fingerprint.
+std::uint64_t fingerprint_of(row_kind kind, const bytes& value);
+
+/// For `raft_parts::audit_worker`: describes a request to retry or delete a problem.
+std::string audit_message(const worker_request& request);
+
+/// Starts an inspector that sees only the actors `sender` may use. `to` is a local `raft_actor` or a `client_actor`,
+/// and the inspector keeps it alive. `timeout` covers a whole request.
+durable_inspector spawn_inspector(const feed_source& to, millis timeout, caller sender = {});
+
+/// Sends a request to an inspector from any thread. `done` is called once with the result, and must not block.
+template <class Request>
+void inspect_async(const durable_inspector& inspector, Request request,
+                   std::function<void(failure_or<response_of<Request>>)> done) {
+  caf::actor_cast<caf::strong_actor_ptr>(inspector)->home_system->spawn([=](caf::event_based_actor* self) {
+    cafx::use_library_handlers(self);
+    ask(
+      self, inspector, request, [done](response_of<Request>& found) { done(std::move(found)); },
+      [done](const caf::error& error) { done(failure_of(error)); });
+  });
+}
+
+/// Returns a node's metrics and problems. `rows` sums the row counts of the partitions in `live.hosted`.
+application_report build_report(const application& app, const host_metrics::snapshot& live, const row_counts& rows,
+                                const last_error_map& last_errors, std::chrono::steady_clock::time_point now);
+
+/// Returns the `raft_parts::report` callback, which holds the store until the node stops. `custom_report` may be empty.
+std::function<application_report()> make_report(std::shared_ptr<const application> app,
+                                                std::shared_ptr<const host_metrics> counters, row_store store,
+                                                std::function<application_report()> custom_report);
+
+} // namespace kommander::durable

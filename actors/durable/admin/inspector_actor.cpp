@@ -1,0 +1,287 @@
+// The caller's side of an inspection.
+#include <algorithm>
+
+#include "actors/durable/admin/scans.hpp"
+#include "actors/durable/permissions.hpp"
+
+namespace kommander::durable {
+
+namespace {
+
+/// Maximum number of partition queries in flight for one request.
+constexpr std::size_t concurrent_queries_max = 8;
+
+template <class T>
+using result_callback = std::function<void(failure_or<T>)>;
+
+std::optional<failure> check_page(const std::string* type, std::size_t limit) {
+  if (limit == 0 || limit > inspection_page_max)
+    return invalid_argument("the limit is " + std::to_string(limit) + ", but a page has 1 to "
+                            + std::to_string(inspection_page_max)
+                            + " elements: for more, ask again with `next` as `after`");
+  return type != nullptr ? check_name("the name of a type", *type) : std::nullopt;
+}
+
+std::string prefix_of_type(row_kind kind, const std::string& type) {
+  return static_cast<char>(kind) + (type.empty() ? type : type + '\0');
+}
+
+/// A type without rows may be a typo, or may belong to a newer release.
+std::optional<failure> check_scanned_type(const std::string& type, const page_scan& scan) {
+  auto known = scan.types();
+  if (type.empty() || !scan.rows().empty() || std::ranges::count(known, type) > 0)
+    return std::nullopt;
+  return unknown_type_error(type, known);
+}
+
+/// Returns the payload of an encoded `actor_response`.
+failure_or<bytes> unwrap_response(const bytes& reply) {
+  auto found = decode<actor_response>(reply);
+  if (!found || !is_valid(found->code))
+    return failure{status::errored, "the response did not come from durable actors: check that the cluster hosts them"};
+  if (found->code != status::success)
+    return failure{found->code, std::string{found->payload.view()}};
+  return found->payload;
+}
+
+class inspector_impl final : public durable_inspector::base {
+public:
+  inspector_impl(caf::actor_config& config, caf::strong_actor_ptr to, millis timeout, caller from)
+    : durable_inspector::base{config},
+      to_{std::move(to)},
+      timeout_{timeout},
+      sender_{std::move(from)} {
+    const auto* local = to_ ? dynamic_cast<const caf::local_actor*>(to_->get()) : nullptr;
+    is_client_ = local != nullptr && std::string_view{local->name()} == "kommander.client";
+  }
+
+  const char* name() const override {
+    return "kommander.inspector";
+  }
+
+  behavior_type make_behavior() override {
+    cafx::use_library_handlers(this);
+    monitor(to_);
+    set_down_handler([this](const caf::down_msg&) { cafx::fail_open_requests(*this); });
+    return {
+      [this](const list_actors& x) { return serve_async(x); },
+      [this](const show_actor& x) { return serve_async(x); },
+      [this](const list_problems& x) { return serve_async(x); },
+      [this](const retry_problem& x) { return serve_async(x); },
+      [this](const delete_problem& x) { return serve_async(x); },
+      [this](const count_actors& x) { return serve_async(x); },
+    };
+  }
+
+  void on_exit() override {
+    if (auto source = std::exchange(to_, nullptr)) // otherwise it pins this actor's memory until it terminates
+      demonitor(source->address());
+  }
+
+private:
+  using deadline = caf::actor_clock::time_point;
+
+  template <class Scan>
+  struct running_scan {
+    Scan scan;
+    deadline end;
+    result_callback<const Scan*> finish; ///< Null once called.
+    std::size_t inflight = 0;
+  };
+
+  template <class Request, class Response = response_of<Request>>
+  caf::result<Response> serve_async(const Request& message) {
+    auto promise = make_response_promise<caf::typed_response_promise<Response>>();
+    serve(message, clock().now() + timeout_, [promise](failure_or<Response> found) mutable {
+      if (found)
+        promise.deliver(std::move(found).value());
+      else
+        promise.deliver(error_of(found.error()));
+    });
+    return promise;
+  }
+
+  // -- requests -------------------------------------------------------------------------------------------------------
+
+  void serve(const list_actors& message, deadline end, result_callback<actor_page> finish) {
+    if (auto error = check_page(&message.type, message.limit))
+      return finish(*error);
+    if (auto error = message.after.empty() ? std::nullopt : check_name("the name in `after`", message.after))
+      return finish(*error);
+    auto prefix = prefix_of_type(row_kind::record, message.type);
+    auto first = message.after.empty() ? prefix : name_of(row_kind::record, {message.type, message.after}) + '\0';
+    list({{prefix}, first, {}, message.limit}, end, [=](failure_or<const page_scan*> found) {
+      if (!found)
+        return finish(found.error());
+      if (auto error = message.after.empty() ? check_scanned_type(message.type, **found) : std::nullopt)
+        return finish(*error);
+      actor_page page;
+      for (const auto& [row, each] : (*found)->rows())
+        page.names.push_back(row.substr(prefix.size(), row.size() - prefix.size() - 1));
+      if ((*found)->has_more() && !page.names.empty())
+        page.next = page.names.back();
+      finish(std::move(page));
+    });
+  }
+
+  void serve(const list_problems& message, deadline end, result_callback<problem_page> finish) {
+    if (auto error = check_page(message.type.empty() ? nullptr : &message.type, message.limit))
+      return finish(*error);
+    list_query store_request{.prefixes = {}, .limit = message.limit};
+    for (auto kind : {problem_kind::dead_letter, problem_kind::failing_effect, problem_kind::waiting_message,
+                      problem_kind::waiting_timer})
+      if (message.kind.value_or(kind) == kind)
+        store_request.prefixes.push_back(prefix_of_type(row_kind_of(kind), message.type));
+    if (!message.after.empty()) {
+      auto last = parse_problem_id("the value of `after`", message.after);
+      if (!last)
+        return finish(last.error());
+      store_request.first = last->row + '\0';
+    }
+    list(store_request, end, [=](failure_or<const page_scan*> found) {
+      if (!found)
+        return finish(found.error());
+      if (auto error = message.after.empty() ? check_scanned_type(message.type, **found) : std::nullopt)
+        return finish(*error);
+      problem_page page;
+      for (const auto& [row, each] : (*found)->rows())
+        if (each.problem)
+          page.problems.push_back(*each.problem);
+      if ((*found)->has_more() && !page.problems.empty())
+        page.next = page.problems.back().id;
+      finish(std::move(page));
+    });
+  }
+
+  void serve(const show_actor& message, deadline end, result_callback<actor_details> finish) {
+    if (auto error = check_name("the name of a type", message.actor.type))
+      return finish(*error);
+    if (auto error = check_name("the name of an actor", message.actor.name))
+      return finish(*error);
+    if (auto denied = check_actor_access(sender_, message.actor))
+      return finish(*denied);
+    query_store(hash_of(message.actor), actor_query{message.actor}, end,
+                [finish](failure_or<bytes> found) { finish(found ? decode<actor_details>(*found) : found.error()); });
+  }
+
+  void serve(const retry_problem& message, deadline end, result_callback<operation_result> finish) {
+    send_resolve(message.id, false, end, std::move(finish));
+  }
+
+  void serve(const delete_problem& message, deadline end, result_callback<operation_result> finish) {
+    send_resolve(message.id, true, end, std::move(finish));
+  }
+
+  void serve(const count_actors&, deadline end, result_callback<actor_counts> finish) {
+    scan_all<count_scan>([](const partition_map& map) { return count_scan{map}; }, end,
+                         [finish](failure_or<const count_scan*> found) {
+                           finish(found ? failure_or<actor_counts>{(*found)->counts()} : found.error());
+                         });
+  }
+
+  void send_resolve(const std::string& id, bool discard, deadline end, result_callback<operation_result> finish) {
+    auto resolution = parse_problem_id("the id", id);
+    if (!resolution)
+      return finish(resolution.error());
+    resolution->discard = discard;
+    auto owner = parse_name(resolution->row)->actor;
+    if (auto denied = check_actor_access(sender_, owner))
+      return finish(*denied);
+    auto key = request_key::of_hash(hash_of(owner));
+    worker_request task{
+      .name = host_name, .payload = encode(host_task{*resolution}), .key = key, .timeout = time_until(end)};
+    ask_source(std::move(task), [finish](failure_or<worker_result> found) {
+      auto payload = found ? unwrap_response(found->response) : found.error();
+      finish(payload ? failure_or<operation_result>{operation_result{status::success, {}}} : payload.error());
+    });
+  }
+
+  // -- scans ----------------------------------------------------------------------------------------------------------
+
+  void list(list_query store_request, deadline end, result_callback<const page_scan*> finish) {
+    if (auto denied = narrow_listing(sender_, store_request))
+      return finish(*denied);
+    scan_all<page_scan>(
+      [store_request](const partition_map& map) {
+        return page_scan{store_request, map};
+      },
+      end, std::move(finish));
+  }
+
+  template <class Scan>
+  void scan_all(std::function<Scan(const partition_map&)> begin, deadline end, result_callback<const Scan*> finish) {
+    ask_source(get_partition_map{}, [=, this](failure_or<partition_map> map) {
+      if (!map)
+        return finish(map.error());
+      advance(std::make_shared<running_scan<Scan>>(running_scan<Scan>{begin(*map), end, finish}));
+    });
+  }
+
+  template <class Scan>
+  void advance(const std::shared_ptr<running_scan<Scan>>& state) {
+    for (std::optional<scan_query> next; state->inflight < concurrent_queries_max && (next = state->scan.next());) {
+      if (clock().now() >= state->end)
+        return std::exchange(state->finish, nullptr)(failure{
+          status::proposal_timeout, "not all partitions have responded within " + std::to_string(timeout_.count())
+                                      + " ms: look at the findings, or use a longer timeout"});
+      ++state->inflight;
+      query_store(next->keys.first, next->body, state->end, [this, state, sent = *next](failure_or<bytes> reply) {
+        --state->inflight;
+        if (!state->finish)
+          return;
+        auto found = reply ? decode<typename Scan::response_type>(*reply) : reply.error();
+        if (!found)
+          return std::exchange(state->finish, nullptr)(found.error());
+        state->scan.on_response(sent, std::move(found).value());
+        advance(state);
+      });
+    }
+    if (state->inflight == 0)
+      std::exchange(state->finish, nullptr)(&state->scan);
+  }
+
+  // -- the cluster ----------------------------------------------------------------------------------------------------
+
+  millis time_until(deadline end) {
+    return std::max(std::chrono::ceil<millis>(end - clock().now()), millis{1});
+  }
+
+  void query_store(std::uint32_t hash, const inspection_query& store_request, deadline end,
+                   result_callback<bytes> finish) {
+    auto payload = encode(store_query{encode(store_request)});
+    auto key = request_key::of_hash(hash);
+    if (is_client_)
+      return ask_source(client_query{.key = key, .payload = payload, .timeout = time_until(end)},
+                        [finish](failure_or<client_query_result> found) {
+                          finish(found ? unwrap_response(found->result.response) : found.error());
+                        });
+    ask_source(
+      query{.payload = payload, .key = key, .timeout = time_until(end)},
+      [finish](failure_or<query_result> found) { finish(found ? unwrap_response(found->response) : found.error()); });
+  }
+
+  /// `finish` never runs inline. The request carries its own timeout, as a CAF timeout would keep this actor alive.
+  template <class Request>
+  void ask_source(Request message, result_callback<response_of<Request>> finish) {
+    auto on_reply = [finish](cafx::message_content* content, const caf::error& error) {
+      auto found = content != nullptr ? cafx::take<response_of<Request>>(*content) : std::nullopt;
+      finish(found ? checked(*std::move(found))
+                   : failure_of(content != nullptr ? caf::make_error(caf::sec::unexpected_response) : error));
+    };
+    detail::send_request(*this, to_, caf::make_message(std::move(message)), on_reply);
+  }
+
+  caf::strong_actor_ptr to_;
+  millis timeout_;
+  caller sender_;
+  bool is_client_ = false;
+};
+
+} // namespace
+
+durable_inspector spawn_inspector(const feed_source& to, millis timeout, caller sender) {
+  auto source = caf::actor_cast<caf::strong_actor_ptr>(to);
+  return source->home_system->spawn<inspector_impl>(source, timeout, std::move(sender));
+}
+
+} // namespace kommander::durable

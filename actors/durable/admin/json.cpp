@@ -1,0 +1,605 @@
+#include "actors/durable/admin/json.hpp"
+
+#include <bit>
+#include <charconv>
+#include <cmath>
+#include <map>
+#include <optional>
+#include <set>
+
+#include <nlohmann/json.hpp>
+
+#include "kommander/detail/base64.hpp"
+#include "kommander/detail/encoding.hpp"
+
+namespace kommander::durable {
+
+namespace {
+
+using detail::shape;
+using detail::shape_source;
+using form = shape::form;
+using json = nlohmann::json;
+
+/// Shapes seen during one conversion.
+class shape_cache {
+public:
+  const shape& operator()(shape_source source) {
+    auto [at, is_new] = known_.try_emplace(source);
+    if (is_new)
+      source(at->second);
+    return at->second;
+  }
+
+  /// Returns the JSON name of a variant alternative: its struct name if that is unique, otherwise its index.
+  std::string alternative(const shape& variant, std::size_t index) {
+    std::string_view name = (*this)(variant.parts[index].source).name;
+    auto has_name = [&](const shape::part& each) { return name == (*this)(each.source).name; };
+    return !name.empty() && std::ranges::count_if(variant.parts, has_name) == 1 ? std::string{name}
+                                                                                : std::to_string(index);
+  }
+
+  /// True if a map's keys can serve as JSON member names.
+  bool has_plain_keys(const shape& map) {
+    auto key = (*this)(map.parts[0].source).is;
+    return key == form::text || key == form::integer;
+  }
+
+  /// True if an optional's value is wrapped in an array, because it could itself be `null`.
+  bool wraps_value(const shape& optional) {
+    return (*this)(optional.parts[0].source).is == form::optional;
+  }
+
+private:
+  std::map<shape_source, shape> known_;
+};
+
+/// Appends an element to an unfinished JSON array or object.
+void add_element(std::string& to, const std::string& element) {
+  to += to.size() > 1 ? "," : "";
+  to += element;
+}
+
+// -- from bytes to JSON -----------------------------------------------------------------------------------------------
+
+/// Prints without building a tree, which preserves field and key order. The bytes must come from this release's
+/// `encode`.
+class json_printer {
+public:
+  explicit json_printer(std::string_view data) : in_{data} {}
+
+  std::string print(shape_source source) {
+    const auto& type = shapes_(source);
+    switch (type.is) {
+      case form::flag: return in_.get_unsigned() != 0 ? "true" : "false";
+      case form::integer:
+        return type.min < 0 ? std::to_string(in_.get_signed(type.min, static_cast<std::int64_t>(type.max)))
+                            : std::to_string(in_.get_unsigned());
+      case form::real: return print_real(std::bit_cast<double>(in_.get_fixed()));
+      case form::text: return json_string(in_.get_text());
+      case form::timestamp: return json_string(to_string(hlc_timestamp{in_.get_fixed(), in_.get_unsigned()}));
+      case form::table: return print_table();
+      case form::structure: in_.get_count(); return print_fields(type);
+      case form::pair: return print_fields(type);
+      case form::optional:
+        if (in_.get_unsigned() == 0)
+          return "null";
+        return shapes_.wraps_value(type) ? "[" + print(type.parts[0].source) + "]" : print(type.parts[0].source);
+      case form::variant: {
+        auto index = in_.get_unsigned(type.parts.size() - 1);
+        return "{" + json_string(shapes_.alternative(type, index)) + ":" + print(type.parts[index].source) + "}";
+      }
+      case form::list:
+      case form::set: return print_list(type);
+      case form::map: return print_map(type);
+    }
+    return {};
+  }
+
+private:
+  static std::string print_real(double value) {
+    if (std::isfinite(value))
+      return json(value).dump();
+    return std::isnan(value) ? R"("NaN")" : value > 0 ? R"("Infinity")" : R"("-Infinity")";
+  }
+
+  std::string print_table() {
+    detail::table_head head;
+    detail::get_value(in_, head);
+    return R"({"rows":)" + std::to_string(head.size) + "}";
+  }
+
+  std::string print_fields(const shape& type) {
+    std::string out = "{";
+    for (const auto& field : type.parts)
+      add_element(out, "\"" + std::string{field.name} + "\":" + print(field.source));
+    return out + "}";
+  }
+
+  std::string print_list(const shape& type) {
+    std::string out = "[";
+    for (auto count = in_.get_count(); count > 0; --count)
+      add_element(out, print(type.parts[0].source));
+    return out + "]";
+  }
+
+  std::string print_map(const shape& type) {
+    std::vector<std::pair<std::string, std::string>> elements(in_.get_count());
+    auto is_object = shapes_.has_plain_keys(type);
+    for (auto& [key, value] : elements) {
+      key = print(type.parts[0].source);
+      value = print(type.parts[1].source);
+      is_object = is_object && !key.starts_with('{');
+    }
+    std::string out = is_object ? "{" : "[";
+    for (const auto& [key, value] : elements)
+      add_element(out, !is_object             ? R"({"key":)" + key + R"(,"value":)" + value + "}"
+                       : key.starts_with('"') ? key + ":" + value
+                                              : "\"" + key + "\":" + value);
+    return out + (is_object ? "}" : "]");
+  }
+
+  detail::value_reader in_;
+  shape_cache shapes_;
+};
+
+// -- from JSON to bytes -----------------------------------------------------------------------------------------------
+
+/// Shortens request input for an error message.
+std::string excerpt(const std::string& text) {
+  constexpr std::size_t limit = 60;
+  return text.size() > limit ? text.substr(0, limit) + "..." : text;
+}
+
+/// A SAX pass before parsing, since the parser would drop duplicate names and accept any depth. Throws `failure`.
+class json_validator {
+public:
+  /// Values need no check, and the parser reports syntax errors.
+  static bool null() {
+    return true;
+  }
+  static bool boolean(bool) {
+    return true;
+  }
+  static bool number_integer(std::int64_t) {
+    return true;
+  }
+  static bool number_unsigned(std::uint64_t) {
+    return true;
+  }
+  static bool number_float(double, const std::string&) {
+    return true;
+  }
+  static bool string(std::string&) {
+    return true;
+  }
+  static bool binary(json::binary_t&) {
+    return true;
+  }
+  static bool parse_error(std::size_t, const std::string&, const json::exception&) {
+    return false;
+  }
+
+  bool start_array(std::size_t) {
+    if (open_.size() == levels_max)
+      throw invalid_argument("the JSON has more than " + std::to_string(levels_max) + " levels: use a list");
+    open_.emplace_back();
+    return true;
+  }
+
+  bool start_object(std::size_t size) {
+    return start_array(size);
+  }
+
+  bool end_array() {
+    open_.pop_back();
+    return true;
+  }
+
+  bool end_object() {
+    return end_array();
+  }
+
+  bool key(std::string& name) {
+    if (!open_.back().insert(name).second)
+      throw invalid_argument("an object has the name \"" + excerpt(name) + "\" twice: remove one");
+    return true;
+  }
+
+private:
+  static constexpr std::size_t levels_max = 1024;
+
+  std::vector<std::set<std::string>> open_; ///< Names so far, for each open array or object.
+};
+
+template <class Number>
+std::optional<Number> parse_integer(const json& value) {
+  // The parser turns an overlong integer into a float, so no float can be trusted to be exact.
+  auto text = value.is_string() ? value.get<std::string>() : value.is_number_integer() ? value.dump() : std::string{};
+  Number number = 0;
+  auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  return error == std::errc{} && end == text.data() + text.size() ? std::optional{number} : std::nullopt;
+}
+
+/// Throws `failure` on invalid input.
+class json_encoder {
+public:
+  explicit json_encoder(std::size_t bytes_max) : bytes_max_{bytes_max} {}
+
+  bytes encode(shape_source source, const json& value) {
+    const auto& type = shapes_(source);
+    path_ = *type.name != 0 ? type.name : "value";
+    put(source, value);
+    return bytes{std::move(data_)};
+  }
+
+private:
+  void put(shape_source source, const json& value) {
+    const auto& type = shapes_(source);
+    switch (type.is) {
+      case form::flag:
+        require(value.is_boolean(), value, "true or false");
+        out().put_varint(value.get<bool>() ? 1 : 0);
+        break;
+      case form::integer: put_integer(type, value); break;
+      case form::real: put_real(value); break;
+      case form::text: put_text(value); break;
+      case form::timestamp: put_timestamp(value); break;
+      case form::table: reject("is a table, which no message can have");
+      case form::structure: put_struct(source, value); break;
+      case form::pair: put_fields(type, value, nullptr); break;
+      case form::optional: put_optional(type, value); break;
+      case form::variant: put_variant(type, value); break;
+      case form::list:
+      case form::set:
+      case form::map: put_elements(type, value); break;
+    }
+    // Defaults can make the bytes far larger than the JSON.
+    if (data_.size() > bytes_max_)
+      throw failure{status::payload_too_large, "the encoded message exceeds " + std::to_string(bytes_max_)
+                                                 + " bytes at " + path_ + ": divide it into several messages"};
+  }
+
+  /// `segment` is appended to the path in error messages.
+  void put_part(const std::string& segment, shape_source source, const json& value) {
+    auto outer = path_.size();
+    path_ += segment;
+    put(source, value);
+    path_.resize(outer);
+  }
+
+  void put_integer(const shape& type, const json& value) {
+    if (type.min == 0) {
+      if (auto number = parse_integer<std::uint64_t>(value); number && *number <= type.max)
+        return out().put_varint(*number);
+    } else if (auto number = parse_integer<std::int64_t>(value);
+               number && *number >= type.min && std::cmp_less_equal(*number, type.max)) {
+      auto shifted = static_cast<std::uint64_t>(*number) << 1;
+      return out().put_varint(*number < 0 ? ~shifted : shifted);
+    }
+    require(false, value,
+            "a whole number from " + std::to_string(type.min) + " to " + std::to_string(type.max)
+              + ", without a point or an exponent");
+  }
+
+  void put_real(const json& value) {
+    using limits = std::numeric_limits<double>;
+    require(value.is_number() || value == "NaN" || value == "Infinity" || value == "-Infinity", value,
+            R"(a number, "NaN", "Infinity" or "-Infinity")");
+    auto number = value.is_number()     ? value.get<double>()
+                  : value == "NaN"      ? limits::quiet_NaN()
+                  : value == "Infinity" ? limits::infinity()
+                                        : -limits::infinity();
+    out().put_fixed64(std::bit_cast<std::uint64_t>(number));
+  }
+
+  void put_text(const json& value) {
+    if (value.is_string())
+      return out().put_bytes(value.get_ref<const std::string&>());
+    std::optional<std::string> content;
+    if (value.size() == 1 && value.contains("base64") && value["base64"].is_string())
+      content = from_base64(value["base64"].get_ref<const std::string&>());
+    require(content.has_value(), value, R"(a string, or {"base64": "..."} with padding)");
+    out().put_bytes(*content);
+  }
+
+  void put_timestamp(const json& value) {
+    auto time = value.is_string() ? parse_timestamp(value.get_ref<const std::string&>()) : std::nullopt;
+    require(time.has_value(), value, R"(a timestamp: "milliseconds.counter@node")");
+    out().put(*time);
+  }
+
+  void put_struct(shape_source source, const json& value) {
+    if (++depth_ > detail::depth_max)
+      reject("is within " + std::to_string(detail::depth_max) + " structs, which is the limit: use a list");
+    const auto& type = shapes_(source);
+    out().put_varint(type.parts.size());
+    put_fields(type, value, source);
+    --depth_;
+  }
+
+  /// `with_defaults` is the struct that supplies missing fields. If it is null, all fields are required.
+  void put_fields(const shape& type, const json& value, shape_source with_defaults) {
+    auto fields = [&type] {
+      std::string names;
+      for (const auto& field : type.parts)
+        names += (names.empty() ? "the fields " : ", ") + std::string{field.name};
+      return names.empty() ? "no fields" : names;
+    };
+    if (!value.is_object())
+      require(false, value, "an object with " + fields());
+    for (auto member = value.begin(); member != value.end(); ++member)
+      if (std::ranges::none_of(type.parts, [&](const shape::part& field) { return member.key() == field.name; }))
+        reject("has the unknown field \"" + excerpt(member.key()) + "\", but it takes " + fields()
+               + ": correct the name, or leave it out");
+    for (const auto& field : type.parts) {
+      auto member = value.find(field.name);
+      if (member == value.end() && with_defaults == nullptr)
+        reject("lacks the field " + std::string{field.name} + ", which has no default: add it");
+      put_part("." + std::string{field.name}, field.source,
+               member != value.end() ? *member : defaults_of(with_defaults).at(field.name));
+    }
+  }
+
+  /// An encoding with zero fields decodes to the defaults.
+  const json& defaults_of(shape_source source) {
+    auto& found = defaults_[source];
+    if (found.is_null())
+      found = json::parse(
+        detail::value_or_throw(detail::json_of_shape(source, shapes_(source).rewrite, bytes{std::string(1, '\0')})));
+    return found;
+  }
+
+  void put_optional(const shape& type, const json& value) {
+    out().put_varint(value.is_null() ? 0 : 1);
+    if (value.is_null())
+      return;
+    auto is_wrapped = shapes_.wraps_value(type);
+    require(!is_wrapped || (value.is_array() && value.size() == 1), value, "null, or an array with one value");
+    put(type.parts[0].source, is_wrapped ? value[0] : value);
+  }
+
+  void put_variant(const shape& type, const json& value) {
+    std::string names;
+    for (std::size_t i = 0; i < type.parts.size(); ++i) {
+      auto name = shapes_.alternative(type, i);
+      if (value.size() == 1 && value.contains(name)) {
+        out().put_varint(i);
+        return put_part("." + name, type.parts[i].source, value[name]);
+      }
+      names += (i > 0 ? ", " : "") + name;
+    }
+    require(false, value, "an object with exactly one of the fields " + names);
+  }
+
+  void put_elements(const shape& type, const json& value) {
+    auto takes_object = type.is == form::map && shapes_.has_plain_keys(type);
+    require(value.is_array() || (takes_object && value.is_object()), value,
+            takes_object           ? "an object"
+            : type.is == form::map ? R"(an array of {"key": ..., "value": ...})"
+                                   : "an array");
+    auto head = data_.size();
+    out().put_varint(value.size());
+    auto first = data_.size();
+    std::size_t index = 0;
+    for (auto each = value.begin(); each != value.end(); ++each) {
+      auto segment = "[" + (value.is_array() ? std::to_string(index++) : "\"" + excerpt(each.key()) + "\"") + "]";
+      if (value.is_object()) {
+        put_part(".key", type.parts[0].source, json(each.key()));
+        put_part(segment, type.parts[1].source, *each);
+      } else if (type.is == form::map) {
+        path_ += segment;
+        put_fields(type, *each, nullptr);
+        path_.resize(path_.size() - segment.size());
+      } else {
+        put_part(segment, type.parts[0].source, *each);
+      }
+    }
+    if (type.sort == nullptr)
+      return;
+    detail::value_reader elements{std::string_view{data_}.substr(first)};
+    detail::value_writer sorted;
+    auto distinct = type.sort(elements, value.size(), sorted);
+    if (auto error = elements.finish())
+      throw *error;
+    if (distinct != value.size())
+      reject("has a key twice, but each key must differ: remove one");
+    data_.replace(head, std::string::npos, sorted.finish().view());
+  }
+
+  void require(bool holds, const json& value, std::string_view rule) const {
+    if (holds)
+      return;
+    auto found = value.is_structured() ? "an " + std::string{value.type_name()} : excerpt(value.dump());
+    reject("is " + found + ", but must be " + std::string{rule});
+  }
+
+  [[noreturn]] void reject(const std::string& what) const {
+    throw invalid_argument(path_ + " " + what);
+  }
+
+  byte_writer out() {
+    return byte_writer{data_};
+  }
+
+  std::size_t bytes_max_;
+  std::string data_;
+  std::string path_; ///< For example `order.items[2].count`.
+  std::size_t depth_ = 0;
+  shape_cache shapes_;
+  std::map<shape_source, json> defaults_;
+};
+
+// -- schemas ----------------------------------------------------------------------------------------------------------
+
+json schema_of_type(const char* name) {
+  return json::object({{"type", name}});
+}
+
+json schema_of_either(json one, json other) {
+  return json::object({{"anyOf", json::array({std::move(one), std::move(other)})}});
+}
+
+json schema_of_array(json items) {
+  return json::object({{"type", "array"}, {"items", std::move(items)}});
+}
+
+/// Returns the schema of an object with exactly this field.
+json schema_of_field(const std::string& name, json content) {
+  auto result = json::object({{"type", "object"}, {"additionalProperties", false}});
+  result["properties"][name] = std::move(content);
+  result["required"].push_back(name);
+  return result;
+}
+
+class schema_builder {
+public:
+  explicit schema_builder(schema_use use) : is_response_{use == schema_use::response} {}
+
+  json make(shape_source source) {
+    const auto& type = shapes_(source);
+    auto result = make_plain(type);
+    if (type.denominator != 0)
+      result["description"] = "A duration, in units of " + std::to_string(type.numerator)
+                              + (type.denominator != 1 ? "/" + std::to_string(type.denominator) : "") + " s.";
+    return result;
+  }
+
+private:
+  /// With mutually recursive structs, the number of paths grows exponentially.
+  static constexpr std::size_t structs_max = 500;
+
+  json make_plain(const shape& type) {
+    switch (type.is) {
+      case form::flag: return schema_of_type("boolean");
+      case form::integer:
+        return json::object({{"type", "integer"}, {"format", "int64"}, {"minimum", type.min}, {"maximum", type.max}});
+      case form::real:
+        return schema_of_either(
+          schema_of_type("number"),
+          json::object({{"type", "string"}, {"enum", json::array({"NaN", "Infinity", "-Infinity"})}}));
+      case form::text:
+        return is_response_
+                 ? schema_of_either(schema_of_type("string"), schema_of_field("base64", schema_of_type("string")))
+                 : schema_of_type("string");
+      case form::timestamp: return json::object({{"type", "string"}, {"description", "milliseconds.counter@node"}});
+      case form::table: return schema_of_field("rows", schema_of_type("integer"));
+      case form::structure: return make_struct(type);
+      case form::pair: return make_fields(type, true);
+      case form::optional: return make_optional(type);
+      case form::variant: return make_variant(type);
+      case form::list:
+      case form::set: return schema_of_array(make(type.parts[0].source));
+      case form::map: return make_map(type);
+    }
+    return {};
+  }
+
+  json make_struct(const shape& type) {
+    auto result = schema_of_type("object");
+    if (std::ranges::count(open_, &type) == 0 && ++structs_ <= structs_max) {
+      open_.push_back(&type);
+      result = make_fields(type, is_response_);
+      open_.pop_back();
+    }
+    result["title"] = type.name;
+    return result;
+  }
+
+  json make_fields(const shape& type, bool are_required) {
+    auto result = json::object({{"type", "object"}, {"properties", json::object()}, {"additionalProperties", false}});
+    for (const auto& field : type.parts) {
+      result["properties"][field.name] = make(field.source);
+      if (are_required)
+        result["required"].push_back(field.name);
+    }
+    return result;
+  }
+
+  json make_optional(const shape& type) {
+    auto result = make(type.parts[0].source);
+    if (shapes_.wraps_value(type))
+      result = schema_of_array(std::move(result));
+    // OpenAPI 3.0 allows `null` only beside a type.
+    (result.contains("anyOf") ? result["anyOf"][0] : result)["nullable"] = true;
+    return result;
+  }
+
+  json make_variant(const shape& type) {
+    json result;
+    for (std::size_t i = 0; i < type.parts.size(); ++i)
+      result["anyOf"].push_back(schema_of_field(shapes_.alternative(type, i), make(type.parts[i].source)));
+    return result;
+  }
+
+  json make_map(const shape& type) {
+    auto elements = make_fields(type, true);
+    if (!shapes_.has_plain_keys(type))
+      return schema_of_array(std::move(elements));
+    auto object = json::object({{"type", "object"}, {"additionalProperties", elements["properties"]["value"]}});
+    if (is_response_ && shapes_(type.parts[0].source).is == form::text)
+      return schema_of_either(std::move(object), schema_of_array(schema_of_type("object")));
+    return object;
+  }
+
+  bool is_response_;
+  shape_cache shapes_;
+  std::vector<const shape*> open_;
+  std::size_t structs_ = 0;
+};
+
+} // namespace
+
+std::string json_string(std::string_view text) {
+  // An exception per string would make lists of binary ids slow. The two error handlers agree only on valid UTF-8.
+  const json value(text);
+  auto quoted = value.dump(-1, ' ', false, json::error_handler_t::replace);
+  if (quoted == value.dump(-1, ' ', false, json::error_handler_t::ignore))
+    return quoted;
+  return R"({"base64":")" + to_base64(text) + "\"}";
+}
+
+failure_or<bytes> encode_from_json(shape_source type, std::string_view text, std::size_t bytes_max) {
+  try {
+    json_validator guard;
+    json::sax_parse(text, &guard);
+    return json_encoder{bytes_max}.encode(type, json::parse(text));
+  } catch (const failure& error) {
+    return error;
+  } catch (const json::exception& e) {
+    std::string_view error = e.what();
+    return invalid_argument("the body is not valid JSON: " + std::string{error.substr(error.find(' ') + 1, 300)});
+  } catch (const std::exception& e) {
+    return invalid_argument(std::string{"the message cannot be constructed: "} + e.what());
+  }
+}
+
+std::string schema_of_shape(shape_source type, schema_use use) {
+  return schema_builder{use}.make(type).dump();
+}
+
+} // namespace kommander::durable
+
+namespace kommander::detail {
+
+void shape::add(const char* field, shape_source source) {
+  parts.push_back({field, source});
+}
+
+failure_or<std::string> json_of_shape(shape_source type, rewriter rewrite, const bytes& data) {
+  try {
+    value_reader in{data.view()};
+    value_writer complete;
+    rewrite(in, complete);
+    if (auto error = in.finish())
+      return *std::move(error);
+    auto all = complete.finish();
+    return durable::json_printer{all.view()}.print(type);
+  } catch (const std::exception& e) { // an application's constructor may throw
+    return failure{status::errored, std::string{"the value cannot be shown: "} + e.what()};
+  } catch (...) {
+    return failure{status::errored, "the value cannot be shown: a constructor has thrown"};
+  }
+}
+
+} // namespace kommander::detail

@@ -1,0 +1,154 @@
+// One node's metrics and problems, for its status, its metrics endpoint and the diagnosis.
+#include "actors/durable/admin/queries.hpp"
+
+namespace kommander::durable {
+
+namespace {
+
+/// A handler that runs longer is reported as a problem.
+constexpr std::chrono::seconds slow_handler_threshold{10};
+
+/// How long a `recent_failure` is reported.
+constexpr std::chrono::minutes unknown_request_window{1}, masked_failure_window{10};
+
+metric_table empty_metric_table() {
+  return {"durable",
+          "type",
+          {{"actors", "Actors with a state, in the partitions that this node leads."},
+           {"active", "Actors with messages in memory or a pending write."},
+           {"messages_total", "Handler runs on this node."},
+           {"failures_total", "Handler runs that threw, excluding rejections."},
+           {"handler_seconds_total", "Time in handlers on this node."},
+           {"outbox", "Sent messages that no receiver has acknowledged yet."},
+           {"waiting_messages", "Pairs of actors with a message that its receiver cannot take."},
+           {"timers", "Timers that are set."},
+           {"waiting_timers", "Timers that are due, and that the leader cannot handle."},
+           {"effects", "Effects that have not succeeded yet."},
+           {"failing_effects", "Effects that have failed at least once."},
+           {"dead_letters", "Messages and timers that have failed permanently."}}};
+}
+
+metric_row make_metric_row(const type_counts& stored, const type_metrics& live) {
+  auto as_doubles = [](auto... values) { return std::vector<double>{static_cast<double>(values)...}; };
+  return {stored.type, as_doubles(stored.actors, live.active, live.messages, live.failures,
+                                  std::chrono::duration<double>{live.handler_time}.count(), stored.outbox,
+                                  stored.waiting_messages, stored.timers, stored.waiting_timers, stored.effects,
+                                  stored.failing_effects, stored.dead_letters)};
+}
+
+void add_stored_problems(const type_counts& stored, const last_error_map& last_errors,
+                         std::vector<reported_problem>& to) {
+  auto add = [&](problem_kind kind, std::uint64_t number, const char* subject, const char* singular, const char* plural,
+                 const char* remedy) {
+    if (number == 0)
+      return;
+    auto text = std::to_string(number) + " " + (number == 1 ? singular : plural) + ".";
+    if (auto last = last_errors.find({row_kind_of(kind), stored.type}); last != last_errors.end())
+      text += " Last failure: " + last->second;
+    to.push_back({subject + (" of " + stored.type), std::move(text), remedy});
+  };
+  add(problem_kind::dead_letter, stored.dead_letters, "Dead letters", "message has failed permanently",
+      "messages have failed permanently",
+      "Correct the cause. Then list them, and retry or delete each: kommanderctl actor problems");
+  add(problem_kind::failing_effect, stored.failing_effects, "Failing effects", "effect has failed and is being retried",
+      "effects have failed and are being retried",
+      "Repair the service or the effect handler. To list, retry or delete them: kommanderctl actor problems");
+  add(problem_kind::waiting_message, stored.waiting_messages, "Waiting messages",
+      "receiver cannot take its next message", "receivers cannot take their next messages",
+      "Correct other findings, or start a release that knows the message on all nodes. To list them: kommanderctl "
+      "actor problems");
+  add(problem_kind::waiting_timer, stored.waiting_timers, "Waiting timers", "timer is due, and cannot fire",
+      "timers are due, and cannot fire",
+      "Start a release that knows the message and its actor on all nodes. To list them: kommanderctl actor problems");
+}
+
+/// Describes what failed and why. Empty if the row is not a problem.
+std::string describe_error(const row_name& name, const bytes& value) {
+  auto of = " of " + describe_actor(name.actor);
+  if (name.kind == row_kind::dead_letter)
+    if (auto dead = decode<dead_letter>(value))
+      return "the message " + dead->message.type + of + " to " + describe_actor(dead->receiver) + ": " + dead->reason;
+  if (name.kind == row_kind::effect)
+    if (auto effect = decode<effect_row>(value))
+      return "the effect " + effect->effect.type + of + ": " + effect->last_error;
+  if (name.kind == row_kind::timer)
+    if (auto timer = decode<timer_row>(value))
+      return "the message " + timer->message.type + " in a timer" + of + ": " + timer->last_error;
+  if (std::string_view rest = name.suffix; name.kind == row_kind::channel)
+    if (auto channel = decode<channel_row>(value))
+      return "a message" + of + " to " + describe_actor(consume_id(rest).value_or(durable_id{})) + ": "
+             + channel->last_error;
+  return {};
+}
+
+} // namespace
+
+void host_metrics::record_errors(const write_set& proposed) {
+  for (const auto& change : proposed.changes) {
+    if (!change.listed || !change.value || change.name == proposed.record)
+      continue;
+    auto name = parse_name(change.name);
+    if (auto text = name ? describe_error(*name, *change.value) : std::string{}; !text.empty()) {
+      std::lock_guard guard{mutex_};
+      last_errors_[{name->kind, name->actor.type}] = std::move(text);
+    }
+  }
+}
+
+last_error_map host_metrics::last_errors() const {
+  std::lock_guard guard{mutex_};
+  return last_errors_;
+}
+
+application_report build_report(const application& app, const host_metrics::snapshot& live, const row_counts& rows,
+                                const last_error_map& last_errors, std::chrono::steady_clock::time_point now) {
+  application_report report{{empty_metric_table()}};
+  for (const auto& handler : live.running)
+    if (now - handler.since > slow_handler_threshold)
+      report.problems.push_back(
+        {"The slow handler in partition " + to_string(handler.partition),
+         describe_actor(handler.actor) + " has handled " + handler.message + " for "
+           + std::to_string((now - handler.since) / std::chrono::seconds{1})
+           + " s. All other actors of the partition wait for it.",
+         "Move work that blocks into an effect. If the handler never returns, restart this node."});
+  auto last = std::ranges::max_element(live.unknown_requests, {}, [](const auto& each) { return each.second.at; });
+  if (last != live.unknown_requests.end() && now - last->second.at < unknown_request_window)
+    report.problems.push_back({"Unknown requests",
+                               "This node's release cannot handle them. Last failure: " + last->second.reason,
+                               "Start the newest release of the application on all nodes."});
+  for (const auto& [type, failed] : live.masked_failures)
+    if (now - failed.at < masked_failure_window)
+      report.problems.push_back({"Failing handlers of " + type,
+                                 "Their senders have got the messages back as rejected. Last failure: " + failed.reason,
+                                 "Correct the handler. To reject a message on purpose, throw kommander::rejection."});
+  if (auto others = rows.find(""); others != rows.end())
+    report.problems.push_back(
+      {"Durable actor metrics",
+       "They omit " + std::to_string(others->second) + " rows, because there are too many types.",
+       "Use fewer types. The lists stay complete: kommanderctl actor problems"});
+  for (const auto& [type, stored] : counts_by_type(rows, type_names(app))) {
+    auto it = live.types.find(type);
+    report.tables.front().rows.push_back(make_metric_row(stored, it != live.types.end() ? it->second : type_metrics{}));
+    add_stored_problems(stored, last_errors, report.problems);
+  }
+  return report;
+}
+
+std::function<application_report()> make_report(std::shared_ptr<const application> app,
+                                                std::shared_ptr<const host_metrics> counters, row_store store,
+                                                std::function<application_report()> custom_report) {
+  return [=] {
+    auto live = counters->read();
+    row_counts rows;
+    for (auto partition : live.hosted)
+      for (const auto& [group, number] : store.counts(partition))
+        rows[group] += number;
+    auto report = build_report(*app, live, rows, counters->last_errors(), std::chrono::steady_clock::now());
+    auto custom = custom_report ? custom_report() : application_report{};
+    report.tables.insert(report.tables.end(), custom.tables.begin(), custom.tables.end());
+    report.problems.insert(report.problems.end(), custom.problems.begin(), custom.problems.end());
+    return report;
+  };
+}
+
+} // namespace kommander::durable

@@ -1,0 +1,317 @@
+// The store's side of an inspection.
+#include "actors/durable/admin/queries.hpp"
+
+#include <algorithm>
+
+namespace kommander {
+
+std::string_view to_string(problem_kind x) noexcept {
+  constexpr std::string_view names[] = {"dead_letter", "failing_effect", "waiting_message", "waiting_timer"};
+  return static_cast<std::size_t>(x) < std::size(names) ? names[static_cast<std::size_t>(x)] : "invalid";
+}
+
+} // namespace kommander
+
+namespace kommander::durable {
+
+namespace {
+
+constexpr std::string_view id_digits = "0123456789abcdef";
+
+/// Row kind for each `problem_kind`, ascending.
+constexpr row_kind problem_rows[] = {row_kind::dead_letter, row_kind::effect, row_kind::channel, row_kind::timer};
+
+/// Maximum size of `actor_problem::content`.
+constexpr std::size_t content_bytes_max = std::size_t{64} << 10;
+
+/// A scan reads whole values, so it stops after this many bytes to avoid delaying the partition's entries.
+constexpr std::size_t scanned_bytes_max = std::size_t{8} << 20;
+
+using json_renderer = failure_or<std::string> (*)(const bytes&);
+
+/// Runs application constructors, which may throw.
+failure_or<std::string> try_render_json(json_renderer render, const bytes& data) {
+  try {
+    return render(data);
+  } catch (const std::exception& e) {
+    return failure{status::errored,
+                   "the application has thrown: " + std::string{std::string_view{e.what()}.substr(0, 1024)}};
+  } catch (...) {
+    return failure{status::errored, "the application has thrown an exception that is not a std::exception"};
+  }
+}
+
+struct inspection_reader {
+  const application& app;
+  const machine_query& context;
+  const partition_rows& rows;
+
+  static failure wrong_key() {
+    return invalid_argument("an inspection query must go to the owner of its key hash");
+  }
+
+  failure_or<bytes> operator()(const count_query&) const {
+    if (!context.keys)
+      return wrong_key();
+    return encode(count_response{context.keys->first, context.keys->last, rows.counts(), type_names(app)});
+  }
+
+  failure_or<bytes> operator()(const actor_query& request) const {
+    const auto& actor = request.actor;
+    if (!context.keys || !context.keys->contains(hash_of(actor)))
+      return wrong_key();
+    if (auto error = check_name("the name of an actor", actor.name))
+      return *error;
+    const auto* type = app.find(actor.type);
+    if (type == nullptr)
+      return unknown_type_error(actor.type, type_names(app));
+    const auto& actor_data = rows.of(request_key::of_hash(hash_of(actor)));
+    auto stored = actor_data.get(name_of(row_kind::record, actor));
+    auto record = stored ? decode<actor_record>(stored->value) : actor_record{};
+    if (record && !record->state)
+      return failure{status::not_found,
+                     describe_actor(actor) + " does not exist: no message has changed it, or it has destroyed itself"};
+    auto state = record ? try_render_json(type->json, *record->state) : record.error();
+    if (!state)
+      return failure{state.error().code,
+                     "the leader cannot show the state of " + describe_actor(actor) + ": " + state.error().message};
+    actor_details found{std::move(state).value(), record->state->size(), record->outbox_messages};
+    std::size_t scanned = 0;
+    actor_data.scan({name_of(row_kind::timer, actor, encode_number(record->incarnation))}, [&](const row& each) {
+      return ++found.timers < inspection_page_max && (scanned += each.value.size()) < scanned_bytes_max;
+    });
+    return encode(found);
+  }
+
+  failure_or<bytes> operator()(const list_query& request) const {
+    if (!context.keys || !context.keys->contains(request.first_hash) || request.last_hash < request.first_hash)
+      return wrong_key();
+    if (request.prefixes.size() > listing_prefixes_max * actor_patterns_max)
+      return invalid_argument("the inspection query has too many prefixes");
+    list_response found{.last_hash = std::min(request.last_hash, context.keys->last), .types = type_names(app)};
+    auto limit = std::clamp<std::size_t>(request.limit, 1, inspection_page_max);
+    std::size_t size = 0, scanned = 0;
+    std::vector<row> collected; // parsed afterwards, since a channel's oldest message needs a scan of its own
+    auto collect = [&](const row& each) {
+      found.is_full = collected.size() >= limit;
+      if (found.is_full || scanned >= scanned_bytes_max) {
+        found.rest = each.name;
+        return false;
+      }
+      scanned += each.value.size();
+      collected.push_back(each);
+      return true;
+    };
+    for (auto prefix = request.prefixes.begin(); prefix != request.prefixes.end() && !found.rest; ++prefix) {
+      auto rest = rows.list({*prefix, request.first, request.end}, {request.first_hash, found.last_hash}, collect);
+      if (!found.rest)
+        found.rest = std::move(rest);
+    }
+    scanned = 0;
+    for (const auto& each : collected) {
+      if (size >= inspection_page_bytes || scanned >= scanned_bytes_max) {
+        found.rest = each.name;
+        found.is_full = size >= inspection_page_bytes;
+        break;
+      }
+      size += size_in_page(found.rows.emplace_back(listed_row{each.name, parse_problem(each, scanned)}));
+    }
+    return encode(found);
+  }
+
+  /// Adds the size of any other rows it reads to `scanned`.
+  std::optional<actor_problem> parse_problem(const row& stored, std::size_t& scanned) const {
+    auto name = parse_name(stored.name);
+    const auto* kind = name ? std::ranges::find(problem_rows, name->kind) : std::end(problem_rows);
+    if (kind == std::end(problem_rows))
+      return std::nullopt;
+    actor_problem found;
+    found.kind = static_cast<problem_kind>(kind - problem_rows);
+    found.actor = found.receiver = name->actor;
+    auto fingerprinted = stored.value;
+    auto read = [&]<class Row>(const bytes& value, std::type_identity<Row>) {
+      auto content = decode<Row>(value);
+      if (!content)
+        found.reason = "the leader cannot read the row: " + content.error().message;
+      return content ? std::optional{std::move(content).value()} : std::nullopt;
+    };
+    auto describe = [&](const packed& message, std::string reason, std::uint64_t attempts, millis time) {
+      found.message = message.type;
+      found.reason = std::move(reason);
+      found.attempts = attempts;
+      found.time = time;
+      found.content = render_content(found, message);
+    };
+    if (*kind == row_kind::dead_letter) {
+      if (auto dead = read(stored.value, std::type_identity<dead_letter>{})) {
+        found.receiver = dead->receiver;
+        describe(dead->message, dead->reason, 0, dead->time);
+      }
+    } else if (*kind == row_kind::effect) {
+      if (auto effect = read(stored.value, std::type_identity<effect_row>{}))
+        describe(effect->effect, effect->last_error, effect->failures, effect->time);
+    } else if (*kind == row_kind::timer) {
+      if (auto timer = read(stored.value, std::type_identity<timer_row>{}))
+        describe(timer->message, timer->last_error, timer->attempts, timer->due);
+    } else if (auto channel = read(stored.value, std::type_identity<channel_row>{})) {
+      std::string_view rest = name->suffix;
+      found.receiver = consume_id(rest).value_or(durable_id{});
+      fingerprinted = oldest_envelope(*name, channel->first);
+      scanned += fingerprinted.size();
+      if (auto oldest = read(fingerprinted, std::type_identity<envelope>{}))
+        describe(oldest->message, channel->last_error, channel->attempts, {});
+    }
+    found.id = problem_id_of(stored.name, fingerprint_of(*kind, fingerprinted));
+    return found;
+  }
+
+  bytes oldest_envelope(const row_name& channel, std::uint64_t first) const {
+    bytes found;
+    auto prefix = name_of(row_kind::outbox, channel.actor, channel.suffix);
+    rows.of(request_key::of_hash(hash_of(channel.actor)))
+      .scan({prefix, prefix + encode_number(first)}, [&](const row& each) {
+        found = each.value;
+        return false;
+      });
+    return found;
+  }
+
+  json_renderer renderer_for(const actor_problem& problem) const {
+    if (problem.kind == problem_kind::failing_effect) {
+      auto known = app.effect_views.find(problem.message);
+      return known != app.effect_views.end() ? known->second : nullptr;
+    }
+    for (const auto* actor : {&problem.receiver, &problem.actor}) // a bounced message may be known only to its sender
+      if (const auto* type = app.find(actor->type))
+        if (const auto* handler = type->find(problem.message))
+          return handler->json;
+    return nullptr;
+  }
+
+  std::string render_content(const actor_problem& problem, const packed& message) const {
+    auto render = renderer_for(problem);
+    if (render == nullptr || message.payload.size() > content_bytes_max)
+      return {};
+    auto text = try_render_json(render, message.payload);
+    return text && text->size() <= content_bytes_max ? std::move(text).value() : std::string{};
+  }
+};
+
+} // namespace
+
+bytes serve_inspection(const application& app, const bytes& payload, const machine_query& context,
+                       const partition_rows& rows) {
+  auto request = decode<inspection_query>(payload);
+  auto found = request ? std::visit(inspection_reader{app, context, rows}, *request)
+                       : failure{request.error().code, "the leader cannot read the query: " + request.error().message};
+  return encode(found ? actor_response{status::success, *found}
+                      : actor_response{found.error().code, bytes{found.error().message}});
+}
+
+std::uint64_t fingerprint_of(row_kind kind, const bytes& value) {
+  if (kind == row_kind::channel)
+    if (auto oldest = decode<envelope>(value))
+      return oldest->position.id;
+  if (kind == row_kind::effect)
+    if (auto effect = decode<effect_row>(value))
+      return hash64(effect->id);
+  if (kind == row_kind::timer)
+    if (auto timer = decode<timer_row>(value))
+      return hash64(encode(timer_row{timer->message, timer->due}).view());
+  return hash64(value.view());
+}
+
+std::string audit_message(const worker_request& request) {
+  if (request.name != host_name || request.payload.size() > 2 * row_name_bytes_max) // avoids decoding large batches
+    return {};
+  auto task = decode<host_task>(request.payload);
+  const auto* resolution = task ? std::get_if<resolve_request>(&*task) : nullptr;
+  auto name = resolution != nullptr ? parse_name(resolution->row) : std::nullopt;
+  if (!name)
+    return {};
+  return (resolution->discard ? "request to delete a problem of " : "request to retry a problem of ")
+         + describe_actor(name->actor) + ": " + problem_id_of(resolution->row, resolution->fingerprint);
+}
+
+std::size_t size_in_page(const listed_row& listed) {
+  const auto& problem = listed.problem;
+  return listed.name.size() + (problem ? 2 * problem->id.size() + problem->content.size() + problem->reason.size() : 0);
+}
+
+row_kind row_kind_of(problem_kind kind) {
+  return problem_rows[static_cast<std::size_t>(kind)];
+}
+
+std::string problem_id_of(const std::string& row, std::uint64_t fingerprint) {
+  std::string id;
+  for (auto each : row + encode_number(fingerprint))
+    id += {id_digits[static_cast<unsigned char>(each) >> 4], id_digits[static_cast<unsigned char>(each) & 15]};
+  return id;
+}
+
+failure_or<resolve_request> parse_problem_id(std::string_view what, std::string_view id) {
+  constexpr std::size_t fingerprint_digits = 16;
+  auto error =
+    invalid_argument(std::string{what} + " \"" + std::string{id.substr(0, 64)} + (id.size() > 64 ? "..." : "")
+                     + "\" names no problem: copy the whole value from the list of problems");
+  if (id.size() % 2 != 0 || id.size() <= fingerprint_digits || id.size() > 2 * row_name_bytes_max
+      || id.find_first_not_of(id_digits) != std::string_view::npos)
+    return error;
+  resolve_request resolution;
+  for (std::size_t i = 0; i + fingerprint_digits < id.size(); i += 2)
+    resolution.row += static_cast<char>(id_digits.find(id[i]) << 4 | id_digits.find(id[i + 1]));
+  for (auto digit : id.substr(id.size() - fingerprint_digits))
+    resolution.fingerprint = resolution.fingerprint << 4 | id_digits.find(digit);
+  auto name = parse_name(resolution.row);
+  if (!name || std::ranges::count(problem_rows, name->kind) == 0)
+    return error;
+  return resolution;
+}
+
+failure unknown_type_error(const std::string& type, const std::vector<std::string>& known) {
+  std::string names;
+  for (const auto& each : known)
+    names += (names.empty() ? "" : ", ") + each;
+  return invalid_argument("the leader knows no durable actors of the type \"" + type.substr(0, durable_name_bytes_max)
+                          + "\": use one of " + names + ", or upgrade the application on all nodes");
+}
+
+std::map<std::string, type_counts> counts_by_type(const row_counts& rows, const std::vector<std::string>& known) {
+  std::map<std::string, type_counts> all;
+  for (const auto& type : known)
+    all[type].type = type;
+  for (const auto& [group, number] : rows) {
+    if (group.size() < 2 || number == 0)
+      continue;
+    auto add = [&, type = group.substr(2), more = number](std::uint64_t type_counts::*which, bool counts = true) {
+      if (counts)
+        all.try_emplace(type, type_counts{type}).first->second.*which += more;
+    };
+    auto is_listed = group[1] == '!';
+    switch (static_cast<row_kind>(group[0])) {
+      case row_kind::record: add(&type_counts::actors, is_listed); break;
+      case row_kind::outbox: add(&type_counts::outbox); break;
+      case row_kind::channel: add(&type_counts::waiting_messages, is_listed); break;
+      case row_kind::dead_letter: add(&type_counts::dead_letters); break;
+      case row_kind::timer:
+        add(&type_counts::timers);
+        add(&type_counts::waiting_timers, is_listed);
+        break;
+      case row_kind::effect:
+        add(&type_counts::effects);
+        add(&type_counts::failing_effects, is_listed);
+        break;
+      default: break;
+    }
+  }
+  return all;
+}
+
+std::vector<std::string> type_names(const application& app) {
+  std::vector<std::string> names;
+  for (const auto& type : app.types)
+    names.push_back(type.name);
+  return names;
+}
+
+} // namespace kommander::durable

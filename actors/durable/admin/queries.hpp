@@ -1,0 +1,92 @@
+/// Queries from an inspector to one partition's store. Each response is wrapped in an `actor_response`.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "actors/durable/admin/inspection.hpp"
+
+namespace kommander {
+
+KOMMANDER_FIELDS(actor_details, state, state_bytes, outbox, timers)
+KOMMANDER_FIELDS(actor_problem, id, kind, actor, receiver, message, content, reason, attempts, time)
+
+} // namespace kommander
+
+namespace kommander::durable {
+
+/// A page, and each partition's share of it, accepts no more rows beyond this size.
+inline constexpr std::size_t inspection_page_bytes = std::size_t{1} << 20;
+
+/// An inspector lists one prefix per `problem_kind`. `narrow_listing` may split each by actor pattern.
+inline constexpr std::size_t listing_prefixes_max = 4;
+
+/// Requests listed rows from the owner of `first_hash`, which returns a `list_response`.
+struct list_query {
+  std::vector<std::string> prefixes; ///< Ascending; see `listing_prefixes_max`.
+  std::string first = {};            ///< Lowest row name.
+  std::string end = {};              ///< Exclusive upper bound, or empty for none.
+  std::uint64_t limit = 1;
+  std::uint32_t first_hash = 0;
+  std::uint32_t last_hash = key_hash_max;
+};
+KOMMANDER_FIELDS(list_query, prefixes, first, end, limit, first_hash, last_hash)
+
+struct listed_row {
+  std::string name;
+  std::optional<actor_problem> problem = {}; ///< Unset for an actor record.
+};
+KOMMANDER_FIELDS(listed_row, name, problem)
+
+struct list_response {
+  std::uint32_t last_hash = 0; ///< Covers the hashes from `list_query::first_hash` through this one.
+  std::vector<listed_row> rows = {};
+  std::optional<std::string> rest = {}; ///< Name at which to resume. Unset if the scan is complete.
+  bool is_full = false;                 ///< True if `rest` is a row that did not fit in the page.
+  std::vector<std::string> types = {};  ///< Types that this leader knows.
+};
+KOMMANDER_FIELDS(list_response, last_hash, rows, rest, is_full, types)
+
+/// The response is an `actor_details`.
+struct actor_query {
+  durable_id actor;
+};
+KOMMANDER_FIELDS(actor_query, actor)
+
+/// The response is a `count_response`.
+struct count_query {};
+KOMMANDER_FIELDS(count_query)
+
+struct count_response {
+  std::uint32_t first_hash = 0; ///< The whole partition's hash range.
+  std::uint32_t last_hash = 0;
+  row_counts rows = {};
+  std::vector<std::string> types = {}; ///< Types that this leader knows.
+};
+KOMMANDER_FIELDS(count_response, first_hash, last_hash, rows, types)
+
+using inspection_query = std::variant<list_query, actor_query, count_query>;
+
+/// Returns the size of a row in a page.
+std::size_t size_in_page(const listed_row& listed);
+
+row_kind row_kind_of(problem_kind kind);
+
+/// Returns `actor_problem::id`: the row name and its fingerprint, in hex.
+std::string problem_id_of(const std::string& row, std::uint64_t fingerprint);
+
+/// Inverse of `problem_id_of`. `what` names the input in errors, for example "the id".
+failure_or<resolve_request> parse_problem_id(std::string_view what, std::string_view id);
+
+failure unknown_type_error(const std::string& type, const std::vector<std::string>& known);
+
+/// Returns the counts of the `known` types, and of all others with a counted row.
+std::map<std::string, type_counts> counts_by_type(const row_counts& rows, const std::vector<std::string>& known);
+
+std::vector<std::string> type_names(const application& app);
+
+} // namespace kommander::durable

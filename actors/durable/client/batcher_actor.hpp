@@ -1,0 +1,20 @@
+/// The actor behind a `durable_client`. It accepts requests from any thread and sends them to the hosts in batches.
+#pragma once
+
+#include "actors/durable/protocol.hpp"
+#include "kommander/durable.hpp"
+
+namespace kommander::durable {
+
+/// Allowed range of the request timeout.
+inline constexpr millis request_timeout_min{10}, request_timeout_max = std::chrono::hours{1};
+
+/// Starts a batcher. It does not keep `to` alive, and stops when `to` does or when its own last reference is dropped. A
+/// `seed` of 0 picks a random one. `log_time` is the initial log clock estimate, by default the wall clock.
+detail::batcher_ptr spawn_batcher(const feed_source& to, millis timeout, std::uint64_t seed,
+                                  std::optional<millis> log_time = {});
+
+/// Wraps `batcher` so that its last copy stops `client`. A client that is still connecting never stops by itself.
+detail::batcher_ptr with_owned_client(detail::batcher_ptr batcher, client_actor client);
+
+} // namespace kommander::durable

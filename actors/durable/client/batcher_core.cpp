@@ -1,0 +1,262 @@
+#include "actors/durable/client/batcher_core.hpp"
+
+#include <algorithm>
+
+namespace kommander::durable {
+
+namespace {
+
+/// Bounds of the exponential backoff after a failed attempt.
+constexpr millis retry_backoff_min{5}, retry_backoff_max{320};
+
+/// The attempt timeout doubles between these bounds. The minimum suits a dead leader, the maximum a slow handler.
+constexpr millis attempt_timeout_min{2000}, attempt_timeout_max{16'000};
+
+/// Extends the attempt timeout for large batches.
+constexpr std::size_t attempt_bytes_per_millisecond = 128;
+
+/// Added to the expiry of a batch's last request, because a new leader's clock may be ahead of our estimate.
+constexpr millis deadline_margin{5000};
+
+/// Size of a request without its content.
+constexpr std::size_t request_overhead_bytes = 32;
+
+millis exponential_backoff(millis first, unsigned times, millis limit) {
+  return std::min(first * (1 << std::min(times, 16U)), limit);
+}
+
+std::string describe_cause(const std::optional<failure>& cause) {
+  return cause ? "; the last attempt has ended with " + std::string{to_string(cause->code)} + ": " + cause->message
+               : std::string{};
+}
+
+} // namespace
+
+batcher_core::batcher_core(batcher_options options)
+  : options_{options},
+    grace_{std::min<time_span>(time_span{options.timeout} / 5, millis{250})} {}
+
+bool batcher_core::add(const durable_id& actor, actor_request request, request_callback callback, time_point now) {
+  auto size = request_overhead_bytes + request.message.type.size() + request.message.payload.size()
+              + (request.key ? request.key->size() : 0);
+  auto gate_key = detail::flow_of_key(hash_of(actor));
+  if (gate_.rejects(now, gate_key) && options_.timeout < detail::shedding_exempt_timeout) {
+    callback(failure{status::proposal_queue_full, gate_.explain("the cluster"), gate_.retry_after()});
+    return false;
+  }
+  if (requests_ >= options_.requests_max || bytes_ + size > options_.bytes_max) {
+    gate_.overflowed(now);
+    callback(failure{status::proposal_queue_full,
+                     "this durable_client has " + std::to_string(requests_) + " pending requests with "
+                       + std::to_string(bytes_) + " bytes, but the limits are " + std::to_string(options_.requests_max)
+                       + " and " + std::to_string(options_.bytes_max) + ": wait for responses",
+                     gate_.retry_after()});
+    return false;
+  }
+  gate_.entered(now, gate_key);
+  requests_ += 1;
+  bytes_ += size;
+  auto [it, is_new] = queues_.try_emplace(actor);
+  it->second.requests.push_back(
+    {std::move(request), std::move(callback), now + options_.timeout - grace_, size, gate_key});
+  if (is_new) {
+    it->second.retry_at = now;
+    schedule(it);
+  }
+  return true;
+}
+
+std::vector<batch_attempt> batcher_core::take_attempts(time_point now) {
+  std::vector<batch_attempt> attempts;
+  while (!due_.empty() && due_.begin()->first <= now) {
+    auto it = queues_.find(due_.begin()->second);
+    auto& queue = it->second;
+    expire(queue, now);
+    if (!queue.requests.empty() && queue.attempt == 0 && queue.retry_at <= now)
+      attempts.push_back(begin_attempt(it->first, queue, now));
+    schedule(it);
+  }
+  return attempts;
+}
+
+std::optional<time_point> batcher_core::next_due() const {
+  return due_.empty() ? std::nullopt : std::optional{due_.begin()->first};
+}
+
+void batcher_core::schedule(queue_map::iterator it) {
+  auto& [actor, queue] = *it;
+  due_.erase({queue.due, actor});
+  if (queue.requests.empty()) {
+    queues_.erase(it);
+    return;
+  }
+  auto expires = queue.requests.front().expires;
+  queue.due = queue.attempt != 0 ? expires + grace_ : std::min(queue.retry_at, expires);
+  due_.emplace(queue.due, actor);
+}
+
+// -- attempts ---------------------------------------------------------------------------------------------------------
+
+void batcher_core::seal(const durable_id& actor, actor_queue& queue, time_point now) {
+  request_batch next{actor, options_.id, ++last_batch_, {}, unknown_until_};
+  std::size_t size = 0;
+  auto expires = now;
+  for (const auto& each : queue.requests) {
+    size += each.size;
+    if (next.requests.size() == (queue.unbatched > 0 ? 1 : batch_requests_max)
+        || (size > batch_bytes_max && !next.requests.empty()))
+      break;
+    next.requests.push_back(each.request);
+    expires = each.expires;
+  }
+  next.deadline = std::chrono::ceil<millis>(expires.time_since_epoch() + options_.clock_offset) + deadline_margin;
+  queue.sealed = sealed_batch{{}, next.deadline, next.requests.size()};
+  queue.sealed->payload = encode(host_task{std::move(next)});
+}
+
+batch_attempt batcher_core::begin_attempt(const durable_id& actor, actor_queue& queue, time_point now) {
+  if (!queue.sealed)
+    seal(actor, queue, now);
+  auto timeout = exponential_backoff(attempt_timeout_min, queue.timeouts, attempt_timeout_max)
+                 + millis{static_cast<millis::rep>(queue.sealed->payload.size() / attempt_bytes_per_millisecond)};
+  if (!queue.sealed->is_uncertain) // a failure must arrive while the first request can still be "not applied"
+    timeout = std::min(timeout, std::chrono::ceil<millis>(queue.requests.front().expires + grace_ / 2 - now));
+  queue.attempt = ++last_attempt_;
+  return {actor, queue.attempt, queue.sealed->payload, timeout};
+}
+
+void batcher_core::on_response(const durable_id& actor, std::uint64_t attempt, const failure_or<bytes>& reply,
+                               time_point now) {
+  auto it = queues_.find(actor);
+  if (it == queues_.end() || it->second.attempt != attempt)
+    return;
+  auto& queue = it->second;
+  queue.attempt = 0;
+  if (!reply && reply.error().code == status::unauthorized && !queue.sealed->is_uncertain) {
+    // The port rejects a whole batch for one forbidden message, which must not fail the others.
+    if (auto count = std::exchange(queue.sealed, std::nullopt)->pending; count > 1)
+      queue.unbatched = count;
+    else
+      complete_first(queue, reply.error());
+  } else if (!reply) {
+    auto code = reply.error().code;
+    auto is_unknown = outcome(code) == proposal_outcome::unknown;
+    queue.sealed->is_uncertain = queue.sealed->is_uncertain || is_unknown;
+    queue.timeouts += code == status::proposal_timeout ? 1 : 0;
+    on_failure(queue, reply.error(), !is_unknown && retry_of(code) == retry::never, now);
+  } else if (auto result = decode<request_batch_result>(*reply)) {
+    on_result(queue, *result, now);
+  } else {
+    queue.sealed->is_uncertain = true;
+    on_failure(queue, {status::result_lost, "the leader's response is unreadable: " + result.error().message}, false,
+               now);
+  }
+  schedule(it);
+}
+
+void batcher_core::on_result(actor_queue& queue, request_batch_result& result, time_point now) {
+  if (result.now.count() > 0) {
+    auto offset = result.now - now.time_since_epoch();
+    auto replaces = !std::exchange(has_clock_sample_, true) || result.code == request_batch_status::bad_deadline;
+    options_.clock_offset = replaces ? offset : std::max<time_span>(options_.clock_offset, offset);
+  }
+  if (result.code == request_batch_status::handled)
+    return on_handled(queue, result.responses, now);
+  if (result.code == request_batch_status::bad_deadline) {
+    auto is_uncertain = queue.sealed->is_uncertain;
+    on_failure(queue, {status::errored, "the request deadline is out of range for the leader's clock"}, is_uncertain,
+               now);
+    queue.sealed.reset();
+    return;
+  }
+  if (result.code != request_batch_status::failed)
+    queue.sealed->is_uncertain = true; // a status from a newer release
+  auto code = outcome(result.error.code) == proposal_outcome::not_applied ? result.error.code : status::errored;
+  on_failure(queue, {code, std::string{result.error.payload.view()}}, false, now);
+}
+
+void batcher_core::on_handled(actor_queue& queue, std::vector<actor_response>& responses, time_point now) {
+  auto handled = *std::exchange(queue.sealed, std::nullopt);
+  for (auto i = handled.expired; i < std::min(responses.size(), handled.expired + handled.pending); ++i)
+    if (responses[i].code == status::success)
+      complete_first(queue, std::move(responses[i].payload), now);
+    else
+      complete_first(queue, failure{responses[i].code, std::string{responses[i].payload.view()}}, now);
+  if (responses.empty())
+    return on_failure(queue, {status::errored, "the leader has handled no request"}, false, now);
+  queue.failures = queue.timeouts = 0;
+  queue.cause.reset();
+  queue.retry_at = now;
+}
+
+void batcher_core::on_failure(actor_queue& queue, failure error, bool is_final, time_point now) {
+  queue.retry_at = now
+                   + std::max(exponential_backoff(retry_backoff_min, queue.failures++, retry_backoff_max),
+                              std::min(error.retry_after, attempt_timeout_min));
+  queue.cause = std::move(error);
+  if (!is_final)
+    return;
+  if (queue.sealed->is_uncertain) {
+    failure unknown{status::replication_failed, "the request may have taken effect" + describe_cause(queue.cause)};
+    while (queue.sealed)
+      abandon_first(queue, unknown);
+  } else {
+    for (auto left = std::exchange(queue.sealed, std::nullopt)->pending; left > 0; --left)
+      complete_first(queue, *queue.cause);
+  }
+}
+
+// -- completing requests-----------------------------------------------------------------------------------------------
+
+void batcher_core::expire(actor_queue& queue, time_point now) {
+  while (!queue.requests.empty()
+         && queue.requests.front().expires + (queue.attempt != 0 ? grace_ : time_span{0}) <= now) {
+    auto prefix = "the request has had no response within " + std::to_string(options_.timeout.count()) + " ms, and ";
+    if (queue.sealed && (queue.attempt != 0 || queue.sealed->is_uncertain)) {
+      abandon_first(queue, {status::proposal_timeout, prefix + "its outcome is unknown" + describe_cause(queue.cause)});
+      continue;
+    }
+    queue.sealed.reset(); // a retry would apply this request
+    if (queue.cause && outcome(queue.cause->code) == proposal_outcome::not_applied)
+      complete_first(queue, failure{queue.cause->code, prefix + "is not applied: " + queue.cause->message,
+                                    queue.cause->retry_after});
+    else
+      complete_first(queue, failure{status::proposal_queue_full,
+                                    prefix + "is not applied: it has waited for earlier requests to the actor"
+                                      + describe_cause(queue.cause)});
+  }
+}
+
+void batcher_core::abandon_first(actor_queue& queue, const failure& error) {
+  complete_first(queue, error);
+  queue.sealed->expired += 1;
+  if (--queue.sealed->pending > 0)
+    return;
+  unknown_until_ = std::max(unknown_until_, queue.sealed->deadline);
+  queue.sealed.reset();
+  queue.attempt = 0;
+}
+
+void batcher_core::complete_first(actor_queue& queue, failure_or<bytes> outcome, std::optional<time_point> served_at) {
+  auto first = std::move(queue.requests.front());
+  queue.requests.pop_front();
+  queue.unbatched -= queue.unbatched > 0 ? 1 : 0;
+  requests_ -= 1;
+  bytes_ -= first.size;
+  auto added = first.expires + grace_ - options_.timeout;
+  served_at ? gate_.served(*served_at, *served_at - added, first.gate_key) : gate_.dropped(first.gate_key);
+  first.callback(std::move(outcome));
+}
+
+void batcher_core::stop() {
+  for (auto& [actor, queue] : queues_) {
+    while (queue.sealed && (queue.attempt != 0 || queue.sealed->is_uncertain))
+      abandon_first(queue, {status::replication_failed, "the node or client has ended, and the outcome is unknown"});
+    while (!queue.requests.empty())
+      complete_first(queue, failure{status::stopping, "the node or client has ended, and the request is not applied"});
+  }
+  queues_.clear();
+  due_.clear();
+}
+
+} // namespace kommander::durable

@@ -1,0 +1,316 @@
+#include "actors/durable/handler_invoker.hpp"
+
+#include <algorithm>
+
+namespace kommander::durable {
+
+namespace {
+
+/// Maximum number of rows that `destroy` or `clear` removes in the handler's own write set.
+constexpr std::size_t inline_erase_rows_max = 16;
+
+/// A handler has misused the API or exceeded a limit.
+struct usage_error : std::runtime_error {
+  explicit usage_error(const failure& error) : std::runtime_error{error.message}, code{error.code} {}
+
+  status code;
+};
+
+void throw_if_error(const std::optional<failure>& error) {
+  if (error)
+    throw usage_error{*error};
+}
+
+void require_message_size(const char* what, const packed& x) {
+  if (x.payload.size() > durable_message_bytes_max)
+    throw_if_error(check_size(what + x.type, x.payload.size(), durable_message_bytes_max));
+}
+
+actor_response failure_response(status code, std::string reason) {
+  return {code, bytes{truncate_reason(std::move(reason))}};
+}
+
+/// Returns a two-byte hash of each field name.
+std::string layout_of(const std::vector<std::string>& fields) {
+  std::string layout;
+  for (const auto& name : fields)
+    layout += encode_number(hash64(name)).substr(0, 2);
+  return layout;
+}
+
+/// Returns an error if a field has a different position in the `stored` layout. New names are fine.
+std::optional<failure> check_field_order(const std::vector<std::string>& fields, const std::string& stored) {
+  auto current = layout_of(fields);
+  for (std::size_t now = 0; now < current.size(); now += 2) {
+    auto is_at = [&](std::size_t offset) {
+      return offset < stored.size() && stored.compare(offset, 2, current, now, 2) == 0;
+    };
+    for (std::size_t before = 0; before < stored.size() && !is_at(now); before += 2)
+      if (is_at(before) && (before >= current.size() || current.compare(before, 2, stored, before, 2) != 0))
+        return failure{status::unknown_fields,
+                       fields[now / 2] + " is field " + std::to_string(now / 2 + 1) + " in KOMMANDER_FIELDS, but field "
+                         + std::to_string(before / 2 + 1)
+                         + " in the stored state; restore the order, and add new fields at the end"};
+  }
+  return std::nullopt;
+}
+
+std::string effect_id(std::mt19937_64& random) {
+  std::string id;
+  for (std::uint64_t bits = 0; id.size() < 32; bits >>= 4) {
+    bits = id.size() % 16 == 0 ? random() : bits;
+    id += "0123456789abcdef"[bits & 15];
+  }
+  return id;
+}
+
+} // namespace
+
+std::string truncate_reason(std::string reason) {
+  reason.resize(std::min<std::size_t>(reason.size(), 1024));
+  return reason;
+}
+
+bytes host_context::with_guard(bytes content, millis length, std::optional<millis> date) const {
+  auto [steady, version] = time();
+  if (version < guard_version)
+    return content;
+  return pack_guarded(
+    {std::move(content), steady_guard{partition, std::chrono::floor<millis>(steady) + length, length, date}});
+}
+
+// -- running a handler ------------------------------------------------------------------------------------------------
+
+actor_response handler_invoker::run(const packed& message, std::optional<durable_id> from,
+                                    const std::optional<std::string>& rejection) {
+  constexpr auto remedy = "; list it, or upgrade the nodes to a release that has it";
+  const auto* type = context_.app->find(self().type);
+  if (type == nullptr)
+    return failure_response(status::unknown_fields,
+                            "the type " + self().type + " is not in spawn_durable on the leader" + remedy);
+  const auto* handler = type->find(message.type, rejection.has_value());
+  if (handler == nullptr)
+    return failure_response(status::unknown_fields, "the message " + message.type + " is not in KOMMANDER_DURABLE of "
+                                                      + self().type + " on the leader" + remedy);
+  sender_ = std::move(from);
+  unreadable_.reset();
+  is_destroyed_ = has_thrown_ = false;
+  auto before = record_;
+  rows_.set_savepoint();
+  context_.counters->begin_handler(this, {context_.partition, self(), message.type, std::chrono::steady_clock::now()});
+  auto result = invoke_handler(*type, *handler, message.payload, rejection.value_or(""));
+  context_.counters->end_handler(this, has_thrown_ && !unreadable_);
+  rows_.rethrow_disk_error();
+  if (unreadable_)
+    result = failure_response(unreadable_->code, "the leader's release cannot read the data for " + message.type
+                                                   + " at " + describe_actor(self()) + ": " + unreadable_->message);
+  auto staged = std::exchange(staged_, {});
+  if (result.code == status::success) {
+    post_commit_.hints.merge(staged.hints);
+    post_commit_.effects.merge(staged.effects);
+  } else {
+    rows_.rollback();
+    record_ = std::move(before);
+    object_.reset();
+  }
+  return result;
+}
+
+actor_response handler_invoker::invoke_handler(const detail::durable_type& type, const detail::durable_handler& handler,
+                                               const bytes& payload, const std::string& reason) {
+  auto handler_failure = [&](status code, const char* text) {
+    has_thrown_ = true;
+    return failure_response(code, "the handler of " + handler.message + " at " + describe_actor(self())
+                                    + " has failed: " + text);
+  };
+  try {
+    if (!object_)
+      load_object(type);
+    auto start = std::chrono::steady_clock::now();
+    auto result = handler.run(*object_, payload, reason, *this);
+    if (auto elapsed = std::chrono::ceil<millis>(std::chrono::steady_clock::now() - start);
+        elapsed > context_.handler_time_max)
+      throw_if_error(failure{status::rejected, "it has taken " + std::to_string(elapsed.count())
+                                                 + " ms, but the maximum is "
+                                                 + std::to_string(context_.handler_time_max.count())
+                                                 + " ms; move slow work into an effect"});
+    throw_if_error(check_size("the response", result.size(), durable_message_bytes_max));
+    if (!handler.is_read)
+      save_object();
+    return {status::success, std::move(result)};
+  } catch (const rejection& error) {
+    return failure_response(status::rejected, error.what());
+  } catch (const usage_error& error) {
+    return handler_failure(error.code, error.what());
+  } catch (const std::exception& error) {
+    return handler_failure(status::rejected, error.what());
+  } catch (...) {
+    return handler_failure(status::rejected, "an exception of an unknown type");
+  }
+}
+
+/// Fields are stored by position, so a release that reorders them would read wrong values and write them back.
+void handler_invoker::load_object(const detail::durable_type& type) {
+  auto fields = type.fields();
+  layout_ = layout_of(fields);
+  if (record_.state && record_.layout != layout_) {
+    unreadable_ = check_field_order(fields, record_.layout);
+    throw_if_error(unreadable_);
+  }
+  object_ = type.load(record_.state, *this);
+}
+
+void handler_invoker::save_object() {
+  if (is_destroyed_) {
+    erase_lazily(table_name(0), table_name(record_.last_number + 1));
+    auto timers = rows_.name(row_kind::timer);
+    erase_lazily(timers + encode_number(record_.incarnation), timers + encode_number(record_.incarnation + 1));
+    ++record_.incarnation;
+    record_.state.reset();
+    object_.reset();
+  } else {
+    record_.state = object_->save();
+    record_.layout = layout_;
+    throw_if_error(check_size("the state", record_.state->size(), durable_state_bytes_max));
+  }
+}
+
+/// A write set is limited in size, so this leaves a garbage row for later write sets to remove the rest.
+void handler_invoker::erase_lazily(const std::string& first, const std::string& end) {
+  if (auto rest = rows_.erase_up_to(first, end, inline_erase_rows_max))
+    rows_.put(rows_.name(row_kind::garbage, encode_number(++record_.last_number)), encode(garbage_row{*rest, end}),
+              now());
+}
+
+/// Called before each change, so that the call has no effect if the handler catches the exception.
+void handler_invoker::require_capacity(std::size_t extra_bytes) const {
+  throw_if_error(check_size("the sum of its rows, messages, timers and effects",
+                            rows_.size_since_savepoint() + extra_bytes, durable_outcome_bytes_max));
+}
+
+void handler_invoker::record_decode_error(const failure& error) {
+  if (!unreadable_ || error.code == status::unknown_fields)
+    unreadable_ = error;
+}
+
+// -- the context ------------------------------------------------------------------------------------------------------
+
+millis handler_invoker::now() {
+  return time_of(context_.now());
+}
+
+void handler_invoker::post(const durable_id& to, packed message, std::optional<std::string> rejection) {
+  auto number = ++record_.last_number;
+  auto value = encode(envelope{{number, context_.random()}, std::move(message), std::move(rejection)});
+  ++record_.outbox_messages;
+  record_.outbox_bytes += value.size();
+  rows_.change({rows_.envelope_name(to, number), std::move(value)});
+  if (auto channel = rows_.channel_name(to); !rows_.get(channel))
+    rows_.put(std::move(channel), encode(channel_row{number}), now() + hint_retry_delay);
+}
+
+void handler_invoker::send(durable_id to, packed message) {
+  const auto* type = context_.app->find(to.type);
+  if (type == nullptr)
+    throw_if_error(invalid_argument("the type " + to.type + " of the receiver is not in spawn_durable; add it there"));
+  if (type->find(message.type) == nullptr)
+    throw_if_error(
+      invalid_argument(describe_actor(to) + " does not take " + message.type + "; add it to its KOMMANDER_DURABLE"));
+  throw_if_error(check_name("the name of the receiver", to.name));
+  require_message_size("the message ", message);
+  require_capacity(message.payload.size());
+  post(to, std::move(message));
+  staged_.hints.insert(std::move(to));
+}
+
+void handler_invoker::reply(packed message) {
+  if (!sender_)
+    throw_if_error(
+      invalid_argument("reply needs a message from a durable actor; a request from outside gets the handler's result"));
+  if (context_.app->find(sender_->type) == nullptr) // the message waits for a release that knows its sender
+    record_decode_error(
+      {status::unknown_fields, "the type " + sender_->type + " of the sender is not in spawn_durable"});
+  send(*sender_, std::move(message));
+}
+
+std::string handler_invoker::timer_name(std::string_view name) const {
+  throw_if_error(check_name("the name of the timer", name));
+  return rows_.name(row_kind::timer, encode_number(record_.incarnation).append(name));
+}
+
+void handler_invoker::set_timer(std::string_view name, millis delay, packed message) {
+  if (context_.app->find(self().type)->find(message.type) == nullptr)
+    throw_if_error(
+      invalid_argument("the actor does not take " + message.type + " of its timer; add it to its KOMMANDER_DURABLE"));
+  require_message_size("the message ", message);
+  require_capacity(message.payload.size());
+  // A log clock that is behind will jump when it is corrected, and that jump must not count as elapsed time.
+  auto lag = context_.uncertainty();
+  auto due = now() + delay;
+  auto value = encode(timer_row{std::move(message), due});
+  rows_.put(timer_name(name), lag.count() > 0 ? context_.with_guard(value, delay, due + lag) : value, due);
+}
+
+void handler_invoker::cancel_timer(std::string_view name) {
+  require_capacity(0);
+  if (auto full = timer_name(name); rows_.get(full))
+    rows_.erase(std::move(full));
+}
+
+void handler_invoker::emit(packed effect) {
+  if (!context_.app->effects.contains(effect.type))
+    throw_if_error(
+      invalid_argument("the effect " + effect.type + " has no handler; set one with durable_options::on_effect"));
+  require_message_size("the effect ", effect);
+  require_capacity(effect.payload.size());
+  auto name = rows_.name(row_kind::effect, encode_number(++record_.last_number));
+  effect_row pending{std::move(effect), effect_id(context_.random), now()};
+  rows_.put(name, encode(pending), pending.time + effect_retry_delay);
+  staged_.effects.emplace(std::move(name), std::move(pending));
+}
+
+void handler_invoker::destroy() {
+  is_destroyed_ = true;
+}
+
+// -- tables -----------------------------------------------------------------------------------------------------------
+
+std::string handler_invoker::table_name(std::uint64_t table, std::string_view key) const {
+  return rows_.name(row_kind::table, encode_number(table).append(key));
+}
+
+std::uint64_t handler_invoker::new_table() {
+  return ++record_.last_number;
+}
+
+void handler_invoker::drop_table(std::uint64_t table) {
+  require_capacity(0);
+  erase_lazily(table_name(table), table_name(table + 1));
+}
+
+std::optional<bytes> handler_invoker::get_row(std::uint64_t table, std::string_view key) {
+  auto found = rows_.get(table_name(table, key));
+  return found ? std::move(found->value) : std::nullopt;
+}
+
+detail::table_rows handler_invoker::list_rows(std::uint64_t table, std::string_view first, std::size_t limit) {
+  detail::table_rows found;
+  auto skipped = table_name(table).size();
+  rows_.scan(table_name(table, first), table_name(table + 1), [&](const std::string& name, const bytes& value) {
+    found.emplace_back(name.substr(skipped), value);
+    return found.size() < limit;
+  });
+  return found;
+}
+
+void handler_invoker::set_row(std::uint64_t table, std::string_view key, std::optional<bytes> value) {
+  if (key.size() > durable_name_bytes_max)
+    throw_if_error(failure{status::payload_too_large,
+                           "the key of a table has " + std::to_string(key.size()) + " bytes, but the maximum is "
+                             + std::to_string(durable_name_bytes_max) + "; use a hash of it"});
+  throw_if_error(check_size("the value of a table", value ? value->size() : 0, durable_message_bytes_max));
+  require_capacity(value ? value->size() : 0);
+  rows_.change({table_name(table, key), std::move(value)});
+}
+
+} // namespace kommander::durable

@@ -1,0 +1,91 @@
+// Runs client requests, and deduplicates them by request receipt and idempotency key.
+#include <algorithm>
+
+#include "actors/durable/actor_batch.hpp"
+
+namespace kommander::durable {
+
+void actor_batch::handle(request_input& input) {
+  const auto& batch = input.content;
+  auto name = rows_.name(row_kind::receipt, encode_number(batch.client_id));
+  auto stored = rows_.get(name);
+  auto receipt = stored ? decode_row<request_receipt>(name, *stored->value) : request_receipt{};
+  auto time = now();
+  if (stored && batch.number == receipt.number) {
+    input.result = {request_batch_status::handled, time, std::move(receipt.responses)};
+  } else if (stored && batch.number < receipt.number) {
+    input.result = {
+      request_batch_status::failed, time, {}, {status::errored, bytes{"a later batch has overtaken this one"}}};
+  } else if (time > batch.deadline || batch.deadline > time + deadline_lead_max) {
+    input.result = {request_batch_status::bad_deadline, time};
+  } else {
+    input.result = {request_batch_status::handled, time, run_requests(batch.requests)};
+    outcome_.has_read = true;
+    // Our clock proves nothing about a batch with an unknown outcome, because the next leader's may be behind.
+    auto is_settled = batch.unknown_until == millis{0} || context_.committed_time > batch.unknown_until;
+    // Check all requests, not only the handled ones: a delayed duplicate of the batch might reach the others.
+    if (is_settled && std::ranges::all_of(batch.requests, [&](auto& x) { return is_read(x); }))
+      return;
+    request_deadline_ = std::min(request_deadline_, batch.deadline);
+    auto until =
+      std::max({receipt.keep_until, batch.deadline, std::min(batch.unknown_until, time + deadline_lead_max)});
+    auto value =
+      context_.with_guard(encode(request_receipt{batch.number, until, input.result.responses}), until - time);
+    if (stored) // keep its deadline, so that the deadline index rarely changes
+      rows_.change({name, value, false, stored->deadline});
+    else
+      rows_.put(name, value, until);
+  }
+}
+
+bool actor_batch::is_read(const actor_request& request) const {
+  const auto* type = context_.app->find(rows_.actor().type);
+  const auto* handler = type != nullptr ? type->find(request.message.type) : nullptr;
+  return handler != nullptr && handler->is_read && !request.key;
+}
+
+std::vector<actor_response> actor_batch::run_requests(const std::vector<actor_request>& requests) {
+  std::vector<actor_response> responses;
+  for (std::size_t size = 0; responses.size() < requests.size() && !is_full(size);) {
+    responses.push_back(deduplicate_and_run(requests[responses.size()]));
+    if (responses.back().code == status::unknown_fields)
+      context_.counters->record_unknown_request(context_.partition, std::string{responses.back().payload.view()});
+    size += responses.back().payload.size() + 8;
+  }
+  return responses;
+}
+
+actor_response actor_batch::deduplicate_and_run(const actor_request& request) {
+  if (!request.key)
+    return admit(request);
+  auto name = rows_.name(row_kind::key, *request.key);
+  auto digest = hash64(encode(request.message).view());
+  if (auto previous = rows_.load<idempotency_row>(name)) {
+    if (previous->digest == digest)
+      return std::move(previous->first);
+    return {status::invalid_argument,
+            bytes{"the idempotency key \"" + *request.key + "\" of " + describe_actor(rows_.actor())
+                  + " belongs to another message; give each request its own key"}};
+  }
+  auto result = admit(request);
+  if (result.code == status::success || result.code == status::rejected)
+    retain_key(name, encode(idempotency_row{digest, result}));
+  return result;
+}
+
+/// Steady time loses a little at each election. The margin keeps that from forcing a second check of every key.
+void actor_batch::retain_key(const std::string& name, const bytes& content) {
+  auto retention = context_.app->key_retention;
+  rows_.put(name, context_.with_guard(content, retention), now() + retention + retention / 64);
+}
+
+actor_response actor_batch::admit(const actor_request& request) {
+  if ((record_.outbox_messages < outbox_messages_max && record_.outbox_bytes < outbox_bytes_max) || is_read(request))
+    return run_handler(request.message);
+  return {status::proposal_queue_full,
+          bytes{"the outbox of " + describe_actor(rows_.actor()) + " has " + std::to_string(record_.outbox_messages)
+                + " messages with " + std::to_string(record_.outbox_bytes)
+                + " bytes, and is full; retry when their receivers have handled them"}};
+}
+
+} // namespace kommander::durable

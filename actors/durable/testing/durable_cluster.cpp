@@ -1,0 +1,318 @@
+#include "kommander/testing/durable.hpp"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstdlib>
+#include <filesystem>
+#include <random>
+
+#include "actors/durable/client/batcher_actor.hpp"
+
+namespace kommander::testing {
+
+namespace {
+
+namespace fs = std::filesystem;
+
+/// Virtual time between two polls.
+constexpr std::chrono::milliseconds poll_interval{50};
+
+/// Node clocks start this far ahead of the wall clock, so that no election moves them, even on a slow machine.
+constexpr std::chrono::minutes wall_clock_lead{30};
+
+template <class T>
+T value_of(failure_or<T> found, const std::string& what) {
+  if (!found)
+    throw cluster_failure{what + " has failed with " + std::string{to_string(found.error().code)} + ": "
+                          + found.error().message};
+  return std::move(found).value();
+}
+
+/// Prefers an in-memory file system, where syncs are free.
+fs::path make_directory() {
+  auto parent = ::access("/dev/shm", W_OK | X_OK) == 0 ? fs::path{"/dev/shm"} : fs::temp_directory_path();
+  auto path = (parent / "kommander-kit-XXXXXX").string();
+  if (::mkdtemp(path.data()) == nullptr)
+    throw cluster_failure{"the directory " + path + " cannot be created: " + std::system_category().message(errno)};
+  return path;
+}
+
+struct client_accessor : durable_client {
+  explicit client_accessor(durable_client from) : durable_client{std::move(from)} {}
+
+  using durable_client::batcher_;
+};
+
+std::uint64_t wall_clock_ms() {
+  auto since = std::chrono::system_clock::now().time_since_epoch();
+  return static_cast<std::uint64_t>(std::chrono::floor<std::chrono::milliseconds>(since).count());
+}
+
+/// Sets a node's clock to the virtual wall time. Otherwise no time would pass while all nodes are down.
+void set_clock(caf::event_based_actor* self, const raft_actor& node, std::chrono::milliseconds date) {
+  auto advance = [target = static_cast<std::uint64_t>(date.count())](const hybrid_clock& clock) {
+    constexpr auto stride = static_cast<std::uint64_t>(clock_lead_max.count());
+    for (auto at = clock.now().milliseconds(); at < target; at = clock.now().milliseconds())
+      if (!detail::follow_peer_clock(
+            clock, {std::min(target, std::max(at + stride, wall_clock_ms())) << hlc_timestamp::counter_bits}))
+        return;
+  };
+  cafx::use_library_handlers(self);
+  ask(self, node, get_clock{}, advance, [](const caf::error&) {});
+}
+
+template <class Request>
+failure_or<response_of<Request>> inspect_sync(basic_durable_cluster& nodes, Request request) {
+  auto inspector = nodes.client().inspector();
+  auto pending = nodes.ask<response_of<Request>>(inspector, std::move(request));
+  nodes.require(nodes.scheduler.run_until([&] { return pending->done(); }, std::chrono::hours{2}),
+                "the inspector responds");
+  return pending->value ? checked(*std::move(pending->value)) : failure_of(*pending->error);
+}
+
+failure_or<done> without_value(const failure_or<operation_result>& found) {
+  return found ? failure_or<done>{done{}} : found.error();
+}
+
+} // namespace
+
+struct basic_durable_cluster::state {
+  state(durable_release release, std::uint64_t seed) : first{std::move(release)}, random{seed} {}
+
+  ~state() {
+    std::error_code ignored;
+    fs::remove_all(root, ignored);
+  }
+
+  /// Changes after `replace_disk`.
+  [[nodiscard]] fs::path directory_of(std::size_t number) const {
+    return root / (std::to_string(number) + "-" + std::to_string(nodes->config_of(number).disk_number.value_or(0)));
+  }
+
+  [[nodiscard]] const durable_release& release_of_node(std::size_t number) const {
+    return installed.contains(number) ? installed.at(number) : first;
+  }
+
+  [[nodiscard]] std::chrono::milliseconds date() const {
+    return begin + nodes->now();
+  }
+
+  /// A default client starts from the real wall clock, so its first batch would have a bad deadline.
+  void add_client(std::size_t number, const feed_source& to, std::chrono::milliseconds timeout) {
+    client_accessor accessor{durable_client{to, timeout, 1}};
+    timeout = std::clamp(timeout, durable::request_timeout_min, durable::request_timeout_max);
+    accessor.batcher_ = durable::spawn_batcher(to, timeout, random() | 1, date());
+    clients.emplace(number, std::move(accessor));
+  }
+
+  machine_handle open(caf::actor_system& in, std::size_t number) {
+    starting.reset();
+    clients.erase(number);
+    auto release = release_of_node(number);
+    release.options.memory_bytes = std::size_t{8} << 20;
+    starting = value_of(detail::open_durable(in, std::move(release.types), std::move(release.options),
+                                             {directory_of(number).string(), false, random() | 1}),
+                        "the start of node " + std::to_string(number));
+    machines[number] = starting->machine().divisible.address();
+    return starting->machine();
+  }
+
+  void serve(const raft_actor& node, std::size_t number) {
+    value_of(std::exchange(starting, nullptr)->serve(node), "the start of node " + std::to_string(number));
+    add_client(number, node, release_of_node(number).options.timeout);
+    nodes->system->spawn(set_clock, node, date());
+    if (client)
+      caf::anon_send(client, client_node{.id = raft_id{number}, .local = node});
+  }
+
+  cluster_options with_hooks(cluster_options options) {
+    options.complete = [this, user_hook = std::move(options.complete)](raft_parts& parts, std::size_t number) {
+      starting->complete(parts);
+      if (user_hook)
+        user_hook(parts, number);
+    };
+    options.started = [this, user_hook = std::move(options.started)](const raft_actor& node, std::size_t number) {
+      serve(node, number);
+      if (user_hook)
+        user_hook(node, number);
+    };
+    return options;
+  }
+
+  const durable_release first;
+  std::mt19937_64 random; ///< Seeds every node start.
+  const fs::path root = make_directory();
+  const std::chrono::milliseconds begin = std::chrono::milliseconds{wall_clock_ms()} + wall_clock_lead;
+  cluster* nodes = nullptr;
+  std::map<std::size_t, durable_release> installed;
+  std::unique_ptr<detail::durable_parts> starting;
+  std::map<std::size_t, caf::actor_addr> machines; ///< A handle would keep the store open.
+  std::map<std::size_t, durable_client> clients;   ///< By node; 0 goes through `client`.
+  client_actor client;
+};
+
+// -- construction -----------------------------------------------------------------------------------------------------
+
+basic_durable_cluster::basic_durable_cluster(std::shared_ptr<state> shared, cluster_options options)
+  : cluster{[shared](caf::actor_system& in, std::size_t number) { return shared->open(in, number); },
+            shared->with_hooks(std::move(options))},
+    state_{shared} {
+  state_->nodes = this;
+}
+
+/// The constructor delegates, so the destructor also runs after an exception.
+basic_durable_cluster::basic_durable_cluster(durable_release release, cluster_options options)
+  : basic_durable_cluster{std::make_shared<state>(std::move(release), options.seed), options} {
+  start_all();
+  client_config client_settings;
+  client_settings.seed = state_->random() | 1;
+  for (auto number : up())
+    client_settings.nodes.push_back({.id = raft_id{number}, .local = node(number)});
+  state_->client = value_of(spawn_client(*system, client_settings), "the start of the client");
+  state_->add_client(0, state_->client, state_->first.options.timeout);
+}
+
+basic_durable_cluster::~basic_durable_cluster() {
+  state_->starting.reset();
+  state_->clients.clear();
+  state_->machines.clear();
+  if (state_->client)
+    caf::anon_send_exit(std::exchange(state_->client, {}), caf::exit_reason::kill);
+  scheduler.settle();
+  end();
+}
+
+// -- requests ---------------------------------------------------------------------------------------------------------
+
+durable_client basic_durable_cluster::client(std::size_t number) const {
+  if (number != 0 && !is_up(number))
+    throw cluster_failure{"node " + std::to_string(number) + " does not run, so it sends no request"};
+  return state_->clients.at(number);
+}
+
+void basic_durable_cluster::call_packed(durable_id to, detail::packed message, call_options options,
+                                        std::function<void(failure_or<bytes>)> callback) {
+  detail::send_packed(client_accessor{client(options.node)}.batcher_, std::move(to), std::move(message),
+                      std::move(options.key), std::move(callback));
+}
+
+void basic_durable_cluster::wait_until_idle(std::chrono::seconds limit) {
+  // A count is not a snapshot: a message may move from an uncounted partition to one already counted.
+  auto quiet = 0;
+  for (auto end = now() + limit; quiet < 2; run_for(poll_interval)) {
+    auto found = inspect_sync(*this, count_actors{});
+    auto is_idle = [](const type_counts& each) { return each.outbox + each.effects == 0; };
+    quiet = found && std::ranges::all_of(found->types, is_idle) ? quiet + 1 : 0;
+    if (quiet > 0 || now() < end)
+      continue;
+    auto pending = counts();
+    auto text = "after " + std::to_string(limit.count()) + " s, " + std::to_string(pending.outbox) + " messages and "
+                + std::to_string(pending.effects) + " effects remain";
+    for (const auto& each : problems())
+      text += "\n" + std::string{to_string(each.kind)} + " " + each.message + " of "
+              + durable::describe_actor(each.actor) + ": " + each.reason;
+    throw cluster_failure{text};
+  }
+}
+
+// -- nodes ------------------------------------------------------------------------------------------------------------
+
+void basic_durable_cluster::cut_power(node_number number) {
+  if (!is_up(number))
+    return;
+  auto directory = state_->directory_of(number), saved = state_->root / "saved";
+  // RocksDB's background threads may delete a file during the copy.
+  for (auto failed = std::make_error_code(std::errc::interrupted); failed;) {
+    fs::remove_all(saved);
+    require(fs::exists(directory), "the node has a store");
+    fs::copy(directory, saved, fs::copy_options::recursive, failed);
+    require(!failed || failed == std::errc::no_such_file_or_directory, failed.message());
+  }
+  crash(number);
+  fs::remove_all(directory);
+  fs::rename(saved, directory);
+}
+
+void basic_durable_cluster::install(node_number number, durable_release release) {
+  auto was_up = is_up(number);
+  state_->installed.insert_or_assign(number, std::move(release));
+  if (!was_up)
+    return;
+  stop(number);
+  scheduler.settle();
+  value_of(start(number), "the start of node " + std::to_string(number));
+}
+
+machine_handle basic_durable_cluster::machine_of(node_number number) const {
+  require(is_up(number), "node " + std::to_string(number) + " runs");
+  return caf::actor_cast<divisible_state_machine>(state_->machines.at(number));
+}
+
+// -- partitions -------------------------------------------------------------------------------------------------------
+
+partition_map basic_durable_cluster::map() {
+  partition_map newest;
+  for (auto number : up())
+    if (auto known = call(number, get_partition_map{}); known && known->version > newest.version)
+      newest = std::move(known).value();
+  return newest;
+}
+
+std::uint32_t basic_durable_cluster::key_hash_of(const durable_id& actor) {
+  return durable::hash_of(actor);
+}
+
+partition_id basic_durable_cluster::partition_of(const durable_id& actor) {
+  auto known = map();
+  const auto* owner = known.route(key_hash_of(actor));
+  require(owner != nullptr, "a running node knows the partition of " + durable::describe_actor(actor));
+  return owner->id;
+}
+
+partition_id basic_durable_cluster::split(partition_id source, std::uint32_t boundary) {
+  leader_of(source);
+  return change("the split of partition " + to_string(source), split_partition{source, boundary});
+}
+
+void basic_durable_cluster::merge(partition_id survivor, partition_id source) {
+  leader_of(source);
+  leader_of(survivor);
+  change("the merge of partition " + to_string(source), merge_partitions{survivor, source});
+}
+
+partition_id basic_durable_cluster::change(const std::string& what, const change_partitions& request) {
+  return value_of<change_result>(call(leader_of(partition_id{}), request), what).partition;
+}
+
+// -- inspection -------------------------------------------------------------------------------------------------------
+
+type_counts basic_durable_cluster::counts() {
+  type_counts sum;
+  for (const auto& each : value_of(inspect_sync(*this, count_actors{}), "counting the actors").types)
+    for (auto field : {&type_counts::actors, &type_counts::outbox, &type_counts::waiting_messages, &type_counts::timers,
+                       &type_counts::waiting_timers, &type_counts::effects, &type_counts::failing_effects,
+                       &type_counts::dead_letters})
+      sum.*field += each.*field;
+  return sum;
+}
+
+std::vector<actor_problem> basic_durable_cluster::problems() {
+  std::vector<actor_problem> all;
+  for (std::optional<std::string> after{std::in_place}; after;) {
+    auto page = value_of(inspect_sync(*this, list_problems{.after = *after}), "listing the problems");
+    all.insert(all.end(), page.problems.begin(), page.problems.end());
+    after = std::move(page.next);
+  }
+  return all;
+}
+
+call_result<done> basic_durable_cluster::retry(const actor_problem& problem) {
+  return without_value(inspect_sync(*this, retry_problem{problem.id}));
+}
+
+call_result<done> basic_durable_cluster::discard(const actor_problem& problem) {
+  return without_value(inspect_sync(*this, delete_problem{problem.id}));
+}
+
+} // namespace kommander::testing

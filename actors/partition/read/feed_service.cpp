@@ -1,0 +1,228 @@
+#include "actors/partition/read/feed_service.hpp"
+
+#include <algorithm>
+
+namespace kommander {
+
+namespace {
+
+/// Pseudo peer that tags the log reads of feeds. No node has this id.
+constexpr raft_id feed_reader{~std::uint64_t{1}};
+
+/// Minimum timer interval, because each expiry scans all reads.
+constexpr time_span feed_timer_min = std::chrono::milliseconds{100};
+
+} // namespace
+
+feed_view feed_service::view() const {
+  const auto& core = replica_.core();
+  return {replica_.id, machine_.delivery, core.log().first(),
+          std::min(machine_.delivery.handled(), core.durable_index())};
+}
+
+void feed_service::handle(const read_applied& request, responder<applied_page> reply_to) {
+  if (auto stopped = replica_.check_running())
+    return replica_.reject(reply_to, std::move(*stopped));
+  if (!request.from.next && (machine_.halted() || !replica_.core().is_ready())) // only the leader knows "now"
+    return replica_.reject(reply_to, {status::node_is_not_leader, replica_.name() + " has no leader that is ready"});
+  if (open_.size() >= reads_max && !evict_idle_read())
+    return replica_.reject(reply_to, {status::proposal_queue_full, replica_.name() + " has " + std::to_string(reads_max)
+                                                                     + " waiting feeds on this node, the maximum"});
+  hold(request.from.next ? request.from.next : view().last + 1);
+  open_read open{page_reader{request}, std::move(reply_to), replica_.now() + feed_poll_timeout};
+  if (advance(open))
+    return arm_timer();
+  auto wants_entries = static_cast<bool>(open.reader.next_to_read(view()));
+  open_.push_back(std::move(open));
+  if (wants_entries)
+    read_log();
+  arm_timer();
+}
+
+void feed_service::handle(const drain_feeds&, responder<operation_result> reply_to) {
+  if (auto stopped = replica_.check_running())
+    return reply_to(std::move(*stopped));
+  on_drained_ = std::move(reply_to);
+  removed_at_ = replica_.now();
+  compactor_.choose_history();
+  if (compactor_.keeps_history())
+    needed_at_ = removed_at_;
+  open_.remove_if([this](open_read& open) { return advance(open); });
+  if (drain_deadline() <= replica_.now())
+    std::exchange(on_drained_, {})({status::success, {}});
+  arm_timer();
+}
+
+/// Without a hold, a compaction would overtake even a feed that is a few entries behind.
+void feed_service::hold(log_index next) {
+  if (!compactor_.may_hold_for_feed(next))
+    return;
+  held_next_ = held_next_ ? std::min(held_next_, next) : next;
+  if (!held_)
+    renew_at_ = replica_.now() + hold_time;
+  if (!held_ || next < held_)
+    compactor_.hold_for_feeds(held_ = next);
+}
+
+void feed_service::renew_hold() {
+  if (!held_ || replica_.now() < renew_at_)
+    return;
+  renew_at_ = replica_.now() + hold_time;
+  compactor_.hold_for_feeds(held_ = std::exchange(held_next_, {}));
+  compactor_.compact();
+}
+
+time_point feed_service::drain_deadline() const {
+  auto factor = compactor_.keeps_history() ? history_factor : 1;
+  auto latest = removed_at_ + factor * drain_timeout;
+  return open_.empty() ? std::min<time_point>(needed_at_ ? *needed_at_ + factor * reconnect_grace : removed_at_, latest)
+                       : latest;
+}
+
+/// Returns false if every pending read is waiting for a log read.
+bool feed_service::evict_idle_read() {
+  auto idle =
+    std::ranges::find_if(open_, [now = view()](const open_read& open) { return !open.reader.next_to_read(now); });
+  if (idle == open_.end())
+    return false;
+  respond(*idle, empty_page(idle->reader));
+  open_.erase(idle);
+  return true;
+}
+
+/// Returns true if the read was completed. `page`: the response, if already known.
+bool feed_service::advance(open_read& open, std::optional<applied_page> page) {
+  auto now = view();
+  if (!page)
+    page = open.reader.try_complete(now);
+  auto is_complete = on_drained_ && now.last >= replica_.core().commit_index(); // no further entry will come
+  if (!page && (!open.reader.request().waits || is_complete)
+      && (open.reader.has_advanced() || !open.reader.next_to_read(now)))
+    page = empty_page(open.reader);
+  if (page)
+    respond(open, std::move(*page));
+  return page.has_value();
+}
+
+void feed_service::respond(const open_read& open, applied_page page) {
+  if (page.code == status::success && (!on_drained_ || page.next != std::vector{open.reader.request().from}))
+    needed_at_ = replica_.now();
+  page.leader = replica_.known_leader();
+  open.reply_to(std::move(page));
+}
+
+/// Only a healthy replica may claim that there are no more entries.
+applied_page feed_service::empty_page(const page_reader& reader) const {
+  if (reader.has_advanced())
+    return reader.progress();
+  if (machine_.halted())
+    return {machine_.error_status(), {}, machine_.halted()->reason};
+  if (machine_.hangs())
+    return {status::errored, {}, machine_.name() + " does not respond"};
+  if (!replica_.known_leader())
+    return {status::node_is_not_leader, {}, replica_.name() + " has no known leader"};
+  if (liveness_.suspects(replica_.known_leader())) // a node that cannot send still gets heartbeats, but no commits
+    return {status::node_is_not_leader, {}, replica_.name() + " cannot reach its leader from this node"};
+  if (reader.is_at_end(view()))
+    return reader.progress();
+  const auto& from = reader.request().from;
+  auto position = from.stage == cursor_stage::arriving ? "the keys of operation " + to_string(from.operation)
+                                                       : "entry " + to_string(from.next);
+  return {status::proposal_timeout,
+          {},
+          replica_.name() + " has applied the entries up to " + to_string(view().last) + ", and has not served "
+            + position};
+}
+
+void feed_service::serve() {
+  if (open_.empty())
+    return;
+  const auto& fence = machine_.state().owner().fence();
+  auto fenced_by = fence ? fence->operation : operation_id{};
+  if (view().last == served_ && fenced_by == fenced_by_)
+    return;
+  served_ = view().last;
+  fenced_by_ = fenced_by;
+  open_.remove_if([this](open_read& open) { return advance(open); });
+  read_log();
+}
+
+void feed_service::read_log() {
+  if (reading_log_)
+    return;
+  auto now = view();
+  auto next = std::ranges::find_if(open_, [&](const open_read& open) { return !!open.reader.next_to_read(now); });
+  if (next == open_.end())
+    return;
+  reading_log_ = true;
+  caf::anon_send(reader_, wal_read{replica_.id, feed_reader, next->reader.next_to_read(now), now.last, feed_page_bytes,
+                                   caf::actor_cast<wal_read_client>(&replica_.actor)});
+  open_.splice(open_.end(), open_, next); // a long search for rare keys does not starve the others
+}
+
+bool feed_service::on_read_done(const wal_read_done& found) {
+  if (found.peer != feed_reader)
+    return false;
+  reading_log_ = false;
+  page_encoder encoder;
+  open_.remove_if([&](open_read& open) {
+    auto page = open.reader.try_complete(view());
+    if (!page && encoder.size() < pass_bytes_max)
+      page = open.reader.consume(found.entries, view(), encoder);
+    if (advance(open, std::move(page)))
+      return true;
+    auto has_failed = found.entries.empty() && open.reader.next_to_read(view()) == found.first;
+    if (has_failed)
+      respond(open, {status::storage_failed, {}, found.failure});
+    return has_failed;
+  });
+  read_log();
+  return true;
+}
+
+void feed_service::arm_timer() {
+  if (timer_armed_ || (open_.empty() && !on_drained_ && !held_))
+    return;
+  timer_armed_ = true;
+  auto first = replica_.now() + feed_poll_timeout;
+  if (!open_.empty())
+    first = std::ranges::min_element(open_, {}, &open_read::deadline)->deadline;
+  else if (on_drained_)
+    first = std::min(first, drain_deadline());
+  set_timer_(std::max<time_span>(first - replica_.now(), feed_timer_min));
+}
+
+/// An isolated node soon suspects some member, but in a large cluster it may take minutes to suspect this group's
+/// members. So after any new suspicion, a quiesced replica with readers checks that it can still reach its group.
+void feed_service::check_isolation() {
+  auto map = replica_.is_running() && !open_.empty() ? replica_.links.map() : nullptr;
+  auto is_suspected = [this](const auto& member) { return liveness_.suspects(member.id); };
+  auto count = map ? std::ranges::count_if(map->roster.members, is_suspected) : 0;
+  if (count > std::exchange(suspected_, count) && replica_.core().is_quiesced())
+    for (auto peer : replica_.watched_peers())
+      replica_.step(peer_suspected_input{peer});
+}
+
+void feed_service::on_timer() {
+  check_isolation();
+  timer_armed_ = false;
+  renew_hold();
+  open_.remove_if([this, now = replica_.now()](const open_read& open) {
+    if (open.deadline <= now)
+      respond(open, empty_page(open.reader));
+    return open.deadline <= now;
+  });
+  if (on_drained_ && drain_deadline() <= replica_.now())
+    std::exchange(on_drained_, {})({status::success, {}});
+  arm_timer();
+}
+
+void feed_service::fail_all(status code, const std::string& reason) {
+  if (on_drained_)
+    std::exchange(on_drained_, {})({code, reason});
+  auto message = replica_.failure().empty() ? replica_.name() + " has ended on this node" : reason;
+  for (const auto& open : std::exchange(open_, {})) // a merge source has no later chance to report its progress
+    open.reply_to(open.reader.has_advanced() ? open.reader.progress() : applied_page{code, {}, message});
+}
+
+} // namespace kommander

@@ -1,0 +1,110 @@
+/// Turns proposals, decisions and checkpoints into entries, or rejects them with a reason. On the leader, it also rolls
+/// back proposals that were not decided in time and transfers leadership when the disk is full.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <vector>
+
+#include "actors/partition/snapshot/range_mover.hpp"
+#include "actors/partition/write/disk_admission.hpp"
+
+namespace kommander {
+
+class proposal_admission {
+public:
+  /// `set_timer` must arrange for `admit_deferred` to be called after the given delay.
+  proposal_admission(local_replica& replica, machine_driver& machine, pending_replies& callers,
+                     const range_mover& moves, const partition_parts& parts,
+                     std::function<void(std::chrono::milliseconds)> set_timer)
+    : replica_{replica},
+      machine_{machine},
+      replies_{callers},
+      moves_{moves},
+      limits_{parts},
+      budget_{*parts.proposals},
+      counters_{*parts.counters},
+      disk_{*parts.disk},
+      set_timer_{std::move(set_timer)} {}
+
+  void handle(propose& request, responder<propose_result> reply_to);
+  void handle(propose_batch& request, responder<propose_batch_result> reply_to);
+  void handle(const commit_proposal& request, responder<propose_result> reply_to);
+  void handle(const rollback_proposal& request, responder<propose_result> reply_to);
+  void handle(const checkpoint& request, responder<propose_result> reply_to);
+
+  /// False if this node has stopped leading, or if the key has moved. The forwarder can then find the right leader.
+  [[nodiscard]] bool leads(std::uint32_t key_hash) const;
+
+  /// Refunds the budget for a request that this replica does not propose.
+  void decline(queue_cost cost);
+
+  /// Admits the deferred proposals once their `not_before` has passed.
+  void admit_deferred();
+  void fail_deferred(status code, const std::string& reason);
+
+  [[nodiscard]] pending_tickets list_tickets() const;
+
+  /// Rolls back proposals that were not decided in time. Call on every tick.
+  void expire_tickets();
+
+  /// Time until this leader must roll back a ticket. 0: due or in progress. Unset: no ticket has a deadline.
+  [[nodiscard]] std::optional<std::chrono::milliseconds> next_expiry() const;
+
+  /// Appends an entry that raises this partition to the map's state machine version, if due. Call on every tick.
+  void raise_version();
+
+  /// Returns the version to which this leader must raise its partition. 0: none.
+  [[nodiscard]] std::uint32_t due_version() const;
+
+  /// Transfers leadership to a voter with free space. Call on every tick.
+  void transfer_if_disk_full();
+  void on_disk_degraded();
+
+private:
+  struct deferred_proposal {
+    propose request;
+    responder<propose_result> reply_to;
+  };
+
+  /// `may_reject`: whether the proposal is subject to load shedding.
+  void admit(propose& request, responder<propose_result> reply_to, bool may_reject);
+  void defer(propose& request, responder<propose_result> reply_to);
+  void append(std::vector<proposed_entry> entries, pending_replies::caller reply_to, queue_cost cost);
+  void decide(const commit_proposal& request, verdict decision, responder<propose_result> reply_to);
+  void roll_back_overdue(const std::vector<hlc_timestamp>& tickets);
+  [[nodiscard]] bool is_overdue(const ticket_table::undecided& open) const;
+  [[nodiscard]] std::chrono::milliseconds time_left(std::uint64_t deadline) const;
+  [[nodiscard]] std::chrono::milliseconds wait_for(const hlc_timestamp& not_before) const;
+  [[nodiscard]] std::optional<failure> check_not_before(const hlc_timestamp& time) const;
+  [[nodiscard]] hlc_timestamp issue_ticket() const;
+  [[nodiscard]] std::optional<propose_result> early_result(const propose& request, bool may_reject) const;
+  [[nodiscard]] std::optional<propose_result> early_result(const commit_proposal& request, verdict decision) const;
+  [[nodiscard]] propose_result duplicate_result(const hlc_timestamp& ticket, log_index index,
+                                                std::optional<entry_origin> result_of) const;
+  [[nodiscard]] bool is_applied(log_index index) const noexcept;
+  [[nodiscard]] std::optional<propose_result> validate_content(const propose& request) const;
+  [[nodiscard]] std::optional<propose_result> validate_payloads(const propose& request) const;
+  [[nodiscard]] std::optional<propose_result> check_undecided_limit() const;
+  [[nodiscard]] std::optional<propose_result> check_disk_space(const propose& request) const;
+  [[nodiscard]] propose_result rejection(status code, std::string reason) const;
+  [[nodiscard]] disk_verdict evaluate_disks() const;
+  void wake_if_disk_full();
+
+  local_replica& replica_;
+  machine_driver& machine_;
+  pending_replies& replies_;
+  const range_mover& moves_;
+  const partition_settings& limits_;
+  budget_share& budget_;
+  node_counters& counters_;
+  const disk_state& disk_;
+  std::function<void(std::chrono::milliseconds)> set_timer_;
+  std::multimap<hlc_timestamp, deferred_proposal> deferred_; ///< By `not_before`.
+  bool expiring_ = false;                                    ///< True while a proposal rolls back expired tickets.
+  bool raising_ = false;                                     ///< True while a proposal raises the version.
+  time_point last_tick_{};
+  time_point next_disk_transfer_{}; ///< Earliest time for a leadership transfer due to a full disk.
+};
+
+} // namespace kommander

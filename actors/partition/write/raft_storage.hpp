@@ -1,0 +1,116 @@
+/// Persists the term, the vote and entries: sends them to the WAL writer and reports completion to the core. Only that
+/// completion releases the votes and acknowledgements that depend on the write (design rule 1).
+#pragma once
+
+#include "actors/partition/local_replica.hpp"
+#include "actors/raft/disk_stall_detector.hpp"
+
+namespace kommander {
+
+class raft_storage {
+public:
+  /// The commit index is persisted once per this many entries. It speeds up a restart, but each record has a cost.
+  static constexpr std::uint64_t commit_hint_step = 128;
+
+  raft_storage(local_replica& replica, const partition_parts& parts)
+    : replica_{replica},
+      writer_{parts.writer},
+      disk_{parts.disk_stall_timeout},
+      commit_hint_{parts.recovered.commit} {}
+
+  /// Submits the output's write, if any. `delivered`: the last entry that the state machine has handled.
+  void write(raft_output& out, log_index delivered) {
+    if (!out.needs_write())
+      return;
+    last_written_ = out.write;
+    disk_.on_write_started(out.write, replica_.running_time());
+    replica_.batcher.on_write(replica_.now());
+    // The hint covers only delivered entries, because a restart must deliver the others as new.
+    log_index hint;
+    if (auto safe_commit = std::min(out.commit, delivered); safe_commit >= commit_hint_ + commit_hint_step)
+      hint = commit_hint_ = safe_commit;
+    partition_write work{replica_.id, out.state, out.truncate_from, std::move(out.append), hint, out.install, {}};
+    work.kept = std::exchange(installed_state_, std::nullopt); // empty if the state machine already had the state
+    caf::anon_send(writer_, wal_write{std::move(work), out.write, client()});
+  }
+
+  void on_written(const wal_written& written) {
+    if (written.failure.empty())
+      last_durable_ = written.sequence;
+    disk_.on_write_durable(written.sequence, replica_.running_time());
+    storing_ = false;
+    if (replica_.is_running() && written.failure.empty())
+      replica_.step(durable_input{written.sequence});
+    else if (replica_.is_running())
+      replica_.step(storage_failed_input{written.failure});
+  }
+
+  [[nodiscard]] bool is_writing() const noexcept {
+    return last_durable_ < last_written_;
+  }
+
+  /// Persists the delivered index if needed, so that a restart does not redeliver those entries as new. Returns true
+  /// while that write is in flight. Call only when no other write is.
+  bool store_progress(log_index delivered) {
+    delivered = std::min(replica_.core().commit_index(), delivered);
+    if (storing_ || delivered <= commit_hint_)
+      return storing_;
+    partition_write work;
+    work.partition = replica_.id;
+    work.commit = commit_hint_ = delivered;
+    // All earlier writes are durable, so reusing their sequence makes the completion a no-op for the core.
+    caf::anon_send(writer_, wal_write{std::move(work), last_written_, client()});
+    return storing_ = true;
+  }
+
+  /// Sets the state record to include in the write that installs a snapshot.
+  void install_with(state_snapshot state) {
+    installed_state_ = std::move(state);
+  }
+
+  /// Persists `record`, if present, then moves the compaction boundary.
+  void compact(std::optional<state_snapshot> record, log_position boundary) {
+    log_index commit;
+    if (record)
+      commit = commit_hint_ = std::max(commit_hint_, record->index);
+    caf::anon_send(writer_, wal_compact{replica_.id, std::move(record), commit, boundary, client()});
+  }
+
+  /// Reports when the disk stalls or recovers. Call on every tick.
+  void watch() {
+    if (disk_.update(replica_.running_time())) {
+      auto took = std::chrono::duration_cast<std::chrono::milliseconds>(disk_.slowest(replica_.running_time()));
+      if (!disk_.stalled())
+        replica_.log.info("{}: the disk is fast enough again", replica_.name());
+      else if (replica_.core().is_leader())
+        replica_.log.warn("{}: a write takes {} ms; transferring leadership", replica_.name(), took.count());
+      else
+        replica_.log.warn("{}: a write takes {} ms", replica_.name(), took.count());
+      if (disk_.stalled())
+        replica_.notify_node(disk_stalled{replica_.id, took});
+      replica_.step(disk_input{disk_.stalled()});
+    }
+    if (disk_.try_start_probe())
+      replica_.step(disk_probe_input{});
+  }
+
+  [[nodiscard]] disk_stall_detector& disk() noexcept {
+    return disk_;
+  }
+
+private:
+  [[nodiscard]] partition_actor client() const {
+    return caf::actor_cast<partition_actor>(&replica_.actor);
+  }
+
+  local_replica& replica_;
+  const wal_writer& writer_;
+  disk_stall_detector disk_;
+  write_sequence last_written_; ///< Last write sent to the writer.
+  write_sequence last_durable_;
+  log_index commit_hint_; ///< Last commit index written to the log.
+  bool storing_ = false;  ///< True while `store_progress` writes.
+  std::optional<state_snapshot> installed_state_;
+};
+
+} // namespace kommander

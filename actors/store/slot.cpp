@@ -1,0 +1,95 @@
+#include "actors/store/slot.hpp"
+
+namespace kommander::row_storage {
+
+namespace {
+
+row_body parse_body_or_fail(const database& db, std::string record) {
+  auto body = parse_body(bytes{std::move(record)});
+  if (!body)
+    db.fail("it has a damaged row");
+  return *std::move(body);
+}
+
+} // namespace
+
+std::optional<row_body> slot::body_at(std::string_view row_key) const {
+  auto record = db.get(concat_key(prefix, table::rows, row_key));
+  return record ? std::optional{parse_body_or_fail(db, *std::move(record))} : std::nullopt;
+}
+
+std::optional<std::string> slot::iterate(std::string_view first, std::string_view end, const record_visitor& visit,
+                                         const rocksdb::ReadOptions& options) const {
+  auto adapter = [&](std::string_view key, std::string_view record) {
+    return visit(key.substr(prefix.size()), record);
+  };
+  auto is_bulk_read = options.snapshot != nullptr || !options.fill_cache; // reads each key once and relies on no cache
+  auto next = is_bulk_read ? db.iterate(concat_key(prefix, first), concat_key(prefix, end), adapter, options)
+                           : db.scan(concat_key(prefix, first), concat_key(prefix, end), adapter,
+                                     options.max_skippable_internal_keys);
+  return next ? std::optional{next->substr(prefix.size())} : std::nullopt;
+}
+
+void slot::iterate_rows(std::string_view first, std::string_view end, const body_visitor& visit,
+                        const rocksdb::ReadOptions& options) const {
+  auto adapter = [&](std::string_view key, std::string_view record) {
+    return visit(key.substr(sizeof(table)), parse_body_or_fail(db, std::string{record}));
+  };
+  iterate(concat_key(table::rows, first), concat_key(table::rows, end), adapter, options);
+}
+
+rocksdb::ReadOptions bulk_read_options() {
+  rocksdb::ReadOptions options;
+  options.fill_cache = false;
+  return options;
+}
+
+std::pair<std::string, std::string> row_key_range(std::uint32_t key_hash, const name_range& names) {
+  auto [first, end] = bounds_of(names);
+  return {concat_key(key_hash, first), end ? concat_key(key_hash, *end) : concat_key(key_hash + 1)};
+}
+
+std::optional<row> key_reader::get(std::string_view name) const {
+  auto row_key = concat_key(key_hash_, name);
+  auto body = from_.body_at(row_key);
+  return body ? std::optional{body->at(row_key)} : std::nullopt;
+}
+
+void key_reader::scan(const name_range& names, const row_visitor& visit) const {
+  auto [first, end] = row_key_range(key_hash_, names);
+  from_.iterate_rows(first, end,
+                     [&](std::string_view row_key, const row_body& body) { return visit(body.at(row_key)); });
+}
+
+const key_rows& partition_reader::of(const request_key& key) const {
+  if (!keys_.contains(key.hash()))
+    throw std::out_of_range{"the key hash " + std::to_string(key.hash()) + " is not among the keys " + to_string(keys_)
+                            + " of this partition; name the key in the query"};
+  return readers_.try_emplace(key.hash(), from_, key.hash()).first->second;
+}
+
+std::optional<std::string> partition_reader::list(const name_range& names, hash_range keys,
+                                                  const row_visitor& visit) const {
+  auto [first, end] = bounds_of(names);
+  std::optional<std::string> next;
+  std::string last_name;
+  std::size_t skipped = 0;
+  from_.iterate(name_bound(first), end ? name_bound(*end) : end_of(table::names), [&](std::string_view key, auto) {
+    auto row_key = row_key_of(key);
+    if (auto name = row_key.substr(hash_bytes); name != last_name) {
+      if (skipped >= skipped_rows_max) {
+        next = std::move(name);
+        return false;
+      }
+      last_name = std::move(name);
+    }
+    auto is_in_range = keys.contains(key_hash_of(row_key)) && keys_.contains(key_hash_of(row_key));
+    if (auto body = is_in_range ? from_.body_at(row_key) : std::nullopt; matches_index_key(body, key))
+      return visit(body->at(row_key));
+    ++skipped;
+    return true;
+  });
+  return next;
+}
+
+} // namespace kommander::row_storage

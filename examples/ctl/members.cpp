@@ -1,0 +1,268 @@
+// Commands for leadership transfer and membership changes.
+#include "cluster_snapshot.hpp"
+#include "commands.hpp"
+#include "output.hpp"
+
+#include <algorithm>
+#include <thread>
+#include <utility>
+
+namespace ctl {
+
+using namespace kommander;
+using std::chrono::milliseconds;
+using std::chrono::steady_clock;
+
+namespace {
+
+/// A transfer can take up to the election timeout, which may be long.
+constexpr std::chrono::seconds transfer_timeout{30};
+
+/// Returns the leader of a partition. Waits for an election, and for a leader other than `former`.
+raft_id leader_of(session& cluster, partition_id partition, raft_id former = {}) {
+  constexpr std::chrono::seconds election_wait{10};
+  for (auto deadline = steady_clock::now() + election_wait;;) {
+    auto view = diagnose(cluster);
+    auto found = std::ranges::find(view.partitions, partition, &partition_diagnosis::partition);
+    if (found == view.partitions.end())
+      throw command_exit{exit_status::rejected,
+                         "there is no partition " + to_string(partition) + ". See: kommanderctl partition list"};
+    auto timed_out = steady_clock::now() > deadline;
+    if (found->leader && (found->leader != former || timed_out))
+      return found->leader;
+    if (timed_out || found->health == partition_health::no_majority)
+      throw command_exit{exit_status::rejected,
+                         "partition " + to_string(partition) + " has no leader. kommanderctl status shows the cause"};
+    std::this_thread::sleep_for(retry_delay);
+  }
+}
+
+/// Sends one leadership transfer request to `leader`. A `target` of 0 picks the most up-to-date replica.
+operation_result transfer_once(session& cluster, partition_id partition, raft_id leader, raft_id target) {
+  auto node = cluster.node(leader);
+  if (!node)
+    throw command_exit{exit_status::rejected, "the leader is unreachable: " + node.error().message};
+  auto response = cluster.ask(*node, transfer_leadership{partition, target}, transfer_timeout);
+  if (!response)
+    return {response.error().code, response.error().message};
+  return *response;
+}
+
+/// Returns the partitions that the node leads.
+std::vector<partition_id> led_by(session& cluster, const raft_actor& node) {
+  auto status = cluster.ask(node, get_status{});
+  if (!status)
+    throw command_exit{exit_status::outcome_unknown, "the node does not respond: " + status.error().message};
+  std::vector<partition_id> result;
+  for (const auto& partition : status->partitions)
+    if (partition.role == raft_role::leader)
+      result.push_back(partition.partition);
+  return result;
+}
+
+/// Requests a leave or removal. The node does not respond until the member's replicas have moved, so timeouts are
+/// retried as long as the node is up. A retry just waits for the same leave.
+failure_or<membership_result> await_leave(session& cluster, const raft_actor& node, const change_membership& request) {
+  for (auto is_retry = false;; is_retry = true) {
+    auto response = cluster.ask(node, request, request.timeout + rpc_timeout);
+    if (is_retry && response && response->code == status::member_not_found)
+      return membership_result{status::success, {}, {}};
+    if (response || response.error().code != status::proposal_timeout || !cluster.ask(node, get_membership{}))
+      return response;
+  }
+}
+
+/// Removes a dead or failed member. Retries on an unknown outcome, which is harmless, because the leader of partition 0
+/// may have just died as well.
+failure_or<membership_result> remove_through_others(session& cluster, raft_id id, milliseconds timeout,
+                                                    bool is_retry = false) {
+  auto deadline = steady_clock::now() + timeout;
+  for (;; is_retry = true) {
+    auto response = await_leave(cluster, cluster.any_node(), remove_member(id, timeout));
+    auto code = response ? response->code : response.error().code;
+    if (is_retry && code == status::member_not_found)
+      return membership_result{status::success, {}, {}};
+    if (exit_status_of(code) != exit_status::outcome_unknown || steady_clock::now() > deadline)
+      return response;
+  }
+}
+
+/// Returns a warning if stopping the node would stop writes, otherwise an empty string.
+std::string stop_warning(session& cluster, raft_id id) {
+  auto name = cluster.name_of(id);
+  auto verdict = after_acceptance("the command for " + name, [&] { return diagnose(cluster, {{id}}).without; });
+  return verdict.safe ? ""
+                      : "Do not stop " + name + " yet: " + verdict.reason
+                          + ". To wait: kommanderctl member can-stop --wait " + name;
+}
+
+} // namespace
+
+void transfer(const options& opts) {
+  session cluster{opts.connection};
+  partition_id partition{*opts.partition};
+  cluster.members();
+  auto target = opts.node.empty() ? raft_id{} : cluster.find_member(opts.node).id;
+  auto what = "transfer of partition " + to_string(partition);
+  auto before = leader_of(cluster, partition);
+  auto deadline = steady_clock::now() + opts.timeout;
+  auto leader = before;
+  while (leader != target) {
+    auto response = transfer_once(cluster, partition, leader, target);
+    if (response.code != status::node_is_not_leader || steady_clock::now() > deadline) {
+      check(what, {response.code, response.reason});
+      break;
+    }
+    std::this_thread::sleep_for(retry_delay);
+    leader = leader_of(cluster, partition);
+  }
+  auto now = leader == target ? target : after_acceptance(what, [&] { return leader_of(cluster, partition, before); });
+  screen out;
+  if (opts.json)
+    return out.write_json(
+      {{"partition", partition.value()}, {"former_leader", cluster.name_of(before)}, {"leader", cluster.name_of(now)}});
+  out.write(cluster.name_of(now) + " leads partition " + to_string(partition) + (now == before ? ", as before." : "."));
+}
+
+void reseed_replica(const options& opts) {
+  session cluster{opts.connection};
+  partition_id partition{*opts.partition};
+  auto member = cluster.find_member(opts.node);
+  auto name = cluster.name_of(member.id);
+  auto what = "reseed of partition " + to_string(partition) + " on " + name;
+  auto node = cluster.node(member.id);
+  if (!node)
+    throw command_exit{exit_status::rejected, what + ": " + node.error().message + ". Start the node first"};
+  confirm(opts,
+          "The leader's state replaces the state of partition " + to_string(partition) + " on " + name + ". Continue?");
+  progress status_line;
+  status_line.show(what + ": waiting for the leader's state");
+  auto response = cluster.ask(*node, reseed{partition, opts.timeout}, opts.timeout + rpc_timeout);
+  status_line.end();
+  check(what, response ? failure{response->code, response->reason} : response.error());
+  screen out;
+  if (opts.json)
+    return out.write_json({{"node", name}, {"partition", partition.value()}});
+  out.write(name + " has the leader's state of partition " + to_string(partition) + ".");
+}
+
+void drain(const options& opts) {
+  session cluster{opts.connection};
+  auto member = cluster.find_member(opts.node);
+  auto name = cluster.name_of(member.id);
+  auto node = cluster.node(member.id);
+  if (!node)
+    throw command_exit{exit_status::rejected,
+                       name + " cannot be drained: " + node.error().message + ". If it is down, it leads no partition"};
+  auto led = led_by(cluster, *node);
+  auto total = led.size();
+  auto least = total;
+  auto deadline = steady_clock::now() + opts.timeout;
+  std::string reason;
+  progress status_line;
+  for (; !led.empty(); led = led_by(cluster, *node)) {
+    total = std::max(total, led.size());
+    if (led.size() < std::exchange(least, std::min(least, led.size())))
+      deadline = steady_clock::now() + opts.timeout;
+    for (auto partition : led) {
+      status_line.show(name + ": " + std::to_string(total - led.size()) + " of " + pluralize(total, "leader")
+                       + " transferred, now partition " + to_string(partition));
+      auto response = transfer_once(cluster, partition, member.id, {});
+      if (response.code == status::insufficient_voters || response.code == status::member_not_found)
+        check("drain of " + name, {response.code, response.reason});
+      if (response.code != status::success && response.code != status::node_is_not_leader)
+        reason = "partition " + to_string(partition) + ": " + response.reason;
+      if (steady_clock::now() > deadline)
+        throw command_exit{exit_status::outcome_unknown, name + " still leads " + pluralize(led.size(), "partition")
+                                                           + (reason.empty() ? "" : ": " + reason)};
+    }
+    std::this_thread::sleep_for(retry_delay);
+  }
+  status_line.end();
+  auto warning = stop_warning(cluster, member.id);
+  screen out;
+  if (opts.json)
+    return out.write_json({{"node", name}, {"transferred", total}, {"can_stop", warning.empty()}});
+  out.write(name + " leads no partition: " + pluralize(total, "leader") + " transferred.");
+  if (!warning.empty())
+    return out.write(warning, tone::bad, "! ");
+  out.write("Stop it soon: the cluster balances its leaders again after leader_balancer_interval, by default 10s.");
+}
+
+void set_maintenance(const options& opts) {
+  session cluster{opts.connection};
+  auto member = cluster.find_member(opts.node);
+  auto name = cluster.name_of(member.id);
+  auto timeout = opts.timeout;
+  progress status_line;
+  status_line.show(name + (opts.on ? ": its leaders move to other nodes" : ": its maintenance ends"));
+  auto request = opts.on ? begin_maintenance(member.id, timeout) : end_maintenance(member.id, timeout);
+  auto response = cluster.ask(cluster.any_node(), request, timeout + rpc_timeout);
+  status_line.end();
+  check("maintenance of " + name, response ? failure{response->code, response->reason} : response.error());
+  auto warning = opts.on ? stop_warning(cluster, member.id) : "";
+  screen out;
+  if (opts.json)
+    return out.write_json({{"node", name}, {"maintenance", opts.on}, {"can_stop", opts.on && warning.empty()}});
+  if (!opts.on)
+    return out.write(name + " is no longer in maintenance."
+                     + (member.read_only ? "" : " It gets leaders again when the cluster balances them."));
+  out.write(name + " is in maintenance and leads no partition.");
+  if (!warning.empty())
+    return out.write(warning, tone::bad, "! ");
+  out.write("It can be stopped. When it runs again: kommanderctl member maintenance off " + name);
+}
+
+void remove_node(const options& opts) {
+  session cluster{opts.connection};
+  auto map = cluster.read(get_partition_map{});
+  const auto* former = map.find_former(opts.node);
+  auto id = former != nullptr ? former->id : cluster.find_member(opts.node).id;
+  auto view = cluster.members();
+  auto is_member = former == nullptr || view.roster.find(id) != nullptr;
+  auto name = is_member ? cluster.name_of(id) : opts.node;
+  // A running node requests its own removal, so it knows that it has left.
+  auto node = is_member ? cluster.node(id) : failure{status::member_not_found, {}};
+  auto is_down = std::ranges::count(view.dead, id) + std::ranges::count(view.suspects, id) > 0;
+  auto state = !is_member ? " has left or is evicted"
+               : node     ? " runs"
+               : is_down  ? " is down"
+                          : " does not respond here, but the other members reach it";
+  confirm(opts, name + state + ". After its removal, it cannot join until you admit it. Remove it from the cluster?");
+  auto timeout = opts.timeout;
+  progress status_line;
+  status_line.show("removal of " + name + ": waiting until other nodes have its replicas");
+  auto response =
+    node ? await_leave(cluster, *node, remove_member(id, timeout)) : remove_through_others(cluster, id, timeout);
+  if (node && (!response || response->code != status::success) && cluster.has_failed(*node)) {
+    cluster.forget(*node);
+    response = remove_through_others(cluster, id, timeout, true);
+  }
+  status_line.end();
+  if (is_member || !response || response->code != status::member_not_found || !former->is_removed)
+    check("removal of " + name, response ? failure{response->code, response->reason} : response.error());
+  screen out;
+  if (opts.json)
+    return out.write_json({{"node", name}, {"left", node.ok()}});
+  out.write(name + " is no longer a member." + (node ? " It still runs: stop it, and empty its data directory." : ""));
+  out.write(
+    "If init has set it up, its machine can still administer. End that: kommanderctl credential remove DIRECTORY root@"
+    + name);
+  out.write("To let it join again: kommanderctl member admit " + name);
+}
+
+void admit_node(const options& opts) {
+  session cluster{opts.connection};
+  auto map = cluster.read(get_partition_map{});
+  const auto* former = map.find_former(opts.node);
+  auto id = former != nullptr ? former->id : cluster.find_member(opts.node).id;
+  auto request = admit_member(id, opts.timeout);
+  auto response = cluster.ask(cluster.any_node(), request, request.timeout + rpc_timeout);
+  check("admission of " + opts.node, response ? failure{response->code, response->reason} : response.error());
+  screen out;
+  if (opts.json)
+    return out.write_json({{"node", opts.node}});
+  out.write(opts.node + " may join the cluster.");
+}
+
+} // namespace ctl

@@ -1,0 +1,170 @@
+#include "net/http/server/access.hpp"
+
+#include <strings.h>
+
+#include <algorithm>
+#include <optional>
+
+#include <nlohmann/json.hpp>
+
+namespace kommander::net {
+
+namespace {
+
+/// Strips the port and any IPv6 brackets from a `Host` header.
+std::string parse_host(const std::string& header) {
+  if (header.starts_with('['))
+    return header.substr(1, header.find(']') - 1);
+  return header.substr(0, header.rfind(':'));
+}
+
+/// `Origin` holds the scheme and host of the requesting page. Browsers send it with every method except GET and HEAD,
+/// so the content type does not matter.
+bool is_cross_origin(const http_request& request) {
+  auto origin = header_of(request, "origin");
+  auto site = header_of(request, "sec-fetch-site");
+  auto host = origin.find("://");
+  if (!origin.empty() && (host == std::string::npos || origin.substr(host + 3) != header_of(request, "host")))
+    return true;
+  return !site.empty() && site != "same-origin" && site != "none";
+}
+
+std::optional<problem> check_origin(const http_request& request, const access_rules& rules) {
+  // DNS rebinding: another site can point its name at this node's address, but its requests still carry that name.
+  auto host = parse_host(header_of(request, "host"));
+  auto matches = [&](const std::string& name) { return ::strcasecmp(name.c_str(), host.c_str()) == 0; };
+  if (rules.checks_host && !is_numeric_address(host) && !matches("localhost")
+      && std::ranges::none_of(rules.hosts, matches))
+    return bad_input("the host \"" + host
+                       + "\" is not a name of this node: use its address, or set advertised_host to this name",
+                     421);
+  if (is_cross_origin(request))
+    return bad_input("the request comes from a web page of another site, which must not use this node", 403);
+  return std::nullopt;
+}
+
+std::string bearer_token_proof(const http_request& request) {
+  constexpr std::string_view scheme = "Bearer ";
+  auto authorization = header_of(request, "authorization");
+  return authorization.starts_with(scheme) ? proof_of_token(std::string_view{authorization}.substr(scheme.size()))
+                                           : std::string{};
+}
+
+/// Omits the query string unless the route has accepted it, because a client might put its token there.
+std::string request_line(const request_head& head, bool with_query) {
+  auto size = with_query ? head.target.size() : head.target.find('?');
+  return head.request.method + " " + head.target.substr(0, std::min(size, audit_trail::text_bytes_max));
+}
+
+/// Returns a response's status and reason, using the client port's status codes where available.
+std::string audit_result(const http_response& response) {
+  constexpr std::size_t parsed_bytes_max = std::size_t{16} << 10;
+  if (response.status < 300)
+    return response.status == 202 ? "accepted" : "success";
+  auto content = nlohmann::json::parse(std::string_view{response.body}.substr(0, parsed_bytes_max), nullptr, false);
+  if (!content.is_object() || !content["code"].is_string() || !content["reason"].is_string())
+    return "HTTP status " + std::to_string(response.status);
+  return content["code"].get<std::string>() + ": " + content["reason"].get<std::string>();
+}
+
+} // namespace
+
+std::string header_of(const http_request& request, const std::string& name) {
+  auto found = request.headers.find(name);
+  return found != request.headers.end() ? found->second : std::string{};
+}
+
+void check_access(request_head& head, const http_route& route, const access_rules& rules,
+                  presented_credentials& proof) {
+  auto& request = head.request;
+  proof.token = bearer_token_proof(request);
+  auto found = rules.control->identify(proof);
+  auto is_known = found.problem.empty();
+  auto audit_rejection = [&](const std::string& reason) {
+    rules.control->audit().reject(access_port::http, found.sender, is_known, request_line(head, false), reason);
+  };
+  auto rejected = check_origin(request, rules);
+  if (rejected && route.permission == access_level::none && route.method == "GET") {
+    request.sender = {"*foreign page", proof.address}; // a link to the console, or a probe under any host name
+    return;
+  }
+  if (!rejected && route.permission != access_level::none) {
+    auto reason = is_known ? missing_permission(found.sender, route.permission, route.checks_keys, route.checks_actors)
+                           : found.problem;
+    if (!reason.empty())
+      rejected = is_known ? bad_input(reason, 403)
+                          : bad_input(reason + ": send a valid token as Authorization: Bearer TOKEN", 401);
+  }
+  if (rejected) {
+    audit_rejection(rejected->reason);
+    throw problem{*std::move(rejected)};
+  }
+  // A probe must survive a revoked token. But its details would confirm a guessed token, so audit the attempt.
+  if (!proof.token.empty() && !is_known)
+    audit_rejection(found.problem);
+  request.sender = std::move(found.sender);
+}
+
+bool needs_audit(const http_route& route) noexcept {
+  return route.is_audited || (route.permission == access_level::administer && route.method != "GET");
+}
+
+// -- admitted requests ------------------------------------------------------------------------------------------------
+
+admitted_request::admitted_request(std::shared_ptr<access_control> control, presented_credentials proof,
+                                   const request_head& head, bool is_audited, bool audits_body)
+  : control_{std::move(control)},
+    proof_{std::move(proof)},
+    sender_{head.request.sender},
+    is_audited_{is_audited},
+    audits_body_{is_audited && audits_body},
+    request_{request_line(head, is_audited)} {
+  // nop
+}
+
+admitted_request::~admitted_request() {
+  record_result("unknown: the request has ended without a response");
+}
+
+void admitted_request::record_body(std::string_view body) {
+  if (audits_body_ && !body.empty())
+    request_.append(" ").append(body.substr(0, audit_trail::text_bytes_max));
+}
+
+bool admitted_request::is_still_authorized() const {
+  if (sender_.permission == access_level::none)
+    return true;
+  auto found = control_->identify(proof_);
+  if (keeps_permissions(sender_, found.sender))
+    return true;
+  control_->audit().reject(
+    access_port::http, sender_, found.problem.empty(), request_,
+    "the open request is closed, because its credential has lost permissions or has other limits");
+  return false;
+}
+
+std::function<bool()> admitted_request::credential_check() const {
+  return [control = control_, proof = proof_, before = sender_] {
+    return keeps_permissions(before, control->identify(proof).sender);
+  };
+}
+
+void admitted_request::record_running() {
+  if (auto expected = stage::started; is_audited_ && stage_.compare_exchange_strong(expected, stage::running))
+    control_->audit().record(sender_, request_, "running");
+}
+
+void admitted_request::record_response(const http_response& response) {
+  if (response.status != 403)
+    return record_result(is_audited_ ? audit_result(response) : std::string{});
+  if (stage_.exchange(stage::ended) != stage::ended)
+    control_->audit().reject(access_port::http, sender_, sender_.permission != access_level::none, request_,
+                             audit_result(response));
+}
+
+void admitted_request::record_result(std::string_view result) {
+  if (stage_.exchange(stage::ended) != stage::ended && is_audited_)
+    control_->audit().record(sender_, request_, result);
+}
+
+} // namespace kommander::net

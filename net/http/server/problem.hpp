@@ -1,0 +1,36 @@
+/// HTTP errors as `application/problem+json` (RFC 9457).
+#pragma once
+
+#include <string>
+
+#include "kommander/http.hpp"
+#include "kommander/status.hpp"
+
+namespace kommander::net {
+
+/// An error response. Handlers throw it, and the server catches it.
+struct problem {
+  int http = 500; ///< HTTP status.
+  status code = status::errored;
+  std::string reason;                       ///< Names the value, the rule and the remedy.
+  std::uint64_t first_index = 0;            ///< First index still in the log, or 0 if not relevant.
+  std::string allowed = {};                 ///< For 405: the allowed methods.
+  std::chrono::milliseconds retry_after{0}; ///< Suggested delay before a retry, or 0 if there is none.
+};
+
+/// Maps a status to an HTTP status.
+int http_status_of(status code) noexcept;
+
+problem problem_of(const failure& cause);
+
+/// Returns the error for invalid input.
+problem bad_input(std::string reason, int http = 400);
+
+std::string_view to_string(proposal_outcome x) noexcept;
+
+/// Returns the response body.
+std::string problem_text(const problem& cause);
+
+http_response problem_response(const problem& cause);
+
+} // namespace kommander::net
