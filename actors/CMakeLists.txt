@@ -1,11 +1,11 @@
 # One library per directory, in dependency order (see README.md). CORES are independent of CAF and compiled separately,
 # so that their tests and the simulator need nothing else.
 kommander_module(common LINK spdlog::spdlog xxHash::xxhash
-  CORES common/address.cpp common/admission.cpp common/application_report.cpp common/audit.cpp common/base64.cpp common/config.cpp common/config_text.cpp common/descriptors.cpp common/disk_space.cpp common/diagnosis.cpp
-        common/encoding.cpp common/escape.cpp
+  CORES common/address.cpp common/admission.cpp common/application_report.cpp common/audit.cpp common/config.cpp common/config_text.cpp common/descriptors.cpp common/disk_space.cpp common/diagnosis.cpp
+        common/encoding.cpp common/text_encoding.cpp
         common/entry_line.cpp common/hash.cpp common/node_name_cache.cpp common/log.cpp common/overload.cpp common/partition_map.cpp
         common/status.cpp common/types.cpp common/value_encoding.cpp)
-target_link_libraries(kommander_common_core PRIVATE nlohmann_json::nlohmann_json)
+target_link_libraries(kommander_common_core PRIVATE OpenSSL::Crypto nlohmann_json::nlohmann_json)
 kommander_module(caf USES common
   ACTORS caf/caf_compat.cpp caf/caf_${kommander_caf}.cpp caf/call.cpp caf/fields.cpp caf/messages.cpp caf/relay.cpp)
 kommander_module(raft USES common
@@ -26,15 +26,16 @@ kommander_module(swim USES common COLD
 kommander_module(wal_scheduler USES common
   CORES wal_scheduler/disk_gauge.cpp wal_scheduler/reopening_wal.cpp
   ACTORS wal_scheduler/wal_collector_actor.cpp wal_scheduler/wal_reader_actor.cpp wal_scheduler/wal_writer_actor.cpp)
-kommander_module(peers USES replicated
-  CORES peers/call_table.cpp peers/node_request.cpp)
-kommander_module(partition USES peers swim wal_scheduler
+kommander_module(rpc USES replicated
+  CORES rpc/call_table.cpp rpc/node_request.cpp
+  ACTORS rpc/node_caller_actor.cpp)
+kommander_module(partition USES rpc swim wal_scheduler
   CORES partition/compaction/compaction_core.cpp partition/apply/delivery_core.cpp partition/snapshot/snapshot_stream.cpp
         partition/compaction/log_tail.cpp partition/read/page_reader.cpp partition/replica_monitor.cpp partition/snapshot/snapshot_limiter.cpp
         partition/snapshot/export_core.cpp
   ACTORS partition/partition_actor.cpp partition/partition_routes.cpp partition/local_replica.cpp
          partition/snapshot/copy_service.cpp partition/group_changes.cpp partition/compaction/log_compactor.cpp partition/apply/machine_driver.cpp
-         partition/write/proposal_admission.cpp partition/snapshot/range_mover.cpp partition/replica_reporter.cpp partition/write/pending_replies.cpp
+         partition/write/proposal_admission.cpp partition/snapshot/range_mover.cpp partition/replica_reporter.cpp partition/pending_replies.cpp
          partition/snapshot/snapshot_transfer.cpp partition/read/feed_service.cpp partition/snapshot/reseeder.cpp)
 kommander_module(coordinator USES partition COLD
   CORES coordinator/placement/balance_core.cpp coordinator/placement/balance_planner.cpp coordinator/split_merge/driver.cpp
@@ -42,23 +43,26 @@ kommander_module(coordinator USES partition COLD
         coordinator/members/roster_manager.cpp coordinator/placement/placement_core.cpp coordinator/placement/placement_planner.cpp
         coordinator/stall_monitor.cpp coordinator/split_merge/growth_core.cpp coordinator/split_merge/growth_planner.cpp
   ACTORS coordinator/coordinator_actor.cpp coordinator/bootstrap/bootstrap_actor.cpp coordinator/members/member_actor.cpp)
-kommander_module(client USES common
-  CORES client/client_core.cpp client/client_sessions.cpp client/feed_core.cpp
-  ACTORS client/client_actor.cpp client/feed_actor.cpp)
-kommander_module(peer_actors USES partition client
-  ACTORS peers/forwarder_actor.cpp peers/node_caller_actor.cpp)
+kommander_module(routing USES partition
+  CORES routing/client_core.cpp routing/client_sessions.cpp routing/feed_core.cpp routing/retry.cpp
+  ACTORS routing/client_actor.cpp routing/feed_actor.cpp routing/forwarder_actor.cpp)
 kommander_module(diagnosis USES replicated COLD
   ACTORS diagnosis/cluster_view.cpp diagnosis/diagnose.cpp diagnosis/diagnosis_actor.cpp diagnosis/member_findings.cpp
          diagnosis/partition_findings.cpp diagnosis/readiness.cpp)
-kommander_module(node USES coordinator client
+kommander_module(node USES coordinator routing
   CORES node/hosted_record.cpp node/hosting_core.cpp node/leadership_core.cpp node/worker_core.cpp
   ACTORS node/request_router.cpp node/node_identity.cpp)
 kommander_module(node_control USES node COLD
   ACTORS node/log_guard.cpp node/node_log.cpp node/partition_settings.cpp node/raft_actor.cpp
-         node/setup.cpp node/spawn_raft.cpp node/status_feed_actor.cpp node/helper_actors.cpp node/hosted_replicas.cpp node/leader_locator.cpp
+         node/spawn_raft.cpp node/status_feed_actor.cpp node/helper_actors.cpp node/hosted_replicas.cpp node/leader_locator.cpp
          node/member_links.cpp node/status.cpp node/metrics_text.cpp node/status_encoding.cpp node/supervisor_actor.cpp
          node/reporter_actor.cpp node/store_rebuild.cpp)
 target_compile_definitions(kommander_node_control PRIVATE KOMMANDER_VERSION="${PROJECT_VERSION}")
+kommander_module(service USES node COLD
+  ACTORS service/arguments.cpp service/data_dir_checks.cpp service/declarations.cpp service/log_file.cpp service/options.cpp
+         service/service.cpp service/setup.cpp service/systemd.cpp)
+target_link_libraries(kommander_service PRIVATE nlohmann_json::nlohmann_json)
+target_compile_definitions(kommander_service PRIVATE KOMMANDER_VERSION="${PROJECT_VERSION}")
 kommander_module(store_records USES common # also without RocksDB, to check backups
   ACTORS store/records.cpp)
 kommander_module(offline USES node COLD
@@ -68,6 +72,11 @@ kommander_module(cluster_for_tests USES node FOR_TESTS COLD
   ACTORS testing/cluster.cpp testing/machine_conformance.cpp caf/virtual_scheduler.cpp
          caf/virtual_time_${kommander_caf}.cpp)
 
+kommander_module(kv USES common # the client works without RocksDB
+  ACTORS kv/client.cpp kv/confinement.cpp kv/http.cpp kv/json.cpp kv/messages.cpp kv/openapi.cpp kv/rejections.cpp
+         kv/rules.cpp kv/watch.cpp)
+target_link_libraries(kommander_kv PRIVATE nlohmann_json::nlohmann_json)
+
 if(NOT KOMMANDER_ROCKSDB) # all that follows needs it
   return()
 endif()
@@ -76,6 +85,8 @@ kommander_module(store USES common LINK ${kommander_rocksdb}
          store/slot.cpp
          store/open_partitions.cpp store/partition_store.cpp store/row_changes.cpp store/size_histogram.cpp
          store/store_actor.cpp store/store_directory.cpp store/scrub.cpp)
+kommander_module(kv_node USES common COLD
+  ACTORS kv/spawn_node.cpp)
 kommander_module(durable USES common
   ACTORS durable/rows.cpp durable/rules.cpp durable/table.cpp durable/actor_rows.cpp durable/handler_invoker.cpp
          durable/actor_batch.cpp durable/requests.cpp durable/outbox.cpp durable/inbox_dedup.cpp durable/timers.cpp

@@ -1,4 +1,5 @@
-/// The message fields in wire order. Extend a released message only through `KOMMANDER_INSPECT_WITH`.
+/// The message fields in wire order. Extend a released message only through `KOMMANDER_INSPECT_WITH`. The lists of the status types are in status_fields.hpp.
+#include "actors/caf/status_fields.hpp"
 #include "kommander/messages.hpp"
 
 namespace kommander {
@@ -21,7 +22,6 @@ KOMMANDER_INSPECT(query, x.partition, x.payload, x.policy, x.expected_generation
 KOMMANDER_INSPECT(query_result, x.code, x.response, x.index, x.age, x.leader, x.reason, x.time, x.retry_after)
 KOMMANDER_INSPECT(worker_request, x.partition, x.name, x.payload, x.key, x.forward, x.timeout)
 KOMMANDER_INSPECT(worker_result, x.code, x.response, x.leader, x.reason, x.retry_after)
-KOMMANDER_INSPECT(worker_problem, x.partition, x.text)
 KOMMANDER_INSPECT(get_pending_tickets, x.partition)
 KOMMANDER_INSPECT(pending_ticket, x.ticket, x.index, x.entries, x.bytes, x.decide_before)
 KOMMANDER_INSPECT(pending_tickets, x.code, x.tickets, x.reason)
@@ -79,48 +79,39 @@ KOMMANDER_INSPECT(node_metrics, x.text)
 KOMMANDER_INSPECT(any_actor, x.pointer)
 KOMMANDER_INSPECT(retain, x.partition, x.index, x.owner)
 KOMMANDER_INSPECT(release, x.partition, x.owner)
-KOMMANDER_INSPECT_WITH(peer_status, (x.name), x.peer, x.match, x.next, x.recently_active, x.silent_for, x.lag, x.state,
-                       x.snapshot, x.snapshot_bytes, x.problem, x.quarantined, x.votes, x.stalled_for)
-KOMMANDER_INSPECT(partition_load, x.uncommitted_entries, x.uncommitted_bytes, x.wal_queue_entries, x.wal_queue_bytes,
-                  x.waiting_reads, x.operations_per_second, x.commit_wait_p50, x.commit_wait_p99, x.disk_stalled,
-                  x.machine_stalled)
 KOMMANDER_INSPECT(split_basis, x.current, x.middle.key_hash, x.middle.bytes_below, x.divisible)
-KOMMANDER_INSPECT(blocked_resize, x.partition, x.text, x.remedy)
-KOMMANDER_INSPECT_WITH(partition_status, (x.code), x.partition, x.role, x.term, x.leader, x.first, x.kept, x.holds,
-                       x.last, x.commit, x.applied, x.waiting_proposals, x.pending_tickets, x.sessions,
-                       x.counted_sessions, x.checkpoint, x.ready, x.votes, x.restored, x.quiesced, x.load,
-                       x.snapshot_required, x.quarantined, x.peers, x.failure, x.quarantine_reason, x.compaction,
-                       x.compaction_stalled_for, x.stalled_for, x.voters, x.former_voters, x.log_bytes, x.state_bytes,
-                       x.machine_version, x.reseeding, x.basis)
-KOMMANDER_INSPECT(stalled_work, x.kind, x.operation, x.partition, x.node, x.stalled_for, x.cause)
-KOMMANDER_INSPECT(metric_column, x.name, x.help)
-KOMMANDER_INSPECT(metric_row, x.key, x.values)
-KOMMANDER_INSPECT(metric_table, x.name, x.label, x.columns, x.rows)
-KOMMANDER_INSPECT(reported_problem, x.subject, x.text, x.remedy)
 KOMMANDER_INSPECT(application_report, x.tables, x.problems)
-KOMMANDER_INSPECT(audit_line, x.time, x.credential, x.address, x.request, x.result, x.is_rejection)
-KOMMANDER_INSPECT_WITH(node_status,
-                       (x.rejections, x.wal_write_milliseconds, x.store_failure, x.store_rebuilding, x.store_rebuilds,
-                        x.client_limits, x.wall_clock),
-                       x.self, x.cluster_id, x.members, x.partitions, x.syncs, x.group_writes, x.writes,
-                       x.queued_entries, x.queued_bytes, x.wal_queue_entries, x.wal_queue_bytes, x.clock, x.maintenance,
-                       x.quiesced, x.version, x.descriptors, x.descriptors_max, x.certificate_seconds,
-                       x.certificate_seconds_left, x.certificate_problem, x.disconnected, x.superseded, x.stalled,
-                       x.disk_bytes, x.disk_free_bytes, x.disk_full, x.disk_shortage, x.log_failure, x.worker_problems,
-                       x.machine_version, x.cluster_machine_version, x.available_bytes, x.blocked_resizes,
-                       x.machine_name, x.application, x.overloaded_for, x.uptime, x.http_port, x.http_encrypted,
-                       x.disk_reserve_bytes, x.credentials_problem, x.credentials_digest, x.audit)
-KOMMANDER_INSPECT(quiesced_replica, x.partition, x.leader, x.log_bytes, x.state_bytes, x.machine_version, x.basis)
-KOMMANDER_INSPECT(finding, x.code, x.severity, x.node, x.partitions, x.text, x.remedy)
 KOMMANDER_INSPECT(member_diagnosis, x.node, x.health, x.available_bytes)
 KOMMANDER_INSPECT(partition_diagnosis, x.partition, x.health, x.leader, x.voters, x.blocker, x.state_bytes, x.basis,
                   x.missing, x.tolerates)
-KOMMANDER_INSPECT(stop_verdict, x.safe, x.partitions, x.reason)
 KOMMANDER_INSPECT(get_diagnosis, x.without, x.departs, x.age_max)
 KOMMANDER_INSPECT(diagnosis, x.node, x.findings, x.members, x.partitions, x.blocker, x.without)
 KOMMANDER_INSPECT(log_cursor, x.stage, x.partition, x.next, x.keys, x.keyless, x.routed, x.operation, x.source,
                   x.cluster, x.era)
 KOMMANDER_INSPECT(read_applied, x.from, x.until, x.bytes_max, x.turn, x.waits)
 KOMMANDER_INSPECT(applied_page, x.code, x.leader, x.reason, x.next, x.entries, x.merged)
+
+template <class Inspector, detail::status_type T>
+static auto inspect_fields(Inspector& f, T& x) {
+  auto added = detail::status_fields<T>::added(x, [](auto... each) { return std::tie(each.value...); });
+  return detail::status_fields<T>::fixed(x,
+                                         [&](auto... each) { return cafx::inspect_fields(f, added, each.value...); });
+}
+
+KOMMANDER_EACH_INSPECTOR(KOMMANDER_DEFINE_INSPECT, worker_problem)
+KOMMANDER_EACH_INSPECTOR(KOMMANDER_DEFINE_INSPECT, blocked_resize)
+KOMMANDER_EACH_INSPECTOR(KOMMANDER_DEFINE_INSPECT, quiesced_replica)
+KOMMANDER_EACH_INSPECTOR(KOMMANDER_DEFINE_INSPECT, reported_problem)
+KOMMANDER_EACH_INSPECTOR(KOMMANDER_DEFINE_INSPECT, peer_status)
+KOMMANDER_EACH_INSPECTOR(KOMMANDER_DEFINE_INSPECT, partition_load)
+KOMMANDER_EACH_INSPECTOR(KOMMANDER_DEFINE_INSPECT, partition_status)
+KOMMANDER_EACH_INSPECTOR(KOMMANDER_DEFINE_INSPECT, stalled_work)
+KOMMANDER_EACH_INSPECTOR(KOMMANDER_DEFINE_INSPECT, metric_column)
+KOMMANDER_EACH_INSPECTOR(KOMMANDER_DEFINE_INSPECT, metric_row)
+KOMMANDER_EACH_INSPECTOR(KOMMANDER_DEFINE_INSPECT, metric_table)
+KOMMANDER_EACH_INSPECTOR(KOMMANDER_DEFINE_INSPECT, audit_line)
+KOMMANDER_EACH_INSPECTOR(KOMMANDER_DEFINE_INSPECT, node_status)
+KOMMANDER_EACH_INSPECTOR(KOMMANDER_DEFINE_INSPECT, finding)
+KOMMANDER_EACH_INSPECTOR(KOMMANDER_DEFINE_INSPECT, stop_verdict)
 
 } // namespace kommander

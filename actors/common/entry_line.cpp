@@ -6,7 +6,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "kommander/detail/base64.hpp"
+#include "kommander/text_encoding.hpp"
 
 namespace kommander {
 
@@ -42,7 +42,7 @@ std::string to_line(const entry& from) {
                                 {"time_ms", from.time.milliseconds()},
                                 {"time", std::to_string(from.time.time)},
                                 {"time_node", std::to_string(from.time.node)}};
-  if (!from.type.empty())
+  if (!from.type.empty() && is_utf8(from.type))
     result["type"] = from.type;
   result["payload_base64"] = to_base64(from.payload.view());
   if (from.origin.client) {
@@ -53,13 +53,9 @@ std::string to_line(const entry& from) {
     result["key_hash"] = from.key_hash;
   if (from.steady_time.count() != 0)
     result["steady_us"] = from.steady_time.count();
-  try {
-    return result.dump() + "\n";
-  } catch (const nlohmann::json::exception&) { // the type is not UTF-8
-    result.erase("type");
+  if (!is_utf8(from.type))
     result["type_base64"] = to_base64(from.type);
-    return result.dump() + "\n";
-  }
+  return result.dump() + "\n";
 }
 
 bool is_json_within_limits(std::string_view text, std::size_t depth_max, std::size_t values_max) noexcept {

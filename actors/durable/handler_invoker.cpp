@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include <spdlog/fmt/fmt.h>
+
 namespace kommander::durable {
 
 namespace {
@@ -56,12 +58,8 @@ std::optional<failure> check_field_order(const std::vector<std::string>& fields,
 }
 
 std::string effect_id(std::mt19937_64& random) {
-  std::string id;
-  for (std::uint64_t bits = 0; id.size() < 32; bits >>= 4) {
-    bits = id.size() % 16 == 0 ? random() : bits;
-    id += "0123456789abcdef"[bits & 15];
-  }
-  return id;
+  auto high = random();
+  return fmt::format("{:016x}{:016x}", high, random());
 }
 
 } // namespace

@@ -1,14 +1,16 @@
+// Format 1 orders and packs some status types differently from their field lists. Those layouts are frozen: a new
+// field goes into caf/status_fields.hpp only.
 #include "actors/node/status_encoding.hpp"
 
 #include <bit>
 
-#include "actors/peers/application_fields.hpp"
+#include "actors/caf/status_fields.hpp"
+#include "actors/rpc/application_fields.hpp"
 #include "kommander/detail/encoding.hpp"
 
 namespace kommander {
 
-template <class Codec>
-void fields(Codec& codec, peer_status& peer) {
+void format_1_layout(auto& codec, peer_status& peer) {
   codec(peer.peer, peer.match, peer.next, peer.recently_active, peer.lag, peer.snapshot_bytes);
   codec.choice(peer.state, catch_up_state::saturated);
   codec.choice(peer.snapshot, snapshot_progress::snapshot_required);
@@ -18,8 +20,7 @@ void fields(Codec& codec, peer_status& peer) {
   codec.flags(peer.quarantined, peer.votes);
 }
 
-template <class Codec>
-void fields(Codec& codec, partition_load& load) {
+void format_1_layout(auto& codec, partition_load& load) {
   codec(load.uncommitted_entries, load.uncommitted_bytes, load.wal_queue_entries, load.wal_queue_bytes,
         load.waiting_reads);
   auto rate = static_cast<std::uint64_t>(load.operations_per_second * 1000);
@@ -37,13 +38,7 @@ void fields(Codec& codec, split_basis& basis) {
     codec(basis.middle.key_hash, basis.middle.bytes_below, basis.divisible);
 }
 
-template <class Codec>
-void fields(Codec& codec, blocked_resize& resize) {
-  codec(resize.partition, resize.text, resize.remedy);
-}
-
-template <class Codec>
-void fields(Codec& codec, partition_status& partition) {
+void format_1_layout(auto& codec, partition_status& partition) {
   codec(partition.partition, partition.term, partition.leader.id, partition.first, partition.kept, partition.holds,
         partition.last, partition.commit, partition.applied, partition.waiting_proposals, partition.pending_tickets,
         partition.sessions, partition.counted_sessions, partition.checkpoint, partition.load, partition.failure);
@@ -65,31 +60,13 @@ void fields(Codec& codec, node_info& node) {
   codec(node.id, node.address.host, node.address.port, node.name);
 }
 
-template <class Codec>
-void fields(Codec& codec, stalled_work& work) {
+void format_1_layout(auto& codec, stalled_work& work) {
   codec.choice(work.kind, work_kind::leave);
   codec(work.operation, work.partition, work.node, work.cause);
   span_field(codec, work.stalled_for);
 }
 
-template <class Codec>
-void fields(Codec& codec, quiesced_replica& replica) {
-  codec(replica.partition, replica.leader, replica.log_bytes, replica.state_bytes, replica.machine_version,
-        replica.basis);
-}
-
-template <class Codec>
-void fields(Codec& codec, worker_problem& problem) {
-  codec(problem.partition, problem.text);
-}
-
-template <class Codec>
-void fields(Codec& codec, metric_column& column) {
-  codec(column.name, column.help);
-}
-
-template <class Codec>
-void fields(Codec& codec, metric_row& row) {
+void format_1_layout(auto& codec, metric_row& row) {
   codec(row.key);
   codec.list(row.values, application_report::columns_max, [&](double& value) {
     auto bits = std::bit_cast<std::uint64_t>(value);
@@ -98,37 +75,12 @@ void fields(Codec& codec, metric_row& row) {
   });
 }
 
-template <class Codec>
-void fields(Codec& codec, metric_table& table) {
+void format_1_layout(auto& codec, metric_table& table) {
   codec(table.name, table.label);
   codec.list(table.columns, application_report::columns_max);
   codec.list(table.rows, application_report::rows_max);
   for (const auto& row : table.rows)
     codec.require(row.values.size() == table.columns.size());
-}
-
-template <class Codec>
-void fields(Codec& codec, reported_problem& problem) {
-  codec(problem.subject, problem.text, problem.remedy);
-}
-
-template <class Codec>
-void fields(Codec& codec, audit_line& line) {
-  codec(line.time, line.credential, line.address, line.request, line.result, line.is_rejection);
-}
-
-/// Adapts a list for `since`, which only ever compares it with an empty one.
-struct problem_list_field {
-  std::vector<reported_problem>* problems = nullptr;
-
-  bool operator==(const problem_list_field&) const {
-    return problems->empty();
-  }
-};
-
-template <class Codec>
-void fields(Codec& codec, problem_list_field& list) {
-  codec.list(*list.problems);
 }
 
 /// Encodes a number that may be negative.
@@ -139,8 +91,7 @@ void signed_number(Codec& codec, std::int64_t& number) {
   number = static_cast<std::int64_t>(bits);
 }
 
-template <class Codec>
-void fields(Codec& codec, node_status& node) {
+void format_1_layout(auto& codec, node_status& node) {
   codec(node.self, node.cluster_id, node.syncs, node.group_writes, node.writes, node.queued_entries, node.queued_bytes,
         node.wal_queue_entries, node.wal_queue_bytes, node.clock, node.maintenance);
   codec.list(node.members);
@@ -166,11 +117,39 @@ void fields(Codec& codec, node_status& node) {
   codec(node.http_port, node.http_encrypted, node.disk_reserve_bytes, node.credentials_problem,
         node.credentials_digest);
   codec.list(node.audit);
-  codec.since(2, node.wal_write_milliseconds);
-  codec.since(2, node.store_failure, node.store_rebuilding, node.store_rebuilds);
-  problem_list_field client_limits{&node.client_limits};
-  codec.since(2, client_limits);
-  codec.since(2, node.wall_clock);
+}
+
+/// Adapts a field of any type for `since`. It compares as empty, because a status for an older node may drop it.
+template <class T>
+struct added_status_field {
+  T* value = nullptr;
+
+  bool operator==(const added_status_field&) const {
+    return true;
+  }
+
+  friend void fields(auto& codec, added_status_field& field) {
+    if constexpr (detail::is_instance<T, std::vector>)
+      codec.list(*field.value);
+    else if constexpr (detail::is_instance<T, std::chrono::duration>)
+      span_field(codec, *field.value);
+    else
+      codec(*field.value);
+  }
+};
+
+template <class Codec, detail::status_type T>
+void fields(Codec& codec, T& x) {
+  if constexpr (requires { format_1_layout(codec, x); })
+    format_1_layout(codec, x);
+  else
+    detail::status_fields<T>::fixed(x, [&](auto... each) { codec(each.value...); });
+  detail::for_each_status_field(x, [&](auto field) {
+    if constexpr (decltype(field)::format > 1) {
+      added_status_field<std::remove_reference_t<decltype(field.value)>> added{&field.value};
+      codec.since(field.format, added);
+    }
+  });
 }
 
 bytes encode(const node_status& node, std::uint8_t format) {

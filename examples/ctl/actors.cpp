@@ -3,6 +3,7 @@
 #include "http_client.hpp"
 #include "output.hpp"
 
+#include <kommander/text_encoding.hpp>
 #include <nlohmann/json.hpp>
 #include <spdlog/fmt/chrono.h>
 
@@ -17,15 +18,6 @@ using namespace kommander;
 namespace {
 
 using actor_json = nlohmann::ordered_json;
-
-std::string url_encode(const std::string& text) {
-  std::string encoded;
-  for (auto c : text) {
-    auto byte = static_cast<unsigned char>(c);
-    encoded += std::isalnum(byte) != 0 ? std::string{c} : fmt::format("%{:02X}", byte);
-  }
-  return encoded;
-}
 
 /// Formats a name or reason as one line. Strings with control characters or invalid UTF-8 stay JSON-encoded.
 std::string one_line(const actor_json& text) {

@@ -2,6 +2,7 @@
 
 #include "session.hpp"
 
+#include <kommander/text_encoding.hpp>
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/rand.h>
@@ -52,14 +53,6 @@ std::string pem_text(Write write) {
   char* data = nullptr;
   auto size = BIO_get_mem_data(out.get(), &data);
   return {data, static_cast<std::size_t>(size)};
-}
-
-std::string to_hex(std::span<const unsigned char> bytes) {
-  constexpr std::string_view digits = "0123456789abcdef";
-  std::string text;
-  for (auto byte : bytes)
-    text.append({digits[byte >> 4], digits[byte & 15]});
-  return text;
 }
 
 /// Generates a key and builds its certificate.
@@ -192,14 +185,14 @@ std::string format_date(std::time_t time) {
 std::string new_token() {
   std::array<unsigned char, 32> bytes{};
   check_openssl(RAND_bytes(bytes.data(), static_cast<int>(bytes.size())) == 1, "generate random bytes");
-  return to_hex(bytes);
+  return kommander::to_hex(std::string{bytes.begin(), bytes.end()});
 }
 
 std::string hashed_token_field(const std::string& token) {
   std::array<unsigned char, 32> hash{};
   check_openssl(EVP_Digest(token.data(), token.size(), hash.data(), nullptr, EVP_sha256(), nullptr) == 1,
                 "hash a token");
-  return "token-sha256=" + to_hex(hash);
+  return "token-sha256=" + kommander::to_hex(std::string{hash.begin(), hash.end()});
 }
 
 } // namespace ctl

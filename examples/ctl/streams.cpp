@@ -3,6 +3,7 @@
 #include "http_client.hpp"
 #include "output.hpp"
 
+#include <kommander/text_encoding.hpp>
 #include <nlohmann/json.hpp>
 #include <spdlog/fmt/chrono.h>
 
@@ -20,18 +21,7 @@ namespace {
 constexpr std::size_t preview_base64_max = 80;
 
 std::string payload_preview(std::string_view base64) {
-  constexpr std::string_view digits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-  std::string result;
-  std::size_t bits = 0;
-  auto count = 0;
-  for (auto c : base64.substr(0, std::min(base64.find('='), preview_base64_max))) {
-    bits = bits << 6 | digits.find(c);
-    count += 6;
-    if (count >= 8) {
-      count -= 8;
-      result += static_cast<char>(bits >> count);
-    }
-  }
+  auto result = from_base64(base64.substr(0, preview_base64_max)).value_or("");
   return base64.size() > preview_base64_max ? result + " ..." : result;
 }
 

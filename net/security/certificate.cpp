@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "kommander/config.hpp"
+#include "kommander/text_encoding.hpp"
 
 namespace kommander::net {
 
@@ -135,11 +136,7 @@ failure_or<fingerprint> fingerprint_of(const X509& certificate) {
 }
 
 std::string to_text(const fingerprint& hash) {
-  constexpr std::string_view digits = "0123456789abcdef";
-  std::string text;
-  for (auto byte : hash)
-    text.append({digits[byte >> 4], digits[byte & 15]});
-  return text;
+  return to_hex(std::string{hash.begin(), hash.end()});
 }
 
 failure_or<fingerprint> parse_pin(std::string_view text) {

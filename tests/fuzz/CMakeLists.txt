@@ -19,12 +19,12 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   set(CMAKE_CXX_LINK_EXECUTABLE "${kommander_usual_link}") # the instrumented copies of templates come first
   set(encoding actors/common/encoding.cpp actors/common/hash.cpp actors/common/types.cpp
       actors/common/status.cpp)
-  set(vocabulary caf/caf_compat.cpp caf/caf_${kommander_caf}.cpp common/escape.cpp common/log.cpp)
+  set(vocabulary caf/caf_compat.cpp caf/caf_${kommander_caf}.cpp common/text_encoding.cpp common/log.cpp)
   list(TRANSFORM vocabulary PREPEND "${PROJECT_SOURCE_DIR}/actors/")
   add_library(fuzz_caf STATIC EXCLUDE_FROM_ALL ${vocabulary})
   target_include_directories(fuzz_caf PRIVATE "${PROJECT_SOURCE_DIR}/include" "${PROJECT_SOURCE_DIR}")
   target_compile_options(fuzz_caf PRIVATE -g1 -Wno-deprecated-declarations)
-  target_link_libraries(fuzz_caf PUBLIC CAF::core CAF::io spdlog::spdlog)
+  target_link_libraries(fuzz_caf PUBLIC CAF::core CAF::io OpenSSL::Crypto spdlog::spdlog)
   kommander_fuzzer(records SOURCES wal/format/record.cpp ${encoding} LINK xxHash::xxhash)
   kommander_fuzzer(values SOURCES actors/common/value_encoding.cpp ${encoding} LINK xxHash::xxhash)
   kommander_fuzzer(frames SOURCES net/codec/frame.cpp net/codec/message_codec.cpp net/middleman/packet_filter.cpp
@@ -33,7 +33,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   kommander_fuzzer(http SOURCES net/http/server/access.cpp net/http/server/problem.cpp net/http/server/route_table.cpp net/http/api/schemas.cpp
                    net/http/api/json.cpp net/http/server/wire.cpp net/security/credentials.cpp net/security/certificate.cpp
                    net/security/openssl.cpp actors/common/audit.cpp
-                   net/security/keys.cpp actors/caf/messages.cpp actors/common/address.cpp actors/common/base64.cpp
+                   net/security/keys.cpp actors/caf/messages.cpp actors/common/address.cpp actors/common/text_encoding.cpp
                    actors/common/config.cpp actors/common/config_text.cpp actors/common/diagnosis.cpp actors/common/partition_map.cpp ${encoding}
                    LINK Boost::headers nlohmann_json::nlohmann_json fuzz_caf OpenSSL::SSL OpenSSL::Crypto
                    xxHash::xxhash)
@@ -41,7 +41,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
                    net/security/tls_context.cpp net/security/tls_channel.cpp net/security/tls_factory.cpp
                    net/security/secret_channel.cpp net/security/keys.cpp net/security/records.cpp net/security/greeting.cpp
                    net/log.cpp actors/common/address.cpp actors/common/config.cpp actors/common/config_text.cpp actors/common/node_name_cache.cpp
-                   actors/common/escape.cpp actors/common/log.cpp
+                   actors/common/text_encoding.cpp actors/common/log.cpp
                    tests/support/certificates.cpp ${encoding}
                    LINK OpenSSL::SSL spdlog::spdlog xxHash::xxhash)
 endif()

@@ -4,9 +4,12 @@
 #include <charconv>
 #include <set>
 
+#include <nlohmann/json.hpp>
+
 #include "actors/durable/admin/inspection.hpp"
 #include "actors/durable/admin/json.hpp"
 #include "actors/durable/permissions.hpp"
+#include "kommander/text_encoding.hpp"
 
 namespace kommander::durable {
 
@@ -23,20 +26,34 @@ constexpr std::size_t message_body_bytes_max = 4 * durable_message_bytes_max;
 constexpr problem_kind problem_kinds[] = {problem_kind::dead_letter, problem_kind::failing_effect,
                                           problem_kind::waiting_message, problem_kind::waiting_timer};
 
-constexpr std::pair<const char*, std::uint64_t type_counts::*> counted_fields[] = {
-  {"actors", &type_counts::actors},
-  {"outbox", &type_counts::outbox},
-  {"waiting_messages", &type_counts::waiting_messages},
-  {"timers", &type_counts::timers},
-  {"waiting_timers", &type_counts::waiting_timers},
-  {"effects", &type_counts::effects},
-  {"failing_effects", &type_counts::failing_effects},
-  {"dead_letters", &type_counts::dead_letters}};
-
 // -- building JSON ----------------------------------------------------------------------------------------------------
 
-/// Field names with serialized values. States and messages are JSON strings already, so responses need no tree.
-using json_fields = std::vector<std::pair<std::string, std::string>>;
+using openapi = nlohmann::ordered_json;
+
+/// A serialized value with its schema, so that one field list gives both. States and messages are JSON strings already,
+/// which is why responses are not built as trees.
+struct typed_json {
+  std::string text;
+  std::function<openapi()> schema;
+};
+
+typed_json raw_json(std::string text, const char* schema) {
+  return {std::move(text), [schema] { return openapi::parse(schema); }};
+}
+
+typed_json json_number(auto number) {
+  return raw_json(std::to_string(number), R"({"type":"integer"})");
+}
+
+typed_json json_text(std::string_view text) {
+  return raw_json(json_string(text), R"({"type":"string"})");
+}
+
+/// For a string that may not be UTF-8.
+typed_json json_bytes(std::string_view text) {
+  return {json_string(text),
+          [] { return openapi::parse(schema_of_shape(detail::shape_of<std::string>, schema_use::response)); }};
+}
 
 template <class Range, class Function>
 std::string join_with(const Range& elements, std::string_view separator, Function format_element) {
@@ -48,59 +65,98 @@ std::string join_with(const Range& elements, std::string_view separator, Functio
   return text;
 }
 
-template <class Range, class Function>
-std::string json_array(const Range& elements, Function json_of_element) {
-  return "[" + join_with(elements, ",", json_of_element) + "]";
+template <class T, class Function>
+typed_json json_array(const std::vector<T>& elements, Function convert) {
+  return {"[" + join_with(elements, ",", [&](const T& x) { return convert(x).text; }) + "]", [convert] {
+            return openapi{{"type", "array"}, {"items", convert(T{}).schema()}};
+          }};
 }
 
-std::string json_object(const json_fields& fields) {
-  return "{" + join_with(fields, ",", [](const auto& x) { return json_string(x.first) + ":" + x.second; }) + "}";
-}
-
-std::string percent_encode(std::string_view text) {
-  constexpr std::string_view plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.~";
-  constexpr std::string_view digits = "0123456789ABCDEF";
-  std::string encoded;
-  for (auto c : text) {
-    auto byte = static_cast<unsigned char>(c);
-    encoded += plain.find(c) != plain.npos ? std::string{c} : std::string{'%', digits[byte >> 4], digits[byte & 15]};
-  }
-  return encoded;
+typed_json json_object(std::vector<std::pair<std::string, typed_json>> fields) {
+  auto text = join_with(fields, ",", [](const auto& x) { return json_string(x.first) + ":" + x.second.text; });
+  return {"{" + text + "}", [all = std::move(fields)] {
+            openapi schema{{"type", "object"}};
+            for (const auto& [name, value] : all) {
+              schema["properties"][name] = value.schema();
+              schema["required"].push_back(name);
+            }
+            return schema;
+          }};
 }
 
 // -- responses --------------------------------------------------------------------------------------------------------
 
 /// Returns the URL of the next page, or null, so that a client never has to encode a name that is not UTF-8.
-std::string next_page(const std::string& path, std::map<std::string, std::string> parameters,
-                      const std::optional<std::string>& after) {
-  if (!after)
-    return "null";
-  parameters["after"] = *after;
-  return json_string(
-    path + "?" + join_with(parameters, "&", [](const auto& x) { return x.first + "=" + percent_encode(x.second); }));
+typed_json next_page(const std::string& path, std::map<std::string, std::string> parameters,
+                     const std::optional<std::string>& after) {
+  parameters["after"] = after.value_or("");
+  auto url =
+    path + "?" + join_with(parameters, "&", [](const auto& x) { return x.first + "=" + url_encode(x.second); });
+  return raw_json(after ? json_string(url) : "null",
+                  R"({"type":"string","nullable":true,"description":"Path and query of the next page, if any."})");
 }
 
-std::string json_of_counts(const type_counts& counts) {
-  json_fields fields{{"type", json_string(counts.type)}};
-  for (const auto& [name, member] : counted_fields)
-    fields.emplace_back(name, std::to_string(counts.*member));
-  return json_object(fields);
+openapi kind_schema() {
+  openapi schema{{"type", "string"}};
+  for (auto kind : problem_kinds)
+    schema["enum"].push_back(to_string(kind));
+  return schema;
 }
 
-std::string json_of_id(const durable_id& actor) {
-  return json_object({{"type", json_string(actor.type)}, {"name", json_string(actor.name)}});
+typed_json json_of_counts(const type_counts& x) {
+  return json_object({{"type", json_text(x.type)},
+                      {"actors", json_number(x.actors)},
+                      {"outbox", json_number(x.outbox)},
+                      {"waiting_messages", json_number(x.waiting_messages)},
+                      {"timers", json_number(x.timers)},
+                      {"waiting_timers", json_number(x.waiting_timers)},
+                      {"effects", json_number(x.effects)},
+                      {"failing_effects", json_number(x.failing_effects)},
+                      {"dead_letters", json_number(x.dead_letters)}});
 }
 
-std::string json_of_problem(const actor_problem& problem) {
-  return json_object({{"id", json_string(problem.id)},
-                      {"kind", json_string(to_string(problem.kind))},
-                      {"actor", json_of_id(problem.actor)},
-                      {"receiver", json_of_id(problem.receiver)},
-                      {"message", json_string(problem.message)},
-                      {"content", problem.content.empty() ? "null" : problem.content},
-                      {"reason", json_string(problem.reason)},
-                      {"attempts", std::to_string(problem.attempts)},
-                      {"time_ms", std::to_string(problem.time.count())}});
+typed_json json_of_id(const durable_id& actor) {
+  return json_object({{"type", json_text(actor.type)}, {"name", json_bytes(actor.name)}});
+}
+
+typed_json json_of_problem(const actor_problem& x) {
+  auto content = raw_json(x.content.empty() ? "null" : x.content, R"({"type":"object","nullable":true})");
+  return json_object({{"id", json_text(x.id)},
+                      {"kind", {json_string(to_string(x.kind)), kind_schema}},
+                      {"actor", json_of_id(x.actor)},
+                      {"receiver", json_of_id(x.receiver)},
+                      {"message", json_text(x.message)},
+                      {"content", content},
+                      {"reason", json_bytes(x.reason)},
+                      {"attempts", json_number(x.attempts)},
+                      {"time_ms", json_number(x.time.count())}});
+}
+
+typed_json response_body(const http_request&, const actor_counts& found) {
+  return json_object({{"types", json_array(found.types, json_of_counts)}});
+}
+
+typed_json response_body(const http_request& request, const actor_page& found) {
+  return json_object({{"names", json_array(found.names, json_bytes)},
+                      {"next", next_page("/v1/actors/" + url_encode(request.path[0]), request.query, found.next)}});
+}
+
+typed_json response_body(const http_request& request, const actor_details& found) {
+  return json_object({{"type", json_text(request.path[0])},
+                      {"name", json_bytes(request.path[1])},
+                      {"state", raw_json(found.state, R"({"type":"object"})")},
+                      {"state_bytes", json_number(found.state_bytes)},
+                      {"outbox", json_number(found.outbox)},
+                      {"timers", json_number(found.timers)}});
+}
+
+typed_json response_body(const http_request& request, const problem_page& found) {
+  return json_object({{"problems", json_array(found.problems, json_of_problem)},
+                      {"next", next_page("/v1/actor-problems", request.query, found.next)}});
+}
+
+typed_json response_body(const http_request&, const operation_result&) {
+  return json_object({{"code", json_text("success")}});
 }
 
 http_response to_http_response(const detail::http_offer& offer, const failure_or<bytes>& result) {
@@ -113,7 +169,7 @@ http_response to_http_response(const detail::http_offer& offer, const failure_or
     return http_error(
       {status::result_lost,
        "the actor has handled the message, but this node cannot read its response: " + rendered.error().message});
-  return {200, json_object({{"response", *rendered}}) + "\n"};
+  return {200, R"({"response":)" + *rendered + "}\n"};
 }
 
 // -- requests ---------------------------------------------------------------------------------------------------------
@@ -138,47 +194,9 @@ struct route_call {
                              + std::to_string(inspection_page_max) + ": follow `next` for further pages");
     return number;
   }
-
-  /// Queries an inspector and responds with the fields that `render` returns.
-  template <class Request, class Render>
-  void ask_inspector(Request message, Render render) const {
-    inspect_async<Request>(
-      spawn_inspector(target.node, inspection_timeout, request.sender), std::move(message),
-      [to = reply, render](failure_or<response_of<Request>> found) {
-        to->send(found ? http_response{200, json_object(render(*found)) + "\n"} : http_error(found.error()));
-      });
-  }
 };
 
-void serve_types(const route_call& route) {
-  route.ask_inspector(count_actors{}, [](const actor_counts& found) {
-    return json_fields{{"types", json_array(found.types, json_of_counts)}};
-  });
-}
-
-void serve_names(const route_call& route) {
-  const auto& type = route.request.path[0];
-  route.ask_inspector(
-    list_actors{type, route.parameter("after"), route.limit()},
-    [path = "/v1/actors/" + percent_encode(type), parameters = route.request.query](const actor_page& found) {
-      return json_fields{{"names", json_array(found.names, json_string)},
-                         {"next", next_page(path, parameters, found.next)}};
-    });
-}
-
-void serve_state(const route_call& route) {
-  durable_id actor{route.request.path[0], route.request.path[1]};
-  route.ask_inspector(show_actor{actor}, [actor](const actor_details& found) {
-    return json_fields{{"type", json_string(actor.type)},
-                       {"name", json_string(actor.name)},
-                       {"state", found.state},
-                       {"state_bytes", std::to_string(found.state_bytes)},
-                       {"outbox", std::to_string(found.outbox)},
-                       {"timers", std::to_string(found.timers)}};
-  });
-}
-
-void serve_problems(const route_call& route) {
+list_problems problems_request(const route_call& route) {
   list_problems message{route.parameter("type"), {}, route.parameter("after"), route.limit()};
   for (auto kind : problem_kinds)
     if (to_string(kind) == route.parameter("kind"))
@@ -186,17 +204,7 @@ void serve_problems(const route_call& route) {
   if (!message.kind && route.request.query.contains("kind"))
     throw invalid_argument("the kind \"" + route.parameter("kind").substr(0, 60) + "\" is unknown: use one of "
                            + join_with(problem_kinds, ", ", [](problem_kind x) { return to_string(x); }));
-  route.ask_inspector(message, [parameters = route.request.query](const problem_page& found) {
-    return json_fields{{"problems", json_array(found.problems, json_of_problem)},
-                       {"next", next_page("/v1/actor-problems", parameters, found.next)}};
-  });
-}
-
-template <class Request>
-void serve_resolution(const route_call& route) {
-  route.ask_inspector(Request{route.request.path[0]}, [](const operation_result&) {
-    return json_fields{{"code", R"("success")"}};
-  });
+  return message;
 }
 
 void serve_message(const route_call& route, const detail::http_offer& offer, const std::string& name) {
@@ -236,112 +244,30 @@ void serve_any_message(const route_call& route, const std::vector<detail::http_o
 
 // -- OpenAPI ----------------------------------------------------------------------------------------------------------
 
-constexpr const char* number_schema = R"({"type":"integer"})";
-constexpr const char* string_schema = R"({"type":"string"})";
-constexpr const char* next_schema =
-  R"({"type":"string","nullable":true,"description":"Path and query of the next page. null: this is the last one."})";
-
-std::string bytes_schema() {
-  return schema_of_shape(detail::shape_of<std::string>, schema_use::response);
+openapi parameter_in(const char* location, const char* name, const char* description,
+                     const openapi& schema = {{"type", "string"}}) {
+  return {{"name", name}, {"in", location}, {"description", description}, {"schema", schema}};
 }
 
-std::string kind_schema() {
-  return json_object({{"type", R"("string")"},
-                      {"enum", json_array(problem_kinds, [](problem_kind x) { return json_string(to_string(x)); })}});
+openapi openapi_operation(const std::string& summary, const typed_json& response, const openapi& parameters) {
+  openapi operation{{"summary", summary}, {"tags", openapi::array({"durable actors"})}, {"parameters", parameters}};
+  operation["responses"]["200"]["description"] = "Success.";
+  operation["responses"]["200"]["content"]["application/json"]["schema"] = response.schema();
+  operation["responses"]["default"]["$ref"] = "#/components/responses/Problem";
+  return operation;
 }
 
-std::string array_schema(const std::string& items) {
-  return json_object({{"type", R"("array")"}, {"items", items}});
-}
-
-std::string object_schema(const json_fields& fields) {
-  if (fields.empty())
-    return R"({"type":"object"})";
-  return json_object({{"type", R"("object")"},
-                      {"properties", json_object(fields)},
-                      {"required", json_array(fields, [](const auto& x) { return json_string(x.first); })}});
-}
-
-std::string content_with(const std::string& schema) {
-  return json_object({{"application/json", json_object({{"schema", schema}})}});
-}
-
-std::string parameter_in(const char* location, const char* name, const char* description, const std::string& schema) {
-  return json_object({{"name", json_string(name)},
-                      {"in", json_string(location)},
-                      {"description", json_string(description)},
-                      {"schema", schema}});
-}
-
-std::vector<std::string> page_parameters() {
-  auto range =
-    json_object({{"type", R"("integer")"}, {"minimum", "1"}, {"maximum", std::to_string(inspection_page_max)}});
-  return {parameter_in("query", "after", "Cursor after which the page starts; see `next`.", string_schema),
-          parameter_in("query", "limit", "Maximum length of the page. Default: 100.", range)};
-}
-
-/// `response` has the schemas of the response fields. `body` is the request body schema, or empty if there is no body.
-std::string openapi_operation(const std::string& summary, const json_fields& response,
-                              const std::vector<std::string>& parameters = {}, const std::string& body = {}) {
-  auto success = json_object({{"description", R"("Success.")"}, {"content", content_with(object_schema(response))}});
-  json_fields operation{
-    {"summary", json_string(summary)},
-    {"tags", R"(["durable actors"])"},
-    {"parameters", json_array(parameters, std::identity{})},
-    {"responses", json_object({{"200", success}, {"default", R"({"$ref":"#/components/responses/Problem"})"}})}};
-  if (!body.empty())
-    operation.emplace_back("requestBody", json_object({{"content", content_with(body)}}));
-  return json_object(operation);
-}
-
-std::string types_operation() {
-  json_fields counts{{"type", string_schema}};
-  for (const auto& field : counted_fields)
-    counts.emplace_back(field.first, number_schema);
-  return openapi_operation("Counts the durable actors of each type, in the whole cluster",
-                           {{"types", array_schema(object_schema(counts))}});
-}
-
-std::string state_operation() {
-  return openapi_operation("Shows the state of an actor, as the release of its leader reads it",
-                           {{"type", string_schema},
-                            {"name", bytes_schema()},
-                            {"state", R"({"type":"object"})"},
-                            {"state_bytes", number_schema},
-                            {"outbox", number_schema},
-                            {"timers", number_schema}});
-}
-
-std::string problems_operation() {
-  auto id = object_schema({{"type", string_schema}, {"name", bytes_schema()}});
-  auto problem = object_schema({{"id", string_schema},
-                                {"kind", kind_schema()},
-                                {"actor", id},
-                                {"receiver", id},
-                                {"message", string_schema},
-                                {"content", R"({"type":"object","nullable":true})"},
-                                {"reason", bytes_schema()},
-                                {"attempts", number_schema},
-                                {"time_ms", number_schema}});
-  auto parameters = page_parameters();
-  parameters.push_back(parameter_in("query", "type", "Only problems of actors of this type.", string_schema));
-  parameters.push_back(parameter_in("query", "kind", "Only problems of this kind.", kind_schema()));
-  return openapi_operation("Lists dead letters, failing effects, and waiting messages and timers",
-                           {{"problems", array_schema(problem)}, {"next", next_schema}}, parameters);
-}
-
-std::string key_parameter() {
-  return parameter_in("header", "Idempotency-Key",
-                      "A retry with this key gets the original response and has no effect.", string_schema);
-}
-
-std::string message_operation(const detail::http_offer& offer) {
-  json_fields response;
-  if (offer.response_shape != nullptr)
-    response.emplace_back("response", schema_of_shape(offer.response_shape, schema_use::response));
-  return openapi_operation("Sends " + offer.message + " to an actor of the type " + offer.type
-                             + (offer.is_read ? ", which it only reads" : ""),
-                           response, {key_parameter()}, schema_of_shape(offer.message_shape, schema_use::request));
+/// An offer without shapes stands for any message.
+openapi message_operation(const std::string& summary, const detail::http_offer& offer) {
+  auto schema = offer.response_shape != nullptr ? schema_of_shape(offer.response_shape, schema_use::response) : "";
+  auto response = schema.empty() ? json_object({}) : json_object({{"response", raw_json({}, schema.c_str())}});
+  auto key =
+    parameter_in("header", "Idempotency-Key", "A retry with this key gets the original response and has no effect.");
+  auto operation = openapi_operation(summary, response, openapi::array({key}));
+  operation["requestBody"]["content"]["application/json"]["schema"] =
+    openapi::parse(offer.message_shape != nullptr ? schema_of_shape(offer.message_shape, schema_use::request)
+                                                  : R"({"type":"object"})");
+  return operation;
 }
 
 // -- routes -----------------------------------------------------------------------------------------------------------
@@ -350,7 +276,7 @@ class route_list {
 public:
   explicit route_list(std::function<std::optional<http_target>()> target) : target_{std::move(target)} {}
 
-  http_route& add(const char* method, std::string path, access_level permission, std::string openapi,
+  http_route& add(const char* method, std::string path, access_level permission, const openapi& operation,
                   std::function<void(const route_call&)> serve) {
     auto handle = [target = target_, serve = std::move(serve)](http_request request, reply_ptr reply) {
       try {
@@ -366,27 +292,58 @@ public:
     return all.emplace_back(http_route{.method = method,
                                        .path = std::move(path),
                                        .permission = permission,
-                                       .openapi = std::move(openapi),
+                                       .openapi = operation.dump(),
                                        .handle = std::move(handle),
                                        .checks_actors = true});
   }
 
+  /// Adds a route that sends the result of `make_request` to an inspector.
+  template <class Make>
+  void add_inspector(const char* method, const char* path, access_level permission, const char* summary,
+                     Make make_request, const openapi& parameters = openapi::array()) {
+    using message = std::invoke_result_t<Make, route_call>;
+    auto serve = [make_request](const route_call& route) {
+      auto request = make_request(route);
+      inspect_async<message>(
+        spawn_inspector(route.target.node, inspection_timeout, route.request.sender), std::move(request),
+        [to = route.reply, received = route.request](failure_or<response_of<message>> found) {
+          to->send(found ? http_response{200, response_body(received, *found).text + "\n"} : http_error(found.error()));
+        });
+    };
+    http_request sample;
+    sample.path.resize(2);
+    auto operation = openapi_operation(summary, response_body(sample, response_of<message>{}), parameters);
+    add(method, path, permission, operation, serve).is_audited = permission == access_level::write;
+  }
+
   void add_inspection() {
-    add("GET", "/v1/actors", access_level::monitor, types_operation(), serve_types);
-    add("GET", "/v1/actors/{type}", access_level::read,
-        openapi_operation("Lists the actors of a type",
-                          {{"names", array_schema(bytes_schema())}, {"next", next_schema}}, page_parameters()),
-        serve_names);
-    add("GET", "/v1/actors/{type}/{name}", access_level::read, state_operation(), serve_state);
-    add("GET", "/v1/actor-problems", access_level::read, problems_operation(), serve_problems);
-    add("POST", "/v1/actor-problems/{id}/retry", access_level::write,
-        openapi_operation("Retries a message, timer or effect now", {{"code", string_schema}}),
-        serve_resolution<retry_problem>)
-      .is_audited = true;
-    add("DELETE", "/v1/actor-problems/{id}", access_level::write,
-        openapi_operation("Permanently deletes a message, timer or effect", {{"code", string_schema}}),
-        serve_resolution<delete_problem>)
-      .is_audited = true;
+    auto parameters =
+      openapi::array({parameter_in("query", "after", "Cursor after which the page starts; see `next`."),
+                      parameter_in("query", "limit", "Maximum length of the page. Default: 100.",
+                                   {{"type", "integer"}, {"minimum", 1}, {"maximum", inspection_page_max}})});
+    add_inspector("GET", "/v1/actors", access_level::monitor,
+                  "Counts the durable actors of each type, in the whole cluster",
+                  [](const route_call&) { return count_actors{}; });
+    add_inspector(
+      "GET", "/v1/actors/{type}", access_level::read, "Lists the actors of a type",
+      [](const route_call& x) {
+        return list_actors{x.request.path[0], x.parameter("after"), x.limit()};
+      },
+      parameters);
+    add_inspector("GET", "/v1/actors/{type}/{name}", access_level::read,
+                  "Shows the state of an actor, as the release of its leader reads it", [](const route_call& x) {
+                    return show_actor{{x.request.path[0], x.request.path[1]}};
+                  });
+    parameters.push_back(parameter_in("query", "type", "Only problems of actors of this type."));
+    parameters.push_back(parameter_in("query", "kind", "Only problems of this kind.", kind_schema()));
+    add_inspector("GET", "/v1/actor-problems", access_level::read,
+                  "Lists dead letters, failing effects, and waiting messages and timers", problems_request, parameters);
+    add_inspector("POST", "/v1/actor-problems/{id}/retry", access_level::write,
+                  "Retries a message, timer or effect now",
+                  [](const route_call& x) { return retry_problem{x.request.path[0]}; });
+    add_inspector("DELETE", "/v1/actor-problems/{id}", access_level::write,
+                  "Permanently deletes a message, timer or effect",
+                  [](const route_call& x) { return delete_problem{x.request.path[0]}; });
   }
 
   void add_offers(std::vector<detail::http_offer> offers) {
@@ -396,14 +353,15 @@ public:
       auto path = "/v1/actors/" + offer.type + "/{name}/" + offer.message;
       auto names = offer.type + offer.message;
       auto is_plain = std::ranges::all_of(names, [](char c) { return c > ' ' && c < '\x7f' && c != '/'; });
+      auto summary = "Sends " + offer.message + " to an actor of the type " + offer.type
+                     + (offer.is_read ? ", which it only reads" : "");
       if (is_plain && paths.insert(path).second)
-        add("POST", path, offer.is_read ? access_level::read : access_level::write, message_operation(offer),
+        add("POST", path, offer.is_read ? access_level::read : access_level::write, message_operation(summary, offer),
             [offer](const route_call& route) { serve_message(route, offer, route.request.path[0]); })
           .body_bytes_max = message_body_bytes_max;
     }
     add("POST", "/v1/actors/{type}/{name}/{message}", access_level::read,
-        openapi_operation("Sends a message that the application offers; any other gets 404", {}, {key_parameter()},
-                          object_schema({})),
+        message_operation("Sends a message that the application offers; any other gets 404", {}),
         [offers](const route_call& route) { serve_any_message(route, offers); })
       .body_bytes_max = message_body_bytes_max;
   }

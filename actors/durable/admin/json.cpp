@@ -9,8 +9,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "kommander/detail/base64.hpp"
 #include "kommander/detail/encoding.hpp"
+#include "kommander/text_encoding.hpp"
 
 namespace kommander::durable {
 
@@ -152,34 +152,8 @@ std::string excerpt(const std::string& text) {
 }
 
 /// A SAX pass before parsing, since the parser would drop duplicate names and accept any depth. Throws `failure`.
-class json_validator {
+class json_validator : public nlohmann::detail::json_sax_acceptor<json> {
 public:
-  /// Values need no check, and the parser reports syntax errors.
-  static bool null() {
-    return true;
-  }
-  static bool boolean(bool) {
-    return true;
-  }
-  static bool number_integer(std::int64_t) {
-    return true;
-  }
-  static bool number_unsigned(std::uint64_t) {
-    return true;
-  }
-  static bool number_float(double, const std::string&) {
-    return true;
-  }
-  static bool string(std::string&) {
-    return true;
-  }
-  static bool binary(json::binary_t&) {
-    return true;
-  }
-  static bool parse_error(std::size_t, const std::string&, const json::exception&) {
-    return false;
-  }
-
   bool start_array(std::size_t) {
     if (open_.size() == levels_max)
       throw invalid_argument("the JSON has more than " + std::to_string(levels_max) + " levels: use a list");
@@ -551,12 +525,7 @@ private:
 } // namespace
 
 std::string json_string(std::string_view text) {
-  // An exception per string would make lists of binary ids slow. The two error handlers agree only on valid UTF-8.
-  const json value(text);
-  auto quoted = value.dump(-1, ' ', false, json::error_handler_t::replace);
-  if (quoted == value.dump(-1, ' ', false, json::error_handler_t::ignore))
-    return quoted;
-  return R"({"base64":")" + to_base64(text) + "\"}";
+  return (is_utf8(text) ? json(text) : json{{"base64", to_base64(text)}}).dump();
 }
 
 failure_or<bytes> encode_from_json(shape_source type, std::string_view text, std::size_t bytes_max) {

@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "kommander/text_encoding.hpp"
+
 namespace kommander {
 
 std::string_view to_string(problem_kind x) noexcept {
@@ -15,8 +17,6 @@ std::string_view to_string(problem_kind x) noexcept {
 namespace kommander::durable {
 
 namespace {
-
-constexpr std::string_view id_digits = "0123456789abcdef";
 
 /// Row kind for each `problem_kind`, ascending.
 constexpr row_kind problem_rows[] = {row_kind::dead_letter, row_kind::effect, row_kind::channel, row_kind::timer};
@@ -243,25 +243,21 @@ row_kind row_kind_of(problem_kind kind) {
 }
 
 std::string problem_id_of(const std::string& row, std::uint64_t fingerprint) {
-  std::string id;
-  for (auto each : row + encode_number(fingerprint))
-    id += {id_digits[static_cast<unsigned char>(each) >> 4], id_digits[static_cast<unsigned char>(each) & 15]};
-  return id;
+  return to_hex(row + encode_number(fingerprint));
 }
 
 failure_or<resolve_request> parse_problem_id(std::string_view what, std::string_view id) {
-  constexpr std::size_t fingerprint_digits = 16;
+  constexpr std::size_t fingerprint_bytes = 8;
   auto error =
     invalid_argument(std::string{what} + " \"" + std::string{id.substr(0, 64)} + (id.size() > 64 ? "..." : "")
                      + "\" names no problem: copy the whole value from the list of problems");
-  if (id.size() % 2 != 0 || id.size() <= fingerprint_digits || id.size() > 2 * row_name_bytes_max
-      || id.find_first_not_of(id_digits) != std::string_view::npos)
+  auto content = id.size() <= 2 * row_name_bytes_max ? from_hex(id) : std::nullopt;
+  if (!content || content->size() <= fingerprint_bytes)
     return error;
   resolve_request resolution;
-  for (std::size_t i = 0; i + fingerprint_digits < id.size(); i += 2)
-    resolution.row += static_cast<char>(id_digits.find(id[i]) << 4 | id_digits.find(id[i + 1]));
-  for (auto digit : id.substr(id.size() - fingerprint_digits))
-    resolution.fingerprint = resolution.fingerprint << 4 | id_digits.find(digit);
+  resolution.row = content->substr(0, content->size() - fingerprint_bytes);
+  auto fingerprint = std::string_view{*content}.substr(resolution.row.size());
+  resolution.fingerprint = detail::take_ordered_number(fingerprint);
   auto name = parse_name(resolution.row);
   if (!name || std::ranges::count(problem_rows, name->kind) == 0)
     return error;

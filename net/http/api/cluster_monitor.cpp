@@ -1,9 +1,11 @@
 #include "net/http/api/cluster_monitor.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cmath>
 #include <set>
 
+#include "net/http/api/json_object.hpp"
 #include "net/http/api/risks.hpp"
 
 namespace kommander::net {
@@ -37,123 +39,80 @@ std::uint64_t wall_time() {
   return static_cast<std::uint64_t>(std::chrono::system_clock::now().time_since_epoch() / 1ms);
 }
 
-template <class Number>
-json or_null(const std::optional<Number>& value) {
-  return value ? json(*value) : json();
-}
-
-json rounded(const std::optional<double>& value) {
-  return value ? json(std::llround(*value)) : json();
-}
-
 /// Columnar layout: a tenth of the size of one object per partition.
-json columns_of(const cluster_snapshot& snapshot, const std::vector<partition_stats>& stats) {
+void describe_columns(json_object& out, const cluster_snapshot& snapshot, const std::vector<partition_stats>& stats) {
   std::map<raft_id, int> positions;
   for (const auto& member : snapshot.members.roster.members)
     positions.emplace(member.id, static_cast<int>(positions.size()));
   auto positions_of = [&](const std::vector<raft_id>& nodes) {
-    auto result = json::array();
+    std::vector<int> result;
     for (auto node : nodes)
       if (auto found = positions.find(node); found != positions.end())
         result.push_back(found->second);
     return result;
   };
-  json result;
-  auto column = [&](const char* name, auto value_of) {
-    auto& values = result[name] = json::array();
-    for (const auto& each : stats)
-      values.push_back(value_of(each, *each.diagnosed));
+  auto column = [&](const char* name, const auto& rows, auto value_of) {
+    out.add(named(name, mapped{rows, value_of}));
   };
-  column("id", [](const auto&, const auto& x) { return x.partition.value(); });
-  column("health", [](const auto&, const auto& x) { return static_cast<int>(x.health); });
-  column("leader", [&](const auto&, const auto& x) { return positions.contains(x.leader) ? positions[x.leader] : -1; });
-  column("replicas", [&](const auto&, const auto& x) { return positions_of(x.voters); });
-  column("missing", [&](const auto&, const auto& x) { return positions_of(x.missing); });
-  column("tolerates", [](const auto&, const auto& x) { return takes_writes(x.health) ? json(x.tolerates) : json(); });
-  column("state_bytes", [](const auto&, const auto& x) { return x.state_bytes; });
-  column("log_bytes", [](const auto& x, const auto&) { return x.log_bytes; });
-  column("rate", [](const auto& x, const auto&) { return rounded(x.rate); });
-  column("p99_us", [](const auto& x, const auto&) {
-    return x.rate > 0.0 ? json(x.leader_status->load.commit_wait_p99.count()) : json();
+  const auto& all = snapshot.diagnosed.partitions;
+  out.set_schema("Columns");
+  column("id", all, &partition_diagnosis::partition);
+  column("health", all, [](const auto& x) { return static_cast<int>(x.health); });
+  column("leader", all, [&](const auto& x) { return positions.contains(x.leader) ? positions[x.leader] : -1; });
+  column("replicas", all, [&](const auto& x) { return positions_of(x.voters); });
+  column("missing", all, [&](const auto& x) { return positions_of(x.missing); });
+  column("tolerates", all, [](const auto& x) { return only_if(takes_writes(x.health), x.tolerates); });
+  column("state_bytes", all, &partition_diagnosis::state_bytes);
+  column("log_bytes", stats, &partition_stats::log_bytes);
+  column("rate", stats, [](const auto& x) { return only_if(x.rate.has_value(), std::llround(x.rate.value_or(0))); });
+  column("p99_us", stats, [](const auto& x) {
+    return x.rate > 0.0 ? std::optional{x.leader_status->load.commit_wait_p99} : std::nullopt;
   });
-  column("lag", [](const auto& x, const auto&) { return or_null(x.lag); });
-  return result;
+  column("lag", stats, &partition_stats::lag);
 }
 
-json disk_of(const node_status& from) {
-  if (from.disk_bytes == 0)
-    return {};
-  return {{"bytes", from.disk_bytes},
-          {"used_bytes", from.disk_bytes - std::min(from.disk_bytes, from.disk_free_bytes)},
-          {"free_bytes", from.disk_free_bytes},
-          {"reserve_bytes", std::min(from.disk_reserve_bytes, from.disk_bytes / 10)}, // same cap as disk admission
-          {"full", from.disk_full}};
+void describe_disk(json_object& out, const node_status& x) {
+  auto used_bytes = x.disk_bytes - std::min(x.disk_bytes, x.disk_free_bytes);
+  auto reserve_bytes = std::min(x.disk_reserve_bytes, x.disk_bytes / 10); // same cap as disk admission
+  KOMMANDER_JSON(out, "Disk", named("bytes", x.disk_bytes), used_bytes, named("free_bytes", x.disk_free_bytes),
+                 reserve_bytes, named("full", x.disk_full));
+  out.null_if(x.disk_bytes == 0);
 }
 
-/// Adds the fields that only the member itself knows. `from` is null if it did not respond.
-void add_node_status(json& to, const member_info& member, const node_status* from) {
-  for (const auto* name : {"http_address", "version", "uptime_ms", "disk"})
-    to[name] = nullptr;
-  if (from == nullptr)
-    return;
-  if (from->http_port != 0)
-    to["http_address"] = to_string(endpoint{member.address.host, from->http_port});
-  to["version"] = from->version;
-  to["uptime_ms"] = from->uptime.count();
-  to["disk"] = disk_of(*from);
+/// A member's share of the cluster's work.
+struct member_share {
+  std::size_t leads = 0, replicas = 0;
+  double rate = 0;
+};
+
+void describe_node(json_object& out, const cluster_snapshot& snapshot, const member_info& member, member_share share) {
+  auto diagnosed = std::ranges::find(snapshot.diagnosed.members, member.id, &member_diagnosis::node);
+  auto health = diagnosed != snapshot.diagnosed.members.end() ? diagnosed->health : member_health::silent;
+  auto worst = std::ranges::find(snapshot.diagnosed.findings, member.id, &finding::node);
+  auto severity = worst != snapshot.diagnosed.findings.end() ? std::optional{worst->severity} : std::nullopt;
+  auto silence = silence_of(snapshot.members, member.id);
+  auto down_since_ms = only_if(health != member_health::up && silence, snapshot.time - silence.value_or(0));
+  auto responded = snapshot.statuses.contains(member.id);
+  const node_status unknown{};
+  const auto& reported = responded ? snapshot.statuses.at(member.id) : unknown;
+  auto http_address = only_if(reported.http_port != 0, endpoint{member.address.host, reported.http_port});
+  auto disk = [&](json_object& to) { describe_disk(to, reported); };
+  describe(out, member, snapshot.members, to_string(health));
+  KOMMANDER_JSON(out, "Node", severity, down_since_ms, http_address,
+                 named("version", only_if(responded, reported.version)),
+                 named("uptime_ms", only_if(responded, reported.uptime)), disk, share.leads, share.replicas,
+                 named("rate", only_if(responded, std::llround(share.rate))));
 }
 
-json members_of(const cluster_snapshot& snapshot, const std::vector<partition_stats>& stats) {
-  struct share {
-    std::size_t leads = 0, votes = 0;
-    double rate = 0;
-  };
-  std::map<raft_id, share> shares;
-  for (const auto& each : stats) {
-    auto& leader = shares[each.diagnosed->leader];
-    ++leader.leads;
-    leader.rate += each.rate.value_or(0);
-    for (auto voter : each.diagnosed->voters)
-      ++shares[voter].votes;
-  }
-  auto result = to_json(snapshot.members);
-  for (std::size_t i = 0; i < result.size(); ++i) {
-    const auto& member = snapshot.members.roster.members[i];
-    auto& to = result[i];
-    auto diagnosed = std::ranges::find(snapshot.diagnosed.members, member.id, &member_diagnosis::node);
-    auto health = diagnosed != snapshot.diagnosed.members.end() ? diagnosed->health : member_health::silent;
-    auto worst = std::ranges::find(snapshot.diagnosed.findings, member.id, &finding::node);
-    auto status = snapshot.statuses.find(member.id);
-    auto has_responded = status != snapshot.statuses.end();
-    auto silence = to["silent_for_ms"];
-    to["health"] = to_string(health);
-    to["severity"] = worst != snapshot.diagnosed.findings.end() ? json(to_string(worst->severity)) : json();
-    to["down_since_ms"] =
-      health != member_health::up && !silence.is_null() ? json(snapshot.time - silence.get<std::uint64_t>()) : json();
-    add_node_status(to, member, has_responded ? &status->second : nullptr);
-    to["leads"] = shares[member.id].leads;
-    to["replicas"] = shares[member.id].votes;
-    to["rate"] = has_responded ? rounded(shares[member.id].rate) : json();
-  }
-  return result;
-}
-
-json summary_of(const cluster_snapshot& snapshot) {
-  auto summary = summarize(snapshot.diagnosed);
-  auto moves = [](const partition_info& x) {
-    return x.state != partition_state::removed && x.placement.phase != placement_phase::settled;
-  };
-  return {{"state", to_string(summary.state)},
-          {"headline", summary.headline},
-          {"takes_writes", snapshot.diagnosed.takes_writes()},
-          {"tolerates", or_null(summary.tolerates)},
-          {"tolerance", summary.tolerance},
-          {"members_up", summary.members_up},
-          {"members", snapshot.diagnosed.members.size()},
-          {"partitions", snapshot.diagnosed.partitions.size()},
-          {"unavailable", summary.unavailable},
-          {"degraded", summary.degraded},
-          {"moving", std::ranges::count_if(snapshot.map.partitions, moves)}};
+void describe_summary(json_object& out, const cluster_snapshot& snapshot) {
+  const auto& diagnosed = snapshot.diagnosed;
+  auto x = summarize(diagnosed);
+  auto moving = std::ranges::count_if(snapshot.map.partitions, [](const partition_info& each) {
+    return each.state != partition_state::removed && each.placement.phase != placement_phase::settled;
+  });
+  KOMMANDER_JSON(out, "Summary", x.state, x.headline, diagnosed.takes_writes(), x.tolerates, x.tolerance, x.members_up,
+                 named("members", diagnosed.members.size()), named("partitions", diagnosed.partitions.size()),
+                 x.unavailable, x.degraded, moving);
 }
 
 /// Describes a partition's health. Every change of this string is an event.
@@ -176,41 +135,92 @@ std::chrono::milliseconds interval_for(const cluster_snapshot& snapshot) {
   return snapshot.map.partitions.size() > small_cluster_max ? interval_watched : interval_small;
 }
 
-} // namespace
-
-json describe_cluster(const cluster_snapshot& snapshot, const timeline& event_log) {
+/// The response to `GET /v1/cluster`. `snapshot` must already have been added to `event_log`.
+void describe_cluster(json_object& out, const cluster_snapshot& snapshot, const timeline& event_log) {
   auto stats = partition_stats_of(snapshot);
-  member_names names{snapshot.members.roster};
-  auto findings = to_json(snapshot.diagnosed.findings, names);
-  for (std::size_t i = 0; i < findings.size(); ++i)
-    findings[i]["since_ms"] = event_log.since(snapshot.diagnosed.findings[i]).value_or(snapshot.time);
-  auto operations = json::array(), health_names = json::array();
-  for (const auto& operation : snapshot.map.operations)
-    operations.push_back(to_json(operation));
+  std::map<raft_id, member_share> shares;
+  for (const auto& each : stats) {
+    ++shares[each.diagnosed->leader].leads;
+    shares[each.diagnosed->leader].rate += each.rate.value_or(0);
+    for (auto voter : each.diagnosed->voters)
+      ++shares[voter].replicas;
+  }
+  std::vector<partition_health> health_names;
   for (auto i = 0; i <= static_cast<int>(partition_health::no_majority); ++i)
-    health_names.push_back(to_string(static_cast<partition_health>(i)));
+    health_names.push_back(static_cast<partition_health>(i));
   std::vector<metric_table> tables;
   std::set<std::string> versions;
   std::string name;
-  for (const auto& [node, status] : snapshot.statuses) {
+  for (const auto& [id, status] : snapshot.statuses) {
     merge_metrics(tables, status.application.tables);
     versions.insert(status.version);
     name = status.cluster_id;
   }
-  json result{
-    {"name", name},
-    {"node", snapshot.members.self.name.empty() ? names(snapshot.members.self.id) : json(snapshot.members.self.name)},
-    {"time_ms", snapshot.time},
-    {"interval_ms", interval_for(snapshot).count()},
-    {"replication_factor", snapshot.map.replication_factor},
-    {"versions", versions},
-    {"summary", summary_of(snapshot)}};
-  result["findings"] = std::move(findings);
-  result["members"] = members_of(snapshot, stats);
-  result["health_names"] = std::move(health_names);
-  result["partitions"] = columns_of(snapshot, stats);
-  result["operations"] = std::move(operations);
-  result["metrics"] = to_json(tables);
+  auto summary = [&](json_object& to) { describe_summary(to, snapshot); };
+  auto partitions = [&](json_object& to) { describe_columns(to, snapshot, stats); };
+  auto members = objects(snapshot.members.roster.members,
+                         [&](json_object& to, const member_info& x) { describe_node(to, snapshot, x, shares[x.id]); });
+  auto findings = objects(snapshot.diagnosed.findings, [&](json_object& to, const finding& x) {
+    describe(to, x);
+    to.add_if(true, "since_ms", event_log.since(x).value_or(snapshot.time)); // `/v1/diagnosis` lacks it
+  });
+  KOMMANDER_JSON(out, "Cluster", name, named("node", snapshot.members.self), named("time_ms", snapshot.time),
+                 named("interval", interval_for(snapshot)), snapshot.map.replication_factor, versions, summary,
+                 findings, members, health_names, partitions, snapshot.map.operations, named("metrics", tables));
+}
+
+void describe_audit(json_object& out, const cluster_roster& roster, const std::map<raft_id, node_status>& statuses) {
+  auto newest = newest_audit_lines(statuses);
+  auto lines = objects(newest, [](json_object& to, const auto& x) {
+    to.add(named("node", x.second));
+    describe(to, x.first != nullptr ? *x.first : audit_line{});
+  });
+  std::vector<raft_id> missing;
+  for (const auto& member : roster.members)
+    if (!statuses.contains(member.id))
+      missing.push_back(member.id);
+  KOMMANDER_JSON(out, "Audit", lines, missing);
+}
+
+void describe_history(json_object& out, const sample_history& history, std::uint64_t after) {
+  auto samples = history.samples();
+  std::erase_if(samples, [&](const cluster_sample& x) { return x.time <= after; });
+  auto column = [&](const char* name, auto field) { out.add(named(name, mapped{samples, field})); };
+  out.set_schema("History");
+  column("time_ms", &cluster_sample::time);
+  column("rate", &cluster_sample::rate);
+  column("p50_us", &cluster_sample::commit_p50);
+  column("p99_us", &cluster_sample::commit_p99);
+  column("lag", &cluster_sample::lag);
+  column("members_up", &cluster_sample::members_up);
+  column("unavailable", &cluster_sample::unavailable);
+}
+
+void describe_timeline(json_object& out, const timeline& event_log, std::uint64_t after) {
+  std::vector<cluster_event> newest;
+  for (auto x = event_log.events().rbegin(); x != event_log.events().rend() && x->number > after; ++x)
+    newest.push_back(*x);
+  auto events = objects(newest, [](json_object& to, const cluster_event& x) {
+    const auto* kind = std::array{"member", "leader", "operation", "finding"}[static_cast<std::size_t>(x.kind)];
+    const auto* severity = std::array{"notice", "warning", "critical", "good"}[static_cast<std::size_t>(x.severity)];
+    KOMMANDER_JSON(to, "ClusterEvent", x.number, named("time_ms", x.time), kind, severity,
+                   named("node", only_if(!x.node.empty(), x.node)), x.partition, x.text);
+  });
+  KOMMANDER_JSON(out, "Timeline", events);
+}
+
+} // namespace
+
+void describe(json_object& out, const cluster_monitor::partition_event& x) {
+  KOMMANDER_JSON(out, "Event", named("time_ms", x.time), x.text);
+}
+
+json cluster_monitor::schemas() {
+  json result;
+  add_schemas(
+    result, partition_event{}, [](json_object& out) { describe_cluster(out, {}, {}); },
+    [](json_object& out) { describe_audit(out, {}, {}); }, [](json_object& out) { describe_history(out, {}, 0); },
+    [](json_object& out) { describe_timeline(out, {}, 0); });
   return result;
 }
 
@@ -222,20 +232,8 @@ json collect_audit_lines(const node_access& node) {
     if (member.id != members.self.id && std::ranges::count(members.dead, member.id) == 0)
       targets.push_back(member.id);
   auto statuses = node.ask_all(targets, {.partitions = {system_partition}, .with_audit = true}, member_timeout);
-  member_names names{members.roster};
-  auto lines = json::array(), missing = json::array();
-  for (const auto& [line, id] : newest_audit_lines(statuses))
-    lines.push_back({{"time_ms", line->time},
-                     {"node", names(id)},
-                     {"credential", line->credential},
-                     {"address", line->address},
-                     {"request", line->request},
-                     {"result", line->result},
-                     {"rejected", line->is_rejection}});
-  for (const auto& member : members.roster.members)
-    if (!statuses.contains(member.id))
-      missing.push_back(names(member.id));
-  return {{"lines", std::move(lines)}, {"missing", std::move(missing)}};
+  return json_of([&](json_object& out) { describe_audit(out, members.roster, statuses); },
+                 member_names{members.roster});
 }
 
 // -- the thread -------------------------------------------------------------------------------------------------------
@@ -310,48 +308,18 @@ std::shared_ptr<const std::string> cluster_monitor::latest() {
 json cluster_monitor::history(std::uint64_t after) {
   std::lock_guard guard{mutex_};
   watched_at_ = clock::now();
-  json result;
-  auto column = [&](const char* name, auto cluster_sample::*field) {
-    auto& values = result[name] = json::array();
-    for (const auto& sample : history_.samples())
-      if (sample.time > after)
-        values.push_back(or_null(std::optional{sample.*field}));
-  };
-  column("time_ms", &cluster_sample::time);
-  column("rate", &cluster_sample::rate);
-  column("p50_us", &cluster_sample::commit_p50);
-  column("p99_us", &cluster_sample::commit_p99);
-  column("lag", &cluster_sample::lag);
-  column("members_up", &cluster_sample::members_up);
-  column("unavailable", &cluster_sample::unavailable);
-  return result;
+  return json_of([&](json_object& out) { describe_history(out, history_, after); });
 }
 
 json cluster_monitor::events(std::uint64_t after) {
-  constexpr const char* kinds[] = {"member", "leader", "operation", "finding"};
-  constexpr const char* severities[] = {"notice", "warning", "critical", "good"};
   std::lock_guard guard{mutex_};
   watched_at_ = clock::now();
-  json result;
-  auto& list = result["events"] = json::array();
-  for (auto x = timeline_.events().rbegin(); x != timeline_.events().rend() && x->number > after; ++x)
-    list.push_back({{"number", x->number},
-                    {"time_ms", x->time},
-                    {"kind", kinds[static_cast<std::size_t>(x->kind)]},
-                    {"severity", severities[static_cast<std::size_t>(x->severity)]},
-                    {"node", x->node.empty() ? json() : json(x->node)},
-                    {"partition", x->partition ? json(x->partition->value()) : json()},
-                    {"text", x->text}});
-  return result;
+  return json_of([&](json_object& out) { describe_timeline(out, timeline_, after); });
 }
 
 json cluster_monitor::events_of(partition_id id) {
-  auto result = json::array();
   std::lock_guard guard{mutex_};
-  if (auto found = partition_events_.find(id); found != partition_events_.end())
-    for (const auto& event : found->second)
-      result.push_back({{"time_ms", event.time}, {"text", event.text}});
-  return result;
+  return partition_events_.contains(id) ? json_of(partition_events_.at(id)) : json::array();
 }
 
 cluster_snapshot cluster_monitor::take_snapshot() const {
@@ -406,7 +374,8 @@ void cluster_monitor::poll() {
     timeline_.add(snapshot);
     record_partition_events(snapshot);
   }
-  auto text = std::make_shared<const std::string>(text_of(describe_cluster(snapshot, timeline_)));
+  auto cluster = [&](json_object& out) { describe_cluster(out, snapshot, timeline_); };
+  auto text = std::make_shared<const std::string>(text_of(json_of(cluster, member_names{snapshot.members.roster})));
   std::lock_guard guard{mutex_};
   latest_ = std::move(text);
 }

@@ -15,8 +15,7 @@
 
 namespace kommander::net {
 
-/// Builds the response to `GET /v1/cluster`. `snapshot` must already have been added to `event_log`.
-json describe_cluster(const cluster_snapshot& snapshot, const timeline& event_log);
+class json_object;
 
 /// Collects the newest audit lines from all members. Throws `problem`.
 json collect_audit_lines(const node_access& node);
@@ -45,6 +44,9 @@ public:
   /// Returns a partition's recent events, newest first.
   json events_of(partition_id id);
 
+  /// Returns the schemas of these responses and of the audit lines, by name.
+  static json schemas();
+
 private:
   using clock = std::chrono::steady_clock;
 
@@ -56,6 +58,8 @@ private:
     std::string state; ///< Description of its health.
     std::string text;
   };
+
+  friend void describe(json_object& out, const partition_event& x);
 
   void poll();
   void record_partition_events(const cluster_snapshot& snapshot);

@@ -1,4 +1,4 @@
-/// JSON encoding of messages, and parsing of JSON request bodies.
+/// Member names and payloads in JSON, and parsing of JSON request bodies.
 #pragma once
 
 #include <chrono>
@@ -39,16 +39,6 @@ private:
 
 /// Natural sort order: n2 comes before n10.
 void sort_by_name(cluster_roster& roster);
-
-json to_json(const partition_status& from, const member_names& names);
-json to_json(const std::vector<metric_table>& from);
-json to_json(const node_status& from, const member_names& names);
-json to_json(const leader_preference& from, const member_names& names); ///< Null: none.
-json to_json(const partition_info& from, const member_names& names);
-json to_json(const operation_info& from);
-json to_json(const membership& from);
-json to_json(const std::vector<finding>& from, const member_names& names);
-json to_json(const diagnosis& from, const member_names& names);
 
 /// Adds the content as the string `<name>`, or as `<name>_base64` if it is not valid UTF-8.
 void add_payload(json& to, const std::string& name, const bytes& content);

@@ -143,7 +143,7 @@ failure_or<route_table> all_routes(const http_services* services, const raft_con
       each.route.permission = access_level::administer;
   for (auto& route : added)
     routes.push_back({std::move(route)});
-  return route_table::make(std::move(routes), named_schemas());
+  return route_table::make(std::move(routes), named_schemas(status_schemas()));
 }
 
 } // namespace kommander::net

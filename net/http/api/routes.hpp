@@ -116,4 +116,7 @@ api_response send_events(const http_services& services, const api_request& reque
 failure_or<route_table> all_routes(const http_services* services, const raft_config& config,
                                    std::vector<http_route> added, bool has_private_log = false);
 
+/// Returns the schemas of the status routes' responses, by name.
+json status_schemas();
+
 } // namespace kommander::net

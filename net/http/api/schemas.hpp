@@ -16,7 +16,7 @@ json schema_of(std::string_view notation);
 /// Returns the schema of an object whose fields are all optional.
 json schema_of_fields(std::string_view notation);
 
-/// Returns the named schemas as JSON.
-std::string named_schemas();
+/// Returns the named schemas as JSON, including those that `add_schemas` has generated.
+std::string named_schemas(json generated = {});
 
 } // namespace kommander::net

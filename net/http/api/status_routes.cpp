@@ -4,10 +4,20 @@
 
 #include "kommander/types.hpp"
 #include "net/http/api/console_files.hpp"
+#include "net/http/api/json_object.hpp"
 #include "net/http/api/risks.hpp"
 #include "net/http/api/routes.hpp"
 
 namespace kommander::net {
+
+static void describe(json_object& out, const caller& x) {
+  KOMMANDER_JSON(out, "Caller", x.name, x.permission, x.prefixes, x.actors, x.address);
+}
+
+static void describe(json_object& out, const action_risk& x) {
+  KOMMANDER_JSON(out, "Risk", named("verdict", name_of(x.verdict)), x.effect, x.risks,
+                 named("confirm", only_if(x.verdict == risk_verdict::dangerous, x.subject)));
+}
 
 namespace {
 
@@ -68,12 +78,7 @@ api_response readyz(const http_services& services, const api_request& request) t
 }
 
 api_response whoami(const http_services&, const api_request& request) {
-  const auto& sender = request.sender;
-  return json_response({{"name", sender.name},
-                        {"permission", kommander::to_string(sender.permission)},
-                        {"prefixes", sender.prefixes},
-                        {"actors", sender.actors},
-                        {"address", sender.address}});
+  return json_response(json_of(request.sender));
 }
 
 api_response metrics(const http_services& services, const api_request&) {
@@ -103,28 +108,26 @@ api_response show_status(const http_services& services, const api_request& reque
     message.node = names.find(request.query.at("node"));
   if (request.query.contains("partition"))
     message.partitions.emplace_back(parse_id(request.query.at("partition")));
-  return json_response(to_json(services.node.ask(std::move(message)), names));
+  return json_response(json_of(services.node.ask(std::move(message)), names));
+}
+
+auto member_objects(const membership& members) {
+  return objects(members.roster.members, [&members](json_object& out, const member_info& x) {
+    auto is_in = [&](const std::vector<raft_id>& nodes) { return std::ranges::count(nodes, x.id) > 0; };
+    describe(out, x, members, is_in(members.dead) ? "dead" : is_in(members.suspects) ? "suspect" : "alive");
+  });
 }
 
 api_response show_members(const http_services& services, const api_request&) {
   auto members = services.node.ask(get_membership{});
   sort_by_name(members.roster);
-  return json_response(to_json(members));
+  return json_response(json_of(member_objects(members)));
 }
 
 api_response show_partitions(const http_services& services, const api_request&) {
   auto map = services.node.ask(get_partition_map{});
-  member_names names{map.roster};
-  auto partitions = json::array();
-  for (const auto& partition : map.partitions)
-    if (partition.state != partition_state::removed)
-      partitions.push_back(to_json(partition, names));
-  return json_response({{"version", map.version.value()},
-                        {"replication_factor", map.replication_factor},
-                        {"format", map.format},
-                        {"machine_version", map.machine_version},
-                        {"preferred_leader", to_json(map.preferred, names)},
-                        {"partitions", std::move(partitions)}});
+  std::erase_if(map.partitions, [](const partition_info& x) { return x.state == partition_state::removed; });
+  return json_response(json_of(map, member_names{map.roster}));
 }
 
 /// Collects the status from every member that hosts a replica.
@@ -147,22 +150,19 @@ api_response show_partition(const http_services& services, const api_request& re
   for (auto host : hosts) {
     json replica{{"node", names(host)}};
     if (auto found = statuses.find(host); found != statuses.end() && !found->second.partitions.empty())
-      replica.update(to_json(found->second.partitions.front(), names));
+      replica.update(json_of(found->second.partitions.front(), names));
     else
       replica["failure"] = "the node does not respond";
     replicas.push_back(std::move(replica));
   }
-  auto result = info != nullptr ? to_json(*info, names) : json{{"id", 0}, {"state", "active"}};
+  auto result = info != nullptr ? json_of(*info, names) : json{{"id", 0}, {"state", "active"}};
   result["members"] = std::move(replicas);
   result["events"] = services.monitor.events_of(id);
   return json_response(result);
 }
 
 api_response show_operations(const http_services& services, const api_request&) {
-  auto result = json::array();
-  for (const auto& operation : services.node.ask(get_partition_map{}).operations)
-    result.push_back(to_json(operation));
-  return json_response(result);
+  return json_response(json_of(services.node.ask(get_partition_map{}).operations));
 }
 
 api_response show_operation(const http_services& services, const api_request& request) {
@@ -170,7 +170,7 @@ api_response show_operation(const http_services& services, const api_request& re
   auto map = services.node.ask(get_partition_map{});
   if (map.find(id) == nullptr)
     throw problem{404, status::proposal_not_found, "there is no operation " + to_string(id) + ", or it ended long ago"};
-  return json_response(to_json(*map.find(id)));
+  return json_response(json_of(*map.find(id)));
 }
 
 api_response show_settings(const http_services& services, const api_request&) {
@@ -186,7 +186,7 @@ api_response show_diagnosis(const http_services& services, const api_request& re
   std::istringstream without{request.query.contains("without") ? request.query.at("without") : ""};
   for (std::string name; message.without.size() <= members_max && std::getline(without, name, ',');)
     message.without.push_back(names.find(name));
-  return json_response(to_json(services.node.ask(std::move(message), 2 * node_call_timeout), names));
+  return json_response(json_of(services.node.ask(std::move(message), 2 * node_call_timeout), names));
 }
 
 // -- the console ------------------------------------------------------------------------------------------------------
@@ -241,11 +241,7 @@ api_response show_risk(const http_services& services, const api_request& request
   if (request.query.contains("member"))
     action.member = names_of(services).find(request.query.at("member"));
   auto diagnosed = services.node.ask(diagnosis_request_for(action), 2 * node_call_timeout);
-  auto risk = assess_risk(action, diagnosed, services.node.ask(get_partition_map{}));
-  return json_response({{"verdict", name_of(risk.verdict)},
-                        {"effect", risk.effect},
-                        {"risks", risk.risks},
-                        {"confirm", risk.verdict == risk_verdict::dangerous ? json(risk.subject) : json()}});
+  return json_response(json_of(assess_risk(action, diagnosed, services.node.ask(get_partition_map{}))));
 }
 
 constexpr builtin_route status_route(std::string_view path, decltype(builtin_route::handler) handler,
@@ -326,6 +322,12 @@ std::string probe_cache::log_failure(const node_access& node) {
 
 std::span<const builtin_route> status_routes() {
   return status_table;
+}
+
+json status_schemas() {
+  auto result = cluster_monitor::schemas();
+  add_schemas(result, node_status{}, diagnosis{}, partition_map{}, member_objects({}), caller{}, action_risk{});
+  return result;
 }
 
 } // namespace kommander::net

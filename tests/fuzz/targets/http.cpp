@@ -36,7 +36,7 @@ void read_values(const http_request& request) {
   std::ignore = body.text("type");
   std::ignore = body.number("sequence", UINT64_MAX);
   std::ignore = body.flag("flag");
-  demand(body.time(std::chrono::seconds{1}).count() <= 60'000, "a request waits for at most a minute");
+  demand(body.timeout(std::chrono::seconds{1}).count() <= 60'000, "a request waits for at most a minute");
   for (const auto& payload : body.payloads("payload")) {
     json response;
     add_payload(response, "payload", payload);

@@ -18,7 +18,6 @@
 #include "actors/node/node_identity.hpp"
 #include "actors/node/node_log.hpp"
 #include "actors/node/status_encoding.hpp"
-#include "actors/peers/node_request.hpp"
 #include "actors/raft/configuration.hpp"
 #include "actors/replicated/map_command.hpp"
 #include "actors/replicated/map_fields.hpp"
@@ -26,9 +25,11 @@
 #include "actors/replicated/replicated_state.hpp"
 #include "actors/replicated/restored_part.hpp"
 #include "actors/replicated/ticket_table.hpp"
+#include "actors/rpc/node_request.hpp"
 #include "actors/swim/swim_message.hpp"
 #include "net/codec/frame.hpp"
 #include "net/codec/message_codec.hpp"
+#include "tests/process/upgrade/filled_status.hpp"
 #include "tests/process/upgrade/samples.hpp"
 #include "tests/support/temporary_directory.hpp"
 #include "tests/unit/net/messages.hpp"
@@ -118,6 +119,9 @@ named_samples samples_between_nodes() {
                           return found ? std::string{encode(*found, 1).view()} : std::string{};
                         }};
   all["node_status_2"] = sample_of(node, decode_node_status);
+  test::fill_status(node);
+  all["node_status_filled_1"] = {std::string{encode(node, 1).view()}, all["node_status"].repeat};
+  all["node_status_filled_2"] = sample_of(node, decode_node_status);
   return all;
 }
 

@@ -7,19 +7,21 @@
 #include <cstdlib>
 #include <fstream>
 #include <numeric>
+#include <regex>
 #include <set>
+#include <sstream>
 
-#include "actors/client/feed_core.hpp"
 #include "actors/common/entry_line.hpp"
 #include "actors/durable/admin/queries.hpp"
 #include "actors/durable/rows.hpp"
-#include "actors/peers/node_request.hpp"
+#include "actors/kv/messages.hpp"
 #include "actors/replicated/map_command.hpp"
 #include "actors/replicated/version_raise.hpp"
-#include "examples/kv/messages.hpp"
-#include "net/client/client_types.hpp"
+#include "actors/routing/feed_core.hpp"
+#include "actors/rpc/node_request.hpp"
 #include "net/discovery/packet.hpp"
 #include "net/middleman/client_guard.hpp"
+#include "net/middleman/client_types.hpp"
 #include "tests/process/upgrade/former_names.hpp"
 #include "tests/unit/net/channel/secret_ends.hpp"
 
@@ -114,17 +116,28 @@ named_samples client_samples(caf::actor_system& system) {
   return {{former_type_name(name_of_type<Types>()), client_sample(system, Types{})}...};
 }
 
+/// Reduces a `KOMMANDER_STATUS` list to what CAF's inspector sees: no schema name, and no annotations such as `hidden`.
+std::string without_annotations(std::string list) {
+  static const std::regex schema{R"(^(\w+),"\w+"(,\(\))?)"};
+  static const std::regex annotation{R"((?:hidden\(|since<\d+>\(|named\("\w+",)(x\.\w+)\))"};
+  while (std::regex_search(list, annotation))
+    list = std::regex_replace(list, annotation, "$1");
+  return std::regex_replace(list, schema, "$1");
+}
+
 /// Returns the names of each message's fields, in their order on the wire. Default values do not show two swapped fields.
 named_samples orders_of_fields() {
   named_samples all;
-  std::ifstream source{KOMMANDER_SOURCE_DIR "/actors/caf/fields.cpp"};
+  std::stringstream source;
+  source << std::ifstream{KOMMANDER_SOURCE_DIR "/actors/caf/status_fields.hpp"}.rdbuf()
+         << std::ifstream{KOMMANDER_SOURCE_DIR "/actors/caf/fields.cpp"}.rdbuf();
   for (std::string text; std::getline(source, text);) {
-    if (!text.starts_with("KOMMANDER_INSPECT"))
+    if (!text.starts_with("KOMMANDER_INSPECT") && !text.starts_with("KOMMANDER_STATUS"))
       continue;
     for (std::string more; !text.ends_with(')') && std::getline(source, more);)
       text += more;
     std::erase(text, ' ');
-    text.erase(0, text.find('(') + 1);
+    text = without_annotations(text.substr(text.find('(') + 1));
     auto type = text.substr(0, text.find_first_of(",)"));
     for (auto at = text.find("x."); at != std::string::npos; at = text.find("x.", at + 2)) {
       auto field = text.substr(at + 2, text.find_first_of(",)", at) - at - 2);

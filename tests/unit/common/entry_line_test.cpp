@@ -1,8 +1,8 @@
-/// Entries as lines of JSON, and base64.
+/// Entries as lines of JSON, and the text encodings.
 #define CAF_SUITE entry_line
 
 #include "actors/common/entry_line.hpp"
-#include "kommander/detail/base64.hpp"
+#include "kommander/text_encoding.hpp"
 
 #include <caf/test/unit_test.hpp>
 
@@ -24,8 +24,29 @@ CAF_TEST(base64 follows RFC 4648) {
   for (int i = 0; i < 256; ++i)
     all.push_back(static_cast<char>(i));
   CAF_CHECK(from_base64(to_base64(all)) == all);
-  for (const auto* wrong : {"Zg", "Zg=", "Z===", "Zg==Zg==", "Zm 9", "Zm9*", "===="})
+  for (const auto* wrong : {"Zg", "Zg=", "Z===", "Zg==Zg==", "Zm 9", "Zm9*", "====", "=", "==", "Zh==", "Zm9v\n",
+                            "    Zm9v", "Zm9v----", "Z=9v"})
     CAF_CHECK(!from_base64(wrong));
+  while (all.size() < 500'000) // several calls to OpenSSL
+    all += all + "x";
+  CAF_CHECK(from_base64(to_base64(all)) == all);
+  CAF_CHECK(to_base64(all).substr(4) == to_base64(all.substr(3)));
+}
+
+CAF_TEST(hex and URLs have one encoding) {
+  const std::string content{"\0a/\xff", 4};
+  CAF_CHECK_EQUAL(to_hex(content), "00612fff");
+  CAF_CHECK(from_hex("00612fff") == content);
+  for (const auto* wrong : {"0", "FF", "0g", " 1", "-1", "00:1", "0x"})
+    CAF_CHECK(!from_hex(wrong));
+  CAF_CHECK_EQUAL(url_encode(content + " +-~"), "%00a%2F%FF%20%2B-~");
+}
+
+CAF_TEST(UTF8 follows RFC 3629) {
+  for (const auto* valid : {"", "a\x7f", "\xc2\x80", "\xed\x9f\xbf", "\xef\xbf\xbf", "\xf4\x8f\xbf\xbf"})
+    CAF_CHECK(is_utf8(valid));
+  for (const auto* wrong : {"\x80", "a\xc2", "\xc2z", "\xc1\xbf", "\xe0\x9f\xbf", "\xed\xa0\x80", "\xf4\x90\x80\x80"})
+    CAF_CHECK(!is_utf8(wrong));
 }
 
 CAF_TEST(each kind of entry survives its line) {
