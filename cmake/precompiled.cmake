@@ -12,8 +12,8 @@ function(kommander_compile_as target kind)
   target_precompile_headers(${target} REUSE_FROM kommander_precompiled_${kind})
 endfunction()
 
-# Clang embeds the checkout path in a precompiled header, so ccache could not share any file that uses one.
-if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND NOT DEFINED CMAKE_DISABLE_PRECOMPILE_HEADERS)
+# With Clang, precompiled headers defeat ccache, except in the sanitizer builds: see speed.cmake.
+if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND NOT kommander_header_sums AND NOT DEFINED CMAKE_DISABLE_PRECOMPILE_HEADERS)
   set(CMAKE_DISABLE_PRECOMPILE_HEADERS ON)
 endif()
 
@@ -38,6 +38,11 @@ foreach(kind core actor cold core_test actor_test)
   endif()
   target_precompile_headers(kommander_precompiled_${kind} PRIVATE ${headers_${kind}})
   set_property(TARGET kommander_precompiled_${kind} PROPERTY CXX_COMPILER_LAUNCHER ${kommander_header_launcher})
+  if(kommander_header_sums)
+    set(header_directory "${PROJECT_BINARY_DIR}/CMakeFiles/kommander_precompiled_${kind}.dir")
+    file(CONFIGURE OUTPUT "${header_directory}/cmake_pch.hxx.pch.sum" CONTENT ${kind})
+    target_include_directories(kommander_as_${kind} INTERFACE "${header_directory}")
+  endif()
 endforeach()
 add_library(kommander_small INTERFACE)
 target_compile_options(kommander_small INTERFACE $<$<CONFIG:Release>:-Os>)

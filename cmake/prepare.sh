@@ -1,8 +1,15 @@
 # What examples/run.sh and tests/run.sh share: the Debian packages, configuring and building. To be sourced by a POSIX
 # shell with `root` set to the top of the checkout.
 
-# Everything that the library, the tests and the examples need on top of a minimal Debian 12.
-packages="g++ cmake ninja-build make pkgconf libcaf-dev librocksdb-dev libsqlite3-dev libspdlog-dev libxxhash-dev libssl-dev openssl libboost-dev libcli11-dev libcpp-httplib-dev nlohmann-json3-dev libmimalloc-dev libnghttp2-dev clang-format doxygen iproute2 e2fsprogs ccache mold libsystemd0 dpkg-dev lintian file xz-utils adduser curl jq"
+# What the library and the demo need on top of a minimal Debian 12. ccache, mold and mimalloc are optional, but installing
+# them later would change the build commands, and rebuild everything.
+demo_packages="g++ cmake ninja-build libcaf-dev librocksdb-dev libsqlite3-dev libspdlog-dev libxxhash-dev libssl-dev libboost-dev nlohmann-json3-dev ccache mold libmimalloc-dev curl"
+
+# With the server, kommanderctl and their Debian packages.
+build_packages="$demo_packages make pkgconf libcli11-dev libcpp-httplib-dev libsystemd0 dpkg-dev file xz-utils"
+
+# With the tests. tests/tiers.cmake adds the large packages that only a few suites need.
+test_packages="$build_packages libnghttp2-dev openssl iproute2 e2fsprogs jq"
 
 # Only sanitizer builds and the fuzzers need these. llvm-19 symbolizes their reports.
 clang_packages="clang-19 libclang-rt-19-dev llvm-19"
@@ -20,10 +27,12 @@ is_installed() {
   [ "$(dpkg-query -W -f '${db:Status-Status}' "$1" 2>/dev/null)" = installed ]
 }
 
-# Installs missing packages, if there are any.
+# install_packages ["<package>..."]: installs those that are missing, by default of $build_packages.
 install_packages() {
+  packages=${1-$build_packages}
+  case $packages in *[a-z]*) ;; *) return 0 ;; esac
   if ! command -v dpkg-query >/dev/null 2>&1; then
-    say "This is not a Debian: whatever stands for these packages must be there: $packages"
+    say "This is not Debian. Make sure that the equivalents of these packages are installed: $packages"
     return
   fi
   missing=
@@ -41,6 +50,11 @@ install_packages() {
   # shellcheck disable=SC2086  # a list of words
   $as_root env DEBIAN_FRONTEND=noninteractive apt-get -q -y install --no-install-recommends $missing \
     || die "apt-get could not install$missing; the lines above say why."
+  # Debian 12 ships promtool only with the Prometheus server, and starts that. An earlier installation is left alone.
+  case "$missing " in *" prometheus "*)
+    $as_root /usr/sbin/update-rc.d prometheus disable || say "Could not disable the service prometheus, which the tests do not need."
+    $as_root /usr/sbin/service prometheus stop || say "Could not stop the service prometheus, which the tests do not need."
+  esac
 }
 
 # True if CAF_ROOT names an installation of CAF 1.x.
@@ -48,8 +62,8 @@ has_caf1() {
   [ -n "${CAF_ROOT:-}" ] && grep -qs '^#define CAF_VERSION_MAJOR 1$' "$CAF_ROOT/include/caf/detail/build_config.hpp"
 }
 
-# configure <preset>: configures build/<preset> with the system CAF, quietly unless it fails. <preset>-caf1 uses the CAF
-# in CAF_ROOT.
+# configure <preset> [<option>...]: configures build/<preset> with the system CAF, quietly unless it fails. <preset>-caf1
+# uses the CAF in CAF_ROOT.
 configure() {
   mkdir -p "$root/build/$1"
   log="$root/build/$1/configure.log"
@@ -58,20 +72,21 @@ configure() {
     *-caf1) has_caf1 || die "CAF_ROOT is \"${CAF_ROOT:-}\", but must be the directory with include/ and lib/ of CAF 1.x." ;;
     *) ! has_caf1 || unset CAF_ROOT ;;
   esac
-  if ! (cd "$root" && cmake --preset "${1%-caf1}" -B "build/$1") >"$log" 2>&1; then
+  if ! (cd "$root" && preset=$1 && shift && cmake --preset "${preset%-caf1}" -B "build/$preset" "$@") >"$log" 2>&1; then
     tail -n 40 "$log" >&2
     die "Configuring failed; the whole output is in build/$1/configure.log."
   fi
   # When the compiler has changed, CMake deletes its cache, and with it the other settings of the preset.
-  ! grep -q 'require your cache to be deleted' "$log" || configure "$1"
+  ! grep -q 'require your cache to be deleted' "$log" || configure "$@"
 }
 
 # build <preset> <target>...: shows Ninja's progress. Runs one job per CPU, because with Ninja's extra job the compilers
-# evict each other's caches.
+# evict each other's caches. Huge pages for malloc save the compilers a few percent.
 build() {
   preset=$1
   shift
   say "Building in build/$preset"
-  cmake --build "$root/build/$preset" --parallel "${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}" --target "$@" \
+  GLIBC_TUNABLES=glibc.malloc.hugetlb=1 \
+    cmake --build "$root/build/$preset" --parallel "${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}" --target "$@" \
     || die "The build failed; the lines above say where."
 }

@@ -13,6 +13,15 @@ if(KOMMANDER_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
       CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime "${KOMMANDER_CCACHE}")
   # GCC recognizes a precompiled file with `#pragma once` by its bytes, comments included. So ccache must compare these files.
   set(kommander_header_launcher env CCACHE_DEPEND=1 CCACHE_NAMESPACE=precompiled ${CMAKE_CXX_COMPILER_LAUNCHER})
+  if(KOMMANDER_SANITIZE AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+    # Clang embeds the checkout path in a precompiled header. So the header itself is not cached, and ccache hashes a constant
+    # .sum file in its place. That is safe only with the -include below, which shows ccache every precompiled file. Unlike
+    # CMake's default, it names no absolute path.
+    set(kommander_header_sums ON)
+    set(kommander_header_launcher "")
+    list(INSERT CMAKE_CXX_COMPILER_LAUNCHER 1 CCACHE_PCH_EXTSUM=1 CCACHE_NODEPEND=1)
+    set(CMAKE_CXX_COMPILE_OPTIONS_USE_PCH -Xclang -include-pch -Xclang <PCH_FILE> -Xclang -include -Xclang cmake_pch.hxx)
+  endif()
 else()
   set(kommander_header_launcher ${CMAKE_CXX_COMPILER_LAUNCHER})
 endif()

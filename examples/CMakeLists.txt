@@ -13,14 +13,6 @@ function(kommander_example name)
   kommander_compile_together(${name} MOST 20)
 endfunction()
 
-kommander_example(kommanderctl ctl/main.cpp ctl/options.cpp ctl/declarations.cpp ctl/help.cpp
-                  ctl/configuration.cpp ctl/session.cpp ctl/cluster_snapshot.cpp
-                  ctl/health.cpp ctl/output.cpp ctl/status.cpp ctl/top.cpp ctl/members.cpp ctl/partitions.cpp ctl/log.cpp
-                  ctl/recover.cpp ctl/backup.cpp ctl/http_client.cpp ctl/streams.cpp ctl/store.cpp ctl/lock.cpp ctl/command_guard.cpp
-                  ctl/certificate_authority.cpp ctl/cluster_directory.cpp ctl/init.cpp ctl/credentials.cpp
-                  ctl/actors.cpp COLD
-                  LINK kommander_kv CLI11::CLI11 CppHttplib::CppHttplib OpenSSL::Crypto nlohmann_json::nlohmann_json spdlog::spdlog)
-
 # The guide's chapters. Readers build them in their own project, so here they are only built for their tests.
 add_custom_target(guide)
 foreach(chapter 1_one_node 2_three_nodes 3_durable_actors 4_timers_and_messages 5_testing 6_state_machine 7_partitions
@@ -33,25 +25,16 @@ endforeach()
 
 kommander_example(bank durable/bank.cpp COLD LINK kommander_allocator)
 
-# The replicated key-value store: a library, because programs and tests use it.
-add_library(kommander_kv STATIC kv/client.cpp kv/confinement.cpp kv/messages.cpp kv/rules.cpp kv/watch.cpp kv/http.cpp
-            kv/json.cpp kv/openapi.cpp)
-target_link_libraries(kommander_kv PRIVATE kommander_flags OpenSSL::Crypto PUBLIC kommander::kommander nlohmann_json::nlohmann_json)
-kommander_compile_as(kommander_kv actor)
-kommander_compile_together(kommander_kv)
-kommander_example(kv kv/main.cpp COLD LINK kommander_allocator kommander_kv kommander::testing)
-
-kommander_example(replicate client/replicate.cpp COLD LINK CLI11::CLI11)
-
-# The server's options are a library, so that only they are COLD.
-add_library(kommander_server_options STATIC server/arguments.cpp server/declarations.cpp server/options.cpp)
-target_link_libraries(kommander_server_options PRIVATE kommander_flags kommander::kommander)
-target_compile_definitions(kommander_server_options PRIVATE KOMMANDER_VERSION="${PROJECT_VERSION}")
-kommander_compile_as(kommander_server_options cold)
-kommander_compile_together(kommander_server_options)
-kommander_example(kommander-server server/main.cpp server/files.cpp server/ledger.cpp server/log_file.cpp server/machines.cpp
-                  server/service.cpp
-                  LINK kommander_allocator kommander_kv kommander_server_options spdlog::spdlog xxHash::xxhash ${CMAKE_DL_LIBS})
-if(kommander_caf STREQUAL "v1") # GCC 12 misreads the reference count of CAF's promises
-  target_compile_options(kommander-server PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-use-after-free>)
+if(NOT KOMMANDER_SERVER)
+  return()
 endif()
+
+kommander_example(kommanderctl ctl/main.cpp ctl/options.cpp ctl/declarations.cpp ctl/help.cpp
+                  ctl/configuration.cpp ctl/session.cpp ctl/cluster_snapshot.cpp
+                  ctl/health.cpp ctl/output.cpp ctl/status.cpp ctl/top.cpp ctl/members.cpp ctl/partitions.cpp ctl/log.cpp
+                  ctl/recover.cpp ctl/backup.cpp ctl/http_client.cpp ctl/streams.cpp ctl/store.cpp ctl/lock.cpp ctl/command_guard.cpp
+                  ctl/certificate_authority.cpp ctl/cluster_directory.cpp ctl/init.cpp ctl/credentials.cpp
+                  ctl/actors.cpp COLD
+                  LINK CLI11::CLI11 CppHttplib::CppHttplib OpenSSL::Crypto nlohmann_json::nlohmann_json spdlog::spdlog)
+
+kommander_example(kommander-server server/main.cpp LINK kommander_allocator)

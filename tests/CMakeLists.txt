@@ -4,6 +4,8 @@ if(NOT CAF_test_FOUND)
                       "Install them, or configure with -DKOMMANDER_TESTS=OFF.")
 endif()
 
+include(tiers.cmake)
+
 # The linker takes the first copy of each template and inline function. A suite's copy is not optimized and would make
 # the library much slower. mold accepts the libraries first.
 set(kommander_usual_link "${CMAKE_CXX_LINK_EXECUTABLE}")
@@ -71,7 +73,7 @@ endfunction()
 # programs do without, because ccache cannot share a file whose compilation names the checkout.
 # The tests are compiled without optimization, unless they say OPTIMIZED. The library is always optimized.
 # The files are compiled together, unless they say SINGLE_FILES.
-# LINK decides how run.sh treats the suites:
+# LINK decides how CTest treats the suites (tiers.cmake):
 #   core       links the cores, not the actors: runs under sanitizers in every CI run
 #   real_time  links the actors or the process harness, or says REAL_TIME: gets the processors first.
 #              A directory of suites in virtual time sets `kommander_virtual_time`; there, only REAL_TIME counts
@@ -148,18 +150,16 @@ function(kommander_tests name)
     if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND kommander_caf STREQUAL "v0_17") # caf-test then takes whole names
       set(pattern ${suite})
     endif()
-    add_test(NAME ${suite} COMMAND test-${name} -n -v 4 -r ${tests_TIMEOUT} -s "${pattern}")
+    kommander_add_suite(${suite} ${kind} test-${name} $<TARGET_FILE:test-${name}> -n -v 4 -r ${tests_TIMEOUT} -s "${pattern}")
     set_tests_properties(${suite} PROPERTIES TIMEOUT ${ctest_timeout} FAIL_REGULAR_EXPRESSION "tests:   0")
-    set_property(GLOBAL APPEND PROPERTY kommander_suites "${suite} ${kind} ${tests_TIMEOUT} test-${name}")
   endforeach()
 endfunction()
 
 # kommander_skip(<name> <reason>): stands for the suites that this configuration does not build. It counts as one skipped test.
 function(kommander_skip name reason)
   message(STATUS "The suite ${name} is skipped: ${reason}")
-  add_test(NAME ${name} COMMAND "${CMAKE_COMMAND}" -E echo "SKIPPED: ${reason}")
+  kommander_add_suite(${name} shared kommander_test_main "${CMAKE_COMMAND}" -E echo "SKIPPED: ${reason}")
   set_tests_properties(${name} PROPERTIES SKIP_REGULAR_EXPRESSION "SKIPPED: ")
-  set_property(GLOBAL APPEND PROPERTY kommander_suites "${name} shared 1 kommander_test_main")
 endfunction()
 
 file(GLOB_RECURSE suite_directories CONFIGURE_DEPENDS CMakeLists.txt)
@@ -169,7 +169,4 @@ foreach(suite_file IN LISTS suite_directories)
   add_subdirectory("${suite_directory}")
 endforeach()
 
-# For run.sh: each suite with its kind, its timeout and its program.
-get_property(suites GLOBAL PROPERTY kommander_suites)
-list(JOIN suites "\n" suite_lines)
-file(WRITE "${PROJECT_BINARY_DIR}/suites.txt" "${suite_lines}\n")
+kommander_write_suites()

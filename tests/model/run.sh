@@ -29,7 +29,7 @@ check() { # name, model, options
   shift
   search "$@"
   sed -n "s/.*errors: \([0-9]*\).*/$name: errors \1/p; s/^ *\([0-9.e+]*\) states, stored.*/$name: states \1/p" pan.log
-  if grep -q "errors: [1-9]\|search not completed\|out of memory\|max search depth too small" pan.log; then
+  if grep -qi "errors: [1-9]\|search not completed\|out of memory\|max search depth too small" pan.log; then
     cat pan.log
     if [ -e "$model.pml.trail" ]; then
       shift
@@ -60,6 +60,7 @@ fi
 if [ "${1:-split}" = split ]; then
   check "one operation, two attempts, three writes" split -DWRITES=3
   check "two operations, two attempts" split -DOPERATIONS=2
+  compiler_options=-O0 # these searches end early
   for bug in LAST_WITHOUT_FENCE FENCE_NOT_APPLIED REPETITION_IS_NEW CURSOR_OF_ANY_EXPORT EXPORT_OUTLIVES_TERM \
     ATTEMPT_REPLACES_COMPLETE LATE_FENCE; do
     check_fails "split, seeded bug $bug" split -D$bug
@@ -70,7 +71,7 @@ if [ "${1:-durable}" = durable ]; then
   sizes="-m10000 -w20"
   check "three batches, one fault" durable -DREQUESTS -DCOUNT=3 -DFAULTS=1
   check "two batches, two faults" durable -DREQUESTS
-  check "two batches, one fault, another gateway" durable -DREQUESTS -DFAULTS=1 -DOTHER_GATEWAY
+  check "two batches, one fault, another client" durable -DREQUESTS -DFAULTS=1 -DOTHER_GATEWAY
   check "two messages, a former host of the receiver" durable -DMESSAGES -DFAULTS=1
   check "two messages, a former host of the sender" durable -DMESSAGES -DFAULTS=1 -DSURVIVOR=sender
   check "three messages, two faults" durable -DMESSAGES -DCOUNT=3 -DSURVIVOR=neither

@@ -12,7 +12,7 @@ kommander_compile_together(kommander_sim MOST 50 ACROSS_DIRECTORIES)
 add_executable(kommander-sim main.cpp)
 target_link_libraries(kommander-sim PRIVATE kommander_flags kommander_sim)
 
-kommander_tests(sim SOURCES sim_test.cpp disk_test.cpp checker/checker_test.cpp LINK kommander_sim TIMEOUT 600 READS_CHECKOUT)
+kommander_tests(sim SOURCES sim_test.cpp short_test.cpp disk_test.cpp checker/checker_test.cpp LINK kommander_sim TIMEOUT 600 READS_CHECKOUT)
 
 set(core "${PROJECT_SOURCE_DIR}/actors/raft")
 set(seeded "${CMAKE_CURRENT_BINARY_DIR}/seeded")

@@ -23,11 +23,13 @@ add_custom_command(
 
 # The linker takes the first definition of each function: that of the copy, not that of the library.
 set(CMAKE_CXX_LINK_EXECUTABLE "${kommander_usual_link}")
-add_executable(kommander-server-next ${copies} $<TARGET_OBJECTS:kommander-server>)
+add_executable(kommander-server-next ${copies} $<TARGET_OBJECTS:ledger-node>)
 target_include_directories(kommander-server-next PRIVATE "${PROJECT_SOURCE_DIR}")
-get_target_property(libraries kommander-server LINK_LIBRARIES)
+get_target_property(libraries ledger-node LINK_LIBRARIES)
 target_link_libraries(kommander-server-next PRIVATE ${libraries})
-kommander_compile_as(kommander-server-next core)
+if(NOT KOMMANDER_SANITIZE) # it inherits -O0 there, which does not match this precompiled header
+  kommander_compile_as(kommander-server-next core)
+endif()
 target_link_options(kommander-server-next PRIVATE -Wl,--allow-multiple-definition)
 
 kommander_tests(upgrade SOURCES upgrade_test.cpp stored_data_test.cpp LINK process_harness kommander READS_CHECKOUT)

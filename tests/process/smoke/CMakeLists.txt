@@ -1,0 +1,12 @@
+if(NOT TARGET kommander-server)
+  kommander_skip(demo "it runs the examples, which KOMMANDER_EXAMPLES=ON builds")
+  kommander_skip(process_smoke "it runs the examples, which KOMMANDER_EXAMPLES=ON builds")
+  return()
+endif()
+# Two programs, so that the quick tier needs only the bank.
+foreach(name demo smoke)
+  kommander_tests(${name} SOURCES ${name}_test.cpp ../../support/child.cpp LINK kommander_flags REAL_TIME READS_CHECKOUT)
+  target_compile_definitions(test-${name} PRIVATE PROGRAMS="${PROJECT_BINARY_DIR}/examples")
+endforeach()
+add_dependencies(test-demo bank)
+add_dependencies(test-smoke kommander-server kommanderctl ledger-node replicate)
