@@ -1,5 +1,5 @@
 /// Chapter 1: a cluster of one node. Each start sells two more seats.
-#include <kommander/kommander.hpp>
+#include <kommander/service.hpp>
 
 #include <iostream>
 
@@ -18,17 +18,10 @@ struct concert {
 KOMMANDER_FIELDS(concert, sold)
 KOMMANDER_DURABLE(concert, buy)
 
-void caf_main(caf::actor_system& system, const kommander::application_config& config) {
-  auto shop = kommander::spawn_durable<concert>(system, config.raft);
-  if (!shop) {
-    std::cerr << shop.error().message << std::endl;
-    return;
-  }
-  if (auto sold = kommander::call(shop->actor<concert>("jazz"), buy{2}))
-    std::cout << "jazz has sold " << *sold << " seats" << std::endl;
-  else
-    std::cerr << sold.error().message << std::endl;
-  kommander::call(shop->node(), kommander::stop{});
+void run(kommander::service& app) {
+  auto shop = app.start_durable<concert>();
+  auto sold = kommander::or_throw(kommander::call(shop.actor<concert>("jazz"), buy{2}));
+  std::cout << "jazz has sold " << sold << " seats" << std::endl;
 }
 
-CAF_MAIN()
+KOMMANDER_MAIN(run)

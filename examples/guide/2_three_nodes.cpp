@@ -1,7 +1,5 @@
 /// Chapter 2: the concert of chapter 1 as a service. The options decide how many nodes the cluster has.
-#include <kommander/kommander.hpp>
-
-#include <iostream>
+#include <kommander/service.hpp>
 
 struct buy {
   int seats = 0;
@@ -18,15 +16,11 @@ struct concert {
 KOMMANDER_FIELDS(concert, sold)
 KOMMANDER_DURABLE(concert, buy)
 
-void caf_main(caf::actor_system& system, const kommander::application_config& config) {
+void run(kommander::service& app) {
   kommander::durable_options options;
   options.offer_http<concert, buy>(); // POST /v1/actors/concert/<name>/buy
-  auto shop = kommander::spawn_durable<concert>(system, config.raft, options);
-  if (!shop) {
-    std::cerr << shop.error().message << std::endl;
-    return;
-  }
-  shop->serve_until_signal(); // SIGTERM or Ctrl-C
+  app.start_durable<concert>(options);
+  app.serve(); // SIGTERM or Ctrl-C
 }
 
-CAF_MAIN()
+KOMMANDER_MAIN(run)

@@ -1,5 +1,5 @@
 /// Chapter 3: a concert that sells each seat once. It shows rejections, reads, a table and idempotency keys.
-#include <kommander/kommander.hpp>
+#include <kommander/service.hpp>
 
 #include <iostream>
 #include <optional>
@@ -17,15 +17,15 @@ struct concert {
   /// Returns the number of free seats.
   int on(const buy& order) {
     if (order.seat < 1 || order.seat > seats)
-      throw kommander::rejection{"the seats have the numbers 1 to " + std::to_string(seats)};
+      throw kommander::rejection{"seats are numbered 1 to " + std::to_string(seats)};
     if (owners.contains(order.seat))
       throw kommander::rejection{"the seat is taken"};
     owners.put(order.seat, order.customer);
     return seats - static_cast<int>(owners.size());
   }
 
-  std::optional<std::string> on(const get_owner& question) const {
-    return owners.get(question.seat);
+  std::optional<std::string> on(const get_owner& request) const {
+    return owners.get(request.seat);
   }
 };
 KOMMANDER_FIELDS(concert, seats, owners)
@@ -38,26 +38,21 @@ void sell(const kommander::durable_client& shop, const std::string& order_id, co
   if (rest)
     std::cout << "sold, " << *rest << " are free" << std::endl;
   else if (kommander::outcome(rest.error().code) == kommander::proposal_outcome::unknown)
-    std::cout << "perhaps sold, so repeat the order" << std::endl;
+    std::cout << "perhaps sold, so retry the order" << std::endl;
   else
     std::cout << "not sold, " << rest.error().message << std::endl;
 }
 
-void caf_main(caf::actor_system& system, const kommander::application_config& config) {
-  auto shop = kommander::spawn_durable<concert>(system, config.raft);
-  if (!shop) {
-    std::cerr << shop.error().message << std::endl;
-    return;
-  }
-  sell(*shop, "order 1", buy{7, "ann"});
-  sell(*shop, "order 2", buy{7, "bob"});
-  sell(*shop, "order 3", buy{8, "bob"});
-  sell(*shop, "order 1", buy{7, "ann"}); // as if the first response was lost
+void run(kommander::service& app) {
+  auto shop = app.start_durable<concert>();
+  sell(shop, "order 1", buy{7, "ann"});
+  sell(shop, "order 2", buy{7, "bob"});
+  sell(shop, "order 3", buy{8, "bob"});
+  sell(shop, "order 1", buy{7, "ann"}); // as if the first response was lost
   for (const auto* name : {"jazz", "opera"}) {
-    auto owner = kommander::call(shop->actor<concert>(name), get_owner{7});
+    auto owner = kommander::call(shop.actor<concert>(name), get_owner{7});
     std::cout << name << ", seat 7: " << (owner ? owner->value_or("free") : owner.error().message) << std::endl;
   }
-  kommander::call(shop->node(), kommander::stop{});
 }
 
-CAF_MAIN()
+KOMMANDER_MAIN(run)

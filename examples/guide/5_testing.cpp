@@ -10,7 +10,7 @@ using namespace tickets;
 using namespace std::chrono_literals;
 namespace testing = kommander::testing;
 
-constexpr auto check = testing::cluster::require; // throws its text unless the condition holds
+constexpr auto check = testing::cluster::require; // throws if the condition is false
 
 void a_reservation_expires() {
   testing::standalone_actor<concert> jazz{"jazz"};
@@ -27,7 +27,7 @@ void a_reservation_expires() {
 void a_sale_survives_a_crash(std::uint64_t seed) {
   std::set<std::string> mails;
   kommander::durable_options options;
-  options.on_effect<mail>([&](const mail&, const kommander::effect_info& about) { mails.insert(about.id); });
+  options.on_effect<mail>([&](const mail&, const kommander::effect_info& info) { mails.insert(info.id); });
   testing::durable_cluster<concert, wallet> shop{{.seed = seed}, options};
   shop.network->set_faults({.loss = 0.05, .duplication = 0.05, .delay_max = 20ms});
   shop.call<wallet>("ann", deposit{3000});
@@ -35,7 +35,7 @@ void a_sale_survives_a_crash(std::uint64_t seed) {
 
   auto leader = shop.leader_of<concert>("jazz");
   auto payment = shop.call_async<concert>("jazz", pay{7});
-  shop.run_for(seed * 10ms); // each seed crashes at another moment of the sale
+  shop.run_for(seed * 10ms); // each seed crashes at a different point in the sale
   shop.crash(leader);
   check(shop.await(payment).ok(), "the payment is accepted");
   shop.start_all();

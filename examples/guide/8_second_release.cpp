@@ -15,18 +15,18 @@ KOMMANDER_FIELDS(get_points)
 
 struct wallet {
   std::int64_t balance = 0;
-  std::int64_t points = 10; // new; each existing wallet begins with this value
+  std::int64_t points = 10; // new; existing wallets start with this value
 
   std::int64_t on(const deposit& order) {
     require(order.cents > 0, "a deposit needs at least one cent");
     return balance += order.cents;
   }
 
-  void on(const charge& order, kommander::context& here) {
+  void on(const charge& order, kommander::context& ctx) {
     require(order.cents <= balance, "not enough money");
     balance -= order.cents;
     points += order.cents / 100;
-    here.reply(charged{order.seat});
+    ctx.reply(charged{order.seat});
   }
 
   std::int64_t on(const get_balance&) const {

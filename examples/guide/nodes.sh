@@ -9,9 +9,9 @@ launch() { # launch NUMBER OPTION...: one process in the background
 
 start() { # start NUMBER...
   for n in "$@"; do
-    launch $n --kommander.node-name=n$n --kommander.data-dir=trial/n$n \
-      --kommander.initial-members=n1@127.0.0.1:7001,n2@127.0.0.1:7002,n3@127.0.0.1:7003 \
-      --kommander.client-port=710$n --kommander.http-port=720$n
+    launch $n --node-name=n$n --data-dir=trial/n$n \
+      --initial-members=n1@127.0.0.1:7001,n2@127.0.0.1:7002,n3@127.0.0.1:7003 \
+      --client-port=710$n --http-port=720$n
   done
 }
 

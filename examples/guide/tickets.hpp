@@ -42,10 +42,10 @@ struct wallet {
     return balance += order.cents;
   }
 
-  void on(const charge& order, kommander::context& here) {
+  void on(const charge& order, kommander::context& ctx) {
     require(order.cents <= balance, "not enough money");
     balance -= order.cents;
-    here.reply(charged{order.seat});
+    ctx.reply(charged{order.seat});
   }
 
   std::int64_t on(const get_balance&) const {
@@ -58,38 +58,38 @@ KOMMANDER_DURABLE(wallet, deposit, charge, get_balance)
 struct concert {
   kommander::table<int, booking> seats;
 
-  void on(const reserve& order, kommander::context& here) {
-    require(order.seat >= 1 && order.seat <= 100, "the seats have the numbers 1 to 100");
+  void on(const reserve& order, kommander::context& ctx) {
+    require(order.seat >= 1 && order.seat <= 100, "seats are numbered 1 to 100");
     require(order.seconds >= 1 && order.seconds <= 600, "a reservation lasts 1 to 600 seconds");
     require(!seats.contains(order.seat), "the seat is taken");
     seats.put(order.seat, {order.customer, "reserved"});
-    here.send_after(std::to_string(order.seat), std::chrono::seconds{order.seconds}, expire{order.seat});
+    ctx.send_after(std::to_string(order.seat), std::chrono::seconds{order.seconds}, expire{order.seat});
   }
 
   void on(const expire& timer) {
     seats.erase(timer.seat);
   }
 
-  void on(const pay& order, kommander::context& here) {
+  void on(const pay& order, kommander::context& ctx) {
     auto found = seats.get(order.seat);
     require(found && found->state == "reserved", "the seat is not reserved");
     seats.put(order.seat, {found->customer, "paying"});
-    here.cancel(std::to_string(order.seat));
-    here.send<wallet>(found->customer, charge{order.seat, price});
+    ctx.cancel(std::to_string(order.seat));
+    ctx.send<wallet>(found->customer, charge{order.seat, price});
   }
 
-  void on(const charged& receipt, kommander::context& here) {
+  void on(const charged& receipt, kommander::context& ctx) {
     auto customer = seats.get(receipt.seat).value().customer;
     seats.put(receipt.seat, {customer, "sold"});
-    here.emit(mail{receipt.seat, customer});
+    ctx.emit(mail{receipt.seat, customer});
   }
 
-  void on(const kommander::rejected<charge>& back) {
-    seats.erase(back.message.seat);
+  void on(const kommander::rejected<charge>& bounced) {
+    seats.erase(bounced.message.seat);
   }
 
-  std::string on(const get_seat& question) const {
-    auto found = seats.get(question.seat);
+  std::string on(const get_seat& request) const {
+    auto found = seats.get(request.seat);
     return found ? found->state + ": " + found->customer : "free";
   }
 };

@@ -207,7 +207,7 @@ complaints check_page_sizes(const source_tree& tree) {
 
 complaints check_quoted_errors(const source_tree& tree) {
   static const std::regex quote{"`([^`]+)`"};
-  const std::string page = "examples/guide/questions.md";
+  const std::string page = "examples/guide/faq.md";
   auto files = code_of_product(tree);
   complaints out;
   for (const auto& line : prose_of(tree.at(page))) {
