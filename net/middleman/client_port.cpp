@@ -5,7 +5,7 @@
 #include <future>
 #include <memory>
 
-#include "net/client/client_types.hpp"
+#include "net/middleman/client_types.hpp"
 #include "net/discovery/resolve.hpp"
 #include "net/middleman/client_guard.hpp"
 #include "net/middleman/port.hpp"
@@ -187,7 +187,7 @@ failure_or<raft_actor> connect(caf::actor_system& system, const endpoint& node, 
       return secured.error();
     auto attempt_timeout = time_left(end) / untried--; // a silent address must leave time for the others
     response = connect_to(self, *access, {where, node.host, security.node},
-                          client_limits(attempt_timeout, secured->channels, security, where), attempt_timeout);
+                          client_limits(timeout, secured->channels, security, where), attempt_timeout);
     if (response.ok())
       break;
   }
