@@ -7,7 +7,7 @@ kommander_module(common LINK spdlog::spdlog xxHash::xxhash
         common/status.cpp common/types.cpp common/value_encoding.cpp)
 target_link_libraries(kommander_common_core PRIVATE OpenSSL::Crypto nlohmann_json::nlohmann_json)
 kommander_module(caf USES common
-  ACTORS caf/caf_compat.cpp caf/caf_${kommander_caf}.cpp caf/call.cpp caf/fields.cpp caf/messages.cpp caf/relay.cpp)
+  ACTORS caf/blocking_pool.cpp caf/caf_compat.cpp caf/caf_${kommander_caf}.cpp caf/call.cpp caf/fields.cpp caf/messages.cpp caf/relay.cpp)
 kommander_module(raft USES common
   CORES raft/configuration.cpp raft/progress.cpp raft/quorum.cpp raft/raft_core.cpp
         raft/raft_core_configuration.cpp raft/raft_core_stalls.cpp raft/raft_core_election.cpp raft/raft_core_quarantine.cpp
@@ -91,7 +91,7 @@ kommander_module(durable USES common
   ACTORS durable/rows.cpp durable/rules.cpp durable/table.cpp durable/actor_rows.cpp durable/handler_invoker.cpp
          durable/actor_batch.cpp durable/requests.cpp durable/outbox.cpp durable/inbox_dedup.cpp durable/timers.cpp
          durable/effects.cpp durable/dead_letters.cpp
-         durable/host_state.cpp durable/host_actor.cpp durable/runner_pool.cpp durable/runtime.cpp)
+         durable/host_state.cpp durable/host_actor.cpp durable/runtime.cpp)
 kommander_module(durable_http USES common COLD
   ACTORS durable/admin/http_routes.cpp durable/admin/json.cpp)
 target_link_libraries(kommander_durable_http PRIVATE nlohmann_json::nlohmann_json)

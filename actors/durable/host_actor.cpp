@@ -1,13 +1,10 @@
-// The host: the worker on a partition's leader. `host_state` makes the decisions, and its blocking work uses a runner.
+// The host: the worker on a partition's leader. `host_state` makes the decisions, and its blocking work runs on a pool.
 #include <atomic>
 
+#include "actors/caf/blocking_pool.hpp"
 #include "actors/durable/host_state.hpp"
-#include "actors/durable/runner_pool.hpp"
 
 namespace kommander::durable {
-
-/// `host_state::work` has returned on its runner.
-struct core_work_done {};
 
 struct retry_time_query {};
 
@@ -26,7 +23,6 @@ struct effect_report {
 } // namespace kommander::durable
 
 KOMMANDER_LOCAL_MESSAGE(20'883, kommander::durable::effect_report)
-KOMMANDER_LOCAL_MESSAGE(20'881, kommander::durable::core_work_done)
 KOMMANDER_LOCAL_MESSAGE(20'882, kommander::durable::host_event)
 KOMMANDER_LOCAL_MESSAGE(20'884, kommander::durable::retry_time_query)
 
@@ -34,7 +30,7 @@ namespace kommander::durable {
 
 namespace {
 
-using host_actor = cafx::extended<worker_actor, void(core_work_done), void(host_event), void(retry_time_query)>;
+using host_actor = cafx::extended<worker_actor, void(host_event), void(retry_time_query)>;
 
 using effect_reporter = cafx::typed<void(effect_report)>;
 
@@ -68,8 +64,8 @@ struct host_resources {
   std::shared_ptr<const application> app;
   std::shared_ptr<host_metrics> counters;
   effect_reporter reporter;
-  runner_pool handlers;
-  std::map<std::string, runner_pool, std::less<>> effects = {};
+  blocking_pool handlers; ///< Holds at most one job per host.
+  std::map<std::string, blocking_pool, std::less<>> effects = {};
 };
 
 /// Returns the exception message if the handler throws.
@@ -174,10 +170,6 @@ public:
         on_input(task_arrived{last_task_, task.key.hash(), std::move(task.payload)});
         return promise;
       },
-      [this](core_work_done) {
-        is_core_busy_ = false;
-        advance();
-      },
       [this](host_event& event) { on_input(std::move(event.input)); },
       [this](retry_time_query) {
         is_reading_time_ = false;
@@ -244,11 +236,15 @@ private:
       core_->on_input(std::move(each));
     auto output = core_->take_output();
     is_core_busy_ = core_->has_work();
-    if (is_core_busy_)
-      resources_->handlers.run([core = core_, host = address()] {
-        core->work();
-        notify_host(host, core_work_done{});
-      });
+    if (is_core_busy_) // keyed by host, not by partition: a blocked handler must not hold up this host's successor
+      resources_->handlers.request(
+        *this, std::to_string(id()), [core = core_] { core->work(); },
+        [this](const caf::error& error) {
+          if (error)
+            return quit(error);
+          is_core_busy_ = false;
+          advance();
+        });
     execute(output);
   }
 
@@ -360,7 +356,7 @@ private:
       report.content.last_error = run_effect(*app, job);
       caf::anon_send(to, std::move(report));
     };
-    if (!threads->second.run(std::move(work), weight))
+    if (!threads->second.submit({.key = {}, .run = std::move(work), .weight = weight}))
       send(this, host_event{effect_lost{report.content.id}});
   }
 
@@ -371,7 +367,7 @@ private:
   std::shared_ptr<std::atomic<std::uint32_t>> version_ = std::make_shared<std::atomic<std::uint32_t>>(0);
   bool is_reading_time_ = false;     ///< True during a `time_query` and its backoff.
   std::shared_ptr<host_state> core_; ///< Null until both clocks have arrived.
-  bool is_core_busy_ = false;        ///< True while a runner owns the core.
+  bool is_core_busy_ = false;        ///< True while a job owns the core.
   std::vector<host_input> inputs_;   ///< Buffered until the core is free.
   std::map<task_id, caf::typed_response_promise<worker_response>> tasks_;
   task_id last_task_ = 0;
@@ -383,12 +379,16 @@ private:
 failure_or<done> start_hosts(const raft_actor& node, const row_store& store, std::shared_ptr<const application> app,
                              std::shared_ptr<host_metrics> counters, const detail::durable_setup& setup) {
   auto& home = *caf::actor_cast<caf::strong_actor_ptr>(node)->home_system;
-  auto resources = std::make_shared<host_resources>(
-    host_resources{store, std::move(app), std::move(counters), home.spawn(report_effects, node.address()),
-                   runner_pool{home, setup.dedicated_threads ? handler_threads_max : 0, 0}});
+  auto resources = std::make_shared<host_resources>(host_resources{
+    store, std::move(app), std::move(counters), home.spawn(report_effects, node.address()),
+    blocking_pool{
+      {.threads_max = handler_threads_max, .system = &home, .dedicated_threads = setup.dedicated_threads}}});
   for (const auto& each : resources->app->effects)
-    resources->effects.try_emplace(each.first, home, setup.dedicated_threads ? effect_threads_max : 0,
-                                   waiting_effect_bytes_max);
+    resources->effects.try_emplace(each.first, pool_options{.threads_max = effect_threads_max,
+                                                            .queued_weight_max = waiting_effect_bytes_max,
+                                                            .serial_by_key = false,
+                                                            .system = &home,
+                                                            .dedicated_threads = setup.dedicated_threads});
   auto seed = setup.seed;
   if (std::random_device source; seed == 0)
     seed = std::uint64_t{source()} << 32 | source();

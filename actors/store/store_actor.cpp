@@ -1,20 +1,14 @@
-// The store's state machine. It never blocks: it queues each partition's messages in order and hands them to runners.
+// The store's state machine. It never blocks: it queues each partition's messages in order and runs them on a pool.
 #include "actors/store/store_actor.hpp"
 
 #include <deque>
 #include <set>
 #include <unordered_map>
 
+#include "actors/caf/blocking_pool.hpp"
 #include "actors/store/partition_store.hpp"
 
 namespace kommander::row_storage {
-
-/// Blocking work for a runner. Never throws.
-struct job {
-  std::function<void()> run;
-};
-
-struct job_done {};
 
 /// Asks the timer relay for a `wakeup` after a delay.
 struct schedule_wakeup {
@@ -24,8 +18,6 @@ struct schedule_wakeup {
 
 } // namespace kommander::row_storage
 
-KOMMANDER_LOCAL_MESSAGE(20'803, kommander::row_storage::job)
-KOMMANDER_LOCAL_MESSAGE(20'804, kommander::row_storage::job_done)
 KOMMANDER_LOCAL_MESSAGE(20'805, kommander::row_storage::schedule_wakeup)
 
 namespace kommander::row_storage {
@@ -43,17 +35,6 @@ std::runtime_error not_rebuilt(partition_id id) {
                             + " yet; ask another node"};
 }
 
-using runner = cafx::typed<job_done(job)>;
-
-runner::behavior_type run_jobs(runner::pointer self) {
-  cafx::use_library_handlers(self);
-  return {[](job& next) {
-    perf_counters_disabled no_counters;
-    std::exchange(next.run, {})(); // releases its references before the response
-    return job_done{};
-  }};
-}
-
 using timer_relay = cafx::typed<void(schedule_wakeup), void(wakeup)>;
 
 /// A delayed message keeps its receiver alive. With this actor in between, the store still closes after its last handle.
@@ -68,13 +49,14 @@ timer_relay::behavior_type relay_timers(timer_relay::pointer self, const caf::ac
   };
 }
 
-/// Result of blocking work. The runner fills it in before it responds.
+/// Result of blocking work. The job fills it in.
 struct work_outcome {
   caf::error error;
   bool is_retryable = false; ///< True if the work can be retried after a successful sync.
 
   template <class Work>
   void capture(Work work) {
+    perf_counters_disabled no_counters;
     *this = {};
     try {
       work();
@@ -86,7 +68,7 @@ struct work_outcome {
   }
 };
 
-/// The part of a task that a runner sees.
+/// The part of a task that its job sees.
 struct partition_work {
   std::function<void(partition_store&)> run;
   work_outcome outcome = {};
@@ -103,7 +85,7 @@ struct task {
 struct partition_queue {
   std::shared_ptr<partition_store> rows;
   std::deque<task> tasks;
-  bool is_active = false; ///< Running, or waiting for a runner or for disk space.
+  bool is_active = false; ///< Running, or waiting for a thread or for disk space.
   bool has_sweep = false; ///< One of the tasks is a sweep.
   caf::error space_error; ///< Why the first task is waiting for space.
 };
@@ -113,7 +95,9 @@ public:
   store_impl(caf::actor_config& config, std::shared_ptr<shared_store> shared, bool dedicated_threads)
     : store_actor::base{config},
       shared_{std::move(shared)},
-      own_threads_{dedicated_threads} {}
+      own_threads_{dedicated_threads},
+      partition_pool_{{.threads_max = threads_max, .system = &system(), .dedicated_threads = dedicated_threads}},
+      syncer_{{.system = &system(), .dedicated_threads = dedicated_threads}} {}
 
   const char* name() const override {
     return "kommander.store";
@@ -122,7 +106,7 @@ public:
   behavior_type make_behavior() override {
     cafx::use_library_handlers(this);
     cafx::clean_up_before_monitors(this);
-    syncer_ = new_runner();
+    syncer_.submit({"", [] {}}); // starts the thread now: in `on_exit`, the actor system may be shutting down
     timer_relay_ = system().spawn(relay_timers, address());
     if (own_threads_) // under the test kit, an idle store has no timers
       schedule_scrub(scrub_pass_delay);
@@ -150,14 +134,12 @@ public:
       held->push_back(std::move(each.rows));
     held->push_back(std::move(shared_));
     queues_.clear();
-    if (syncer_ && own_threads_)
-      caf::anon_send(syncer_, job{[held = std::move(held)] { held->clear(); }});
-    for (const auto& each : std::exchange(runners_, {}))
-      caf::anon_send_exit(each, caf::exit_reason::user_shutdown);
+    if (own_threads_)
+      syncer_.submit({"", [held = std::move(held)] { held->clear(); }});
+    syncer_.finish();
+    partition_pool_.finish();
     if (timer_relay_)
       caf::anon_send_exit(std::exchange(timer_relay_, {}), caf::exit_reason::user_shutdown);
-    idle_.clear();
-    syncer_ = nullptr;
   }
 
 private:
@@ -240,25 +222,11 @@ private:
       queue.rows = std::make_shared<partition_store>(shared_, id);
     queue.tasks.push_back(std::move(next));
     if (!std::exchange(queue.is_active, true))
-      ready_.push_back(id);
-    dispatch();
+      start(id);
   }
 
-  runner new_runner() {
-    return runners_.emplace_back(own_threads_ ? system().spawn<caf::detached>(run_jobs) : system().spawn(run_jobs));
-  }
-
-  void dispatch() {
-    for (; !ready_.empty() && (!idle_.empty() || runners_.size() <= threads_max); ready_.pop_front()) {
-      if (idle_.empty())
-        idle_.push_back(new_runner());
-      start(ready_.front(), idle_.back());
-      idle_.pop_back();
-    }
-  }
-
-  /// A job has one task, or several queries.
-  void start(partition_id id, const runner& idle_runner) {
+  /// A job has one task, or several queries. The rest stay here, because a full disk may hold them back.
+  void start(partition_id id) {
     const auto& queue = queues_.at(id);
     std::vector<std::shared_ptr<partition_work>> items;
     for (const auto& each : queue.tasks) {
@@ -276,15 +244,12 @@ private:
           });
         });
     };
-    request(idle_runner, caf::infinite, job{std::move(run)})
-      .then(
-        [this, id, count, idle_runner](job_done) {
-          idle_.push_back(idle_runner);
-          finish(id, count);
-          dispatch();
-          schedule_sync();
-        },
-        [this](const caf::error& error) { quit(error); });
+    partition_pool_.request(*this, to_string(id), std::move(run), [this, id, count](const caf::error& error) {
+      if (error)
+        return quit(error);
+      finish(id, count);
+      schedule_sync();
+    });
   }
 
   void finish(partition_id id, std::size_t count) {
@@ -299,7 +264,7 @@ private:
       if (next.reply)
         next.reply(outcome.error);
     }
-    // After a failure, only the next message continues the sweep. A broken disk would otherwise keep a runner busy.
+    // After a failure, only the next message continues the sweep. A broken disk would otherwise keep a thread busy.
     queue.has_sweep = queue.has_sweep && std::ranges::any_of(queue.tasks, [](const task& x) { return !x.reply; });
     if (queue.rows->needs_sweep() && !has_failed && !std::exchange(queue.has_sweep, true))
       queue.tasks.push_back({make_work([](partition_store& rows) { rows.sweep(); })});
@@ -310,7 +275,7 @@ private:
     auto& queue = queues_.at(id);
     queue.is_active = !queue.tasks.empty();
     if (queue.is_active)
-      ready_.push_back(id);
+      start(id);
     else if (!queue.rows->is_loaded())
       queues_.erase(id);
   }
@@ -333,10 +298,9 @@ private:
   /// The syncer runs one task at a time. `on_done` is told whether the work ran out of space.
   void run_maintenance(std::function<void(database&)> work, std::function<void(bool)> on_done) {
     auto outcome = std::make_shared<work_outcome>();
-    request(syncer_, caf::infinite,
-            job{[outcome, work, shared = shared_] { outcome->capture([&] { work(shared->db); }); }})
-      .then([outcome, on_done](job_done) { on_done(outcome->is_retryable); },
-            [this](const caf::error& error) { quit(error); });
+    syncer_.request(
+      *this, "", [outcome, work, shared = shared_] { outcome->capture([&] { work(shared->db); }); },
+      [this, outcome, on_done](const caf::error& error) { error ? quit(error) : on_done(outcome->is_retryable); });
   }
 
   void schedule_scrub(time_span delay) {
@@ -403,18 +367,15 @@ private:
         queues_.at(id).space_error = {};
         proceed(id);
       }
-    dispatch();
     schedule_sync();
   }
 
   std::shared_ptr<shared_store> shared_;
   bool own_threads_;
   std::unordered_map<partition_id, partition_queue> queues_;
-  std::deque<partition_id> ready_; ///< Partitions waiting for a runner.
   std::vector<partition_id> waiting_for_space_;
-  std::vector<runner> runners_; ///< Includes the syncer.
-  std::vector<runner> idle_;
-  runner syncer_;
+  blocking_pool partition_pool_; ///< Holds at most one job per partition.
+  blocking_pool syncer_;         ///< Separate, so that blocked partitions cannot delay a sync.
   timer_relay timer_relay_;
   std::optional<std::set<partition_id>> reopened_; ///< Partitions reopened since the database was replaced, if it was.
   bool is_replacing_ = false;

@@ -11,8 +11,43 @@ namespace kommander::durable {
 
 namespace {
 
-/// The submission queue is no longer empty.
-struct requests_submitted {};
+failure client_stopped_error() {
+  return {status::stopping, "the node or client of this handle has ended, and the request is not applied: keep the "
+                            "result of spawn_durable or connect_durable while its handles are in use"};
+}
+
+/// Terminates a batcher's handles. The batcher and the requests in its mailbox share it, so that the monitors of a
+/// handle see the down message after all responses.
+struct handle_registry {
+  ~handle_registry() {
+    for (const auto& [id, weak] : handles)
+      if (auto handle = caf::actor_cast<caf::strong_actor_ptr>(weak))
+        cafx::end_relay(handle);
+  }
+
+  std::mutex mutex;
+  std::map<caf::actor_id, caf::weak_actor_ptr> handles;
+};
+
+/// CAF silently drops the messages of a terminated actor, so a request that is destroyed unread fails itself.
+struct submission {
+  ~submission() {
+    if (callback)
+      callback(client_stopped_error());
+  }
+
+  std::shared_ptr<handle_registry> registry;
+  durable_id actor;
+  actor_request content;
+  request_callback callback;
+};
+
+struct submit_request {
+  std::shared_ptr<submission> request;
+};
+
+/// From the batcher to itself, behind a burst of requests.
+struct flush_requests {};
 
 /// Delayed message from the batcher to itself.
 struct batcher_timer {
@@ -23,47 +58,26 @@ struct batcher_timer {
 
 } // namespace kommander::durable
 
-KOMMANDER_LOCAL_MESSAGE(20'885, kommander::durable::requests_submitted)
+KOMMANDER_LOCAL_MESSAGE(20'880, kommander::durable::flush_requests)
+KOMMANDER_LOCAL_MESSAGE(20'885, kommander::durable::submit_request)
 KOMMANDER_LOCAL_MESSAGE(20'886, kommander::durable::batcher_timer)
 
 namespace kommander::durable {
 
 namespace {
 
-using batcher_handle = cafx::typed<void(requests_submitted), void(batcher_timer)>;
+using batcher_handle = cafx::typed<void(submit_request), void(flush_requests), void(batcher_timer)>;
 
 /// Timers are kept short because CAF cannot cancel them, and a pending one keeps an idle batcher alive.
 constexpr millis timer_delay_max{100};
 
-struct submitted_request {
-  durable_id actor;
-  actor_request content;
-  request_callback callback;
-};
-
-/// Shared between calling threads and the actor. Unlike a mailbox, it tells a sender at once that the actor has
-/// stopped.
-struct submission_queue {
-  std::mutex mutex;
-  std::vector<submitted_request> requests;
-  std::map<std::uint64_t, caf::weak_actor_ptr> handles; ///< Terminated with the batcher.
-  std::uint64_t last_handle = 0;
-  bool is_closed = false;   ///< The batcher accepts no more requests.
-  bool is_finished = false; ///< It has also completed all pending ones.
-};
-
-failure client_stopped_error() {
-  return {status::stopping, "the node or client of this handle has ended, and the request is not applied: keep the "
-                            "result of spawn_durable or connect_durable while its handles are in use"};
-}
-
 class batcher_impl final : public batcher_handle::base {
 public:
-  batcher_impl(caf::actor_config& config, caf::weak_actor_ptr source, std::shared_ptr<submission_queue> queue,
+  batcher_impl(caf::actor_config& config, caf::weak_actor_ptr source, std::shared_ptr<handle_registry> registry,
                batcher_options options)
     : batcher_handle::base{config},
       source_{std::move(source)},
-      queue_{std::move(queue)},
+      registry_{std::move(registry)},
       core_{options} {}
 
   const char* name() const override {
@@ -76,9 +90,13 @@ public:
     if (auto source = running_source())
       monitor(source);
     else
-      send(this, requests_submitted{}); // makes the actor quit
+      send(this, flush_requests{}); // makes the actor quit
     return {
-      [this](const requests_submitted&) { advance(); },
+      [this](const submit_request& message) { on_request(*message.request); },
+      [this](const flush_requests&) {
+        is_flush_pending_ = false;
+        advance();
+      },
       [this](const batcher_timer& timer) {
         if (timer_at_ == timer.at)
           timer_at_.reset();
@@ -87,22 +105,9 @@ public:
     };
   }
 
-  /// Handles terminate last, so that their monitors see the down message after all responses.
   void on_exit() override {
-    std::unique_lock lock{queue_->mutex};
-    queue_->is_closed = true;
-    auto submitted = std::exchange(queue_->requests, {});
-    lock.unlock();
     core_.stop();
-    for (auto& each : submitted)
-      each.callback(client_stopped_error());
-    lock.lock();
-    queue_->is_finished = true;
-    auto handles = std::exchange(queue_->handles, {});
-    lock.unlock();
-    for (const auto& [number, weak] : handles)
-      if (auto handle = caf::actor_cast<caf::strong_actor_ptr>(weak))
-        cafx::end_relay(handle);
+    registry_.reset();
     if (auto source = caf::actor_cast<caf::strong_actor_ptr>(std::exchange(source_, {})))
       demonitor(source->address()); // otherwise the source pins this actor's memory until it terminates
   }
@@ -113,14 +118,23 @@ private:
     return source && !cafx::has_ended(source) ? source : nullptr;
   }
 
+  /// A lone request leaves at once. A burst is collected first, so that it can share a batch.
+  void on_request(submission& next) {
+    if (!running_source())
+      return quit();
+    if (auto at = now(); !core_.add(next.actor, std::move(next.content), std::exchange(next.callback, {}), at))
+      rejections_->record(at);
+    if (cafx::mailbox_is_empty(this))
+      advance();
+    else if (!std::exchange(is_flush_pending_, true))
+      send(this, flush_requests{});
+  }
+
   void advance() {
     auto source = running_source();
     if (!source)
       return quit();
     auto at = now();
-    for (auto& each : take_submitted())
-      if (!core_.add(each.actor, std::move(each.content), std::move(each.callback), at))
-        rejections_->record(at);
     for (auto& attempt : core_.take_attempts(at))
       send_attempt(source, std::move(attempt));
     if (auto due = core_.next_due(); due && (!timer_at_ || *due < *timer_at_)) {
@@ -128,11 +142,6 @@ private:
       timer_at_ = std::min<time_point>(*due, at + delay);
       delayed_send(this, delay, batcher_timer{*timer_at_});
     }
-  }
-
-  std::vector<submitted_request> take_submitted() {
-    std::lock_guard guard{queue_->mutex};
-    return std::exchange(queue_->requests, {});
   }
 
   void send_attempt(const caf::strong_actor_ptr& source, batch_attempt attempt) {
@@ -157,9 +166,10 @@ private:
   }
 
   caf::weak_actor_ptr source_;
-  std::shared_ptr<submission_queue> queue_;
+  std::shared_ptr<handle_registry> registry_;
   batcher_core core_;
   std::optional<time_point> timer_at_;
+  bool is_flush_pending_ = false;
   std::shared_ptr<detail::overload_counter> rejections_ = detail::client_overload_counter(&system());
 };
 
@@ -171,14 +181,14 @@ namespace kommander::detail {
 
 class request_batcher : public std::enable_shared_from_this<request_batcher> {
 public:
-  request_batcher(caf::actor_system& home, std::shared_ptr<durable::submission_queue> shared,
+  request_batcher(caf::actor_system& home, std::weak_ptr<durable::handle_registry> handles,
                   durable::batcher_handle running)
     : system{home},
-      queue{std::move(shared)},
+      registry{std::move(handles)},
       actor{std::move(running)} {}
 
   caf::actor_system& system;
-  std::shared_ptr<durable::submission_queue> queue;
+  std::weak_ptr<durable::handle_registry> registry;
   durable::batcher_handle actor;
 };
 
@@ -211,21 +221,20 @@ public:
       messages_{messages} {}
 
   ~handle_state() {
-    std::lock_guard guard{batcher_->queue->mutex};
-    batcher_->queue->handles.erase(number_);
+    if (auto registry = batcher_->registry.lock()) {
+      std::lock_guard guard{registry->mutex};
+      registry->handles.erase(handle_id_);
+    }
   }
 
   /// Makes `handle` terminate with the batcher.
   void register_handle(const caf::strong_actor_ptr& handle) {
-    auto& queue = *batcher_->queue;
-    std::unique_lock lock{queue.mutex};
-    if (!queue.is_finished) {
-      number_ = ++queue.last_handle;
-      queue.handles.emplace(number_, caf::weak_actor_ptr{handle.get()});
-      return;
-    }
-    lock.unlock();
-    cafx::end_relay(handle);
+    auto registry = batcher_->registry.lock();
+    if (!registry)
+      return cafx::end_relay(handle);
+    handle_id_ = handle->id();
+    std::lock_guard guard{registry->mutex};
+    registry->handles.emplace(handle_id_, caf::weak_actor_ptr{handle.get()});
   }
 
   bool try_send(cafx::message_content& content, const cafx::reply_route& reply_to) const {
@@ -285,7 +294,7 @@ private:
   durable_id to_;
   std::optional<std::string> key_;
   std::span<const handle_message> messages_;
-  std::uint64_t number_ = 0; ///< Key in `submission_queue::handles`.
+  caf::actor_id handle_id_ = 0;
 };
 
 } // namespace
@@ -295,17 +304,11 @@ void send_packed(const batcher_ptr& batcher, durable_id to, packed message, std:
   durable::actor_request content{std::move(message), std::move(key)};
   if (auto error = validate_request(to, content))
     return callback(*std::move(error));
-  auto& queue = *batcher->queue;
-  std::unique_lock lock{queue.mutex};
-  if (queue.is_closed) {
-    lock.unlock();
+  if (cafx::has_ended(caf::actor_cast<caf::strong_actor_ptr>(batcher->actor))) // or busy senders would pin the registry
     return callback(durable::client_stopped_error());
-  }
-  queue.requests.push_back({std::move(to), std::move(content), std::move(callback)});
-  auto is_first = queue.requests.size() == 1;
-  lock.unlock();
-  if (is_first)
-    caf::anon_send(batcher->actor, durable::requests_submitted{});
+  std::shared_ptr<durable::submission> request{
+    new durable::submission{batcher->registry.lock(), std::move(to), std::move(content), std::move(callback)}};
+  caf::anon_send(batcher->actor, durable::submit_request{std::move(request)});
 }
 
 caf::strong_actor_ptr spawn_handle(const batcher_ptr& batcher, durable_id to, std::optional<std::string> key,
@@ -336,9 +339,9 @@ detail::batcher_ptr spawn_batcher(const feed_source& to, millis timeout, std::ui
   auto offset = (log_time ? *log_time : wall) - system.clock().now().time_since_epoch();
   batcher_options options{seed, timeout, durable_requests_max, durable_request_bytes_max,
                           std::chrono::duration_cast<time_span>(offset)};
-  auto queue = std::make_shared<submission_queue>();
-  batcher_handle actor = system.spawn<batcher_impl>(caf::weak_actor_ptr{source.get()}, queue, options);
-  return std::make_shared<detail::request_batcher>(system, std::move(queue), std::move(actor));
+  auto registry = std::make_shared<handle_registry>();
+  batcher_handle actor = system.spawn<batcher_impl>(caf::weak_actor_ptr{source.get()}, registry, options);
+  return std::make_shared<detail::request_batcher>(system, registry, std::move(actor));
 }
 
 detail::batcher_ptr with_owned_client(detail::batcher_ptr batcher, client_actor client) {

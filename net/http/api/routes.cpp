@@ -16,7 +16,7 @@ constexpr std::size_t body_slack_bytes = std::size_t{64} << 10;
 
 /// Streams a body of unknown length. Each chunk is read only after the previous one was sent.
 struct chunk_sender {
-  thread_pool& pool;
+  blocking_pool& pool;
   reply_ptr reply;
   std::shared_ptr<std::function<std::optional<std::string>()>> next;
 
@@ -36,7 +36,7 @@ struct chunk_sender {
   }
 
   void continue_later() const {
-    if (!pool.add({[*this] { send_next(); }}))
+    if (!pool.submit({"", [*this] { send_next(); }}))
       reply->send({500});
   }
 };
@@ -58,7 +58,7 @@ void serve(const builtin_route& route, const std::string& fields, const http_ser
   reply->send(problem_response(cause));
 }
 
-thread_pool* pool_for(http_pools& pools, handler_kind kind, const http_request& request) {
+blocking_pool* pool_for(http_pools& pools, handler_kind kind, const http_request& request) {
   switch (kind) {
     case handler_kind::liveness: return &pools.liveness;
     case handler_kind::readiness: return request.query.contains("can_stop") ? &pools.can_stop : &pools.readiness;

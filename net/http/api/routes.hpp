@@ -41,13 +41,14 @@ private:
   clock::time_point next_liveness_{};
 };
 
-/// Thread pools for blocking handlers.
+/// Thread pools for blocking handlers, keyed by client. A connection has at most one live job, which bounds the queues.
 struct http_pools {
-  thread_pool liveness, readiness, can_stop;
-  thread_pool views{4};
-  thread_pool changes{16, 256};
-  thread_pool copies{admission_control::copies_max, 256};
-  thread_pool copy_chunks{admission_control::copies_max};
+  blocking_pool liveness, readiness, can_stop;
+  blocking_pool views{{.threads_max = 4, .serial_by_key = false}};
+  blocking_pool changes{{.threads_max = 16, .queued_weight_max = 256, .serial_by_key = false}};
+  blocking_pool copies{
+    {.threads_max = admission_control::copies_max, .queued_weight_max = 256, .serial_by_key = false}};
+  blocking_pool copy_chunks{{.threads_max = admission_control::copies_max, .serial_by_key = false}};
 
   void finish();
 };

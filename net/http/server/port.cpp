@@ -4,7 +4,11 @@
 #include <algorithm>
 #include <array>
 #include <atomic>
+#include <deque>
 #include <list>
+#include <map>
+#include <mutex>
+#include <thread>
 #include <utility>
 
 #include <arpa/inet.h>
@@ -325,8 +329,8 @@ public:
   const port_parts parts;
   const std::shared_ptr<mailbox> io_mailbox = std::make_shared<mailbox>();
   std::array<char, slice_bytes> buffer{};
-  thread_pool handlers;
-  thread_pool handshakes;
+  blocking_pool handlers;
+  blocking_pool handshakes;
 
 private:
   void await_connections();
@@ -580,7 +584,7 @@ void connection::run_handshake(std::span<const char> wire) {
   };
   is_handshake_offloaded_ = true;
   tls_bytes_ += wire.size();
-  if (!port_.handshakes.add({run, [weak = weak_from_this()] { return !weak.expired(); }}, address))
+  if (!port_.handshakes.submit({address, run, [weak = weak_from_this()] { return !weak.expired(); }}))
     close();
 }
 
@@ -741,8 +745,8 @@ void connection::start_handler() {
   if (!request_ || !request_->handler || (request_->open->permit && !request_->open->permit->is_granted()))
     return;
   auto& pool = request_->admitted.pool != nullptr ? *request_->admitted.pool : port_.handlers;
-  if (!pool.add({std::exchange(request_->handler, {}), [open = request_->open] { return open->is_open.load(); }},
-                request_->client.name))
+  if (!pool.submit({request_->client.name, std::exchange(request_->handler, {}),
+                    [open = request_->open] { return open->is_open.load(); }}))
     respond(problem_response(
       {503, status::proposal_queue_full, "too many requests of this kind wait: retry the request later"}));
 }
@@ -926,7 +930,7 @@ bool asio_port::guarded(const callback& function) const noexcept {
 }
 
 void asio_port::run_callback(callback function) {
-  handlers.add({[this, function = std::move(function)] { guarded(function); }});
+  handlers.submit({"", [this, function = std::move(function)] { guarded(function); }});
 }
 
 void asio_port::warn_throttled(const std::string& text) {

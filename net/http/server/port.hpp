@@ -7,10 +7,10 @@
 #include <memory>
 #include <string>
 
+#include "actors/caf/blocking_pool.hpp"
 #include "actors/common/admission.hpp"
 #include "kommander/http.hpp"
 #include "net/http/server/access.hpp"
-#include "net/http/server/thread_pool.hpp"
 #include "net/http/server/wire.hpp"
 #include "net/security/channel.hpp"
 
@@ -33,7 +33,7 @@ struct http_limits {
 /// Result of admitting a request, before its body is read.
 struct admission {
   const http_route* route = nullptr; ///< Valid until `run` has returned and `pool` has finished.
-  thread_pool* pool = nullptr;       ///< Runs the handler. Null: the port's handler thread.
+  blocking_pool* pool = nullptr;     ///< Runs the handler. Null: the port's handler thread.
   std::shared_ptr<admitted_request> context = {};
 };
 

@@ -14,7 +14,7 @@ namespace kommander::net {
 struct served_route {
   http_route route;
   /// Selects the thread pool for a request. Unset or null if the handler does not block.
-  std::function<thread_pool*(const http_request&)> pool = {};
+  std::function<blocking_pool*(const http_request&)> pool = {};
   bool needs_json =
     false; ///< True if a request must have `Content-Type: application/json`. Its audit line shows the body.
 };

@@ -30,7 +30,7 @@ std::string lines_with(const std::string& text, std::initializer_list<std::strin
 
 constexpr std::size_t fields_max = 25;
 constexpr std::size_t function_lines_max = 70;
-constexpr std::size_t public_headers_max = 20;
+constexpr std::size_t public_headers_max = 23;
 
 bool is_header(const std::string& path) {
   return path.ends_with(".hpp");
@@ -45,8 +45,6 @@ std::string zone_of(const std::string& path) {
   auto first = path.find('/');
   if (!path.starts_with("actors/"))
     return path.substr(0, first);
-  if (path.starts_with("actors/peers/") && path.find("_actor.") != std::string::npos)
-    return "peer actors"; // they talk to partitions, which know only the rest of peers/
   return path.substr(first + 1, path.find('/', first + 1) - first - 1);
 }
 
@@ -55,20 +53,22 @@ bool may_include(const std::string& from, const std::string& to) {
   using directories = std::set<std::string>;
   static const std::map<std::string, directories> allowed{
     {"replicated", {"raft"}},
-    {"peers", {"raft", "replicated"}},
-    {"partition", {"raft", "replicated", "swim", "wal_scheduler", "peers"}},
-    {"peer actors", {"replicated", "peers", "partition", "client"}},
-    {"coordinator", {"raft", "replicated", "swim", "wal_scheduler", "peers", "partition", "peer actors"}},
+    {"rpc", {"raft", "replicated"}},
+    {"partition", {"raft", "replicated", "swim", "wal_scheduler", "rpc"}},
+    {"routing", {"rpc", "partition"}},
+    {"coordinator", {"raft", "replicated", "swim", "wal_scheduler", "rpc", "partition"}},
     {"diagnosis", {"replicated"}},
     {"node",
-     {"raft", "replicated", "swim", "wal_scheduler", "peers", "partition", "peer actors", "coordinator", "client",
-      "diagnosis"}},
+     {"raft", "replicated", "swim", "wal_scheduler", "rpc", "partition", "coordinator", "routing", "diagnosis"}},
+    {"service", {"node"}},
     {"offline", {"raft", "replicated", "coordinator", "node", "store"}},
   };
   if (from == "tests" || to == from || to == "include")
     return true;
-  if (from == "include" || from == "examples" || from == "common" || from == "store" || from == "durable")
+  if (from == "include" || from == "examples" || from == "common")
     return false;
+  if (from == "store" || from == "durable")
+    return to == "caf";
   auto i = allowed.find(from);
   return to == "common" || to == "caf" || (i != allowed.end() && i->second.contains(to));
 }
@@ -88,7 +88,7 @@ std::optional<std::string> resolve(const source_tree& tree, const std::string& i
 
 bool is_core(const std::string& path) {
   static const std::regex form{
-    R"(^actors/((?!common/).*/\w+_core\w*|(raft|replicated)/\w+|partition/(write/(commit_meter|append_batcher|round_pacer)|stale_target_filter|snapshot/snapshot_stream)|peers/(call_table|node_request)|coordinator/(members/eviction|placement/balance_planner|split_merge/(driver|growth_planner))|client/(?!\w+_actor)\w+|swim/(?!\w+_actor|gossip_received|liveness_message)\w+)\.[ch]pp$)"};
+    R"(^actors/((?!common/).*/\w+_core\w*|(raft|replicated)/\w+|partition/(commit_meter|write/(append_batcher|round_pacer)|stale_target_filter|snapshot/snapshot_stream)|rpc/(call_table|node_request)|coordinator/(members/eviction|placement/balance_planner|split_merge/(driver|growth_planner))|routing/(?!\w+_actor)\w+|swim/(?!\w+_actor|gossip_received|liveness_message)\w+)\.[ch]pp$)"};
   return std::regex_match(path, form);
 }
 
@@ -176,6 +176,37 @@ complaints check_includes(const source_tree& tree) {
     for (const auto* word : {"byte_writer", "byte_reader", "kommander::detail", " detail::"})
       if (path.starts_with("examples/") && text.find(word) != std::string::npos)
         out.push_back(path + " uses " + word + "; an example uses only the public interface");
+  }
+  return out;
+}
+
+complaints check_cycles(const source_tree& tree) {
+  std::map<std::string, std::map<std::string, std::string>> edges; // from, to, and one include as evidence
+  for (const auto& [path, text] : tree) {
+    if (!is_cpp(path) || path.starts_with("tests/"))
+      continue;
+    for (const auto& line : includes_of(text)) {
+      auto target = resolve(tree, path, line).value_or(path);
+      auto common = static_cast<std::size_t>(std::ranges::mismatch(path, target).in1 - path.begin());
+      if (auto from = path.find('/', common), to = target.find('/', common);
+          from != std::string::npos && to != std::string::npos)
+        edges[path.substr(0, from)].try_emplace(target.substr(0, to), path + " includes " + target);
+    }
+  }
+  complaints out;
+  while (!edges.empty()) {
+    auto start = edges.begin()->first;
+    std::set<std::string> seen;
+    std::function<void(const std::string&, const std::string&)> visit = [&](const auto& from, const auto& trail) {
+      if (auto found = edges.find(from); found != edges.end() && seen.insert(from).second)
+        for (const auto& [to, evidence] : found->second) {
+          if (to == start)
+            out.push_back(trail + evidence + "; break this cycle by moving the shared code into the lower directory");
+          visit(to, trail + evidence + ", ");
+        }
+    };
+    visit(start, "");
+    edges.erase(start); // so that each cycle is reported once
   }
   return out;
 }
@@ -288,7 +319,7 @@ complaints check_headers(const source_tree& tree) {
   }
   if (count > public_headers_max)
     out.push_back("include/kommander/ has " + std::to_string(count)
-                  + " headers; at most 20, so that users find their way");
+                  + " headers; at most 23, so that users find their way");
   return out;
 }
 

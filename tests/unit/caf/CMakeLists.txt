@@ -1,3 +1,4 @@
+kommander_tests(blocking_pool SOURCES blocking_pool_test.cpp)
 # With the alias, no precompiled header includes the library before the application's types. The two files include
 # both in different orders.
 kommander_tests(own_types SOURCES own_types_test.cpp host.cpp LINK kommander::kommander REAL_TIME SINGLE_FILES)

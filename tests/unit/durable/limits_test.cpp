@@ -1,13 +1,9 @@
-/// Limits of durable actors that concern time, threads and the keys of tables.
+/// Limits of durable actors that concern time and the keys of tables.
 #define CAF_SUITE durable_limits
 
-#include "actors/durable/runner_pool.hpp"
 #include "tests/unit/durable/probe.hpp"
 
 #include <caf/test/unit_test.hpp>
-
-#include <atomic>
-#include <latch>
 
 using namespace durable_test;
 
@@ -100,24 +96,4 @@ CAF_TEST(a long rejection reason is truncated) {
   probe_cluster x;
   auto ended = x.run(x.ann, [](probe&, context&) { throw rejection{std::string(2000, 'r')}; });
   CAF_CHECK(says(ended, std::string(1024, 'r')) && !says(ended, std::string(1025, 'r')));
-}
-
-CAF_TEST(jobs wait for a bounded number of threads in a bounded queue) {
-  std::latch blocked{2}, released{1}, ended{3};
-  std::atomic<int> runs = 0;
-  application_config config;
-  caf::actor_system system{config};
-  durable::runner_pool pool{system, 2, 10};
-  for (auto i = 0; i < 2; ++i)
-    CAF_CHECK(pool.run([&] { blocked.count_down(), released.wait(); }));
-  blocked.wait();
-  auto job = [&] { ++runs, ended.count_down(); };
-  CAF_CHECK(pool.run(job, 5));
-  CAF_CHECK(pool.run(job, 5));
-  CAF_CHECK(!pool.run(job, 1));
-  CAF_CHECK(pool.run(job));
-  CAF_CHECK_EQUAL(runs.load(), 0);
-  released.count_down();
-  ended.wait();
-  CAF_CHECK(pool.run([] {}, 10));
 }

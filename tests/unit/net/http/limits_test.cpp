@@ -283,40 +283,6 @@ CAF_TEST(a stalled reader gives way to the reads that wait for its memory) {
   CAF_CHECK(deaf.rest().value().size() < 32 * mebibyte);
 }
 
-CAF_TEST(a full thread pool rejects work and drops that of clients that have left) {
-  net::thread_pool lane{1, 3};
-  std::promise<void> release;
-  auto released = release.get_future();
-  call_count begun;
-  std::string order;
-  std::atomic<bool> stays{true};
-  lane.add({[&] {
-    begun.callback()();
-    released.wait();
-  }});
-  CAF_REQUIRE(begun.reaches(1));
-  CAF_CHECK(lane.add({[&] { order += "1"; }}, "a") && lane.add({[&] { order += "2"; }}, "a"));
-  CAF_CHECK(lane.add({[&] { order += "3"; }, [&] { return stays.load(); }}, "a"));
-  CAF_CHECK(!lane.add({[&] { order += "4"; }}, "b"));
-  stays = false;
-  CAF_CHECK(lane.add({[&] { order += "5"; }}, "b"));
-  release.set_value();
-  lane.finish();
-  CAF_CHECK_EQUAL(order, "152"); // the senders take turns
-}
-
-CAF_TEST(a thread pool takes as many jobs in a burst as one by one) {
-  for (auto round = 0; round < 20; ++round) {
-    std::promise<void> release;
-    net::thread_pool lane{16, 3};
-    auto taken = 0;
-    for (auto released = release.get_future().share(); lane.add({[released] { released.wait(); }});)
-      ++taken;
-    release.set_value();
-    CAF_CHECK_EQUAL(taken, 16 + 3);
-  }
-}
-
 CAF_TEST(a closed event stream frees a slot for the next one) {
   overfill("/v1/events", 105, "streams: it holds 105");
 }

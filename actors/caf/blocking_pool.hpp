@@ -1,0 +1,58 @@
+/// The thread pool for blocking work. Each kind of work has its own instance, so that it cannot starve another kind.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+
+#include <caf/fwd.hpp>
+
+namespace kommander {
+
+struct pool_options {
+  std::size_t threads_max = 1; ///< At least 1. Threads start on demand.
+  /// Limit on the total weight of waiting jobs. A job that gets a thread at once does not count. Keep the default only
+  /// if the submitters bound their own jobs.
+  std::size_t queued_weight_max = SIZE_MAX;
+  bool serial_by_key = true; ///< True if a job waits until the previous one with its key has finished.
+  /// If set, the threads are detached actors, which this system awaits on shutdown. Otherwise `finish` joins them.
+  caf::actor_system* system = nullptr;
+  /// If false, each job runs as an actor on the scheduler of `system`, so that in virtual time the seed orders the jobs.
+  bool dedicated_threads = true;
+};
+
+struct pool_job {
+  std::string key;
+  std::function<void()> run; ///< The pool logs its exceptions.
+  /// Optional. The pool drops the job if this returns false. It may run under the pool's lock, and must not throw.
+  std::function<bool()> is_needed = {};
+  std::size_t weight = 1;
+};
+
+/// Jobs start in FIFO order per key, round-robin across keys. Any thread may submit them, including the pool's own.
+class blocking_pool {
+public:
+  explicit blocking_pool(pool_options options = {});
+  blocking_pool(blocking_pool&&) noexcept = default;
+  ~blocking_pool();
+
+  /// Returns false if the queue is full, the pool has finished, or it cannot start its first thread.
+  bool submit(pool_job job);
+
+  /// Runs `work` on the pool, destroys it, and then runs `on_done` in `self`, like the response handler of a request.
+  /// The error is set if the job is rejected, throws, or exceeds `timeout` (0: none), which does not cancel it.
+  void request(caf::scheduled_actor& self, std::string key, std::function<void()> work,
+               std::function<void(const caf::error&)> on_done, std::chrono::milliseconds timeout = {});
+
+  /// Rejects further jobs. The threads run the accepted ones and exit. With a `system` this never blocks, so an actor
+  /// or a job may call it. The destructor calls it too.
+  void finish();
+
+private:
+  class state;
+  std::shared_ptr<state> state_;
+};
+
+} // namespace kommander
