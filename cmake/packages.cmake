@@ -34,8 +34,8 @@ install(TARGETS kommanderctl RUNTIME DESTINATION "${CMAKE_INSTALL_BINDIR}" ${too
 install(FILES "${documents}/kommander-server.8.gz" DESTINATION "${CMAKE_INSTALL_MANDIR}/man8" ${server})
 install(FILES "${documents}/kommanderctl.1.gz" DESTINATION "${CMAKE_INSTALL_MANDIR}/man1" ${tool})
 install(FILES "${documents}/kommanderctl" DESTINATION "${CMAKE_INSTALL_DATADIR}/bash-completion/completions" ${tool})
-install(FILES examples/server/kommander-server.service DESTINATION lib/systemd/system ${server} EXCLUDE_FROM_ALL)
-install(FILES examples/server/server.conf DESTINATION /etc/kommander ${server} EXCLUDE_FROM_ALL)
+install(FILES examples/server/deploy/kommander-server.service DESTINATION lib/systemd/system ${server} EXCLUDE_FROM_ALL)
+install(FILES examples/server/deploy/server.conf DESTINATION /etc/kommander ${server} EXCLUDE_FROM_ALL)
 kommander_pkg_config(kommander "lib/${CMAKE_LIBRARY_ARCHITECTURE}/pkgconfig" EXCLUDE_FROM_ALL) # as Debian demands
 install(DIRECTORY "${documents}/handbook/" DESTINATION "${doc}/kommander-server" ${server})
 

@@ -19,8 +19,9 @@ void prepare(caf::actor_system_config& config) {
   // mailbox never empties starves the others on its thread. With a low limit, partitions get their proposals one at a
   // time and cannot batch them.
   prepare_generation(config);
-  set_number(config, "scheduler.max-threads", std::max<std::size_t>(2, std::thread::hardware_concurrency()));
-  set_number(config, "scheduler.max-throughput", 300);
+  caf::put_missing(config.content, std::string{setting_prefix} + "scheduler.max-threads",
+                   std::max<std::size_t>(2, std::thread::hardware_concurrency()));
+  caf::put_missing(config.content, std::string{setting_prefix} + "scheduler.max-throughput", 300);
 }
 
 failure_or<done> may_block(std::string_view function, std::string_view instead) {
@@ -42,7 +43,12 @@ caf::error reject_message(const caf::scheduled_actor& self, const caf::message& 
 
 std::string status_text(std::uint8_t code, const caf::message& reason) {
   auto text = std::string{to_string(static_cast<status>(code))};
-  return reason.match_elements<std::string>() ? text + ": " + reason.get_as<std::string>(0) : text;
+  auto has_reason = reason.match_elements<std::string>() || reason.match_elements<std::string, std::int64_t>();
+  return has_reason ? text + ": " + reason.get_as<std::string>(0) : text;
+}
+
+caf::error status_error(status code, const std::string& reason) {
+  return status_error_with(code, caf::make_message(reason));
 }
 
 void pass_response(const response_handler& on_response, message_content& content) {

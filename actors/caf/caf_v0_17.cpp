@@ -230,8 +230,8 @@ std::string describe(const caf::actor_system& system, const caf::error& error) {
   return system.render(error);
 }
 
-caf::error status_error(status code, const std::string& reason) {
-  return {static_cast<std::uint8_t>(code), error_category, caf::make_message(reason)};
+caf::error status_error_with(status code, caf::message context) {
+  return {static_cast<std::uint8_t>(code), error_category, std::move(context)};
 }
 
 bool is_status_error(const caf::error& error) noexcept {
@@ -244,7 +244,7 @@ caf::error exception_error(caf::message context) {
 }
 
 void prepare_generation(caf::actor_system_config& config) {
-  config.set("scheduler.policy", caf::atom("sharing"));
+  caf::put_missing(config.content, "scheduler.policy", caf::atom("sharing"));
   config.add_thread_hook<shared_thread_marker>();
   config.add_error_category(error_category, [](std::uint8_t code, caf::atom_value, const caf::message& reason) {
     return status_text(code, reason);

@@ -132,8 +132,8 @@ std::string describe(const caf::actor_system&, const caf::error& error) {
   return is_status_error(error) ? status_text(error.code(), error.context()) : to_string(error);
 }
 
-caf::error status_error(status code, const std::string& reason) {
-  return caf::make_error(code, reason);
+caf::error status_error_with(status code, caf::message context) {
+  return caf::error{code, std::move(context)};
 }
 
 bool is_status_error(const caf::error& error) noexcept {
@@ -147,7 +147,7 @@ caf::error exception_error(caf::message context) {
 
 void prepare_generation(caf::actor_system_config& config) {
   prepare_type_table();
-  config.set("caf.scheduler.policy", "sharing");
+  caf::put_missing(config.content, "caf.scheduler.policy", "sharing");
   config.add_thread_hook<shared_thread_marker>();
 }
 

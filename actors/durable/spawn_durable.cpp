@@ -9,6 +9,7 @@
 #include "actors/durable/client/batcher_actor.hpp"
 #include "actors/durable/permissions.hpp"
 #include "actors/durable/runtime.hpp"
+#include "kommander/service.hpp"
 
 namespace kommander {
 
@@ -183,8 +184,8 @@ failure_or<std::unique_ptr<detail::durable_parts>> detail::open_durable(caf::act
     std::move(store).value(), std::move(app), std::move(target), std::move(options), setup)};
 }
 
-failure_or<durable_node> detail::spawn_durable(caf::actor_system& system, raft_config config,
-                                               std::vector<durable_type> types, durable_options options) {
+static failure_or<durable_node> spawn_durable_from(caf::actor_system& system, raft_config config, raft_parts parts,
+                                                   std::vector<detail::durable_type> types, durable_options options) {
   if (auto allowed = cafx::may_block("spawn_durable"); !allowed)
     return allowed.error();
   if (config.split_bytes == 0)
@@ -193,23 +194,42 @@ failure_or<durable_node> detail::spawn_durable(caf::actor_system& system, raft_c
     return invalid_argument("payload_bytes_max is " + std::to_string(config.payload_bytes_max)
                             + ", but durable actors need at least " + std::to_string(durable::write_set_payload_bytes)
                             + ": raise it, or keep its default");
-  auto parts = default_parts(config);
-  if (!parts)
-    return parts.error();
   if (auto valid = config.validate(); !valid) // before the store creates its directory
     return valid.error();
   auto directory = std::filesystem::path{config.data_dir} / "store";
-  auto opened = open_durable(system, std::move(types), std::move(options), {.directory = directory.string()});
+  auto opened = detail::open_durable(system, std::move(types), std::move(options), {.directory = directory.string()});
   if (!opened)
     return opened.error();
-  (*opened)->complete(*parts);
-  auto node = spawn_raft(system, config, std::move(parts).value(), (*opened)->machine());
+  (*opened)->complete(parts);
+  auto node = spawn_raft(system, config, std::move(parts), (*opened)->machine());
   if (!node)
     return node.error();
   auto served = (*opened)->serve(*node);
   if (!served)
     call(*node, stop{});
   return served;
+}
+
+failure_or<durable_node> detail::spawn_durable(caf::actor_system& system, raft_config config,
+                                               std::vector<durable_type> types, durable_options options) {
+  auto parts = default_parts(config);
+  if (!parts)
+    return parts.error();
+  return spawn_durable_from(system, std::move(config), std::move(parts).value(), std::move(types), std::move(options));
+}
+
+// Defined here, so that the rest of the service also links without RocksDB.
+durable_node service::start_durable_types(std::vector<detail::durable_type> types, durable_options options) {
+  std::optional<durable_node> started;
+  start_with({durable::host_name, true}, [&](raft_parts parts, const store_options& store) -> failure_or<raft_actor> {
+    if (!option("store-memory-bytes").empty())
+      options.memory_bytes = store.memory_bytes;
+    auto node = spawn_durable_from(system(), config(), std::move(parts), std::move(types), std::move(options));
+    if (!node)
+      return node.error();
+    return started.emplace(std::move(node).value()).node();
+  });
+  return *std::move(started);
 }
 
 durable_result<durable_client> connect_durable(caf::actor_system& system, client_config config,

@@ -1,11 +1,12 @@
 // Online backup, restore, and the replica consistency check. See examples/server/handbook/backup.md.
-#include "../server/data_dir.hpp"
 #include "cluster_snapshot.hpp"
 #include "commands.hpp"
 #include "comparison.hpp"
 #include "http_client.hpp"
 #include "output.hpp"
 #include "ownership_guard.hpp"
+
+#include <kommander/detail/data_dir.hpp>
 
 #include <kommander/raft.hpp>
 
@@ -315,7 +316,7 @@ void create_backup(const options& opts) {
 }
 
 void restore(const options& opts) {
-  auto files = server::data_dir::at(opts.data_dir);
+  auto files = kommander::detail::data_dir::at(opts.data_dir);
   if (auto locked = files ? files->lock() : failure_or<done>{files.error()}; !locked)
     throw command_exit{exit_status::rejected, locked.error().message};
   const auto& path = files->log();
@@ -327,7 +328,7 @@ void restore(const options& opts) {
   auto created_log = false; // another process may create a log there while the backup is verified
   auto log = [&]() -> failure_or<std::unique_ptr<wal>> {
     // The empty directory shows the server that the store was not lost.
-    for (const auto& created : {files->create(), server::make_private_directory(files->store())})
+    for (const auto& created : {files->create(), kommander::detail::make_private_directory(files->store())})
       if (!created)
         return created.error();
     auto was_empty = !may_hold_log(path);
@@ -347,9 +348,8 @@ void restore(const options& opts) {
                "The log in " + opts.data_dir + " begins a new cluster with the backup of "
                  + format_time(report->milliseconds) + ".");
   auto member = first.name + '@' + to_string(first.address);
-  auto machine = report->machine_name == server::ledger_machine ? " --machine ledger" : "";
-  std::cerr << "\nStart " << first.name << " with --data-dir " << opts.data_dir << machine << " --node-name "
-            << first.name << " --initial-members " << member << ".\n"
+  std::cerr << "\nStart " << first.name << " with --data-dir " << opts.data_dir << " --node-name " << first.name
+            << " --initial-members " << member << ".\n"
             << "Start the other nodes with empty data directories, their own --port, and --join " << member << ".\n";
 }
 
@@ -360,7 +360,17 @@ namespace {
 struct replica_digest {
   std::string node;
   http_result response;
+  bool is_ahead = false; ///< True if the replica was already past the requested index.
 };
+
+/// A stopped replica also responds with `errored`, so its status has to tell the two apart.
+bool is_ahead_of(std::uint64_t at, session& cluster, raft_id host, partition_id id) {
+  auto node = cluster.node(host);
+  auto found = node ? cluster.ask(*node, get_status{{id}}) : failure_or<node_status>{node.error()};
+  return found && std::ranges::any_of(found->partitions, [&](const partition_status& x) {
+           return x.failure.empty() && x.commit.value() > at;
+         });
+}
 
 /// Fetches the state digest of every replica at the same log index.
 std::vector<replica_digest> digests_of(session& cluster, const options& opts, partition_id id,
@@ -370,8 +380,9 @@ std::vector<replica_digest> digests_of(session& cluster, const options& opts, pa
     pending.push_back(std::async(std::launch::async, [&cluster, &opts, id, host, at] {
       auto name = cluster.name_of(host.id);
       try {
-        return replica_digest{
-          name, http_client{cluster, opts, host}.get(partition_url(id, "digest?at=" + std::to_string(at)))};
+        auto response = http_client{cluster, opts, host}.get(partition_url(id, "digest?at=" + std::to_string(at)));
+        auto is_ahead = response.code == to_string(status::errored) && is_ahead_of(at, cluster, host.id, id);
+        return replica_digest{name, std::move(response), is_ahead};
       } catch (const command_exit& error) {
         return replica_digest{name, {0, error.message, {}, 0, 0}};
       }
@@ -413,14 +424,14 @@ comparison describe(partition_id id, const std::string& leader, const digest_com
 std::optional<comparison> compare(partition_id id, const std::string& leader, const std::vector<replica_digest>& all) {
   std::vector<state_digests> digests;
   std::string missing;
-  for (const auto& [node, response] : all) {
+  for (const auto& [node, response, is_ahead] : all) {
     auto digest = nlohmann::json::parse(response.content, nullptr, false);
     if (response.ok() && digest.is_object())
       digests.push_back(
         {node, digest.value("library", ""), digest.value("bytes", ""), digest.value("records", "0"),
          digest["size"].is_number_unsigned() ? std::optional{digest["size"].get<std::uint64_t>()} : std::nullopt});
-    else if (response.status == 409 && response.reason.find("passed") != std::string::npos)
-      return std::nullopt; // the replica is already past the requested index
+    else if (is_ahead)
+      return std::nullopt;
     else
       missing += "; " + node + " was not compared: " + (response.ok() ? "its response is incomplete" : response.reason);
   }
@@ -493,7 +504,7 @@ void compare_cluster(const options& opts) {
   if (!is_complete)
     throw command_exit{exit_status::outcome_unknown,
                        "not all replicas were compared. A comparison needs a leader, the HTTP port of each node, and a "
-                       "state machine that exports its state; --machine ledger does not"};
+                       "state machine that exports its state"};
 }
 
 void verify_backup(const options& opts) {

@@ -2,6 +2,8 @@
 #include "certificate_authority.hpp"
 #include "command_line.hpp"
 
+#include <kommander/detail/renamed_options.hpp>
+
 #include <cerrno>
 #include <cstdlib>
 #include <cstring>
@@ -66,6 +68,8 @@ void apply_config_file(CLI::App& app, const std::string& path) {
   // A token determines the caller's identity, so the file's token must not override a command-line certificate.
   auto has_own_certificate = app.count("--certificate") > 0;
   for (const auto& each : *lines) {
+    if (auto renamed = kommander::detail::renamed_option_error(each.name); !renamed.empty())
+      reject_configuration(each.rejection(renamed).message);
     if (std::ranges::count(names, each.name) == 0) {
       auto suggestion = similar_name(each.name, names);
       reject_configuration(
@@ -108,6 +112,10 @@ void choose_security(security_config& security) {
 
 void configure_connection(command_line& cli) {
   auto& connection = cli.out.connection;
+  // Ignoring the old variable could silently switch TLS off.
+  if (const auto* old = std::getenv("KOMMANDER_AUTHORITIES");
+      old != nullptr && *old != 0 && cli.app.count("--ca-file") == 0)
+    reject_configuration("the variable KOMMANDER_AUTHORITIES has been renamed: use KOMMANDER_CA_FILE");
   if (auto path = find_config_file(cli); !path.empty()) {
     apply_config_file(cli.app, path);
     if (path != "/dev/null")

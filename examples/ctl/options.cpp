@@ -2,6 +2,8 @@
 #include "command_line.hpp"
 #include "commands.hpp"
 
+#include <kommander/detail/renamed_options.hpp>
+
 #include <iostream>
 
 #include <unistd.h>
@@ -189,6 +191,8 @@ private:
   [[noreturn]] void report_unknown_option(const std::string& word, const std::string& name) const {
     auto reason = command_path(*command_) + " has no option " + name;
     auto bare = name.substr(std::min(name.find_first_not_of('-'), name.size()));
+    if (auto renamed = kommander::detail::renamed_option_error(bare, "--"); !renamed.empty())
+      usage_error(name + " " + renamed);
     for (const auto* argument : arguments_of(*command_))
       if (CLI::detail::to_lower(argument->get_name(true)) == bare)
         usage_error(reason + ". Give " + argument->get_name(true) + " as an argument");
@@ -286,7 +290,7 @@ void check(const std::string& what, const failure& cause) {
   if (cause.code == status::unauthorized)
     throw access_denied(what + " was rejected: " + cause.message);
   auto result = exit_status_of(cause.code);
-  auto reason = cause.message.empty() ? std::string{to_string(cause.code)} : escaped(cause.message);
+  auto reason = reason_of(cause);
   throw command_exit{result, what + (result == exit_status::rejected ? " was rejected: " : " has an unknown outcome: ")
                                + reason};
 }

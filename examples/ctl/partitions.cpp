@@ -98,11 +98,11 @@ change_result change(session& cluster, const options& opts, const std::string& w
     check(what, accepted.error());
   auto result = *accepted;
   if (result.code == status::snapshot_required)
-    result.reason += " (--application-moves-data). kommander-server moves data, except with --machine ledger";
-  check(what, {result.code, result.reason});
+    result.reason += " (--application-moves-data)";
+  check(what, failure_of(result));
   if (result.operation && result.phase != operation_phase::done)
     result = after_acceptance(what, [&] { return wait_for_operation(cluster, what, result, opts.timeout); });
-  check(what, {result.code, result.reason});
+  check(what, failure_of(result));
   return result;
 }
 
@@ -238,7 +238,7 @@ void cancel(const options& opts) {
   // For this command, a cancelled operation means success.
   auto is_done = response->code == status::operation_cancelled || response->phase == operation_phase::cancelled;
   if (!is_done)
-    check(what, {response->code, response->reason});
+    check(what, failure_of(*response));
   response->code = status::success;
   report_change(opts, *response, "Cancelled operation " + to_string(id) + ". Its partitions are as before.");
 }

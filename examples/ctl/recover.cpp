@@ -1,9 +1,10 @@
 // Offline commands for the log of a stopped node: inspect it, copy it, or recover a cluster that has permanently lost
 // its majority. See examples/server/handbook/lost-majority.md.
-#include "../server/data_dir.hpp"
 #include "commands.hpp"
 #include "output.hpp"
 #include "ownership_guard.hpp"
+
+#include <kommander/detail/data_dir.hpp>
 
 #include <algorithm>
 #include <iostream>
@@ -22,8 +23,8 @@ T value_or_exit(failure_or<T> found) {
 }
 
 /// Locks the data directory. Fails if it has no log, because the adapter would otherwise create one.
-server::data_dir lock_data_dir(const options& opts) {
-  auto files = value_or_exit(server::data_dir::at(opts.data_dir));
+kommander::detail::data_dir lock_data_dir(const options& opts) {
+  auto files = value_or_exit(kommander::detail::data_dir::at(opts.data_dir));
   value_or_exit(files.lock());
   if (!may_hold_log(files.log()))
     throw command_exit{exit_status::rejected, "--data-dir: there is no log in '" + opts.data_dir

@@ -1,9 +1,9 @@
 // Commands for the key-value store.
 #include "store.hpp"
 
-#include "../kv/json.hpp"
 #include "commands.hpp"
 #include "output.hpp"
+#include <nlohmann/json.hpp>
 
 #include <cerrno>
 #include <cstdio>
@@ -26,11 +26,10 @@ store_session::store_session(const options& opts) : cluster_{opts.connection} {
     // Exit status 1 would tell a script that the key is absent.
     throw command_exit{error.status == exit_status::rejected ? exit_status::unreachable : error.status, error.message};
   }
-  if (auto machine_name = cluster_.read(get_status{}).machine_name; machine_name != kv::rules().name)
-    throw command_exit{
-      exit_status::wrong_usage,
-      "this cluster has no key-value store: it serves the state machine \"" + machine_name
-        + "\". Use the commands of \"log\", or name a kommander-server that runs without --machine ledger"};
+  if (auto machine_name = cluster_.read(get_status{}).machine_name; machine_name != kv::machine_name)
+    throw command_exit{exit_status::wrong_usage, "this cluster has no key-value store: it serves the state machine \""
+                                                   + machine_name
+                                                   + "\". Use the commands of \"log\", or name a kommander-server"};
   client_ = cluster_.start_client();
 }
 
@@ -68,7 +67,7 @@ std::optional<failure_or<kv::watch_update>> blocking_watch::next(std::optional<t
 }
 
 command_exit store_error(const std::string& what, const failure& cause, bool writes) {
-  auto reason = escaped(cause.message);
+  auto reason = reason_of(cause);
   switch (cause.code) {
     case status::unauthorized: return access_denied(what + " was rejected: " + reason);
     case status::invalid_argument: return {exit_status::wrong_usage, what + " is not possible: " + reason};
@@ -131,8 +130,8 @@ std::string item_line(const kv::item& found, bool with_value) {
   return escape_line(found.key) + (with_value ? '\t' + escape_line(found.value) : "") + '\n';
 }
 
-std::string json_line(const kv::web::json& content) {
-  return escaped_json(kv::web::to_json_line(content)) + '\n';
+std::string json_line(const std::string& content) {
+  return escaped_json(content) + '\n';
 }
 
 // -- writes -------------------------------------------------------------------------------------------------------------
@@ -145,7 +144,7 @@ void commit_and_print(const options& opts, kv::transaction txn, const std::strin
   if (!written)
     throw store_error(what, written.error(), true);
   if (opts.json)
-    return print_now(json_line(kv::web::json_of(*written)));
+    return print_now(json_line(kv::json_text(*written)));
   print_now(done + " at revision " + std::to_string(written->mod_revision.value())
             + (written->lease.empty() ? "" : ", with the lease " + written->lease)
             + (written->duplicate ? ", by an earlier request.\n" : ".\n"));
@@ -170,7 +169,7 @@ void delete_prefix(const options& opts) {
   if (opts.key.empty())
     throw command_exit{exit_status::wrong_usage,
                        "the prefix is empty, and would remove all keys. Name a prefix such as users/"};
-  confirm(opts, "Remove all keys that begin with " + kv::web::quote_input(opts.key) + "?");
+  confirm(opts, "Remove all keys that begin with \"" + opts.key + "\"?");
   store_session cluster{opts};
   auto keys = cluster.keys(opts.timeout);
   std::uint64_t removed = 0;
@@ -190,7 +189,8 @@ void delete_prefix(const options& opts) {
     throw command_exit{exit_status::outcome_unknown, error.message + "\nRemoved " + pluralize(removed, "key")
                                                        + " before. It is safe to retry the command"};
   }
-  print_now(opts.json ? json_line({{"removed", removed}}) : "Removed " + pluralize(removed, "key") + ".\n");
+  print_now(opts.json ? json_line(nlohmann::ordered_json{{"removed", removed}}.dump())
+                      : "Removed " + pluralize(removed, "key") + ".\n");
 }
 
 // -- watches ------------------------------------------------------------------------------------------------------------
@@ -206,11 +206,11 @@ std::uint64_t print_events(const options& opts, const kv::watch_update& next, st
       text += name + '\t' + item_line(now, !removed);
       continue;
     }
-    kv::web::json content{{"event", name}};
-    content.update(kv::web::json_of(now, !removed));
+    nlohmann::ordered_json content{{"event", name}};
+    content.update(nlohmann::ordered_json::parse(kv::json_text(now, !removed)));
     if (i + 1 == next.events.size())
       content["position"] = next.position;
-    text += json_line(content);
+    text += json_line(content.dump());
   }
   print_now(text);
   return count;
@@ -218,7 +218,7 @@ std::uint64_t print_events(const options& opts, const kv::watch_update& next, st
 
 void announce_watch(const options& opts, const kv::watch_update& first) {
   if (opts.json)
-    print_now(json_line({{"event", "ready"}, {"position", first.position}}));
+    print_now(json_line(nlohmann::ordered_json{{"event", "ready"}, {"position", first.position}}.dump()));
   else
     std::cerr << "Watching " << (opts.key.empty() ? "all keys" : opts.key) << std::endl;
 }
@@ -247,23 +247,22 @@ void delete_value(const options& opts) {
 
 void run_transaction(const options& opts) {
   auto is_literal = !opts.text.empty() && opts.text != "-";
-  auto text = is_literal ? opts.text : read_input("-", kv::web::json_bytes_max);
-  try {
-    commit_and_print(opts, kv::web::read_transaction(text), "the transaction", "Committed");
-  } catch (const failure& cause) {
-    throw store_error("the transaction", cause, false);
-  }
+  auto text = is_literal ? opts.text : read_input("-", kv::json_bytes_max);
+  auto txn = kv::parse_transaction(text);
+  if (!txn)
+    throw store_error("the transaction", txn.error(), false);
+  commit_and_print(opts, std::move(txn).value(), "the transaction", "Committed");
 }
 
 void get_value(const options& opts) {
   store_session cluster{opts};
   auto found = cluster.keys(opts.timeout).get(opts.key);
   if (!found && kv::rejection_of(found.error()) == kv::rejection_code::missing)
-    throw command_exit{exit_status::rejected, "the key " + kv::web::quote_input(opts.key) + " does not exist"};
+    throw command_exit{exit_status::rejected, "the key \"" + opts.key + "\" does not exist"};
   if (!found)
     throw store_error("get of " + opts.key, found.error(), false);
   if (opts.json)
-    return print_now(json_line(kv::web::json_of(*found)));
+    return print_now(json_line(kv::json_text(*found)));
   require_written(write_data(found->value));
 }
 
@@ -278,7 +277,7 @@ void list_values(const options& opts) {
       throw store_error("the list", found.error(), false);
     std::string text;
     for (const auto& each : found->items)
-      text += opts.json ? json_line(kv::web::json_of(each, !request.keys_only)) : item_line(each, !request.keys_only);
+      text += opts.json ? json_line(kv::json_text(each, !request.keys_only)) : item_line(each, !request.keys_only);
     print_now(text);
     if (!found->next)
       return;

@@ -18,7 +18,7 @@ void setup_network(caf::actor_system_config& config, const raft_config* raft) {
   occupy_standard_descriptors(); // before CAF opens files and sockets
   net::network_log();            // creates the logger, so that a level set for all loggers applies to it
   cafx::add_types<caf::id_block::kommander_frames>(config);
-  cafx::set_number(config, "middleman.workers", 0); // only a default; it saves a thread switch
+  caf::put_missing(config.content, std::string{cafx::setting_prefix} + "middleman.workers", 0); // saves a thread switch
   net::add_network_state(config, raft);
 }
 

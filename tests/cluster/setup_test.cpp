@@ -1,6 +1,7 @@
 #include "kommander/kommander.hpp"
 
 #include <fstream>
+#include <iostream>
 #include <sstream>
 
 #define CAF_SUITE cluster_setup
@@ -180,7 +181,7 @@ CAF_TEST(a node does not start with one of its settings in the CAF configuration
     CAF_MESSAGE(file << said);
     CAF_CHECK(said.ends_with("--kommander.config=FILE") || said.starts_with("--kommander."));
   }
-  CAF_CHECK(rejection_of(block(block(mode, "security"))).starts_with("kommander.security is no setting"));
+  CAF_CHECK(rejection_of(block(block(mode, "security"))).starts_with("kommander.security is no option"));
   CAF_CHECK(rejection_of(block("auth_modes = 1")).find("a similar one is auth-mode") != std::string::npos);
 }
 
@@ -209,18 +210,18 @@ CAF_TEST(a node does not start with a truncated configuration file) {
 
 CAF_TEST(a node does not start with an invalid setting in the file) {
   const std::vector<std::pair<std::string, std::string>> all{
-    {"auth-mode=secret", "auth-mode is \"secret\", but must be disabled, shared_secret or mutual_tls"},
+    {"auth-mode=secret", "auth-mode is \"secret\", but must be disabled, shared-secret or mutual-tls"},
     {"heartbeat-interval=0", "heartbeat-interval is \"0\", but must be 1ms to 24h"},
     {"heartbeat-interval=500us", "heartbeat-interval is \"500us\", but must be 1ms to 24h. Write it like 500ms"},
     {"port=70000", "port is \"70000\", but must be 0 to 65535"},
     {"node-id=-1", "node-id is \"-1\", but must be 0 to 4294967295"},
     {"enable-pre-vote=1", "enable-pre-vote is \"1\", but must be true or false"},
     {"require-tls=yes", "require-tls is \"yes\", but must be true or false"},
-    {"shared-secrett=12345", "shared-secrett is no setting of the library; a similar one is shared-secret."},
-    {"heartbeat-intervall=100ms",
-     "heartbeat-intervall is no setting of the library; a similar one is heartbeat-interval"},
-    {"detached-wal-actors=true", "detached-wal-actors is no setting of the library. --long-help lists all settings"},
-    {"config=other.conf", "config is no setting"},
+    {"shared-secrett=12345", "shared-secrett is no option; a similar one is shared-secret."},
+    {"heartbeat-intervall=100ms", "heartbeat-intervall is no option; a similar one is heartbeat-interval"},
+    {"detached-wal-actors=true", "detached-wal-actors is no option. --help lists"},
+    {"config=other.conf", "config is only an option of the command line"},
+    {"authorities=a.pem", "authorities has been renamed: use ca-file"},
     {"node_name=b", "node-name is also set in line 1"}};
   for (const auto& [line, complaint] : all) {
     auto said = rejection_of("node-name = a\n" + line, "--kommander.config");
@@ -344,4 +345,36 @@ CAF_TEST(the library sets the scheduler and the application can override it) {
   CAF_REQUIRE(!parse(config, {"--" + group + "max-throughput=7"}));
   CAF_CHECK(to_string(caf::config_value{config.content}).find("sharing") != std::string::npos);
   CAF_CHECK_EQUAL(caf::get_or(config, group + "max-throughput", std::size_t{0}), 7u);
+}
+
+CAF_TEST(setup keeps the scheduler settings that the application made before) {
+  caf::actor_system_config config;
+  auto prefix = std::string{cafx::setting_prefix};
+  CAF_REQUIRE(!config.parse(std::vector<std::string>{"--" + prefix + "scheduler.policy=stealing"}));
+  const auto names = {"scheduler.max-threads", "scheduler.max-throughput", "middleman.workers"};
+  for (const auto* name : names)
+    cafx::set_number(config, name, 7);
+  setup(config);
+  CAF_CHECK(to_string(caf::config_value{config.content}).find("sharing") == std::string::npos);
+  for (const auto* name : names)
+    CAF_CHECK_EQUAL(caf::get_or(config, prefix + name, std::size_t{0}), 7u);
+}
+
+CAF_TEST(the help lists the usual settings) {
+  std::ostringstream output;
+  auto* original = std::cout.rdbuf(output.rdbuf());
+  app_config config;
+  auto error = parse(config, {"--help"});
+  std::cout.rdbuf(original);
+  auto help = output.str();
+  CAF_CHECK(!error && help.find("\n  Timing and limits:\n    heartbeat-interval: ") != std::string::npos);
+  // CAF 1.x then lists all options of the application by itself.
+  CAF_CHECK(help.find("inflight-messages-max")
+            > (cafx::major_version > 0 ? help.find("--long-help explains") : help.size()));
+}
+
+CAF_TEST(a renamed option gets an error with its new name) {
+  app_config config;
+  CAF_REQUIRE(!parse(config, {"--kommander.authorities=a.pem"}));
+  CAF_CHECK(config.raft.config_error.ends_with("has been renamed: use --kommander.ca-file"));
 }

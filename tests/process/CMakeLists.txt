@@ -4,16 +4,25 @@ if(NOT TARGET kommander-server)
   return()
 endif()
 
+add_executable(ledger-node ../support/ledger/ledger.cpp ../support/ledger/main.cpp)
+target_link_libraries(ledger-node PRIVATE kommander_flags kommander::kommander kommander_allocator spdlog::spdlog xxHash::xxhash)
+kommander_compile_as(ledger-node actor)
+kommander_compile_together(ledger-node)
+set_target_properties(ledger-node PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/examples")
+if(kommander_caf STREQUAL "v1") # GCC 12 misreads the reference count of CAF's promises
+  target_compile_options(ledger-node PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-use-after-free>)
+endif()
+
 add_library(process_harness OBJECT ../support/child.cpp harness/client.cpp harness/cluster.cpp harness/history.cpp
             harness/load.cpp harness/network.cpp harness/port.cpp harness/program.cpp harness/registers.cpp
             harness/silent_port.cpp harness/small_disk.cpp)
 target_link_libraries(process_harness PRIVATE kommander_flags PUBLIC kommander kommander_linearizability)
 target_include_directories(process_harness PUBLIC "${PROJECT_SOURCE_DIR}")
 target_compile_definitions(process_harness PRIVATE KOMMANDER_SERVER="$<TARGET_FILE:kommander-server>"
-                           KOMMANDER_CTL="$<TARGET_FILE:kommanderctl>")
+                           KOMMANDER_CTL="$<TARGET_FILE:kommanderctl>" KOMMANDER_LEDGER="$<TARGET_FILE:ledger-node>")
 kommander_compile_as(process_harness actor_test)
 kommander_compile_together(process_harness MOST 20 ACROSS_DIRECTORIES)
-add_dependencies(process_harness kommander-server kommanderctl)
+add_dependencies(process_harness ledger-node kommander-server kommanderctl)
 
 kommander_tests(process_checker SOURCES history_test.cpp harness/history.cpp LINK kommander_flags)
 kommander_tests(process_links SOURCES links_test.cpp harness/network.cpp harness/port.cpp
@@ -23,7 +32,7 @@ kommander_tests(process SOURCES identity_test.cpp network_test.cpp eviction_test
                 counter_test.cpp rejections_test.cpp recover_test.cpp backup_test.cpp reseed_test.cpp page_test.cpp harness/browser.cpp security_test.cpp
                 "${PROJECT_SOURCE_DIR}/tests/support/certificates.cpp" placement_test.cpp discovery_test.cpp
                 store_test.cpp data_dir_test.cpp bank_test.cpp
-                LINK process_harness kommander_kv kommander kommander_linearizability OpenSSL::SSL CppHttplib::CppHttplib)
+                LINK process_harness kommander kommander_linearizability OpenSSL::SSL CppHttplib::CppHttplib)
 add_executable(counter-node counter_node.cpp)
 target_link_libraries(counter-node PRIVATE kommander_flags kommander)
 target_include_directories(counter-node PRIVATE "${PROJECT_SOURCE_DIR}")

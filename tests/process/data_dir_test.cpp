@@ -39,8 +39,16 @@ void start_with_ann(cluster& servers) {
 std::vector<std::string> line_with(const cluster& servers, const std::string& option, const std::string& value,
                                    std::size_t node = 0) {
   auto line = servers.command_line(node);
-  std::erase_if(line, [&](const auto& x) { return x.starts_with(option + "=") || x.starts_with("--apply-log="); });
+  std::erase_if(line, [&](const auto& x) { return x.starts_with(option + "="); });
   line.push_back(option + "=" + value);
+  return line;
+}
+
+/// Returns the command line of a node with the program of the store or that of the ledger.
+std::vector<std::string> line_serving(const cluster& servers, bool store, std::size_t node = 0) {
+  auto line = servers.command_line(node);
+  std::erase_if(line, [](const auto& x) { return x.starts_with("--apply-log="); });
+  line.front() = cluster{serving(store)}.program(0);
   return line;
 }
 
@@ -96,7 +104,7 @@ CAF_TEST(an empty directory for a lost store is filled again) {
 CAF_TEST(a first start that fails leaves a directory that starts with each machine) {
   for (auto store : {true, false}) {
     cluster one{serving(store)};
-    auto line = line_with(one, "--machine", store ? "ledger" : "kv");
+    auto line = line_serving(one, !store);
     std::erase_if(line,
                   [](const auto& x) { return x.starts_with("--raft-host=") || x.starts_with("--initial-cluster="); });
     line.insert(line.end(), {"--raft-host=192.0.2.1", "--allow-unauthenticated-cluster"});
@@ -141,8 +149,7 @@ CAF_TEST(a log and its restored backup start only with their own state machine) 
     auto first = "n1@" + to_string(restored.raft_address(0));
     CAF_REQUIRE(tool_succeeds(one, {"backup", "restore", backup, first, "--data-dir", restored.data_dir(0)}));
     for (auto* each : {&one, &restored}) {
-      CAF_CHECK(is_rejected(*each, line_with(*each, "--machine", store ? "ledger" : "kv"),
-                            {"\"kv\"", "\"ledger\"", store ? "--machine kv" : "--machine ledger"}));
+      CAF_CHECK(is_rejected(*each, line_serving(*each, !store), {"\"kv\"", "\"ledger\"", "its former program"}));
       CAF_CHECK(store || !fs::exists(each->store_path(0) + "/CURRENT"));
       each->start(0);
       client{*each}.await_ready(0);
@@ -175,7 +182,7 @@ CAF_TEST(a ledger that joins a store is rejected and both log the two machines) 
     return text.find("serves the state machine \"ledger\", not the state machine \"kv\"") != std::string::npos;
   };
   {
-    child ledger{{line_with(servers, "--machine", "ledger", added), output}};
+    child ledger{{line_serving(servers, false, added), output}};
     CAF_CHECK(eventually([&] { return tells(read_file(output)) && tells(servers.output_of(0)); }));
   }
   servers.start(added);

@@ -3,19 +3,17 @@
 
 #include <iostream>
 
-#include "kommander/kommander.hpp"
+#include "kommander/service.hpp"
 
 using example::bank::mail;
 
-void caf_main(caf::actor_system& system, const kommander::application_config& config) {
+void run(kommander::service& app) {
   kommander::durable_options options;
   options.on_effect<mail>([](const mail& news, const kommander::effect_info& about) {
     std::cout << "mail " + about.id + " to " + about.actor.name + ": " + std::to_string(news.cents) + " cents\n"
               << std::flush;
   });
-  if (auto bank = kommander::spawn_durable<process_test::next_bank::account>(system, config.raft, options))
-    system.await_all_actors_done();
-  else
-    std::cerr << bank.error().message << std::endl;
+  app.start_durable<process_test::next_bank::account>(options);
+  app.serve();
 }
-CAF_MAIN()
+KOMMANDER_MAIN(run)

@@ -103,13 +103,13 @@ void child::kill() {
   pid_ = 0;
 }
 
-std::optional<ending> child::await_end(std::chrono::milliseconds timeout) {
+std::optional<ending> child::await_end(std::chrono::milliseconds limit) {
   if (pid_ <= 0)
     return std::nullopt;
   // A system call, because the header of glibc 2.36 declares the function as C++.
   auto handle = static_cast<int>(::syscall(SYS_pidfd_open, pid_, 0));
   pollfd ended{handle, POLLIN, 0};
-  auto count = ::poll(&ended, 1, static_cast<int>(timeout.count()));
+  auto count = ::poll(&ended, 1, static_cast<int>(limit.count()));
   ::close(handle);
   if (count != 1)
     return std::nullopt;

@@ -53,7 +53,7 @@ public:
   void kill();
 
   /// Waits for the end of the process. Unset: it has not ended in time.
-  std::optional<ending> await_end(std::chrono::milliseconds timeout);
+  std::optional<ending> await_end(std::chrono::milliseconds limit);
 
   /// Returns the private memory of the process without files, in bytes (RssAnon of /proc/PID/status).
   [[nodiscard]] std::size_t resident_bytes() const;

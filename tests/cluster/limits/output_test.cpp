@@ -7,7 +7,7 @@
 #include <spdlog/sinks/base_sink.h>
 #include <spdlog/spdlog.h>
 
-#include "examples/server/log_file.hpp"
+#include "actors/service/log_file.hpp"
 
 namespace {
 
@@ -39,7 +39,7 @@ CAF_TEST(a blocked output loses the oldest lines and then counts them) {
   auto ends = output->ends.get_future();
   auto before = spdlog::default_logger();
   spdlog::set_default_logger(std::make_shared<spdlog::logger>("", output));
-  server::write_log_to(nullptr);
+  kommander::server::write_log_to(nullptr);
   spdlog::critical("first");
   blocks.wait();
   for (auto i = 1; i < 1024 + 10; ++i)

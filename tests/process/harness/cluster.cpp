@@ -20,7 +20,9 @@ std::string text(std::chrono::milliseconds x) {
 }
 
 std::string program_of(const cluster_options& options) {
-  return program_path(options.application.empty() ? KOMMANDER_SERVER : options.application);
+  if (!options.application.empty())
+    return program_path(options.application);
+  return program_path(options.serves_store ? KOMMANDER_SERVER : KOMMANDER_LEDGER);
 }
 
 } // namespace
@@ -119,7 +121,7 @@ std::vector<std::string> cluster::command_line(std::size_t node) const {
                                   "--start-election-timeout=" + text(options_.election_min),
                                   "--end-election-timeout=" + text(options_.election_max)};
   if (!options_.serves_store)
-    result.insert(result.end(), {"--machine=ledger", "--apply-log=" + self.applied_path});
+    result.push_back("--apply-log=" + self.applied_path);
   if (options_.serves_http)
     result.push_back("--http-port=" + std::to_string(self.http_port));
   if (self.finds.empty())

@@ -140,7 +140,7 @@ CAF_TEST(without a majority a write is unknown and a read does not call its key 
 CAF_TEST(the commands say that a server of the ledger has no store and append nothing) {
   with_cluster({.nodes = 1, .partitions = 1}, [](cluster& servers, client&) {
     for (std::string words : {"put k v", "get k", "del k", "list", "watch", "txn {}", "lock k -- true"})
-      CAF_CHECK(contains(run_script(servers, "kommanderctl " + words, 2), "--machine ledger"));
+      CAF_CHECK(contains(run_script(servers, "kommanderctl " + words, 2), "serves the state machine \"ledger\""));
     CAF_CHECK(contains(run_script(servers, "kommanderctl log query 1 digest"), "no entries"));
   });
 }

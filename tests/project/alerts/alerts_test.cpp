@@ -31,7 +31,7 @@ std::vector<std::string> matches_in(const std::string& text, const char* pattern
 
 std::vector<std::string> dashboard_queries() {
   std::vector<std::string> result;
-  auto dashboard = nlohmann::json::parse(project_file("examples/server/dashboard.json"));
+  auto dashboard = nlohmann::json::parse(project_file("examples/server/deploy/dashboard.json"));
   for (const auto& panel : dashboard["panels"])
     for (const auto& target : panel["targets"])
       result.push_back(target["expr"].get<std::string>());
@@ -56,7 +56,7 @@ CAF_TEST(a cluster without nodes has a critical alert and two clusters stay apar
 }
 
 CAF_TEST(the handbook has a remedy for each alert) {
-  auto names = matches_in(project_file("examples/server/alerts.yml"), R"(alert: (\w+))");
+  auto names = matches_in(project_file("examples/server/deploy/alerts.yml"), R"(alert: (\w+))");
   auto page = project_file("examples/server/handbook/alerts.md");
   CAF_CHECK(names.size() > 10);
   for (const auto& name : names)

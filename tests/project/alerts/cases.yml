@@ -1,5 +1,5 @@
 # Cases for `promtool test rules`. One Prometheus watches the clusters shop and bank.
-rule_files: [../../../examples/server/alerts.yml]
+rule_files: [../../../examples/server/deploy/alerts.yml]
 evaluation_interval: 1m
 tests:
   - name: all nodes of one cluster are down, and one node of the other

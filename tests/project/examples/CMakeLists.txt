@@ -1,8 +1,6 @@
 # The server's command line, and the programs as a user starts them.
-set(server_sources arguments.cpp declarations.cpp options.cpp service.cpp)
-list(TRANSFORM server_sources PREPEND "${PROJECT_SOURCE_DIR}/examples/server/")
-kommander_tests(server_options SOURCES options_test.cpp original_test.cpp watchdog_test.cpp ${server_sources}
-                LINK kommander ${CMAKE_DL_LIBS} READS_CHECKOUT)
+kommander_tests(server_options SOURCES options_test.cpp original_test.cpp watchdog_test.cpp
+                LINK kommander READS_CHECKOUT)
 target_compile_definitions(test-server_options PRIVATE KOMMANDER_VERSION="${PROJECT_VERSION}")
 
 # Writes the code of the given pages of the reference into a file.
@@ -26,7 +24,7 @@ endfunction()
 
 test_pages(reference_examples reference_test.cpp examples test-examples)
 test_pages(versions_example versions_test.cpp versions)
-test_pages(workers_example workers_test.cpp workers own-figures)
+test_pages(workers_example workers_test.cpp workers custom-metrics)
 test_pages(store_example store_test.cpp store)
 test_pages(following_example following_test.cpp following)
 test_pages(http_routes_example http_routes_test.cpp http-routes)
@@ -54,5 +52,9 @@ target_link_libraries(first-program PRIVATE kommander_flags kommander::kommander
 kommander_compile_as(first-program cold)
 set_target_properties(first-program PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/examples")
 kommander_tests(server_program SOURCES program_test.cpp guide_test.cpp LINK kommander_flags REAL_TIME READS_CHECKOUT)
-add_dependencies(test-server_program first-program guide kv replicate kommander-server kommanderctl)
+add_dependencies(test-server_program ledger-node first-program guide replicate kommander-server kommanderctl)
 target_compile_definitions(test-server_program PRIVATE PROGRAMS="$<TARGET_FILE_DIR:kommander-server>")
+kommander_tests(service SOURCES service_test.cpp "${PROJECT_SOURCE_DIR}/tests/support/child.cpp"
+                LINK kommander_flags nlohmann_json::nlohmann_json REAL_TIME)
+add_dependencies(test-service bank kommander-server kommanderctl)
+target_compile_definitions(test-service PRIVATE PROGRAMS="$<TARGET_FILE_DIR:kommander-server>")

@@ -3,6 +3,7 @@
 #include <caf/test/unit_test.hpp>
 
 #include <kommander/kommander.hpp>
+#include <kommander/service.hpp>
 #include <kommander/testing/durable.hpp>
 
 #include <csignal>

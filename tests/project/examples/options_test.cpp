@@ -1,5 +1,6 @@
 /// Command line of kommander-server: the resulting settings, and the message for each invalid value.
-#include "examples/server/options.hpp"
+#include "actors/service/options.hpp"
+#include "examples/server/definition.hpp"
 
 #define CAF_SUITE server_options
 #include <caf/test/unit_test.hpp>
@@ -18,12 +19,12 @@ using namespace kommander;
 
 namespace {
 
-std::variant<server::options, server::early_exit> parse(std::vector<std::string> arguments) {
-  std::string program{"kommander-server"};
-  std::vector<char*> argv{program.data()};
-  for (auto& x : arguments)
-    argv.push_back(x.data());
-  return server::parse(static_cast<int>(argv.size()), argv.data());
+std::variant<server::options, server::early_exit> parse(
+  std::vector<std::string> arguments, const service_definition& definition = server_definition()) try {
+  arguments.insert(arguments.begin(), "kommander-server");
+  return server::parse(arguments, definition);
+} catch (const server::early_exit& end) {
+  return end;
 }
 
 server::options accepted(const std::vector<std::string>& arguments) {
@@ -226,7 +227,6 @@ CAF_TEST(the command line sets the grace of a dead member) {
 
 CAF_TEST(a server without options is a single node with the store for this machine) {
   auto x = accepted({});
-  CAF_CHECK_EQUAL(x.machine, "kv");
   CAF_CHECK_EQUAL(x.raft.data_dir, "kommander-data");
   CAF_CHECK_EQUAL(x.raft.host, "127.0.0.1");
   CAF_CHECK_EQUAL(x.raft.split_bytes, std::uint64_t{256} << 20);
@@ -241,16 +241,49 @@ CAF_TEST(a server without options is a single node with the store for this machi
 CAF_TEST(each state machine rejects the options of the other) {
   auto store = accepted({"--split-bytes", "0", "--store-memory-bytes", "16777216"});
   CAF_CHECK(store.raft.split_bytes == 0 && store.store_memory_bytes == std::size_t{16} << 20);
-  auto ledger = accepted({"--machine", "ledger", "--apply-log", "a", "--digest-file", "d", "--wal-adapter", "memory"});
-  CAF_CHECK(ledger.raft.split_bytes == 0 && ledger.raft.history_bytes_max == 0);
+  const service_definition plain{.machine = service_machine{"ledger"}};
+  auto ledger = std::get<server::options>(parse({"--wal-adapter", "memory"}, plain));
+  CAF_CHECK(ledger.raft.split_bytes == 0 && ledger.raft.history_bytes_max == 0 && ledger.raft.client_port == 0);
   CAF_CHECK(ledger.raft.node_queue_bytes_max == raft_config{}.node_queue_bytes_max);
-  rejected({"--apply-log", "x"}, {"--apply-log", "--machine ledger"});
-  rejected({"--digest-file", "x"}, {"--digest-file", "--machine ledger"});
-  rejected({"--wal-adapter", "memory"}, {"--wal-adapter memory", "--machine ledger"});
-  rejected({"--machine", "ledger", "--split-bytes", "268435456"}, {"--split-bytes", "key-value store"});
-  rejected({"--machine", "ledger", "--store-memory-bytes", "16777216"}, {"--store-memory-bytes", "key-value store"});
+  CAF_CHECK(std::get<server::early_exit>(parse({"--store-memory-bytes=16MiB"}, plain))
+              .message.starts_with("--store-memory-bytes has no effect"));
+  rejected({"--wal-adapter", "memory"}, {"--wal-adapter memory", "loses the log"});
   rejected({"--store-memory-bytes", "256"}, {"--store-memory-bytes", "8MiB"});
-  rejected({"--machine", "bank"}, {"--machine", "bank", "kv", "ledger"});
+}
+
+CAF_TEST(an option of release 0 9 gets an error with its new name) {
+  for (const std::string name : {"authorities", "authorities-file"}) {
+    rejected({"--" + name, "f"}, {name + " has been renamed: use --ca-file"});
+    options_file file{name + " = authority.pem\n"};
+    rejected({"--config", file.path()}, {":1: " + name + " has been renamed: use ca-file"});
+  }
+  for (const auto* option : {"--machine", "--apply-log", "--digest-file"})
+    rejected({option, "x"}, {option, "no longer exists"});
+}
+
+CAF_TEST(options may have the prefix kommander and other prefixes are left to CAF) {
+  auto x =
+    accepted({"--kommander.node-name=n1", "--kommander.check", "--scheduler.max-threads", "3", "--config-file=f"});
+  CAF_CHECK(x.raft.node_name == "n1" && x.check_only);
+  CAF_CHECK((x.caf_arguments == std::vector<std::string>{"--scheduler.max-threads=3", "--config-file=f"}));
+  CAF_CHECK(std::holds_alternative<server::early_exit>(parse({"--kommander.security.mode=mutual-tls"})));
+}
+
+CAF_TEST(an application has its own options and defaults) {
+  service_definition app{.options = {{"mail-dir", "DIRECTORY", "Mails.", "mails"}, {"dry-run", "", "No mails."}}};
+  app.defaults.node_name = "n2";
+  app.defaults.host = "127.0.0.2";
+  app.defaults.initial_members = three;
+  auto x = std::get<server::options>(parse({}, app));
+  CAF_CHECK(x.texts["mail-dir"] == "mails" && x.texts["dry-run"] == "false" && x.members.size() == 3);
+  CAF_CHECK(x.raft.host == "127.0.0.2" && x.raft.port == 4002);
+  options_file file{"mail-dir = out\n"};
+  x = std::get<server::options>(parse({"--dry-run", "--config", file.path()}, app));
+  CAF_CHECK(x.texts["mail-dir"].ends_with("/out") && x.texts["dry-run"] == "true");
+  CAF_CHECK(std::get<server::early_exit>(parse({"--help"}, app)).message.find("--mail-dir DIRECTORY")
+            != std::string::npos);
+  for (const auto* taken : {"port", "raft-port", "check", "log-file", "wal-writers"})
+    CAF_CHECK(std::holds_alternative<server::early_exit>(parse({}, {.options = {{taken, "X", ""}}})));
 }
 
 CAF_TEST(members have host names) {
@@ -339,7 +372,7 @@ CAF_TEST(help is not a failure and groups the options) {
 }
 
 CAF_TEST(the help and the configuration file fit 100 columns and name only options) {
-  for (const auto& text : {help("--help"), help("--long-help"), server::settings_file()}) {
+  for (const auto& text : {help("--help"), help("--long-help"), server::settings_file(server_definition())}) {
     std::istringstream lines{text};
     for (std::string line; std::getline(lines, line);) {
       CAF_CHECK(line.size() <= 100 && line.find("UINT") == std::string::npos && line.find('`') == std::string::npos);
@@ -479,18 +512,19 @@ CAF_TEST(each option of the original server is accepted or explained) {
 // -- the configuration file -------------------------------------------------------------------------------------------
 
 CAF_TEST(the configuration file of the package has all options) {
-  const std::string path = KOMMANDER_SOURCE_DIR "/examples/server/server.conf";
-  auto text = server::settings_file();
+  const std::string path = KOMMANDER_SOURCE_DIR "/examples/server/deploy/server.conf";
+  auto text = server::settings_file(server_definition());
   if (std::getenv("KOMMANDER_UPDATE") != nullptr)
     std::ofstream{path} << text;
   else if (text != content_of(path))
-    CAF_ERROR("examples/server/server.conf differs from the options; KOMMANDER_UPDATE=1 sh tests/run.sh server_options "
-              "writes it");
+    CAF_ERROR(
+      "examples/server/deploy/server.conf differs from the options; KOMMANDER_UPDATE=1 sh tests/run.sh server_options "
+      "writes it");
   CAF_CHECK_EQUAL(accepted({"--config", path}).raft.data_dir, "/var/lib/kommander");
 }
 
 CAF_TEST(each default in the configuration file is accepted) {
-  std::istringstream lines{server::settings_file()};
+  std::istringstream lines{server::settings_file(server_definition())};
   std::string all;
   for (std::string line; std::getline(lines, line);)
     if (line.starts_with('#') && !line.starts_with("# ") && !line.ends_with("=") && !line.ends_with("unset"))
@@ -579,7 +613,7 @@ CAF_TEST(the server and an application read the file of the reference alike) {
 }
 
 CAF_TEST(the server accepts the arguments of the Kubernetes example) {
-  std::istringstream lines{content_of(KOMMANDER_SOURCE_DIR "/examples/server/kubernetes.yml")};
+  std::istringstream lines{content_of(KOMMANDER_SOURCE_DIR "/examples/server/deploy/kubernetes.yml")};
   std::vector<std::string> arguments;
   for (std::string line; std::getline(lines, line);)
     if (auto begin = line.find("- --"); begin != std::string::npos)

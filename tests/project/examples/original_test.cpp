@@ -1,5 +1,6 @@
 /// The pages for users of Kommander for .NET list each of its names once, and each of our names in them exists.
-#include "examples/server/options.hpp"
+#include "actors/service/options.hpp"
+#include "examples/server/definition.hpp"
 #include "tests/support/text.hpp"
 
 #define CAF_SUITE original_names
@@ -55,12 +56,11 @@ std::string section(const std::string& text, const std::string& heading) {
 }
 
 /// Returns the server's error about an option, or its help. Empty: the server would run.
-std::string response_to(std::string option) {
-  std::string program{"kommander-server"};
-  std::vector<char*> argv{program.data(), option.data()};
-  auto parsed = server::parse(2, argv.data());
-  const auto* end = std::get_if<server::early_exit>(&parsed);
-  return end != nullptr ? end->message : std::string{};
+std::string response_to(const std::string& option) try {
+  kommander::server::parse({"kommander-server", option}, server_definition());
+  return {};
+} catch (const kommander::server::early_exit& end) {
+  return end.message;
 }
 
 /// Adds each word of a header's code, alone and as `type::word` for the type with the word directly in its body.

@@ -150,12 +150,11 @@ std::size_t lines_in(const std::string& path) {
 /// Returns the command line of a single server with short timeouts, its log in `dir`, and additional arguments.
 std::vector<std::string> server_words(const temporary_directory& dir, const std::string& client_port,
                                       const std::vector<std::string>& more = {}) {
-  std::vector<std::string> words{"kommander-server",
+  std::vector<std::string> words{"ledger-node",
                                  "--raft-nodename",
                                  "n1",
                                  "--client-port",
                                  client_port,
-                                 "--machine=ledger",
                                  "--data-dir",
                                  dir / "data",
                                  "--apply-log",
@@ -218,15 +217,6 @@ CAF_TEST(the first program with durable actors keeps its deposits on three nodes
   }
 }
 
-CAF_TEST(kv splits and merges partitions under its clients and loses nothing) {
-  program kv{{"kv"}};
-  auto output = kv.rest();
-  CAF_CHECK_EQUAL(kv.wait(), 0);
-  for (const auto* part : {"split partition 1 into 1 and 2: success", "split partition 2 into 2 and 3: success",
-                           "merge partition 2 into 1: success", " counted, 0 not;", "; 0 of 600 counters wrong"})
-    CAF_CHECK_NOT_EQUAL(output.find(part), std::string::npos);
-}
-
 CAF_TEST(a server with an invalid value names it and exits with status 2) {
   program server{{"kommander-server", "--cluster-id", ""}};
   CAF_CHECK_NOT_EQUAL(server.rest().find("--cluster-id"), std::string::npos);
@@ -242,26 +232,9 @@ CAF_TEST(a server that cannot create its log names the path and exits with statu
 CAF_TEST(a server accepts lines from a client and stops cleanly after a signal) {
   temporary_directory dir;
   auto port = std::to_string(free_port());
-  program server{{"kommander-server",
-                  "--raft-nodename",
-                  "n1",
-                  "--client-port",
-                  port,
-                  "--machine=ledger",
-                  "--data-dir",
-                  dir / "data",
-                  "--apply-log",
-                  dir / "applied",
-                  "--digest-file",
-                  dir / "digest",
-                  "--heartbeat-interval",
-                  "50",
-                  "--check-leader-interval",
-                  "25",
-                  "--start-election-timeout",
-                  "100",
-                  "--end-election-timeout",
-                  "200"}};
+  program server{{"ledger-node", "--raft-nodename", "n1", "--client-port", port, "--data-dir", dir / "data",
+                  "--apply-log", dir / "applied", "--digest-file", dir / "digest", "--heartbeat-interval", "50",
+                  "--check-leader-interval", "25", "--start-election-timeout", "100", "--end-election-timeout", "200"}};
   server.read_until("n1 is up");
   std::ofstream{dir / "input"} << "one\ntwo\nthree\n";
   program client{{"replicate", "--nodes", "n1@127.0.0.1:" + port, "--acks", dir / "acks", dir / "input"}};

@@ -1,5 +1,5 @@
 /// The messages of kommander-server to the systemd watchdog. A socket of the test stands for systemd.
-#include "examples/server/service.hpp"
+#include "actors/service/systemd.hpp"
 
 #define CAF_SUITE server_watchdog
 #include <caf/test/unit_test.hpp>

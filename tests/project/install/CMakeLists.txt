@@ -11,7 +11,7 @@ foreach(program test-install test-subproject)
                              SCRATCH_DIR="${CMAKE_CURRENT_BINARY_DIR}/scratch" KOMMANDER_VERSION="${PROJECT_VERSION}"
                              MINOR_VERSION="${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR}")
 endforeach()
-target_compile_definitions(test-install PRIVATE BUILT_TREE="${PROJECT_BINARY_DIR}" LISTS_ALL_OPTIONS=$<STREQUAL:${kommander_caf},v1>)
+target_compile_definitions(test-install PRIVATE BUILT_TREE="${PROJECT_BINARY_DIR}")
 if(TARGET kommander_documents)
   add_dependencies(test-install kommander_documents)
   target_compile_definitions(test-install PRIVATE INSTALLS_PROGRAMS)

@@ -50,9 +50,8 @@ void check_application(elsewhere& there) {
   auto output = there.run("'" + there.path("build/orders") + "'");
   CAF_CHECK(output.find("apples: 42 \n") != std::string::npos);
   auto help = there.run("'" + there.path("build/orders") + "' --help");
-  CAF_CHECK(help.find("\n  Timing and limits:\n    heartbeat-interval: ") != std::string::npos);
-  // CAF 1.x then lists all options of the application by itself.
-  CAF_CHECK(help.find("inflight-messages-max") > (LISTS_ALL_OPTIONS ? help.find("--long-help explains") : help.size()));
+  CAF_CHECK(help.find("--node-name NAME") != std::string::npos);
+  CAF_CHECK(help.find("inflight-messages-max") == std::string::npos);
   // A second start finds what the first one wrote.
   output = there.run("'" + there.path("build/orders") + "'");
   CAF_CHECK(output.find("apples: 42 42 \n") != std::string::npos);
@@ -110,6 +109,20 @@ CAF_TEST(the command with pkg config builds the application against both librari
   CAF_CHECK(contains(there.run("readelf -d app"), "[libkommander.so." MINOR_VERSION "]"));
 }
 
+CAF_TEST(the installed key value store splits and merges partitions under its clients and loses nothing) {
+  elsewhere there{"kv"};
+  fs::copy(KOMMANDER_SOURCE_DIR "/tests/project/install/kv_counters.cpp", there.path("source/main.cpp"),
+           fs::copy_options::overwrite_existing);
+  std::ofstream{there.path("source/CMakeLists.txt")} << readme_block("cmake")
+                                                     << "target_link_libraries(app PRIVATE kommander::testing)\n";
+  there.install("");
+  there.build();
+  auto output = there.run("../build/app");
+  for (const auto* part : {"split partition 1 into 1 and 2: success", "split partition 2 into 2 and 3: success",
+                           "merge partition 2 into 1: success", " counted, 0 not;", "; 0 of 600 counters wrong"})
+    CAF_CHECK(contains(output, part));
+}
+
 #ifdef INSTALLS_PROGRAMS
 CAF_TEST(the server and kommanderctl are installed and nothing outside the prefix) {
   elsewhere there{"programs"};
@@ -117,7 +130,7 @@ CAF_TEST(the server and kommanderctl are installed and nothing outside the prefi
   CAF_CHECK(there.run("ls root") == "opt\n");
   for (const std::string program : {"kommander-server", "kommanderctl"})
     CAF_CHECK(there.run("root/opt/k/bin/" + program + " --version").starts_with(program));
-  CAF_CHECK(fs::exists(there.path("run/root/opt/k/share/doc/kommander-server/alerts.yml")));
+  CAF_CHECK(fs::exists(there.path("run/root/opt/k/share/doc/kommander-server/deploy/alerts.yml")));
 }
 #endif
 

@@ -123,7 +123,7 @@ for node in 1 2 3; do # some metrics are only on leaders
   on 9 "$(request $node /metrics "$ledger/clients/prometheus/token")" | sed '1,/^\r$/d' >"$work/metrics-$node"
 done
 await '^HTTP/1.. 403' "$(request 1 /v1/settings "$ledger/clients/prometheus/token")" 9
-operation=$checkout/examples/server
+operation=$checkout/examples/server/deploy
 for name in $(grep -oh 'kommander_[a-z_]*' "$operation/alerts.yml" "$operation/dashboard.json" | sort -u); do
   grep -q "^$name[{ ]" "$work"/metrics-? || { echo "/metrics has no $name"; exit 1; }
 done

@@ -1,9 +1,9 @@
 #!/bin/sh
-# Runs the command of the Kubernetes example (examples/server/kubernetes.yml) on three machines that have the names
+# Runs the command of the Kubernetes example (examples/server/deploy/kubernetes.yml) on three machines that have the names
 # of its pods.
 #   unshare … sh pods.sh PACKAGES CHECKOUT
 . "$(dirname "$0")/machines.sh"
-manifest=$checkout/examples/server/kubernetes.yml
+manifest=$checkout/examples/server/deploy/kubernetes.yml
 install_packages
 
 boot 9 # the operator's machine

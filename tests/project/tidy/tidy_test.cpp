@@ -77,6 +77,25 @@ CAF_TEST(each directory includes only what it may) {
   expect_none(check_includes(project()));
 }
 
+CAF_TEST(no directories include each other) {
+  expect_none(check_cycles(project()));
+}
+
+CAF_TEST(an include cycle is found at any depth and through other directories) {
+  source_tree tree{{"net/a/x.hpp", "#include \"net/ab/deep/x.hpp\"\n#include \"net/c/x.hpp\"\n"},
+                   {"net/ab/deep/x.hpp", "#include \"net/c/x.hpp\"\n"},
+                   {"net/c/x.hpp", "#include \"net/x.hpp\"\n#include \"wal/x.hpp\"\n"},
+                   {"net/x.hpp", ""},
+                   {"net/x.cpp", "#include \"net/a/x.hpp\"\n"},
+                   {"wal/x.hpp", ""}};
+  expect_none(check_cycles(tree));
+  tree["net/c/x.cpp"] = "#include \"net/a/x.hpp\"\n";
+  expect_one(check_cycles(tree), "net/ab/deep/x.hpp includes net/c/x.hpp, net/c/x.cpp includes net/a/x.hpp");
+  tree.erase("net/c/x.cpp");
+  tree["wal/x.cpp"] = "#include \"net/x.hpp\"\n";
+  expect_one(check_cycles(tree), "wal/x.cpp includes net/x.hpp");
+}
+
 CAF_TEST(the cores have no dependency on the outside world) {
   expect_none(check_purity(project()));
 }
@@ -104,7 +123,7 @@ CAF_TEST(the reference has all settings) {
 CAF_TEST(the pages are short and their links lead somewhere) {
   auto tree = read_checkout(KOMMANDER_SOURCE_DIR);
   CAF_CHECK(tree.contains(".github/CONTRIBUTING.md"));
-  CAF_CHECK(tree.contains("examples/server/alerts.yml"));
+  CAF_CHECK(tree.contains("examples/server/deploy/alerts.yml"));
   expect_none(check_links(tree));
   expect_none(check_named_pages(tree));
   expect_none(check_reachability(tree));
@@ -194,7 +213,7 @@ CAF_TEST(a missing page in a comment or an error text is found) {
 
 CAF_TEST(a quoted error that no source of the product has is found) {
   auto with = [](const std::string& cell) {
-    return check_quoted_errors({{"examples/guide/questions.md", "`prose`\n| " + cell + " | `remedy` |\n"},
+    return check_quoted_errors({{"examples/guide/faq.md", "`prose`\n| " + cell + " | `remedy` |\n"},
                                 {"wal/a.cpp", "f(\"the log \"\n  \"of \" + name + \" is full\"); // a comment\n"},
                                 {"cmake/b.cmake.in", "message(\"no CAF\")\n"},
                                 {"tests/c.cpp", "f(\"only a test\");\n"}});

@@ -16,7 +16,7 @@
 #include <stdexcept>
 #include <utility>
 
-namespace server {
+namespace test_ledger {
 
 using kommander::applied;
 using kommander::entry;
@@ -193,4 +193,4 @@ ledger_actor spawn_ledger(caf::actor_system& system, const std::string& apply_lo
   return system.spawn(ledger, apply_log);
 }
 
-} // namespace server
+} // namespace test_ledger

@@ -11,6 +11,7 @@
 
 #include "actors/common/log.hpp"
 #include "actors/node/partition_settings.hpp"
+#include "actors/service/arguments.hpp"
 #include "kommander/detail/network_setup.hpp"
 #include "kommander/raft.hpp"
 
@@ -76,17 +77,7 @@ std::string misplaced_setting_error(const std::string& name) {
          + "own: move the line there, and name that file with --" + group_name + "." + file_option + "=FILE";
 }
 
-/// Returns the error suffix for an unknown name.
-std::string no_such_setting(const std::string& name) {
-  std::vector<std::string> names;
-  for (const auto& x : all_settings())
-    names.push_back(x.option());
-  auto similar = similar_name(replaced(name, '_', '-'), names);
-  return "is no setting of the library" + (similar.empty() ? "" : "; a similar one is " + similar)
-         + ". --long-help lists all settings";
-}
-
-/// The "kommander" option group. The configuration owns it as a hook.
+/// The "kommander" option group, which hands what CAF finds to the service's parser. The configuration owns it as a hook.
 ///
 /// CAF 0.17 silently ignores mistyped values and unknown names in its file, so a node could end up running without
 /// authentication. The group therefore rejects all settings in that file. It keeps the first error, and checks the
@@ -105,8 +96,11 @@ struct option_group final : cafx::start_hook {
   caf::config_option_set& options;
   raft_config* raft;         ///< Null: there are no options, and only the node's name may be set.
   std::list<target> targets; ///< A list, because CAF keeps pointers to them.
-  std::string first_error;   ///< First error. Empty: none.
-  std::string help;          ///< Text before CAF's own help.
+  server::declared_options declared;
+  server::option_values values;
+  cafx::option renamed;    ///< Target of the former name of `ca-file`.
+  std::string first_error; ///< First error. Empty: none.
+  std::string help;        ///< Text before CAF's own help.
 
   option_group(caf::actor_system_config& owner, raft_config* settings)
     : config{owner},
@@ -114,15 +108,21 @@ struct option_group final : cafx::start_hook {
       raft{settings} {
     if (raft == nullptr)
       return;
+    declared = server::declare_settings(*raft);
+    auto hint = server::no_such_option("authorities", declared, "--kommander.");
+    renamed = {"value", [this, hint](const caf::config_value&) { reject("--kommander.authorities " + hint); },
+               [](const std::string& text) { return caf::config_value{text}; }};
+    for (const auto* name : {"authorities", "authorities-file", "authorities_file"})
+      options.add(cafx::make_option(group_name, name, hint, renamed));
     declare({nullptr, file_option}, "path", "File with settings, a line each: name = value. Options win over it.");
     for (const auto& setting : all_settings())
       declare({&setting, setting.option()}, setting.accepted(), std::string{setting.text});
     show_names_in_help();
   }
 
-  void declare(target added, const std::string& values, const std::string& text) {
+  void declare(target added, const std::string& accepted, const std::string& text) {
     auto& to = targets.emplace_back(std::move(added));
-    to.option = {values, std::bind_front(&option_group::store, this, std::ref(to)),
+    to.option = {accepted, std::bind_front(&option_group::store, this, std::ref(to)),
                  std::bind_front(&option_group::parse, this, std::ref(to))};
     to.alias = {"value", to.option.store, to.option.parse};
     std::set<std::string> aliases{replaced(to.name, '-', '_')};
@@ -147,30 +147,18 @@ struct option_group final : cafx::start_hook {
     return std::nullopt;
   }
 
-  void store(target& to, const caf::config_value& value) {
+  void store(target& to, const caf::config_value& value) try {
     to.is_set = true;
     const auto* text = caf::get_if<std::string>(&value);
     if (text == nullptr) // `parse` returns only strings
-      reject(misplaced_setting_error(to.name));
-    else if (to.setting == nullptr)
-      read_settings(*text);
-    else if (auto valid = to.setting->assign(*raft, *text); !valid)
-      reject("--" + group_name + "." + to.name + " " + valid.error().message);
-  }
-
-  void read_settings(const std::string& path) {
-    auto lines = read_config_file(path);
-    if (!lines)
-      return reject(lines.error().message);
-    raft_config scratch;
-    for (const auto& line : *lines) {
-      const auto* to = find(line.name);
-      if (to == nullptr || to->setting == nullptr)
-        return reject(line.rejection(no_such_setting(line.name)).message);
-      auto valid = to->setting->assign(to->is_set ? scratch : *raft, to->setting->is_path() ? line.path() : line.value);
-      if (!valid)
-        return reject(line.rejection(valid.error().message).message);
-    }
+      return reject(misplaced_setting_error(to.name));
+    if (to.setting == nullptr)
+      server::read_settings_file(*text, declared, values);
+    else
+      values[to.name] = {*text, "--" + group_name + "." + to.name};
+    server::assign_values(values, declared);
+  } catch (const server::early_exit& end) {
+    reject(end.message);
   }
 
   void reject(const std::string& reason) {
@@ -198,7 +186,7 @@ void option_group::check_name(const std::string& name) {
   if (options.qualified_name_lookup(group_name, name) != nullptr) // may be an application option
     return;
   if (raft != nullptr)
-    reject(group_name + "." + name + " " + no_such_setting(name));
+    reject(group_name + "." + name + " " + server::no_such_option(replaced(name, '_', '-'), declared, ""));
   else if (name != "node-name")
     reject(group_name + "." + name
            + " is set, but this program does not read it: it must call kommander::setup with its raft_config");
@@ -226,6 +214,11 @@ void option_group::check_file(const std::string& path) {
 }
 
 void option_group::init(caf::actor_system&) {
+  if (raft != nullptr && spdlog::level::from_str(raft->log_level) <= spdlog::level::info)
+    if (auto scheduler = caf::get_if<caf::settings>(&config.content, std::string{cafx::setting_prefix} + "scheduler"))
+      component_logger("raft")->info(
+        "CAF's scheduler uses {}; kommander::setup has filled in what the application left unset",
+        caf::deep_to_string(*scheduler));
   check_file(file_of(config));
   for (const auto& [name, value] : caf::content(config)) {
     const auto* group = caf::get_if<caf::settings>(&value);

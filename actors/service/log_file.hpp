@@ -1,4 +1,4 @@
-/// The server's log file.
+/// A service's log output.
 #pragma once
 
 #include <memory>
@@ -6,9 +6,9 @@
 
 #include <spdlog/sinks/base_sink.h>
 
-#include <kommander/status.hpp>
+#include "kommander/status.hpp"
 
-namespace server {
+namespace kommander::server {
 
 /// Appends log lines to a file. A full disk does not stall the node: lines are dropped, and their count is logged
 /// later.
@@ -21,7 +21,7 @@ public:
   ~log_file() override;
 
   /// Opens the file, or reopens it for log rotation. On failure, the previous file stays in use.
-  kommander::failure_or<kommander::done> open();
+  failure_or<done> open();
 
 protected:
   void sink_it_(const spdlog::details::log_msg& line) override;
@@ -40,8 +40,11 @@ private:
 
 using log_file_ptr = std::shared_ptr<log_file>;
 
-/// Sends all log lines of the process to `file` (null: standard output) through a background thread. If a full pipe or
-/// a slow disk blocks that thread, the oldest queued lines are dropped, and a warning reports how many.
-void write_log_to(const log_file_ptr& file);
+/// Returns one line with a JSON object: `time` (RFC 3339, UTC), `level`, `logger` and `message`.
+std::string json_log_line(const spdlog::details::log_msg& line);
 
-} // namespace server
+/// Sends all log lines of the process to `sink` (null: standard output) through a background thread. If a full pipe or
+/// a slow disk blocks that thread, the oldest queued lines are dropped, and a warning reports how many.
+void write_log_to(const spdlog::sink_ptr& sink, bool as_json = false);
+
+} // namespace kommander::server

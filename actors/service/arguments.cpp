@@ -1,8 +1,10 @@
-#include "arguments.hpp"
+#include "actors/service/arguments.hpp"
 
 #include <algorithm>
 
-namespace server {
+#include "kommander/detail/renamed_options.hpp"
+
+namespace kommander::server {
 
 namespace {
 
@@ -40,23 +42,8 @@ const declared_option* find_in(const declared_options& all, const std::string& n
 
 /// Looks up an option by its name or an alias. Returns null if there is none.
 const declared_option* find_declared(const declared_options& declared, const std::string& name) {
-  const auto* setting = kommander::find_setting(name);
+  const auto* setting = find_setting(name);
   return find_in(declared, setting != nullptr ? setting->option() : name);
-}
-
-/// Returns the rest of the error message for an unknown name. `dashes` is the prefix for the suggested name.
-std::string no_such_option(const std::string& name, const declared_options& all, const std::string& dashes) {
-  if (name == "node-auth-header")
-    return "has no meaning here, because nodes do not authenticate with HTTP headers: remove it";
-  std::vector<std::string> names;
-  for (const auto& x : all)
-    names.push_back(x.name);
-  auto similar = kommander::similar_name(name, names);
-  for (const std::string prefix : {"raft-", "node-", "kommander."})
-    if (similar.empty() && name.starts_with(prefix))
-      similar = kommander::similar_name(name.substr(prefix.size()), names);
-  return "is no option" + (similar.empty() ? "" : "; a similar one is " + dashes + similar)
-         + ". kommander-server --help lists the usual options, and --long-help all";
 }
 
 /// Adds a value. Lists accumulate; for a flag, the last value wins.
@@ -79,14 +66,16 @@ std::string option_name_of(const std::string& argument, bool has_value) {
     return "http-ports";
   if (!argument.starts_with("--"))
     reject("the argument \"" + argument.substr(0, argument.find('='))
-           + "\" belongs to no option: write --NAME VALUE, or --NAME=false for a switch. kommander-server --help lists "
+           + "\" belongs to no option: write --NAME VALUE, or --NAME=false for a switch. --help lists "
              "the usual options");
   auto name = argument.substr(2, argument.find('=') - 2);
   std::ranges::replace(name, '_', '-');
-  return name;
+  constexpr std::string_view group = "kommander."; // the spelling in a program that calls `setup`
+  return name.starts_with(group) ? name.substr(group.size()) : name;
 }
 
-option_values read_command_line(const std::vector<std::string>& arguments, declared_options declared) {
+option_values read_command_line(const std::vector<std::string>& arguments, declared_options declared,
+                                std::vector<std::string>& caf_arguments) {
   declared.insert(declared.end(), command_line_options.begin(), command_line_options.end());
   option_values values;
   for (auto next = arguments.begin(); next != arguments.end();) {
@@ -95,12 +84,16 @@ option_values read_command_line(const std::vector<std::string>& arguments, decla
       return next != arguments.end() && !next->starts_with("--") && *next != "-h" && *next != "-p";
     };
     auto name = option_name_of(argument, has_value());
-    if (name == "help" || name == "long-help")
-      throw early_exit{0, help_text(name == "long-help")};
-    if (name == "version")
-      throw early_exit{0, "kommander-server " KOMMANDER_VERSION};
+    if (name == "help" || name == "long-help" || name == "version")
+      return {{name, {}}};
     const auto* option = find_in(original_options, name);
     option = option != nullptr ? option : find_declared(declared, name);
+    if (option == nullptr && !argument.starts_with("--kommander.")
+        && (name == "config-file" || name.find('.') != std::string::npos)) {
+      caf_arguments.push_back(has_value() && argument.find('=') == std::string::npos ? argument + "=" + *next++
+                                                                                     : argument);
+      continue;
+    }
     if (option == nullptr)
       reject("--" + name + " " + no_such_option(name, declared, "--"));
     auto equals = argument.find('=');
@@ -175,13 +168,47 @@ void translate(option_values& values) {
 
 } // namespace
 
-option_values read_arguments(const std::vector<std::string>& arguments, const declared_options& declared) {
-  auto values = read_command_line(arguments, declared);
+std::string no_such_option(const std::string& name, const declared_options& all, const std::string& dashes) {
+  if (auto renamed = detail::renamed_option_error(name, dashes); !renamed.empty())
+    return renamed;
+  if (name == "machine" || name == "apply-log" || name == "digest-file")
+    return "no longer exists, because each program serves one state machine: remove it";
+  if (name == "node-auth-header")
+    return "has no meaning here, because nodes do not authenticate with HTTP headers: remove it";
+  std::vector<std::string> names;
+  for (const auto& x : all)
+    names.push_back(x.name);
+  auto similar = similar_name(name, names);
+  for (const std::string prefix : {"raft-", "node-", "kommander."})
+    if (similar.empty() && name.starts_with(prefix))
+      similar = similar_name(name.substr(prefix.size()), names);
+  return "is no option" + (similar.empty() ? "" : "; a similar one is " + dashes + similar)
+         + ". --help lists the usual options, and --long-help all";
+}
+
+option_values read_arguments(const std::vector<std::string>& arguments, const declared_options& declared,
+                             std::vector<std::string>& caf_arguments) {
+  for (const auto& x : declared)
+    if (x.group == application_group
+        && (find_setting(x.name) != nullptr || find_in(declared, x.name) != &x
+            || find_in(command_line_options, x.name) != nullptr))
+      reject("the program declares the option --" + x.name + ", which already exists: choose another name");
+  auto values = read_command_line(arguments, declared, caf_arguments);
   translate(values);
-  auto file = extract_option(values, "config");
-  if (!file)
-    return values;
-  auto lines = kommander::read_config_file(file->text);
+  if (auto file = extract_option(values, "config"))
+    read_settings_file(file->text, declared, values);
+  return values;
+}
+
+void assign_values(const option_values& values, const declared_options& declared) {
+  for (const auto& option : declared)
+    if (auto value = values.find(option.name); value != values.end())
+      if (auto problem = option.assign(value->second.text); !problem.empty())
+        reject(value->second.source + " " + problem);
+}
+
+void read_settings_file(const std::string& path, const declared_options& declared, option_values& values) {
+  auto lines = read_config_file(path);
   if (!lines)
     reject(lines.error().message);
   for (const auto& line : *lines) {
@@ -197,7 +224,6 @@ option_values read_arguments(const std::vector<std::string>& arguments, const de
       reject(line.rejection(problem).message);
     values.emplace(option->name, option_value{text, line.file + ":" + std::to_string(line.number) + ": " + line.name});
   }
-  return values;
 }
 
-} // namespace server
+} // namespace kommander::server

@@ -1,4 +1,4 @@
-#include "log_file.hpp"
+#include "actors/service/log_file.hpp"
 
 #include <cerrno>
 #include <cstring>
@@ -7,11 +7,13 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include <nlohmann/json.hpp>
 #include <spdlog/async.h>
+#include <spdlog/details/os.h>
 #include <spdlog/sinks/dist_sink.h>
 #include <spdlog/spdlog.h>
 
-namespace server {
+namespace kommander::server {
 
 namespace {
 
@@ -42,6 +44,18 @@ private:
   std::size_t reported_ = 0;
 };
 
+class json_formatter final : public spdlog::formatter {
+public:
+  void format(const spdlog::details::log_msg& line, spdlog::memory_buf_t& to) override {
+    auto text = json_log_line(line);
+    to.append(text.data(), text.data() + text.size());
+  }
+
+  std::unique_ptr<spdlog::formatter> clone() const override {
+    return std::make_unique<json_formatter>();
+  }
+};
+
 } // namespace
 
 log_file::~log_file() {
@@ -49,27 +63,26 @@ log_file::~log_file() {
     ::close(descriptor_);
 }
 
-kommander::failure_or<kommander::done> log_file::open() {
-  // Without O_NONBLOCK, a pipe without a reader would block the server.
+failure_or<done> log_file::open() {
+  // Without O_NONBLOCK, a pipe without a reader would block the process.
   auto opened = ::open(path_.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC | O_NONBLOCK, 0644);
   if (opened < 0)
-    return kommander::failure{kommander::status::invalid_argument,
-                              "the log file \"" + path_ + "\" cannot be opened: " + std::strerror(errno)};
+    return failure{status::invalid_argument,
+                   "the log file \"" + path_ + "\" cannot be opened: " + std::strerror(errno)};
   std::lock_guard guard{mutex_};
   if (descriptor_ >= 0)
     ::close(descriptor_);
   descriptor_ = opened;
-  return kommander::done{};
+  return done{};
 }
 
 void log_file::sink_it_(const spdlog::details::log_msg& line) {
   spdlog::memory_buf_t text;
+  if (lost_ > 0)
+    formatter_->format(
+      {line.logger_name, spdlog::level::warn, "lines that could not be written: " + std::to_string(lost_)}, text);
   formatter_->format(line, text);
-  if (lost_ > 0 && !append("(lines that could not be written: " + std::to_string(lost_) + ")\n")) {
-    ++lost_;
-    return;
-  }
-  lost_ = append({text.data(), text.size()}) ? 0 : 1;
+  lost_ = append({text.data(), text.size()}) ? 0 : lost_ + 1;
 }
 
 /// Returns true if all of `text` was written. A full disk may leave a partial line.
@@ -78,12 +91,28 @@ bool log_file::append(std::string_view text) {
   return written == static_cast<ssize_t>(text.size());
 }
 
-void write_log_to(const log_file_ptr& file) {
+std::string json_log_line(const spdlog::details::log_msg& line) {
+  auto utc = spdlog::details::os::gmtime(spdlog::log_clock::to_time_t(line.time));
+  char seconds[32];
+  std::strftime(seconds, sizeof seconds, "%FT%T.", &utc);
+  auto fraction = line.time.time_since_epoch() / std::chrono::milliseconds{1} % 1000;
+  auto quote = [](spdlog::string_view_t text) {
+    return nlohmann::json(std::string{text.data(), text.size()})
+      .dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  };
+  return "{\"time\":\"" + (seconds + std::to_string(1000 + fraction).substr(1))
+         + "Z\",\"level\":" + quote(spdlog::level::to_string_view(line.level))
+         + ",\"logger\":" + quote(line.logger_name) + ",\"message\":" + quote(line.payload) + "}\n";
+}
+
+void write_log_to(const spdlog::sink_ptr& sink, bool as_json) {
   spdlog::init_thread_pool(queued_lines_max, 1);
-  auto sinks = file ? std::vector<spdlog::sink_ptr>{file} : spdlog::default_logger()->sinks();
+  auto sinks = sink ? std::vector{sink} : spdlog::default_logger()->sinks();
   auto output = std::make_shared<loss_reporter>(std::move(sinks), *spdlog::thread_pool());
+  if (as_json)
+    output->set_formatter(std::make_unique<json_formatter>());
   spdlog::set_default_logger(std::make_shared<spdlog::async_logger>("", std::move(output), spdlog::thread_pool(),
                                                                     spdlog::async_overflow_policy::overrun_oldest));
 }
 
-} // namespace server
+} // namespace kommander::server

@@ -1,4 +1,4 @@
-#include "service.hpp"
+#include "actors/service/systemd.hpp"
 
 #include <dlfcn.h>
 #include <unistd.h>
@@ -7,9 +7,7 @@
 #include <cstdlib>
 #include <iostream>
 
-namespace server {
-
-using namespace kommander;
+namespace kommander::server {
 
 namespace {
 
@@ -104,4 +102,4 @@ void report_stop() {
   notify("STOPPING=1\nSTATUS=The node is transferring leadership");
 }
 
-} // namespace server
+} // namespace kommander::server

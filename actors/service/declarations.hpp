@@ -1,14 +1,17 @@
-/// The options of kommander-server, for the command line and the configuration file.
+/// The options of a service, for the command line and the configuration file.
 #pragma once
 
-#include "options.hpp"
+#include "actors/service/options.hpp"
 
 #include <functional>
 
-namespace server {
+namespace kommander::server {
 
 /// Environment variable that holds the shared secret if no option provides one.
 constexpr const char* secret_variable = "KOMMANDER_NODE_SHARED_SECRET";
+
+/// Heading of the application's own options in the help.
+constexpr const char* application_group = "Application";
 
 /// Raw values that must be converted before they go into `options`.
 struct command_line {
@@ -32,10 +35,13 @@ struct declared_option {
 
 using declared_options = std::vector<declared_option>;
 
+/// Returns one option for each setting, in the order of `all_settings`. They write into `raft`.
+declared_options declare_settings(raft_config& raft);
+
 /// Returns all options allowed in a configuration file, ordered by group. They write into `line` and `out`.
-declared_options declare_all(command_line& line, options& out);
+declared_options declare_all(command_line& line, options& out, const service_definition& definition);
 
 /// Returns the text of --long-help, or that of --help.
-std::string help_text(bool is_long);
+std::string help_text(const std::string& program, const service_definition& definition, bool is_long);
 
-} // namespace server
+} // namespace kommander::server

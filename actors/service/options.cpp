@@ -1,22 +1,23 @@
-#include "arguments.hpp"
+#include "actors/service/arguments.hpp"
 
 #include <algorithm>
 #include <array>
+#include <filesystem>
 #include <fstream>
 #include <sstream>
 
-namespace server {
+namespace kommander::server {
 
 namespace {
 
-std::vector<kommander::named_node> read_members(const option_value& value) {
+std::vector<named_node> read_members(const option_value& value) {
   const auto& option = value.source;
-  std::vector<kommander::named_node> members;
+  std::vector<named_node> members;
   std::istringstream items{value.text};
   for (std::string text; std::getline(items, text, ',');) {
     if (text.find_first_not_of(' ') == std::string::npos)
       continue;
-    auto member = kommander::parse_member(text);
+    auto member = parse_member(text);
     if (!member)
       reject(option + ": " + member.error().message);
     for (const auto& x : members) {
@@ -47,7 +48,7 @@ void apply_members(const option_values& values, options& out) {
     return;
   auto self = out.raft.effective_node_id();
   const auto& list = values.at(out.join ? "join" : "initial-members");
-  for (const auto& [name, node] : read_members(list)) {
+  for (const auto& [name, node] : read_members({out.join ? out.raft.join : out.raft.initial_members, list.source})) {
     if (!out.join && node.id == self && !values.contains("host"))
       out.raft.host = node.address.host;
     if (!out.join && node.id == self && !has_port)
@@ -83,10 +84,10 @@ void apply_discovery(const option_values& values, const command_line& line, opti
 }
 
 /// Derives defaults from other options. Explicit values take precedence.
-void apply_settings(const option_values& values, kommander::raft_config& raft) {
+void apply_settings(const option_values& values, raft_config& raft) {
   auto& security = raft.security;
-  if (security.mode == kommander::auth_mode::shared_secret && security.shared_secret.empty()
-      && security.shared_secret_file.empty() && security.shared_secret_variable.empty())
+  if (security.mode == auth_mode::shared_secret && security.shared_secret.empty() && security.shared_secret_file.empty()
+      && security.shared_secret_variable.empty())
     security.shared_secret_variable = secret_variable;
   // This detects the dead leader of a quiesced partition about as fast as that of an active one.
   if (!values.contains("ping-interval"))
@@ -95,31 +96,7 @@ void apply_settings(const option_values& values, kommander::raft_config& raft) {
     raft.ping_timeout = std::min(raft.ping_timeout, raft.ping_interval / 2);
 }
 
-/// Rejects options that would have no effect, because they belong to the other state machine.
-void apply_machine(const option_values& values, options& out) {
-  auto is_ledger = out.machine == ledger_machine;
-  for (std::string option : {"--apply-log", "--digest-file"})
-    if (!is_ledger && values.contains(option.substr(2)))
-      reject(option
-             + " is an option of the ledger, but this node serves the key-value store: remove it, or add "
-               "--machine ledger");
-  if (!is_ledger && out.wal_adapter == "memory")
-    reject("--wal-adapter memory loses the log at each stop, but the key-value store stays on its disk: remove it, or "
-           "add --machine ledger");
-  for (std::string option : {"--store-memory-bytes", "--split-bytes"})
-    if (is_ledger && values.contains(option.substr(2)))
-      reject(option + " is an option of the key-value store: remove it, or remove --machine ledger");
-  if (!is_ledger)
-    return;
-  const kommander::raft_config defaults; // the ledger uses the library's defaults
-  out.raft.split_bytes = defaults.split_bytes;
-  if (!values.contains("history-bytes-max"))
-    out.raft.history_bytes_max = defaults.history_bytes_max;
-  if (!values.contains("node-queue-bytes-max"))
-    out.raft.node_queue_bytes_max = defaults.node_queue_bytes_max;
-}
-
-/// Without any network option, the server runs as a single node for local programs.
+/// Without any network option, the node serves local programs.
 void apply_default_ports(const option_values& values, options& out) {
   auto is_set = [&values](const char* option) { return values.contains(option); };
   if (std::ranges::any_of(
@@ -133,8 +110,8 @@ void check(const option_values& values, const options& out) {
   const auto& host = out.raft.host;
   const auto& security = out.raft.security;
   // A host name is checked at startup, when the node resolves it.
-  if (kommander::is_numeric_address(host) && !kommander::is_loopback(host)
-      && security.mode == kommander::auth_mode::disabled && !security.allow_unauthenticated_cluster)
+  if (is_numeric_address(host) && !is_loopback(host) && security.mode == auth_mode::disabled
+      && !security.allow_unauthenticated_cluster)
     reject((values.contains("host") ? values.at("host").source : "--host") + " " + host
            + " can be reached from other machines, and connections are not authenticated. Any process that reaches "
              "the port could act as a node: add --auth-mode shared-secret or mutual-tls or, if only trusted "
@@ -145,43 +122,52 @@ void check(const option_values& values, const options& out) {
 
 } // namespace
 
-kommander::raft_config store_defaults() {
-  kommander::raft_config raft;
-  raft.split_bytes = std::uint64_t{256} << 20;
-  raft.history_bytes_max = std::uint64_t{64} << 20;   // watches resume from these entries
-  raft.node_queue_bytes_max = std::size_t{128} << 20; // see handbook/sizing.md
-  return raft;
+void check_store_options(const options& opts, const service_machine& machine) {
+  if (machine.has_store && opts.wal_adapter == "memory")
+    reject("--wal-adapter memory loses the log at each stop, but the store stays on its disk: remove the option");
+  if (!machine.has_store && !opts.texts.at("store-memory-bytes").empty())
+    reject("--store-memory-bytes has no effect, because this state machine has no store: remove the option");
 }
 
-kommander::discovery_ptr select_discovery(const options& x, const kommander::transport_ptr& net) {
+discovery_ptr select_discovery(const options& x, const transport_ptr& net) {
   if (x.discovery == discovery_kind::multicast)
-    return kommander::multicast_discovery(x.multicast);
+    return multicast_discovery(x.multicast);
   if (x.discovery == discovery_kind::dns)
-    return kommander::dns_discovery(x.dns, net);
+    return dns_discovery(x.dns, net);
   return nullptr;
 }
 
-std::variant<options, early_exit> parse(int argc, char** argv) {
+options parse(std::vector<std::string> arguments, const service_definition& definition) {
+  arguments.resize(std::max<std::size_t>(arguments.size(), 1));
+  auto program = std::filesystem::path{arguments.front()}.filename().string();
+  arguments.erase(arguments.begin());
   command_line line;
   options out;
-  auto declared = declare_all(line, out);
-  try {
-    auto values = read_arguments({argv + std::min(argc, 1), argv + argc}, declared);
-    for (const auto& option : declared)
-      if (auto value = values.find(option.name); value != values.end())
-        if (auto problem = option.assign(value->second.text); !problem.empty())
-          reject(value->second.source + " " + problem);
-    out.check_only = values.contains("check") && values.at("check").text != "false";
-    apply_settings(values, out.raft);
-    apply_machine(values, out);
+  auto declared = declare_all(line, out, definition);
+  auto values = read_arguments(arguments, declared, out.caf_arguments);
+  if (values.contains("help") || values.contains("long-help"))
+    throw early_exit{0, help_text(program, definition, values.contains("long-help"))};
+  if (values.contains("version"))
+    throw early_exit{0, program + " "
+                          + (definition.version.empty() ? "with Kommander " KOMMANDER_VERSION : definition.version)};
+  assign_values(values, declared);
+  for (const auto& [name, value] : values)
+    out.texts[name] = value.text;
+  out.check_only = values.contains("check") && values.at("check").text != "false";
+  // From here on, a default of the application counts like an option, so that no derived value replaces it.
+  const raft_config usual;
+  for (const auto& x : all_settings())
+    if (x.value(definition.defaults) != x.value(usual))
+      values.emplace(x.option(), option_value{{}, "--" + x.option()});
+  apply_settings(values, out.raft);
+  if (definition.machine)
+    check_store_options(out, *definition.machine);
+  if (definition.opens_local_ports)
     apply_default_ports(values, out);
-    apply_members(values, out);
-    apply_discovery(values, line, out);
-    check(values, out);
-  } catch (const early_exit& end) {
-    return end;
-  }
+  apply_members(values, out);
+  apply_discovery(values, line, out);
+  check(values, out);
   return out;
 }
 
-} // namespace server
+} // namespace kommander::server

@@ -1,8 +1,6 @@
-#include "files.hpp"
+#include "actors/service/data_dir_checks.hpp"
 
-namespace server {
-
-using namespace kommander;
+namespace kommander::server {
 
 namespace {
 
@@ -15,18 +13,16 @@ bool has_files(const std::string& directory) {
   return false;
 }
 
-failure_or<done> check_machine(const options& opts, const data_dir& files, const recovery_report& log) {
-  if (!log.machine_name || *log.machine_name == opts.machine)
+failure_or<done> check_machine(const service_machine& machine, const data_dir& files, const recovery_report& log) {
+  if (!log.machine_name || *log.machine_name == machine.name)
     return done{};
   const auto& name = *log.machine_name;
-  return files.unusable("its log belongs to the state machine \"" + name + "\", but this node serves \"" + opts.machine
-                        + "\". Start it with "
-                        + (name == store_machine || name == ledger_machine ? "--machine " + name : "its former program")
-                        + ", or with an empty directory");
+  return files.unusable("its log belongs to the state machine \"" + name + "\", but this node serves \"" + machine.name
+                        + "\". Start it with its former program, or with an empty directory");
 }
 
 /// A missing log or store is more often an unmounted disk or a mistake than real data loss, so the operator decides.
-failure_or<done> check_log_and_store(const options& opts, const data_dir& files) {
+failure_or<done> check_log_and_store(const options& opts, const service_machine& machine, const data_dir& files) {
   auto has_store = has_files(files.store());
   if (!may_hold_log(files.log())) {
     if (!has_store)
@@ -36,14 +32,14 @@ failure_or<done> check_log_and_store(const options& opts, const data_dir& files)
                           + "' too: the node then returns to its cluster as one with a new disk");
   }
   std::error_code ignored;
-  auto needs_store = opts.machine == store_machine;
+  auto needs_store = machine.has_store;
   if (needs_store ? has_store : !std::filesystem::exists(files.store(), ignored))
     return done{};
   // The library would reject another state machine's log only after the store is created. Other errors are left to it.
   auto log = inspect_offline(log_of(opts, files));
   if (!log || !log->machine_name)
     return done{};
-  if (auto same = check_machine(opts, files, *log); !same)
+  if (auto same = check_machine(machine, files, *log); !same)
     return same;
   if (needs_store && !std::filesystem::is_directory(files.store(), ignored))
     return files.unusable("it has a log, but no directory '" + files.store()
@@ -58,8 +54,6 @@ failure_or<data_dir> open_data_dir(const options& opts, bool creates) {
     return files;
   if (auto locked = creates ? files->create() : files->lock(); !locked)
     return locked.error();
-  if (auto complete = check_log_and_store(opts, *files); !complete)
-    return complete.error();
   return files;
 }
 
@@ -69,12 +63,16 @@ wal_factory log_of(const options& opts, const data_dir& files) {
   return opts.wal_adapter == "memory" ? memory_wal() : wal_by_name(opts.wal_adapter, files.log());
 }
 
-failure_or<data_dir> prepare_files(const options& opts) {
+failure_or<data_dir> prepare_files(const options& opts, const service_machine& machine) {
   auto files = open_data_dir(opts, true);
-  if (!files || opts.machine != store_machine)
+  if (!files || opts.wal_adapter == "memory")
+    return files;
+  if (auto complete = check_log_and_store(opts, machine, *files); !complete)
+    return complete.error();
+  if (!machine.has_store)
     return files;
   // Create the store directory, then the log, then the store, so that neither looks lost after a crash in between.
-  if (auto directory = make_private_directory(files->store()); !directory)
+  if (auto directory = detail::make_private_directory(files->store()); !directory)
     return directory.error();
   if (!may_hold_log(files->log()))
     if (auto created = log_of(opts, *files)(); !created)
@@ -82,17 +80,24 @@ failure_or<data_dir> prepare_files(const options& opts) {
   return files;
 }
 
-failure_or<std::string> check_files(const options& opts) {
+failure_or<std::string> check_files(const options& opts, std::optional<service_machine> machine) {
   auto files = open_data_dir(opts, false);
   if (!files)
     return files.error();
-  if (opts.wal_adapter == "memory" || !may_hold_log(files->log()))
-    return "There is no log in '" + opts.raft.data_dir + "' yet.";
-  auto report = inspect_offline(log_of(opts, *files));
+  auto no_log = "There is no log in '" + opts.raft.data_dir + "' yet.";
+  if (opts.wal_adapter == "memory")
+    return no_log;
+  auto has_log = may_hold_log(files->log());
+  auto report = has_log ? inspect_offline(log_of(opts, *files)) : failure_or<recovery_report>{recovery_report{}};
   if (!report)
     return report.error();
-  if (auto same = check_machine(opts, *files, *report); !same)
-    return same.error();
+  if (auto name = report->machine_name.value_or(""); !machine)
+    machine = service_machine{name, name == "kv" || name == "durable"};
+  for (const auto& valid : {check_machine(*machine, *files, *report), check_log_and_store(opts, *machine, *files)})
+    if (!valid)
+      return valid.error();
+  if (!has_log)
+    return no_log;
   for (const auto& group : report->groups)
     if (!group.damage.empty())
       return failure{status::storage_failed,
@@ -100,4 +105,4 @@ failure_or<std::string> check_files(const options& opts) {
   return "This release reads all " + std::to_string(report->groups.size()) + " partitions of the log.";
 }
 
-} // namespace server
+} // namespace kommander::server

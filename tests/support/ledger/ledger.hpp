@@ -1,4 +1,4 @@
-/// State machine of `--machine ledger`. It counts and hashes the applied entries, so that nodes can be compared.
+/// State machine of ledger-node. It counts and hashes the applied entries, so that nodes can be compared.
 #pragma once
 
 #include <kommander/kommander.hpp>
@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-namespace server {
+namespace test_ledger {
 
 /// Request for the digests of all partitions.
 struct get_digests {};
@@ -32,9 +32,9 @@ using ledger_actor = kommander::cafx::extended<kommander::state_machine, digests
 /// no entry is lost.
 ledger_actor spawn_ledger(caf::actor_system& system, const std::string& apply_log);
 
-} // namespace server
+} // namespace test_ledger
 
-KOMMANDER_LOCAL_MESSAGE(1010, server::get_digests)
-KOMMANDER_LOCAL_MESSAGE(1011, server::retry_writes)
-KOMMANDER_LOCAL_MESSAGE(1012, server::digest)
-KOMMANDER_LOCAL_MESSAGE(1013, server::digests)
+KOMMANDER_LOCAL_MESSAGE(1010, test_ledger::get_digests)
+KOMMANDER_LOCAL_MESSAGE(1011, test_ledger::retry_writes)
+KOMMANDER_LOCAL_MESSAGE(1012, test_ledger::digest)
+KOMMANDER_LOCAL_MESSAGE(1013, test_ledger::digests)

@@ -1,4 +1,4 @@
-#include "declarations.hpp"
+#include "actors/service/declarations.hpp"
 
 #include <algorithm>
 #include <cctype>
@@ -8,12 +8,10 @@
 #include <string_view>
 #include <utility>
 
-namespace server {
+namespace kommander::server {
 
 namespace {
 
-using kommander::duration_text;
-using kommander::size_text;
 using std::chrono::milliseconds;
 
 // -- declarations -----------------------------------------------------------------------------------------------------
@@ -44,7 +42,7 @@ declared_option choice_option(std::string name, std::vector<std::string> all, st
 }
 
 /// Returns the placeholder that the help shows for a setting's value.
-std::string placeholder_for(const kommander::setting_info& setting, const kommander::setting_pointer& member) {
+std::string placeholder_for(const setting_info& setting, const setting_pointer& member) {
   auto name = setting.name;
   if (std::holds_alternative<bool*>(member))
     return "";
@@ -63,7 +61,7 @@ std::string placeholder_for(const kommander::setting_info& setting, const komman
   return name.find("bytes") != std::string_view::npos ? "SIZE" : name.ends_with("port") ? "PORT" : "NUMBER";
 }
 
-declared_option setting_option(const kommander::setting_info& setting, kommander::raft_config& raft) {
+declared_option setting_option(const setting_info& setting, raft_config& raft) {
   auto word = placeholder_for(setting, setting.member(raft));
   auto text = std::string{setting.text};
   if (!setting.limits.names.empty() || word == "SIZE" || word == "NUMBER")
@@ -86,28 +84,28 @@ declared_options data_options(options& out) {
   constexpr std::uint64_t size_min = std::uint64_t{8} << 20, size_max = std::uint64_t{1} << 40;
   auto sizes = size_text(size_min) + " to " + size_text(size_max);
   auto set_memory = [&out, sizes](const std::string& input) {
-    auto size = kommander::parse_size(input);
+    auto size = parse_size(input);
     if (!size || *size < size_min || *size > size_max)
       return must_be(input, sizes);
     out.store_memory_bytes = *size;
     return std::string{};
   };
   return {
-    choice_option("machine", {store_machine, ledger_machine}, out.machine,
-                  "State machine, the same on all nodes. kv: the key-value store. ledger: only a hash of the entries, "
-                  "for demonstrations and tests."),
-    {"store-memory-bytes", "SIZE",
-     "Memory of the key-value store for its caches and unwritten changes. Values: " + sizes + ".",
+    {"store-memory-bytes", "SIZE", "Memory of the store for its caches and unwritten changes. Values: " + sizes + ".",
      size_text(out.store_memory_bytes), set_memory},
     choice_option("wal-adapter", {"auto", "segment", "rocksdb", "sqlite", "memory"}, out.wal_adapter,
                   "Storage of the log. auto: segment files, or what the directory has already."),
-    text_option("log-file", "FILE", out.log_file, "File for log lines, reopened on SIGHUP. Empty: standard output."),
-    text_option(
-      "apply-log", "DIRECTORY", out.apply_log,
-      "With --machine ledger: directory for one file per partition with the entries applied since the start."),
-    text_option("digest-file", "FILE", out.digest_file,
-                "With --machine ledger: file for a hash of each partition, written on SIGUSR1 and at the end."),
+    text_option("log-file", "FILE", out.log_file,
+                "File for log lines, reopened on SIGHUP. Empty: the program's output."),
+    choice_option("log-format", {"text", "json"}, out.log_format, "Format of the log lines."),
   };
+}
+
+declared_option application_option(const service_option& x, std::string& to) {
+  to = x.placeholder.empty() && x.default_value.empty() ? "false" : x.default_value;
+  if (!x.placeholder.empty())
+    return text_option(x.name, x.placeholder, to, x.help);
+  return {x.name, "", x.help, to, choice_option(x.name, {"true", "false"}, to, "").assign, value_kind::flag};
 }
 
 declared_options discovery_options(command_line& line, options& out) {
@@ -117,7 +115,7 @@ declared_options discovery_options(command_line& line, options& out) {
     return is_port ? std::string{} : must_be(input, "1 to 65535");
   };
   auto set_interval = [&out](const std::string& input) {
-    auto time = kommander::parse_duration(input);
+    auto time = parse_duration(input);
     if (!time || *time < milliseconds{50} || *time > std::chrono::hours{1})
       return must_be(input, "50ms to 1h");
     out.dns.refresh = out.multicast.interval = *time;
@@ -165,7 +163,6 @@ const std::set<std::string> basic_options{"node-name",
                                           "shared-secret-file",
                                           "certificate",
                                           "private-key",
-
                                           "ca-file",
                                           "store-memory-bytes",
                                           "log-file"};
@@ -205,7 +202,7 @@ std::string help_line(const declared_option& x) {
 }
 
 bool is_advanced(const declared_option& x) {
-  return kommander::setting_group{x.group, {}}.is_advanced();
+  return setting_group{x.group, {}}.is_advanced();
 }
 
 bool is_name_char(char c) {
@@ -220,7 +217,7 @@ std::string option_for(std::string word, bool is_name) {
   if (!is_name && (word.size() == 1 || word.find_first_of("_.") == std::string::npos))
     return {};
   auto in_group = "security." + word;
-  for (const auto& x : kommander::all_settings())
+  for (const auto& x : all_settings())
     if (x.name == word || x.name == in_group)
       return "--" + x.option();
   return {};
@@ -245,28 +242,41 @@ std::string with_option_names(const std::string& text) {
   return result;
 }
 
-declared_options declare_all(command_line& line, options& out) {
+declared_options declare_settings(raft_config& raft) {
   declared_options all;
+  for (const auto& group : setting_groups())
+    for (const auto& x : group.settings)
+      all.emplace_back(setting_option(x, raft)).group = group.title;
+  return all;
+}
+
+declared_options declare_all(command_line& line, options& out, const service_definition& definition) {
+  out.raft = definition.defaults;
+  auto all = declare_settings(out.raft);
   auto add = [&all](std::string_view group, declared_options some) {
     for (auto& x : some)
       all.emplace_back(std::move(x)).group = group;
   };
-  for (const auto& group : kommander::setting_groups())
-    for (const auto& x : group.settings)
-      add(group.title, {setting_option(x, out.raft)});
   add("Data and output", data_options(out));
   add("Discovery of other nodes", discovery_options(line, out));
+  for (const auto& x : all)
+    out.texts.emplace(x.name, "");
+  for (const auto& x : definition.options)
+    add(application_group, {application_option(x, out.texts[x.name])});
   std::ranges::stable_partition(all, std::not_fn(is_advanced));
   return all;
 }
 
-std::string help_text(bool is_long) {
-  std::string text = "A node of a replicated key-value store.\n\nUsage: kommander-server [OPTIONS]\n\n";
-  text +=
-    wrap_text("", "",
-              "Without options, it is a single node at 127.0.0.1, with port 7101 for kommanderctl and port 7201 for "
-              "HTTP. For a secure cluster, \"kommanderctl init\" writes the configuration file of each node. "
-              "Durations and sizes have units, like 5s and 256MiB.");
+std::string help_text(const std::string& program, const service_definition& definition, bool is_long) {
+  std::istringstream description{definition.description};
+  std::string text;
+  std::getline(description, text);
+  text += (text.empty() ? "Usage: " : "\n\nUsage: ") + program + " [OPTIONS]\n\n";
+  for (std::string paragraph; std::getline(description, paragraph);)
+    text += wrap_text("", "", paragraph);
+  text += wrap_text("", "",
+                    "For a secure cluster, \"kommanderctl init\" writes the configuration file of each node. "
+                    "Durations and sizes have units, like 5s and 256MiB.");
   text += "\nOptions:\n"
           + help_line("--config FILE", "File with one option per line: node-name = n1. The command line overrides it.")
           + help_line("--check", "Check the settings and the data directory of the stopped node, and exit.")
@@ -276,8 +286,8 @@ std::string help_text(bool is_long) {
   command_line line;
   options out;
   std::string group;
-  for (const auto& x : declare_all(line, out))
-    if (is_long || basic_options.contains(x.name))
+  for (const auto& x : declare_all(line, out, definition))
+    if (is_long || x.group == application_group || basic_options.contains(x.name))
       text += (std::exchange(group, x.group) != x.group ? "\n" + x.group + ":\n" : "") + help_line(x);
   if (is_long)
     text += "\nEnvironment:\n"
@@ -287,16 +297,16 @@ std::string help_text(bool is_long) {
   return text;
 }
 
-std::string settings_file() {
+std::string settings_file(const service_definition& definition) {
   std::string text =
     "# Settings of kommander-server, for its option --config. Each line is an option of the command line\n"
     "# without its dashes. A line with # in front shows the default. Changes need a restart.\n"
-    "# Durations and sizes have units, like 5s and 256MiB. Relative paths count from this file's directory.\n"
+    "# Durations and sizes have units, like 5s and 256MiB. Paths are relative to this file's directory.\n"
     "# The advanced settings come last. kommander-server --long-help explains them.\n";
   command_line line;
   options out;
   std::string group;
-  for (const auto& x : declare_all(line, out)) {
+  for (const auto& x : declare_all(line, out, definition)) {
     if (std::exchange(group, x.group) != x.group)
       text += "\n\n# ---- " + group + " ----\n";
     if (!is_advanced(x))
@@ -309,4 +319,4 @@ std::string settings_file() {
   return text;
 }
 
-} // namespace server
+} // namespace kommander::server

@@ -1,7 +1,7 @@
-/// A server's data directory, which holds `log` and `store`. kommanderctl also uses it on a stopped node.
+/// A service's data directory, which holds `log` and `store`. kommanderctl also uses it on a stopped node.
 #pragma once
 
-#include <kommander/wal.hpp>
+#include "kommander/wal.hpp"
 
 #include <fcntl.h>
 #include <sys/file.h>
@@ -14,14 +14,10 @@
 #include <string>
 #include <utility>
 
-namespace server {
-
-/// Names of the server's state machines, for `--machine` and `machine_handle::name`.
-inline constexpr const char* store_machine = "kv";
-inline constexpr const char* ledger_machine = "ledger";
+namespace kommander::detail {
 
 /// Creates a directory that only its owner can access, unless it already exists.
-inline kommander::failure_or<kommander::done> make_private_directory(const std::string& directory) {
+inline failure_or<done> make_private_directory(const std::string& directory) {
   std::error_code error;
   auto absolute_path = std::filesystem::absolute(directory, error);
   if (!error)
@@ -32,16 +28,15 @@ inline kommander::failure_or<kommander::done> make_private_directory(const std::
   if (!error && !std::filesystem::is_directory(directory, error) && !error)
     error = std::make_error_code(std::errc::not_a_directory);
   if (error)
-    return kommander::failure{kommander::status::storage_failed,
-                              "the directory '" + directory + "' cannot be created: " + error.message()};
-  return kommander::done{};
+    return failure{status::storage_failed, "the directory '" + directory + "' cannot be created: " + error.message()};
+  return done{};
 }
 
 class data_dir {
 public:
   /// Validates the layout without modifying it. The directory need not exist.
-  static kommander::failure_or<data_dir> at(const std::string& path) {
-    auto log = kommander::log_directory_of(path);
+  static failure_or<data_dir> at(const std::string& path) {
+    auto log = log_directory_of(path);
     if (!log)
       return log.error();
     return data_dir{path, *std::move(log)};
@@ -66,12 +61,12 @@ public:
   }
 
   /// Returns an error about this directory.
-  [[nodiscard]] kommander::failure unusable(const std::string& reason) const {
-    return {kommander::status::storage_failed, "the data directory '" + path_ + "' cannot be used: " + reason};
+  [[nodiscard]] failure unusable(const std::string& reason) const {
+    return {status::storage_failed, "the data directory '" + path_ + "' cannot be used: " + reason};
   }
 
   /// Locks out other processes for the lifetime of this object. A missing directory needs no lock.
-  kommander::failure_or<kommander::done> lock() {
+  failure_or<done> lock() {
     if (lock_ < 0)
       lock_ = ::open(path_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (lock_ < 0 && errno != ENOENT)
@@ -79,11 +74,11 @@ public:
     // If the file system cannot lock directories, the log and the store still have their own locks.
     if (lock_ >= 0 && ::flock(lock_, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
       return unusable("it is locked by another process. Stop that one first, or give each node its own --data-dir");
-    return kommander::done{};
+    return done{};
   }
 
   /// Creates the directory if it is missing, and locks it.
-  kommander::failure_or<kommander::done> create() {
+  failure_or<done> create() {
     auto created = make_private_directory(path_);
     return created ? lock() : created;
   }
@@ -96,4 +91,4 @@ private:
   int lock_ = -1;
 };
 
-} // namespace server
+} // namespace kommander::detail
