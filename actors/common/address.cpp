@@ -6,8 +6,8 @@
 #include <algorithm>
 #include <array>
 #include <cctype>
-#include <charconv>
 
+#include "actors/common/strings.hpp"
 #include "kommander/config.hpp"
 
 namespace kommander {
@@ -15,14 +15,6 @@ namespace kommander {
 namespace {
 
 constexpr std::size_t host_name_bytes_max = 253; ///< RFC 1035, as text.
-
-/// Parses all of `text` as a positive integer.
-template <class T>
-bool read_number(std::string_view text, T& out) {
-  const auto* end = text.data() + text.size();
-  auto [rest, error] = std::from_chars(text.data(), end, out);
-  return error == std::errc{} && rest == end && out != 0;
-}
 
 bool is_blank(unsigned char character) {
   return std::isspace(character) != 0;
@@ -92,8 +84,8 @@ failure_or<endpoint> parse_endpoint(std::string_view text) {
   auto has_brackets = host.size() > 2 && host.front() == '[' && host.back() == ']';
   if (has_brackets)
     host = host.substr(1, host.size() - 2);
-  std::uint16_t port = 0;
-  if (colon == std::string_view::npos || !read_number(text.substr(colon + 1), port) || !is_host(host)
+  auto port = parse_number<std::uint16_t>(text.substr(colon + 1)).value_or(0);
+  if (colon == std::string_view::npos || port == 0 || !is_host(host)
       || (has_brackets && host.find(':') == std::string::npos))
     return failure{status::invalid_argument, "\"" + std::string{text}
                                                + "\" must look like host:port, for example "
@@ -113,8 +105,8 @@ failure_or<named_node> parse_member(std::string_view text) {
   if (std::ranges::any_of(name, is_blank))
     return failure{status::invalid_argument,
                    "\"" + std::string{text} + "\" has a blank in its name, \"" + name + "\": remove it"};
-  std::uint64_t number = 0;
-  auto id = read_number(name, number) ? raft_id{number} : derive_node_id(name);
+  auto number = parse_number(name).value_or(0);
+  auto id = number != 0 ? raft_id{number} : derive_node_id(name);
   return named_node{std::move(name), {id, std::move(*address)}};
 }
 

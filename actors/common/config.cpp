@@ -1,5 +1,6 @@
 // The settings table and its validation rules.
 #include "kommander/config.hpp"
+#include "actors/common/strings.hpp"
 
 #include <arpa/inet.h>
 #include <unistd.h>
@@ -289,14 +290,6 @@ std::string quoted(const std::string& x) {
   return "\"" + x + "\"";
 }
 
-/// Joins names: "a, b or c".
-std::string join_alternatives(std::span<const std::string_view> names) {
-  std::string all;
-  for (const auto& name : names)
-    all += (all.empty() ? "" : &name == &names.back() ? " or " : ", ") + std::string{name};
-  return all;
-}
-
 bool is_size(const setting_info& x) {
   return x.name.find("bytes") != std::string_view::npos;
 }
@@ -323,7 +316,7 @@ description describe(const raft_config& config, const setting_info& x) {
     else if constexpr (std::is_same_v<T, std::vector<std::string>>)
       return {0, std::to_string(value->size()) + " strings", "a list of strings"};
     else if constexpr (std::is_enum_v<T>)
-      return {0, std::string{limits.names[static_cast<std::size_t>(*value)]}, join_alternatives(limits.names)};
+      return {0, std::string{limits.names[static_cast<std::size_t>(*value)]}, join_as_prose(limits.names, " or ")};
     else if constexpr (std::is_same_v<T, milliseconds>) // as an amount, a negative duration is above all limits
       return {static_cast<std::uint64_t>(value->count()), duration_text(*value), range(time_text)};
     else if constexpr (std::is_unsigned_v<T>)
@@ -333,7 +326,7 @@ description describe(const raft_config& config, const setting_info& x) {
     else
       return {
         static_cast<std::uint64_t>(std::ranges::find(limits.names, std::string_view{*value}) - limits.names.begin()),
-        quoted(*value), join_alternatives(limits.names)};
+        quoted(*value), join_as_prose(limits.names, " or ")};
   };
   return std::visit(describe_value, x.member(const_cast<raft_config&>(config))); // the member is only read
 }

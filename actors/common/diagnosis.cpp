@@ -1,4 +1,5 @@
 #include "kommander/diagnosis.hpp"
+#include "actors/common/strings.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -158,10 +159,7 @@ std::string partitions_text(const std::vector<partition_id>& ids) {
   }
   if (next < ids.size())
     ranges.push_back(std::to_string(ids.size() - next) + " more");
-  std::string text = ids.size() == 1 ? "partition " : "partitions ";
-  for (std::size_t i = 0; i < ranges.size(); ++i)
-    text += (i == 0 ? "" : i + 1 == ranges.size() ? " and " : ", ") + ranges[i];
-  return text;
+  return (ids.size() == 1 ? "partition " : "partitions ") + join_as_prose(ranges, " and ");
 }
 
 } // namespace kommander

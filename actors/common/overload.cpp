@@ -1,7 +1,7 @@
 #include <algorithm>
-#include <mutex>
 #include <utility>
 
+#include "actors/common/node_local.hpp"
 #include "kommander/detail/overload_counter.hpp"
 #include "kommander/detail/overload_gate.hpp"
 
@@ -142,14 +142,7 @@ time_span overload_counter::duration(time_point now) const noexcept {
 }
 
 std::shared_ptr<overload_counter> client_overload_counter(const void* system) {
-  static std::mutex mutex;
-  static std::map<const void*, std::weak_ptr<overload_counter>> all;
-  std::lock_guard guard{mutex};
-  std::erase_if(all, [](const auto& each) { return each.second.expired(); });
-  auto record = all[system].lock();
-  if (!record)
-    all[system] = record = std::make_shared<overload_counter>();
-  return record;
+  return node_local<overload_counter>(system, 0); // clients belong to no node
 }
 
 } // namespace kommander::detail

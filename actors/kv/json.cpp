@@ -1,10 +1,10 @@
 #include "actors/kv/json.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <cmath>
 #include <set>
 
+#include "actors/common/strings.hpp"
 #include "kommander/text_encoding.hpp"
 
 namespace kommander::kv::web {
@@ -59,9 +59,7 @@ public:
   json_object(const json& content, std::string name, std::initializer_list<std::string_view> known)
     : content_{content},
       name_{std::move(name)} {
-    std::string all;
-    for (auto field : known)
-      all += (all.empty() ? "" : ", ") + std::string{field};
+    auto all = join_with(known, ", ");
     if (!content.is_object())
       reject(name_ + " must be a JSON object. Its fields are: " + all);
     for (auto i = content.begin(); i != content.end(); ++i)
@@ -199,9 +197,8 @@ std::string to_json_line(const json& content) {
 }
 
 std::chrono::milliseconds read_ttl(std::string_view seconds) {
-  double number = 0;
-  const auto* end = seconds.data() + seconds.size();
-  if (std::from_chars(seconds.data(), end, number).ptr != end || !(number >= 0.001 && number <= 1e9))
+  auto number = parse_number<double>(seconds).value_or(0);
+  if (!(number >= 0.001 && number <= 1e9))
     reject("the ttl " + quote_input(seconds) + " is not a valid duration. Give seconds above 0, such as 10 or 2.5");
   return std::chrono::milliseconds{std::llround(number * 1000)};
 }
@@ -258,8 +255,7 @@ failure_or<transaction> parse_transaction(std::string_view text) try {
 }
 
 std::optional<revision> parse_revision(std::string_view digits) {
-  std::uint64_t number = 0;
-  std::from_chars(digits.data(), digits.data() + digits.size(), number);
+  auto number = parse_number(digits).value_or(0);
   if (number == 0 || revision{number} == any_revision || std::to_string(number) != digits)
     return std::nullopt;
   return revision{number};

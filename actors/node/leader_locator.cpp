@@ -1,5 +1,7 @@
 #include "actors/node/leader_locator.hpp"
 
+#include "actors/common/strings.hpp"
+
 namespace kommander {
 
 namespace {
@@ -81,9 +83,7 @@ operation_result leader_locator::why_unavailable(partition_id partition) const {
 std::string leader_locator::awaited_nodes_text() const {
   if (node_.identity->identity().cluster != 0 || node_.contacts.empty() || node_.links->map())
     return {};
-  std::string nodes;
-  for (const auto& peer : node_.contacts)
-    nodes += (nodes.empty() ? "" : ", ") + node_.links->name_of(peer.id);
+  auto nodes = join_with(node_.contacts, ", ", [&](const auto& peer) { return node_.links->name_of(peer.id); });
   if (auto rejection = node_.identity->machine_mismatch(); !rejection.empty())
     nodes += "; " + rejection;
   return (!node_.bootstrap_members.empty() ? "; a new cluster begins when all other initial members run: "

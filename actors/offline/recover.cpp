@@ -19,6 +19,7 @@
 #include "actors/common/entropy.hpp"
 #include "actors/common/log_metadata.hpp"
 #include "actors/common/node_sets.hpp"
+#include "actors/common/strings.hpp"
 #include "actors/coordinator/bootstrap/bootstrap_actor.hpp"
 #include "actors/node/node_log.hpp"
 #include "actors/raft/configuration.hpp"
@@ -75,9 +76,7 @@ std::string name_in(const stopped_node& node, raft_id id, const std::string& pre
 }
 
 std::string voters_text(const stopped_node& node, const std::vector<raft_id>& voters) {
-  std::string names;
-  for (auto id : without_disks(voters))
-    names += (names.empty() ? "" : ",") + name_in(node, id, "");
+  auto names = join_with(without_disks(voters), ",", [&](raft_id id) { return name_in(node, id, ""); });
   return names.empty() ? "none" : names;
 }
 

@@ -1,4 +1,5 @@
 #include "kommander/testing/cluster.hpp"
+#include "actors/common/strings.hpp"
 #include "kommander/testing/in_process_network.hpp"
 
 #include <algorithm>
@@ -635,9 +636,7 @@ bool cluster::has_left(std::size_t number) const {
 }
 
 std::string cluster::numbers_up() const {
-  std::string result;
-  for (auto i : up())
-    result += (result.empty() ? "" : ", ") + std::to_string(i);
+  auto result = join_with(up(), ", ", [](auto i) { return std::to_string(i); });
   return result.empty() ? "none" : result;
 }
 

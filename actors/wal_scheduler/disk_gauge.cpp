@@ -6,6 +6,7 @@
 
 #include "actors/common/disk_space.hpp"
 #include "actors/common/log.hpp"
+#include "actors/common/strings.hpp"
 
 namespace kommander {
 
@@ -13,10 +14,6 @@ namespace {
 
 constexpr std::chrono::milliseconds measure_interval{250};
 constexpr std::uint64_t measure_after_bytes = std::uint64_t{1} << 20;
-
-std::string rounded_size(std::uint64_t bytes) {
-  return bytes >= std::uint64_t{10} << 20 ? std::to_string(bytes >> 20) + " MiB" : std::to_string(bytes >> 10) + " KiB";
-}
 
 std::string disk_of(const char* owner, const wal_space& space) {
   return std::string{"the disk of the "} + owner + (space.directory.empty() ? "" : " in '" + space.directory + "'");

@@ -12,6 +12,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "actors/common/strings.hpp"
 #include "net/discovery/packet.hpp"
 
 namespace kommander::net {
@@ -46,9 +47,7 @@ failure cannot_listen(const multicast_options& options, const std::string& reaso
 }
 
 std::string names_of(const std::vector<network_interface>& all) {
-  std::string names;
-  for (const auto& available : all)
-    names += (names.empty() ? "" : ", ") + available.name;
+  auto names = join_with(all, ", ", &network_interface::name);
   return names.empty() ? "none" : names;
 }
 

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 #include <cctype>
-#include <charconv>
 #include <optional>
 
+#include "actors/common/strings.hpp"
 #include "kommander/config.hpp"
 #include "kommander/text_encoding.hpp"
 
@@ -51,10 +51,7 @@ std::string printable(std::string_view text) {
 
 /// Returns the id if `text` is a positive number in the format of `std::to_string`, otherwise 0.
 raft_id parse_node(std::string_view text) {
-  std::uint64_t value = 0;
-  auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  auto is_valid = error == std::errc{} && end == text.data() + text.size() && text.front() != '0';
-  return is_valid ? raft_id{value} : raft_id{};
+  return text.starts_with('0') ? raft_id{} : raft_id{parse_number(text).value_or(0)};
 }
 
 /// Returns the id of a named node, or 0 if the name would need escaping in a URI.

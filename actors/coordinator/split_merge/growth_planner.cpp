@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "actors/common/strings.hpp"
 #include "actors/replicated/placement_steps.hpp"
 #include "actors/replicated/roster_steps.hpp"
 
@@ -11,10 +12,6 @@ namespace {
 
 /// Reported sizes are capped at this value, so that their sums cannot overflow.
 constexpr std::uint64_t counted_bytes_max = std::uint64_t{1} << 46;
-
-std::string format_partition_size(std::uint64_t size) {
-  return size >= std::uint64_t{10} << 20 ? std::to_string(size >> 20) + " MiB" : std::to_string(size >> 10) + " KiB";
-}
 
 /// True if a copy would add to the problem, or would probably fail.
 bool blocks_resizing(finding_code code) {
@@ -206,9 +203,9 @@ private:
     split.routed = true;
     split.boundary = partition.basis.middle.key_hash;
     split.replicas = nodes_for_target(partition);
-    plan_.reason = "partition " + to_string(id) + " is split, because its " + format_partition_size(partition.bytes)
-                   + " exceed split_bytes (" + format_partition_size(split_bytes_) + "). About "
-                   + format_partition_size(moving_bytes(partition)) + " move";
+    plan_.reason = "partition " + to_string(id) + " is split, because its " + rounded_size(partition.bytes)
+                   + " exceed split_bytes (" + rounded_size(split_bytes_) + "). About "
+                   + rounded_size(moving_bytes(partition)) + " move";
   }
 
   // -- merges -----------------------------------------------------------------------------------------------------
@@ -235,9 +232,8 @@ private:
       return;
     begin(operation_kind::merge, source.info->id).target = survivor.info->id;
     plan_.reason = "partition " + to_string(source.info->id) + " is merged into partition "
-                   + to_string(survivor.info->id) + ", because their "
-                   + format_partition_size(lower.bytes + upper.bytes) + " are below a quarter of split_bytes ("
-                   + format_partition_size(split_bytes_) + ")";
+                   + to_string(survivor.info->id) + ", because their " + rounded_size(lower.bytes + upper.bytes)
+                   + " are below a quarter of split_bytes (" + rounded_size(split_bytes_) + ")";
   }
 
   map_begin& begin(operation_kind kind, partition_id source) {

@@ -1,11 +1,11 @@
 #include "actors/durable/admin/http_routes.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <set>
 
 #include <nlohmann/json.hpp>
 
+#include "actors/common/strings.hpp"
 #include "actors/durable/admin/inspection.hpp"
 #include "actors/durable/admin/json.hpp"
 #include "actors/durable/permissions.hpp"
@@ -53,16 +53,6 @@ typed_json json_text(std::string_view text) {
 typed_json json_bytes(std::string_view text) {
   return {json_string(text),
           [] { return openapi::parse(schema_of_shape(detail::shape_of<std::string>, schema_use::response)); }};
-}
-
-template <class Range, class Function>
-std::string join_with(const Range& elements, std::string_view separator, Function format_element) {
-  std::string text;
-  for (const auto& each : elements) {
-    text += text.empty() ? "" : separator;
-    text += format_element(each);
-  }
-  return text;
 }
 
 template <class T, class Function>
@@ -187,9 +177,8 @@ struct route_call {
 
   [[nodiscard]] std::size_t limit() const {
     auto text = request.query.contains("limit") ? parameter("limit") : std::to_string(list_actors{}.limit);
-    std::size_t number = 0;
-    if (std::from_chars(text.data(), text.data() + text.size(), number).ptr != text.data() + text.size() || number < 1
-        || number > inspection_page_max)
+    auto number = parse_number<std::size_t>(text).value_or(0);
+    if (number < 1 || number > inspection_page_max)
       throw invalid_argument("the parameter limit is \"" + text.substr(0, 60) + "\", but must be a number from 1 to "
                              + std::to_string(inspection_page_max) + ": follow `next` for further pages");
     return number;
@@ -234,12 +223,12 @@ void serve_any_message(const route_call& route, const std::vector<detail::http_o
       return serve_message(route, offer, path[1]);
     others.insert(offer.message);
   }
-  throw failure{
-    status::not_found,
-    "this node does not offer the message \"" + path[2].substr(0, 60) + "\" of the type \"" + path[0].substr(0, 60)
-      + "\". It offers " + (others.empty() ? "none" : join_with(others, ", ", std::identity{})) + " of this type"
-      + (others.empty() && !types.empty() ? ", but some of the types " + join_with(types, ", ", std::identity{}) : "")
-      + "; the application adds one with durable_options::offer_http"};
+  throw failure{status::not_found,
+                "this node does not offer the message \"" + path[2].substr(0, 60) + "\" of the type \""
+                  + path[0].substr(0, 60) + "\". It offers " + (others.empty() ? "none" : join_with(others, ", "))
+                  + " of this type"
+                  + (others.empty() && !types.empty() ? ", but some of the types " + join_with(types, ", ") : "")
+                  + "; the application adds one with durable_options::offer_http"};
 }
 
 // -- OpenAPI ----------------------------------------------------------------------------------------------------------

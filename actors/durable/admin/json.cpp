@@ -1,7 +1,6 @@
 #include "actors/durable/admin/json.hpp"
 
 #include <bit>
-#include <charconv>
 #include <cmath>
 #include <map>
 #include <optional>
@@ -9,6 +8,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "actors/common/strings.hpp"
 #include "kommander/detail/encoding.hpp"
 #include "kommander/text_encoding.hpp"
 
@@ -190,9 +190,7 @@ template <class Number>
 std::optional<Number> parse_integer(const json& value) {
   // The parser turns an overlong integer into a float, so no float can be trusted to be exact.
   auto text = value.is_string() ? value.get<std::string>() : value.is_number_integer() ? value.dump() : std::string{};
-  Number number = 0;
-  auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  return error == std::errc{} && end == text.data() + text.size() ? std::optional{number} : std::nullopt;
+  return parse_number<Number>(text);
 }
 
 /// Throws `failure` on invalid input.

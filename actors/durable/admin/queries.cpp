@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "actors/common/strings.hpp"
 #include "kommander/text_encoding.hpp"
 
 namespace kommander {
@@ -265,11 +266,8 @@ failure_or<resolve_request> parse_problem_id(std::string_view what, std::string_
 }
 
 failure unknown_type_error(const std::string& type, const std::vector<std::string>& known) {
-  std::string names;
-  for (const auto& each : known)
-    names += (names.empty() ? "" : ", ") + each;
   return invalid_argument("the leader knows no durable actors of the type \"" + type.substr(0, durable_name_bytes_max)
-                          + "\": use one of " + names + ", or upgrade the application on all nodes");
+                          + "\": use one of " + join_with(known, ", ") + ", or upgrade the application on all nodes");
 }
 
 std::map<std::string, type_counts> counts_by_type(const row_counts& rows, const std::vector<std::string>& known) {

@@ -1,3 +1,4 @@
+#include "actors/common/times.hpp"
 #include "kommander/testing/durable.hpp"
 
 #include <unistd.h>
@@ -44,18 +45,13 @@ struct client_accessor : durable_client {
   using durable_client::batcher_;
 };
 
-std::uint64_t wall_clock_ms() {
-  auto since = std::chrono::system_clock::now().time_since_epoch();
-  return static_cast<std::uint64_t>(std::chrono::floor<std::chrono::milliseconds>(since).count());
-}
-
 /// Sets a node's clock to the virtual wall time. Otherwise no time would pass while all nodes are down.
 void set_clock(caf::event_based_actor* self, const raft_actor& node, std::chrono::milliseconds date) {
   auto advance = [target = static_cast<std::uint64_t>(date.count())](const hybrid_clock& clock) {
     constexpr auto stride = static_cast<std::uint64_t>(clock_lead_max.count());
     for (auto at = clock.now().milliseconds(); at < target; at = clock.now().milliseconds())
       if (!detail::follow_peer_clock(
-            clock, {std::min(target, std::max(at + stride, wall_clock_ms())) << hlc_timestamp::counter_bits}))
+            clock, {std::min(target, std::max(at + stride, wall_milliseconds())) << hlc_timestamp::counter_bits}))
         return;
   };
   cafx::use_library_handlers(self);
@@ -143,7 +139,7 @@ struct basic_durable_cluster::state {
   const durable_release first;
   std::mt19937_64 random; ///< Seeds every node start.
   const fs::path root = make_directory();
-  const std::chrono::milliseconds begin = std::chrono::milliseconds{wall_clock_ms()} + wall_clock_lead;
+  const std::chrono::milliseconds begin = std::chrono::milliseconds{wall_milliseconds()} + wall_clock_lead;
   cluster* nodes = nullptr;
   std::map<std::size_t, durable_release> installed;
   std::unique_ptr<detail::durable_parts> starting;

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <atomic>
-#include <charconv>
 #include <limits>
 #include <memory>
 #include <thread>
@@ -10,6 +9,7 @@
 #include "actors/common/byte_order.hpp"
 #include "actors/common/entry_line.hpp"
 #include "actors/common/running_digest.hpp"
+#include "actors/common/strings.hpp"
 #include "actors/common/times.hpp"
 #include "net/http/api/routes.hpp"
 
@@ -62,11 +62,10 @@ std::uint64_t numeric_parameter(const api_request& request, const char* name, st
   if (!request.query.contains(name))
     return fallback;
   const auto& text = request.query.at(name);
-  std::uint64_t value = 0;
-  auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc{} || end != text.data() + text.size() || value > max)
+  auto value = parse_number(text);
+  if (!value || *value > max)
     throw bad_input(std::string{name} + " is \"" + text + "\", but must be a number up to " + std::to_string(max));
-  return value;
+  return *value;
 }
 
 constexpr auto number_max = std::numeric_limits<std::uint64_t>::max();
@@ -288,10 +287,10 @@ public:
   }
 
 private:
-  /// Size of the length prefix of the library's state, at the start of a snapshot.
+  /// Size of the length prefix of the replicated state, at the start of a snapshot.
   static constexpr std::size_t head_bytes = 4;
 
-  /// Skips the library's state, because its stored results may differ between healthy replicas.
+  /// Skips the replicated state, because its stored results may differ between healthy replicas.
   void add_part() {
     auto skipped = std::min<std::uint64_t>(data_begin_ - std::min(data_begin_, offset_), part_.data.size());
     digest_.add(part_.data.view().substr(skipped));

@@ -5,6 +5,7 @@
 #include <cmath>
 #include <set>
 
+#include "actors/common/times.hpp"
 #include "net/http/api/json_object.hpp"
 #include "net/http/api/risks.hpp"
 
@@ -34,10 +35,6 @@ constexpr auto settle_period = 30s;
 
 /// Metrics of members that respond more slowly are omitted.
 constexpr auto member_timeout = 1500ms;
-
-std::uint64_t wall_time() {
-  return static_cast<std::uint64_t>(std::chrono::system_clock::now().time_since_epoch() / 1ms);
-}
 
 /// Columnar layout: a tenth of the size of one object per partition.
 void describe_columns(json_object& out, const cluster_snapshot& snapshot, const std::vector<partition_stats>& stats) {
@@ -255,7 +252,7 @@ void cluster_monitor::run() noexcept {
     polled_at_ = clock::now();
     last_error_ = std::move(last_error);
     if (!last_error_.empty())
-      history_.add({wall_time()});
+      history_.add({wall_milliseconds()});
     changed_.notify_all();
     auto is_due = [&] {
       std::chrono::milliseconds interval = clock::now() < unsettled_until ? interval_unsettled : interval_unwatched;
@@ -327,7 +324,7 @@ cluster_snapshot cluster_monitor::take_snapshot() const {
   result.diagnosed = node_.ask(get_diagnosis{.age_max = interval_small});
   result.map = node_.ask(get_partition_map{}, 5s);
   result.members = node_.ask(get_membership{}, 5s);
-  result.time = wall_time();
+  result.time = wall_milliseconds();
   sort_by_name(result.members.roster);
   std::vector<raft_id> targets{result.members.self.id};
   for (const auto& member : result.diagnosed.members)

@@ -1,9 +1,9 @@
 #include "net/http/api/json.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <cstring>
 
+#include "actors/common/strings.hpp"
 #include "kommander/text_encoding.hpp"
 
 namespace kommander::net {
@@ -164,11 +164,9 @@ std::vector<bytes> request_body::payloads(const std::string& name) const {
 }
 
 std::uint64_t parse_id(const std::string& text) {
-  std::uint64_t result = 0;
-  auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), result);
-  if (error != std::errc{} || end != text.data() + text.size())
-    throw bad_input(quoted_name(text) + " in the URL must be a number");
-  return result;
+  if (auto id = parse_number(text))
+    return *id;
+  throw bad_input(quoted_name(text) + " in the URL must be a number");
 }
 
 } // namespace kommander::net

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <sstream>
 
+#include "actors/common/strings.hpp"
 #include "kommander/types.hpp"
 #include "net/http/api/console_files.hpp"
 #include "net/http/api/json_object.hpp"
@@ -216,12 +217,9 @@ api_response show_audit(const http_services& services, const api_request&) {
 action_kind parse_action(const api_request& request) {
   auto name = request.query.contains("action") ? request.query.at("action") : "";
   const auto* spec = std::ranges::find(action_specs, name, &action_spec::name);
-  if (spec == std::end(action_specs)) {
-    std::string names;
-    for (const auto& each : action_specs)
-      names += (names.empty() ? "" : ", ") + std::string{each.name};
-    throw bad_input("action is \"" + name + "\", but must be one of " + names);
-  }
+  if (spec == std::end(action_specs))
+    throw bad_input("action is \"" + name + "\", but must be one of "
+                    + join_with(action_specs, ", ", &action_spec::name));
   auto has = [all = " " + std::string{spec->parameters} + " "](const std::string& word) {
     return all.find(" " + word + " ") != std::string::npos;
   };
