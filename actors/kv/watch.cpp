@@ -342,7 +342,7 @@ private:
       if (is_lost && error.code == status::snapshot_required)
         fail(watch,
              {error.code, "the position is too old; watch from now on, and list the keys again. Its feed reports: "
-                            + error.reason.substr(0, error.reason.find(';'))});
+                            + error.reason});
       else if (is_lost || error.code == status::stopping)
         fail(watch, {error.code, error.reason});
     }

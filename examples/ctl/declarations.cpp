@@ -1,7 +1,7 @@
 // All commands with their arguments and options.
-#include "../kv/json.hpp"
 #include "command_line.hpp"
 #include "commands.hpp"
+#include <kommander/kv.hpp>
 
 #include <charconv>
 
@@ -285,7 +285,7 @@ private:
 
   CLI::Option* add_if_revision(CLI::App& command) {
     auto parse_value = [&out = out_](const std::string& digits) {
-      auto expected = kv::web::revision_of(digits);
+      auto expected = kommander::kv::parse_revision(digits);
       if (!expected)
         throw CLI::ValidationError{"--if-revision", "\"" + digits + "\" is no revision. Use that of get --json"};
       out.store.expected = expected->value();
@@ -305,7 +305,7 @@ private:
         "--if-absent", [&out = out_] { out.store.expected = 0; }, "Only if the key does not exist")
       ->excludes(add_if_revision(put));
     add_duration(put, "--ttl", out_.store.ttl, "The key is removed after this time, such as 30s",
-                 std::chrono::milliseconds{1}, kv::ttl_max);
+                 std::chrono::milliseconds{1}, kommander::kv::ttl_max);
     add(kv_group, "get", "Print the value of a key. Exit status 1: it is absent", get_value, access_level::read)
       .add_option("KEY", out_.key, "Key to read")
       ->required();
@@ -349,9 +349,9 @@ private:
     lock_command.add_option("NAME", out_.key, "Key of the lock, such as locks/report")->required();
     // A shorter lease would leave no time for renewals.
     add_duration(lock_command, "--ttl", out_.store.ttl, "Time for which a dead holder keeps the lock (default: 15s)",
-                 std::chrono::seconds{1}, kv::ttl_max);
+                 std::chrono::seconds{1}, kommander::kv::ttl_max);
     add_duration(lock_command, "--wait", out_.store.wait,
-                 "Exit with 1 if the lock is not free in this time (default: no limit)", {}, kv::ttl_max);
+                 "Exit with 1 if the lock is not free in this time (default: no limit)", {}, kommander::kv::ttl_max);
     lock_command.footer("COMMAND gets the fencing token in KOMMANDER_LOCK_TOKEN, and gives the exit status.\n"
                         "If the lease is not renewed in time, COMMAND is terminated, and the exit status is 3.");
   }

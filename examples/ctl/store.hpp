@@ -1,8 +1,8 @@
 /// Key-value store access for the commands of kommanderctl (store.md).
 #pragma once
 
-#include "../kv/kv.hpp"
 #include "options.hpp"
+#include <kommander/kv.hpp>
 
 #include <condition_variable>
 
@@ -16,7 +16,7 @@ public:
   ~store_session();
 
   /// Returns a store handle whose operations time out after `timeout`.
-  kv::store keys(std::chrono::milliseconds timeout);
+  kommander::kv::store keys(std::chrono::milliseconds timeout);
 
 private:
   session cluster_;
@@ -28,21 +28,21 @@ class blocking_watch {
 public:
   using time_point = std::chrono::steady_clock::time_point;
 
-  blocking_watch(const kv::store& keys, kv::watch_request request);
+  blocking_watch(const kommander::kv::store& keys, kommander::kv::watch_request request);
 
   /// Returns the next update or the error that ended the watch, or nothing if `deadline` passes first.
-  std::optional<kommander::failure_or<kv::watch_update>> next(std::optional<time_point> deadline = {});
+  std::optional<kommander::failure_or<kommander::kv::watch_update>> next(std::optional<time_point> deadline = {});
 
 private:
   struct inbox {
     std::mutex mutex;
     std::condition_variable filled;
-    std::optional<kommander::failure_or<kv::watch_update>> update;
+    std::optional<kommander::failure_or<kommander::kv::watch_update>> update;
     std::function<void()> more;
   };
 
   std::shared_ptr<inbox> inbox_ = std::make_shared<inbox>();
-  kv::watch_handle watch_;
+  kommander::kv::watch_handle watch_;
 };
 
 /// Maps a store error to an exit. `what` prefixes the message. `writes` is true if the operation may have had an

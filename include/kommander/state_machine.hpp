@@ -17,6 +17,7 @@
 #include "kommander/detail/caf_compat.hpp"
 #include "kommander/entry.hpp"
 #include "kommander/partition_map.hpp"
+#include "kommander/status.hpp"
 #include "kommander/types.hpp"
 
 namespace kommander {
@@ -38,7 +39,27 @@ struct apply_entries {
 /// proposer gets `status::rejected` with this message. Every other node rejects the entry as well.
 struct rejection : std::runtime_error {
   using std::runtime_error::runtime_error;
+
+  /// Adds a code that callers test with `has_code`: a value of your own enum, for which `to_string(code)` returns a name
+  /// without ':'. The rejection is stored and sent as "name: reason", so a name must not change between releases.
+  template <class Code>
+  requires std::is_enum_v<Code> rejection(Code code, const std::string& reason)
+    : runtime_error{std::string{to_string(code)} + ": " + reason} {}
 };
+
+/// True if the encoded rejection `reason`, such as `rejected::reason`, carries this code.
+template <class Code>
+requires std::is_enum_v<Code>
+bool has_code(std::string_view reason, Code code) {
+  return reason.starts_with(std::string{to_string(code)} + ": ");
+}
+
+/// True if a request was rejected with this code. False for any status other than `status::rejected`.
+template <class Code>
+requires std::is_enum_v<Code>
+bool has_code(const failure& error, Code code) {
+  return error.code == status::rejected && has_code(std::string_view{error.message}, code);
+}
 
 /// Where an exception stopped the state machine.
 struct apply_stop {

@@ -13,7 +13,7 @@
 #include <future>
 #include <mutex>
 
-#include "examples/kv/kv.hpp"
+#include "kommander/kv.hpp"
 #include "tests/process/harness/program.hpp"
 #include "tests/process/harness/test.hpp"
 #include "tests/support/linearizability/checker.hpp"

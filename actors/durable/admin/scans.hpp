@@ -1,7 +1,4 @@
 /// Scans over the whole key space that merge the partitions' responses. Pure.
-///
-/// Each response says which hashes it covers, and the next query starts after them. A scan thus reads each hash once,
-/// despite concurrent splits and merges. The partition map only divides the work, so it may be stale or empty.
 #pragma once
 
 #include <deque>
@@ -9,6 +6,7 @@
 #include <set>
 
 #include "actors/durable/admin/queries.hpp"
+#include "kommander/detail/page_merger.hpp"
 
 namespace kommander::durable {
 
@@ -19,24 +17,16 @@ struct scan_query {
 };
 
 /// Collects the first page of listed rows across the cluster.
-class page_scan {
+class page_scan
+  : public detail::page_merger<list_query, listed_row, &listed_row::name, size_in_page, inspection_page_bytes> {
 public:
   using response_type = list_response;
 
-  page_scan(const list_query& request, const partition_map& map);
+  using page_merger::page_merger;
 
   /// Returns the next query; several may be in flight. Unset if there are no more until a response arrives.
   std::optional<scan_query> next();
   void on_response(const scan_query& sent, list_response found);
-
-  // These three are valid once every query has its response.
-  [[nodiscard]] const std::map<std::string, listed_row>& rows() const noexcept {
-    return rows_;
-  }
-
-  [[nodiscard]] bool has_more() const noexcept {
-    return !end_.empty();
-  }
 
   /// Returns the types that any leader knows.
   [[nodiscard]] std::vector<std::string> types() const {
@@ -44,13 +34,6 @@ public:
   }
 
 private:
-  void trim_to_limit();
-
-  std::size_t limit_;
-  std::deque<list_query> waiting_;
-  std::map<std::string, listed_row> rows_;
-  std::size_t bytes_ = 0;
-  std::string end_; ///< Lowest known row that does not fit in the page, or empty.
   std::set<std::string> types_;
 };
 

@@ -2,7 +2,7 @@
 #include <caf/io/middleman.hpp>
 #include <thread>
 
-#include "examples/kv/kv.hpp"
+#include "kommander/kv.hpp"
 #include "tests/bench/store/sender.hpp"
 
 namespace kommander::bench {

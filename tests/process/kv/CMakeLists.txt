@@ -4,4 +4,4 @@ if(NOT TARGET kommanderctl)
 endif()
 kommander_tests(process_kv SOURCES http_test.cpp shell_test.cpp lock_test.cpp prefixes_test.cpp pages_test.cpp permissions_test.cpp
                 ../../support/certificates.cpp READS_CHECKOUT
-                LINK process_harness kommander_kv kommander CppHttplib::CppHttplib nlohmann_json::nlohmann_json OpenSSL::SSL spdlog::spdlog)
+                LINK process_harness kommander CppHttplib::CppHttplib nlohmann_json::nlohmann_json OpenSSL::SSL spdlog::spdlog)

@@ -9,12 +9,13 @@
 
 #include <list>
 
-#include "examples/kv/kv.hpp"
+#include "actors/kv/http.hpp"
 #include "tests/process/harness/small_disk.hpp"
 #include "tests/process/kv/shell.hpp"
 #include "tests/support/openapi.hpp"
 
 using namespace process_test;
+namespace kv = kommander::kv;
 
 namespace {
 

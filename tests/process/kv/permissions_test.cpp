@@ -5,8 +5,8 @@
 #include <set>
 
 #include "actors/durable/admin/queries.hpp"
-#include "examples/kv/kv.hpp"
 #include "kommander/durable.hpp"
+#include "kommander/kv.hpp"
 #include "tests/unit/net/http/callers.hpp"
 
 using namespace http_test;
@@ -168,11 +168,11 @@ struct caller_row {
 
 struct permissions_fixture {
   test::temporary_directory directory{true};
-  test::credentials authority = test::make_authority();
-  test::credentials own = test::issue(test::node_request(7), &authority);
-  test::credentials unlisted = client_certificate("unlisted", authority);
-  test::credentials scraper = client_certificate("scraper", authority);
-  test::credentials admin = client_certificate("admin", authority);
+  test::credentials test_ca = test::make_ca();
+  test::credentials own = test::issue(test::node_request(7), &test_ca);
+  test::credentials unlisted = client_certificate("unlisted", test_ca);
+  test::credentials scraper = client_certificate("scraper", test_ca);
+  test::credentials admin = client_certificate("admin", test_ca);
   test::credentials other_node;
   std::vector<caller_row> callers{
     {"no credential", {}, {}},
@@ -200,7 +200,7 @@ struct permissions_fixture {
   permissions_fixture() {
     auto wanted = test::node_request(8);
     wanted.subject = "admin";
-    other_node = test::issue(wanted, &authority);
+    other_node = test::issue(wanted, &test_ca);
     std::string lines = "admin administer certificate\nscraper monitor certificate\n";
     for (const auto& x : callers)
       if (x.permission && !x.shows.secret.empty())
@@ -210,7 +210,7 @@ struct permissions_fixture {
     settings.node_id = 7;
     settings.http_port = free_port();
     settings.data_dir = directory / "data";
-    settings.security = test::write_settings(directory.path(), "node", own, {&authority});
+    settings.security = test::write_settings(directory.path(), "node", own, {&test_ca});
     settings.security.credentials_file = test::write_credentials(directory / "credentials", lines);
   }
 
@@ -299,22 +299,8 @@ CAF_TEST(a plain log keeps its routes for readers and writers) {
 }
 
 CAF_TEST(each caller gets exactly its routes of the library and of the store) {
-  std::promise<std::weak_ptr<const kv::store>> started;
-  auto rows = open_store(system, {.directory = directory / "store"}, kv::rules());
-  CAF_REQUIRE(rows);
-  auto routes = kv::http_routes([keys = started.get_future().share()] { return keys.get().lock(); });
-  node = spawn_raft(system, settings,
-                    {.wal = memory_wal(),
-                     .transport = middleman_transport(),
-                     .http_routes = std::move(routes),
-                     .confine = kv::confinement()},
-                    machine_handle(*rows))
-           .value();
-  client_config to_node;
-  to_node.nodes = {{.id = settings.effective_node_id(), .local = node}};
-  auto keys =
-    std::make_shared<const kv::store>(system, spawn_client(system, std::move(to_node)).value(), test::timeout);
-  started.set_value(keys);
+  settings.proposal_timeout = test::timeout;
+  node = kv::spawn_node(system, settings, {memory_wal(), middleman_transport()}, {directory / "store"}).value();
   CAF_REQUIRE(call(node, wait_for_leader{partition_id{1}}));
   placeholders["{lease}"] =
     as_admin("POST /v1/leases", R"({"key": "shop/a", "ttl": 600})").content.at("lease").get<std::string>();

@@ -7,7 +7,7 @@
 
 #include <mutex>
 
-#include "examples/kv/messages.hpp"
+#include "actors/kv/messages.hpp"
 #include "tests/process/kv/shell.hpp"
 #include "tests/support/credentials.hpp"
 #include "tests/support/openapi.hpp"
@@ -17,6 +17,7 @@ using namespace process_test;
 
 namespace {
 
+namespace kv = kommander::kv;
 namespace wire = kv::wire;
 using kommander::bytes;
 using kommander::failure_or;

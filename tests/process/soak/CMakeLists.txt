@@ -4,4 +4,4 @@ if(NOT TARGET kommander-server)
 endif()
 kommander_tests(soak SOURCES soak_test.cpp checks_test.cpp account.cpp events.cpp handbook.cpp life.cpp load.cpp
                 greedy_client.cpp observer.cpp site.cpp stall_watch.cpp values.cpp writer.cpp
-                LINK process_harness kommander_kv kommander kommander_linearizability CppHttplib::CppHttplib TIMEOUT 600)
+                LINK process_harness kommander kommander_linearizability CppHttplib::CppHttplib TIMEOUT 600)

@@ -1,7 +1,7 @@
 /// What one key group of the store must contain, given the writes of its only writer and their responses.
 #pragma once
 
-#include "examples/kv/kv.hpp"
+#include "kommander/kv.hpp"
 
 #include <map>
 #include <span>
@@ -9,6 +9,8 @@
 #include <vector>
 
 namespace soak {
+
+namespace kv = kommander::kv;
 
 /// Value of a key, without its bytes.
 struct imprint {

@@ -1,7 +1,7 @@
 /// A client that asks for far more than it reads, at both ports of each server.
 #pragma once
 
-#include "examples/kv/kv.hpp"
+#include "kommander/kv.hpp"
 #include "tests/process/harness/port.hpp"
 #include "tests/process/soak/site.hpp"
 
@@ -9,6 +9,8 @@
 #include <thread>
 
 namespace soak {
+
+namespace kv = kommander::kv;
 
 /// Runs from construction to destruction. It has an actor system of its own, so it shares no connection with the writers.
 class greedy_client {

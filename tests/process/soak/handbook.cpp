@@ -1,6 +1,6 @@
 #include "tests/process/soak/handbook.hpp"
 
-#include "examples/kv/messages.hpp"
+#include "actors/kv/messages.hpp"
 
 #include <spdlog/fmt/fmt.h>
 

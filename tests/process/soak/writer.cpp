@@ -1,6 +1,6 @@
 #include "tests/process/soak/writer.hpp"
 
-#include "examples/kv/messages.hpp"
+#include "actors/kv/messages.hpp"
 
 namespace soak {
 

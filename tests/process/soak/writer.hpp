@@ -1,7 +1,7 @@
 /// Clients of the store. Each has a thread and a key group, and checks each of its writes against a watch of the key group.
 #pragma once
 
-#include "examples/kv/kv.hpp"
+#include "kommander/kv.hpp"
 #include "tests/process/soak/account.hpp"
 #include "tests/process/soak/values.hpp"
 
@@ -12,6 +12,8 @@
 #include <thread>
 
 namespace soak {
+
+namespace kv = kommander::kv;
 
 /// Content and pace of the writes to a key group. Only the thread of the writer calls it.
 class habit {

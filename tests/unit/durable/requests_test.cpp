@@ -452,3 +452,22 @@ CAF_TEST(on full disks a handler succeeds only if it frees space) {
   disks.set_full(x, false);
   CAF_CHECK(code(x.ann, disguised) == status::success);
 }
+
+namespace {
+
+enum class teller_error { overdrawn, over };
+
+const char* to_string(teller_error code) {
+  return code == teller_error::overdrawn ? "overdrawn" : "over";
+}
+
+} // namespace
+
+CAF_TEST(the code of a rejection reaches the caller) {
+  probe_cluster x;
+  auto order = x.script_of([](probe&, context&) { throw rejection{teller_error::overdrawn, "over: 5 cents"}; });
+  auto error = x.await(x.call_async<probe>(x.ann, order)).error();
+  CAF_CHECK_EQUAL(error.message, "overdrawn: over: 5 cents");
+  CAF_CHECK(has_code(error, teller_error::overdrawn) && !has_code(error, teller_error::over));
+  CAF_CHECK(!has_code(failure{status::errored, error.message}, teller_error::overdrawn));
+}

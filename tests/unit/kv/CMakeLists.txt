@@ -1,8 +1,4 @@
-if(NOT TARGET kommander-server)
-  kommander_skip(kv "it tests an example, which KOMMANDER_EXAMPLES=ON builds")
-  return()
-endif()
-set(page "${PROJECT_SOURCE_DIR}/examples/kv/README.md")
+set(page "${PROJECT_SOURCE_DIR}/include/reference/kv.md")
 set(code "${CMAKE_CURRENT_BINARY_DIR}/kv_readme.inc")
 add_custom_command(
   OUTPUT "${code}"
@@ -18,12 +14,12 @@ kommander_tests(kv SOURCES
                 store_test.cpp
                 watch_test.cpp
                 "${PROJECT_SOURCE_DIR}/tests/support/child.cpp"
-                LINK cluster_fixture kommander_kv kommander_linearizability kommander REAL_TIME)
+                LINK cluster_fixture kommander_linearizability kommander REAL_TIME)
 target_sources(test-kv PRIVATE "${code}")
 target_include_directories(test-kv PRIVATE "${CMAKE_CURRENT_BINARY_DIR}")
 
 # watch_test.cpp runs the example of this page.
-set(watches_page "${PROJECT_SOURCE_DIR}/examples/kv/watches.md")
+set(watches_page "${PROJECT_SOURCE_DIR}/include/reference/kv-watches.md")
 set(watches_code "${CMAKE_CURRENT_BINARY_DIR}/watches_example.inc")
 add_custom_command(
   OUTPUT "${watches_code}"

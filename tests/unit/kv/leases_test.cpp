@@ -1,7 +1,7 @@
 /// Leases and locks on clusters: they end on time and never early, while leaders fail and keys move.
 #define CAF_SUITE kv_leases
 
-#include "examples/kv/messages.hpp"
+#include "actors/kv/messages.hpp"
 #include "tests/support/cluster/shrinking_disks.hpp"
 #include "tests/unit/kv/store_cluster.hpp"
 
@@ -104,11 +104,11 @@ CAF_TEST(a lock is free only after its lease although leaders fail and keys move
         must(x.call(victim, split_partition(one, route_key("locks/door"))));
       },
       [&] { must(x.call(victim, merge_partitions(one, partition_id{2}))); }};
-    for (const auto& make_trouble : troubles) {
+    for (const auto& inject_fault : troubles) {
       auto before = x.now();
       auto taken = must(x.commit(lock("ann", 3s)));
       CAF_CHECK(taken.mod_revision > token);
-      make_trouble();
+      inject_fault();
       for (auto number : x.up()) {
         auto clock = x.call(number, get_clock{}).value();
         must(clock.advance({clock.now().time + (std::uint64_t{60'000} << hlc_timestamp::counter_bits), 0}));

@@ -1,6 +1,7 @@
-/// The code of examples/kv/README.md, on three nodes with a failover.
+/// The code of include/reference/kv.md, on three nodes with a failover.
 #define CAF_SUITE kv_readme
 
+#include "tests/support/eventually.hpp"
 #include "tests/support/system_config.hpp"
 #include "tests/unit/kv/store_cluster.hpp"
 
@@ -40,4 +41,28 @@ CAF_TEST(the examples of the page work before and after a failover) {
   caf::anon_send_exit(client, caf::exit_reason::user_shutdown);
   for (const auto& each : reach.nodes)
     (void)call(each.local, stop{});
+}
+
+CAF_TEST(a node with the default parts expires leases and keeps its keys across a restart) {
+  using namespace kv_test;
+  test::temporary_directory directory;
+  test::middleman_config config;
+  caf::actor_system system{config};
+  auto settings = raft_config::quick();
+  settings.node_name = "n1";
+  settings.data_dir = directory / "data";
+  for (auto is_first : {true, false}) {
+    auto node = must(kv::spawn_node(system, settings));
+    auto client = spawn_client(system, {.nodes = {{.name = "n1", .local = node}}}).value();
+    kv::store store{system, client, std::chrono::minutes{2}};
+    CAF_CHECK_EQUAL(store.commit(kv::transaction{}.expect("kept", {}).put("kept", "1")).ok(), is_first);
+    CAF_CHECK(store.commit(kv::transaction{.ttl = std::chrono::milliseconds{1}}.put("brief", "1")).ok());
+    CAF_CHECK(test::eventually([&] { return rejection_in(store.get("brief")) == kv::rejection_code::missing; }));
+    caf::anon_send_exit(client, caf::exit_reason::user_shutdown);
+    CAF_CHECK(call(node, stop{}));
+  }
+  raft_parts parts{memory_wal(), middleman_transport()};
+  parts.confine = kv::confinement();
+  auto with_own_check = kv::spawn_node(system, settings, parts, {directory / "other"});
+  CAF_CHECK(!with_own_check && with_own_check.error().code == status::invalid_argument);
 }

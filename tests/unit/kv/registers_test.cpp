@@ -21,7 +21,7 @@ namespace {
 constexpr std::uint64_t registers = 4;
 constexpr std::size_t stable_keys = 12, page_size = 5;
 
-struct figures {
+struct run_stats {
   std::size_t responded = 0, swapped = 0, pages = 0, moves = 0;
 };
 
@@ -37,7 +37,7 @@ std::string stable_key(std::size_t number) {
 
 class register_clients {
 public:
-  register_clients(store_cluster& cluster, std::uint64_t seed, figures& sum)
+  register_clients(store_cluster& cluster, std::uint64_t seed, run_stats& sum)
     : cluster_{cluster},
       random_{seed},
       sum_{sum} {
@@ -159,7 +159,7 @@ private:
 
   store_cluster& cluster_;
   std::mt19937_64 random_;
-  figures& sum_;
+  run_stats& sum_;
   std::vector<kv::store> stores_; ///< One with all nodes, and one for each node.
   lin::moment now_ = 0;
   std::uint64_t written_ = 0;
@@ -179,7 +179,7 @@ testing::pending_ptr<change_result> move_keys(store_cluster& x, std::size_t node
   return x.ask<change_result>(x.node(node), request);
 }
 
-void run(std::uint64_t seed, figures& sum) {
+void run(std::uint64_t seed, run_stats& sum) {
   store_cluster x{{.seed = seed}};
   for (std::size_t i = 0; i < stable_keys; ++i)
     must(x.put(stable_key(i), "x"));
@@ -234,7 +234,7 @@ std::uint64_t number_from(const char* variable, std::uint64_t usual) {
 
 CAF_TEST(histories are linearizable while nodes crash and are cut off and partitions split and merge) {
   auto first = number_from("KOMMANDER_KV_FIRST_SEED", 1), seeds = number_from("KOMMANDER_KV_SEEDS", test::seeds_of(20));
-  figures sum;
+  run_stats sum;
   for (auto seed = first; seed < first + seeds; ++seed) {
     try {
       run(seed, sum);

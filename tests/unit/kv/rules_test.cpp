@@ -1,7 +1,8 @@
 /// The rules of the store on rows in memory: transactions, leases, revisions, limits, and the pages of a list.
 #define CAF_SUITE kv_rules
 
-#include "examples/kv/page_builder.hpp"
+#include "actors/kv/page_builder.hpp"
+#include "actors/kv/rejections.hpp"
 
 #include <caf/test/unit_test.hpp>
 
@@ -112,7 +113,7 @@ public:
     return decode<kv::lease_info>(run(wire::grant_lease{"a/", ttl}).value())->id;
   }
 
-  kv::rejection_code rejection(const wire::command& command) {
+  kv::rejection_code rejection_for(const wire::command& command) {
     auto response = run(command);
     return response ? kv::rejection_code::none : kv::rejection_of(response.error());
   }
@@ -257,10 +258,10 @@ CAF_TEST(a transaction changes all keys or none) {
   CAF_CHECK(x.has("a/1") && !x.has("a/3"));
   auto third = x.commit(kv::transaction{}.expect("a/1", changed).expect("a/2", changed).remove("a/1").put("a/3", "z"));
   CAF_CHECK(!x.has("a/1") && third.mod_revision == x.get("a/3")->mod_revision);
-  CAF_CHECK(x.rejection(kv::transaction{}.expect("a/1", changed)) == kv::rejection_code::missing);
-  CAF_CHECK(x.rejection(kv::transaction{}.expect("a/1", kv::any_revision)) == kv::rejection_code::missing);
-  CAF_CHECK(x.rejection(kv::transaction{}.expect("a/3", changed)) == kv::rejection_code::changed);
-  CAF_CHECK(x.rejection(kv::transaction{}.expect("a/3", kv::any_revision).remove("a/never"))
+  CAF_CHECK(x.rejection_for(kv::transaction{}.expect("a/1", changed)) == kv::rejection_code::missing);
+  CAF_CHECK(x.rejection_for(kv::transaction{}.expect("a/1", kv::any_revision)) == kv::rejection_code::missing);
+  CAF_CHECK(x.rejection_for(kv::transaction{}.expect("a/3", changed)) == kv::rejection_code::changed);
+  CAF_CHECK(x.rejection_for(kv::transaction{}.expect("a/3", kv::any_revision).remove("a/never"))
             == kv::rejection_code::none);
   CAF_CHECK_EQUAL(x.story, "a/1=x; a/2=y; a/1 removed; a/3=z; a/never removed; ");
 }
@@ -268,9 +269,9 @@ CAF_TEST(a transaction changes all keys or none) {
 CAF_TEST(an entry without a valid command is rejected and changes nothing) {
   machine x;
   x.put("a/1", "x");
-  CAF_CHECK(x.rejection(kv::transaction{}.put("a/1", "y").put("b/1", "y")) == kv::rejection_code::invalid);
-  CAF_CHECK(x.rejection(kv::transaction{}.put("b/1", "y")) == kv::rejection_code::invalid);
-  CAF_CHECK(x.rejection(kv::transaction{}) == kv::rejection_code::invalid);
+  CAF_CHECK(x.rejection_for(kv::transaction{}.put("a/1", "y").put("b/1", "y")) == kv::rejection_code::invalid);
+  CAF_CHECK(x.rejection_for(kv::transaction{}.put("b/1", "y")) == kv::rejection_code::invalid);
+  CAF_CHECK(x.rejection_for(kv::transaction{}) == kv::rejection_code::invalid);
   auto valid = encode(wire::command{kv::transaction{}.put("a/1", "y")});
   auto foreign = x.entry_for(valid, "a/");
   foreign.type = "other";
@@ -321,12 +322,12 @@ CAF_TEST(the rules accept each limit and reject one more) {
           keys(kv::transaction_keys_max + more, false), keys(kv::transaction_keys_max + more, true),
           kv::transaction{.ttl = kv::ttl_max + 1ms * more}.put("a/1", "x"),
           kv::transaction{.idempotency_key = std::string(kv::idempotency_key_bytes_max + more, 'i')}.put("a/1", "x")})
-      CAF_CHECK(x.rejection(work) == (more != 0 ? kv::rejection_code::invalid : kv::rejection_code::none));
+      CAF_CHECK(x.rejection_for(work) == (more != 0 ? kv::rejection_code::invalid : kv::rejection_code::none));
   }
   machine x;
   for (auto ttl : {0ms, -1ms, std::chrono::milliseconds::max(), std::chrono::milliseconds::min()})
-    CAF_CHECK(x.rejection(wire::grant_lease{"a/", ttl}) == kv::rejection_code::invalid);
-  CAF_CHECK(x.rejection(kv::transaction{.ttl = 1s}.remove("a/1")) == kv::rejection_code::invalid);
+    CAF_CHECK(x.rejection_for(wire::grant_lease{"a/", ttl}) == kv::rejection_code::invalid);
+  CAF_CHECK(x.rejection_for(kv::transaction{.ttl = 1s}.remove("a/1")) == kv::rejection_code::invalid);
 }
 
 CAF_TEST(a key is text without control characters) {
@@ -362,9 +363,9 @@ CAF_TEST(a retry under an idempotency key is no event and is forgotten after a d
   x.pass_until(x.now + kv::idempotency_key_ttl - 1us);
   CAF_CHECK(x.run(wire::expire_idempotency_keys{{"\3a\3order 1", "a/1"}}).ok());
   CAF_CHECK(says(x.run(work), "repeated: " + to_string(first.mod_revision) + " " + first.lease));
-  CAF_CHECK(x.rejection(other) == kv::rejection_code::key_reused);
+  CAF_CHECK(x.rejection_for(other) == kv::rejection_code::key_reused);
   x.pass_until(x.now + 1us);
-  CAF_CHECK(x.rejection(other) == kv::rejection_code::none);
+  CAF_CHECK(x.rejection_for(other) == kv::rejection_code::none);
   CAF_CHECK_EQUAL(x.story, "a/1=x; a/1=y; ");
 }
 
@@ -389,15 +390,15 @@ CAF_TEST(a lease ends at its deadline with all its keys and no earlier) {
   x.commit(kv::transaction{}.put("a/1", "x", lease).put("a/2", "x", lease).put("a/name", "x"));
   x.ticket_step = std::uint64_t{3'600'000} << hlc_timestamp::counter_bits;
   x.pass_until(1099ms);
-  CAF_CHECK(x.rejection(wire::delete_lease{lease, {"a/1", "a/2"}}) == kv::rejection_code::invalid);
-  CAF_CHECK(x.rejection(wire::renew_lease{lease}) == kv::rejection_code::none);
+  CAF_CHECK(x.rejection_for(wire::delete_lease{lease, {"a/1", "a/2"}}) == kv::rejection_code::invalid);
+  CAF_CHECK(x.rejection_for(wire::renew_lease{lease}) == kv::rejection_code::none);
   x.pass_until(1198ms);
   auto info = x.read<std::optional<kv::lease_info>>(wire::read_lease{lease}).value();
   CAF_CHECK((info.ttl == 100ms && info.remaining == 1ms && info.keys == std::vector<std::string>{"a/1", "a/2"}));
   x.now = 1199ms;
-  CAF_CHECK(x.rejection(wire::renew_lease{lease}) == kv::rejection_code::no_lease);
-  CAF_CHECK(x.rejection(kv::transaction{}.put("a/3", "x", lease)) == kv::rejection_code::no_lease);
-  CAF_CHECK(x.rejection(kv::transaction{}.put("a/1", "y", lease)) == kv::rejection_code::no_lease);
+  CAF_CHECK(x.rejection_for(wire::renew_lease{lease}) == kv::rejection_code::no_lease);
+  CAF_CHECK(x.rejection_for(kv::transaction{}.put("a/3", "x", lease)) == kv::rejection_code::no_lease);
+  CAF_CHECK(x.rejection_for(kv::transaction{}.put("a/1", "y", lease)) == kv::rejection_code::no_lease);
   x.put("b/1", "x");
   CAF_CHECK(x.has("a/1")); // only the entry with its end removes a key
   x.pass_until(1199ms);
@@ -421,12 +422,12 @@ CAF_TEST(the lease of a lock ends with its key and a granted lease stays) {
   machine x;
   auto own = x.put("a/lock", "ann", 1h).lease;
   x.commit(kv::transaction{}.remove("a/lock").put("a/renamed", "ann", own));
-  CAF_CHECK(x.rejection(wire::renew_lease{own}) == kv::rejection_code::none);
+  CAF_CHECK(x.rejection_for(wire::renew_lease{own}) == kv::rejection_code::none);
   auto granted = x.grant(1h);
   x.commit(kv::transaction{}.put("a/renamed", "bob", granted));
   x.commit(kv::transaction{}.remove("a/renamed"));
-  CAF_CHECK(x.rejection(wire::renew_lease{own}) == kv::rejection_code::no_lease);
-  CAF_CHECK(x.rejection(wire::renew_lease{granted}) == kv::rejection_code::none);
+  CAF_CHECK(x.rejection_for(wire::renew_lease{own}) == kv::rejection_code::no_lease);
+  CAF_CHECK(x.rejection_for(wire::renew_lease{granted}) == kv::rejection_code::none);
   CAF_CHECK(says(x.run(kv::transaction{}.put("b/1", "x", granted), "b/"), "another key group"));
 }
 
@@ -447,7 +448,7 @@ CAF_TEST(a full lease rejects a further key and writers cannot delay its end wit
   auto busy = x.grant(1s);
   for (std::size_t i = 0; i < kv::lease_keys_max; ++i)
     x.commit(kv::transaction{}.put("a/" + std::to_string(i), "x", busy));
-  CAF_CHECK(x.rejection(kv::transaction{}.put("a/more", "x", busy)) == kv::rejection_code::lease_full);
+  CAF_CHECK(x.rejection_for(kv::transaction{}.put("a/more", "x", busy)) == kv::rejection_code::lease_full);
   x.commit(kv::transaction{}.put("a/more", "x", busy).remove("a/0").put("a/1", "y", busy));
   x.put("a/other", "x", 1s);
   x.now += 1s;
@@ -455,7 +456,7 @@ CAF_TEST(a full lease rejects a further key and writers cannot delay its end wit
   x.put("a/1", "stays");
   CAF_CHECK_EQUAL(x.propose_all(proposal), 1u);
   CAF_CHECK(!x.has("a/other") && x.has("a/2"));
-  CAF_CHECK(x.rejection(kv::transaction{}.put("a/1", "again", busy)) == kv::rejection_code::no_lease);
+  CAF_CHECK(x.rejection_for(kv::transaction{}.put("a/1", "again", busy)) == kv::rejection_code::no_lease);
   x.pass_until(x.now);
   CAF_CHECK(x.has("a/1") && !x.has("a/2") && !x.has("a/more"));
 }
@@ -611,7 +612,7 @@ CAF_TEST(a foreign lease with the same hash looks like one that has ended) {
              wire::delete_lease{lease, {}, forged}, wire::delete_lease{lease, {directory + "1"}},
              kv::transaction{}.put(directory + "1", "x", lease)}) {
         auto response = run_as_shop(x, command, directory);
-        CAF_CHECK(!response && response.error().message == wire::no_such_lease(lease).message);
+        CAF_CHECK(!response && response.error().message == wire::encode_rejection(wire::no_such_lease(lease)).message);
       }
       CAF_CHECK(rows.all == before);
       wire::read_query asked{wire::read_lease{lease, forged}};
@@ -640,4 +641,33 @@ CAF_TEST(a feed shows a credential only changes of its keys and no prefix of ano
   CAF_CHECK(sees(ended) && encode(ended).view().find("carts") == std::string_view::npos);
   machine x;
   CAF_CHECK(says(x.run(kv::transaction{}.put("shop/1", "x").put("shop", "y"), "shop/"), "different key groups"));
+}
+
+CAF_TEST(rejections keep the wire encoding of the first release) {
+  auto decoded = [](const std::string& text) { return wire::decode_rejection({status::rejected, text}); };
+  auto code_of = [](const std::string& text) { return kv::rejection_of({status::rejected, text}); };
+  for (std::string lease : {"", "0000002a0000000000000007"}) {
+    auto text = "repeated: 18446744073709551614 " + lease;
+    auto first = std::get<wire::duplicate>(decoded(text)).first;
+    CAF_CHECK(first.mod_revision == kv::revision{UINT64_MAX - 1} && first.lease == lease);
+    CAF_CHECK(wire::encode_rejection(wire::duplicate{first}).message == text);
+  }
+  CAF_CHECK(std::get<wire::stale_time>(decoded("old_time: 17 any text")).latest == 17);
+  CAF_CHECK(wire::encode_rejection(wire::stale_time{17}).message.starts_with("old_time: 17 "));
+  CAF_CHECK(std::holds_alternative<wire::stale_keys>(decoded("old_list: any text")));
+  CAF_CHECK(wire::encode_rejection(wire::stale_keys{}).message.starts_with("old_list: "));
+  using enum kv::rejection_code;
+  for (auto [code, text] : {std::pair{missing, "missing: x"},
+                            {changed, "changed: x"},
+                            {no_lease, "no_lease: x"},
+                            {lease_full, "lease_full: x"},
+                            {key_reused, "key_reused: x"},
+                            {invalid, "invalid: x"}}) {
+    CAF_CHECK(code_of(text) == code);
+    CAF_CHECK(wire::encode_rejection(decoded(text)).message == text);
+  }
+  // A duplicate counts as a success, so nothing else may decode as one.
+  for (const auto* text : {"", "none: x", "missing", "newer_code: 7", "repeated: ", "repeated: twice"})
+    CAF_CHECK(std::get<wire::rejected_request>(decoded(text)).code == invalid);
+  CAF_CHECK(kv::rejection_of({status::errored, "repeated: 7 "}) == kv::rejection_code::none);
 }

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "examples/kv/kv.hpp"
+#include "kommander/kv.hpp"
 #include "tests/support/cluster/test_cluster.hpp"
 #include "tests/support/temporary_directory.hpp"
 

@@ -8,7 +8,7 @@
 
 #include <future>
 
-#include "examples/kv/messages.hpp"
+#include "actors/kv/messages.hpp"
 #include "kommander/testing/in_process_network.hpp"
 #include "tests/support/eventually.hpp"
 

@@ -6,7 +6,7 @@
 #include <random>
 #include <set>
 
-#include "examples/kv/watch.hpp"
+#include "actors/kv/watch.hpp"
 #include "tests/unit/kv/store_cluster.hpp"
 
 #include <caf/test/unit_test.hpp>

@@ -1,21 +1,15 @@
-// The store's HTTP routes (http.md). No handler blocks: each starts an operation whose callback sends the response.
-#include "json.hpp"
-#include "openapi.hpp"
+// The store's HTTP routes. No handler blocks: each starts an operation whose callback sends the response.
+#include "actors/kv/http.hpp"
+#include "actors/common/strings.hpp"
+#include "actors/kv/json.hpp"
 
 #include <algorithm>
-#include <charconv>
 
-namespace kv::web {
+namespace kommander::kv::web {
 
 namespace {
 
-using kommander::failure;
-using kommander::failure_or;
-using kommander::http_request;
-using kommander::http_response;
-using kommander::status;
-
-using reply_ptr = std::shared_ptr<kommander::http_reply>;
+using reply_ptr = std::shared_ptr<http_reply>;
 using store_handle = std::shared_ptr<const store>;
 
 constexpr std::size_t tags_max = 8; ///< Revisions in a write's If-Match. Each may cost a log entry.
@@ -34,17 +28,17 @@ constexpr rejection_statuses key_statuses{.missing = 404};
 constexpr rejection_statuses precondition_statuses{.missing = 412, .changed = 412};
 constexpr rejection_statuses lease_statuses{.no_lease = 404};
 
-std::pair<int, const char*> status_and_name(rejection_code cause, rejection_statuses route) {
+int http_status_for(rejection_code cause, rejection_statuses route) {
   switch (cause) {
-    case rejection_code::missing: return {route.missing, "missing"};
-    case rejection_code::changed: return {route.changed, "changed"};
-    case rejection_code::no_lease: return {route.no_lease, "no_lease"};
-    case rejection_code::lease_full: return {409, "lease_full"};
-    case rejection_code::key_reused: return {409, "key_reused"};
+    case rejection_code::missing: return route.missing;
+    case rejection_code::changed: return route.changed;
+    case rejection_code::no_lease: return route.no_lease;
+    case rejection_code::lease_full:
+    case rejection_code::key_reused: return 409;
     case rejection_code::none:
     case rejection_code::invalid: break;
   }
-  return {400, "invalid"};
+  return 400;
 }
 
 /// Only 504 means an unknown outcome, so a client can tell from the status alone whether to retry.
@@ -54,15 +48,14 @@ int http_status_for(status code) {
     case status::unauthorized: return 403;
     case status::payload_too_large: return 413;
     case status::disk_full: return 507;
-    default: return kommander::outcome(code) == kommander::proposal_outcome::unknown ? 504 : 503;
+    default: return outcome(code) == proposal_outcome::unknown ? 504 : 503;
   }
 }
 
 http_response rejection_response(rejection_code cause, const std::string& reason, rejection_statuses route) {
-  auto [code, name] = status_and_name(cause, route);
-  auto response = kommander::http_error({status::rejected, reason}, code);
+  auto response = http_error({status::rejected, reason}, http_status_for(cause, route));
   auto body = json::parse(response.body);
-  body["rejection"] = name;
+  body["rejection"] = to_string(cause);
   response.body = to_json_line(body) + '\n';
   return response;
 }
@@ -70,7 +63,7 @@ http_response rejection_response(rejection_code cause, const std::string& reason
 http_response error_response(const failure& error, rejection_statuses route = {}) {
   if (error.code == status::rejected)
     return rejection_response(rejection_of(error), error.message, route);
-  auto response = kommander::http_error(error, http_status_for(error.code));
+  auto response = http_error(error, http_status_for(error.code));
   if (response.status > 500 && std::ranges::none_of(response.headers, [](auto& x) { return x.first == "Retry-After"; }))
     response.headers.emplace_back("Retry-After", "1");
   return response;
@@ -93,7 +86,7 @@ http_response write_response(const failure_or<committed>& result, rejection_stat
 // -- requests ---------------------------------------------------------------------------------------------------------
 
 [[noreturn]] void reject_request(std::string reason) {
-  throw kommander::invalid_argument(std::move(reason));
+  throw invalid_argument(std::move(reason));
 }
 
 std::optional<std::string> find_value(const std::map<std::string, std::string>& all, const char* name) {
@@ -114,9 +107,8 @@ std::optional<std::size_t> number_parameter(const http_request& request, const c
   auto text = find_value(request.query, name);
   if (!text)
     return std::nullopt;
-  std::size_t number = 0;
-  const auto* end = text->data() + text->size();
-  if (std::from_chars(text->data(), end, number).ptr != end || number == 0 || number > limit)
+  auto number = parse_number<std::size_t>(*text).value_or(0);
+  if (number == 0 || number > limit)
     reject_request(std::string{"the "} + name + " " + quote_input(*text) + " must be a number from 1 to "
                    + std::to_string(limit) + ". " + remedy);
   return number;
@@ -150,7 +142,7 @@ std::optional<entity_tags> parse_entity_tags(const http_request& request, const 
     if (end == std::string::npos)
       reject_request("the header " + quote_input(header) + " is " + quote_input(*text)
                      + ". Send * or ETags with their quotes, such as \"17\"");
-    if (auto found = revision_of(text->substr(at + 1, end - at - 1)); found && (accepts_weak || !is_weak))
+    if (auto found = parse_revision(text->substr(at + 1, end - at - 1)); found && (accepts_weak || !is_weak))
       tags.revisions.push_back(*found);
     if ((at = text->find_first_not_of(", \t", end + 1)) == std::string::npos)
       break;
@@ -331,7 +323,7 @@ void renew_lease(const store_handle& keys, http_request request, const reply_ptr
 }
 
 void revoke_lease(const store_handle& keys, http_request request, const reply_ptr& reply) {
-  keys->revoke(request.path.at(0), [reply](failure_or<kommander::done> result) {
+  keys->revoke(request.path.at(0), [reply](failure_or<done> result) {
     reply->send(result ? json_response(json::object()) : error_response(result.error(), lease_statuses));
   });
 }
@@ -356,7 +348,7 @@ void send_events(const reply_ptr& reply, std::shared_ptr<const watch_update> upd
 }
 
 http_response watch_error(const failure& error) {
-  return error.code == status::snapshot_required ? kommander::http_error(error, 410) : error_response(error);
+  return error.code == status::snapshot_required ? http_error(error, 410) : error_response(error);
 }
 
 void watch_keys(const store_handle& keys, http_request request, const reply_ptr& reply) {
@@ -386,28 +378,26 @@ void watch_keys(const store_handle& keys, http_request request, const reply_ptr&
 
 } // namespace
 
-} // namespace kv::web
+} // namespace kommander::kv::web
 
-namespace kv {
+namespace kommander::kv {
 
-std::vector<kommander::http_route> http_routes(std::function<std::shared_ptr<const store>()> client) {
-  std::vector<kommander::http_route> routes;
-  auto add = [&](const char* method, const char* path, const char* id, auto* handle) -> kommander::http_route& {
-    auto guarded = [client, handle](kommander::http_request request, std::shared_ptr<kommander::http_reply> reply) {
+std::vector<http_route> http_routes(std::function<std::shared_ptr<const store>()> client) {
+  std::vector<http_route> routes;
+  auto add = [&](const char* method, const char* path, const char* id, auto* handle) -> http_route& {
+    auto guarded = [client, handle](http_request request, std::shared_ptr<http_reply> reply) {
       try {
         auto keys = client();
         if (!keys)
-          throw kommander::failure{kommander::status::restore_in_progress,
-                                   "the node has not started yet. Retry, or ask another node"};
+          throw failure{status::restore_in_progress, "the node has not started yet. Retry, or ask another node"};
         if (request.sender.is_limited())
           keys = std::make_shared<const store>(keys->limited_to(request.sender));
         handle(keys, std::move(request), reply);
-      } catch (const kommander::failure& error) {
+      } catch (const failure& error) {
         reply->send(web::error_response(error));
       }
     };
-    auto permission =
-      method == std::string_view{"GET"} ? kommander::access_level::read : kommander::access_level::write;
+    auto permission = method == std::string_view{"GET"} ? access_level::read : access_level::write;
     routes.push_back({method, path, permission, web::operation_named(id), guarded});
     routes.back().checks_keys = true;
     return routes.back();
@@ -416,7 +406,7 @@ std::vector<kommander::http_route> http_routes(std::function<std::shared_ptr<con
   add("GET", "/v1/kv/{key...}", "getKey", web::get_key);
   add("PUT", "/v1/kv/{key...}", "putKey", web::put_key).body_bytes_max = value_bytes_max;
   add("DELETE", "/v1/kv/{key...}", "deleteKey", web::delete_key);
-  add("POST", "/v1/txn", "commitTransaction", web::commit_transaction).body_bytes_max = web::json_bytes_max;
+  add("POST", "/v1/txn", "commitTransaction", web::commit_transaction).body_bytes_max = json_bytes_max;
   add("POST", "/v1/leases", "grantLease", web::grant_lease);
   add("GET", "/v1/leases/{lease}", "getLease", web::get_lease);
   add("PUT", "/v1/leases/{lease}", "renewLease", web::renew_lease);
@@ -425,4 +415,4 @@ std::vector<kommander::http_route> http_routes(std::function<std::shared_ptr<con
   return routes;
 }
 
-} // namespace kv
+} // namespace kommander::kv

@@ -1,11 +1,11 @@
 /// The store's commands and queries, and the validation shared by the client and the rules.
 #pragma once
 
-#include "kv.hpp"
+#include "kommander/kv.hpp"
 
 #include <variant>
 
-namespace kv::wire {
+namespace kommander::kv::wire {
 
 // -- entries ----------------------------------------------------------------------------------------------------------
 
@@ -58,14 +58,6 @@ struct receipt {
 };
 KOMMANDER_FIELDS(receipt, mod_revision, lease)
 
-// Each rejection reason starts with a prefix. These are internal to the client; `rejection_code` has the others.
-inline constexpr std::string_view duplicate_prefix = "repeated: ";  ///< Then the original revision and lease.
-inline constexpr std::string_view stale_time_prefix = "old_time: "; ///< Then a time for `not_before`.
-inline constexpr std::string_view stale_keys_prefix = "old_list: "; ///< A `delete_lease` has an outdated key list.
-
-/// Prepends the prefix for `code` to `text`.
-std::string rejection_reason(rejection_code code, const std::string& text);
-
 // -- queries ----------------------------------------------------------------------------------------------------------
 
 /// The response is an `std::optional<item>`.
@@ -87,7 +79,7 @@ struct list_query {
   std::string first = {}; ///< Lowest key.
   std::string end = {};   ///< Exclusive upper bound, or empty for none.
   std::uint32_t first_hash = 0;
-  std::uint32_t last_hash = kommander::key_hash_max;
+  std::uint32_t last_hash = key_hash_max;
   std::size_t limit = page_items_max;
   bool keys_only = false;
   bool shallow = false;
@@ -115,7 +107,7 @@ inline std::size_t size_in_page(const item& x) {
 /// Returns the key through its last '/', or the whole key if it has none. So "shop" is not in the key group of
 /// "shop/1", and a credential's prefix covers either all keys in a group or none.
 inline std::string_view key_group_of(std::string_view key) {
-  return key.substr(0, kommander::before_last(key, "/").size() + 1);
+  return key.substr(0, before_last(key, "/").size() + 1);
 }
 
 /// Returns the common prefix that represents a key in a shallow list, or empty if the key is listed itself.
@@ -136,7 +128,7 @@ const std::string& first_key(const transaction& txn);
 std::vector<const change*> last_changes(const transaction& txn);
 
 /// Returns the id of the lease that an entry creates.
-lease_id lease_granted_by(const kommander::entry& next);
+lease_id lease_granted_by(const entry& next);
 
 /// Returns the hash of a lease's key group. Unset if the string is not a lease id.
 std::optional<std::uint32_t> lease_key_hash(std::string_view lease);
@@ -144,13 +136,10 @@ std::optional<std::uint32_t> lease_key_hash(std::string_view lease);
 /// Quotes, escapes and truncates arbitrary bytes for an error message.
 std::string quote_bytes(std::string_view text);
 
-/// Returns the rejection `no_lease`.
-kommander::failure no_such_lease(std::string_view lease);
-
 // These return `invalid_argument` or `payload_too_large`.
-kommander::failure_or<kommander::done> check_key(std::string_view key);
-kommander::failure_or<kommander::done> check(const transaction& txn);
-kommander::failure_or<kommander::done> check(const grant_lease& request);
-kommander::failure_or<kommander::done> check(const list_request& request);
+failure_or<done> check_key(std::string_view key);
+failure_or<done> check(const transaction& txn);
+failure_or<done> check(const grant_lease& request);
+failure_or<done> check(const list_request& request);
 
-} // namespace kv::wire
+} // namespace kommander::kv::wire

@@ -1,37 +1,31 @@
-#include "confinement.hpp"
+#include "actors/kv/confinement.hpp"
 
 #include <algorithm>
 
-namespace kv {
+namespace kommander::kv {
 
 namespace confinement_detail {
 
 using namespace wire;
-using kommander::bytes;
-using kommander::caller;
-using kommander::encode;
-using kommander::failure;
-using kommander::failure_or;
 
 /// The message reveals only what the caller sent, and its own prefixes.
 failure scope_error(const caller& sender, const std::string& what) {
   constexpr std::size_t listed_bytes_max = 300;
   if (sender.prefixes.empty())
-    return {kommander::status::unauthorized, "the credential " + quote_bytes(sender.name)
-                                               + " is limited to durable actors, so it cannot use " + what
-                                               + ": give it a key prefix"};
+    return {status::unauthorized, "the credential " + quote_bytes(sender.name)
+                                    + " is limited to durable actors, so it cannot use " + what
+                                    + ": give it a key prefix"};
   std::string allowed;
   auto next = sender.prefixes.begin();
   for (; next != sender.prefixes.end() && allowed.size() < listed_bytes_max; ++next)
     allowed += (allowed.empty() ? "" : ", ") + quote_bytes(*next);
-  return {kommander::status::unauthorized, "the credential " + quote_bytes(sender.name)
-                                             + " is limited to the store's keys below " + allowed
-                                             + (next != sender.prefixes.end() ? ", ..." : "") + ", so it cannot use "
-                                             + what + ": use such keys, or another credential"};
+  return {status::unauthorized, "the credential " + quote_bytes(sender.name) + " is limited to the store's keys below "
+                                  + allowed + (next != sender.prefixes.end() ? ", ..." : "") + ", so it cannot use "
+                                  + what + ": use such keys, or another credential"};
 }
 
 failure admin_only_error(const std::string& what) {
-  return {kommander::status::unauthorized,
+  return {status::unauthorized,
           "this node serves the key-value store, so " + what
             + " needs the permission administer: use the store's requests, or an administrator's credential"};
 }
@@ -129,7 +123,7 @@ struct request_authorizer {
 
 template <class Request>
 failure_or<bytes> check_request(const caller& sender, const bytes& payload) {
-  auto found = kommander::decode<Request>(payload);
+  auto found = decode<Request>(payload);
   if (!found)
     return admin_only_error("a payload that is not a store request");
   auto request = std::move(found).value();
@@ -139,7 +133,7 @@ failure_or<bytes> check_request(const caller& sender, const bytes& payload) {
 
 /// True if an applied entry touches the caller's keys. They share a key group, so either all are allowed or none.
 bool is_visible(const caller& sender, const bytes& payload) {
-  auto found = kommander::decode<command>(payload);
+  auto found = decode<command>(payload);
   if (const auto* txn = found ? std::get_if<transaction>(&*found) : nullptr)
     return first_forbidden_key(sender, *txn) == nullptr;
   const auto* deletion = found ? std::get_if<delete_lease>(&*found) : nullptr;
@@ -148,9 +142,8 @@ bool is_visible(const caller& sender, const bytes& payload) {
 
 } // namespace confinement_detail
 
-kommander::failure_or<kommander::bytes> confine(const kommander::caller& sender,
-                                                const kommander::confined_request& request) {
-  using use = kommander::confined_request::use;
+failure_or<bytes> confine(const caller& sender, const confined_request& request) {
+  using use = confined_request::use;
   if (sender.is_limited() && sender.prefixes.empty()) // an empty `within` would stand for all keys
     return confinement_detail::scope_error(sender, "the store");
   auto is_command = request.type == wire::entry_type;
@@ -163,7 +156,7 @@ kommander::failure_or<kommander::bytes> confine(const kommander::caller& sender,
     case use::entry:
       if (is_command && confinement_detail::is_visible(sender, request.payload))
         return request.payload;
-      return kommander::failure{kommander::status::unauthorized, {}};
+      return failure{status::unauthorized, {}};
     case use::feed:
     case use::session_end: return request.payload;
     case use::worker: break;
@@ -171,16 +164,16 @@ kommander::failure_or<kommander::bytes> confine(const kommander::caller& sender,
   return confinement_detail::admin_only_error("a request to a worker");
 }
 
-kommander::failure_or<kommander::done> check_watch(const kommander::caller& sender, const watch_request& request) {
+failure_or<done> check_watch(const caller& sender, const watch_request& request) {
   if (request.exact && !sender.may_use(request.prefix))
     return confinement_detail::forbidden_key_error(sender, request.prefix);
   if (auto within = confinement_detail::intersect_prefixes(sender, request.prefix); !within)
     return within.error();
-  return kommander::done{};
+  return done{};
 }
 
-kommander::key_confinement confinement() {
+key_confinement confinement() {
   return {confine, true};
 }
 
-} // namespace kv
+} // namespace kommander::kv

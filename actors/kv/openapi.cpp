@@ -1,8 +1,8 @@
-#include "openapi.hpp"
+#include "actors/kv/http.hpp"
 
-#include "json.hpp"
+#include "actors/kv/json.hpp"
 
-namespace kv::web {
+namespace kommander::kv::web {
 
 namespace {
 
@@ -136,4 +136,4 @@ std::string operation_named(const char* id) {
   return operation.dump();
 }
 
-} // namespace kv::web
+} // namespace kommander::kv::web

@@ -1,19 +1,13 @@
-/// The store's rules: how each entry changes the rows, and how queries are served. README.md lists the rows.
-#include "messages.hpp"
+// The store's rules: how each entry changes the rows, and how queries are served. README.md lists the rows.
+#include "actors/kv/rejections.hpp"
 
 #include <algorithm>
 
-namespace kv {
+namespace kommander::kv {
 
 namespace rules_detail {
 
 using namespace wire;
-using kommander::bytes;
-using kommander::encode;
-using kommander::entry;
-using kommander::key_rows;
-using kommander::rejection;
-using kommander::row;
 
 // -- rows -------------------------------------------------------------------------------------------------------------
 // A key's row is named after the key. All other row names start with a control character, which keys cannot contain.
@@ -60,7 +54,7 @@ std::string idempotency_name(const transaction& txn) {
 /// A damaged row stops the partition on this node.
 template <class Content>
 Content decode_row(const row& stored) {
-  auto found = kommander::decode<Content>(stored.value);
+  auto found = decode<Content>(stored.value);
   if (!found)
     throw std::runtime_error{"the row " + quote_bytes(stored.name) + " is damaged: " + found.error().message};
   return std::move(found).value();
@@ -74,7 +68,7 @@ std::optional<key_row> find_key(const key_rows& rows, const std::string& key) {
 struct stored_lease {
   lease_id id;
   lease_row data;
-  kommander::time_span deadline{};
+  time_span deadline{};
 };
 
 /// A lease id holds only a hash of its key group. Hashes collide, so only the row shows whether the lease is `within`.
@@ -105,10 +99,14 @@ lease_id lease_for(const change& written, const transaction& txn, const entry& n
 // -- entries ----------------------------------------------------------------------------------------------------------
 
 [[noreturn]] void reject(rejection_code code, const std::string& text) {
-  throw rejection{rejection_reason(code, text)};
+  throw rejection{code, text};
 }
 
-void require(const kommander::failure_or<kommander::done>& valid) {
+[[noreturn]] void reject(const store_rejection& cause) {
+  throw rejection{encode_rejection(cause).message};
+}
+
+void require(const failure_or<done>& valid) {
   if (!valid)
     reject(rejection_code::invalid, valid.error().message);
 }
@@ -116,7 +114,7 @@ void require(const kommander::failure_or<kommander::done>& valid) {
 /// Applies one entry's command and returns the response.
 class command_applier {
 public:
-  command_applier(const entry& next, kommander::entry_rows& rows) : next_{next}, rows_{rows}, now_{next.time.time} {}
+  command_applier(const entry& next, entry_rows& rows) : next_{next}, rows_{rows}, now_{next.time.time} {}
 
   bytes operator()(const transaction& txn) {
     require(check(txn));
@@ -172,8 +170,7 @@ public:
     if (next_.steady_time < lease.deadline)
       reject(rejection_code::invalid, "the lease " + lease.id + " has not expired");
     if (request.keys != keys_of(rows_, lease.id))
-      throw rejection{std::string{stale_keys_prefix} + "the lease " + lease.id
-                      + " has different keys than the entry lists"};
+      reject(stale_keys{});
     require_later_than(lease.data.latest.value()); // several lease deletions share one proposal and its timestamp
     for (const auto& key : request.keys) {
       rows_.erase(key);
@@ -188,7 +185,7 @@ public:
       reject(rejection_code::invalid, "the entry names " + std::to_string(request.rows.size())
                                         + " rows, but the maximum is " + std::to_string(transaction_keys_max));
     for (const auto& name : request.rows)
-      if (name.starts_with(idempotency_tag) && name.size() <= kommander::row_name_bytes_max)
+      if (name.starts_with(idempotency_tag) && name.size() <= row_name_bytes_max)
         if (auto stored = rows_.get(name); stored && stored->deadline.value() <= next_.steady_time)
           rows_.erase(name);
     return {};
@@ -196,11 +193,11 @@ public:
 
 private:
   [[nodiscard]] std::uint64_t digest() const {
-    return kommander::hash64(next_.payload.view());
+    return hash64(next_.payload.view());
   }
 
   void require_key_group(const std::string& key) const {
-    if (kommander::route_key(key) != next_.key_hash)
+    if (route_key(key) != next_.key_hash)
       reject(rejection_code::invalid,
              "the proposal needs the key " + quote_bytes(key) + ", or another one in its key group");
   }
@@ -208,9 +205,7 @@ private:
   /// A revision is its entry's timestamp, so an entry with an old one would move revisions backwards.
   void require_later_than(std::uint64_t time) const {
     if (now_.value() <= time)
-      throw rejection{
-        std::string{stale_time_prefix} + std::to_string(time)
-        + " is the last revision, and this entry is not later: propose one payload, without a manual commit"};
+      reject(stale_time{time});
   }
 
   /// Watches see every applied entry as an event, so a duplicate must be rejected.
@@ -222,13 +217,13 @@ private:
     if (known.digest != digest())
       reject(rejection_code::key_reused,
              "the idempotency key " + quote_bytes(txn.idempotency_key) + " belongs to another request: use a new one");
-    throw rejection{std::string{duplicate_prefix} + to_string(known.first.mod_revision) + " " + known.first.lease};
+    reject(duplicate{known.first});
   }
 
   void require_revision(const expectation& expected) const {
     auto found = find_key(rows_, expected.key);
     if (!found && expected.mod_revision)
-      reject(rejection_code::missing, "the key " + quote_bytes(expected.key) + " does not exist");
+      reject(no_such_key(expected.key));
     if (found && expected.mod_revision != any_revision && expected.mod_revision != found->mod_revision)
       reject(rejection_code::changed,
              "the key " + quote_bytes(expected.key) + " has revision " + to_string(found->mod_revision)
@@ -263,7 +258,7 @@ private:
 
   void attach_key(const std::string& key, stored_lease lease, bool is_new) {
     if (lease.data.key_group != key_group_of(key)) // same message as for an unknown lease, to leak nothing
-      throw rejection{no_such_lease(lease.id).message};
+      reject(no_such_lease(lease.id));
     if (is_new) {
       ++lease.data.keys;
       rows_.put({lease_key_name(lease.id, key)});
@@ -284,14 +279,14 @@ private:
     if (!lease && lease_key_hash(id).value_or(next_.key_hash) != next_.key_hash)
       reject(rejection_code::no_lease, "the lease " + id + " belongs to another key group: create one for this group");
     if (!lease)
-      throw rejection{no_such_lease(id).message};
+      reject(no_such_lease(id));
     return std::move(*lease);
   }
 
   [[nodiscard]] stored_lease active_lease(const lease_id& id, const prefixes& within = {}) const {
     auto lease = existing_lease(id, within);
     if (lease.deadline <= next_.steady_time)
-      throw rejection{no_such_lease(id).message};
+      reject(no_such_lease(id));
     return lease;
   }
 
@@ -300,7 +295,7 @@ private:
   }
 
   const entry& next_;
-  kommander::entry_rows& rows_;
+  entry_rows& rows_;
   revision now_;
 };
 
@@ -308,13 +303,13 @@ private:
 std::optional<command> decode_command(const entry& next) {
   if (next.type != entry_type)
     return std::nullopt;
-  auto found = kommander::decode<command>(next.payload);
+  auto found = decode<command>(next.payload);
   return found ? std::optional{std::move(found).value()} : std::nullopt;
 }
 
-bytes apply_entry(const entry& next, kommander::entry_rows& rows) {
+bytes apply_entry(const entry& next, entry_rows& rows) {
   auto request = decode_command(next);
-  if (!request || next.key_hash == kommander::any_key)
+  if (!request || next.key_hash == any_key)
     reject(rejection_code::invalid,
            "this cluster serves the key-value store, and the entry is none of its commands: write with "
            "PUT /v1/kv/KEY, or with kommanderctl put KEY VALUE");
@@ -322,9 +317,9 @@ bytes apply_entry(const entry& next, kommander::entry_rows& rows) {
 }
 
 /// Each lease gets its own payload, so a stale key list delays no other lease.
-kommander::propose expire_due_rows(const std::vector<row>& due, const key_rows& rows) {
+propose expire_due_rows(const std::vector<row>& due, const key_rows& rows) {
   constexpr std::size_t proposal_bytes = std::size_t{256} << 10;
-  kommander::payload_list payloads;
+  payload_list payloads;
   expire_idempotency_keys expired;
   std::size_t size = 0;
   for (auto each = due.begin(); each != due.end() && size < proposal_bytes; ++each) {
@@ -352,7 +347,7 @@ bool only_removes(const transaction& txn) {
 
 /// Renewals qualify too: leases expire on a full disk, so their holders would otherwise lose their keys.
 bool may_use_reserve(std::string_view type, const bytes& payload) {
-  auto request = kommander::decode<command>(payload);
+  auto request = decode<command>(payload);
   if (type != entry_type || !request)
     return false;
   const auto* txn = std::get_if<transaction>(&*request);
@@ -368,7 +363,7 @@ item item_of(std::string key, key_row stored) {
 /// Serves one `list_query`. It stops after a bounded amount of work, so that lists do not delay writes.
 class list_reader {
 public:
-  list_reader(const list_query& request, const kommander::partition_rows& rows, std::uint32_t last_hash)
+  list_reader(const list_query& request, const partition_rows& rows, std::uint32_t last_hash)
     : request_{request},
       rows_{rows},
       first_{request.first},
@@ -422,7 +417,7 @@ private:
   }
 
   const list_query& request_;
-  const kommander::partition_rows& rows_;
+  const partition_rows& rows_;
   std::string first_; ///< Lowest key of the next seek.
   list_response found_;
   bool skips_ = false; ///< The scan must seek past a common prefix.
@@ -430,8 +425,8 @@ private:
 };
 
 struct query_handler {
-  const kommander::machine_query& context;
-  const kommander::partition_rows& rows;
+  const machine_query& context;
+  const partition_rows& rows;
 
   bytes operator()(const read_key& request) const {
     require(check_key(request.key));
@@ -443,7 +438,7 @@ struct query_handler {
     auto hash = lease_key_hash(request.lease);
     if (!hash)
       return encode(std::optional<lease_info>{});
-    const auto& group_rows = rows.of(kommander::request_key::of_hash(*hash));
+    const auto& group_rows = rows.of(request_key::of_hash(*hash));
     auto lease = find_lease(group_rows, request.lease, request.within);
     if (!lease)
       return encode(std::optional<lease_info>{});
@@ -459,8 +454,8 @@ struct query_handler {
   }
 };
 
-bytes serve_query(const kommander::machine_query& context, const kommander::partition_rows& rows) {
-  auto request = kommander::decode<read_query>(context.payload);
+bytes serve_query(const machine_query& context, const partition_rows& rows) {
+  auto request = decode<read_query>(context.payload);
   if (!request)
     reject(rejection_code::invalid,
            "this cluster serves the key-value store, and the payload is not one of its queries: read "
@@ -470,15 +465,15 @@ bytes serve_query(const kommander::machine_query& context, const kommander::part
 
 } // namespace rules_detail
 
-kommander::store_rules rules() {
-  return {.name = "kv",
+store_rules rules() {
+  return {.name = machine_name,
           .apply = rules_detail::apply_entry,
           .query = rules_detail::serve_query,
           .on_deadline = rules_detail::expire_due_rows,
           .may_use_reserve = rules_detail::may_use_reserve};
 }
 
-std::vector<event> events_of(const kommander::entry& applied) {
+std::vector<event> events_of(const entry& applied) {
   std::vector<event> events;
   auto request = rules_detail::decode_command(applied);
   if (!request)
@@ -494,4 +489,4 @@ std::vector<event> events_of(const kommander::entry& applied) {
   return events;
 }
 
-} // namespace kv
+} // namespace kommander::kv

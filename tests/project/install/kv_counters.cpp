@@ -1,6 +1,6 @@
-/// kv: runs the replicated store on three nodes in one process. Clients increment counters with compare-and-set while
+/// Runs the key-value store on three nodes in one process. Clients increment counters with compare-and-set while
 /// partitions split and merge. At the end, every counter on every node must match its acknowledged increments.
-#include "kv.hpp"
+#include <kommander/kv.hpp>
 
 #include <kommander/testing/in_process_network.hpp>
 
@@ -30,19 +30,6 @@ struct node {
   raft_actor raft;
 };
 
-failure_or<raft_actor> start_node(caf::actor_system& system, const raft_config& config, raft_parts parts,
-                                  const std::string& directory) {
-  auto rows = open_store(system, {.directory = directory}, kv::rules());
-  if (!rows)
-    return rows.error();
-  parts.confine = kv::confinement();
-  auto started = spawn_raft(system, config, std::move(parts), *rows);
-  if (!started)
-    return started;
-  auto leases = rows->serve_deadlines(*started);
-  return leases ? started : leases.error();
-}
-
 /// Returns no nodes if one of them cannot start.
 std::vector<node> start_nodes(caf::actor_system& system, const std::filesystem::path& directory) {
   auto network = in_process_network::make();
@@ -55,7 +42,7 @@ std::vector<node> start_nodes(caf::actor_system& system, const std::filesystem::
     config.node_name = each.name;
     config.log_level = "warn";
     auto started =
-      start_node(system, config, {memory_wal(), in_process_transport(network), members}, directory / each.name);
+      kv::spawn_node(system, config, {memory_wal(), in_process_transport(network), members}, {directory / each.name});
     if (!started) {
       std::cerr << started.error().message << '\n';
       return {};
