@@ -101,6 +101,12 @@ failure_or<done> check_adapter(const std::string& path, std::string_view adapter
                                     + "_wal or choose another directory");
 }
 
+failure damaged_log(const std::string& path, const std::string& what) {
+  return {status::storage_failed, "the log in '" + path + "' is damaged: " + what
+                                    + ". If a majority of the other members works, start this node with empty "
+                                      "directories; otherwise restore a backup"};
+}
+
 failure_or<done> sync_directory(const std::string& path) {
   std::error_code ignored;
   for (const auto& directory : {path, parent_of(path, ignored).string()}) {

@@ -23,6 +23,9 @@ std::string_view detect_adapter(const std::string& path);
 /// Fails if `path` holds another adapter's log. A new, empty log beside it would look like data loss.
 failure_or<done> check_adapter(const std::string& path, std::string_view adapter);
 
+/// Returns the error, with its remedy, for a log that is too damaged to use.
+failure damaged_log(const std::string& path, const std::string& what);
+
 /// Makes `path` and the names of its new files durable.
 failure_or<done> sync_directory(const std::string& path);
 

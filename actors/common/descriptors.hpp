@@ -12,6 +12,7 @@ namespace kommander {
 void occupy_standard_descriptors();
 
 /// True if the error message `reason` says that the process or the system is out of file descriptors.
+/// Only for RocksDB, which passes on `errno` only as a string.
 bool is_out_of_descriptors(std::string_view reason);
 
 /// True if fewer than `reserve` descriptors are free above the most recently opened `descriptor`. The system always

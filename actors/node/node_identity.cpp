@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "actors/common/log_metadata.hpp"
+#include "actors/common/peer_rejection.hpp"
 #include "actors/node/node_log.hpp"
 #include "actors/replicated/roster_steps.hpp"
 #include "kommander/detail/encoding.hpp"
@@ -20,13 +21,6 @@ bool may_be_equal(const endpoint& x, const endpoint& y) {
     return false;
   return x.host == y.host || !is_certain(x.host) || !is_certain(y.host);
 }
-
-/// Prefix of the rejection reason for a stale disk copy. The rejected node matches on it, so it must not change between
-/// releases.
-constexpr std::string_view old_copy_prefix = "it runs on an old copy of its disk";
-
-/// Likewise for a state machine mismatch.
-constexpr std::string_view machine_mismatch_prefix = "it serves ";
 
 /// True if the peer's disk cannot be the one that recorded the known start.
 bool is_older(const peer_identity& peer, const known_start& known) {
@@ -47,8 +41,9 @@ std::string node_identity::check_peer_machine(const peer_identity& peer, const e
   std::lock_guard guard{mutex_};
   if (peer.machine_name == own_.machine_name)
     return {};
-  auto reason = std::string{machine_mismatch_prefix} + machine_text(peer.machine_name) + ", not "
-                + machine_text(own_.machine_name) + ": start all nodes of a cluster with the same state machine";
+  auto reason = encode_peer_rejection(peer_rejection::machine_mismatch,
+                                      machine_text(peer.machine_name) + ", not " + machine_text(own_.machine_name)
+                                        + ": start all nodes of a cluster with the same state machine");
   machine_mismatch_ = "this node has rejected the node at " + to_string(address) + ", because " + reason;
   return reason;
 }
@@ -78,8 +73,9 @@ std::string node_identity::check_peer(const peer_identity& peer, const endpoint&
     return {};
   auto found = starts_.find(peer.node);
   if (const auto* other = conflicting_start(peer))
-    return std::string{old_copy_prefix} + ", which lacks what this disk had after start "
-           + std::to_string(other->number) + ": end that process, and use only the newest directory of this node";
+    return encode_peer_rejection(peer_rejection::stale_copy,
+                                 ", which lacks what this disk had after start " + std::to_string(other->number)
+                                   + ": end that process, and use only the newest directory of this node");
   auto renewals = peer.renewals.empty() ? 0 : peer.renewals.front();
   if (found != starts_.end() && found->second.number == peer.start)
     renewals = std::max(renewals, found->second.renewals); // identities may arrive out of order
@@ -152,9 +148,10 @@ bool node_identity::is_member(raft_id node, const partition_map* map) const {
 
 bool node_identity::on_rejected(const std::string& reason) {
   std::lock_guard guard{mutex_};
-  if (reason.starts_with(machine_mismatch_prefix))
+  auto code = decode_peer_rejection(reason);
+  if (code == peer_rejection::machine_mismatch)
     machine_mismatch_ = "this node was rejected, because " + reason;
-  return reason.starts_with(old_copy_prefix) && !std::exchange(is_replaced_, true);
+  return code == peer_rejection::stale_copy && !std::exchange(is_replaced_, true);
 }
 
 // -- the record -------------------------------------------------------------------------------------------------------

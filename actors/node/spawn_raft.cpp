@@ -339,10 +339,6 @@ failure_or<done> start_network(caf::actor_system& system, node_parts& node) {
 /// Opens and checks the log, and reads its partitions.
 failure_or<done> prepare_log(node_parts& node, const raft_parts& parts, const std::vector<node_info>& nodes) {
   auto log = open_log(parts.wal);
-  if (!log && log.error().message.find("is damaged") != std::string::npos)
-    return failure{log.error().code, log.error().message
-                                       + ". If a majority of the other members works, start this node with empty "
-                                         "directories; otherwise restore a backup"};
   if (!log)
     return log.error();
   auto reopening = std::make_shared<reopening_wal>(std::move(*log), parts.wal, node.disk);

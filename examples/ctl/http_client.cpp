@@ -21,10 +21,10 @@ std::uint64_t numeric_header(const httplib::Response& from, const char* header) 
   return text.empty() ? 0 : std::stoull(text);
 }
 
-/// Extracts the reason from an error response.
-std::string parse_reason(const std::string& body) {
+/// Extracts a field from an error response.
+std::string problem_field(const std::string& body, const char* name, const std::string& fallback) {
   auto content = nlohmann::json::parse(body, nullptr, false);
-  return content.is_object() && content.contains("reason") ? content["reason"].get<std::string>() : body;
+  return content.is_object() ? content.value(name, fallback) : fallback;
 }
 
 httplib::Headers auth_headers(const std::string& token) {
@@ -49,8 +49,10 @@ http_result to_result(const httplib::Result& found, const std::string& tls_error
                        numeric_header(*found, "Kommander-Index"),
                        numeric_header(*found, "Kommander-Time")};
   response.content.erase(0, response.content.find_first_not_of('\n')); // heartbeats of a long request
-  if (!response.ok())
-    response.reason = parse_reason(found->body);
+  if (!response.ok()) {
+    response.reason = problem_field(found->body, "reason", found->body);
+    response.code = problem_field(found->body, "code", {});
+  }
   check_access(response);
   return response;
 }
@@ -148,7 +150,7 @@ http_result http_client::stream(const std::string& path, const std::function<boo
   if (!found)
     return {0, "the response is incomplete: " + to_string(found.error()), {}, 0, 0};
   if (!response.ok())
-    response.reason = parse_reason(error_body);
+    response.reason = problem_field(error_body, "reason", error_body);
   return response;
 }
 

@@ -24,6 +24,7 @@ struct http_result {
   std::string content;            ///< Empty for downloads.
   std::uint64_t index = 0;        ///< Header `Kommander-Index`.
   std::uint64_t milliseconds = 0; ///< Header `Kommander-Time`.
+  std::string code = {}; ///< Name of the `kommander::status` in an error response. Empty for streams and downloads.
 
   [[nodiscard]] bool ok() const noexcept {
     return status == 200;

@@ -34,16 +34,6 @@ std::string no_cluster_message(const membership& view, const node_status& node) 
            "node joins a cluster or has an empty disk, ask another node";
 }
 
-/// Appends the usual remedy to a connection error.
-std::string with_hint(const std::string& reason, auth_mode mode) {
-  auto contains = [&](const char* words) { return reason.find(words) != std::string::npos; };
-  if (contains("no response within"))
-    return reason + ". An HTTP port behaves like this: use the client port, usually 7101";
-  if (contains("closed the connection") && mode == auth_mode::disabled)
-    return reason + ". A node with authentication needs --certificate or --client-secret-file";
-  return reason;
-}
-
 } // namespace
 
 command_exit access_denied(const std::string& reason) {
@@ -57,6 +47,13 @@ exit_status exit_status_of(status code) noexcept {
     case status::operation_cancelled: return exit_status::rejected; // a change that was rolled back has no effect
     default: return outcome(code) == proposal_outcome::unknown ? exit_status::outcome_unknown : exit_status::rejected;
   }
+}
+
+std::string reason_of(const failure& cause) {
+  auto reason = cause.message.empty() ? std::string{to_string(cause.code)} : escaped(cause.message);
+  auto delay = "after " + std::to_string(cause.retry_after.count()) + " ms";
+  return cause.retry_after.count() > 0 && reason.find(delay) == std::string::npos ? reason + ". Retry " + delay
+                                                                                  : reason;
 }
 
 session::config::config() {
@@ -132,7 +129,7 @@ raft_actor session::any_node() {
     }
     if (node.error().code == status::invalid_argument) // for example, an unreadable file
       throw command_exit{exit_status::wrong_usage, node.error().message};
-    reasons += "\n  " + with_hint(escaped(node.error().message), options_.security.security.mode);
+    reasons += "\n  " + escaped(node.error().message);
   }
   if (stale_node) {
     std::call_once(warned_, [] {

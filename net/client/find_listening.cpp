@@ -6,7 +6,6 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "actors/common/descriptors.hpp"
 #include "kommander/raft.hpp"
 #include "net/middleman/socket.hpp"
 
@@ -56,10 +55,11 @@ bool start_probe(const node_info& node, std::vector<attempt>& pending) {
   const auto& [host, port] = node.address;
   auto hosts = net::needs_lookup(host) ? net::resolve(host).hosts : std::vector{host};
   for (const auto& address : hosts) {
-    auto socket = net::start_connect({address, port}, {});
+    auto cause = 0;
+    auto socket = net::start_connect({address, port}, {}, &cause);
     if (socket)
       pending.emplace_back(node, *socket);
-    else if (socket.error().code == status::invalid_argument || is_out_of_descriptors(socket.error().message))
+    else if (socket.error().code == status::invalid_argument || cause == EMFILE || cause == ENFILE)
       return false;
   }
   return !hosts.empty();

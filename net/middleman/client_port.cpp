@@ -5,9 +5,9 @@
 #include <future>
 #include <memory>
 
-#include "net/middleman/client_types.hpp"
 #include "net/discovery/resolve.hpp"
 #include "net/middleman/client_guard.hpp"
+#include "net/middleman/client_types.hpp"
 #include "net/middleman/port.hpp"
 #include "net/middleman/socket.hpp"
 #include "net/security/factory.hpp"
@@ -104,7 +104,9 @@ failure_or<raft_actor> connect_to(caf::scoped_actor& self, const net::network_ac
       [&](const caf::error& error) {
         is_interrupted = error == caf::sec::connection_timeout; // in CAF 1.x, each heartbeat aborts pending connects
         if (error == caf::sec::request_timeout)
-          response = cannot_connect(target.where, "no response within " + std::to_string(timeout.count()) + " ms");
+          response =
+            cannot_connect(target.where, "no response within " + std::to_string(timeout.count())
+                                           + " ms. An HTTP port behaves like this: use the client port, usually 7101");
         else
           response = cannot_connect(target.where, (*connection)->explain(error));
       });

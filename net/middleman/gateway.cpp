@@ -6,6 +6,7 @@
 #include <caf/io/middleman.hpp>
 
 #include "actors/common/entropy.hpp"
+#include "actors/common/peer_rejection.hpp"
 #include "net/log.hpp"
 #include "net/middleman/system_module.hpp"
 
@@ -65,7 +66,7 @@ private:
     if (!link && reason.empty()) {
       if (is_hello && content)
         introduce({received.sender, content->address});
-      reason = label(received.sender) + std::string{not_a_member};
+      reason = encode_peer_rejection(peer_rejection::not_a_member, label(received.sender));
     }
     if (!reason.empty()) {
       count_rejection(reason);
@@ -108,7 +109,8 @@ private:
 
   void count_rejection(const std::string& reason) {
     ++network_->counters.rejected_frames;
-    auto level = reason.ends_with(not_a_member) ? spdlog::level::info : spdlog::level::warn;
+    auto level =
+      decode_peer_rejection(reason) == peer_rejection::not_a_member ? spdlog::level::info : spdlog::level::warn;
     if (auto suppressed = limiter_.admit(); suppressed >= 0)
       network_log()->log(level, "rejected a frame: {} ({} more since the last such line)", reason, suppressed);
   }

@@ -3,15 +3,11 @@
 
 #include <set>
 #include <string>
-#include <string_view>
 
 #include "kommander/transport.hpp"
 #include "net/codec/frame.hpp"
 
 namespace kommander::net {
-
-/// Suffix of the rejection for a node without a link. Every joining node gets it once, so it is not worth a warning.
-inline constexpr std::string_view not_a_member = " is not a member";
 
 /// The interface that CAF reports to nodes connecting to a Raft port. Any other interface means the port is wrong.
 std::set<std::string> gateway_interface();

@@ -1,5 +1,6 @@
 #include "net/middleman/peer_link_actor.hpp"
 
+#include "actors/common/peer_rejection.hpp"
 #include "actors/common/seeded_random.hpp"
 #include "actors/common/times.hpp"
 #include "net/middleman/peer_link_impl.hpp"
@@ -324,7 +325,7 @@ void peer_link_impl::on_rejection(const std::string& reason) {
     settings_.context.rejected(reason);
   auto text = name_of(settings_, settings_.context.self.id) + " is rejected there";
   text += reason.empty() ? "" : ", because " + reason;
-  if (reason.ends_with(not_a_member))
+  if (decode_peer_rejection(reason) == peer_rejection::not_a_member)
     return mark_down(text);
   report_rejection(text);
   mark_down("rejected", true);

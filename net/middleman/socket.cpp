@@ -110,13 +110,15 @@ failure_or<endpoint> own_address(const endpoint& where, const resolver& look_up)
                           + " does not belong to this machine" + remedy);
 }
 
-failure_or<int> start_connect(const endpoint& where, const socket_limits& limits) {
+failure_or<int> start_connect(const endpoint& where, const socket_limits& limits, int* socket_errno) {
   auto to = parse(where);
   if (!to)
     return not_numeric(where);
   if (where.port == 0)
     return invalid_argument("cannot connect to " + to_string(where) + ": the port must be 1 to 65535");
   auto socket = ::socket(to->content.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+  if (socket < 0 && socket_errno != nullptr)
+    *socket_errno = errno;
   if (socket < 0)
     return system_failure("make a socket for", where, errno);
   tune(socket, limits);

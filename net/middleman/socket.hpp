@@ -17,7 +17,8 @@ failure_or<int> listen_at(const endpoint& where);
 failure_or<endpoint> own_address(const endpoint& where, const resolver& look_up);
 
 /// Returns a socket that connects to `where`. The connection may still fail later.
-failure_or<int> start_connect(const endpoint& where, const socket_limits& limits);
+/// If no socket can be created, `socket_errno` receives the cause.
+failure_or<int> start_connect(const endpoint& where, const socket_limits& limits, int* socket_errno = nullptr);
 
 /// Disables Nagle's algorithm, and enables TCP keepalive and the timeout for unacknowledged data.
 void tune(int socket, const socket_limits& limits);

@@ -170,7 +170,7 @@ failure_or<std::vector<credential>> parse_credentials(std::string_view text) {
     if (violation.empty())
       violation = check_duplicates(all.back(), seen);
     if (!violation.empty())
-      return invalid_argument("line " + std::to_string(number) + ": " + violation);
+      return invalid_argument("has a mistake in line " + std::to_string(number) + ": " + violation);
   }
   if (all.empty()) // an editor may be writing the file
     return invalid_argument("it has no credential: add one, or the line \"* none\" to reject all callers");
@@ -237,9 +237,7 @@ failure_or<done> access_control::read_file() {
   if (!table_ || table_->text != *text) {
     auto parsed = parse_credentials(*text);
     if (!parsed)
-      return failed(parsed.error().message.starts_with("line")
-                      ? invalid_argument("has a mistake in " + parsed.error().message)
-                      : parsed.error());
+      return failed(parsed.error());
     auto next = std::make_shared<credential_table>(credential_table{std::move(*text)});
     for (const auto& each : *parsed) {
       const auto* stored = &next->by_name.emplace(each.name, each).first->second;

@@ -8,13 +8,16 @@
 #include <httplib.h>
 #include <rocksdb/db.h>
 
-#include "examples/kv/messages.hpp"
+#include <thread>
+
+#include "actors/kv/messages.hpp"
 #include "tests/process/harness/program.hpp"
 #include "tests/process/harness/test.hpp"
 #include "tests/support/eventually.hpp"
 #include "tests/support/system_config.hpp"
 
 using namespace process_test;
+namespace kv = kommander::kv;
 
 namespace {
 
@@ -54,6 +57,15 @@ CAF_TEST(check names the replica that differs and its reseed makes all replicas 
     const kommander::propose write{.type = kv::wire::entry_type, .payloads = put, .key = "users/ann"};
     CAF_REQUIRE(kommander::test::eventually([&] { return kommander::call(*first, write).ok(); }));
     CAF_CHECK(tool({"check"}).end == ending{});
+    { // under load the replicas overtake the first index that check picks, so it must try a later one
+      auto load = write;
+      load.payloads = kommander::encode(kv::wire::command{kv::transaction{}.put("users/bob", "busy")});
+      std::jthread writer{[&](const std::stop_token& stop) {
+        while (!stop.stop_requested())
+          (void)kommander::call(*first, load);
+      }};
+      CAF_CHECK(!tool({"check"}).says("has passed entry"));
+    }
 
     CAF_REQUIRE(servers.terminate(1) == ending{});
     auto without_n2 = tool({"check"});

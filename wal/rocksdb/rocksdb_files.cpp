@@ -16,6 +16,7 @@
 #include "actors/common/byte_order.hpp"
 #include "actors/common/disk_space.hpp"
 #include "kommander/detail/rocksdb_records.hpp"
+#include "wal/directory.hpp"
 
 namespace kommander {
 
@@ -342,20 +343,14 @@ failure_or<done> check_log_files(const std::string& directory) {
   if (error)
     return failure{status::storage_failed,
                    "the data directory '" + directory + "' cannot be listed: " + error.message()};
-  auto damaged = [&](const std::string& what) {
-    return failure{
-      status::storage_failed,
-      "the log in '" + directory + "' is damaged: " + what
-        + "; move the directory away and let the other nodes bring this one up to date, or restore a copy"};
-  };
   if (auto damage = detail::find_manifest_corruption(directory); !damage.empty())
-    return damaged(damage);
+    return damaged_log(directory, damage);
   log_file_scan scan;
   std::vector<log_file_scan::gap> tails_to_truncate;
   for (const auto& file : files) {
     if (auto gap = scan.scan(file))
-      return damaged("file '" + gap->file + "' at offset " + std::to_string(gap->offset)
-                     + ": an acknowledged write is missing there, but a later one is intact");
+      return damaged_log(directory, "file '" + gap->file + "' at offset " + std::to_string(gap->offset)
+                                      + ": an acknowledged write is missing there, but a later one is intact");
     if (scan.tail() && detail::has_recycled_fragment(file))
       tails_to_truncate.push_back(*scan.tail());
   }

@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <limits>
 
+#include "wal/directory.hpp"
 #include "wal/segment/segment_scan.hpp"
 
 namespace kommander {
@@ -149,7 +150,7 @@ private:
   }
 
   [[nodiscard]] failure damage(const std::string& what) const {
-    return {status::storage_failed, "the log in '" + path_ + "' is damaged: " + what};
+    return damaged_log(path_, what);
   }
 
   segment_disk& disk_;
@@ -180,8 +181,7 @@ failure_or<done> remove_unfinished_segments(segment_disk& disk, const std::strin
     auto content =
       std::string_view{begin}.substr(std::min(begin.size(), (*found)->header.generation == 0 ? 0 : header_bytes));
     if (content.find_first_not_of('\0') != std::string_view::npos)
-      return failure{status::storage_failed, "the log in '" + path + "' is damaged: its file 'segment-log' is "
-                                               + "missing, but file '" + name + "' has content"};
+      return damaged_log(path, "its file 'segment-log' is missing, but file '" + name + "' has content");
     if (auto error = disk.remove(name); error != 0)
       return disk_failure(name, "removed", error);
   }

@@ -6,6 +6,7 @@
 #include <spdlog/fmt/fmt.h>
 
 #include "actors/common/entropy.hpp"
+#include "wal/directory.hpp"
 #include "wal/segment/segment_wal.hpp"
 
 namespace kommander {
@@ -106,8 +107,7 @@ failure_or<done> segment_log::open_store(const segment_wal_options& options, std
     if (!marker.version.empty() && marker.version != wal_keys::format_value)
       return unknown_format(path_, marker.version);
     if (marker.log == 0)
-      return failure{status::storage_failed,
-                     "the log in '" + path_ + "' is damaged: file '" + name + "' at offset 0: its content is invalid"};
+      return damaged_log(path_, "file '" + name + "' at offset 0: its content is invalid");
     store_ = std::make_unique<segment_store>(path_, marker.log, options, std::move(disk));
     auto loaded = store_->load();
     if (loaded)

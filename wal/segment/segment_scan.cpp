@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "wal/directory.hpp"
+
 namespace kommander {
 
 using segment_format::alignment;
@@ -140,8 +142,7 @@ failure_or<done> segment_scan::rewrite_and_sync(std::uint64_t from, std::uint64_
 }
 
 failure segment_scan::damage(const std::string& what) const {
-  return {status::storage_failed, "the log in '" + path_ + "' is damaged: file '" + segment_.file->path()
-                                    + "' at offset " + std::to_string(offset_) + ": " + what};
+  return damaged_log(path_, "file '" + segment_.file->path() + "' at offset " + std::to_string(offset_) + ": " + what);
 }
 
 } // namespace kommander

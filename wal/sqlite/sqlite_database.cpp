@@ -8,6 +8,7 @@
 #include <cstring>
 #include <fstream>
 
+#include "wal/directory.hpp"
 #include "wal/sqlite/sqlite_files.hpp"
 
 namespace kommander {
@@ -59,9 +60,8 @@ failure_or<done> check_header(const std::string& file) {
   if (in.gcount() == header.size() && std::memcmp(header.data(), "SQLite format 3", 16) == 0
       && header[20] == page_checksum_bytes)
     return done{};
-  return failure{status::storage_failed, "the database in '" + file
-                                           + "' is not a log of this library, or the beginning of "
-                                           + "the file is damaged; choose another directory"};
+  return damaged_log(file, "the beginning of the file is invalid, or the database is not a log of this library "
+                           "(in that case, choose another directory)");
 }
 
 /// Creates the file with mode 0600 (owner only). SQLite gives the files beside it the same mode.

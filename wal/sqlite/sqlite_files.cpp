@@ -4,6 +4,7 @@
 #include <cerrno>
 #include <cstdint>
 #include <cstring>
+#include <filesystem>
 #include <fstream>
 #include <functional>
 #include <numeric>
@@ -12,6 +13,7 @@
 #include <vector>
 
 #include "actors/common/byte_order.hpp"
+#include "wal/directory.hpp"
 
 namespace kommander {
 
@@ -110,10 +112,10 @@ private:
 } // namespace
 
 failure_or<done> check_write_ahead_file(const std::string& file) {
+  auto directory = std::filesystem::path{file}.parent_path();
   write_ahead_file frames{file};
   if (frames.has_damaged_header())
-    return failure{status::storage_failed,
-                   "the log is damaged: file '" + file + "' at offset 0: its header is invalid"};
+    return damaged_log(directory, "file '" + file + "' at offset 0: its header is invalid");
   if (!frames.is_valid())
     return done{};
   std::optional<std::size_t> damaged_at;
@@ -121,9 +123,8 @@ failure_or<done> check_write_ahead_file(const std::string& file) {
   auto at = wal_header_bytes;
   for (auto frame = frames.next(); frame; frame = frames.next(), at += frames.frame_bytes()) {
     if (damaged_at && ended_since && frame->is_intact)
-      return failure{status::storage_failed, "the log is damaged: file '" + file + "' at offset "
-                                               + std::to_string(*damaged_at)
-                                               + ": an acknowledged write is invalid there, but a later one is intact"};
+      return damaged_log(directory, "file '" + file + "' at offset " + std::to_string(*damaged_at)
+                                      + ": an acknowledged write is invalid there, but a later one is intact");
     if (!damaged_at && !frame->is_intact)
       damaged_at = at;
     if (damaged_at && frame->has_current_salt && frame->ends_transaction)

@@ -2,6 +2,7 @@
 #include <charconv>
 #include <filesystem>
 
+#include "wal/directory.hpp"
 #include "wal/format/record.hpp"
 #include "wal/sqlite/sqlite_wal.hpp"
 
@@ -32,11 +33,11 @@ failure_or<done> check_lost_files(const std::string& path, std::uint32_t shards)
     if (auto file = file_of(path, i);
         !has_content(file)
         && ((was_complete && (i == 0 || std::filesystem::exists(file))) || has_content(file + "-wal")))
-      return open_failure(path, "it is damaged: its file '" + file + "' is missing or empty, but '"
-                                  + (was_complete && i == 0 ? file_of(path, 1)
-                                     : was_complete         ? path + "/" + end_mark_file
-                                                            : file + "-wal")
-                                  + "' shows that the log was in use");
+      return damaged_log(path, "its file '" + file + "' is missing or empty, but '"
+                                 + (was_complete && i == 0 ? file_of(path, 1)
+                                    : was_complete         ? path + "/" + end_mark_file
+                                                           : file + "-wal")
+                                 + "' shows that the log was in use");
   return done{};
 }
 

@@ -2,6 +2,7 @@
 #define CAF_SUITE node_identity
 #include <caf/test/unit_test.hpp>
 
+#include "actors/common/peer_rejection.hpp"
 #include "actors/node/node_identity.hpp"
 
 using namespace kommander;
@@ -241,4 +242,14 @@ CAF_TEST(a process stops participating when a member reports another start of it
   CAF_CHECK(!self.is_replaced());
   self.check_peer(telling(id(1), {2, 9, 0}), {"third", 7003}, nullptr);
   CAF_CHECK(self.is_replaced());
+}
+
+CAF_TEST(peer rejections keep the wire encoding of the first release) {
+  for (auto [code, text] : {std::pair{peer_rejection::not_a_member, "X is not a member"},
+                            {peer_rejection::stale_copy, "it runs on an old copy of its diskX"},
+                            {peer_rejection::machine_mismatch, "it serves X"},
+                            {peer_rejection::other, "X"}}) {
+    CAF_CHECK_EQUAL(encode_peer_rejection(code, "X"), text);
+    CAF_CHECK(decode_peer_rejection(text) == code);
+  }
 }
