@@ -69,7 +69,7 @@ std::vector<node_reply> replies() {
           range_part{ok, one, {}, bytes{"sessions"}, bytes{"data"}, bytes{"cursor"}, false, true, 2},
           group_report{ok, one, {}, true, {one, two}, {three}, {{two, 4, true}, {three, 7, false, 900, "its disk"}}},
           load_report{ok, two, {}, true, {{partition_id{2}, 3600, 1200}}, 5, false, true},
-          progress_report{ok, one, {}, 3, 200, std::chrono::milliseconds{40}, "blocker"},
+          progress_report{ok, one, {}, 3, 200, std::chrono::milliseconds{40}, "hindrance"},
           bootstrap_reply{ok, raft_id{(9ull << 32) + 1}, {}, {77, {raft_id{(9ull << 32) + 1}}}, 6},
           forwarded_reply{status::node_is_not_leader, two, "why", {}},
           forwarded_reply{status::rejected, one, {}, rejection},
