@@ -167,7 +167,7 @@ private:
   template <class Response, class Request>
   caf::typed_response_promise<Response> respond(partition_id id, Request& request, bool is_synced = false) {
     auto rejection = admit<Request>(id);
-    caf::strong_actor_ptr requester = current_sender(); // a copy, because the promise takes it from the message
+    caf::strong_actor_ptr origin = current_sender(); // a copy, because the promise takes it from the message
     auto promise = make_response_promise<Response>();
     if (rejection) {
       promise.deliver(std::move(rejection));
@@ -186,8 +186,7 @@ private:
       else
         promise.deliver(std::move(**found));
     };
-    add(id,
-        {make_work(std::move(run)), std::move(reply), std::move(requester), std::is_same_v<Request, machine_query>});
+    add(id, {make_work(std::move(run)), std::move(reply), std::move(origin), std::is_same_v<Request, machine_query>});
     return promise;
   }
 
