@@ -23,6 +23,9 @@ caf::error exception_error(caf::message context);
 /// Formats an error of the category `kommander::status`.
 std::string status_text(std::uint8_t code, const caf::message& reason);
 
+/// Returns a status error whose context is the reason, optionally followed by `retry_after` in milliseconds.
+caf::error status_error_with(status code, caf::message context);
+
 /// Registers `on_response` for request `id` of `self`. A `limit` of 0 means no timeout.
 void await_response(caf::scheduled_actor& self, caf::message_id id, response_handler on_response,
                     std::chrono::milliseconds limit);

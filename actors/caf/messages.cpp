@@ -1,6 +1,7 @@
 #include "kommander/messages.hpp"
 #include "kommander/call.hpp"
 
+#include "actors/caf/caf_generation.hpp"
 #include "actors/common/node_clock.hpp"
 #include "actors/common/times.hpp"
 
@@ -197,6 +198,9 @@ change_membership end_maintenance(raft_id node, std::chrono::milliseconds timeou
 }
 
 caf::error error_of(const failure& error) {
+  if (error.retry_after.count() > 0)
+    return cafx::status_error_with(error.code,
+                                   caf::make_message(error.message, std::int64_t{error.retry_after.count()}));
   return cafx::status_error(error.code, error.message);
 }
 
@@ -211,6 +215,9 @@ failure failure_of(const caf::error& error) {
     return {status::replication_failed, "the node does not run, or has ended, or its connection is closed, for example "
                                         "after a request above the limit of its client port"};
   const auto& reason = error.context();
+  if (reason.match_elements<std::string, std::int64_t>())
+    return {static_cast<status>(error.code()), reason.get_as<std::string>(0),
+            std::chrono::milliseconds{reason.get_as<std::int64_t>(1)}};
   return {static_cast<status>(error.code()),
           reason.match_elements<std::string>()
             ? reason.get_as<std::string>(0)

@@ -10,7 +10,7 @@
 #include "actors/coordinator/split_merge/driver.hpp"
 #include "actors/coordinator/split_merge/growth_core.hpp"
 #include "actors/partition/partition_actor.hpp"
-#include "actors/peers/node_caller_actor.hpp"
+#include "actors/rpc/node_caller_actor.hpp"
 #include "actors/swim/liveness_message.hpp"
 #include "kommander/messages.hpp"
 

@@ -14,16 +14,12 @@
 #include <utility>
 #include <vector>
 
-#include "actors/peers/node_request.hpp"
+#include "actors/rpc/node_request.hpp"
 #include "actors/swim/liveness.hpp"
 #include "kommander/partition_map.hpp"
+#include "kommander/retry.hpp"
 
 namespace kommander {
-
-/// Returns `min`, doubled for each earlier consecutive failure and capped at `max`.
-inline time_span exponential_backoff(time_span min, time_span max, unsigned failures) {
-  return std::min(min * (1 << std::min(failures, 16u)), max);
-}
 
 /// A request that the task's owner must send. The owner must pass a response back within bounded time.
 struct task_request {

@@ -15,7 +15,7 @@ void helper_actors::start_caller() {
   calls.self = node_.self.id;
   calls.node = node_.weak();
   calls.links = node_.links;
-  calls.routes = node_.routes;
+  calls.find_replica = [routes = node_.routes](partition_id id) { return routes->find(id); };
   calls.timeout = config.proposal_timeout + round_trip_slack;
   caller = spawn_node_caller(node_.system(), std::move(calls));
   node_.routes->set_calls_receiver(caller);
@@ -152,8 +152,9 @@ void helper_actors::start_swim() {
 void helper_actors::start_monitors() {
   diagnosis = spawn_diagnosis(node_.system(), node_.weak(), findings, shared_.clock);
   feed = spawn_status_feed(node_.system(), node_.weak());
-  supervisor = spawn_supervisor(node_.system(), {node_.weak(), node_.links->describe(node_.self.id), shared_.logger,
-                                                 node_.config.proposal_timeout, node_.config.detached_wal_actors});
+  supervisor =
+    spawn_supervisor(node_.system(), {node_.weak(), forwarder, node_.links->describe(node_.self.id), shared_.logger,
+                                      node_.config.proposal_timeout, node_.config.detached_wal_actors});
   if (report_)
     reporter = spawn_reporter(node_.system(), std::exchange(report_, nullptr), node_.config.detached_wal_actors);
   ticker_ = node_.system().spawn(ticker, tick_interval(node_.config),
@@ -173,9 +174,12 @@ void helper_actors::apply_roster(const cluster_roster& roster) {
 void helper_actors::update_worker_scope(partition_id partition, const leadership* known) {
   if (known != nullptr && known->serves) {
     worker_scope scope{known->term, *known->serves};
+    if (!scopes_.contains(partition))
+      node_.send(forwarder, local_leadership_changed{partition, true});
     if (std::exchange(scopes_[partition], scope) != scope)
       node_.send(supervisor, scope_change{partition, scope});
   } else if (scopes_.erase(partition) > 0) {
+    node_.send(forwarder, local_leadership_changed{partition, false});
     node_.send(supervisor, scope_change{partition, {}});
   }
 }

@@ -6,7 +6,7 @@
 #include "actors/node/hosted_replicas.hpp"
 #include "actors/node/reporter_actor.hpp"
 #include "actors/node/status_feed_actor.hpp"
-#include "actors/peers/forwarder_actor.hpp"
+#include "actors/routing/forwarder_actor.hpp"
 
 namespace kommander {
 

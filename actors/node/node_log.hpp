@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "actors/node/hosted_record.hpp"
-#include "actors/peers/node_directory.hpp"
+#include "actors/rpc/node_directory.hpp"
 #include "kommander/status.hpp"
 #include "kommander/wal.hpp"
 

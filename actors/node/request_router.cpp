@@ -102,17 +102,19 @@ std::optional<failure> request_router::validate_worker_request(const worker_requ
   return std::nullopt;
 }
 
-/// Even on the leader, requests go through the forwarder, which retries them while the worker starts.
 caf::result<worker_result> request_router::on_worker_request(worker_request& request) {
   if (auto error = validate_worker_request(request))
     return rejection_of(request, error->code, {}, std::move(error->message));
   if (!node_.is_running())
     return stopping<worker_result>();
   auto target = target_of(request);
+  if (request.timeout.count() < 0)
+    return rejection_of(request, status::invalid_argument, {}, negative_timeout(request.timeout).message);
+  if (leads(target) && partitions_.contains(target) && leadership_.failure(target).empty())
+    return node_.actor->delegate(helpers_.supervisor, local_worker_request{target, std::move(request)});
   auto is_unknown =
     request.partition && check_local(target).value_or(operation_result{}).code == status::unknown_partition;
-  if (!is_unknown
-      && (request.forward || request.timeout.count() != 0 || (!request.partition && target == no_partition)))
+  if (!is_unknown && (request.forward || (!request.partition && target == no_partition)))
     return node_.actor->delegate(helpers_.forwarder, std::move(request));
   if (auto rejection = check_local(target))
     return rejection_of(request, rejection->code, locator_.host_of(target), std::move(rejection->reason));
@@ -120,10 +122,8 @@ caf::result<worker_result> request_router::on_worker_request(worker_request& req
     return rejection_of(request, status::node_is_not_leader, locator_.leader_of(target).leader,
                         "partition " + to_string(target)
                           + " has no workers on this node, where it has stopped: " + halted);
-  if (auto own = locator_.local_leadership(target); own.code != status::success)
-    return rejection_of(request, own.code, std::move(own.leader), std::move(own.reason));
-  request.partition = target;
-  return node_.actor->delegate(helpers_.supervisor, std::move(request));
+  auto own = locator_.local_leadership(target);
+  return rejection_of(request, own.code, std::move(own.leader), std::move(own.reason));
 }
 
 caf::result<change_result> request_router::on_change(const change_partitions& change) {

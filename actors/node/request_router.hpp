@@ -1,9 +1,9 @@
 /// Routes each request to a local replica, the forwarder, the coordinator or the member actor.
 #pragma once
 
-#include "actors/client/routing_table.hpp"
 #include "actors/node/helper_actors.hpp"
 #include "actors/node/leader_locator.hpp"
+#include "actors/routing/routing_table.hpp"
 #include "kommander/call.hpp"
 
 namespace kommander {
@@ -96,11 +96,14 @@ private:
       return true;
     if (!request.forward)
       return request.timeout.count() != 0;
-    const auto* known = leadership_.find(target);
-    if (known == nullptr)
+    if (leadership_.find(target) == nullptr)
       return locator_.why_unavailable(target).code != status::unknown_partition;
-    auto leads = known->leader == node_.self.id && known->ready && !known->transferring;
-    return !leads || request.timeout.count() != 0;
+    return !leads(target) || request.timeout.count() != 0;
+  }
+
+  [[nodiscard]] bool leads(partition_id partition) const {
+    const auto* known = leadership_.find(partition);
+    return known != nullptr && known->leader == node_.self.id && known->ready && !known->transferring;
   }
 
   template <class Request, class Response = response_of<Request>>

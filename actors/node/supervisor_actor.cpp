@@ -145,7 +145,7 @@ public:
     cafx::use_library_handlers(this);
     set_down_handler([this](const caf::down_msg& down) { on_down(down); });
     return {
-      [this](worker_request& x) { return on_request(x); },
+      [this](local_worker_request& x) { return on_request(x.partition, x.request); },
       [this](const scope_change& x) {
         core_.set_scope(x.partition, x.scope, now());
         process_actions();
@@ -174,7 +174,8 @@ private:
   /// A task counts until its worker responds, even after a timeout: it may still be in the worker's mailbox.
   struct pending_task {
     std::size_t size = 0;
-    time_point deadline{};
+    time_point sent_at{};
+    std::chrono::milliseconds timeout{0};
     std::optional<caf::typed_response_promise<worker_result>> caller; ///< Unset after the timeout.
     caf::message_id request = {};
   };
@@ -182,7 +183,7 @@ private:
   struct running_worker {
     caf::strong_actor_ptr actor;
     std::string label;
-    std::map<std::uint64_t, pending_task> tasks = {}; ///< Ordered by number, and thus by deadline.
+    std::map<std::uint64_t, pending_task> tasks = {}; ///< Ordered by number, and thus by age.
     std::size_t task_bytes = 0;
   };
 
@@ -269,11 +270,11 @@ private:
     }
   }
 
-  worker_problem_list list_problems() const {
+  worker_problem_list list_problems() {
     auto all = core_.problems();
     for (const auto& [id, worker] : workers_)
-      if (!worker.tasks.empty() && !worker.tasks.begin()->second.caller)
-        all.emplace(id, worker.label + timeout_text());
+      if (!worker.tasks.empty() && now() - worker.tasks.begin()->second.sent_at >= parts_.timeout)
+        all.emplace(id, worker.label + timeout_text(parts_.timeout));
     worker_problem_list list;
     for (auto& [id, text] : all)
       if (list.problems.size() < worker_problems_max)
@@ -283,8 +284,10 @@ private:
 
   // -- requests -----------------------------------------------------------------------------------------------------
 
-  caf::result<worker_result> on_request(worker_request& request) {
-    auto found = core_.receiver(*request.partition, request.name, request.key.hash());
+  caf::result<worker_result> on_request(partition_id partition, worker_request& request) {
+    auto found = core_.receiver(partition, request.name, request.key.hash());
+    if (!found && request.forward)
+      return delegate(parts_.forwarder, std::move(request));
     if (!found)
       return result_of(found.error().code, found.error().message);
     auto id = *found;
@@ -300,7 +303,8 @@ private:
                          + " bytes, and no capacity for this one; retry the request later");
     auto number = ++last_task_;
     auto promise = make_response_promise<caf::typed_response_promise<worker_result>>();
-    worker.tasks.emplace(number, pending_task{size, now() + parts_.timeout, promise});
+    auto timeout = request.timeout.count() > 0 ? std::min(request.timeout, parts_.timeout) : parts_.timeout;
+    worker.tasks.emplace(number, pending_task{size, now(), timeout, promise});
     worker.task_bytes += size;
     pending_.entries += 1;
     pending_.bytes += size;
@@ -366,20 +370,20 @@ private:
     for (auto id : std::exchange(awaited_, {})) {
       auto& worker = workers_.at(id);
       for (auto& [number, task] : worker.tasks) {
-        if (task.deadline > at) {
+        if (at - task.sent_at < task.timeout)
           awaited_.insert(id);
-          break;
-        }
-        if (auto caller = std::exchange(task.caller, std::nullopt))
-          caller->deliver(
-            result_of(status::proposal_timeout, worker.label + timeout_text() + "; the outcome is unknown"));
+        else if (auto caller = std::exchange(task.caller, std::nullopt))
+          caller->deliver(result_of(status::proposal_timeout,
+                                    worker.label + timeout_text(task.timeout) + "; the outcome is unknown"));
       }
     }
     core_.tick(at);
     process_actions();
   }
 
-  [[nodiscard]] std::string timeout_text() const {
+  [[nodiscard]] std::string timeout_text(std::chrono::milliseconds timeout) const {
+    if (timeout < parts_.timeout)
+      return " has not responded within " + std::to_string(timeout.count()) + " ms";
     return " has not responded to a request within proposal_timeout (" + std::to_string(parts_.timeout.count())
            + " ms)";
   }

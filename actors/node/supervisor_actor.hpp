@@ -39,13 +39,19 @@ struct worker_problem_list {
   std::vector<worker_problem> problems;
 };
 
-/// A `worker_request` must name its partition, and this node must be the ready leader.
+/// A request for a partition whose ready leader is this node. `request` is unchanged, so it can still follow its key.
+struct local_worker_request {
+  partition_id partition;
+  worker_request request;
+};
+
 using supervisor_actor =
-  cafx::typed<worker_result(worker_request), void(registration_change), void(scope_change), void(stop_workers),
+  cafx::typed<worker_result(local_worker_request), void(registration_change), void(scope_change), void(stop_workers),
               worker_problem_list(get_worker_problems), void(supervisor_tick)>;
 
 struct supervisor_parts {
   caf::weak_actor_ptr node; ///< A `raft_actor`. Weak, because it owns this actor.
+  log_actor forwarder;      ///< Retries the requests whose worker is not running.
   node_info self;           ///< This node, reported as the leader in results.
   std::shared_ptr<throttled_logger> logger;
   std::chrono::milliseconds timeout{10'000}; ///< Timeout for a worker's response.
@@ -57,6 +63,7 @@ supervisor_actor spawn_supervisor(caf::actor_system& system, supervisor_parts pa
 
 } // namespace kommander
 
+KOMMANDER_LOCAL_MESSAGE(20'323, kommander::local_worker_request)
 KOMMANDER_LOCAL_MESSAGE(20'722, kommander::registration_change)
 KOMMANDER_LOCAL_MESSAGE(20'723, kommander::scope_change)
 KOMMANDER_LOCAL_MESSAGE(20'724, kommander::stop_workers)

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "actors/common/node_sets.hpp"
-#include "actors/peers/node_request.hpp"
+#include "actors/rpc/node_request.hpp"
 #include "actors/raft/raft_core.hpp"
 
 namespace kommander {

@@ -19,9 +19,10 @@
 #include "actors/partition/leadership.hpp"
 #include "actors/partition/snapshot/snapshot_limiter.hpp"
 #include "actors/partition/throttled_logger.hpp"
-#include "actors/peers/node_directory.hpp"
-#include "actors/peers/node_request.hpp"
 #include "actors/raft/raft_core.hpp"
+#include "actors/rpc/node_calls.hpp"
+#include "actors/rpc/node_directory.hpp"
+#include "actors/rpc/node_request.hpp"
 #include "actors/wal_scheduler/slow_operation_log.hpp"
 #include "actors/wal_scheduler/wal_reader_actor.hpp"
 #include "actors/wal_scheduler/wal_writer_actor.hpp"
@@ -167,22 +168,6 @@ partition_actor spawn_partition(caf::actor_system& system, partition_parts parts
 
 KOMMANDER_LOCAL_MESSAGE(20'360, kommander::leader_update)
 KOMMANDER_LOCAL_MESSAGE(20'361, kommander::map_update)
-KOMMANDER_LOCAL_MESSAGE(20'362, kommander::control_proposal)
-KOMMANDER_LOCAL_MESSAGE(20'363, kommander::control_result)
-KOMMANDER_LOCAL_MESSAGE(20'364, kommander::range_export)
-KOMMANDER_LOCAL_MESSAGE(20'365, kommander::range_part)
-KOMMANDER_LOCAL_MESSAGE(20'366, kommander::group_request)
-KOMMANDER_LOCAL_MESSAGE(20'367, kommander::group_report)
-KOMMANDER_LOCAL_MESSAGE(20'368, kommander::member_request)
-KOMMANDER_LOCAL_MESSAGE(20'369, kommander::leader_transfer_request)
-KOMMANDER_LOCAL_MESSAGE(20'370, kommander::leader_load_request)
-KOMMANDER_LOCAL_MESSAGE(20'371, kommander::load_report)
-KOMMANDER_LOCAL_MESSAGE(20'372, kommander::progress_request)
-KOMMANDER_LOCAL_MESSAGE(20'373, kommander::progress_report)
-KOMMANDER_LOCAL_MESSAGE(20'374, kommander::status_request)
-KOMMANDER_LOCAL_MESSAGE(20'375, kommander::status_report)
-KOMMANDER_LOCAL_MESSAGE(20'376, kommander::forwarded_request)
-KOMMANDER_LOCAL_MESSAGE(20'377, kommander::forwarded_reply)
 KOMMANDER_LOCAL_MESSAGE(20'378, kommander::batch_tick)
 KOMMANDER_LOCAL_MESSAGE(20'379, kommander::peer_messages)
 KOMMANDER_LOCAL_MESSAGE(20'380, kommander::partition_tick)

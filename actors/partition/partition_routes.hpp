@@ -7,7 +7,7 @@
 
 #include "actors/common/shared_value.hpp"
 #include "actors/partition/partition_actor.hpp"
-#include "actors/peers/node_calls.hpp"
+#include "actors/rpc/node_calls.hpp"
 #include "actors/swim/gossip_received.hpp"
 
 namespace kommander {

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <string>
 
-#include "actors/peers/node_request.hpp"
+#include "actors/rpc/node_request.hpp"
 
 namespace kommander {
 

@@ -50,7 +50,7 @@ void send_to_log(const options& opts, const std::string& what, const std::string
     check(what, response.error());
   if (response->code == status::rejected && !std::ranges::all_of(response->results, &payload_result::rejected))
     throw command_exit{exit_status::outcome_unknown, what + " was applied in part: " + response->reason};
-  check(what, {response->code, response->reason});
+  check(what, failure_of(*response));
   screen out;
   if (opts.json) {
     members content{{"index", response->index.value()},
@@ -95,7 +95,7 @@ void query_state_machine(const options& opts) {
   auto request = with_destination(opts, query{.payload = bytes{content_of(opts.text)}, .policy = opts.policy});
   session cluster{opts.connection};
   auto response = cluster.read(request, opts.timeout + rpc_timeout);
-  check("query of " + destination_of(opts), {response.code, response.reason});
+  check("query of " + destination_of(opts), failure_of(response));
   screen out;
   if (opts.json)
     return out.write_json({{"response", response.response.view()}, {"index", response.index.value()}});

@@ -60,30 +60,23 @@ std::vector<partition_id> led_by(session& cluster, const raft_actor& node) {
   return result;
 }
 
-/// Requests a leave or removal. The node does not respond until the member's replicas have moved, so timeouts are
-/// retried as long as the node is up. A retry just waits for the same leave.
-failure_or<membership_result> await_leave(session& cluster, const raft_actor& node, const change_membership& request) {
-  for (auto is_retry = false;; is_retry = true) {
+/// Requests a removal at the member itself or, if `member` is invalid, at any node. A retry just waits for the same removal.
+failure request_removal(session& cluster, const raft_actor& member, const change_membership& request,
+                        retry_tracker& tracker) {
+  for (auto deadline = steady_clock::now() + request.timeout;;) {
+    auto node = member ? member : cluster.any_node();
+    auto is_retry = tracker.begin_attempt(idempotence::deduplicated) > 1;
     auto response = cluster.ask(node, request, request.timeout + rpc_timeout);
-    if (is_retry && response && response->code == status::member_not_found)
-      return membership_result{status::success, {}, {}};
-    if (response || response.error().code != status::proposal_timeout || !cluster.ask(node, get_membership{}))
-      return response;
-  }
-}
-
-/// Removes a dead or failed member. Retries on an unknown outcome, which is harmless, because the leader of partition 0
-/// may have just died as well.
-failure_or<membership_result> remove_through_others(session& cluster, raft_id id, milliseconds timeout,
-                                                    bool is_retry = false) {
-  auto deadline = steady_clock::now() + timeout;
-  for (;; is_retry = true) {
-    auto response = await_leave(cluster, cluster.any_node(), remove_member(id, timeout));
-    auto code = response ? response->code : response.error().code;
-    if (is_retry && code == status::member_not_found)
-      return membership_result{status::success, {}, {}};
-    if (exit_status_of(code) != exit_status::outcome_unknown || steady_clock::now() > deadline)
-      return response;
+    auto result = response ? failure_of(*response) : response.error();
+    auto is_lost =
+      tracker.on_result(result.code) == retry::only_with_session && result.code != status::operation_cancelled;
+    if (is_retry && result.code == status::member_not_found)
+      return {status::success, {}};
+    // A node does not respond until the member's replicas have moved, so wait for as long as it is up.
+    if (!response && result.code == status::proposal_timeout && cluster.ask(node, get_membership{}))
+      continue;
+    if (!is_lost || member || steady_clock::now() > deadline) // a dead member may have led partition 0
+      return tracker.report(result);
   }
 }
 
@@ -107,10 +100,11 @@ void transfer(const options& opts) {
   auto before = leader_of(cluster, partition);
   auto deadline = steady_clock::now() + opts.timeout;
   auto leader = before;
-  while (leader != target) {
+  for (retry_tracker tracker; leader != target;) {
+    tracker.begin_attempt(idempotence::none);
     auto response = transfer_once(cluster, partition, leader, target);
-    if (response.code != status::node_is_not_leader || steady_clock::now() > deadline) {
-      check(what, {response.code, response.reason});
+    if (tracker.on_result(response.code) != retry::other_node || steady_clock::now() > deadline) {
+      check(what, failure_of(response));
       break;
     }
     std::this_thread::sleep_for(retry_delay);
@@ -139,7 +133,7 @@ void reseed_replica(const options& opts) {
   status_line.show(what + ": waiting for the leader's state");
   auto response = cluster.ask(*node, reseed{partition, opts.timeout}, opts.timeout + rpc_timeout);
   status_line.end();
-  check(what, response ? failure{response->code, response->reason} : response.error());
+  check(what, response ? failure_of(*response) : response.error());
   screen out;
   if (opts.json)
     return out.write_json({{"node", name}, {"partition", partition.value()}});
@@ -169,7 +163,7 @@ void drain(const options& opts) {
                        + " transferred, now partition " + to_string(partition));
       auto response = transfer_once(cluster, partition, member.id, {});
       if (response.code == status::insufficient_voters || response.code == status::member_not_found)
-        check("drain of " + name, {response.code, response.reason});
+        check("drain of " + name, failure_of(response));
       if (response.code != status::success && response.code != status::node_is_not_leader)
         reason = "partition " + to_string(partition) + ": " + response.reason;
       if (steady_clock::now() > deadline)
@@ -199,7 +193,7 @@ void set_maintenance(const options& opts) {
   auto request = opts.on ? begin_maintenance(member.id, timeout) : end_maintenance(member.id, timeout);
   auto response = cluster.ask(cluster.any_node(), request, timeout + rpc_timeout);
   status_line.end();
-  check("maintenance of " + name, response ? failure{response->code, response->reason} : response.error());
+  check("maintenance of " + name, response ? failure_of(*response) : response.error());
   auto warning = opts.on ? stop_warning(cluster, member.id) : "";
   screen out;
   if (opts.json)
@@ -232,15 +226,15 @@ void remove_node(const options& opts) {
   auto timeout = opts.timeout;
   progress status_line;
   status_line.show("removal of " + name + ": waiting until other nodes have its replicas");
-  auto response =
-    node ? await_leave(cluster, *node, remove_member(id, timeout)) : remove_through_others(cluster, id, timeout);
-  if (node && (!response || response->code != status::success) && cluster.has_failed(*node)) {
+  retry_tracker tracker;
+  auto result = request_removal(cluster, node ? *node : raft_actor{}, remove_member(id, timeout), tracker);
+  if (node && result.code != status::success && cluster.has_failed(*node)) {
     cluster.forget(*node);
-    response = remove_through_others(cluster, id, timeout, true);
+    result = request_removal(cluster, {}, remove_member(id, timeout), tracker);
   }
   status_line.end();
-  if (is_member || !response || response->code != status::member_not_found || !former->is_removed)
-    check("removal of " + name, response ? failure{response->code, response->reason} : response.error());
+  if (is_member || result.code != status::member_not_found || !former->is_removed)
+    check("removal of " + name, result);
   screen out;
   if (opts.json)
     return out.write_json({{"node", name}, {"left", node.ok()}});
@@ -258,7 +252,7 @@ void admit_node(const options& opts) {
   auto id = former != nullptr ? former->id : cluster.find_member(opts.node).id;
   auto request = admit_member(id, opts.timeout);
   auto response = cluster.ask(cluster.any_node(), request, request.timeout + rpc_timeout);
-  check("admission of " + opts.node, response ? failure{response->code, response->reason} : response.error());
+  check("admission of " + opts.node, response ? failure_of(*response) : response.error());
   screen out;
   if (opts.json)
     return out.write_json({{"node", opts.node}});

@@ -37,6 +37,9 @@ command_exit access_denied(const std::string& reason);
 /// Maps a request status to an exit status.
 exit_status exit_status_of(kommander::status code) noexcept;
 
+/// Returns the printable reason of an error, with the retry delay that an overloaded node has asked for.
+std::string reason_of(const kommander::failure& cause);
+
 /// Seed client ports and credentials.
 struct connection_options {
   std::vector<kommander::endpoint> nodes;

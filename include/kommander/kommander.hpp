@@ -14,6 +14,7 @@
 #include "kommander/partition_map.hpp"
 #include "kommander/proposals.hpp"
 #include "kommander/raft.hpp"
+#include "kommander/retry.hpp"
 #include "kommander/state_machine.hpp"
 #include "kommander/status.hpp"
 #include "kommander/store.hpp"

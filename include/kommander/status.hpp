@@ -107,7 +107,7 @@ struct failure {
   status code = status::errored; ///< The kind of error; never `success`.
   std::string message;           ///< Human-readable error message.
   /// With `proposal_queue_full`, the minimum backoff before a retry, or 0 if unknown; see
-  /// include/reference/overload.md. It is lost when converting to a `caf::error`.
+  /// include/reference/overload.md. `error_of` and `failure_of` preserve it.
   std::chrono::milliseconds retry_after{0};
 };
 

@@ -435,7 +435,7 @@ private:
     if constexpr (requires(Response x) { x.code, x.reason; }) {
       make_response_promise().deliver(failed_response<Response>(cause));
     } else if (current_message_id().is_request()) {
-      make_response_promise().deliver(error_of(cause));
+      make_response_promise().deliver(error_of({cause.code, cause.message})); // clients accept only a reason
     }
   }
 

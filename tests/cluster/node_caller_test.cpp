@@ -2,7 +2,8 @@
 /// partitions.
 #define CAF_SUITE cluster_node_caller
 
-#include "actors/peers/node_caller_actor.hpp"
+#include "actors/partition/partition_routes.hpp"
+#include "actors/rpc/node_caller_actor.hpp"
 #include "kommander/raft.hpp"
 #include "kommander/testing/in_process_network.hpp"
 #include "kommander/testing/virtual_scheduler.hpp"
@@ -239,7 +240,7 @@ private:
     parts.node = caf::actor_cast<caf::weak_actor_ptr>(x.source);
     x.directory->set(x.links);
     parts.links = x.directory;
-    parts.routes = x.routes;
+    parts.find_replica = [routes = x.routes](partition_id id) { return routes->find(id); };
     parts.open_max = 256;
     parts.body_bytes_max = 1000;
     x.caller = spawn_node_caller(system_, std::move(parts));

@@ -239,9 +239,9 @@ CAF_TEST(a worker that ends normally returns only in the next term) {
   CAF_CHECK(x.task(first.node, "finish").code == status::success);
   auto asked = x.task(first.node, "hello");
   CAF_CHECK(asked.code == status::no_worker && contains(asked.reason, "has ended normally"));
-  auto patient =
+  auto long_timeout =
     x.respond(first.node, worker_request{.partition = p, .name = "probe", .timeout = std::chrono::hours{24}});
-  CAF_CHECK(patient.code == status::no_worker); // the kit waits for ten minutes
+  CAF_CHECK(long_timeout.code == status::no_worker); // the kit waits for ten minutes
   CAF_CHECK(x.running().empty() && x.findings().empty());
   CAF_REQUIRE(x.call(first.node, step_down{p}));
   CAF_CHECK(x.task(first.node, "hello").code == status::success);
@@ -447,4 +447,17 @@ CAF_TEST(each request arrives at most once under faults and its outcome is accur
                           << ", not applied: " << outcomes[proposal_outcome::not_applied]);
   CAF_CHECK_GREATER(outcomes[proposal_outcome::unknown], 0);
   CAF_CHECK_GREATER(outcomes[proposal_outcome::applied], 3 * outcomes[proposal_outcome::unknown]);
+}
+
+CAF_TEST(a request at the leader keeps its own timeout behind an older request) {
+  workshop x;
+  auto leader = x.only().node;
+  auto older = x.ask<worker_result>(x.node(leader), worker_request{p, "probe", bytes{"hold"}});
+  x.wait_until([&] { return x.tasks["hold"] == 1; }, "the worker has the request");
+  worker_request hurried{p, "probe", bytes{"hold"}};
+  hurried.timeout = 100ms;
+  auto before = x.scheduler.now();
+  CAF_CHECK(x.respond(leader, hurried).code == status::proposal_timeout);
+  CAF_CHECK(x.scheduler.now() - before < 1s && x.tasks["hold"] == 2);
+  CAF_CHECK(x.await(older).code == status::proposal_timeout);
 }

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "actors/coordinator/bootstrap/bootstrap_core.hpp"
-#include "actors/peers/node_caller_actor.hpp"
+#include "actors/rpc/node_caller_actor.hpp"
 #include "actors/wal_scheduler/wal_writer_actor.hpp"
 
 namespace kommander {

@@ -27,7 +27,7 @@
 #include <vector>
 
 #include "actors/common/seeded_random.hpp"
-#include "actors/peers/node_request.hpp"
+#include "actors/rpc/node_request.hpp"
 
 namespace kommander {
 

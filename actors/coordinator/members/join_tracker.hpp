@@ -7,7 +7,7 @@
 #include <string>
 #include <utility>
 
-#include "actors/peers/node_request.hpp"
+#include "actors/rpc/node_request.hpp"
 #include "kommander/partition_map.hpp"
 
 namespace kommander {

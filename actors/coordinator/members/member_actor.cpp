@@ -474,7 +474,10 @@ private:
     found->is_retry = found->is_retry || is_unknown; // a lost response may have been a success
     if (!found->accepted && !is_unknown && !is_transient_failure(result.code)
         && result.code != status::active_proposal) {
-      found->promise.deliver(result_of(result.code, result.reason));
+      found->promise.deliver(
+        found->is_retry ? result_of(status::replication_failed,
+                                    "an earlier attempt may have been applied; the last error was: " + result.reason)
+                        : result_of(result.code, result.reason));
       waiters_.erase(found);
     }
     drive();

@@ -6,7 +6,7 @@
 #include "actors/coordinator/members/join_tracker.hpp"
 #include "actors/coordinator/members/local_membership.hpp"
 #include "actors/partition/partition_actor.hpp"
-#include "actors/peers/node_caller_actor.hpp"
+#include "actors/rpc/node_caller_actor.hpp"
 #include "actors/swim/liveness_message.hpp"
 #include "actors/wal_scheduler/wal_writer_actor.hpp"
 

@@ -12,17 +12,20 @@ constexpr millis retry_backoff_min{5}, retry_backoff_max{320};
 /// The attempt timeout doubles between these bounds. The minimum suits a dead leader, the maximum a slow handler.
 constexpr millis attempt_timeout_min{2000}, attempt_timeout_max{16'000};
 
-/// Extends the attempt timeout for large batches.
-constexpr std::size_t attempt_bytes_per_millisecond = 128;
-
 /// Added to the expiry of a batch's last request, because a new leader's clock may be ahead of our estimate.
 constexpr millis deadline_margin{5000};
 
 /// Size of a request without its content.
 constexpr std::size_t request_overhead_bytes = 32;
 
-millis exponential_backoff(millis first, unsigned times, millis limit) {
-  return std::min(first * (1 << std::min(times, 16U)), limit);
+/// Returns an attempt's status for the retry rules. Whatever may have run the batch counts as a lost response, even a
+/// failed worker or the verdict of a later release, because a retry recovers the responses from the receipt.
+status attempt_status(const failure_or<bytes>& reply, const failure_or<request_batch_result>& result) {
+  if (!reply && outcome(reply.error().code) != proposal_outcome::unknown)
+    return reply.error().code;
+  auto has_not_run =
+    result && (result->code == request_batch_status::failed || result->code == request_batch_status::bad_deadline);
+  return has_not_run ? status::errored : status::replication_failed;
 }
 
 std::string describe_cause(const std::optional<failure>& cause) {
@@ -117,10 +120,12 @@ void batcher_core::seal(const durable_id& actor, actor_queue& queue, time_point 
 batch_attempt batcher_core::begin_attempt(const durable_id& actor, actor_queue& queue, time_point now) {
   if (!queue.sealed)
     seal(actor, queue, now);
-  auto timeout = exponential_backoff(attempt_timeout_min, queue.timeouts, attempt_timeout_max)
-                 + millis{static_cast<millis::rep>(queue.sealed->payload.size() / attempt_bytes_per_millisecond)};
-  if (!queue.sealed->is_uncertain) // a failure must arrive while the first request can still be "not applied"
+  auto base = exponential_backoff(attempt_timeout_min, attempt_timeout_max, queue.timeouts);
+  auto timeout = std::chrono::ceil<millis>(attempt_timeout_for(base, queue.sealed->payload.size()));
+  if (!queue.sealed->tracker
+         .may_be_applied()) // a failure must arrive while the first request can still be "not applied"
     timeout = std::min(timeout, std::chrono::ceil<millis>(queue.requests.front().expires + grace_ / 2 - now));
+  queue.sealed->tracker.begin_attempt(idempotence::deduplicated);
   queue.attempt = ++last_attempt_;
   return {actor, queue.attempt, queue.sealed->payload, timeout};
 }
@@ -132,22 +137,20 @@ void batcher_core::on_response(const durable_id& actor, std::uint64_t attempt, c
     return;
   auto& queue = it->second;
   queue.attempt = 0;
-  if (!reply && reply.error().code == status::unauthorized && !queue.sealed->is_uncertain) {
+  auto result = reply ? decode<request_batch_result>(*reply) : reply.error();
+  auto how = queue.sealed->tracker.on_result(attempt_status(reply, result));
+  if (!reply && reply.error().code == status::unauthorized && !queue.sealed->tracker.may_be_applied()) {
     // The port rejects a whole batch for one forbidden message, which must not fail the others.
     if (auto count = std::exchange(queue.sealed, std::nullopt)->pending; count > 1)
       queue.unbatched = count;
     else
       complete_first(queue, reply.error());
   } else if (!reply) {
-    auto code = reply.error().code;
-    auto is_unknown = outcome(code) == proposal_outcome::unknown;
-    queue.sealed->is_uncertain = queue.sealed->is_uncertain || is_unknown;
-    queue.timeouts += code == status::proposal_timeout ? 1 : 0;
-    on_failure(queue, reply.error(), !is_unknown && retry_of(code) == retry::never, now);
-  } else if (auto result = decode<request_batch_result>(*reply)) {
+    queue.timeouts += reply.error().code == status::proposal_timeout ? 1 : 0;
+    on_failure(queue, reply.error(), how == retry::never, now);
+  } else if (result) {
     on_result(queue, *result, now);
   } else {
-    queue.sealed->is_uncertain = true;
     on_failure(queue, {status::result_lost, "the leader's response is unreadable: " + result.error().message}, false,
                now);
   }
@@ -163,14 +166,12 @@ void batcher_core::on_result(actor_queue& queue, request_batch_result& result, t
   if (result.code == request_batch_status::handled)
     return on_handled(queue, result.responses, now);
   if (result.code == request_batch_status::bad_deadline) {
-    auto is_uncertain = queue.sealed->is_uncertain;
+    auto is_uncertain = queue.sealed->tracker.may_be_applied();
     on_failure(queue, {status::errored, "the request deadline is out of range for the leader's clock"}, is_uncertain,
                now);
     queue.sealed.reset();
     return;
   }
-  if (result.code != request_batch_status::failed)
-    queue.sealed->is_uncertain = true; // a status from a newer release
   auto code = outcome(result.error.code) == proposal_outcome::not_applied ? result.error.code : status::errored;
   on_failure(queue, {code, std::string{result.error.payload.view()}}, false, now);
 }
@@ -191,12 +192,12 @@ void batcher_core::on_handled(actor_queue& queue, std::vector<actor_response>& r
 
 void batcher_core::on_failure(actor_queue& queue, failure error, bool is_final, time_point now) {
   queue.retry_at = now
-                   + std::max(exponential_backoff(retry_backoff_min, queue.failures++, retry_backoff_max),
-                              std::min(error.retry_after, attempt_timeout_min));
+                   + std::max(exponential_backoff(retry_backoff_min, retry_backoff_max, queue.failures++),
+                              with_jitter(error.retry_after, options_.id * last_attempt_));
   queue.cause = std::move(error);
   if (!is_final)
     return;
-  if (queue.sealed->is_uncertain) {
+  if (queue.sealed->tracker.may_be_applied()) {
     failure unknown{status::replication_failed, "the request may have taken effect" + describe_cause(queue.cause)};
     while (queue.sealed)
       abandon_first(queue, unknown);
@@ -212,7 +213,7 @@ void batcher_core::expire(actor_queue& queue, time_point now) {
   while (!queue.requests.empty()
          && queue.requests.front().expires + (queue.attempt != 0 ? grace_ : time_span{0}) <= now) {
     auto prefix = "the request has had no response within " + std::to_string(options_.timeout.count()) + " ms, and ";
-    if (queue.sealed && (queue.attempt != 0 || queue.sealed->is_uncertain)) {
+    if (queue.sealed && queue.sealed->tracker.may_be_applied()) {
       abandon_first(queue, {status::proposal_timeout, prefix + "its outcome is unknown" + describe_cause(queue.cause)});
       continue;
     }
@@ -245,12 +246,14 @@ void batcher_core::complete_first(actor_queue& queue, failure_or<bytes> outcome,
   bytes_ -= first.size;
   auto added = first.expires + grace_ - options_.timeout;
   served_at ? gate_.served(*served_at, *served_at - added, first.gate_key) : gate_.dropped(first.gate_key);
+  if (!outcome && outcome.error().code == status::proposal_queue_full && outcome.error().retry_after.count() == 0)
+    outcome = failure{status::proposal_queue_full, outcome.error().message, gate_.retry_after()}; // a host sends none
   first.callback(std::move(outcome));
 }
 
 void batcher_core::stop() {
   for (auto& [actor, queue] : queues_) {
-    while (queue.sealed && (queue.attempt != 0 || queue.sealed->is_uncertain))
+    while (queue.sealed && queue.sealed->tracker.may_be_applied())
       abandon_first(queue, {status::replication_failed, "the node or client has ended, and the outcome is unknown"});
     while (!queue.requests.empty())
       complete_first(queue, failure{status::stopping, "the node or client has ended, and the request is not applied"});

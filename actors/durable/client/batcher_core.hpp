@@ -16,6 +16,7 @@
 
 #include "actors/durable/protocol.hpp"
 #include "kommander/detail/overload_gate.hpp"
+#include "kommander/retry.hpp"
 
 namespace kommander::durable {
 
@@ -71,7 +72,7 @@ private:
     millis deadline;
     std::size_t pending = 0; ///< Requests not yet completed. They are at the front of the queue.
     std::size_t expired = 0; ///< Abandoned requests, which precede them in the batch.
-    bool is_uncertain = false;
+    retry_tracker tracker = {};
   };
 
   /// Pending requests to one actor.

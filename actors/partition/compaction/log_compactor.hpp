@@ -7,7 +7,7 @@
 #include "actors/partition/compaction/compaction_core.hpp"
 #include "actors/partition/compaction/log_history.hpp"
 #include "actors/partition/replica_monitor.hpp"
-#include "actors/partition/write/raft_storage.hpp"
+#include "actors/partition/raft_storage.hpp"
 
 namespace kommander {
 

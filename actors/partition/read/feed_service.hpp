@@ -51,7 +51,7 @@ public:
   /// Returns true if the read belonged to the feeds.
   bool on_read_done(const wal_read_done& found);
 
-  /// Completes the reads that have been pending for `applied_wait`.
+  /// Completes the reads that have been pending for `feed_poll_timeout`.
   void on_timer();
 
   /// Completes all reads when the partition terminates.

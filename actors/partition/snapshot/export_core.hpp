@@ -10,7 +10,7 @@
 #include <chrono>
 #include <optional>
 
-#include "actors/peers/node_request.hpp"
+#include "actors/rpc/node_request.hpp"
 #include "actors/replicated/ownership.hpp"
 #include "kommander/entry.hpp"
 

@@ -6,7 +6,7 @@
 
 #include <vector>
 
-#include "actors/partition/write/pending_replies.hpp"
+#include "actors/partition/pending_replies.hpp"
 
 namespace kommander {
 

@@ -2,8 +2,8 @@
 #define CAF_SUITE limits
 #include <caf/test/unit_test.hpp>
 
-#include "actors/peers/call_table.hpp"
-#include "actors/peers/leader_cache.hpp"
+#include "actors/rpc/call_table.hpp"
+#include "actors/rpc/leader_cache.hpp"
 #include "actors/replicated/map_state.hpp"
 #include "tests/cluster/limits/support.hpp"
 #include "tests/unit/replicated/rosters.hpp"
@@ -165,9 +165,9 @@ CAF_TEST(a node forgets the calls of the peer that was silent for longest) {
   time_point start{};
   CAF_CHECK(calls.admit(member, call, start) == admitted);
   CAF_CHECK(calls.admit(former, call, start + 1s) == admitted);
-  CAF_CHECK(calls.admit(member, call, start + 2s) == repeated);
+  CAF_CHECK(calls.admit(member, call, start + 2s) == duplicate);
   CAF_CHECK(calls.admit(newcomer, call, start + 3s) == admitted);
-  CAF_CHECK(calls.admit(member, call, start + 4s) == repeated);
+  CAF_CHECK(calls.admit(member, call, start + 4s) == duplicate);
   CAF_CHECK(calls.admit(former, call, start + 5s) == admitted);
 }
 

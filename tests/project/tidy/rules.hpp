@@ -23,6 +23,10 @@ source_tree read_sources(const std::string& root);
 /// Each directory includes only what it may (design, section 1).
 complaints check_includes(const source_tree& tree);
 
+/// No directories include each other, directly or through others. A subdirectory is part of its parent, so this compares
+/// siblings, at every depth.
+complaints check_cycles(const source_tree& tree);
+
 /// Cores, and all that they include, know no CAF, thread, clock, random source, file or socket.
 complaints check_purity(const source_tree& tree);
 
@@ -45,7 +49,7 @@ std::string with_settings(const std::string& reference, bool advanced);
 /// The reference has this table, and the table has all members of `raft_config`.
 complaints check_settings(const source_tree& tree);
 
-/// Applications include at most 20 headers, without those in testing/. Each header begins with a comment on its purpose.
+/// Applications include at most 23 headers, without those in testing/. Each header begins with a comment on its purpose.
 complaints check_headers(const source_tree& tree);
 
 /// Only the files of a generation of CAF use its spellings, or ask for its version.

@@ -13,7 +13,7 @@
 #include "actors/partition/apply/delivery_core.hpp"
 #include "actors/partition/snapshot/export_core.hpp"
 #include "actors/partition/stale_target_filter.hpp"
-#include "actors/peers/node_request.hpp"
+#include "actors/rpc/node_request.hpp"
 #include "actors/raft/raft_core.hpp"
 #include "tests/sim/checker/elastic_facts.hpp"
 #include "tests/sim/elastic/keys.hpp"
@@ -81,7 +81,7 @@ struct client_response {
 /// Request of a client to a partition.
 struct elastic_request {
   partition_id partition;
-  std::uint64_t attempt = 0; ///< Unique number, repeated in the response.
+  std::uint64_t attempt = 0; ///< Unique number, echoed in the response.
   bool is_read = false;      ///< True for a read through a read barrier.
   key_request what;
   entry_origin origin;

@@ -302,7 +302,7 @@ std::string keyed_cluster::difference() {
     for (auto i : hosts)
       for (const auto& [left, right] : {std::pair{first, i}, std::pair{i, first}})
         for (const auto& [key, words] : disks[left - 1]->states[x.id].keys)
-          if (const auto& others = disks[permission - 1]->states[x.id].keys;
+          if (const auto& others = disks[right - 1]->states[x.id].keys;
               !others.contains(key) || others.at(key) != words)
             return "nodes " + std::to_string(first) + " and " + std::to_string(i) + " differ in partition "
                    + to_string(x.id) + ": node " + std::to_string(left) + " has " + std::to_string(words.size())

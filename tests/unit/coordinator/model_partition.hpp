@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "actors/partition/snapshot/export_core.hpp"
-#include "actors/peers/node_request.hpp"
+#include "actors/rpc/node_request.hpp"
 #include "actors/replicated/map_state.hpp"
 #include "actors/replicated/ownership.hpp"
 #include "tests/sim/random.hpp"

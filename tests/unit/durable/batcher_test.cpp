@@ -7,6 +7,7 @@
 
 #include <random>
 
+#include "tests/support/attempt_table.hpp"
 #include "tests/support/text.hpp"
 
 using namespace kommander;
@@ -371,4 +372,28 @@ CAF_TEST(requests take effect once and in order and as reported under random fau
     }
   }
   CAF_CHECK(seen.size() == 3);
+}
+
+CAF_TEST(an unknown outcome stays unknown for every pair of attempts) {
+  auto play = [](const test::attempt_script& script) {
+    batcher_core core{{.timeout = 50ms}};
+    test::scripted_run run;
+    auto on_done = [&](const failure_or<bytes>& result) {
+      run.reported = result ? status::success : result.error().code;
+      if (run.reported == status::proposal_queue_full)
+        CAF_CHECK(result.error().retry_after > 0ms);
+    };
+    core.add(ann, {{"deposit", {}}}, on_done, {});
+    while (auto now = core.next_due())
+      for (const auto& attempt : core.take_attempts(*now)) {
+        if (auto code = script[std::min(run.attempts++, script.size() - 1)]; code == status::success)
+          core.on_response(ann, attempt.id,
+                           encode(request_batch_result{request_batch_status::handled, {}, {{status::success, {}}}}),
+                           *now);
+        else if (code)
+          core.on_response(ann, attempt.id, failure{*code, {}}, *now);
+      }
+    return run;
+  };
+  CAF_CHECK_EQUAL(test::find_retry_violation(2, idempotence::deduplicated, play), "");
 }

@@ -1,6 +1,6 @@
 #define CAF_SUITE commit_meter
 
-#include "actors/partition/write/commit_meter.hpp"
+#include "actors/partition/commit_meter.hpp"
 
 #include <caf/test/unit_test.hpp>
 

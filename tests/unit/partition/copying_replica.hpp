@@ -1,7 +1,7 @@
 /// A `lone_replica` with the parts that store, export and import its state.
 #pragma once
 
-#include "actors/partition/apply/commit_queue.hpp"
+#include "actors/partition/commit_queue.hpp"
 #include "actors/partition/snapshot/snapshot_transfer.hpp"
 #include "tests/unit/partition/lone_replica.hpp"
 

@@ -1,6 +1,6 @@
 /// The start of the delivery, after the state machine has named its durable state.
 #define CAF_SUITE machine_recovery
-#include "actors/partition/apply/machine_recovery.hpp"
+#include "actors/partition/machine_recovery.hpp"
 
 #include <caf/test/unit_test.hpp>
 

@@ -1,6 +1,6 @@
 /// Votes and entries on their way to the log's writer, and its responses.
 #define CAF_SUITE raft_storage
-#include "actors/partition/write/raft_storage.hpp"
+#include "actors/partition/raft_storage.hpp"
 
 #include <caf/test/unit_test.hpp>
 

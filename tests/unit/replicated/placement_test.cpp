@@ -5,7 +5,7 @@
 #include <set>
 
 #include "actors/coordinator/placement/placement_planner.hpp"
-#include "actors/peers/leader_cache.hpp"
+#include "actors/rpc/leader_cache.hpp"
 #include "actors/replicated/placement_steps.hpp"
 #include "actors/replicated/replica_selector.hpp"
 #include "tests/unit/replicated/map_story.hpp"

@@ -1,0 +1,186 @@
+#include "actors/partition/pending_replies.hpp"
+
+namespace kommander {
+
+namespace {
+
+bool has_key(const std::optional<served_keys>& keys, std::uint32_t key_hash) {
+  return keys && (!keys->range || keys->range->contains(key_hash));
+}
+
+} // namespace
+
+proposal_id pending_replies::add(caller reply_to, std::optional<queue_cost> cost) {
+  if (auto* writer = std::get_if<proposer>(&reply_to); writer != nullptr && cost)
+    writer->entries = cost->entries;
+  auto now = replica_.now();
+  if (cost)
+    gate_.entered(now);
+  return callers_.emplace_hint(callers_.end(), new_id(), waiting{std::move(reply_to), cost, now})->first;
+}
+
+/// Partition 0 is exempt, because administration must keep working under overload.
+std::optional<propose_result> pending_replies::check_overload() {
+  auto now = replica_.now();
+  if (!replica_.id || !gate_.rejects(now))
+    return std::nullopt;
+  counters_.overload.record(now);
+  return rejection_of(propose{}, status::proposal_queue_full, replica_.leader_info(), gate_.explain(replica_.name()),
+                      gate_.retry_after());
+}
+
+void pending_replies::respond(const std::vector<core_reply>& all) {
+  if (!all.empty())
+    release_budget(all);
+  for (const auto& reply : all)
+    if (auto found = callers_.extract(reply.id); !found.empty()) {
+      found.mapped().reply = reply;
+      if (!try_respond(found.mapped()))
+        awaiting_apply_.push_back(std::move(found.mapped()));
+    }
+  machine_.delivery.forget_outcomes(machine_.settled()); // all callers up to here have their results
+}
+
+void pending_replies::respond_applied() {
+  std::erase_if(awaiting_apply_, [this](waiting& pending) { return try_respond(pending); });
+}
+
+bool pending_replies::try_respond(waiting& next) {
+  return std::visit([&](auto& reply_to) { return reply_to.respond(*this, next.reply); }, next.reply_to);
+}
+
+/// Runs before the responses are sent, because their callers may propose again immediately.
+void pending_replies::release_budget(const std::vector<core_reply>& all) {
+  auto at = replica_.now();
+  for (const auto& reply : all) {
+    auto found = callers_.find(reply.id);
+    auto cost = found != callers_.end() ? std::exchange(found->second.cost, std::nullopt) : std::nullopt;
+    if (!cost)
+      continue;
+    budget_.release(*cost);
+    auto took = at - found->second.since;
+    reply.code == status::success ? gate_.served(at, took) : gate_.dropped();
+    if (reply.code == status::proposal_queue_full) {
+      gate_.overflowed(at);
+      counters_.overload.record(at);
+    }
+    if (reply.code != status::success)
+      continue;
+    counters_.commits.record(took);
+    meter_.committed(at, took, cost->entries);
+    slow_commits_.record(took);
+  }
+}
+
+void pending_replies::fail_all(status code, const std::string& reason) {
+  auto fail = [&](auto& reply_to) { reply_to.fail(*this, code, reason); };
+  for (const auto& [id, open] : callers_)
+    budget_.release(open.cost.value_or(queue_cost{}));
+  gate_ = {};
+  for (auto& [id, open] : std::exchange(callers_, {}))
+    std::visit(fail, open.reply_to);
+  for (auto& pending : std::exchange(awaiting_apply_, {}))
+    std::visit(fail, pending.reply_to);
+}
+
+// -- writes ---------------------------------------------------------------------------------------------------------
+
+bool pending_replies::proposer::respond(pending_replies& from, const core_reply& reply) {
+  const auto& machine = from.machine_;
+  if (!result)
+    result = from.result_of(reply, duplicate_of);
+  if (reply.code == status::success && result->code == status::success && reply.index > machine.delivery.handled()) {
+    if (!machine.halted())
+      return false;
+    result->code = status::pending; // not a success: an operator may still remove the entry
+    result->reason = "committed, but not applied on this node: " + machine.halted()->reason;
+  }
+  if (result->code == status::success)
+    machine.delivery.explain(reply.index, duplicate_of, *result);
+  if (reply.code == status::proposal_queue_full)
+    result->retry_after = from.gate_.retry_after();
+  from.counters_.count_proposal(result->code, entries);
+  reply_to(std::move(*result));
+  return true;
+}
+
+void pending_replies::proposer::fail(const pending_replies& from, status code, const std::string& reason) const {
+  from.counters_.count_proposal(code, entries);
+  reply_to({code, {}, {}, {}, reason});
+}
+
+/// A committed entry can still be rejected when it is applied. Its outcome then replaces the core's reply.
+propose_result pending_replies::result_of(const core_reply& reply, std::optional<entry_origin>& duplicate_of) {
+  const auto& core = replica_.core();
+  auto result = [&](status code, std::string reason) {
+    return propose_result{code, reply.ticket, reply.index, replica_.leader_info(), std::move(reason)};
+  };
+  if (reply.code == status::success && reply.index <= machine_.delivery.snapshot_index())
+    return result(status::replication_failed,
+                  "committed, but this replica has installed a snapshot since; the outcome of the request is unknown");
+  if (auto outcome = reply.code == status::success ? machine_.delivery.take_outcome(reply.index) : std::nullopt) {
+    duplicate_of = outcome->result_of;
+    return {outcome->code,          outcome->ticket, outcome->index, replica_.leader_info(), std::move(outcome->reason),
+            outcome->first_sequence};
+  }
+  if (reply.code == status::proposal_timeout && reply.index <= core.commit_index())
+    return result(reply.code, "the entry is committed in " + replica_.name()
+                                + ", but the state machine of this node has not applied it in time");
+  if (reply.code == status::proposal_queue_full)
+    return result(reply.code, replica_.explain(reply.code) + " (proposal_queue_entries_max is "
+                                + std::to_string(core.options().proposal_queue_entries_max)
+                                + ", proposal_queue_bytes_max is "
+                                + std::to_string(core.options().proposal_queue_bytes_max) + ")");
+  return result(reply.code, replica_.explain(reply.code) + replica_.hint_for(reply.code));
+}
+
+// -- reads ----------------------------------------------------------------------------------------------------------
+
+bool pending_replies::reader::respond(pending_replies& from, const core_reply& reply) const {
+  const auto& replica = from.replica_;
+  const auto& machine = from.machine_;
+  auto is_early = reply.code == status::success && reply.index > machine.delivery.handled();
+  if (is_early && !machine.halted())
+    return false;
+  // The keys may have moved since the request, and another partition may have written them already.
+  auto has_keys = reply.code == status::success && (key_hash != any_key || expected);
+  if (reply.code == status::proposal_queue_full) {
+    from.counters_.overload.record(replica.now());
+    reply_to({reply.code, {}, replica.leader_info(), from.explain_read(reply.code), 0, detail::default_retry_after});
+    return true;
+  }
+  if (is_early)
+    replica.reject(reply_to, machine.halt_error());
+  else if (auto changed = reply.code == status::success ? replica.check_term(expected_term) : std::nullopt)
+    replica.reject(reply_to, std::move(*changed));
+  else if (auto moved = has_keys ? machine.state().owner().rejection(key_hash, expected) : std::nullopt)
+    replica.reject(reply_to, {status::partition_moved, replica.explain_moved(*moved, key_hash)});
+  else if (has_keys && key_hash != any_key && !has_key(machine.readable(), key_hash))
+    replica.reject(reply_to,
+                   {status::partition_moved, machine.name() + " still imports the data of this key; retry the read"});
+  else
+    reply_to({reply.code, reply.index, replica.leader_info(), from.explain_read(reply.code),
+              reply.code == status::success ? machine.delivery.version_at(machine.delivery.handled()) : 0});
+  return true;
+}
+
+void pending_replies::reader::fail(const pending_replies& from, status, const std::string&) const {
+  reply_to(
+    {from.replica_.is_stopping() ? status::stopping : status::errored, {}, {}, "the partition has ended on this node"});
+}
+
+/// A read leaves nothing in the log, so it is always safe to retry.
+std::string pending_replies::explain_read(status code) const {
+  const auto& core = replica_.core();
+  if (code == status::proposal_queue_full)
+    return std::to_string(core.options().waiting_reads_max) + " reads wait in " + replica_.name()
+           + ", the maximum; retry the read later";
+  if (code == status::proposal_timeout && core.applied_index() < core.commit_index())
+    return machine_.name() + " has not applied the entries before this read in time; retry the read";
+  if (code == status::proposal_timeout)
+    return "no leader of " + replica_.name() + " was confirmed in time; retry the read" + replica_.hint_for(code);
+  return code == status::storage_failed ? replica_.name() + " has failed"
+                                        : replica_.explain(code) + replica_.hint_for(code);
+}
+
+} // namespace kommander

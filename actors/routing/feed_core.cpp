@@ -1,0 +1,291 @@
+#include "actors/routing/feed_core.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "kommander/detail/encoding.hpp"
+#include "kommander/retry.hpp"
+
+namespace kommander {
+
+namespace {
+
+/// Bounds of the backoff after a failed read. It doubles with each failure.
+constexpr time_span feed_backoff_min = std::chrono::milliseconds{10};
+constexpr time_span feed_backoff_max = std::chrono::milliseconds{500};
+
+/// Minimum failed reads before the feed times out: two unresponsive replicas can use up the time despite a quorum.
+constexpr unsigned feed_attempts_min = 3;
+
+constexpr std::uint64_t page_bytes_min = 4096;
+
+bool has_begun(const log_cursor& cursor) noexcept {
+  return cursor.stage >= cursor_stage::reading;
+}
+
+/// True if one cursor could serve the keys of both.
+bool are_adjacent(const log_cursor& low, const log_cursor& high) noexcept {
+  return low.stage == cursor_stage::reading && high.stage == cursor_stage::reading && low.routed && high.routed
+         && low.partition == high.partition && low.keys.last + 1 == high.keys.first;
+}
+
+/// `next_key`: the first key after the previous cursor's range.
+template <class Codec>
+void packed_fields(Codec& codec, log_cursor& cursor, std::uint32_t& next_key) {
+  auto arrives = cursor.stage == cursor_stage::arriving;
+  auto moves = cursor.operation || cursor.source;
+  auto follows = cursor.keys.first == next_key;
+  auto span = cursor.keys.last - cursor.keys.first;
+  codec.flags(arrives, moves, follows, cursor.keyless, cursor.routed);
+  codec(cursor.partition, cursor.next, cursor.era, span);
+  if (moves)
+    codec(cursor.operation, cursor.source);
+  if (follows)
+    cursor.keys.first = next_key;
+  else
+    codec(cursor.keys.first);
+  cursor.stage = arrives ? cursor_stage::arriving : cursor_stage::reading;
+  cursor.keys.last = cursor.keys.first + span;
+  next_key = cursor.keys.last + 1;
+}
+
+} // namespace
+
+bytes encode_position(const std::vector<log_cursor>& cursors) {
+  std::string result;
+  byte_writer out{result};
+  out.formatted_by([&] {
+    std::uint32_t next_key = 0;
+    out(cursors.empty() ? std::uint64_t{0} : cursors.front().cluster);
+    out.list(cursors, cursors.size(), [&](log_cursor each) { packed_fields(out, each, next_key); });
+  });
+  return bytes{std::move(result)};
+}
+
+std::optional<std::vector<log_cursor>> decode_position(const bytes& position) {
+  byte_reader in{position};
+  std::vector<log_cursor> cursors;
+  std::uint64_t cluster = 0;
+  std::uint32_t next_key = 0;
+  in.formatted(cluster);
+  in.list(cursors, position.size(), [&](log_cursor& each) {
+    packed_fields(in, each, next_key);
+    each.cluster = cluster;
+  });
+  auto is_valid = [](const log_cursor& cursor) { return cursor.keys.is_valid() && cursor.next; };
+  auto overlap = [](const log_cursor& low, const log_cursor& high) {
+    return high.routed && (!low.routed || low.keys.last >= high.keys.first);
+  };
+  if (!in.complete() || cursors.empty() || !std::ranges::all_of(cursors, is_valid)
+      || std::ranges::adjacent_find(cursors, overlap) != cursors.end())
+    return std::nullopt;
+  return cursors;
+}
+
+bytes feed_core::position() const {
+  std::vector<log_cursor> cursors;
+  cursors.reserve(streams_.size());
+  for (const auto& [key, each] : streams_)
+    cursors.push_back(each.cursor);
+  return encode_position(cursors);
+}
+
+feed_core::feed_core(const std::vector<log_cursor>& position, time_span timeout) : timeout_{timeout} {
+  for (const auto& cursor : position)
+    add(cursor, 0);
+}
+
+// -- cursors --------------------------------------------------------------------------------------------------------
+
+feed_core::stream_key feed_core::key_of(const log_cursor& cursor) {
+  if (cursor.routed)
+    return {false, cursor.keys.first, 0};
+  return {true, cursor.partition.value(), cursor.source.value()};
+}
+
+std::vector<feed_core::stream_map::iterator> feed_core::neighbours(stream_map::iterator at) {
+  std::vector<stream_map::iterator> found;
+  if (at != streams_.begin() && are_adjacent(std::prev(at)->second.cursor, at->second.cursor))
+    found.push_back(std::prev(at));
+  if (auto after = std::next(at); after != streams_.end() && are_adjacent(at->second.cursor, after->second.cursor))
+    found.push_back(after);
+  return found;
+}
+
+void feed_core::wake_neighbours(stream_map::iterator at) {
+  for (auto other : neighbours(at))
+    if (!other->second.is_pending)
+      due_.emplace(time_point{}, other->first);
+}
+
+/// Coalesces neighbours at the same entry, so that cursors do not multiply with every split and merge.
+void feed_core::add(log_cursor cursor, std::uint64_t turn) {
+  auto [at, is_new] = streams_.try_emplace(key_of(cursor), stream{cursor, ++last_serial_, turn});
+  if (!is_new) { // a keyless partition that the feed already reads
+    if (at->second.cursor.next > cursor.next)
+      error_ = failure{status::snapshot_required, "the feed has entered partition " + to_string(cursor.partition)
+                                                    + " after its entry " + to_string(cursor.next)
+                                                    + "; follow from now on, and read the state again with a query"};
+    return;
+  }
+  starting_ += has_begun(cursor) ? 0 : 1;
+  for (auto other : neighbours(at)) {
+    const auto& theirs = other->second.cursor;
+    if (theirs.next != cursor.next)
+      continue;
+    cursor.keys = {std::min(cursor.keys.first, theirs.keys.first), std::max(cursor.keys.last, theirs.keys.last)};
+    cursor.operation = std::max(cursor.operation, theirs.operation);
+    cursor.era = std::max(cursor.era, theirs.era);
+    streams_.erase(other);
+    streams_.erase(at);
+    return add(cursor, turn);
+  }
+  due_.emplace(time_point{}, at->first);
+  wake_neighbours(at);
+}
+
+void feed_core::advance(stream_map::iterator at, const std::vector<log_cursor>& next) {
+  wake_neighbours(at);
+  auto old = std::move(streams_.extract(at).mapped());
+  starting_ -= has_begun(old.cursor) ? 0 : 1;
+  for (const auto& cursor : next)
+    add(cursor, cursor.partition == old.cursor.partition && has_begun(old.cursor) ? old.turn : 0);
+  position_changed_ = true;
+  if (!has_begun(old.cursor) && starting_ == 0)
+    for (const auto& [key, each] : streams_)
+      due_.emplace(time_point{}, key);
+}
+
+// -- reads ----------------------------------------------------------------------------------------------------------
+
+std::vector<feed_read> feed_core::take_reads(time_point now) {
+  std::vector<feed_read> reads;
+  while (!error_ && !due_.empty() && due_.begin()->first <= now) {
+    auto at = streams_.find(due_.extract(due_.begin()).value().second);
+    if (at == streams_.end() || at->second.is_pending || (starting_ > 0 && has_begun(at->second.cursor)))
+      continue;
+    auto& each = at->second;
+    read_applied request{each.cursor, end_of_log,
+                         std::clamp<std::uint64_t>(buffer_bytes / streams_.size(), page_bytes_min, feed_page_bytes),
+                         each.turn};
+    for (auto other : neighbours(at))
+      request.until = std::min(request.until, other->second.cursor.next);
+    if (request.until < each.cursor.next)
+      continue; // it waits for its neighbour
+    each.is_pending = true;
+    reads.push_back({each.serial, request, now});
+    if (!std::exchange(each.is_idle, false))
+      continue;
+    request.turn += ++each.probes;
+    request.waits = false;
+    reads.push_back({each.serial, request, now});
+  }
+  return reads;
+}
+
+std::optional<time_point> feed_core::next_read() const {
+  return due_.empty() || error_ ? std::nullopt : std::optional{due_.begin()->first};
+}
+
+/// Keyless partitions have no keys to order entries by, so a merge survivor waits until the source is fully read.
+bool feed_core::reads_from(partition_id source, partition_id target) const {
+  return streams_.contains({true, source.value(), 0}) || streams_.contains({true, target.value(), source.value()});
+}
+
+void feed_core::on_response(const feed_read& read, applied_page page, time_point now) {
+  auto at = streams_.find(key_of(read.request.from));
+  if (error_ || at == streams_.end() || at->second.serial != read.serial || at->second.page)
+    return;
+  auto& each = at->second;
+  auto has_failed = page.code != status::success || page.next.empty();
+  auto must_wait = !has_failed && page.merged && reads_from(page.merged, each.cursor.partition);
+  if (has_failed || must_wait || page.next == std::vector{each.cursor}) {
+    if (!read.request.waits)
+      return;
+    each.is_pending = false;
+    if (page.code == status::snapshot_required && each.cursor.next != end_of_log)
+      each.first = std::min(each.first, page.next.empty() ? each.cursor.next + 1 : page.next.front().next);
+    if (each.failures == 0) // the outage began when the read was sent, not when it failed
+      each.failing_since = read.sent;
+    if (has_failed)
+      return fail(at, {page.code == status::success ? status::errored : page.code, std::move(page.reason)}, now);
+    each.failures = 0;
+    each.lost.reset();
+    each.first = end_of_log;
+    each.is_idle = !must_wait && now - read.sent >= feed_poll_timeout / 2; // an overloaded node responds early
+    due_.emplace(each.is_idle ? now : now + feed_backoff_max, at->first);
+    return;
+  }
+  each.turn = read.request.turn;
+  if (page.entries.empty())
+    return advance(at, page.next);
+  each.is_pending = true;
+  each.page = std::move(page);
+  ready_.push_back(at->first);
+}
+
+void feed_core::fail(stream_map::iterator at, failure cause, time_point now) {
+  auto& each = at->second;
+  ++each.failures;
+  ++each.turn;
+  if (!each.lost && (cause.code == status::snapshot_required || cause.code == status::unknown_partition)) {
+    each.lost = cause;
+    each.failures = 1;
+    each.turn = 0; // an application's hold is on the nearest node
+  }
+  auto has_timed_out = now - each.failing_since >= timeout_ && each.failures >= feed_attempts_min;
+  if (retry_of(cause.code) == retry::never)
+    error_ = std::move(cause);
+  else if (each.lost && (has_timed_out || each.failures > attempts_max))
+    error_ = each.lost;
+  else if (has_timed_out)
+    error_ = failure{status::proposal_timeout,
+                     "no replica has served the feed for "
+                       + std::to_string(std::chrono::duration_cast<std::chrono::milliseconds>(timeout_).count())
+                       + " ms; follow again from the last position. The last response was: " + cause.message};
+  else
+    due_.emplace(now + exponential_backoff(feed_backoff_min, feed_backoff_max, each.failures - 1), at->first);
+}
+
+/// Includes other cursors that are about to fail, so that the application need not discover them one by one.
+bytes feed_core::needed() const {
+  std::vector<log_cursor> cursors;
+  for (const auto& [key, each] : streams_) {
+    if (!each.lost || each.lost->code != status::snapshot_required || each.failures + 2 < attempts_max
+        || !has_begun(each.cursor))
+      continue;
+    auto& first = cursors.emplace_back(each.cursor);
+    if (first.next == end_of_log) // any index after the keys arrived may be valid
+      first = {cursor_stage::reading, first.partition, log_index{1}, first.keys, first.keyless, first.routed, {}, {},
+               first.cluster,         first.operation};
+    else
+      first.next = each.first;
+  }
+  return error_ && error_->code == status::snapshot_required && !cursors.empty() ? encode_position(cursors) : bytes{};
+}
+
+// -- the listener ---------------------------------------------------------------------------------------------------
+
+std::optional<feed_batch> feed_core::take_batch() {
+  feed_batch batch;
+  while (!error_ && !ready_.empty() && batch.entries.empty()) {
+    auto at = streams_.find(ready_.front());
+    ready_.pop_front();
+    if (at == streams_.end() || !at->second.page)
+      continue; // coalesced with its neighbour
+    auto page = std::move(*at->second.page);
+    batch.partition = at->second.cursor.partition;
+    byte_reader in{page.entries};
+    while (in.remaining() > 0)
+      batch.entries.push_back(in.get_entry());
+    if (!in.ok())
+      error_ = failure{status::errored, "a node has sent entries that cannot be read; use the same release everywhere"};
+    advance(at, page.next);
+  }
+  if (error_ || starting_ > 0 || !std::exchange(position_changed_, false))
+    return std::nullopt;
+  batch.position = position();
+  return batch;
+}
+
+} // namespace kommander
