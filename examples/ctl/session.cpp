@@ -51,9 +51,8 @@ exit_status exit_status_of(status code) noexcept {
 
 std::string reason_of(const failure& cause) {
   auto reason = cause.message.empty() ? std::string{to_string(cause.code)} : escaped(cause.message);
-  auto delay = "after " + std::to_string(cause.retry_after.count()) + " ms";
-  return cause.retry_after.count() > 0 && reason.find(delay) == std::string::npos ? reason + ". Retry " + delay
-                                                                                  : reason;
+  auto delay = cause.retry_after.count();
+  return delay > 0 ? reason + " (retry_after: " + std::to_string(delay) + " ms)" : reason;
 }
 
 session::config::config() {
@@ -137,6 +136,8 @@ raft_actor session::any_node() {
     });
     return stale_node;
   }
+  if (options_.security.security.mode == auth_mode::disabled)
+    reasons += "\nIf the nodes require authentication, add --certificate or --client-secret-file.";
   if (!options_.advice.empty())
     reasons += "\n" + options_.advice;
   throw command_exit{exit_status::unreachable,
