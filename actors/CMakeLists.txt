@@ -59,7 +59,7 @@ kommander_module(node_control USES node COLD
          node/reporter_actor.cpp node/store_rebuild.cpp)
 target_compile_definitions(kommander_node_control PRIVATE KOMMANDER_VERSION="${PROJECT_VERSION}")
 kommander_module(service USES node COLD
-  ACTORS service/arguments.cpp service/data_dir_checks.cpp service/declarations.cpp service/log_file.cpp service/options.cpp
+  ACTORS service/arguments.cpp service/data_dir_checks.cpp service/data_directory.cpp service/declarations.cpp service/log_file.cpp service/options.cpp
          service/service.cpp service/setup.cpp service/systemd.cpp)
 target_link_libraries(kommander_service PRIVATE nlohmann_json::nlohmann_json)
 target_compile_definitions(kommander_service PRIVATE KOMMANDER_VERSION="${PROJECT_VERSION}")

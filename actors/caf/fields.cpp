@@ -1,4 +1,5 @@
-/// The message fields in wire order. Extend a released message only through `KOMMANDER_INSPECT_WITH`. The lists of the status types are in status_fields.hpp.
+/// The message fields in wire order. Extend a released message only through `KOMMANDER_INSPECT_WITH`.
+/// The lists of the status types are in status_fields.hpp.
 #include "actors/caf/status_fields.hpp"
 #include "kommander/messages.hpp"
 
@@ -6,6 +7,13 @@ namespace kommander {
 
 void register_messages(caf::actor_system_config& config) {
   cafx::add_types<caf::id_block::kommander_messages>(config);
+}
+
+template <class Inspector, detail::status_type T>
+static auto inspect_fields(Inspector& f, T& x) {
+  auto added = detail::status_fields<T>::added(x, [](auto... each) { return std::tie(each.value...); });
+  return detail::status_fields<T>::fixed(x,
+                                         [&](auto... each) { return cafx::inspect_fields(f, added, each.value...); });
 }
 
 KOMMANDER_INSPECT(propose, x.partition, x.type, x.payloads, x.auto_commit, x.expected_generation, x.key, x.client,
@@ -90,13 +98,6 @@ KOMMANDER_INSPECT(log_cursor, x.stage, x.partition, x.next, x.keys, x.keyless, x
                   x.cluster, x.era)
 KOMMANDER_INSPECT(read_applied, x.from, x.until, x.bytes_max, x.turn, x.waits)
 KOMMANDER_INSPECT(applied_page, x.code, x.leader, x.reason, x.next, x.entries, x.merged)
-
-template <class Inspector, detail::status_type T>
-static auto inspect_fields(Inspector& f, T& x) {
-  auto added = detail::status_fields<T>::added(x, [](auto... each) { return std::tie(each.value...); });
-  return detail::status_fields<T>::fixed(x,
-                                         [&](auto... each) { return cafx::inspect_fields(f, added, each.value...); });
-}
 
 KOMMANDER_EACH_INSPECTOR(KOMMANDER_DEFINE_INSPECT, worker_problem)
 KOMMANDER_EACH_INSPECTOR(KOMMANDER_DEFINE_INSPECT, blocked_resize)

@@ -3,8 +3,8 @@
 #include "actors/node/leader_locator.hpp"
 #include "actors/node/node_log.hpp"
 #include "actors/node/partition_settings.hpp"
-#include "actors/routing/forwarder_actor.hpp"
 #include "actors/raft/configuration.hpp"
+#include "actors/routing/forwarder_actor.hpp"
 #include "kommander/call.hpp"
 
 namespace kommander {

@@ -13,7 +13,7 @@ namespace kommander {
 
 namespace {
 
-/// The state file begins with the length of the library's state, as snapshots do.
+/// The state file begins with the length of the replicated state, as snapshots do.
 constexpr std::size_t length_bytes = 4;
 
 failure damaged_file(const std::string& path, const std::string& reason) {

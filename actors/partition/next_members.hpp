@@ -2,8 +2,8 @@
 #pragma once
 
 #include "actors/common/node_sets.hpp"
-#include "actors/rpc/node_request.hpp"
 #include "actors/raft/raft_core.hpp"
+#include "actors/rpc/node_request.hpp"
 
 namespace kommander {
 

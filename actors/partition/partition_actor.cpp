@@ -5,10 +5,10 @@
 #include <map>
 #include <utility>
 
-#include "actors/partition/commit_queue.hpp"
 #include "actors/partition/apply/delivery_batcher.hpp"
-#include "actors/partition/machine_recovery.hpp"
+#include "actors/partition/commit_queue.hpp"
 #include "actors/partition/group_changes.hpp"
+#include "actors/partition/machine_recovery.hpp"
 #include "actors/partition/read/feed_service.hpp"
 #include "actors/partition/read/read_service.hpp"
 #include "actors/partition/replica_reporter.hpp"

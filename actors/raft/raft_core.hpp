@@ -230,7 +230,7 @@ struct raft_core_start {
   bool awaits_machine = false; ///< True if the replica votes only after a `machine_index_input` or a `machine_input`.
 };
 
-/// The class is large because the rules of Raft all read and update the same state.
+/// The class has many fields, because the rules of Raft all read and update the same state.
 class raft_core {
 public:
   raft_core(raft_core_options options, raft_core_start start);

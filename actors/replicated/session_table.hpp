@@ -102,7 +102,7 @@ public:
   /// Rejects all time-based requests up to now, unless their results are known. For keys that arrive without sessions.
   void reject_earlier_requests(std::uint64_t milliseconds);
 
-  /// Returns a copy with fewer results, which fits into the first part of a split or merge.
+  /// Returns a copy with fewer results, which fits into the last part of a split or merge.
   [[nodiscard]] session_table for_move(std::size_t with_results = moved_with_results_max) const;
 
   /// Merges in the sessions of a partition whose keys are moving here. Known requests stay known, and sessions keep

@@ -7,11 +7,11 @@
 #include <utility>
 #include <variant>
 
-#include "actors/routing/client_core.hpp"
-#include "actors/routing/connector_actor.hpp"
 #include "actors/common/entropy.hpp"
 #include "actors/common/log.hpp"
 #include "actors/common/times.hpp"
+#include "actors/routing/client_core.hpp"
+#include "actors/routing/connector_actor.hpp"
 #include "kommander/call.hpp"
 #include "kommander/config.hpp"
 #include "kommander/detail/overload_counter.hpp"

@@ -1,7 +1,7 @@
 // The actor behind `follow_log`. A pending read, a backoff timer or an unacknowledged delivery keeps it alive.
+#include "actors/common/times.hpp"
 #include "actors/routing/cursor_order.hpp"
 #include "actors/routing/feed_core.hpp"
-#include "actors/common/times.hpp"
 #include "kommander/call.hpp"
 #include "kommander/client.hpp"
 

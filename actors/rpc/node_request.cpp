@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "actors/rpc/application_fields.hpp"
 #include "actors/replicated/map_fields.hpp"
+#include "actors/rpc/application_fields.hpp"
 
 namespace kommander {
 

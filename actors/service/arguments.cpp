@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "kommander/detail/renamed_options.hpp"
-
 namespace kommander::server {
 
 namespace {
@@ -169,8 +167,8 @@ void translate(option_values& values) {
 } // namespace
 
 std::string no_such_option(const std::string& name, const declared_options& all, const std::string& dashes) {
-  if (auto renamed = detail::renamed_option_error(name, dashes); !renamed.empty())
-    return renamed;
+  if (name == "authorities" || name == "authorities-file") // its names in release 0.9
+    return "has been renamed: use " + dashes + "ca-file";
   if (name == "machine" || name == "apply-log" || name == "digest-file")
     return "no longer exists, because each program serves one state machine: remove it";
   if (name == "node-auth-header")

@@ -13,7 +13,8 @@ bool has_files(const std::string& directory) {
   return false;
 }
 
-failure_or<done> check_machine(const service_machine& machine, const data_dir& files, const recovery_report& log) {
+failure_or<done> check_machine(const service_machine& machine, const data_directory& files,
+                               const recovery_report& log) {
   if (!log.machine_name || *log.machine_name == machine.name)
     return done{};
   const auto& name = *log.machine_name;
@@ -22,7 +23,7 @@ failure_or<done> check_machine(const service_machine& machine, const data_dir& f
 }
 
 /// A missing log or store is more often an unmounted disk or a mistake than real data loss, so the operator decides.
-failure_or<done> check_log_and_store(const options& opts, const service_machine& machine, const data_dir& files) {
+failure_or<done> check_log_and_store(const options& opts, const service_machine& machine, const data_directory& files) {
   auto has_store = has_files(files.store());
   if (!may_hold_log(files.log())) {
     if (!has_store)
@@ -44,12 +45,12 @@ failure_or<done> check_log_and_store(const options& opts, const service_machine&
   if (needs_store && !std::filesystem::is_directory(files.store(), ignored))
     return files.unusable("it has a log, but no directory '" + files.store()
                           + "'. Bring the store back. If it is lost and other members have the data, "
-                            "create it empty: the node then rebuilds it; see handbook/failed-store.md");
+                            "create it empty: the node then rebuilds it; see examples/server/handbook/failed-store.md");
   return done{};
 }
 
-failure_or<data_dir> open_data_dir(const options& opts, bool creates) {
-  auto files = data_dir::at(opts.raft.data_dir);
+failure_or<data_directory> open_data_dir(const options& opts, bool creates) {
+  auto files = data_directory::at(opts.raft.data_dir);
   if (!files || opts.wal_adapter == "memory")
     return files;
   if (auto locked = creates ? files->create() : files->lock(); !locked)
@@ -59,11 +60,11 @@ failure_or<data_dir> open_data_dir(const options& opts, bool creates) {
 
 } // namespace
 
-wal_factory log_of(const options& opts, const data_dir& files) {
+wal_factory log_of(const options& opts, const data_directory& files) {
   return opts.wal_adapter == "memory" ? memory_wal() : wal_by_name(opts.wal_adapter, files.log());
 }
 
-failure_or<data_dir> prepare_files(const options& opts, const service_machine& machine) {
+failure_or<data_directory> prepare_files(const options& opts, const service_machine& machine) {
   auto files = open_data_dir(opts, true);
   if (!files || opts.wal_adapter == "memory")
     return files;
@@ -72,7 +73,7 @@ failure_or<data_dir> prepare_files(const options& opts, const service_machine& m
   if (!machine.has_store)
     return files;
   // Create the store directory, then the log, then the store, so that neither looks lost after a crash in between.
-  if (auto directory = detail::make_private_directory(files->store()); !directory)
+  if (auto directory = make_private_directory(files->store()); !directory)
     return directory.error();
   if (!may_hold_log(files->log()))
     if (auto created = log_of(opts, *files)(); !created)

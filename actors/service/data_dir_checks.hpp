@@ -2,20 +2,18 @@
 #pragma once
 
 #include "actors/service/options.hpp"
-#include "kommander/detail/data_dir.hpp"
+#include "kommander/service.hpp"
 
 namespace kommander::server {
 
-using detail::data_dir;
-
 /// Locks the data directory, and makes sure it has a log and, if the node serves the store, a store directory.
-failure_or<data_dir> prepare_files(const options& opts, const service_machine& machine);
+failure_or<data_directory> prepare_files(const options& opts, const service_machine& machine);
 
 /// Reads the log without modifying it. Returns a one-sentence summary for the user. Without `machine`, it
 /// assumes the state machine that the log names.
 failure_or<std::string> check_files(const options& opts, std::optional<service_machine> machine);
 
 /// Returns the log factory that the options select.
-wal_factory log_of(const options& opts, const data_dir& files);
+wal_factory log_of(const options& opts, const data_directory& files);
 
 } // namespace kommander::server

@@ -220,7 +220,7 @@ private:
   const options& options_;
   std::chrono::seconds stop_timeout_;
   log_file_ptr log_;
-  std::optional<detail::data_dir> files_; ///< Stays locked until all actors have ended.
+  std::optional<data_directory> files_; ///< Stays locked until all actors have ended.
   service_system_config system_config_;
   caf::actor_system system_{system_config_};
   std::mutex mutex_; ///< Guards the following fields. Only the main thread writes `node_`.

@@ -6,7 +6,7 @@
 #include "output.hpp"
 #include "ownership_guard.hpp"
 
-#include <kommander/detail/data_dir.hpp>
+#include <kommander/service.hpp>
 
 #include <kommander/raft.hpp>
 
@@ -316,7 +316,7 @@ void create_backup(const options& opts) {
 }
 
 void restore(const options& opts) {
-  auto files = kommander::detail::data_dir::at(opts.data_dir);
+  auto files = kommander::data_directory::at(opts.data_dir);
   if (auto locked = files ? files->lock() : failure_or<done>{files.error()}; !locked)
     throw command_exit{exit_status::rejected, locked.error().message};
   const auto& path = files->log();
@@ -328,7 +328,7 @@ void restore(const options& opts) {
   auto created_log = false; // another process may create a log there while the backup is verified
   auto log = [&]() -> failure_or<std::unique_ptr<wal>> {
     // The empty directory shows the server that the store was not lost.
-    for (const auto& created : {files->create(), kommander::detail::make_private_directory(files->store())})
+    for (const auto& created : {files->create(), kommander::make_private_directory(files->store())})
       if (!created)
         return created.error();
     auto was_empty = !may_hold_log(path);

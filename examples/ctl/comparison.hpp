@@ -13,7 +13,7 @@ namespace ctl {
 /// Response of `GET /v1/partitions/<id>/digest`.
 struct state_digests {
   std::string node;
-  std::string library;                   ///< Digest of the library's state.
+  std::string library;                   ///< Digest of the replicated state.
   std::string bytes;                     ///< Digest of the state machine's export.
   std::string records;                   ///< Sum of the digests that the state machine reported, or "0" if none.
   std::optional<std::uint64_t> size = 0; ///< Export size in bytes. Unset if the node runs release 0.9.0.

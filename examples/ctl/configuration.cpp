@@ -2,7 +2,7 @@
 #include "certificate_authority.hpp"
 #include "command_line.hpp"
 
-#include <kommander/detail/renamed_options.hpp>
+#include "renamed_options.hpp"
 
 #include <cerrno>
 #include <cstdlib>
@@ -68,7 +68,7 @@ void apply_config_file(CLI::App& app, const std::string& path) {
   // A token determines the caller's identity, so the file's token must not override a command-line certificate.
   auto has_own_certificate = app.count("--certificate") > 0;
   for (const auto& each : *lines) {
-    if (auto renamed = kommander::detail::renamed_option_error(each.name); !renamed.empty())
+    if (auto renamed = renamed_option_error(each.name); !renamed.empty())
       reject_configuration(each.rejection(renamed).message);
     if (std::ranges::count(names, each.name) == 0) {
       auto suggestion = similar_name(each.name, names);

@@ -87,8 +87,8 @@ struct options {
   std::uint64_t first_index = 1; ///< First entry of `log`.
   bool follows = false;          ///< True if `log` waits for new entries.
 
-  std::string target_adapter = "segment"; ///< Adapter that `disk copy` converts to.
-  std::string wal_adapter = "auto";       ///< Adapter name for `wal_by_name`.
+  std::string target_adapter = "segment"; ///< Backend that `disk copy` converts to.
+  std::string wal_adapter = "auto";       ///< Backend name for `wal_by_name`.
   std::string data_dir;
   kommander::raft_id survivor;                ///< Node that owns the log.
   std::vector<kommander::named_node> members; ///< Voters of a cluster without a majority.

@@ -4,7 +4,7 @@
 #include "output.hpp"
 #include "ownership_guard.hpp"
 
-#include <kommander/detail/data_dir.hpp>
+#include <kommander/service.hpp>
 
 #include <algorithm>
 #include <iostream>
@@ -22,9 +22,9 @@ T value_or_exit(failure_or<T> found) {
   return std::move(*found);
 }
 
-/// Locks the data directory. Fails if it has no log, because the adapter would otherwise create one.
-kommander::detail::data_dir lock_data_dir(const options& opts) {
-  auto files = value_or_exit(kommander::detail::data_dir::at(opts.data_dir));
+/// Locks the data directory. Fails if it has no log, because the backend would otherwise create one.
+kommander::data_directory lock_data_dir(const options& opts) {
+  auto files = value_or_exit(kommander::data_directory::at(opts.data_dir));
   value_or_exit(files.lock());
   if (!may_hold_log(files.log()))
     throw command_exit{exit_status::rejected, "--data-dir: there is no log in '" + opts.data_dir

@@ -39,8 +39,8 @@ struct service_definition {
   std::optional<service_machine> machine = {};
   /// True if a node without any network option opens the client port 7101 and the HTTP port 7201 on 127.0.0.1.
   bool opens_local_ports = false;
-  bool logs_to_stdout =
-    false; ///< True if the log goes to standard output instead of standard error, without `--log-file`.
+  /// True if the log goes to standard output instead of standard error, without `--log-file`.
+  bool logs_to_stdout = false;
   /// After a stop signal, the time limit for stopping the node, and again for the rest of the program. SIGALRM then ends
   /// the process, which loses no acknowledged data. 0: no limit.
   std::chrono::seconds stop_timeout{5};
@@ -101,6 +101,43 @@ private:
 /// `main`.
 int run_service(int argc, char** argv, const std::function<void(service&)>& run,
                 const service_definition& definition = {});
+
+/// Creates a directory that only its owner can access, unless it already exists. Fails with `storage_failed`.
+failure_or<done> make_private_directory(const std::string& directory);
+
+/// A service's data directory, for tools that work on a stopped node. A running service holds its lock.
+class data_directory {
+public:
+  /// Validates the layout without modifying it. The directory need not exist.
+  static failure_or<data_directory> at(const std::string& path);
+
+  data_directory(data_directory&& other) noexcept; ///< Takes over the lock.
+  ~data_directory();                               ///< Releases the lock.
+
+  /// Returns the path of the log.
+  [[nodiscard]] const std::string& log() const noexcept {
+    return log_;
+  }
+
+  /// Returns the path of the row store.
+  [[nodiscard]] std::string store() const;
+
+  /// Returns a `storage_failed` error that names this directory.
+  [[nodiscard]] failure unusable(const std::string& reason) const;
+
+  /// Locks out other processes, or fails if one holds the lock. A missing directory needs no lock.
+  failure_or<done> lock();
+
+  /// Creates the directory if it is missing, and locks it.
+  failure_or<done> create();
+
+private:
+  data_directory(std::string path, std::string log) : path_{std::move(path)}, log_{std::move(log)} {}
+
+  std::string path_;
+  std::string log_;
+  int lock_ = -1;
+};
 
 } // namespace kommander
 

@@ -91,10 +91,10 @@ void set_threads(caf::actor_system_config& config, const bench_options& options)
 void make_certificates(bench_options& options) {
   options.certificates = options.directory + "/certificates";
   std::filesystem::create_directories(options.certificates);
-  auto authority = test::make_authority();
+  auto test_ca = test::make_ca();
   for (std::uint32_t node = 1; node <= 3; ++node)
     test::write_settings(options.certificates, "node" + std::to_string(node),
-                         test::issue(test::node_request(node), &authority), {&authority});
+                         test::issue(test::node_request(node), &test_ca), {&test_ca});
 }
 
 std::string security_of(const bench_options& options) {

@@ -58,7 +58,7 @@ public:
     constexpr caf::timespan step = 50ms;
     for (; time.count() > 0; time -= step) {
       if (repeat_)
-        repeat_what_failed();
+        retry_failed();
       cluster_.scheduler.run_until(
         [this] {
           collect();
@@ -80,7 +80,7 @@ public:
     return responded_;
   }
 
-  /// Returns the number of repeated requests.
+  /// Returns the number of retried requests.
   [[nodiscard]] std::size_t repeated() const noexcept {
     return repeated_;
   }
@@ -116,7 +116,7 @@ private:
     return x.response->value && x.response->value->code == status::success;
   }
 
-  void repeat_what_failed() {
+  void retry_failed() {
     auto up = cluster_.up();
     for (auto& x : waiting_) {
       if (up.empty() || !x.response->done() || has_succeeded(x))

@@ -157,10 +157,10 @@ CAF_TEST(a leave continues while any of its requests waits) {
   x.begin_writer("a");
   CAF_REQUIRE(writes_on(x, 5));
   auto hasty = x.ask<membership_result>(x.node(2), leave_cluster(1ms));
-  auto patient = x.ask<membership_result>(x.node(2), leave_cluster());
+  auto long_timeout = x.ask<membership_result>(x.node(2), leave_cluster());
   CAF_CHECK_EQUAL(x.await(hasty).code, status::proposal_timeout);
-  CAF_CHECK(x.run([&] { return patient->done(); }, 60s));
-  CAF_CHECK_EQUAL(x.await(patient).code, status::success);
+  CAF_CHECK(x.run([&] { return long_timeout->done(); }, 60s));
+  CAF_CHECK_EQUAL(x.await(long_timeout).code, status::success);
   CAF_CHECK_EQUAL(change_of(x, 2, leave_cluster()).code, status::success);
   CAF_CHECK(x.wait_for_voters({1, 3}));
   CAF_CHECK(x.stop(2).code == status::success);

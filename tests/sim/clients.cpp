@@ -169,7 +169,7 @@ void request_book::carried_out(raft_id node, proposal_id id, const linearizabili
   x->on_register.swapped = with_response.swapped;
 }
 
-void request_book::told_success(client_request& x) noexcept {
+void request_book::reported_success(client_request& x) noexcept {
   if (!x.carried_out)
     return; // the node received the effect in a snapshot, so the caller gets no response
   auto& done = x.on_register;

@@ -97,7 +97,7 @@ public:
   void carried_out(raft_id node, proposal_id id, const linearizability::operation& with_response) noexcept;
 
   /// The caller of a proposal receives "success".
-  void told_success(client_request& x) noexcept;
+  void reported_success(client_request& x) noexcept;
 
   /// Returns the operations of all clients of a partition. Rejected ones are omitted, and open ones are included.
   [[nodiscard]] linearizability::history history_of(partition_id partition) const;

@@ -65,7 +65,7 @@ sim_disk::sim_disk(const plan& plan, raft_id self, dose& counts)
   : plan_{plan},
     dose_{counts},
     random_{plan.seed, disk_stream + self.value()},
-    lanes_(plan.lanes),
+    io_queues_(plan.lanes),
     images_(plan.partitions + 1),
     undo_(plan.partitions + 1),
     damaged_(plan.partitions + 1) {
@@ -82,13 +82,13 @@ std::uint64_t sim_disk::due(std::uint64_t tick, std::uint64_t latency_max) {
 }
 
 void sim_disk::submit(disk_write write, std::uint64_t tick) {
-  auto& x = lanes_[write.content.partition.value() % lanes_.size()];
+  auto& x = io_queues_[write.content.partition.value() % io_queues_.size()];
   x.waiting.push_back(std::move(write));
   if (x.running.empty())
     begin_sync(x, tick);
 }
 
-void sim_disk::begin_sync(lane& x, std::uint64_t tick) {
+void sim_disk::begin_sync(io_queue& x, std::uint64_t tick) {
   while (!x.waiting.empty() && (repaired_ || x.running.size() < plan_.group_max)) {
     x.running.push_back(std::move(x.waiting.front()));
     x.waiting.pop_front();
@@ -99,7 +99,7 @@ void sim_disk::begin_sync(lane& x, std::uint64_t tick) {
 }
 
 void sim_disk::advance(std::uint64_t tick, const durable_handler& on_durable, const failed_handler& on_failed) {
-  for (auto& x : lanes_) {
+  for (auto& x : io_queues_) {
     if (x.running.empty() || tick < x.due || tick < stalled_until_)
       continue;
     end_sync(x, on_durable, on_failed);
@@ -108,7 +108,7 @@ void sim_disk::advance(std::uint64_t tick, const durable_handler& on_durable, co
   }
 }
 
-void sim_disk::end_sync(lane& x, const durable_handler& on_durable, const failed_handler& on_failed) {
+void sim_disk::end_sync(io_queue& x, const durable_handler& on_durable, const failed_handler& on_failed) {
   auto batch = std::exchange(x.running, {});
   if (!x.fails) {
     // All writes are applied before any handler runs, because a node may die in a handler, and its disk with it.
@@ -135,7 +135,7 @@ void sim_disk::end_sync(lane& x, const durable_handler& on_durable, const failed
 }
 
 void sim_disk::crash() {
-  for (auto& x : lanes_) {
+  for (auto& x : io_queues_) {
     auto kept = x.running.empty() ? 0 : random_.below(x.running.size() + 1);
     if (!plan_.is_on(fault::torn_write))
       kept = 2 * kept > x.running.size() ? x.running.size() : 0;
@@ -151,13 +151,13 @@ void sim_disk::crash() {
 }
 
 void sim_disk::forget(partition_id partition) {
-  for (auto& x : lanes_)
+  for (auto& x : io_queues_)
     std::erase_if(x.waiting, [&](const disk_write& write) { return write.content.partition == partition; });
 }
 
 bool sim_disk::is_writing(partition_id partition) const {
   auto is_of = [&](const disk_write& x) { return x.content.partition == partition; };
-  return std::any_of(lanes_.begin(), lanes_.end(), [&](const lane& x) {
+  return std::any_of(io_queues_.begin(), io_queues_.end(), [&](const io_queue& x) {
     return std::any_of(x.running.begin(), x.running.end(), is_of)
            || std::any_of(x.waiting.begin(), x.waiting.end(), is_of);
   });
@@ -174,7 +174,7 @@ void sim_disk::fill(std::uint64_t until) {
 void sim_disk::repair() {
   repaired_ = true;
   stalled_until_ = 0;
-  for (auto& x : lanes_) {
+  for (auto& x : io_queues_) {
     x.due = 0;
     x.fails = x.full = false;
   }

@@ -138,7 +138,7 @@ private:
   [[nodiscard]] partition_id any_with_entries(random_source& random) const;
 
   /// Writer with one sync at a time.
-  struct lane {
+  struct io_queue {
     std::deque<disk_write> waiting;
     std::vector<disk_write> running;
     std::uint64_t due = 0;
@@ -156,8 +156,8 @@ private:
 
   void make_durable(const disk_write& write);
   [[nodiscard]] undo_record undo_of(const partition_write& x) const;
-  void begin_sync(lane& x, std::uint64_t tick);
-  void end_sync(lane& x, const durable_handler& on_durable, const failed_handler& on_failed);
+  void begin_sync(io_queue& x, std::uint64_t tick);
+  void end_sync(io_queue& x, const durable_handler& on_durable, const failed_handler& on_failed);
 
   const plan& plan_;
   dose& dose_;
@@ -165,7 +165,7 @@ private:
   bool repaired_ = false;
   std::uint64_t stalled_until_ = 0;
   std::uint64_t full_until_ = 0;
-  std::vector<lane> lanes_;
+  std::vector<io_queue> io_queues_;
   std::vector<disk_image> images_; ///< By partition, from 1.
   std::vector<std::deque<undo_record>> undo_;
   std::vector<std::set<log_index>> damaged_; ///< Entries with wrong checksums.

@@ -91,7 +91,7 @@ void sleep_watch::check_replica(const sim_node& node, partition_id partition, bo
   const auto* leads = sleeps ? nodes_[core->leader_id().value() - 1]->core(partition) : nullptr;
   auto is_awake =
     leads != nullptr && leads->is_leader() && leads->current_term() == core->current_term() && !leads->is_quiesced();
-  // A replica with many entries to apply keeps its leader awake, while the leader tries to quiesce the others.
+  // A replica with many entries to apply keeps its leader active, while the leader tries to quiesce the others.
   auto applies = [&](const auto& x) {
     const auto* other = x->core(partition);
     return other != nullptr && other->leader_id() == core->leader_id() && other->current_term() == core->current_term()

@@ -45,7 +45,7 @@ public:
   void ask_rivals();
 
   /// Must be called once per tick in the second phase, with the surviving nodes. Throws if one of them remains
-  /// quiescent although its leader, which survives as well, has been awake for long.
+  /// quiescent although its leader, which survives as well, has long been active.
   template <class Survives>
   void check_nobody_oversleeps(Survives survives) {
     for (const auto& node : nodes_)

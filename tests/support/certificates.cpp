@@ -85,7 +85,7 @@ credentials issue(const certificate_request& request, const credentials* issuer)
   set_subject(to, request.subject);
   const auto& signer = issuer == nullptr ? x : *issuer;
   must(X509_set_issuer_name(&to, X509_get_subject_name(signer.certificate.get())) == 1, "issuer");
-  add_extension(to, NID_basic_constraints, request.authority ? "critical,CA:TRUE" : "critical,CA:FALSE");
+  add_extension(to, NID_basic_constraints, request.test_ca ? "critical,CA:TRUE" : "critical,CA:FALSE");
   if (!request.usage.empty())
     add_extension(to, NID_ext_key_usage, request.usage);
   std::string names;
@@ -97,11 +97,11 @@ credentials issue(const certificate_request& request, const credentials* issuer)
   return x;
 }
 
-credentials make_authority(const std::string& subject) {
+credentials make_ca(const std::string& subject) {
   certificate_request x;
   x.subject = subject;
   x.names.clear();
-  x.authority = true;
+  x.test_ca = true;
   return issue(x);
 }
 
@@ -113,18 +113,18 @@ void write_text(const std::string& path, const std::string& text) {
 }
 
 security_config write_settings(const std::string& directory, const std::string& name, const credentials& own,
-                               const std::vector<const credentials*>& authorities) {
+                               const std::vector<const credentials*>& trusted_cas) {
   security_config x;
   x.mode = auth_mode::mutual_tls;
   x.certificate_file = directory + "/" + name + ".pem";
   x.private_key_file = directory + "/" + name + ".key";
   write_text(x.certificate_file, own.certificate_text());
   write_text(x.private_key_file, own.key_text());
-  if (authorities.empty())
+  if (trusted_cas.empty())
     return x;
   std::string all;
-  for (const auto* authority : authorities)
-    all += authority->certificate_text();
+  for (const auto* test_ca : trusted_cas)
+    all += test_ca->certificate_text();
   x.ca_file = directory + "/" + name + "-authorities.pem";
   write_text(x.ca_file, all);
   return x;

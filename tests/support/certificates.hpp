@@ -17,7 +17,7 @@ struct certificate_request {
   std::vector<std::string> names = {"IP:127.0.0.1"}; ///< Subject alternative names as OpenSSL's configuration has them.
   std::chrono::hours begin{-1};                      ///< Relative to the current time.
   std::chrono::hours end{24 * 365};
-  bool authority = false;
+  bool test_ca = false;
   std::string usage; ///< Extended key usage; empty: any.
 };
 
@@ -40,12 +40,12 @@ struct credentials {
 credentials issue(const certificate_request& request, const credentials* issuer = nullptr);
 
 /// A self-signed CA.
-credentials make_authority(const std::string& subject = "an authority");
+credentials make_ca(const std::string& subject = "an authority");
 
 void write_text(const std::string& path, const std::string& text);
 
 /// Settings that name files in `directory`: `<name>.pem`, `<name>.key`, and `<name>-authorities.pem` if there are any.
 security_config write_settings(const std::string& directory, const std::string& name, const credentials& own,
-                               const std::vector<const credentials*>& authorities);
+                               const std::vector<const credentials*>& trusted_cas);
 
 } // namespace kommander::test

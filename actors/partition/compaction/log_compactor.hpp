@@ -6,8 +6,8 @@
 #include "actors/partition/apply/machine_driver.hpp"
 #include "actors/partition/compaction/compaction_core.hpp"
 #include "actors/partition/compaction/log_history.hpp"
-#include "actors/partition/replica_monitor.hpp"
 #include "actors/partition/raft_storage.hpp"
+#include "actors/partition/replica_monitor.hpp"
 
 namespace kommander {
 

@@ -5,8 +5,8 @@
 #include <functional>
 #include <vector>
 
-#include "actors/partition/read/replica_freshness.hpp"
 #include "actors/partition/pending_replies.hpp"
+#include "actors/partition/read/replica_freshness.hpp"
 
 namespace kommander {
 

@@ -10,8 +10,8 @@
 #include <chrono>
 #include <optional>
 
-#include "actors/rpc/node_request.hpp"
 #include "actors/replicated/ownership.hpp"
+#include "actors/rpc/node_request.hpp"
 #include "kommander/entry.hpp"
 
 namespace kommander {

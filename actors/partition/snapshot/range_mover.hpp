@@ -5,8 +5,8 @@
 
 #include <vector>
 
-#include "actors/partition/snapshot/export_core.hpp"
 #include "actors/partition/pending_replies.hpp"
+#include "actors/partition/snapshot/export_core.hpp"
 
 namespace kommander {
 

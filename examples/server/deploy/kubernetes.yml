@@ -1,4 +1,4 @@
-# Three nodes on Kubernetes, with certificates. handbook/kubernetes.md makes the secret "kommander-certificates".
+# Three nodes on Kubernetes, with certificates. ../handbook/kubernetes.md makes the secret "kommander-certificates".
 apiVersion: v1
 kind: Service
 metadata:
@@ -29,14 +29,14 @@ metadata:
 spec:
   serviceName: kommander
   replicas: 3
-  podManagementPolicy: Parallel # a new cluster begins when all its first members run
+  podManagementPolicy: Parallel # a new cluster starts once all initial members run
   selector:
     matchLabels: {app: kommander}
   template:
     metadata:
       labels: {app: kommander}
     spec:
-      terminationGracePeriodSeconds: 15 # the node hands over its leaderships, and ends within ten seconds
+      terminationGracePeriodSeconds: 15 # the node transfers its leaderships and exits within ten seconds
       securityContext:
         runAsNonRoot: true
         runAsUser: 1000

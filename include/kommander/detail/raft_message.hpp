@@ -157,7 +157,7 @@ struct snapshot_reply {
 /// A node-to-node RPC, independent of partitions. Both it and its `node_response` may be lost.
 struct node_call {
   std::uint64_t id = 0; ///< Echoed in the response. Unique across restarts of a node.
-  bytes body;           ///< See actors/peers/node_request.hpp.
+  bytes body;           ///< See actors/rpc/node_request.hpp.
   raft_id target = {};  ///< Node to relay the call to, or 0 if it is for the receiver.
   raft_id origin = {};  ///< Node that the call is relayed for, or 0 if it is the sender's own.
 

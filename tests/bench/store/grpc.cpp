@@ -43,7 +43,7 @@ std::string_view as_text(const std::uint8_t* data, std::size_t size) {
 
 class grpc_channel {
 public:
-  explicit grpc_channel(const address& node) : authority_{node.text()}, stream_{connect_to(node)} {
+  explicit grpc_channel(const address& node) : ca_{node.text()}, stream_{connect_to(node)} {
     nghttp2_session_callbacks* callbacks = nullptr;
     nghttp2_session_callbacks_new(&callbacks);
     nghttp2_session_callbacks_set_on_header_callback(callbacks, on_header);
@@ -69,7 +69,7 @@ public:
     nghttp2_nv headers[] = {grpc_header(":method", "POST"),
                             grpc_header(":scheme", "http"),
                             grpc_header(":path", work.is_get ? "/etcdserverpb.KV/Range" : "/etcdserverpb.KV/Put"),
-                            grpc_header(":authority", authority_),
+                            grpc_header(":authority", ca_),
                             grpc_header("content-type", "application/grpc"),
                             grpc_header("te", "trailers")};
     nghttp2_data_provider body{{}, on_writable};
@@ -107,17 +107,17 @@ private:
 
   void require(bool is_open) const {
     if (!is_open)
-      throw std::runtime_error{"the connection to etcd at " + authority_ + " has ended"};
+      throw std::runtime_error{"the connection to etcd at " + ca_ + " has ended"};
   }
 
   static open_call& call_of(void* self, std::int32_t id) {
     return static_cast<grpc_channel*>(self)->calls_.at(id);
   }
 
-  static ssize_t on_writable(nghttp2_session*, std::int32_t id, std::uint8_t* to, std::size_t room,
+  static ssize_t on_writable(nghttp2_session*, std::int32_t id, std::uint8_t* to, std::size_t free_space,
                              std::uint32_t* flags, nghttp2_data_source*, void* self) {
     auto& open = call_of(self, id);
-    auto count = open.request.copy(reinterpret_cast<char*>(to), room, open.sent);
+    auto count = open.request.copy(reinterpret_cast<char*>(to), free_space, open.sent);
     if ((open.sent += count) == open.request.size())
       *flags |= NGHTTP2_DATA_FLAG_EOF;
     return static_cast<ssize_t>(count);
@@ -149,7 +149,7 @@ private:
     return 0;
   }
 
-  const std::string authority_;
+  const std::string ca_;
   tcp_stream stream_;
   nghttp2_session* session_ = nullptr;
   std::unordered_map<std::int32_t, open_call> calls_;

@@ -42,10 +42,10 @@ struct data_directory {
 
   /// Writes one certificate for all nodes.
   [[nodiscard]] security_config certify() const {
-    auto authority = test::make_authority();
+    auto test_ca = test::make_ca();
     test::certificate_request request;
     request.names.push_back("IP:" + own_address());
-    return test::write_settings(path, "node", test::issue(request, &authority), {&authority});
+    return test::write_settings(path, "node", test::issue(request, &test_ca), {&test_ca});
   }
 
   std::string path;

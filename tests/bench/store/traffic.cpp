@@ -139,11 +139,11 @@ private:
   void start(instant due) {
     std::unique_lock guard{lock_};
     auto number = next_++;
-    auto has_room = ++open_ <= open_operations_max;
+    auto has_space = ++open_ <= open_operations_max;
     guard.unlock();
     auto is_get = plan_.written_keys > 0;
     auto key = is_get ? scatter(number) % plan_.written_keys : number;
-    if (!has_room)
+    if (!has_space)
       return note(key, due, verdict::unsent);
     to_.send(operation_for(key, is_get, plan_.value_bytes),
              [self = shared_from_this(), key, due](verdict result) { self->note(key, due, result); });

@@ -2,9 +2,9 @@
 #define CAF_SUITE limits
 #include <caf/test/unit_test.hpp>
 
+#include "actors/replicated/map_state.hpp"
 #include "actors/rpc/call_table.hpp"
 #include "actors/rpc/leader_cache.hpp"
-#include "actors/replicated/map_state.hpp"
 #include "tests/cluster/limits/support.hpp"
 #include "tests/unit/replicated/rosters.hpp"
 

@@ -27,9 +27,9 @@ struct kind {
 
 kind make_tls(bool mutual) {
   temporary_directory files; // read once
-  auto authority = make_authority();
+  auto test_ca = make_ca();
   auto factory = [&](std::uint64_t id) {
-    auto settings = write_settings(files.path(), std::to_string(id), issue(node_request(id), &authority), {&authority});
+    auto settings = write_settings(files.path(), std::to_string(id), issue(node_request(id), &test_ca), {&test_ca});
     auto made = tls_factory::load(settings, mutual);
     demand(made.ok(), "certificates are loaded");
     return *made;

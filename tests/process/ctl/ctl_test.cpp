@@ -83,8 +83,8 @@ CAF_TEST(one address shows the whole cluster in tables and in JSON) {
     CAF_CHECK(contains(status, "3 of 3 members up, 5 of 5 partitions take writes."));
     for (std::string name : {"n1", "n2", "n3"})
       CAF_CHECK(contains(status, "\n" + name + "  "));
-    auto has_little_room = contains(status, "! The disk of n1 has only"); // the disk of this machine
-    CAF_CHECK_EQUAL(std::ranges::count(status, '!'), has_little_room ? 3 : 0);
+    auto is_low_on_space = contains(status, "! The disk of n1 has only"); // the disk of this machine
+    CAF_CHECK_EQUAL(std::ranges::count(status, '!'), is_low_on_space ? 3 : 0);
     auto partitions = output_of(servers, {"partition", "list"});
     CAF_CHECK(contains(partitions, "n1 n2 n3"));
     CAF_CHECK(width_of(status) <= 80 && width_of(partitions) <= 80);
@@ -93,7 +93,7 @@ CAF_TEST(one address shows the whole cluster in tables and in JSON) {
     CAF_CHECK_EQUAL(json_at(json, "$.members[1].name"), "n2");
     CAF_CHECK_EQUAL(json_at(json, "$.members[2].state"), "up");
     CAF_CHECK_EQUAL(json_at(json, "$.partitions[4].partition"), "4");
-    CAF_CHECK(has_little_room || json_at(json, "$.findings") == "[]");
+    CAF_CHECK(is_low_on_space || json_at(json, "$.findings") == "[]");
     CAF_CHECK_EQUAL(json_at(output_of(servers, {"partition", "list", "9", "--json"}, rejected), "$.error"), "rejected");
     CAF_CHECK(contains(json_at(output_of(servers, {"stats", "--json"}, wrong_usage), "$.reason"), "no command"));
     CAF_CHECK_EQUAL(json_at(output_of(servers, {"member", "list", "--json"}), "$.members[0].name"), "n1");

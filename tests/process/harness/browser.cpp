@@ -71,7 +71,7 @@ void browser::await_text(const std::string& where, const std::string& text) {
 }
 
 void browser::await(const std::string& expression) {
-  // Each change of the page repeats the check. The timer covers the focus and the layout, which are no such changes.
+  // Every DOM mutation reruns the check. The timer covers focus and layout changes, which are not mutations.
   auto waiting = "new Promise(done => { const end = value => { changes.disconnect(); done(value); };"
                  "const check = () => { try { const value = ("
                  + expression

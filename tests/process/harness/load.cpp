@@ -41,7 +41,7 @@ struct node_state {
 enum class mark : std::uint8_t { none, wanted, sent, done };
 
 /// Load of one partition.
-struct lane {
+struct stream_state {
   std::uint64_t partition = 0;
   std::vector<proposal> all;
   counts count;
@@ -56,7 +56,7 @@ struct lane {
 
 /// Proposal in flight.
 struct attempt {
-  std::size_t lane;
+  std::size_t stream_state;
   std::size_t node;
   std::size_t number; ///< Index in `lane::all`.
   bool is_mark;
@@ -82,7 +82,7 @@ public:
       send(node.dialer, connect_now{node.where});
     }
     for (std::uint32_t i = 1; i <= partitions; ++i)
-      lanes_.emplace_back().partition = i;
+      streams_.emplace_back().partition = i;
     plan_.running = false;
     delayed_send(this, pulse_interval, pulse{});
   }
@@ -130,7 +130,7 @@ private:
 
   caf::typed_response_promise<totals> on_await(std::size_t proposals) {
     goal x;
-    for (const auto& y : lanes_)
+    for (const auto& y : streams_)
       x.acknowledged.push_back(y.count.acknowledged + proposals);
     x.caller = make_response_promise<totals>();
     goals_.push_back(x);
@@ -146,7 +146,7 @@ private:
   }
 
   caf::typed_response_promise<marks> on_set_marks() {
-    for (auto& x : lanes_)
+    for (auto& x : streams_)
       x.marking = mark::wanted;
     marks_ = make_response_promise<marks>();
     auto result = marks_;
@@ -180,7 +180,7 @@ private:
     if (!nodes_[x.node].handle)
       return caf::make_error(caf::sec::cannot_connect_to_node);
     auto i = static_cast<std::size_t>(x.partition - 1);
-    auto first = lanes_[i].all.size();
+    auto first = streams_[i].all.size();
     for (std::size_t n = 0; n < x.proposals; ++n)
       send_one(i, x.node, false);
     return first;
@@ -188,14 +188,14 @@ private:
 
   totals sums() const {
     totals result;
-    for (const auto& x : lanes_)
+    for (const auto& x : streams_)
       result[x.partition] = x.count;
     return result;
   }
 
   ledger collect() const {
     ledger result;
-    for (const auto& x : lanes_)
+    for (const auto& x : streams_)
       result[x.partition] = x.all;
     return result;
   }
@@ -203,8 +203,8 @@ private:
   /// Responds to the callers whose condition holds.
   void report_progress() {
     std::erase_if(goals_, [this](goal& x) {
-      for (std::size_t i = 0; i < lanes_.size(); ++i)
-        if (lanes_[i].count.acknowledged < x.acknowledged[i])
+      for (std::size_t i = 0; i < streams_.size(); ++i)
+        if (streams_[i].count.acknowledged < x.acknowledged[i])
           return false;
       x.caller.deliver(sums());
       return true;
@@ -218,12 +218,12 @@ private:
 
   void report_marks() {
     marks result;
-    for (const auto& x : lanes_) {
+    for (const auto& x : streams_) {
       if (x.marking != mark::done)
         return;
       result[x.partition] = x.mark_index;
     }
-    for (auto& x : lanes_)
+    for (auto& x : streams_)
       x.marking = mark::none;
     marks_.deliver(result);
   }
@@ -285,8 +285,8 @@ private:
 
   /// Records the leader with the highest term, no matter which node reports it.
   void learn(const partition_status& x) {
-    for (std::size_t i = 0; i < lanes_.size(); ++i) {
-      auto& y = lanes_[i];
+    for (std::size_t i = 0; i < streams_.size(); ++i) {
+      auto& y = streams_[i];
       auto leader = find_node(x.leader.id);
       if (y.partition != x.partition.value() || !leader || x.term < y.term)
         continue;
@@ -299,7 +299,7 @@ private:
   void on_pulse() {
     for (std::size_t i = 0; i < nodes_.size(); ++i)
       ask(i);
-    for (auto& x : lanes_)
+    for (auto& x : streams_)
       x.held = false;
     send_all();
     delayed_send(this, pulse_interval, pulse{});
@@ -308,12 +308,12 @@ private:
   // -- proposals ----------------------------------------------------------------------------------------------------
 
   void send_all() {
-    for (std::size_t i = 0; i < lanes_.size(); ++i)
+    for (std::size_t i = 0; i < streams_.size(); ++i)
       send_waiting(i);
   }
 
   void send_waiting(std::size_t i) {
-    auto& x = lanes_[i];
+    auto& x = streams_[i];
     while (x.leader && nodes_[*x.leader].handle && !x.held) {
       auto marks_it = x.marking == mark::wanted;
       if (!marks_it && (!plan_.running || x.in_flight[*x.leader] >= plan_.in_flight_max))
@@ -325,7 +325,7 @@ private:
   }
 
   void send_one(std::size_t i, std::size_t node, bool is_mark) {
-    auto& x = lanes_[i];
+    auto& x = streams_[i];
     proposal next;
     next.id = "p" + std::to_string(x.partition) + "-" + std::to_string(x.all.size());
     next.entries = x.all.size() % 8 == 7 && !is_mark ? 3 : 1;
@@ -352,7 +352,7 @@ private:
     if (found == attempts_.end())
       return;
     auto [i, node, number, is_mark] = found->second;
-    auto& lane = lanes_[i];
+    auto& stream_state = streams_[i];
     switch (outcome(x.code)) {
       case proposal_outcome::applied: settle(id, write_outcome::acknowledged, x.index.value()); break;
       case proposal_outcome::not_applied: settle(id, write_outcome::rejected, 0); break;
@@ -360,10 +360,10 @@ private:
       case proposal_outcome::unknown: settle(id, write_outcome::unknown, 0); break;
     }
     // A node that has rejected will reject again. The next attempt is after the next pulse, possibly to another node.
-    if (x.code != status::success && lane.leader == node) {
-      lane.held = true;
+    if (x.code != status::success && stream_state.leader == node) {
+      stream_state.held = true;
       if (auto other = find_node(x.leader.id))
-        lane.leader = other;
+        stream_state.leader = other;
     }
     report_progress();
     send_waiting(i);
@@ -379,7 +379,7 @@ private:
   void settle(std::uint64_t id, write_outcome known, std::uint64_t index) {
     auto [i, node, number, is_mark] = attempts_.at(id);
     attempts_.erase(id);
-    auto& x = lanes_[i];
+    auto& x = streams_[i];
     x.all[number].known = known;
     x.all[number].index = index;
     x.highest = std::max(x.highest, index);
@@ -399,7 +399,7 @@ private:
 
   load_plan plan_;
   std::vector<node_state> nodes_;
-  std::vector<lane> lanes_;
+  std::vector<stream_state> streams_;
   std::unordered_map<std::uint64_t, attempt> attempts_;
   std::uint64_t last_attempt_ = 0;
   std::uint64_t last_waiting_ = 0;

@@ -114,10 +114,10 @@ void observer::look() {
   look_at_replicas();
   for (const auto& each : clients_.writers()) {
     subject watched{"the writer of " + each.prefix(), each.partition(), {}};
-    if (auto figures = each.count(); figures.rests)
+    if (auto run_stats = each.count(); run_stats.rests)
       stalls_.rests(watched);
     else
-      stalls_.waits(watched, figures.latest.value() + figures.acknowledged, now());
+      stalls_.waits(watched, run_stats.latest.value() + run_stats.acknowledged, now());
   }
   // The nodes take turns, because an operator may ask any of them.
   if (auto nodes = place_.nodes().started(); !nodes.empty()) {

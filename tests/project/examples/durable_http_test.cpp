@@ -272,8 +272,8 @@ CAF_TEST(each view shows dead letters and the code of the page retries them afte
   CAF_REQUIRE(test::eventually([&] { return (shown = shell("kommanderctl status")).says("Dead letters of account"); }));
   CAF_CHECK(shown.says("Metrics of \"durable\"") && shown.says("DEAD LETTERS"));
   CAF_CHECK(test::eventually([&] {
-    auto figures = json::parse(shell("kommanderctl status --json").output).at("metrics").at("durable").at(0);
-    return figures.at("type") == "account" && figures.at("actors") == 2 && figures.at("dead_letters") == 3;
+    auto run_stats = json::parse(shell("kommanderctl status --json").output).at("metrics").at("durable").at(0);
+    return run_stats.at("type") == "account" && run_stats.at("actors") == 2 && run_stats.at("dead_letters") == 3;
   }));
   CAF_CHECK(request(1, "GET", "/v1/status").content["metrics"][0]["rows"][0]["key"] == "account");
   CAF_CHECK(test::eventually(

@@ -44,7 +44,7 @@ std::set<std::string> matches(const std::string& text, const std::regex& form) {
   return {std::sregex_token_iterator{text.begin(), text.end(), form, 1}, {}};
 }
 
-/// Checks that a text names no member of `raft_config`, and only options that exist or that the user has written.
+/// Checks that a string names no member of `raft_config`, and only options that exist or that the user has written.
 void check_names_in(const std::string& text, const std::vector<std::string>& arguments = {}) {
   static const auto options = matches(help("--long-help"), std::regex{"\n  (?:-h, )?(--[a-z-]+)"});
   static const std::regex option{"(--[a-z][a-z-]*)"}, word{R"(((?:security\.)?[a-z]+(?:_[a-z]+)+|security\.[a-z]+))"};

@@ -42,7 +42,7 @@ cluster() {
   on 1 "$(block "$1" $handbook)"
 }
 
-# await <text> <commands> [<machine>]: repeats commands until they print the text. Nothing reports changes to a shell.
+# await <text> <commands> [<machine>]: retries commands until they print the text. Nothing reports changes to a shell.
 await() {
   tries=600
   until on "${3:-1}" "$2" >"$work/output" 2>&1 && grep -q "$1" "$work/output"; do

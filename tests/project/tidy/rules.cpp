@@ -30,7 +30,7 @@ std::string lines_with(const std::string& text, std::initializer_list<std::strin
 
 constexpr std::size_t fields_max = 25;
 constexpr std::size_t function_lines_max = 70;
-constexpr std::size_t public_headers_max = 23;
+constexpr std::size_t public_headers_max = 24;
 
 bool is_header(const std::string& path) {
   return path.ends_with(".hpp");
@@ -67,8 +67,6 @@ bool may_include(const std::string& from, const std::string& to) {
     return true;
   if (from == "include" || from == "examples" || from == "common")
     return false;
-  if (from == "store" || from == "durable")
-    return to == "caf";
   auto i = allowed.find(from);
   return to == "common" || to == "caf" || (i != allowed.end() && i->second.contains(to));
 }

@@ -491,7 +491,7 @@ void checker::check_replies(view& x, raft_id node, partition_id partition, const
       case proposal_outcome::applied:
         ++dose_.acknowledged;
         check_success(x, partition, *request, reply);
-        book_.told_success(*request);
+        book_.reported_success(*request);
         break;
       case proposal_outcome::not_applied:
         ++dose_.rejected;

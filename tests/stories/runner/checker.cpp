@@ -100,8 +100,8 @@ std::string checker::applies(raft_id node, const entry& item) {
 
 std::string checker::reaches(raft_id node, log_index index, const std::string& content, bool imported) {
   auto& applied = applied_[node];
-  auto may_repeat = imported && reseeding_.erase(node) > 0;
-  if (imported && (may_repeat ? index < applied : index <= applied))
+  auto may_retry = imported && reseeding_.erase(node) > 0;
+  if (imported && (may_retry ? index < applied : index <= applied))
     return to_string(node) + " imports " + to_string(index) + " after " + to_string(applied);
   if (imported)
     applied = index;

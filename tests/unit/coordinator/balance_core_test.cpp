@@ -67,7 +67,7 @@ struct stage {
           moved += (moved.empty() ? "" : " ") + to_string(move->partition) + ">" + to_string(move->target);
           core.on_response(x.number, control_result{outcome, {}, {}, {}});
         } else {
-          ++questions;
+          ++queries;
           core.on_response(x.number, report(x.target));
         }
     }
@@ -96,7 +96,7 @@ struct stage {
   std::map<partition_id, raft_id> leaders;
   raft_id reluctant;
   status outcome = status::success;
-  std::size_t questions = 0;
+  std::size_t queries = 0;
   std::size_t most = 0; ///< Maximum number of requests at once.
   time_point now{seconds{1000}};
 };
@@ -107,9 +107,9 @@ CAF_TEST(leaders on one node are spread over all a few at a time) {
   stage x{{.leader_balancer_moves_max = 4}};
   x.lead(1, 1, 12);
   CAF_CHECK_EQUAL(x.pass(seconds{9}), ""); // not stable for long enough
-  CAF_CHECK_EQUAL(x.questions, 0u);
+  CAF_CHECK_EQUAL(x.queries, 0u);
   x.pass(seconds{1});
-  CAF_CHECK_EQUAL(x.questions, 3u);
+  CAF_CHECK_EQUAL(x.queries, 3u);
   CAF_CHECK_EQUAL(x.led_by(1), 8u);
   CAF_CHECK_EQUAL(x.pass(seconds{9}), ""); // the interval between rounds
   x.pass(seconds{30});
@@ -186,7 +186,7 @@ CAF_TEST(no leader moves while a node is not alive or an operation is in progres
   x.map.roster.version = roster_version{2};
   x.show_map();
   CAF_CHECK_EQUAL(x.pass(seconds{9}), "");
-  CAF_CHECK_EQUAL(x.questions, 0u);
+  CAF_CHECK_EQUAL(x.queries, 0u);
   CAF_CHECK_NOT_EQUAL(x.pass(seconds{1}), "");
 }
 
@@ -211,11 +211,11 @@ CAF_TEST(a round without all responses is dropped) {
   x.lead(1, 1, 12);
   x.now += seconds{10};
   x.core.tick(x.now);
-  auto questions = x.core.take_requests();
-  CAF_REQUIRE_EQUAL(questions.size(), 3u);
-  x.core.on_response(questions[0].number, x.report(questions[0].target));
-  x.core.on_response(questions[1].number, load_report{status::proposal_timeout, {}, {}, false, {}});
-  x.core.on_response(questions[2].number, x.report(questions[2].target)); // too late: the round was dropped
+  auto queries = x.core.take_requests();
+  CAF_REQUIRE_EQUAL(queries.size(), 3u);
+  x.core.on_response(queries[0].number, x.report(queries[0].target));
+  x.core.on_response(queries[1].number, load_report{status::proposal_timeout, {}, {}, false, {}});
+  x.core.on_response(queries[2].number, x.report(queries[2].target)); // too late: the round was dropped
   CAF_CHECK_EQUAL(x.core.take_requests().size(), 0u);
   CAF_CHECK(x.core.due() == x.now + seconds{10});
   CAF_CHECK_NOT_EQUAL(x.pass(seconds{10}), "");
@@ -326,7 +326,7 @@ CAF_TEST(a node sends no requests if it does not lead or the balancer is disable
   alone.map.roster.version = roster_version{2};
   alone.show_map();
   CAF_CHECK_EQUAL(alone.pass(seconds{60}), "");
-  CAF_CHECK_EQUAL(x.questions + off.questions + alone.questions, 0u);
+  CAF_CHECK_EQUAL(x.queries + off.queries + alone.queries, 0u);
 }
 
 CAF_TEST(leaders spread during an automatic split except those of its partitions) {

@@ -44,7 +44,7 @@ bootstrap_core first_member(std::uint64_t number, std::vector<raft_id> names, st
   return bootstrap_core{std::move(options)};
 }
 
-/// Initial members that hear each other at once, and nodes that belong to a cluster already.
+/// Initial members that reach each other at once, and nodes that belong to a cluster already.
 struct neighbours {
   std::map<std::uint64_t, bootstrap_core> members; ///< By their numbers.
   std::map<std::uint64_t, cluster_record> others;  ///< By their numbers.
@@ -282,7 +282,7 @@ constexpr std::uint64_t faults_end = 6000; ///< From then on, all processes run,
 constexpr std::uint64_t time_max = 15'000;
 constexpr std::uint64_t delay_max = 3000;
 
-/// Minimum time to replace a disk. A core relies on more than `response_time_max`.
+/// Minimum time to replace a disk. A core relies on more than `response_ttl`.
 constexpr std::uint64_t replacement_min = 800;
 
 /// Initial members with faults: messages are lost, late, duplicated and out of order. Processes end before or after they
@@ -330,7 +330,7 @@ private:
     std::uint64_t disk = 1;
     std::uint64_t process = 0; ///< Number of the last process.
     bool runs = false;
-    bool stores = false;                  ///< True while the record is on its way to the disk.
+    bool stores = false;                  ///< True while the record is being persisted.
     std::optional<bootstrap_core> core;   ///< Unset: the process belongs to a cluster, or does not run.
     std::optional<cluster_record> record; ///< On the disk.
     std::uint64_t joined = 0;             ///< Cluster that the process joins. 0: none.

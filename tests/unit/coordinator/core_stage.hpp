@@ -92,7 +92,7 @@ public:
     return result;
   }
 
-  /// Returns the oldest pending request with a text that begins with `begin`.
+  /// Returns the oldest pending request whose description starts with `begin`.
   task_request take(const std::string& begin) {
     auto found = std::ranges::find_if(open, [&](const auto& x) { return describe(x.what).starts_with(begin); });
     CAF_REQUIRE(found != open.end());

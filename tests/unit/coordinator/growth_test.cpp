@@ -173,7 +173,7 @@ struct led_world : world {
     for (auto end = now + time; now < end; core.tick(now += 50ms)) {
       if (auto number = core.start_measurement()) {
         auto response = judged();
-        ++questions;
+        ++queries;
         core.on_diagnosis(number, &response);
       }
       for (const auto& request : core.take_requests()) {
@@ -194,7 +194,7 @@ struct led_world : world {
 
   growth_core core;
   time_point now{1000s};
-  std::size_t questions = 0;
+  std::size_t queries = 0;
 };
 
 } // namespace
@@ -461,12 +461,12 @@ CAF_TEST(splits follow each other at once and an idle cluster is rarely measured
   CAF_REQUIRE_EQUAL(lines.size(), 3u);
   CAF_CHECK(lines[0].starts_with("operation 2: partition 1 is split, because"));
   CAF_CHECK(!x.run(1min));
-  x.questions = 0;
+  x.queries = 0;
   CAF_CHECK(!x.run(10min));
-  CAF_CHECK_LESS_OR_EQUAL(x.questions, 60u);
+  CAF_CHECK_LESS_OR_EQUAL(x.queries, 60u);
   led_world off{0};
   off.fill({}, 1000 * mib);
-  CAF_CHECK(!off.run(1min) && off.questions == 0 && !off.core.due());
+  CAF_CHECK(!off.run(1min) && off.queries == 0 && !off.core.due());
 }
 
 CAF_TEST(a merge waits until the partitions have been small for a minute) {

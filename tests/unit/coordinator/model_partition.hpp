@@ -11,9 +11,9 @@
 #include <vector>
 
 #include "actors/partition/snapshot/export_core.hpp"
-#include "actors/rpc/node_request.hpp"
 #include "actors/replicated/map_state.hpp"
 #include "actors/replicated/ownership.hpp"
+#include "actors/rpc/node_request.hpp"
 #include "tests/sim/random.hpp"
 #include "tests/unit/replicated/map_checker.hpp"
 

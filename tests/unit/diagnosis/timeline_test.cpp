@@ -65,8 +65,8 @@ CAF_TEST(a quiesced partition has its size and no load) {
   x.replica(2).log_bytes = 4096;
   x.rest();
   auto look = look_at(x);
-  auto figures = net::partition_stats_of(look).at(1);
-  CAF_CHECK(figures.log_bytes == 4096 && figures.rate == 0.0 && figures.lag == 0u);
+  auto run_stats = net::partition_stats_of(look).at(1);
+  CAF_CHECK(run_stats.log_bytes == 4096 && run_stats.rate == 0.0 && run_stats.lag == 0u);
 }
 
 CAF_TEST(the history keeps one hour in order and marks a time without samples) {

@@ -280,9 +280,9 @@ private:
 
 // -- faults -----------------------------------------------------------------------------------------------------------
 
-class troubled_bank : public bank_cluster {
+class faulty_bank : public bank_cluster {
 public:
-  troubled_bank(std::uint64_t seed, bank_stats& run_stats)
+  faulty_bank(std::uint64_t seed, bank_stats& run_stats)
     : bank_cluster{options_of(seed), seed % 2 == 0 ? 800ms : 6s, run_stats} {
     jumps_far = draw(5) == 0;
   }
@@ -494,7 +494,7 @@ private:
 namespace durable_test {
 
 void run_bank(std::uint64_t seed, bank_stats& sum) {
-  bank::troubled_bank{seed, sum}.run();
+  bank::faulty_bank{seed, sum}.run();
 }
 
 void run_bank_backup(std::uint64_t seed, bank_stats& sum) {

@@ -158,7 +158,7 @@ std::vector<std::string> make_probes(probe_cluster& x, int count) {
 }
 
 /// Returns the sums over the running nodes, as "name value" for those that are not 0.
-std::string figures_of(inspected_cluster& x, const std::string& type) {
+std::string stats_of(inspected_cluster& x, const std::string& type) {
   std::vector<metric_table> sum;
   for (auto number : x.up())
     merge_metrics(sum, must(x.call(number, get_status{.brief = true})).application.tables);
@@ -391,16 +391,15 @@ CAF_TEST(a list passes over large states) {
 
 CAF_TEST(the metrics of the nodes add up and wake no partition) {
   probe_cluster x;
-  CAF_CHECK_EQUAL(figures_of(x, "probe"), "");
+  CAF_CHECK_EQUAL(stats_of(x, "probe"), "");
   make_problems(x);
-  x.wait_until(
-    [&] { return mentions(figures_of(x, "probe"), "timers 1, effects 1, failing_effects 1, dead_letters 1"); },
-    "the figures have the problems");
+  x.wait_until([&] { return mentions(stats_of(x, "probe"), "timers 1, effects 1, failing_effects 1, dead_letters 1"); },
+               "the figures have the problems");
   must(x.discard(x.problems().at(1)));
   must(x.call<probe>(x.bob, note{"a"}));
   x.run_for(5min);
   CAF_REQUIRE(x.is_quiescent(x.first) && x.is_quiescent(x.second));
-  CAF_CHECK_EQUAL(figures_of(x, "probe"), "actors 2, messages_total 3, timers 1, dead_letters 1");
+  CAF_CHECK_EQUAL(stats_of(x, "probe"), "actors 2, messages_total 3, timers 1, dead_letters 1");
   auto metrics = must(x.call(x.leader_of(x.first), get_metrics{})).text;
   CAF_CHECK(mentions(metrics, "kommander_app_durable_dead_letters{type=\"probe\"} 1"));
   CAF_CHECK(mentions(findings_of(x), "1 message has failed"));
@@ -408,7 +407,7 @@ CAF_TEST(the metrics of the nodes add up and wake no partition) {
   x.fail_over(x.ann);
   x.split_at<probe>(x.ann);
   x.run_for(1min);
-  auto moved = figures_of(x, "probe");
+  auto moved = stats_of(x, "probe");
   CAF_CHECK(moved.starts_with("actors 2, ") && moved.ends_with("timers 1, dead_letters 1"));
 }
 

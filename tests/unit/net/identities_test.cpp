@@ -1,5 +1,5 @@
 /// Identities of nodes with numbered disks, over real sockets.
-#define CAF_SUITE net_cards
+#define CAF_SUITE net_peer_identity
 
 #include <algorithm>
 #include <atomic>

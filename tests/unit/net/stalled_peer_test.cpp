@@ -122,15 +122,15 @@ CAF_TEST(a peer that never responds to a hello is dialed again with another epoc
 }
 
 CAF_TEST(a lost hello is retransmitted on its connection) {
-  test_node patient{node_1, 0, "test", [](transport_context& x) { x.handshake_timeout = timeout; }};
-  patient.open_link(peer.info());
+  test_node long_timeout{node_1, 0, "test", [](transport_context& x) { x.handshake_timeout = timeout; }};
+  long_timeout.open_link(peer.info());
   peer.accept();
   auto first = peer.read_frame();
   auto second = peer.read_frame();
   CAF_REQUIRE(second.kind == net::frame_kind::hello);
   CAF_CHECK(second.epoch == first.epoch && second.sequence == 1 && second.body == first.body);
   peer.welcome(second);
-  CAF_CHECK(patient.await_connected(node_3));
+  CAF_CHECK(long_timeout.await_connected(node_3));
 }
 
 CAF_TEST(a frame that takes longer than the timeout of the link arrives) {

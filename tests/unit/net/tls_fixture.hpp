@@ -24,8 +24,8 @@ struct tls_party {
 
 struct tls_fixture {
   temporary_directory directory{true};
-  credentials authority = make_authority();
-  credentials other_authority = make_authority("another authority");
+  credentials test_ca = make_ca();
+  credentials other_ca = make_ca("another authority");
   const std::string host = "127.0.0.1";
 
   tls_party dialing{node_request(1), nullptr, false, {}, true, false};
@@ -33,7 +33,7 @@ struct tls_fixture {
   raft_id expected{2};
 
   credentials issue_for(const tls_party& x) const {
-    return x.signs_itself ? issue(x.request) : issue(x.request, x.signed_by == nullptr ? &authority : x.signed_by);
+    return x.signs_itself ? issue(x.request) : issue(x.request, x.signed_by == nullptr ? &test_ca : x.signed_by);
   }
 
   /// Writes the files that the settings of `x` do not name.
@@ -42,7 +42,7 @@ struct tls_fixture {
   }
 
   security_config settings_of(const tls_party& x, const std::string& name, const credentials& own) const {
-    auto made = write_settings(directory.path(), name, own, {&authority});
+    auto made = write_settings(directory.path(), name, own, {&test_ca});
     auto out = x.settings;
     out.mode = x.demands ? auth_mode::mutual_tls : auth_mode::disabled;
     if (out.certificate_file.empty()) {

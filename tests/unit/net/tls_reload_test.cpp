@@ -71,7 +71,7 @@ CAF_TEST(a file that is missing is named) {
 }
 
 CAF_TEST(a file that is broken is named) {
-  const auto whole = issue(node_request(1), &authority).certificate_text();
+  const auto whole = issue(node_request(1), &test_ca).certificate_text();
   const auto bad_texts = {std::string{}, std::string{"nothing of use"}, whole.substr(0, whole.size() / 2),
                           whole + whole.substr(0, whole.size() / 2), std::string(100'000, '\xff')};
   for (auto member :
@@ -98,7 +98,7 @@ CAF_TEST(a key of another certificate is rejected) {
 }
 
 CAF_TEST(a key with a password opens only with that password in PEM and in PKCS 12) {
-  auto own = issue(dialing.request, &authority);
+  auto own = issue(dialing.request, &test_ca);
   replace(own);
   bio_ptr pem{BIO_new(BIO_s_mem())}, bundle{BIO_new(BIO_s_mem())};
   unsigned char password[] = "a secret";
@@ -132,7 +132,7 @@ CAF_TEST(a certificate that peers would reject does not replace a good one) {
   auto changed = [&](auto change) {
     auto request = dialing.request;
     change(request);
-    return issue(request, &authority);
+    return issue(request, &test_ca);
   };
   CAF_CHECK(contains(rejection_of(changed([](auto& x) {
                        x.end = -1h;
@@ -145,11 +145,11 @@ CAF_TEST(a certificate that peers would reject does not replace a good one) {
   CAF_CHECK(
     contains(rejection_of(changed([](auto& x) { x.names[0] = "IP:10.0.0.9"; })), "no address and no host name"));
   CAF_CHECK(
-    contains(rejection_of(issue(node_request(4), &authority)), "names node 4, but the previous one names node 1"));
-  CAF_CHECK(contains(rejection_of(issue(dialing.request, &other_authority)), "no CA in ca_file"));
-  write_text(from_settings.ca_file, other_authority.certificate_text()); // all files of another cluster
-  CAF_CHECK(contains(rejection_of(issue(dialing.request, &other_authority)), "lacks the previous one"));
-  write_text(from_settings.ca_file, authority.certificate_text());
+    contains(rejection_of(issue(node_request(4), &test_ca)), "names node 4, but the previous one names node 1"));
+  CAF_CHECK(contains(rejection_of(issue(dialing.request, &other_ca)), "no CA in ca_file"));
+  write_text(from_settings.ca_file, other_ca.certificate_text()); // all files of another cluster
+  CAF_CHECK(contains(rejection_of(issue(dialing.request, &other_ca)), "lacks the previous one"));
+  write_text(from_settings.ca_file, test_ca.certificate_text());
   replace(changed([](auto& x) { x.names.push_back("DNS:ledger-1.example"); }));
   CAF_CHECK(from->reload());
   CAF_CHECK_EQUAL(from->reload_problem(), "");
@@ -157,11 +157,11 @@ CAF_TEST(a certificate that peers would reject does not replace a good one) {
 }
 
 CAF_TEST(a pinned certificate is replaced only by a pinned one) {
-  auto first = issue(dialing.request, &authority), second = issue(dialing.request, &authority);
+  auto first = issue(dialing.request, &test_ca), second = issue(dialing.request, &test_ca);
   from_settings.pinned_certificates = {first.pin(), second.pin()};
   replace(first);
   from = load(dialing, from_settings);
-  replace(issue(dialing.request, &authority));
+  replace(issue(dialing.request, &test_ca));
   CAF_CHECK(!from->reload() && contains(from->reload_problem(), "not among pinned_certificates"));
   replace(second);
   CAF_CHECK(from->reload());
@@ -171,21 +171,21 @@ CAF_TEST(an expired certificate and one of a CA that only peers know are renewed
   auto old = dialing.request;
   old.begin = -2h;
   old.end = -1h;
-  replace(issue(old, &authority));
+  replace(issue(old, &test_ca));
   from = load(dialing, from_settings);
   CAF_CHECK(!opens());
-  replace(issue(dialing.request, &authority));
+  replace(issue(dialing.request, &test_ca));
   CAF_CHECK(from->reload() && opens());
-  replace(issue(dialing.request, &other_authority));
+  replace(issue(dialing.request, &other_ca));
   from = load(dialing, from_settings);
-  replace(issue(dialing.request, &other_authority));
+  replace(issue(dialing.request, &other_ca));
   CAF_CHECK(from->reload());
 }
 
 CAF_TEST(a certificate that is not valid yet is loaded once it is valid) {
-  auto early = issue(dialing.request, &authority);
+  auto early = issue(dialing.request, &test_ca);
   X509_gmtime_adj(X509_getm_notBefore(early.certificate.get()), 2);
-  CAF_REQUIRE(X509_sign(early.certificate.get(), authority.key.get(), EVP_sha256()) > 0);
+  CAF_REQUIRE(X509_sign(early.certificate.get(), test_ca.key.get(), EVP_sha256()) > 0);
   replace(early);
   auto is_taken = [&] {
     auto again = from->reload_if_changed();
@@ -200,17 +200,17 @@ CAF_TEST(a connection to one port makes the other ports of the node check the fi
   auto visited = tls_factory::load(from_settings, true, true, {}, 0s);
   CAF_REQUIRE(quiet && visited);
   from = *visited;
-  replace(issue(dialing.request, &other_authority));
+  replace(issue(dialing.request, &other_ca));
   CAF_CHECK(opens());
   CAF_CHECK(contains((*quiet)->reload_problem(), "no CA"));
-  replace(issue(dialing.request, &authority));
+  replace(issue(dialing.request, &test_ca));
   CAF_CHECK(opens());
   CAF_CHECK_EQUAL((*quiet)->reload_problem(), "");
 }
 
 CAF_TEST(a peer has a common name only if its verified certificate has exactly one without a null byte) {
   auto name_after = [&](const std::vector<std::string>& names) {
-    auto own = issue(dialing.request, &authority);
+    auto own = issue(dialing.request, &test_ca);
     std::unique_ptr<X509_NAME, openssl_deleter<X509_NAME_free>> subject{X509_NAME_new()};
     auto add = [&](int field, const std::string& text) {
       X509_NAME_add_entry_by_NID(subject.get(), field, V_ASN1_UTF8STRING,
@@ -221,7 +221,7 @@ CAF_TEST(a peer has a common name only if its verified certificate has exactly o
     for (const auto& name : names)
       add(NID_commonName, name);
     X509_set_subject_name(own.certificate.get(), subject.get());
-    X509_sign(own.certificate.get(), authority.key.get(), EVP_sha256());
+    X509_sign(own.certificate.get(), test_ca.key.get(), EVP_sha256());
     replace(own);
     auto x = pair(*load(dialing, from_settings), *to);
     CAF_REQUIRE(x.open());
@@ -256,7 +256,7 @@ CAF_TEST(new certificates are used by new connections and the old ones go on) {
   CAF_REQUIRE(old.open());
   auto fresh = dialing.request;
   fresh.subject = "node 1 renewed";
-  replace(issue(fresh, &authority));
+  replace(issue(fresh, &test_ca));
   CAF_CHECK(from->reload());
   auto x = pair(*from, *to);
   CAF_REQUIRE(x.open());
@@ -269,7 +269,7 @@ CAF_TEST(new certificates are used by new connections and the old ones go on) {
 CAF_TEST(all certificates of the process are read again at once and the first failure is named) {
   auto fresh = dialing.request;
   fresh.subject = "node 1 of today";
-  replace(issue(fresh, &authority));
+  replace(issue(fresh, &test_ca));
   CAF_CHECK(tls_factory::reload_all());
   auto x = pair(*from, *to);
   CAF_REQUIRE(x.open());
@@ -285,7 +285,7 @@ CAF_TEST(all certificates of the process are read again at once and the first fa
 CAF_TEST(only files that have changed are read again) {
   auto again = from->reload_if_changed();
   CAF_CHECK(again && !*again);
-  replace(issue(dialing.request, &authority));
+  replace(issue(dialing.request, &test_ca));
   again = from->reload_if_changed();
   CAF_CHECK(again && *again);
   again = from->reload_if_changed();
@@ -299,7 +299,7 @@ CAF_TEST(new connections trigger a reload of the files) {
   from = *made;
   auto fresh = dialing.request;
   fresh.subject = "node 1 renewed";
-  auto good = issue(fresh, &authority);
+  auto good = issue(fresh, &test_ca);
   write_text(from_settings.certificate_file, good.certificate_text());
   CAF_CHECK(opens()); // with the old certificates
   write_text(from_settings.private_key_file, good.key_text());
@@ -309,13 +309,13 @@ CAF_TEST(new connections trigger a reload of the files) {
 }
 
 CAF_TEST(files are not checked for each connection) {
-  replace(issue(certificate_request{}, &authority));
+  replace(issue(certificate_request{}, &test_ca));
   CAF_CHECK(opens());
   CAF_CHECK(!from->reload_if_changed()); // the files are invalid, and only this call notices it
 }
 
 CAF_TEST(broken new files leave the old ones in use and are reported once) {
-  auto good = issue(dialing.request, &authority);
+  auto good = issue(dialing.request, &test_ca);
   write_text(from_settings.certificate_file, good.certificate_text()); // and its key is not there yet
   auto again = from->reload_if_changed();
   CAF_REQUIRE(!again);
@@ -343,7 +343,7 @@ CAF_TEST(files that are gone leave the old ones in use) {
 }
 
 CAF_TEST(a certificate without a node does not replace one with a node) {
-  replace(issue(certificate_request{}, &authority));
+  replace(issue(certificate_request{}, &test_ca));
   auto again = from->reload();
   CAF_CHECK(!again && keeps_the_old_ones(again.error()));
   CAF_CHECK_EQUAL(from->own_name().node, raft_id{1});
@@ -358,7 +358,7 @@ CAF_TEST(a certificate of another node is rejected with both ids at the start an
   made = tls_factory::load(from_settings, true, false, raft_id{1});
   CAF_REQUIRE(made);
   from = *made;
-  replace(issue(node_request(4), &authority));
+  replace(issue(node_request(4), &test_ca));
   auto again = from->reload();
   CAF_REQUIRE(!again);
   CAF_CHECK(keeps_the_old_ones(again.error()));
@@ -367,11 +367,11 @@ CAF_TEST(a certificate of another node is rejected with both ids at the start an
   CAF_CHECK(opens());
   auto client = node_request(1);
   client.names.back() = "URI:kommander:client";
-  replace(issue(client, &authority));
+  replace(issue(client, &test_ca));
   auto changed = from->reload_if_changed();
   CAF_CHECK(!changed && contains(changed.error().message, "names a client, but this is node 1"));
   CAF_CHECK(opens());
-  replace(issue(dialing.request, &authority));
+  replace(issue(dialing.request, &test_ca));
   CAF_CHECK(from->reload());
   CAF_CHECK(opens());
 }
@@ -380,26 +380,26 @@ CAF_TEST(a CA is replaced while nodes can always connect) {
   // First all nodes trust both CAs, then all get new certificates, then the old CA is removed.
   auto trust = [&](const security_config& x, const std::string& text) { write_text(x.ca_file, text); };
   auto to_settings = settings_of(accepting, "accepting");
-  auto both = authority.certificate_text() + other_authority.certificate_text();
+  auto both = test_ca.certificate_text() + other_ca.certificate_text();
   trust(from_settings, both);
   CAF_CHECK(from->reload());
   CAF_CHECK(opens());
   trust(to_settings, both);
   CAF_CHECK(to->reload());
   CAF_CHECK(opens());
-  replace(issue(dialing.request, &other_authority));
+  replace(issue(dialing.request, &other_ca));
   CAF_CHECK(from->reload());
   CAF_CHECK(opens());
-  auto new_other = issue(accepting.request, &other_authority);
+  auto new_other = issue(accepting.request, &other_ca);
   write_text(to_settings.certificate_file, new_other.certificate_text());
   write_text(to_settings.private_key_file, new_other.key_text());
   CAF_CHECK(to->reload());
   CAF_CHECK(opens());
-  trust(from_settings, other_authority.certificate_text());
-  trust(to_settings, other_authority.certificate_text());
+  trust(from_settings, other_ca.certificate_text());
+  trust(to_settings, other_ca.certificate_text());
   CAF_CHECK(from->reload() && to->reload());
   CAF_CHECK(opens());
-  replace(issue(dialing.request, &authority));
+  replace(issue(dialing.request, &test_ca));
   CAF_CHECK(!from->reload());
   from = load(dialing, from_settings); // a restart takes the files as they are
   CAF_CHECK(!opens());

@@ -121,7 +121,7 @@ CAF_TEST(a peer without a valid certificate gets no data) {
   CAF_CHECK_EQUAL(heard_with(holder(early)), "");
   CAF_CHECK_EQUAL(heard_with(holder(client)), "");
   CAF_CHECK_EQUAL(heard_with(holder(certificate_request{})), "");
-  CAF_CHECK_EQUAL(heard_with(holder(node_request(3), &other_authority)), "");
+  CAF_CHECK_EQUAL(heard_with(holder(node_request(3), &other_ca)), "");
   CAF_CHECK_EQUAL(heard_with(node(3), false), "");
   CAF_CHECK(eventually([&] { return counters(nine).auth_failures == 6; }));
   CAF_CHECK_NOT_EQUAL(heard_with(node(3)), "");

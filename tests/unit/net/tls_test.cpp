@@ -130,11 +130,11 @@ CAF_TEST(a certificate that is not valid yet is rejected on either side) {
 
 CAF_TEST(certificates of an expired CA are rejected) {
   certificate_request old;
-  old.authority = true;
+  old.test_ca = true;
   old.names.clear();
   old.begin = -48h;
   old.end = -1h;
-  authority = issue(old);
+  test_ca = issue(old);
   CAF_CHECK(dialing_rejects("has expired"));
 }
 
@@ -151,10 +151,10 @@ CAF_TEST(an expiring or expired certificate causes a warning) {
 // -- chain and host ---------------------------------------------------------------------------------------------------
 
 CAF_TEST(a certificate of another CA is rejected on either side) {
-  accepting.signed_by = &other_authority;
+  accepting.signed_by = &other_ca;
   CAF_CHECK(dialing_rejects("is not accepted"));
   accepting.signed_by = nullptr;
-  dialing.signed_by = &other_authority;
+  dialing.signed_by = &other_ca;
   CAF_CHECK(accepting_rejects("is not accepted"));
 }
 
@@ -164,7 +164,7 @@ CAF_TEST(a self signed certificate is rejected) {
 }
 
 CAF_TEST(a node cannot vouch for others with its own certificate) {
-  auto node = issue(node_request(3), &authority);
+  auto node = issue(node_request(3), &test_ca);
   dialing.signed_by = &node;
   auto own = issue_for(dialing);
   auto settings = settings_of(dialing, "dialing", own);
@@ -177,9 +177,9 @@ CAF_TEST(a node cannot vouch for others with its own certificate) {
 CAF_TEST(a chain through an intermediate CA is followed) {
   certificate_request between;
   between.subject = "between";
-  between.authority = true;
+  between.test_ca = true;
   between.names.clear();
-  auto middle = issue(between, &authority);
+  auto middle = issue(between, &test_ca);
   dialing.signed_by = &middle;
   auto own = issue_for(dialing);
   auto settings = settings_of(dialing, "dialing", own);
@@ -195,13 +195,13 @@ CAF_TEST(a chain of nine certificates is rejected and one of eight is followed) 
   auto to = load(accepting, settings_of(accepting, "accepting"));
   for (auto steps : {8, 7}) {
     certificate_request between;
-    between.authority = true;
+    between.test_ca = true;
     between.names.clear();
-    std::deque<decltype(issue(between, &authority))> chain;
+    std::deque<decltype(issue(between, &test_ca))> chain;
     std::string text;
     for (auto i = 0; i < steps; ++i) {
       between.subject = "between " + std::to_string(i);
-      chain.push_back(issue(between, chain.empty() ? &authority : &chain.back()));
+      chain.push_back(issue(between, chain.empty() ? &test_ca : &chain.back()));
       text = chain.back().certificate_text() + text;
     }
     dialing.signed_by = &chain.back();
@@ -268,19 +268,19 @@ CAF_TEST(any node is accepted if it is dialed without an id) {
 
 CAF_TEST(a certificate that names no node is rejected on either side) {
   auto both = settings_of(dialing, "named");
-  dialing.settings = settings_of(dialing, "dialing", issue(certificate_request{}, &authority));
+  dialing.settings = settings_of(dialing, "dialing", issue(certificate_request{}, &test_ca));
   CAF_CHECK(contains(rejection_of(dialing, dialing.settings), "names no node"));
   // Other programs may not check their own certificate.
   tls_party foreign_peer = dialing;
   foreign_peer.demands = false;
-  auto from = load(foreign_peer, settings_of(foreign_peer, "dialing", issue(certificate_request{}, &authority)));
+  auto from = load(foreign_peer, settings_of(foreign_peer, "dialing", issue(certificate_request{}, &test_ca)));
   auto to = load(accepting, settings_of(accepting, "accepting"));
   auto x = pair(*from, *to);
   CAF_CHECK(!x.open());
   CAF_CHECK(contains(x.accepting.error, "names no node"));
   auto node = load(dialing, both);
   foreign_peer.settings = {};
-  auto server = load(foreign_peer, settings_of(foreign_peer, "server", issue(certificate_request{}, &authority)));
+  auto server = load(foreign_peer, settings_of(foreign_peer, "server", issue(certificate_request{}, &test_ca)));
   auto y = pair(*node, *server);
   CAF_CHECK(!y.open());
   CAF_CHECK(contains(y.dialing.error, "names no node"));
@@ -441,12 +441,12 @@ CAF_TEST(pins are read in any usual form) {
 }
 
 CAF_TEST(a certificate that is not pinned is rejected although a CA has signed it) {
-  dialing.settings.pinned_certificates = {issue(node_request(2), &authority).pin()};
+  dialing.settings.pinned_certificates = {issue(node_request(2), &test_ca).pin()};
   CAF_CHECK(dialing_rejects("not a pinned one"));
 }
 
 CAF_TEST(pins instead of a CA also limit the dialing nodes) {
-  accepting.settings.pinned_certificates = {issue(node_request(1), &authority).pin()};
+  accepting.settings.pinned_certificates = {issue(node_request(1), &test_ca).pin()};
   CAF_CHECK(accepting_rejects("not a pinned one"));
 }
 

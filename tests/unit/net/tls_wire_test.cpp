@@ -353,7 +353,7 @@ CAF_TEST(a client that speaks TLS 1 point 2 at most is rejected) {
 
 CAF_TEST(a server that speaks TLS 1 point 2 at most is rejected) {
   openssl_peer peer{true};
-  auto own = issue(node_request(2), &authority);
+  auto own = issue(node_request(2), &test_ca);
   SSL_CTX_use_certificate(peer.context(), own.certificate.get());
   SSL_CTX_use_PrivateKey(peer.context(), own.key.get());
   SSL_CTX_set_max_proto_version(peer.context(), TLS1_2_VERSION);
@@ -364,7 +364,7 @@ CAF_TEST(a server that speaks TLS 1 point 2 at most is rejected) {
 }
 
 CAF_TEST(no session tickets are issued and no session is resumed) {
-  auto own = issue(node_request(1), &authority);
+  auto own = issue(node_request(1), &test_ca);
   openssl_peer peer{false};
   SSL_CTX_use_certificate(peer.context(), own.certificate.get());
   SSL_CTX_use_PrivateKey(peer.context(), own.key.get());

@@ -25,14 +25,14 @@ struct waiting : stage {
 CAF_TEST(a wait ends with a leader or with its timeout or with the node) {
   waiting x;
   auto brief = x.ask(wait_for_leader{p, 0ms, 1s});
-  auto patient = x.ask(wait_for_leader{p, 0ms, 9s});
+  auto long_timeout = x.ask(wait_for_leader{p, 0ms, 9s});
   auto demanding = x.ask(wait_for_leader{p, 5s, 9s});
   x.pass(1s);
   x.run([&] { x.waits.complete_waits(); });
-  CAF_CHECK(brief->value()->code == status::proposal_timeout && !*patient);
+  CAF_CHECK(brief->value()->code == status::proposal_timeout && !*long_timeout);
   x.set_leader(p, n1);
   x.run([&] { x.waits.complete_waits(); });
-  CAF_CHECK(patient->value()->leader.id == n1 && !*demanding);
+  CAF_CHECK(long_timeout->value()->leader.id == n1 && !*demanding);
   x.run([&] { x.waits.fail_all("over"); });
   CAF_CHECK(demanding->value()->code == status::stopping);
 }

@@ -1,4 +1,4 @@
-/// Copies of a stopped node's log between adapters.
+/// Copies of a stopped node's log between backends.
 #define CAF_SUITE recovery
 
 #include "actors/common/log_metadata.hpp"

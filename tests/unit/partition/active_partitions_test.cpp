@@ -55,7 +55,7 @@ CAF_TEST(a partition with a pending tick gets no further tick) {
 }
 
 CAF_TEST(a quiesced partition gets no ticks until it wakes) {
-  board.tick(); // this tick is on its way when the partition quiesces
+  board.tick(); // this tick is in flight when the partition quiesces
   CAF_CHECK(board.sleep(p, {}));
   board.tick();
   scheduler.settle();

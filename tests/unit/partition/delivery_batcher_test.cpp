@@ -11,7 +11,7 @@ raft_message of_leader(raft_message_body body) {
   return {partition_id{1}, raft_id{2}, raft_id{1}, raft_term{1}, std::move(body)};
 }
 
-/// Returns a batcher that has heard an append directly after a delivery.
+/// Returns a batcher that has received an append directly after a delivery.
 delivery_batcher gathering() {
   delivery_batcher batcher{4096, 8192};
   batcher.on_leader_message(of_leader(append_request{{}, {}, {entry{}}}), time_span{0});

@@ -209,7 +209,7 @@ CAF_TEST(elections beyond the limit wait in order and each finished one passes i
   for (std::size_t i = 0; i < places + 3; ++i)
     CAF_CHECK_EQUAL(all.emplace_back(pace_of(i, node)).update(election_stage::requested, at(0s)).elect, i < places);
   CAF_CHECK(!all[0].update(election_stage::running, at(0s)).next);
-  CAF_CHECK(!all[places].update(election_stage::none, at(0s)).next); // it has heard a leader
+  CAF_CHECK(!all[places].update(election_stage::none, at(0s)).next); // it has heard from a leader
   CAF_CHECK(all[0].update(election_stage::none, at(0s)).next == partition_id{places + 1});
   CAF_CHECK(!all[places + 2].update(election_stage::requested, at(0s)).elect);
   CAF_CHECK(all[places + 1].update(election_stage::requested, at(0s)).elect);

@@ -14,10 +14,10 @@ constexpr raft_id peer{7};
 class exporting_machine {
 public:
   std::string content;
-  std::size_t questions = 0;
+  std::size_t queries = 0;
 
   snapshot_export::response operator()(const snapshot_export::machine_request& x) {
-    ++questions;
+    ++queries;
     auto from = x.cursor.empty() ? 0 : std::stoul(std::string{x.cursor.view()});
     auto n = std::min(x.bytes_max, content.size() - from);
     auto end = from + n;
@@ -39,12 +39,12 @@ sent send_all(snapshot_export& from, exporting_machine& machine, const bytes& st
     if (from.wants_begin())
       from.begin(log_index{20}, state);
     for (;;) {
-      auto questions = from.take_requests();
-      if (questions.empty())
+      auto queries = from.take_requests();
+      if (queries.empty())
         break;
-      CAF_REQUIRE_EQUAL(questions.size(), 1u);
-      CAF_REQUIRE_EQUAL(questions[0].index.value(), 20u);
-      from.on_response(peer, session, machine(questions[0]));
+      CAF_REQUIRE_EQUAL(queries.size(), 1u);
+      CAF_REQUIRE_EQUAL(queries[0].index.value(), 20u);
+      from.on_response(peer, session, machine(queries[0]));
     }
     auto chunks = from.take_chunks();
     CAF_REQUIRE_EQUAL(chunks.size(), 1u);
@@ -116,9 +116,9 @@ CAF_TEST(the first request is sent when the replicated state is captured) {
   CAF_CHECK(from.take_requests().empty());
   from.begin(log_index{20}, bytes{std::string(1000, 's')}); // enough for a hundred parts without the state machine
   CAF_CHECK(!from.wants_begin());
-  auto questions = from.take_requests();
-  CAF_REQUIRE_EQUAL(questions.size(), 1u);
-  CAF_CHECK(questions[0].cursor.empty());
+  auto queries = from.take_requests();
+  CAF_REQUIRE_EQUAL(queries.size(), 1u);
+  CAF_CHECK(queries[0].cursor.empty());
   CAF_CHECK(from.take_chunks().empty());
   from.on_response(peer, 1, {bytes{"x"}, bytes{"1"}, true});
   CAF_CHECK_EQUAL(from.take_chunks().size(), 1u);

@@ -5,9 +5,9 @@
 #include <set>
 
 #include "actors/coordinator/placement/placement_planner.hpp"
-#include "actors/rpc/leader_cache.hpp"
 #include "actors/replicated/placement_steps.hpp"
 #include "actors/replicated/replica_selector.hpp"
+#include "actors/rpc/leader_cache.hpp"
 #include "tests/unit/replicated/map_story.hpp"
 
 using namespace kommander;

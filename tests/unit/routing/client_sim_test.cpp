@@ -2,8 +2,8 @@
 /// the session table of real partitions.
 #define CAF_SUITE client_core
 
-#include "actors/routing/client_core.hpp"
 #include "actors/replicated/session_table.hpp"
+#include "actors/routing/client_core.hpp"
 
 #include <random>
 

@@ -247,7 +247,7 @@ CAF_TEST(a log in memory is discarded before after or within each call) {
     auto content = content_of(*log);
     CAF_REQUIRE(content == script().after(acknowledged)); // a failed call has no effect in memory
     if (acknowledged == i)
-      CAF_REQUIRE(content == content_of(*on_disk)); // both adapters have the same content
+      CAF_REQUIRE(content == content_of(*on_disk)); // both backends have the same content
     CAF_REQUIRE_EQUAL(make_calls(*log, acknowledged), call_count);
     CAF_REQUIRE(content_of(*log) == script().after(call_count));
     if (i < call_count)

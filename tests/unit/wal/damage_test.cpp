@@ -200,14 +200,14 @@ CAF_TEST(damaged term and vote are reported as lost and the entries are kept) {
   CAF_CHECK(contains(found.damage, x.path()));
   CAF_CHECK_EQUAL(found.last.value(), 10u);
   CAF_CHECK_EQUAL(found.damaged_at.value(), 0u);
-  partition_write mended;
-  mended.partition = partition_id{1};
-  mended.state = hard_state{raft_term{3}, raft_id{1}, true};
-  write(*log, mended);
+  partition_write repaired;
+  repaired.partition = partition_id{1};
+  repaired.state = hard_state{raft_term{3}, raft_id{1}, true};
+  write(*log, repaired);
   log.reset();
   auto after = recover(*open(rocksdb_wal(x.path())), 1);
   CAF_CHECK(!after.vote_lost);
-  CAF_CHECK(after.state == *mended.state);
+  CAF_CHECK(after.state == *repaired.state);
   CAF_CHECK_EQUAL(after.damage, "");
 }
 

@@ -200,7 +200,7 @@ CAF_TEST(the remains of a log count as a log but other files do not ) {
   CAF_CHECK(!may_hold_log(directory / "missing"));
   restore(directory / "other", {{"server.log", "text"}});
   CAF_CHECK(!may_hold_log(directory / "other"));
-  CAF_CHECK(may_hold_log(directory / "other/server.log")); // the adapter explains that mistake
+  CAF_CHECK(may_hold_log(directory / "other/server.log")); // the backend explains that mistake
   for (const auto* name :
        {"segment-log", "segment-7.log", "shard-2.sqlite-wal", "CURRENT", "000012.sst", "000004.log"}) {
     restore(directory / name, {{name, "content"}});

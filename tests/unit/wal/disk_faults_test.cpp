@@ -124,12 +124,12 @@ CAF_TEST(a full disk is named in the error and a new start continues when it has
 namespace {
 
 /// Lets the first attempts to open each file fail, as without free descriptors.
-class crowded_disk final : public rocksdb::FileSystemWrapper {
+class nearly_full_disk final : public rocksdb::FileSystemWrapper {
 public:
   using FileSystemWrapper::FileSystemWrapper;
 
   const char* Name() const override {
-    return "crowded_disk";
+    return "nearly_full_disk";
   }
 
   rocksdb::IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
@@ -173,7 +173,7 @@ CAF_TEST(a log without a free descriptor waits for one and continues) {
   quiet logs;
   temporary_directory directory{true};
   auto path = directory / "log";
-  auto disk = std::make_shared<crowded_disk>(rocksdb::FileSystem::Default());
+  auto disk = std::make_shared<nearly_full_disk>(rocksdb::FileSystem::Default());
   auto log = value_of(rocksdb_log::open(path, small_files, disk));
   disk->is_crowded = true;
   auto result = write_until_it_fails(*log, path, 1);

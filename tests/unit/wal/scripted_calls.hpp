@@ -183,7 +183,7 @@ private:
 
 inline constexpr std::size_t call_count = 200;
 
-/// Returns the calls with which each adapter is tested.
+/// Returns the calls with which each backend is tested.
 inline const scripted_calls& script() {
   static const scripted_calls x{call_count};
   return x;

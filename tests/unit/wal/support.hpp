@@ -186,7 +186,7 @@ inline bool holds(wal& log, std::uint64_t partition, const std::vector<entry>& e
          || read(log, partition, entries.front().index.value(), entries.back().index.value()) == entries;
 }
 
-// -- the same cases for every adapter -----------------------------------------------------------------------------
+// -- the same cases for every backend -----------------------------------------------------------------------------
 
 /// Log that can be closed and opened again.
 class log_under_test {

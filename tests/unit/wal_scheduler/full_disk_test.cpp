@@ -15,8 +15,8 @@ namespace {
 
 constexpr std::uint64_t mib = std::uint64_t{1} << 20;
 
-wal_space with_free_space(std::uint64_t room, std::uint64_t size = 10'000 * mib) {
-  return {"/data", size, room, room};
+wal_space with_free_space(std::uint64_t free_space, std::uint64_t size = 10'000 * mib) {
+  return {"/data", size, free_space, free_space};
 }
 
 disk_level level_of(const wal_space& log, disk_level before = disk_level::ample) {

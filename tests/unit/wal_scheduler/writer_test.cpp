@@ -146,7 +146,7 @@ private:
 
 using strings = std::vector<std::string>;
 
-failure disk_trouble() {
+failure disk_fault() {
   return {status::storage_failed, "the disk is full"};
 }
 
@@ -188,7 +188,7 @@ CAF_TEST(a partition with a failed write can be dropped) {
   start();
   send(1);
   run();
-  log().before_write = [](const group&) { return std::optional{disk_trouble()}; };
+  log().before_write = [](const group&) { return std::optional{disk_fault()}; };
   send(1);
   send_drop(1);
   run();
@@ -198,7 +198,7 @@ CAF_TEST(a partition with a failed write can be dropped) {
 
 CAF_TEST(a failed drop or value is reported with the reason) {
   start();
-  log().other_fault = disk_trouble();
+  log().other_fault = disk_fault();
   send_drop(1);
   send_metadata("color", "red");
   run();
@@ -367,7 +367,7 @@ CAF_TEST(all acknowledged writes are in the log in order) {
 // -- failures ------------------------------------------------------------------------------------------------------
 
 CAF_TEST(a failed group write is reported to each partition with its first write) {
-  log().before_write = [](const group&) { return disk_trouble(); };
+  log().before_write = [](const group&) { return disk_fault(); };
   for (std::uint64_t p : {1, 2, 1, 1})
     send(p);
   run();
@@ -380,7 +380,7 @@ CAF_TEST(a failed group write is reported to each partition with its first write
 CAF_TEST(a failed partition is rejected while others continue) {
   log().before_write = [this](const group&) -> std::optional<failure> {
     if (log().groups.size() == 1)
-      return disk_trouble();
+      return disk_fault();
     return std::nullopt;
   };
   send(1);
@@ -397,7 +397,7 @@ CAF_TEST(writes after a failed write of their partition are never written) {
   options.group_bytes_max = 1;
   log().before_write = [this](const group&) -> std::optional<failure> {
     if (log().groups.size() == 2)
-      return disk_trouble();
+      return disk_fault();
     return std::nullopt;
   };
   for (std::uint64_t p : {1, 1, 1, 2, 1})
@@ -447,7 +447,7 @@ CAF_TEST(rejected data of a single partition are not retried) {
 CAF_TEST(an error during the second attempt fails the partitions that it affects) {
   log().before_write = [this](const group&) -> std::optional<failure> {
     if (log().groups.size() == 3)
-      return disk_trouble();
+      return disk_fault();
     return std::nullopt;
   };
   send(1);

@@ -1,7 +1,7 @@
 /// Leaner containers for the library's messages and handlers. CAF 0.17 instantiates some sixty functions per message
 /// type in every file that sends it. These specializations behave the same but share nearly all of that code.
 ///
-/// They exist only for build speed: without them, actor files take 20 % longer to compile (tests/bench/mechanisms.md).
+/// They only speed up the build: without them, actor files take 20 % longer to compile (tests/bench/optimizations.md).
 #pragma once
 
 #include <string>

@@ -37,17 +37,17 @@ public:
     certificate_request request;
     request.subject = "a client";
     request.names = {"URI:kommander:client"};
-    return write_settings(directory_.path(), "client", issue(request, &authority_), {&authority_});
+    return write_settings(directory_.path(), "client", issue(request, &ca_), {&ca_});
   }
 
 private:
   security_config make(const std::string& file, certificate_request request) const {
     request.names.push_back("IP:" + own_address());
-    return write_settings(directory_.path(), file, issue(request, &authority_), {&authority_});
+    return write_settings(directory_.path(), file, issue(request, &ca_), {&ca_});
   }
 
   temporary_directory directory_{true};
-  credentials authority_ = make_authority();
+  credentials ca_ = make_ca();
 };
 
 } // namespace kommander::test

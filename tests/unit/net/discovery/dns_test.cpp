@@ -123,10 +123,10 @@ CAF_TEST(contacts get their ids from id probes and failed probes are retried) {
 CAF_TEST(the id of an address that has left DNS is forgotten) {
   script->responses = {{true, {"10.0.0.2"}, {}}, {true, {"10.0.0.3"}, {}}};
   std::mutex mutex;
-  std::map<std::string, std::function<void(raft_id)>> questions;
+  std::map<std::string, std::function<void(raft_id)>> queries;
   auto identify = [&](const endpoint& where, std::function<void(raft_id)> told) {
     std::lock_guard guard{mutex};
-    questions[where.host] = std::move(told);
+    queries[where.host] = std::move(told);
   };
   auto x = net::make_dns_discovery(
     {"nodes.example", 7000, 50ms}, [s = script](const std::string& n) { return (*s)(n); }, identify);
@@ -134,7 +134,7 @@ CAF_TEST(the id of an address that has left DNS is forgotten) {
   found->await([](const auto& all) { return all == std::vector<contact>{at("10.0.0.3")}; });
   auto tell = [&](const std::string& host, raft_id id) {
     std::lock_guard guard{mutex};
-    return questions.contains(host) && (questions[host](id), true);
+    return queries.contains(host) && (queries[host](id), true);
   };
   CAF_CHECK(tell("10.0.0.2", raft_id{2}));
   CAF_CHECK(eventually([&] { return tell("10.0.0.3", raft_id{3}); }));

@@ -134,15 +134,15 @@ CAF_TEST(without admin permission only the log is accessible) {
 
 CAF_TEST(with certificates a client presents one or the token) {
   test::temporary_directory directory;
-  auto authority = test::make_authority();
-  auto own = test::issue(test::node_request(7), &authority);
+  auto test_ca = test::make_ca();
+  auto own = test::issue(test::node_request(7), &test_ca);
   test::certificate_request wanted;
   wanted.names = {"URI:kommander:client"};
-  auto caller_certificate = test::issue(wanted, &authority);
+  auto caller_certificate = test::issue(wanted, &test_ca);
   auto foreign_peer = test::issue(wanted);
   auto settings = raft_config::quick();
   settings.node_id = 7;
-  settings.security = test::write_settings(directory.path(), "node", own, {&authority});
+  settings.security = test::write_settings(directory.path(), "node", own, {&test_ca});
   settings.security.credentials_file =
     test::write_credentials(directory / "credentials", credential_line("ann", "monitor", token) + "* monitor\n");
   web_node node{settings};
@@ -171,8 +171,8 @@ CAF_TEST(new connections get a reloaded certificate and open ones continue) {
   raw_http_client open{node.port, before.dialing.get()};
   CAF_CHECK_EQUAL(open.ask("GET /livez").status, 200);
   CAF_CHECK(!raw_http_client(node.port, after.dialing.get()).send(request_text("GET /livez"))); // the handshake fails
-  const auto& authorities = before.settings.security.ca_file;
-  test::write_text(authorities, test::read_file(authorities) + test::read_file(after.settings.security.ca_file));
+  const auto& trusted_cas = before.settings.security.ca_file;
+  test::write_text(trusted_cas, test::read_file(trusted_cas) + test::read_file(after.settings.security.ca_file));
   for (auto file : {&security_config::certificate_file, &security_config::private_key_file})
     std::filesystem::copy_file(after.settings.security.*file, before.settings.security.*file,
                                std::filesystem::copy_options::overwrite_existing);

@@ -86,8 +86,8 @@ struct certified_cluster {
       settings.node_name = name;
       auto wanted = test::node_request(settings.effective_node_id().value());
       wanted.subject = name;
-      own.push_back(test::issue(wanted, &authority));
-      settings.security = test::write_settings(directory.path(), name, own.back(), {&authority});
+      own.push_back(test::issue(wanted, &test_ca));
+      settings.security = test::write_settings(directory.path(), name, own.back(), {&test_ca});
       settings.security.credentials_file = test::write_credentials(directory / "credentials", credentials);
       nodes.push_back(std::make_unique<web_node>(settings, web_node::route_maker{}, true));
     }
@@ -108,7 +108,7 @@ struct certified_cluster {
   }
 
   test::temporary_directory directory;
-  test::credentials authority = test::make_authority();
+  test::credentials test_ca = test::make_ca();
   std::vector<test::credentials> own;
   std::vector<std::unique_ptr<web_node>> nodes;
 };
@@ -119,8 +119,8 @@ CAF_TEST(
   the certificates of Prometheus and of a removed node neither download nor delete and the log names each caller) {
   audit_log log;
   certified_cluster cluster{"admin administer certificate\nprometheus monitor certificate\n"};
-  auto admin = client_certificate("admin", cluster.authority);
-  auto prometheus = client_certificate("prometheus", cluster.authority);
+  auto admin = client_certificate("admin", cluster.test_ca);
+  auto prometheus = client_certificate("prometheus", cluster.test_ca);
   cluster.nodes[2]->stop_now();
   CAF_REQUIRE_EQUAL(cluster.ask({{}, &admin}, "POST /v1/members/n3/remove", json::object()).status, 200);
   for (auto i = 0; i < 200; ++i) {

@@ -14,11 +14,11 @@ struct web_caller {
   const test::credentials* certificate = nullptr;
 };
 
-inline test::credentials client_certificate(const std::string& name, const test::credentials& authority) {
+inline test::credentials client_certificate(const std::string& name, const test::credentials& test_ca) {
   test::certificate_request wanted;
   wanted.subject = name;
   wanted.names = {"URI:kommander:client"};
-  return test::issue(wanted, &authority);
+  return test::issue(wanted, &test_ca);
 }
 
 /// Sends one request with TLS. Leaves a body in chunks unread, because it may have no end.

@@ -315,7 +315,7 @@ CAF_TEST(too many values and too long a timeout are rejected with the maximum) {
   };
   auto many = send({{"payloads", std::vector<std::string>(10'001, "x")}});
   CAF_CHECK(many.status == 400 && many.text.find("at most 10000 values") != std::string::npos);
-  auto patient = send({{"payload", "x"}, {"timeout_ms", 60'001}});
-  CAF_CHECK(patient.status == 400 && patient.text.find("60000") != std::string::npos);
+  auto long_timeout = send({{"payload", "x"}, {"timeout_ms", 60'001}});
+  CAF_CHECK(long_timeout.status == 400 && long_timeout.text.find("60000") != std::string::npos);
   CAF_CHECK_EQUAL(send({{"payloads", std::vector<std::string>(100, "x")}, {"timeout_ms", 60'000}}).status, 200);
 }

@@ -194,9 +194,9 @@ using raw_http_clients = std::deque<raw_http_client>;
 /// Settings of a node with a token and TLS, and the other side of its connections.
 struct tls_setting {
   tls_setting() {
-    auto authority = test::make_authority(std::filesystem::path{directory.path()}.filename()); // a name of its own
+    auto test_ca = test::make_ca(std::filesystem::path{directory.path()}.filename()); // a name of its own
     settings.security =
-      test::write_settings(directory.path(), "node", test::issue(test::node_request(7), &authority), {&authority});
+      test::write_settings(directory.path(), "node", test::issue(test::node_request(7), &test_ca), {&test_ca});
     settings.node_id = 7;
     settings.security.credentials_file =
       test::write_credentials(directory / "credentials", test::credential_line("admin", "administer", token));

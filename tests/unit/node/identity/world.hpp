@@ -54,7 +54,7 @@ struct process {
   std::unique_ptr<kommander::node_identity> identity;
   std::optional<kommander::bootstrap_core> bootstrap;
   std::optional<kommander::raft_core> core; ///< Unset: the process belongs to no cluster, or only to its roster.
-  std::vector<std::string> to_record;       ///< Starts of peers on their way to the disk.
+  std::vector<std::string> to_record;       ///< Peer starts that are being persisted.
   std::map<raft_id, std::size_t> links;     ///< Connected processes by their number.
   std::map<raft_id, std::uint64_t>
     contended; ///< Ticks at which a later start from a connected peer's disk was rejected.

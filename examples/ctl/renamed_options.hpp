@@ -5,13 +5,12 @@
 #include <string_view>
 #include <utility>
 
-namespace kommander::detail {
+namespace ctl {
 
 /// Returns the end of the error message for an old name, or an empty string for any other. `prefix` precedes the new name.
 inline std::string renamed_option_error(std::string_view name, const std::string& prefix = {}) {
   constexpr std::pair<std::string_view, const char*> renamed[] = {
     {"authorities", "ca-file"},
-    {"authorities-file", "ca-file"},
     {"add-authority", "add-ca"},
     {"remove-old-authorities", "remove-old-cas"},
     {"authority-password-file", "ca-password-file"},
@@ -23,4 +22,4 @@ inline std::string renamed_option_error(std::string_view name, const std::string
   return {};
 }
 
-} // namespace kommander::detail
+} // namespace ctl
