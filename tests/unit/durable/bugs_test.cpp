@@ -32,7 +32,7 @@ CAF_TEST(the bank finds a missing version check) {
 }
 
 CAF_TEST(the bank finds a response before the commit) {
-  CAF_CHECK_NOT_EQUAL(first_complaint("answer-before-commit"), "");
+  CAF_CHECK_NOT_EQUAL(first_complaint("response-before-commit"), "");
 }
 
 CAF_TEST(the bank finds a receipt of a message that is dropped early) {
