@@ -136,8 +136,6 @@ raft_actor session::any_node() {
     });
     return stale_node;
   }
-  if (options_.security.security.mode == auth_mode::disabled)
-    reasons += "\nIf the nodes require authentication, add --certificate or --client-secret-file.";
   if (!options_.advice.empty())
     reasons += "\n" + options_.advice;
   throw command_exit{exit_status::unreachable,
