@@ -504,7 +504,8 @@ std::string scribe::explain(const caf::error& error) const {
   if (!stream_.was_established())
     return "no process accepts the connection";
   return "it has closed the connection in the handshake: check the port, the cluster id and the mode of "
-         "authentication, which may need a certificate or a secret. A port that is flooded with connections also does "
+         "authentication (for kommanderctl: --certificate or --client-secret-file). A port that is flooded with "
+         "connections also does "
          "this";
 }
 
