@@ -505,8 +505,7 @@ std::string scribe::explain(const caf::error& error) const {
     return "no process accepts the connection";
   return "it has closed the connection in the handshake: check the port, the cluster id and the mode of "
          "authentication (for kommanderctl: --certificate or --client-secret-file). A port that is flooded with "
-         "connections also does "
-         "this";
+         "connections also does this";
 }
 
 /// Called when the broker closes the connection. CAF's own function waits until the peer has read all data, perhaps
