@@ -353,6 +353,19 @@ CAF_TEST(a stopping node responds to all waiting and later callers) {
   CAF_CHECK(!late->value || late->value->code == status::stopping || late->value->code == status::replication_failed);
 }
 
+CAF_TEST(a stop leaves the outcome of an appended membership change unknown) {
+  virtual_cluster cluster{{}};
+  cluster.start_all();
+  cluster.leader_of(p);
+  auto leader = cluster.leader_of(system_partition);
+  cluster.network->isolate(raft_id{leader});
+  auto change = cluster.ask<membership_result>(cluster.node(leader), begin_maintenance(raft_id{leader}));
+  cluster.scheduler.settle();
+  CAF_REQUIRE(!change->done());
+  cluster.await(cluster.ask<operation_result>(cluster.node(leader), stop{}));
+  CAF_CHECK(outcome(cluster.await(change).code) == proposal_outcome::unknown);
+}
+
 CAF_TEST(requests while a node stops get a response) {
   virtual_cluster cluster{{}};
   cluster.start_all();

@@ -91,7 +91,10 @@ public:
 
   void on_exit() override {
     for (auto& caller : std::exchange(waiters_, {}))
-      caller.promise.deliver(result_of(status::stopping, "this node is stopping; the change may continue"));
+      caller.promise.deliver(
+        caller.what == wait_kind::voter
+          ? result_of(status::stopping, "this node is stopping")
+          : result_of(status::replication_failed, "this node is stopping; the change may continue"));
     parts_ = member_parts{};
   }
 
@@ -425,7 +428,7 @@ private:
     request(parts_.caller, caf::infinite, control_proposal{system_partition, encode(change)})
       .then([this, number = caller.number](const control_result& result) { on_response(number, result); },
             [this, number = caller.number](const caf::error&) {
-              on_response(number, {status::stopping, {}, {}, "stopping"});
+              on_response(number, {status::replication_failed, {}, {}, "this node is stopping"});
             });
   }
 
