@@ -12,12 +12,12 @@ std::shared_ptr<spdlog::logger> network_log() {
 
 std::int64_t log_limiter::admit() {
   auto now = std::chrono::steady_clock::now();
-  if (now < next_) {
-    ++suppressed_;
+  if (now < next_log_at_) {
+    ++suppressed_lines_;
     return -1;
   }
-  next_ = now + std::chrono::seconds{5};
-  return std::exchange(suppressed_, 0);
+  next_log_at_ = now + std::chrono::seconds{5};
+  return std::exchange(suppressed_lines_, 0);
 }
 
 } // namespace kommander::net

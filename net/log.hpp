@@ -20,8 +20,8 @@ public:
   std::int64_t admit();
 
 private:
-  std::chrono::steady_clock::time_point next_{};
-  std::int64_t suppressed_ = 0;
+  std::chrono::steady_clock::time_point next_log_at_{};
+  std::int64_t suppressed_lines_ = 0;
 };
 
 } // namespace kommander::net

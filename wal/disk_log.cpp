@@ -27,8 +27,8 @@ failure_or<std::string> load_record(record_map& records, const std::string& path
 }
 
 /// Returns the stored commit hint. If its record is damaged, returns nothing and sets `damage`.
-failure_or<std::optional<log_index>> load_commit(record_map& records, const std::string& path, partition_id partition,
-                                                 std::string& damage) {
+failure_or<std::optional<log_index>> load_commit_hint(record_map& records, const std::string& path,
+                                                      partition_id partition, std::string& damage) {
   log_index found;
   auto loaded = load_record(records, path, wal_keys::key{tag::commit, partition}.view(),
                             "the commit index of partition " + to_string(partition),
@@ -48,15 +48,15 @@ public:
   entry_scan(const std::string& path, partition_id partition, recovered_partition& into)
     : path_{path},
       partition_{partition},
-      into_{into},
+      recovered_partition_{into},
       term_{into.boundary.term},
-      proposal_{into.last + 1} {
+      proposal_start_index_{into.last + 1} {
     // nop
   }
 
   /// Handles the record stored under the key of entry `index`. Returns false if the log has ended.
   bool on_record(log_index index, const bytes& record) {
-    auto expected = into_.last + 1;
+    auto expected = recovered_partition_.last + 1;
     if (index != expected)
       return stop("it is missing, though later ones are there");
     entry next;
@@ -64,20 +64,20 @@ public:
       return stop(to_string(found));
     if (next.term < term_)
       return stop("its term " + to_string(next.term) + " is below the term " + to_string(term_) + " of the one before");
-    if (into_.terms.empty() || into_.terms.back().term != next.term)
-      into_.terms.push_back({expected, next.term});
+    if (recovered_partition_.terms.empty() || recovered_partition_.terms.back().term != next.term)
+      recovered_partition_.terms.push_back({expected, next.term});
     term_ = next.term;
-    into_.last = expected;
+    recovered_partition_.last = expected;
     if (next.time.time == 0)
-      proposal_ = expected + 1;
-    else if (!same_proposal(previous_, next))
-      proposal_ = expected;
+      proposal_start_index_ = expected + 1;
+    else if (!same_proposal(previous_entry_, next))
+      proposal_start_index_ = expected;
     if (next.kind == entry_kind::config) {
       next.payload = next.payload.compacted(); // outlives the read buffer
-      into_.configs.push_back(next);
+      recovered_partition_.configs.push_back(next);
     }
-    previous_.term = next.term;
-    previous_.time = next.time;
+    previous_entry_.term = next.term;
+    previous_entry_.time = next.time;
     return true;
   }
 
@@ -85,7 +85,7 @@ public:
   void finish(log_index committed, const std::string& error) {
     if (!error.empty())
       stop(error);
-    else if (committed > into_.last)
+    else if (committed > recovered_partition_.last)
       stop("it is missing, though entries up to " + to_string(committed) + " were committed");
   }
 
@@ -93,20 +93,23 @@ private:
   /// Drops the whole proposal before the damage, because the damaged entry may belong to it, and a partial proposal
   /// must never be committed.
   bool stop(std::string_view reason) {
-    into_.damage = damaged_record(path_, wal_keys::describe_entry(partition_, into_.last + 1), reason).message;
-    into_.damaged_at = proposal_;
-    into_.last = proposal_ - 1;
-    std::erase_if(into_.terms, [this](const term_run& run) { return run.first > into_.last; });
-    std::erase_if(into_.configs, [this](const entry& config) { return config.index > into_.last; });
+    recovered_partition_.damage =
+      damaged_record(path_, wal_keys::describe_entry(partition_, recovered_partition_.last + 1), reason).message;
+    recovered_partition_.damaged_at = proposal_start_index_;
+    recovered_partition_.last = proposal_start_index_ - 1;
+    std::erase_if(recovered_partition_.terms,
+                  [this](const term_run& run) { return run.first > recovered_partition_.last; });
+    std::erase_if(recovered_partition_.configs,
+                  [this](const entry& config) { return config.index > recovered_partition_.last; });
     return false;
   }
 
   const std::string& path_;
   partition_id partition_;
-  recovered_partition& into_;
+  recovered_partition& recovered_partition_;
   raft_term term_;
-  entry previous_;     ///< Only its term and time.
-  log_index proposal_; ///< First entry of the proposal that the next entry may belong to.
+  entry previous_entry_;           ///< Only its term and time.
+  log_index proposal_start_index_; ///< First entry of the proposal that the next entry may belong to.
 };
 
 } // namespace
@@ -118,7 +121,7 @@ failure damaged_record(const std::string& path, const std::string& name, std::st
 
 failure disk_log::unknown_format(const std::string& path, std::string_view version) {
   return {status::storage_failed, "the log in '" + path + "' has format version '" + std::string{version}
-                                    + "', this library reads version '" + wal_keys::format_value
+                                    + "', this library reads version '" + wal_keys::format_version_value
                                     + "': use the release of the library that wrote it, or start with an empty "
                                     + "directory and let the other nodes bring this one up to date"};
 }
@@ -146,7 +149,7 @@ failure_or<bool> disk_log::encode_commit(std::string& record, record_map& record
   auto replaces_log = part.install && !part.install->keeps_tail; // it has no hint yet
   if (!commit && after.last < before.last && !replaces_log) {
     std::string damage;
-    auto stored = load_commit(records, {}, part.partition, damage);
+    auto stored = load_commit_hint(records, {}, part.partition, damage);
     if (!stored)
       return stored.error();
     if (!*stored)
@@ -183,7 +186,7 @@ failure_or<done> disk_log::compact(partition_id partition, log_position boundary
 
 // -- bounds -------------------------------------------------------------------------------------------------------
 
-failure_or<log_bounds*> disk_log::bounds_in(bounds_map& staged_bounds, partition_id partition) {
+failure_or<log_bounds*> disk_log::staged_bounds_of(bounds_map& staged_bounds, partition_id partition) {
   auto known = staged_bounds.find(partition);
   if (known == staged_bounds.end()) {
     auto bounds = bounds_of(partition);
@@ -200,7 +203,7 @@ failure_or<log_bounds> disk_log::bounds_of(partition_id partition) {
     if (auto known = bounds_.find(partition); known != bounds_.end())
       return known->second;
   }
-  auto from = access_to(partition);
+  auto from = access_records(partition);
   auto bounds = load_bounds(*from.records, partition);
   if (!bounds)
     return bounds;
@@ -239,7 +242,7 @@ failure_or<log_position> disk_log::load_boundary(record_map& records, partition_
 
 failure_or<recovered_partition> disk_log::recover(partition_id partition) {
   return guarded([&]() -> failure_or<recovered_partition> {
-    auto from = access_to(partition);
+    auto from = access_records(partition);
     return recover_from(*from.records, partition);
   });
 }
@@ -262,7 +265,7 @@ failure_or<recovered_partition> disk_log::recover_from(record_map& records, part
     found.state = {};
     found.vote_lost = true;
   }
-  auto commit = load_commit(records, path_, partition, found.damage);
+  auto commit = load_commit_hint(records, path_, partition, found.damage);
   if (!commit)
     return commit.error();
   if (!*commit) // committed entries may be missing at the end
@@ -285,8 +288,8 @@ failure_or<recovered_partition> disk_log::recover_from(record_map& records, part
 
 /// Adds the last configuration at or below the boundary.
 failure_or<done> disk_log::load_config(record_map& records, partition_id partition, recovered_partition& into) {
-  auto copy = records.last(
-    {wal_keys::of_config(partition, log_index{}), wal_keys::of_config(partition, into.boundary.index).successor()});
+  auto copy = records.last({wal_keys::key_for_config(partition, log_index{}),
+                            wal_keys::key_for_config(partition, into.boundary.index).successor()});
   if (!copy)
     return copy.error();
   if (!*copy)
@@ -340,10 +343,10 @@ failure_or<std::vector<entry>> disk_log::read(partition_id partition, log_index 
       ++expected;
       return true;
     };
-    auto from = access_to(partition);
-    auto scanned =
-      from.records->scan({wal_keys::of_entry(partition, first), wal_keys::of_entry(partition, last).successor()}, visit,
-                         std::min(bytes_max, expected_bytes_max));
+    auto from = access_records(partition);
+    auto scanned = from.records->scan(
+      {wal_keys::key_for_entry(partition, first), wal_keys::key_for_entry(partition, last).successor()}, visit,
+      std::min(bytes_max, expected_bytes_max));
     auto name = wal_keys::describe_entry(partition, expected);
     if (!scanned)
       return failure{status::storage_failed, name + ": " + scanned.error().message};
@@ -358,8 +361,8 @@ failure_or<std::vector<entry>> disk_log::read(partition_id partition, log_index 
 failure_or<std::string> disk_log::get_metadata(const std::string& key) {
   return guarded([&]() -> failure_or<std::string> {
     std::string value;
-    auto from = access_to(system_partition);
-    auto damage = load_record(*from.records, path_, wal_keys::of_metadata(key), "the value '" + key + "'",
+    auto from = access_records(system_partition);
+    auto damage = load_record(*from.records, path_, wal_keys::key_for_metadata(key), "the value '" + key + "'",
                               [&](const bytes& record) { return wal_record::decode_metadata(record, key, value); });
     if (!damage)
       return damage.error();

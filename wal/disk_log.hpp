@@ -80,13 +80,13 @@ protected:
   }
 
   /// Returns access to the records of `partition`. Partition 0 also holds the node metadata.
-  virtual record_access access_to(partition_id partition) = 0;
+  virtual record_access access_records(partition_id partition) = 0;
 
   /// Stores `boundary` and removes the entries up to it. If no entry remains, the commit hint is removed as well.
   virtual failure_or<done> store_boundary(partition_id partition, log_position boundary, bool is_last) = 0;
 
   /// Finds or inserts the bounds of `partition` in `staged_bounds`. The pointer is valid until the next call.
-  failure_or<log_bounds*> bounds_in(bounds_map& staged_bounds, partition_id partition);
+  failure_or<log_bounds*> staged_bounds_of(bounds_map& staged_bounds, partition_id partition);
   failure_or<log_bounds> bounds_of(partition_id partition);
   void cache_bounds(partition_id partition, log_bounds bounds);
 

@@ -20,7 +20,7 @@ namespace kommander {
 namespace {
 
 /// The file content. It fits in one sector, so a crash cannot tear it.
-struct stored_mark {
+struct stored_end_mark {
   std::uint64_t checksum = 0;
   std::uint64_t written = 0;
   std::uint64_t metadata_written = 0;
@@ -32,9 +32,9 @@ struct stored_mark {
   }
 };
 
-static_assert(sizeof(stored_mark) == 256);
+static_assert(sizeof(stored_end_mark) == 256);
 
-failure mark_failure(const std::string& directory, const char* action) {
+failure end_mark_failure(const std::string& directory, const char* action) {
   return {status::storage_failed,
           "the file '" + directory + "/" + end_mark_file + "' could not be " + action + ": " + std::strerror(errno)};
 }
@@ -54,16 +54,17 @@ failure_or<done> end_mark::open(const std::string& directory, const opened_log& 
   if (file_ < 0)
     file_ = ::open((directory + "/" + end_mark_file).c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
   if (file_ < 0)
-    return mark_failure(directory_, "opened");
+    return end_mark_failure(directory_, "opened");
   auto is_valid = !log.is_new && load();
   auto evidence = log.evidence;
-  if (log.written < written_)
-    evidence =
-      "it ends with write " + std::to_string(log.written) + ", but write " + std::to_string(written_) + " was durable";
+  if (log.written < last_write_number_)
+    evidence = "it ends with write " + std::to_string(log.written) + ", but write " + std::to_string(last_write_number_)
+               + " was durable";
   if (!evidence.empty())
-    loss_ = {evidence, loss_.may_include_metadata || !is_valid || !log.is_ordered || log.written < metadata_written_};
-  written_ = log.written;
-  metadata_written_ = is_valid ? std::min(metadata_written_, written_) : written_;
+    loss_ = {evidence,
+             loss_.may_include_metadata || !is_valid || !log.loses_only_tail || log.written < last_metadata_write_};
+  last_write_number_ = log.written;
+  last_metadata_write_ = is_valid ? std::min(last_metadata_write_, last_write_number_) : last_write_number_;
   if (is_valid)
     return evidence.empty() ? done{} : store(true);
   if (!log.is_new)
@@ -81,9 +82,9 @@ failure_or<done> end_mark::advance(std::uint64_t written, bool is_metadata) {
     return failure{status::storage_failed,
                    "the files in '" + directory_
                      + "' were deleted while the node ran: stop it, and start it with empty directories"};
-  written_ = std::max(written_, written);
+  last_write_number_ = std::max(last_write_number_, written);
   if (is_metadata)
-    metadata_written_ = written_;
+    last_metadata_write_ = last_write_number_;
   auto stored = store(is_metadata);
   return is_metadata ? stored : done{};
 }
@@ -119,24 +120,25 @@ log_fingerprint end_mark::fingerprint() const {
 }
 
 bool end_mark::load() {
-  stored_mark mark;
+  stored_end_mark mark;
   if (::pread(file_, &mark, sizeof mark, 0) != static_cast<ssize_t>(sizeof mark) || mark.checksum != mark.digest())
     return false;
-  written_ = le64toh(mark.written);
-  metadata_written_ = le64toh(mark.metadata_written);
+  last_write_number_ = le64toh(mark.written);
+  last_metadata_write_ = le64toh(mark.metadata_written);
   loss_ = {std::string(mark.evidence.begin(), std::ranges::find(mark.evidence, '\0')), mark.may_include_metadata != 0};
   return true;
 }
 
 failure_or<done> end_mark::store(bool syncs) {
-  stored_mark mark{0, htole64(written_), htole64(metadata_written_), htole64(loss_.may_include_metadata ? 1 : 0)};
+  stored_end_mark mark{0, htole64(last_write_number_), htole64(last_metadata_write_),
+                       htole64(loss_.may_include_metadata ? 1 : 0)};
   loss_.evidence.copy(mark.evidence.data(), mark.evidence.size());
   mark.checksum = mark.digest();
   errno = ENOSPC; // a short write does not set errno
   if (::pwrite(file_, &mark, sizeof mark, 0) != static_cast<ssize_t>(sizeof mark))
-    return mark_failure(directory_, "written");
+    return end_mark_failure(directory_, "written");
   if (syncs && ::fdatasync(file_) != 0)
-    return mark_failure(directory_, "synced");
+    return end_mark_failure(directory_, "synced");
   return done{};
 }
 

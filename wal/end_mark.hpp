@@ -27,9 +27,9 @@ public:
   /// State of a log that has just been opened.
   struct opened_log {
     bool is_new = false;
-    std::uint64_t written = 0; ///< Number of its last write.
-    std::string evidence = {}; ///< Evidence of a loss that the log itself has found, if any.
-    bool is_ordered = true;    ///< True if a loss can only affect the most recent writes.
+    std::uint64_t written = 0;   ///< Number of its last write.
+    std::string evidence = {};   ///< Evidence of a loss that the log itself has found, if any.
+    bool loses_only_tail = true; ///< True if a loss can only affect the most recent writes.
   };
 
   end_mark() = default;
@@ -54,8 +54,8 @@ private:
   mutable std::mutex mutex_; ///< Protects all fields.
   std::string directory_;
   int file_ = -1;
-  std::uint64_t written_ = 0;
-  std::uint64_t metadata_written_ = 0;
+  std::uint64_t last_write_number_ = 0;
+  std::uint64_t last_metadata_write_ = 0;
   tail_loss loss_;
 };
 

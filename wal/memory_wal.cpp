@@ -166,7 +166,7 @@ public:
     std::map<partition_id, log_bounds> staged_bounds;
     for (const auto& part : writes) { // validate all parts before changing anything
       auto bounds = staged_bounds.try_emplace(part.partition, store_->partitions[part.partition].bounds()).first;
-      auto after = bounds_after(bounds->second, part);
+      auto after = bounds_after_write(bounds->second, part);
       if (!after)
         return after.error();
       bounds->second = *after;

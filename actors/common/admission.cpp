@@ -113,14 +113,14 @@ std::uint64_t admission_control::share(const account& holder, client_resource re
                       : left - left / 4;
 }
 
-std::size_t admission_control::unadmitted_max(const void* port, std::size_t count) {
+std::size_t admission_control::update_unadmitted_quota(const void* port, std::size_t count) {
   lock held{mutex_};
-  unadmitted_.erase(port);
+  unadmitted_connections_.erase(port);
   auto taken = pools_[slot_of(client_resource::connections)].used;
-  for (const auto& [other, number] : unadmitted_)
+  for (const auto& [other, number] : unadmitted_connections_)
     taken += number;
   if (count > 0)
-    unadmitted_.emplace(port, count);
+    unadmitted_connections_.emplace(port, count);
   auto all = limit(client_resource::connections);
   return std::max({remaining_after(all, taken), all / 8, std::uint64_t{2}});
 }
@@ -250,9 +250,9 @@ void admission_control::read_permit::finish(std::optional<std::uint64_t> respons
     // A response exists in several copies while it is encoded, and other requests wait behind that work.
     estimate = std::max(std::clamp(estimate, read_estimate_min, read_estimate_initial),
                         8 * std::min(*response_bytes, read_estimate_initial));
-    account_.silent_ticks = 0;
+    account_.ticks_without_response = 0;
     if (*response_bytes > small_response_bytes)
-      account_.busy_until = control_->ticks_ + stall_timeout / tick_interval;
+      account_.busy_until_tick = control_->tick_count_ + stall_timeout / tick_interval;
   }
   control_->reserve(account_, account_.running - (std::exchange(epoch_, std::nullopt) == account_.epoch), estimate);
   control_->grant_reads(std::move(held));
@@ -262,25 +262,25 @@ void admission_control::start(read_permit& permit) {
   auto& holder = permit.account_;
   permit.epoch_ = holder.epoch;
   if (holder.held[request_slot] == 0) // earlier responses say nothing about this burst
-    holder.silent_ticks = 1;
+    holder.ticks_without_response = 1;
   reserve(holder, holder.running + 1, holder.estimate);
   charge(holder, client_resource::requests, 0, 1);
 }
 
 void admission_control::reserve(account& holder, std::uint64_t running, std::uint64_t estimate) {
-  reserved_ = reserved_ - holder.running * holder.estimate + running * estimate;
+  reserved_bytes_ = reserved_bytes_ - holder.running * holder.estimate + running * estimate;
   holder.running = running;
   holder.estimate = estimate;
 }
 
 /// Half of the share. The other half absorbs estimation errors and responses that cannot wait.
 std::uint64_t admission_control::read_window(const account& holder) const {
-  auto by_others = reserved_ - holder.running * holder.estimate;
+  auto by_others = reserved_bytes_ - holder.running * holder.estimate;
   return remaining_after(share(holder, client_resource::response_bytes, false), by_others) / 2;
 }
 
 bool admission_control::has_response_memory() const {
-  return pools_[response_slot].used + reserved_ < unreserved_limit(client_resource::response_bytes);
+  return pools_[response_slot].used + reserved_bytes_ < unreserved_limit(client_resource::response_bytes);
 }
 
 /// A read `overtakes` only while unread responses fill the window. Otherwise small reads could starve large ones.
@@ -326,15 +326,16 @@ void admission_control::tick(std::chrono::steady_clock::time_point now) {
   if (now < next_tick_)
     return;
   next_tick_ = now + tick_interval;
-  ++ticks_;
+  ++tick_count_;
   for (auto& [name, holder] : accounts_) {
-    auto is_busy = ticks_ <= holder.busy_until;
+    auto is_busy = tick_count_ <= holder.busy_until_tick;
     holder.waited_ticks = is_busy && !holder.waiting.empty() ? holder.waited_ticks + 1 : 0;
     if (holder.waited_ticks > stall_timeout / tick_interval)
       record_shortage(client_resource::response_bytes);
     if (!holder.waiting.empty() && holder.held[request_slot] >= share(holder, client_resource::requests, false))
       record_shortage(client_resource::requests);
-    auto silence = std::exchange(holder.silent_ticks, holder.running > 0 ? holder.silent_ticks + 1 : 1);
+    auto silence =
+      std::exchange(holder.ticks_without_response, holder.running > 0 ? holder.ticks_without_response + 1 : 1);
     if (!is_busy && !round_robin_.empty() && silence % (stall_timeout / tick_interval) == 0) {
       ++holder.epoch;
       reserve(holder, 0, silence == 0 ? holder.estimate : std::max(holder.estimate / 2, read_estimate_min));

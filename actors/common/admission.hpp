@@ -145,7 +145,7 @@ public:
 
   /// Records that `port` has `count` connections without a claim, and returns how many it may have. They borrow unused
   /// slots. A few are allowed even on a full node, so that probes are served and rejected clients learn why.
-  std::size_t unadmitted_max(const void* port, std::size_t count);
+  std::size_t update_unadmitted_quota(const void* port, std::size_t count);
 
   /// Must be called at least once per `tick_interval` while reads are waiting.
   void tick(std::chrono::steady_clock::time_point now);
@@ -163,12 +163,12 @@ private:
     std::size_t references = 0;
     std::array<std::uint64_t, resources> held{};
     std::list<read_permit*> waiting;
-    std::uint64_t running = 0;    ///< Outstanding reads of the current epoch.
-    std::uint64_t estimate = 0;   ///< Bytes reserved for each of them.
-    std::uint64_t epoch = 0;      ///< Incrementing it voids all reservations.
-    std::uint64_t busy_until = 0; ///< Tick until which its last large response counts as recent.
+    std::uint64_t running = 0;         ///< Outstanding reads of the current epoch.
+    std::uint64_t estimate = 0;        ///< Bytes reserved for each of them.
+    std::uint64_t epoch = 0;           ///< Incrementing it voids all reservations.
+    std::uint64_t busy_until_tick = 0; ///< Tick until which its last large response counts as recent.
     unsigned waited_ticks = 0;
-    unsigned silent_ticks = 0; ///< Ticks with running reads since its last response.
+    unsigned ticks_without_response = 0; ///< Ticks with running reads since its last response.
   };
 
   struct pool {
@@ -203,10 +203,10 @@ private:
   std::array<pool, resources> pools_;
   std::map<std::string, account> accounts_;
   std::list<account*> round_robin_; ///< Accounts with waiting reads, in service order.
-  std::map<const void*, std::size_t> unadmitted_;
-  std::uint64_t reserved_ = 0; ///< Bytes reserved for all running reads.
+  std::map<const void*, std::size_t> unadmitted_connections_;
+  std::uint64_t reserved_bytes_ = 0; ///< Bytes reserved for all running reads.
   std::uint64_t sockets_max_ = UINT32_MAX;
-  std::uint64_t ticks_ = 0;
+  std::uint64_t tick_count_ = 0;
   std::chrono::steady_clock::time_point next_tick_{};
 };
 

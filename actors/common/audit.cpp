@@ -28,21 +28,21 @@ audit_line audit_line_of(const caller& sender, std::string_view request, std::st
 } // namespace
 
 void audit_trail::record(const caller& sender, std::string_view request, std::string_view result) {
-  append(changes_, audit_line_of(sender, request, result, false), 0);
+  append(change_lines_, audit_line_of(sender, request, result, false), 0);
 }
 
 void audit_trail::reject(access_port port, const caller& sender, bool is_authenticated, std::string_view request,
                          std::string_view reason, clock::time_point now) {
   constexpr std::chrono::seconds interval{1};
   std::unique_lock guard{mutex_};
-  ++(is_authenticated ? counts_[port].forbidden : counts_[port].unknown);
-  auto& next_allowed = next_allowed_.try_emplace(is_authenticated, now).first->second;
+  ++(is_authenticated ? rejection_counts_[port].forbidden : rejection_counts_[port].unknown);
+  auto& next_allowed = next_log_allowed_at_.try_emplace(is_authenticated, now).first->second;
   if (next_allowed > now + (rejection_burst - 1) * interval)
-    return void(++skipped_);
+    return void(++suppressed_lines_);
   next_allowed = std::max(next_allowed, now) + interval;
-  auto skipped = std::exchange(skipped_, 0);
+  auto skipped = std::exchange(suppressed_lines_, 0);
   guard.unlock();
-  append(rejected_, audit_line_of(sender, request, "rejected: " + std::string{reason}, true), skipped);
+  append(rejection_lines_, audit_line_of(sender, request, "rejected: " + std::string{reason}, true), skipped);
 }
 
 void audit_trail::append(std::deque<audit_line>& lines, audit_line line, std::uint64_t skipped) {
@@ -57,8 +57,8 @@ void audit_trail::append(std::deque<audit_line>& lines, audit_line line, std::ui
 
 std::vector<audit_line> audit_trail::recent() const {
   std::unique_lock guard{mutex_};
-  std::vector<audit_line> all{changes_.begin(), changes_.end()};
-  all.insert(all.end(), rejected_.begin(), rejected_.end());
+  std::vector<audit_line> all{change_lines_.begin(), change_lines_.end()};
+  all.insert(all.end(), rejection_lines_.begin(), rejection_lines_.end());
   guard.unlock();
   std::ranges::stable_sort(all, {}, &audit_line::time);
   return all;
@@ -66,18 +66,18 @@ std::vector<audit_line> audit_trail::recent() const {
 
 access_rejections audit_trail::rejections(access_port port) const {
   std::scoped_lock guard{mutex_};
-  auto found = counts_.find(port);
-  return found != counts_.end() ? found->second : access_rejections{};
+  auto found = rejection_counts_.find(port);
+  return found != rejection_counts_.end() ? found->second : access_rejections{};
 }
 
 std::string audit_trail::credentials_problem() const {
   std::scoped_lock guard{mutex_};
-  return problems_.empty() ? std::string{} : problems_.begin()->second;
+  return credential_problems_.empty() ? std::string{} : credential_problems_.begin()->second;
 }
 
 void audit_trail::set_credentials_problem(const std::string& file, std::string text) {
   std::unique_lock guard{mutex_};
-  auto changed = std::exchange(problems_[file], text) != text;
+  auto changed = std::exchange(credential_problems_[file], text) != text;
   guard.unlock();
   if (changed)
     log_->error("the earlier credentials stay in use: {}", text);
@@ -85,20 +85,21 @@ void audit_trail::set_credentials_problem(const std::string& file, std::string t
 
 std::string audit_trail::credentials_digest() const {
   std::scoped_lock guard{mutex_};
-  return digests_.empty() ? std::string{} : digests_.rbegin()->second; // prefer a real file to "none"
+  return credential_digests_.empty() ? std::string{}
+                                     : credential_digests_.rbegin()->second; // prefer a real file to "none"
 }
 
 void audit_trail::set_credentials_digest(const std::string& file, std::string digest, std::size_t credentials) {
   std::unique_lock guard{mutex_};
-  problems_.erase(file);
-  auto previous = std::exchange(digests_[file], digest);
+  credential_problems_.erase(file);
+  auto previous = std::exchange(credential_digests_[file], digest);
   guard.unlock();
   if (!previous.empty() && previous != digest)
     record({"*this node", {}}, "read the changed credentials file",
            std::to_string(credentials) + " credentials, digest " + digest);
 }
 
-std::shared_ptr<audit_trail> audit_of(const void* system, std::uint64_t raft_actor_id) {
+std::shared_ptr<audit_trail> audit_trail_of(const void* system, std::uint64_t raft_actor_id) {
   return node_local<audit_trail>(system, raft_actor_id);
 }
 

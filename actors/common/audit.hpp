@@ -62,14 +62,16 @@ private:
 
   std::shared_ptr<spdlog::logger> log_ = component_logger("audit");
   mutable std::mutex mutex_;
-  std::deque<audit_line> changes_, rejected_;
-  std::map<access_port, access_rejections> counts_;
-  std::map<std::string, std::string> problems_, digests_; ///< By file: application ports may have their own.
-  std::map<bool, clock::time_point> next_allowed_; ///< By `is_authenticated`, so others cannot drown out such callers.
-  std::uint64_t skipped_ = 0;
+  std::deque<audit_line> change_lines_, rejection_lines_;
+  std::map<access_port, access_rejections> rejection_counts_;
+  std::map<std::string, std::string> credential_problems_,
+    credential_digests_; ///< By file: application ports may have their own.
+  std::map<bool, clock::time_point>
+    next_log_allowed_at_; ///< By `is_authenticated`, so others cannot drown out such callers.
+  std::uint64_t suppressed_lines_ = 0;
 };
 
 /// Returns the audit trail of the given raft actor. It lives as long as one of the node's ports holds it.
-std::shared_ptr<audit_trail> audit_of(const void* system, std::uint64_t raft_actor_id);
+std::shared_ptr<audit_trail> audit_trail_of(const void* system, std::uint64_t raft_actor_id);
 
 } // namespace kommander

@@ -56,7 +56,7 @@ constexpr setting_info node[] = {
    "Failure domain, for example the rack. Partitions spread their replicas over zones."},
   {MEMBER(data_dir),
    {1, 4096},
-   "Data directory. The log is in the subdirectory `log`, and the key-value store in `store`."},
+   "Data directory. The log is in the subdirectory `log`, and the store, if any, in `store`."},
   {MEMBER(log_level), {0, 0, log_levels}, "Minimum severity to log."},
 };
 

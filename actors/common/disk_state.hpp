@@ -27,7 +27,7 @@ struct disk_report {
   std::uint64_t disk_bytes = 0;               ///< Size of the log's file system. 0: unknown.
   std::uint64_t free_bytes = 0;               ///< Free space of that file system.
   std::string shortage;                       ///< Describes the full disk. Empty unless the level is `full`.
-  bool machine_is_full = false;               ///< True if a state machine's disk is full.
+  bool machine_disk_full = false;             ///< True if a state machine's disk is full.
   std::uint64_t available_bytes = UINT64_MAX; ///< Reported in `node_status`.
 };
 
@@ -44,19 +44,19 @@ public:
 
   [[nodiscard]] disk_report facts() const {
     std::lock_guard guard{mutex_};
-    return facts_;
+    return report_;
   }
 
   void set(disk_report facts) {
     std::lock_guard guard{mutex_};
     if (level_.exchange(facts.level) < facts.level)
-      has_worsened_ = true;
-    facts_ = std::move(facts);
+      level_increased_ = true;
+    report_ = std::move(facts);
   }
 
   /// Returns true once after each increase of the level.
-  bool has_worsened() noexcept {
-    return has_worsened_.exchange(false);
+  bool take_level_increase() noexcept {
+    return level_increased_.exchange(false);
   }
 
   /// Returns why the log rejects all writes until the next restart, or an empty string.
@@ -98,9 +98,9 @@ public:
 
 private:
   std::atomic<disk_level> level_{disk_level::ample};
-  std::atomic<bool> has_worsened_{false};
+  std::atomic<bool> level_increased_{false};
   mutable std::mutex mutex_;
-  disk_report facts_;
+  disk_report report_;
   std::string log_failure_;
   std::set<std::string> directories_;
   std::set<std::shared_ptr<detail::store_health>> stores_;

@@ -19,7 +19,7 @@ inline constexpr const char* cluster_key = "cluster";
 inline constexpr const char* former_clusters_key = "former_clusters";
 
 /// Returns the id as 16 hexadecimal digits, for the log and for the user.
-inline std::string cluster_text(std::uint64_t cluster) {
+inline std::string format_cluster_id(std::uint64_t cluster) {
   char digits[16];
   std::string text{digits, std::to_chars(digits, digits + sizeof digits, cluster, 16).ptr};
   return std::string(sizeof digits - text.size(), '0') + text;
@@ -30,7 +30,7 @@ inline std::string cluster_text(std::uint64_t cluster) {
 inline constexpr const char* initial_members_key = "members";
 
 /// Value for a node that is not an initial member.
-inline constexpr std::string_view joined_later = "none";
+inline constexpr std::string_view not_initial_member = "none";
 
 /// Metadata key that has a value if the node is a read-only member. It is written before `initial_members_key`.
 inline constexpr const char* read_only_key = "read_only";
@@ -53,10 +53,10 @@ inline std::vector<node_info> with_addresses(const std::vector<raft_id>& ids, co
   return result;
 }
 
-/// Parses the output of `format_node_list`; unset if the text is invalid. `joined_later` is an empty list.
+/// Parses the output of `format_node_list`; unset if the text is invalid. `not_initial_member` is an empty list.
 inline std::optional<std::vector<raft_id>> parse_node_list(std::string_view text) {
   std::vector<raft_id> ids;
-  if (text == joined_later)
+  if (text == not_initial_member)
     return ids;
   while (!text.empty()) {
     std::uint64_t id = 0;

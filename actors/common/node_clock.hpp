@@ -27,17 +27,17 @@ public:
 
   /// Returns the log time in milliseconds since 1970. In all functions, `now` is the steady clock time.
   [[nodiscard]] std::uint64_t milliseconds(time_point now) const noexcept {
-    return std::min(steady(now) + ahead_.load(std::memory_order_relaxed), hlc_timestamp::milliseconds_max);
+    return std::min(steady(now) + clock_offset_ms_.load(std::memory_order_relaxed), hlc_timestamp::milliseconds_max);
   }
 
   /// Returns a timestamp greater than all issued or observed ones.
   hlc_timestamp issue(time_point now) noexcept {
     auto time = milliseconds(now) << hlc_timestamp::counter_bits;
-    auto seen = last_.load(std::memory_order_relaxed);
+    auto seen = last_timestamp_.load(std::memory_order_relaxed);
     auto next = seen;
     do
       next = std::max(time, seen + 1);
-    while (!last_.compare_exchange_weak(seen, next, std::memory_order_relaxed));
+    while (!last_timestamp_.compare_exchange_weak(seen, next, std::memory_order_relaxed));
     return {next, node_};
   }
 
@@ -45,33 +45,33 @@ public:
   void observe(const hlc_timestamp& ticket, time_point now) noexcept {
     if (ticket.milliseconds() > hlc_timestamp::milliseconds_max)
       return;
-    raise(last_, ticket.time);
+    raise(last_timestamp_, ticket.time);
     advance(ticket.milliseconds(), now);
   }
 
   /// Advances the clock to at least this time. Ignores times beyond `milliseconds_max` (a broken clock).
   void advance(std::uint64_t milliseconds, time_point now) noexcept {
     if (milliseconds <= hlc_timestamp::milliseconds_max && milliseconds > steady(now))
-      raise(ahead_, milliseconds - steady(now));
+      raise(clock_offset_ms_, milliseconds - steady(now));
   }
 
   /// Adopts the wall clocks of a majority of the cluster.
-  void synchronize(const time_bounds& wall, time_point now) noexcept {
+  void synchronize(const wall_clock_bounds& wall, time_point now) noexcept {
     advance(wall.earliest, now);
-    latest_.store(offset_of(wall.latest, now), std::memory_order_relaxed);
+    upper_offset_ms_.store(offset_of(wall.latest, now), std::memory_order_relaxed);
     is_synchronized_.store(true, std::memory_order_relaxed);
   }
 
   /// Records the wall clocks of a partition whose majority is only a minority of the cluster. They merely raise the
   /// uncertainty, which triggers a poll.
   void suggest(std::uint64_t latest, time_point now) noexcept {
-    raise(latest_, offset_of(latest, now));
+    raise(upper_offset_ms_, offset_of(latest, now));
   }
 
   /// Returns how far real time may be ahead of this clock, or 0 if that is within `tolerance`.
   [[nodiscard]] std::chrono::milliseconds uncertainty() const noexcept {
-    auto latest = latest_.load(std::memory_order_relaxed);
-    std::chrono::milliseconds gap(latest - std::min(latest, ahead_.load(std::memory_order_relaxed)));
+    auto latest = upper_offset_ms_.load(std::memory_order_relaxed);
+    std::chrono::milliseconds gap(latest - std::min(latest, clock_offset_ms_.load(std::memory_order_relaxed)));
     return gap > tolerance ? gap : std::chrono::milliseconds{0};
   }
 
@@ -82,8 +82,8 @@ public:
 
   /// Observes another node's timestamp, unless it is too far ahead. `wall` is in milliseconds since 1970.
   failure_or<done> follow(const hlc_timestamp& seen, std::uint64_t wall, time_point now) {
-    if (lead_of(seen, wall, now) > lead_max)
-      return too_far_ahead(seen, now, "by more than an hour");
+    if (milliseconds_ahead(seen, wall, now) > ahead_ms_max)
+      return too_far_ahead_error(seen, now, "by more than an hour");
     observe(seen, now);
     return done{};
   }
@@ -91,28 +91,29 @@ public:
   /// Observes an application timestamp. The limit is cumulative, because small steps would otherwise add up.
   failure_or<done> push(const hlc_timestamp& seen, std::uint64_t wall, time_point now) {
     // The local wall clock is trusted only until this clock has caught up with the node's downtime.
-    auto lead = lead_of(seen, is_synchronized_.load(std::memory_order_relaxed) ? 0 : wall, now);
-    auto used = pushed_.load(std::memory_order_relaxed);
+    auto lead = milliseconds_ahead(seen, is_synchronized_.load(std::memory_order_relaxed) ? 0 : wall, now);
+    auto used = total_advance_ms_.load(std::memory_order_relaxed);
     do {
-      if (lead > lead_max - used)
-        return too_far_ahead(seen, now, "and all calls of advance together may move it by at most an hour");
-    } while (!pushed_.compare_exchange_weak(used, used + lead, std::memory_order_relaxed));
+      if (lead > ahead_ms_max - used)
+        return too_far_ahead_error(seen, now, "and all calls of advance together may move it by at most an hour");
+    } while (!total_advance_ms_.compare_exchange_weak(used, used + lead, std::memory_order_relaxed));
     observe(seen, now);
     return done{};
   }
 
   /// Returns the error for a timestamp that violates `rule`.
-  [[nodiscard]] failure too_far_ahead(const hlc_timestamp& time, time_point now, const std::string& rule) const {
+  [[nodiscard]] failure too_far_ahead_error(const hlc_timestamp& time, time_point now, const std::string& rule) const {
     return invalid_argument("the time " + to_string(time) + " is ahead of this node's clock, which shows "
                             + std::to_string(milliseconds(now)) + " ms, " + rule
                             + "; pass only timestamps of this cluster, and check the wall clocks of the nodes");
   }
 
 private:
-  static constexpr auto lead_max = static_cast<std::uint64_t>(clock_lead_max.count());
+  static constexpr auto ahead_ms_max = static_cast<std::uint64_t>(clock_lead_max.count());
 
   /// Returns how far `time` is ahead of both this clock and `wall`.
-  [[nodiscard]] std::uint64_t lead_of(const hlc_timestamp& time, std::uint64_t wall, time_point now) const noexcept {
+  [[nodiscard]] std::uint64_t milliseconds_ahead(const hlc_timestamp& time, std::uint64_t wall,
+                                                 time_point now) const noexcept {
     if (time.milliseconds() > hlc_timestamp::milliseconds_max)
       return UINT64_MAX;
     auto current = std::max(milliseconds(now), wall);
@@ -135,10 +136,10 @@ private:
   }
 
   std::uint64_t node_;
-  std::atomic<std::uint64_t> last_{0};
-  std::atomic<std::uint64_t> ahead_{0};  ///< Offset of the log clock from the steady clock, in milliseconds.
-  std::atomic<std::uint64_t> latest_{0}; ///< The same offset for the upper bound on real time.
-  std::atomic<std::uint64_t> pushed_{0}; ///< Total advance accepted by `push`, in milliseconds.
+  std::atomic<std::uint64_t> last_timestamp_{0};
+  std::atomic<std::uint64_t> clock_offset_ms_{0};  ///< Offset of the log clock from the steady clock, in milliseconds.
+  std::atomic<std::uint64_t> upper_offset_ms_{0};  ///< The same offset for the upper bound on real time.
+  std::atomic<std::uint64_t> total_advance_ms_{0}; ///< Total advance accepted by `push`, in milliseconds.
   std::atomic<bool> is_synchronized_{false};
 };
 

@@ -38,30 +38,31 @@ public:
 
   void record(std::chrono::nanoseconds duration) noexcept {
     auto micros = static_cast<std::uint64_t>(std::max<std::int64_t>(duration.count(), 0)) / 1000;
-    counts_[static_cast<std::size_t>(std::ranges::lower_bound(bounds, micros) - bounds.begin())].add();
-    sum_.add(micros);
+    bucket_counts_[static_cast<std::size_t>(std::ranges::lower_bound(bounds, micros) - bounds.begin())].add();
+    total_micros_.add(micros);
   }
 
   /// Returns a bucket's count, which is not cumulative. The last bucket holds the durations above all bounds.
   [[nodiscard]] std::uint64_t count(std::size_t bucket) const noexcept {
-    return counts_[bucket].value();
+    return bucket_counts_[bucket].value();
   }
 
   /// Sum of all durations, in µs.
   [[nodiscard]] std::uint64_t sum() const noexcept {
-    return sum_.value();
+    return total_micros_.value();
   }
 
 private:
-  std::array<event_counter, bounds.size() + 1> counts_;
-  event_counter sum_;
+  std::array<event_counter, bounds.size() + 1> bucket_counts_;
+  event_counter total_micros_;
 };
 
 /// The last 32 durations of an operation. Their median ignores a single stall, but tracks a sustained change quickly.
 class recent_durations {
 public:
   void record(std::chrono::nanoseconds duration) noexcept {
-    ring_[next_++ % size] = static_cast<std::uint64_t>(std::chrono::ceil<std::chrono::milliseconds>(duration).count());
+    ring_[next_slot_++ % size] =
+      static_cast<std::uint64_t>(std::chrono::ceil<std::chrono::milliseconds>(duration).count());
   }
 
   /// Returns 0 until the window is half full.
@@ -76,7 +77,7 @@ private:
   static constexpr std::size_t size = 32;
 
   std::array<std::atomic<std::uint64_t>, size> ring_{};
-  std::atomic<std::size_t> next_{0};
+  std::atomic<std::size_t> next_slot_{0};
 };
 
 struct node_counters {

@@ -90,7 +90,7 @@ public:
 
   void pop_front() noexcept {
     remove(slot_at(0));
-    first_ = --size_ == 0 ? 0 : first_ + 1; // the start of the block may still be in the CPU cache
+    head_ = --size_ == 0 ? 0 : head_ + 1; // the start of the block may still be in the CPU cache
   }
 
   void pop_back() noexcept {
@@ -132,7 +132,7 @@ private:
   }
 
   T* slot_at(std::size_t position) const noexcept {
-    return block_ + ((first_ + position) & (capacity_ - 1));
+    return block_ + ((head_ + position) & (capacity_ - 1));
   }
 
   void reallocate(std::size_t capacity) {
@@ -147,13 +147,13 @@ private:
   void swap(ring_queue& other) noexcept {
     std::swap(block_, other.block_);
     std::swap(capacity_, other.capacity_);
-    std::swap(first_, other.first_);
+    std::swap(head_, other.head_);
     std::swap(size_, other.size_);
   }
 
   T* block_ = nullptr;
   std::size_t capacity_ = 0; ///< A power of two. 0: no block.
-  std::size_t first_ = 0;    ///< Position of the first item in the block, modulo the capacity.
+  std::size_t head_ = 0;     ///< Position of the first item in the block, modulo the capacity.
   std::size_t size_ = 0;
 };
 

@@ -36,7 +36,7 @@ std::string join_as_prose(const auto& names, const char* conjunction) {
 }
 
 /// Rounds down to KiB, or to MiB from 10 MiB on. `size_text` is exact.
-inline std::string rounded_size(std::uint64_t size) {
+inline std::string format_rounded_size(std::uint64_t size) {
   return size >= std::uint64_t{10} << 20 ? std::to_string(size >> 20) + " MiB" : std::to_string(size >> 10) + " KiB";
 }
 

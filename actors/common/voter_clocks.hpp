@@ -15,7 +15,7 @@
 namespace kommander {
 
 /// Interval that contains the real time if only a minority of the clocks is wrong. Milliseconds since 1970.
-struct time_bounds {
+struct wall_clock_bounds {
   std::uint64_t earliest = 0; ///< A majority of the clocks has reached this time.
   std::uint64_t latest = 0;   ///< A majority of the clocks has not passed this time.
 };
@@ -32,7 +32,7 @@ public:
   }
 
   /// Returns nothing unless a majority of `voters` has a fresh reading.
-  [[nodiscard]] std::optional<time_bounds> bounds(const std::vector<raft_id>& voters, time_point now) const {
+  [[nodiscard]] std::optional<wall_clock_bounds> bounds(const std::vector<raft_id>& voters, time_point now) const {
     std::vector<std::uint64_t> times;
     for (auto voter : voters)
       if (auto found = clocks_.find(voter); found != clocks_.end() && now - found->second.at < age_max)
@@ -42,7 +42,7 @@ public:
     if (times.size() < majority)
       return std::nullopt;
     std::ranges::sort(times);
-    return time_bounds{times[times.size() - majority], times[majority - 1]};
+    return wall_clock_bounds{times[times.size() - majority], times[majority - 1]};
   }
 
 private:

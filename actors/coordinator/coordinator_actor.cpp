@@ -29,14 +29,14 @@ constexpr milliseconds tick_interval{25};
 constexpr time_span retry_delay = milliseconds{50};
 
 /// Limit on waiting callers. Further requests are rejected.
-constexpr std::size_t waiting_max = 1024;
+constexpr std::size_t change_waiters_max = 1024;
 
 /// Limits of `node_status::stalled`.
-constexpr milliseconds stall_min{1000};
-constexpr std::size_t stalls_max = 64;
+constexpr milliseconds reported_stall_min{1000};
+constexpr std::size_t reported_stalls_max = 64;
 
 /// Poll interval for a node that is replacing its disk.
-constexpr time_span new_disk_interval = milliseconds{250};
+constexpr time_span new_disk_poll_interval = milliseconds{250};
 
 change_result change_failure(status code, std::string reason) {
   change_result result;
@@ -46,32 +46,32 @@ change_result change_failure(status code, std::string reason) {
 }
 
 change_result too_many_waiters(const std::string& waiters) {
-  return change_failure(status::proposal_queue_full, std::to_string(waiting_max) + " " + waiters
+  return change_failure(status::proposal_queue_full, std::to_string(change_waiters_max) + " " + waiters
                                                        + " on this node, the maximum; retry the request later");
 }
 
 /// Returns the command for partition 0, or nothing if the request is invalid regardless of the map.
-std::optional<map_command> command_of(const change_partitions& change) {
+std::optional<map_command> to_map_command(const change_partitions& change) {
   switch (change.what) {
     case map_change::create:
       return map_create{change.partition, change.routed, change.range, change.replication_factor};
     case map_change::remove:
-      return map_begin{operation_kind::remove,     change.partition, {}, false, any_key, false,
-                       change.allow_unowned_range, change.force};
+      return map_begin_operation{operation_kind::remove,     change.partition, {}, false, any_key, false,
+                                 change.allow_unowned_range, change.force};
     case map_change::split:
-      return map_begin{operation_kind::split,
-                       change.partition,
-                       change.other,
-                       change.routed,
-                       change.boundary,
-                       change.application_moves_data,
-                       false};
+      return map_begin_operation{operation_kind::split,
+                                 change.partition,
+                                 change.other,
+                                 change.routed,
+                                 change.boundary,
+                                 change.application_moves_data,
+                                 false};
     case map_change::merge:
-      return map_begin{operation_kind::merge,         change.other, change.partition, false, any_key,
-                       change.application_moves_data, false};
+      return map_begin_operation{operation_kind::merge,         change.other, change.partition, false, any_key,
+                                 change.application_moves_data, false};
     case map_change::cancel: return map_cancel{change.operation};
     case map_change::replicate: return map_replication{change.partition, change.replication_factor};
-    case map_change::prefer: return map_prefer{change.partition, change.preferred};
+    case map_change::prefer: return map_prefer_leader{change.partition, change.preferred};
     case map_change::pause: return map_pause{};
     default: return std::nullopt;
   }
@@ -129,13 +129,13 @@ public:
       [this](const map_update& update) { on_map(update.map); },
       [this](const system_leadership& leadership) {
         operations_.set_initial_version(leadership.initial_machine_version, leadership.initial_format);
-        tick_all();
+        tick_tasks();
         for (auto* each : tasks_)
           each->set_leader_term(leadership.term);
         drive();
       },
       [this](const liveness_changed& changed) {
-        tick_all();
+        tick_tasks();
         members_.set_liveness(changed.view);
         balancer_.set_liveness(changed.view);
         placement_.set_liveness(changed.view);
@@ -145,8 +145,8 @@ public:
       [this](const progress_request& query) { return progress_of(query.node); },
       [this](const stall_request&) { return list_stalls(); },
       [this](const coordinator_tick&) {
-        ticking_ = false;
-        tick_all();
+        is_tick_scheduled_ = false;
+        tick_tasks();
         retry_proposals();
         poll_new_disks();
         log_blocked_eviction();
@@ -157,7 +157,7 @@ public:
         if (timer.number != timer_generation_)
           return;
         timer_due_.reset();
-        tick_all();
+        tick_tasks();
         drive();
       },
     };
@@ -221,14 +221,14 @@ private:
       return on_await(change);
     if (auto problem = validate(change); !problem.empty())
       return change_failure(status::invalid_argument, problem);
-    auto command = command_of(change);
+    auto command = to_map_command(change);
     if (!command)
       return change_failure(status::invalid_argument, "there is no such change of the partition map");
-    if (pending_changes_.size() == waiting_max)
+    if (pending_changes_.size() == change_waiters_max)
       return too_many_waiters("changes wait for partition 0");
     request_sender from{current_sender()};
     auto promise = make_response_promise<change_promise>();
-    auto number = ++last_change_;
+    auto number = ++last_change_id_;
     pending_changes_.emplace(
       number, pending_change{promise, control_proposal{system_partition, encode(*command)}, change.partition,
                              change.what != map_change::replicate && change.what != map_change::prefer
@@ -302,7 +302,7 @@ private:
       caller.promise.deliver(std::move(*response));
       return;
     }
-    if (waiters_.size() == waiting_max) {
+    if (waiters_.size() == change_waiters_max) {
       caller.promise.deliver(too_many_waiters("requests wait for operations"));
       return;
     }
@@ -352,9 +352,9 @@ private:
     stalls_.tick(now()); // `operations_` is already being ticked
     auto all = operations_.work_in_progress();
     std::ranges::move(stalls_.work_in_progress(), std::back_inserter(all));
-    std::erase_if(all, [](const stalled_work& work) { return work.stalled_for < stall_min; });
+    std::erase_if(all, [](const stalled_work& work) { return work.stalled_for < reported_stall_min; });
     std::ranges::stable_sort(all, std::ranges::greater{}, &stalled_work::stalled_for);
-    all.resize(std::min(all.size(), stalls_max));
+    all.resize(std::min(all.size(), reported_stalls_max));
     return {std::move(all), growth_.blocked()};
   }
 
@@ -372,9 +372,9 @@ private:
     if (const auto& previous = operations_.map()) {
       log_new_disks(*previous, *map);
       log_departures(previous->roster, map->roster);
-      count_moves(*previous, *map);
+      count_replica_moves(*previous, *map);
     }
-    tick_all();
+    tick_tasks();
     for (auto* each : tasks_)
       each->map(map);
     respond_to_waiters();
@@ -394,25 +394,25 @@ private:
           log_->info("{} returned with an empty disk: replacing its {} replicas", name_of(old.id),
                      1 + std::ranges::count_if(previous.partitions, is_hosted));
         if (map.roster.find(old.id) == nullptr)
-          new_disks_.try_emplace(member.id, now());
+          new_disk_poll_times_.try_emplace(member.id, now());
       }
-    std::erase_if(new_disks_, [&](const auto& entry) { return map.roster.find(entry.first) == nullptr; });
+    std::erase_if(new_disk_poll_times_, [&](const auto& entry) { return map.roster.find(entry.first) == nullptr; });
   }
 
   /// Operators wait for this log line before replacing the next disk. Only the node knows when it has all its data.
   void poll_new_disks() {
-    for (auto& [node, due] : new_disks_) {
+    for (auto& [node, due] : new_disk_poll_times_) {
       if (now() < due)
         continue;
       due = time_point::max();
       auto on_reply = [this, id = node](const load_report& report) {
-        if (auto found = new_disks_.find(id); found != new_disks_.end())
-          found->second = now() + new_disk_interval;
-        if (report.joined && report.leader == id && new_disks_.erase(id) > 0)
+        if (auto found = new_disk_poll_times_.find(id); found != new_disk_poll_times_.end())
+          found->second = now() + new_disk_poll_interval;
+        if (report.joined && report.leader == id && new_disk_poll_times_.erase(id) > 0)
           log_->info("the new disk of {} has replaced the old one: it has the data of all its partitions{}",
                      name_of(id), operations_.map()->roster.is_read_only(id) ? "" : ", and votes");
       };
-      request(parts_.caller, caf::infinite, load_call{node}).then(on_reply, [on_reply](const caf::error&) {
+      request(parts_.caller, caf::infinite, leader_load_call{node}).then(on_reply, [on_reply](const caf::error&) {
         on_reply(load_report{});
       });
     }
@@ -442,7 +442,7 @@ private:
         name_of(*blocked), parts_.members.eviction_voters_min);
   }
 
-  void count_moves(const partition_map& previous, const partition_map& map) const {
+  void count_replica_moves(const partition_map& previous, const partition_map& map) const {
     for (const auto& partition : map.partitions)
       if (const auto* before = previous.find(partition.id);
           before != nullptr && partition.state != partition_state::removed
@@ -450,7 +450,8 @@ private:
         parts_.counters->replica_moves.add();
   }
 
-  void log_preference(const std::string& what, const leader_preference& before, const leader_preference& now) const {
+  void log_leader_preference(const std::string& what, const leader_preference& before,
+                             const leader_preference& now) const {
     if (before != now)
       log_->info("preferred leader of {}: {}", what,
                  now.node           ? name_of(now.node)
@@ -461,10 +462,10 @@ private:
   void log_changes(const partition_map& map) const {
     const auto& previous = operations_.map();
     if (previous)
-      log_preference("all partitions", previous->preferred, map.preferred);
+      log_leader_preference("all partitions", previous->preferred, map.preferred);
     for (const auto& partition : map.partitions)
       if (const auto* before = previous ? previous->find(partition.id) : nullptr)
-        log_preference("partition " + to_string(partition.id), before->preferred, partition.preferred);
+        log_leader_preference("partition " + to_string(partition.id), before->preferred, partition.preferred);
     for (const auto& operation : map.operations) {
       const auto* before = previous ? previous->find(operation.id) : nullptr;
       if (!previous || (before != nullptr && before->phase == operation.phase))
@@ -492,7 +493,7 @@ private:
   void measure(std::uint64_t number) {
     auto on_reply = [this, number](cafx::message_content* content, const caf::error&) {
       auto report = content != nullptr ? cafx::take<diagnosis>(*content) : std::nullopt;
-      tick_all();
+      tick_tasks();
       if (auto sizes = growth_.on_diagnosis(number, report ? &*report : nullptr))
         placement_.set_sizes(std::move(*sizes));
       drive();
@@ -518,7 +519,7 @@ private:
     if constexpr (std::is_same_v<Request, group_request>)
       group_change = what;
     auto on_reply = [this, &task, topic, group_change, number = sent.number](const reply_of<Request>& reply) {
-      tick_all();
+      tick_tasks();
       if constexpr (std::is_same_v<Request, group_request>)
         stalls_.on_group_report(*group_change, reply);
       if (reply.code != status::success)
@@ -530,7 +531,7 @@ private:
     };
     auto failed = [on_reply](const caf::error&) { on_reply(reply_of<Request>{}); };
     if constexpr (std::is_same_v<Request, leader_load_request>)
-      request(parts_.caller, caf::infinite, load_call{sent.target}).then(on_reply, failed);
+      request(parts_.caller, caf::infinite, leader_load_call{sent.target}).then(on_reply, failed);
     else
       request(parts_.caller, caf::infinite, std::move(what)).then(on_reply, failed);
   }
@@ -539,13 +540,14 @@ private:
 
   void schedule_tick() {
     auto has_callers = !waiters_.empty() || !pending_changes_.empty();
-    if (ticking_ || (!has_callers && new_disks_.empty() && !operations_.is_busy() && !members_.is_busy()))
+    if (is_tick_scheduled_
+        || (!has_callers && new_disk_poll_times_.empty() && !operations_.is_busy() && !members_.is_busy()))
       return;
-    ticking_ = true;
+    is_tick_scheduled_ = true;
     delayed_send(this, tick_interval, coordinator_tick{});
   }
 
-  void tick_all() {
+  void tick_tasks() {
     auto time = now();
     for (auto* each : tasks_)
       each->tick(time);
@@ -577,12 +579,12 @@ private:
   placement_core placement_;
   stall_monitor stalls_;
   std::array<coordinator_task*, 6> tasks_{&operations_, &growth_, &members_, &balancer_, &placement_, &stalls_};
-  std::map<raft_id, time_point> new_disks_; ///< Members that are replacing a disk, with their next poll time.
-  std::optional<raft_id> blocked_eviction_; ///< The dead voter that was last logged.
+  std::map<raft_id, time_point> new_disk_poll_times_; ///< Members that are replacing a disk, with their next poll time.
+  std::optional<raft_id> blocked_eviction_;           ///< The dead voter that was last logged.
   std::map<std::uint64_t, pending_change> pending_changes_;
-  std::uint64_t last_change_ = 0;
+  std::uint64_t last_change_id_ = 0;
   std::vector<waiter> waiters_;
-  bool ticking_ = false;
+  bool is_tick_scheduled_ = false;
   std::optional<time_point> timer_due_; ///< When the latest `planning_timer` fires, if one is set.
   std::uint64_t timer_generation_ = 0;
 };

@@ -35,9 +35,9 @@ template <class Context>
 class task_requests {
 public:
   std::uint64_t send(Context context, node_request what, raft_id target = {}) {
-    pending_.emplace(++last_number_, std::move(context));
-    unsent_.push_back({last_number_, std::move(what), target});
-    return last_number_;
+    pending_.emplace(++last_request_number_, std::move(context));
+    unsent_requests_.push_back({last_request_number_, std::move(what), target});
+    return last_request_number_;
   }
 
   /// Completes a request and returns its context, or nothing if it was dropped.
@@ -60,14 +60,14 @@ public:
 
   /// Returns the requests queued since the last call, in order, except dropped ones.
   std::vector<task_request> take_unsent() {
-    std::erase_if(unsent_, [this](const task_request& request) { return !pending_.contains(request.number); });
-    return std::exchange(unsent_, {});
+    std::erase_if(unsent_requests_, [this](const task_request& request) { return !pending_.contains(request.number); });
+    return std::exchange(unsent_requests_, {});
   }
 
 private:
-  std::uint64_t last_number_ = 0;
+  std::uint64_t last_request_number_ = 0;
   std::map<std::uint64_t, Context> pending_;
-  std::vector<task_request> unsent_;
+  std::vector<task_request> unsent_requests_;
 };
 
 class coordinator_task {
@@ -155,7 +155,7 @@ private:
 };
 
 /// True for a read-only member that has not caught up yet.
-inline bool joins_read_only(const member_info& member) {
+inline bool is_joining_read_only(const member_info& member) {
   return member.read_only && member.role == member_role::learner;
 }
 

@@ -8,32 +8,33 @@ namespace kommander {
 // -- one learner ----------------------------------------------------------------------------------------------------
 
 bool catch_up_meter::record(const group_peer& peer) {
-  auto before = std::exchange(last_, peer).snapshot_bytes;
+  auto before = std::exchange(last_peer_report_, peer).snapshot_bytes;
   if (peer.snapshot_bytes == 0 || peer.snapshot_bytes == before)
     return peer.lag < std::exchange(min_lag_, std::min(min_lag_, peer.lag));
-  snapshots_ += before == 0 || peer.snapshot_bytes < before ? 1 : 0;
-  if (snapshots_ > snapshots_max)
+  snapshot_count_ += before == 0 || peer.snapshot_bytes < before ? 1 : 0;
+  if (snapshot_count_ > snapshots_max)
     return false;
   min_lag_ = UINT64_MAX; // the log grows during the transfer
   return true;
 }
 
 std::string catch_up_meter::blocker() const {
-  if (snapshots_ > snapshots_max)
-    return "has begun " + std::to_string(snapshots_) + " snapshots without catching up"
-           + (last_.blocker.empty() ? "" : ", and now " + last_.blocker);
-  if (!last_.blocker.empty())
-    return last_.blocker;
-  if (last_.lag > min_lag_)
-    return "lacks " + std::to_string(last_.lag) + " entries, and the log grows faster than it receives them";
-  return "lacks " + std::to_string(last_.lag) + " entries: check its link, its disk and its state machine";
+  if (snapshot_count_ > snapshots_max)
+    return "has begun " + std::to_string(snapshot_count_) + " snapshots without catching up"
+           + (last_peer_report_.blocker.empty() ? "" : ", and now " + last_peer_report_.blocker);
+  if (!last_peer_report_.blocker.empty())
+    return last_peer_report_.blocker;
+  if (last_peer_report_.lag > min_lag_)
+    return "lacks " + std::to_string(last_peer_report_.lag)
+           + " entries, and the log grows faster than it receives them";
+  return "lacks " + std::to_string(last_peer_report_.lag) + " entries: check its link, its disk and its state machine";
 }
 
 // -- inputs ---------------------------------------------------------------------------------------------------------
 
 void stall_monitor::reset_state() {
   groups_.clear();
-  watched_.clear();
+  watched_groups_.clear();
   roles_.clear();
   roles_have_changed_ = false;
 }
@@ -50,14 +51,14 @@ void stall_monitor::on_map_changed() {
     roles_[member.id] = {member.role, now_};
     roles_have_changed_ = !is_first;
   }
-  auto watches = std::ranges::any_of(map_->roster.members, joins_read_only);
-  std::erase_if(watched_, [&](const auto& entry) { return !watches || map_->was_removed(entry.first); });
+  auto watches = std::ranges::any_of(map_->roster.members, is_joining_read_only);
+  std::erase_if(watched_groups_, [&](const auto& entry) { return !watches || map_->was_removed(entry.first); });
   std::erase_if(groups_, [this](const auto& entry) {
     const auto* partition = map_->find(entry.first);
     if (partition == nullptr || partition->state == partition_state::removed)
       return entry.first != system_partition;
     auto has_settled = partition->placement.is_placed() && partition->placement.phase == placement_phase::settled;
-    settled_at_ = has_settled ? now_ : settled_at_;
+    last_move_finished_at_ = has_settled ? now_ : last_move_finished_at_;
     return has_settled;
   });
   for (const auto& partition : map_->partitions) {
@@ -78,7 +79,7 @@ void stall_monitor::on_group_report(const group_request& target, const group_rep
   auto is_placed = partition != nullptr && partition->placement.is_placed();
   auto exists = partition != nullptr ? partition->state != partition_state::removed : is_active() && !target.partition;
   if (exists && is_placed && !target.has_target) {
-    auto& watched = watched_[target.partition];
+    auto& watched = watched_groups_[target.partition];
     watched.last_error = report.code == status::success ? "" : group_error_text(report);
     return update_learners(watched, report.learners, report);
   }
@@ -98,7 +99,7 @@ void stall_monitor::on_group_report(const group_request& target, const group_rep
     tracked.last_error = "its leader has not committed the change";
   if (!tracked.last_error.empty() || !target.has_target)
     return;
-  if (!std::exchange(tracked.was_reached, true))
+  if (!std::exchange(tracked.has_reached_target, true))
     tracked.last_progress = now_;
   update_learners(tracked, target.learners, report);
 }
@@ -148,14 +149,14 @@ stall_monitor::stall stall_monitor::learner_stall(const member_info& member) con
     if (!tracked.is_placed)
       result.add(group_stall(id, tracked, member.id));
   if (member.read_only)
-    for (const auto& [id, tracked] : watched_)
+    for (const auto& [id, tracked] : watched_groups_)
       result.add(group_stall(id, tracked, member.id));
   result.add({{}, {}, {}, "it must stay within learner_promotion_lag for learner_promotion_stable_window"});
   return result;
 }
 
 stall_monitor::stall stall_monitor::replica_stall(const member_info& member) const {
-  stall result{std::max(roles_.at(member.id).second, settled_at_)};
+  stall result{std::max(roles_.at(member.id).second, last_move_finished_at_)};
   for (const auto& [id, tracked] : groups_)
     if (!tracked.is_placed || map_->find(id)->placement.hosts(member.id))
       result.add(group_stall(id, tracked, {}));

@@ -23,9 +23,9 @@ public:
   [[nodiscard]] std::string blocker() const;
 
 private:
-  group_peer last_;
+  group_peer last_peer_report_;
   std::uint64_t min_lag_ = UINT64_MAX;
-  unsigned snapshots_ = 0;
+  unsigned snapshot_count_ = 0;
 };
 
 class stall_monitor : public coordinator_task {
@@ -50,11 +50,11 @@ private:
 
   struct group {
     bool is_placed = false;
-    std::uint64_t target = 0;    ///< Placement version or roster version.
-    time_point last_progress{};  ///< When the target was set or first reached.
-    bool was_reached = false;    ///< True once the group has reached the target.
-    bool has_leader = false;     ///< True if the last response came from a leader.
-    std::string last_error = {}; ///< Why the group is not at its target. Empty if it is, or was not asked yet.
+    std::uint64_t target = 0;        ///< Placement version or roster version.
+    time_point last_progress{};      ///< When the target was set or first reached.
+    bool has_reached_target = false; ///< True once the group has reached the target.
+    bool has_leader = false;         ///< True if the last response came from a leader.
+    std::string last_error = {};     ///< Why the group is not at its target. Empty if it is, or was not asked yet.
     std::map<raft_id, learner> learners = {};
   };
 
@@ -82,11 +82,11 @@ private:
   [[nodiscard]] stalled_work describe(work_kind kind, const std::string& subject, const stall& blocked) const;
 
   std::uint64_t promotion_lag_;
-  std::map<partition_id, group> groups_;  ///< Groups that follow the roster, and those with moving replicas.
-  std::map<partition_id, group> watched_; ///< Groups with their own placement, while a read-only member joins.
+  std::map<partition_id, group> groups_;         ///< Groups that follow the roster, and those with moving replicas.
+  std::map<partition_id, group> watched_groups_; ///< Groups with their own placement, while a read-only member joins.
   std::map<raft_id, std::pair<member_role, time_point>> roles_; ///< Each member's role, and since when.
   bool roles_have_changed_ = false;                             ///< True if this leader has seen a role change.
-  time_point settled_at_{};                                     ///< When the last replica move finished.
+  time_point last_move_finished_at_{};                          ///< When the last replica move finished.
 };
 
 } // namespace kommander

@@ -7,10 +7,10 @@ namespace kommander {
 namespace {
 
 /// Measurement window of `operations_per_second`, in seconds.
-constexpr double rate_seconds = 10;
+constexpr double rate_window_seconds = 10;
 
 /// Allowance for internal entries, which that rate excludes.
-constexpr double uncounted_entries = 64;
+constexpr double internal_entry_allowance = 64;
 
 bool contains_node(const std::vector<raft_id>& all, raft_id node) noexcept {
   return std::ranges::find(all, node) != all.end();
@@ -45,7 +45,7 @@ std::uint64_t partition_view::lag_of(raft_id node) const noexcept {
 bool partition_view::is_behind(raft_id node) const noexcept {
   return leader_status != nullptr
          && static_cast<double>(lag_of(node))
-              > leader_status->load.operations_per_second * rate_seconds + uncounted_entries;
+              > leader_status->load.operations_per_second * rate_window_seconds + internal_entry_allowance;
 }
 
 // -- the cluster ------------------------------------------------------------------------------------------------------
@@ -88,7 +88,7 @@ member_health cluster_view::evaluate_health(raft_id member) const {
   if (contains_node(seen.dead, member) || contains_node(seen.suspects, member)
       || std::ranges::all_of(facts.statuses, lacks_link))
     return member_health::down;
-  return facts.queried_all ? member_health::silent : member_health::up;
+  return facts.queried_all_members ? member_health::silent : member_health::up;
 }
 
 void cluster_view::add_replicas() {

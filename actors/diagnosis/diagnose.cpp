@@ -31,7 +31,7 @@ std::string node_blocker(const cluster_view& view) {
   return status != nullptr ? status->log_failure : "";
 }
 
-void add_size(const partition_view& partition, partition_diagnosis& to) {
+void add_state_size(const partition_view& partition, partition_diagnosis& to) {
   if (const auto* leader = partition.find(partition.leader)) {
     to.state_bytes = leader->state_bytes;
     to.basis = leader->basis;
@@ -55,14 +55,14 @@ void add_voter_count(const cluster_view& view, const partition_view& partition, 
 } // namespace
 
 void finding_list::add(finding_code code, raft_id node, std::string text, std::string remedy) {
-  auto& same = found_[{code, node}];
+  auto& same = findings_[{code, node}];
   if (same.size() < members_max && std::ranges::count(same, text, &finding::text) == 0)
     same.push_back({code, severity_of(code), node, {}, std::move(text), std::move(remedy)});
 }
 
 void finding_list::add(finding_code code, raft_id node, partition_id partition, const std::string& text,
                        std::string_view remedy) {
-  auto& same = found_[{code, node}];
+  auto& same = findings_[{code, node}];
   auto known = std::ranges::find(same, text, &finding::text);
   if (known == same.end() && same.size() < causes_max)
     return same.push_back({code, severity_of(code), node, {partition}, text, std::string{remedy}});
@@ -76,14 +76,14 @@ void finding_list::add(finding_code code, raft_id node, partition_id partition, 
 
 std::vector<finding> finding_list::take() {
   std::vector<finding> result;
-  for (auto& [kind, same] : found_)
+  for (auto& [kind, same] : findings_)
     for (auto& each : same) {
       if (!each.partitions.empty())
         each.text = "P" + partitions_text(each.partitions).substr(1) + " "
                     + pluralize(std::move(each.text), each.partitions.size() == 1);
       result.push_back(std::move(each));
     }
-  found_.clear();
+  findings_.clear();
   std::ranges::stable_sort(result, std::greater{}, &finding::severity);
   return result;
 }
@@ -103,7 +103,7 @@ diagnosis diagnose(const cluster_facts& facts, const get_diagnosis& request) {
   for (const auto& partition : view.partitions) {
     result.partitions.push_back({partition.id, diagnose_partition(view, partition, found), partition.leader,
                                  partition.voters, readiness_blocker(view, partition, view.self())});
-    add_size(partition, result.partitions.back());
+    add_state_size(partition, result.partitions.back());
     add_voter_count(view, partition, result.partitions.back());
   }
   result.findings = found.take();

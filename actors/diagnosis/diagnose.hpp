@@ -10,7 +10,7 @@
 namespace kommander {
 
 /// A replica, operation or compaction that makes no progress for this long is reported as stalled.
-inline constexpr std::chrono::seconds stall_time{30};
+inline constexpr std::chrono::seconds stall_threshold{30};
 
 /// Median WAL write latency at which a leader's disk is compared with its followers' disks.
 inline constexpr std::uint64_t slow_write_milliseconds = 20;
@@ -23,7 +23,7 @@ struct cluster_facts {
   membership members;                      ///< As seen by the collecting node.
   partition_map map;                       ///< Without disk numbers.
   std::map<raft_id, node_status> statuses; ///< Member responses, including the collecting node's.
-  bool queried_all = true;                 ///< False if the node checked only itself.
+  bool queried_all_members = true;         ///< False if the node checked only itself.
   commit_indexes previous_commits =
     {}; ///< From this request's previous round. A voter that reaches them has caught up.
 };

@@ -22,10 +22,10 @@ constexpr milliseconds member_timeout{1500};
 constexpr milliseconds member_timeout_max{10'000};
 
 /// A voter counts as caught up if it reaches the first round's commit index within this time.
-constexpr milliseconds catch_up_time{1000};
+constexpr milliseconds catch_up_timeout{1000};
 
 /// Number of fast wall clock polls before the normal interval resumes. Together they take about 5 s.
-constexpr int quick_polls_max = 16;
+constexpr int fast_clock_polls_max = 16;
 constexpr milliseconds poll_backoff_step{40};
 
 struct diagnosis_caller {
@@ -67,14 +67,14 @@ public:
       [this](const get_diagnosis& x) { return on_request(x); },
       [this](const diagnosis_tick&) {
         // During a problem, every member queries all others, so larger clusters check less often.
-        auto intervals = needs_members_ ? 1 + std::ssize(latest_.members) / 4 : 1;
-        if (!round_ && is_poll_due())
+        auto intervals = must_query_members_ ? 1 + std::ssize(latest_diagnosis_.members) / 4 : 1;
+        if (!round_ && is_clock_poll_due())
           begin_round(true);
         else if (!round_ && now() - checked_at_ >= diagnosis_interval * intervals - diagnosis_interval / 2)
-          begin_round(needs_members_);
+          begin_round(must_query_members_);
       },
       [this](const diagnosis_recheck&) {
-        std::ranges::move(std::exchange(rechecking_, {}), std::back_inserter(waiting_));
+        std::ranges::move(std::exchange(recheck_callers_, {}), std::back_inserter(waiting_callers_));
         continue_rounds();
       },
     };
@@ -93,19 +93,20 @@ private:
     if (request.without.size() > members_max)
       return error_of(invalid_argument("without has " + std::to_string(request.without.size())
                                        + " nodes, but a cluster has at most " + std::to_string(members_max)));
-    if (request.without.empty() && complete_at_ && now() - *complete_at_ < bounded(request.age_max))
-      return latest_;
-    if (waiting_.size() + rechecking_.size() + (round_ ? round_->callers.size() : 0) >= diagnosis_callers_max)
+    if (request.without.empty() && full_diagnosis_at_ && now() - *full_diagnosis_at_ < bounded(request.age_max))
+      return latest_diagnosis_;
+    if (waiting_callers_.size() + recheck_callers_.size() + (round_ ? round_->callers.size() : 0)
+        >= diagnosis_callers_max)
       return error_of({status::proposal_queue_full, std::to_string(diagnosis_callers_max)
                                                       + " callers wait for a diagnosis already; ask again later"});
     auto promise = make_response_promise<caf::typed_response_promise<diagnosis>>();
-    waiting_.push_back({promise, request});
+    waiting_callers_.push_back({promise, request});
     continue_rounds();
     return promise;
   }
 
   void continue_rounds() {
-    if (!round_ && !waiting_.empty())
+    if (!round_ && !waiting_callers_.empty())
       begin_round(true);
   }
 
@@ -125,9 +126,9 @@ private:
 
   void begin_round(bool query_all) {
     round_.emplace();
-    round_->facts.queried_all = query_all;
+    round_->facts.queried_all_members = query_all;
     if (query_all)
-      round_->callers = std::exchange(waiting_, {});
+      round_->callers = std::exchange(waiting_callers_, {});
     query_node(get_partition_map{}, {}, [this](partition_map* map) {
       if (map == nullptr)
         return reject_all();
@@ -146,7 +147,7 @@ private:
     auto self = facts.members.self.id;
     std::vector<raft_id> targets{self};
     for (const auto& member : facts.map.roster.members)
-      if (facts.queried_all && member.id != self && std::ranges::count(facts.members.dead, member.id) == 0)
+      if (facts.queried_all_members && member.id != self && std::ranges::count(facts.members.dead, member.id) == 0)
         targets.push_back(member.id);
     // Only the leader of a quiescent partition knows its voters.
     auto is_brief = std::ranges::all_of(round_->callers, [](const auto& x) { return x.request.without.empty(); });
@@ -164,13 +165,14 @@ private:
   }
 
   /// New leaders may be waiting on an uncertain clock, so the first polls come in quick succession.
-  bool is_poll_due() {
+  bool is_clock_poll_due() {
     if (log_clock_->uncertainty().count() == 0 || !is_real_time(clock())) {
-      quick_polls_ = 0;
+      fast_clock_polls_ = 0;
       return false;
     }
-    auto is_due = quick_polls_ < quick_polls_max && now() - checked_at_ >= quick_polls_ * poll_backoff_step;
-    quick_polls_ += is_due ? 1 : 0;
+    auto is_due =
+      fast_clock_polls_ < fast_clock_polls_max && now() - checked_at_ >= fast_clock_polls_ * poll_backoff_step;
+    fast_clock_polls_ += is_due ? 1 : 0;
     return is_due;
   }
 
@@ -191,13 +193,13 @@ private:
     }
     auto found = diagnose(round.facts);
     const auto& own = round.facts.statuses.at(found.node);
-    needs_members_ = has_problem(found) || own.wal_write_milliseconds >= slow_write_milliseconds
-                     || (own.wall_clock != 0 && log_clock_->needs_poll());
-    if (!round.facts.queried_all && needs_members_)
+    must_query_members_ = has_problem(found) || own.wal_write_milliseconds >= slow_write_milliseconds
+                          || (own.wall_clock != 0 && log_clock_->needs_poll());
+    if (!round.facts.queried_all_members && must_query_members_)
       return begin_round(true);
-    latest_ = std::move(found);
+    latest_diagnosis_ = std::move(found);
     checked_at_ = now();
-    complete_at_ = round.facts.queried_all ? std::optional{checked_at_} : std::nullopt;
+    full_diagnosis_at_ = round.facts.queried_all_members ? std::optional{checked_at_} : std::nullopt;
     publish();
     for (auto& caller : round.callers)
       respond(std::move(caller), round.facts);
@@ -207,23 +209,23 @@ private:
   /// Under load, even a healthy follower lacks the latest entries. A second round shows whether it reaches them.
   void respond(diagnosis_caller caller, cluster_facts& facts) {
     if (caller.request.without.empty())
-      return void(caller.promise.deliver(latest_));
+      return void(caller.promise.deliver(latest_diagnosis_));
     facts.previous_commits = caller.previous_commits ? *caller.previous_commits : commit_indexes{};
     auto found = diagnose(facts, caller.request);
     if (found.without.safe || caller.previous_commits)
       return void(caller.promise.deliver(std::move(found)));
     caller.previous_commits = std::make_shared<const commit_indexes>(commit_indexes_of(facts));
-    if (rechecking_.empty())
-      delayed_send(this, catch_up_time, diagnosis_recheck{});
-    rechecking_.push_back(std::move(caller));
+    if (recheck_callers_.empty())
+      delayed_send(this, catch_up_timeout, diagnosis_recheck{});
+    recheck_callers_.push_back(std::move(caller));
   }
 
   void publish() {
     for (std::size_t i = 0; i < finding_codes; ++i)
-      (*counts_)[i] =
-        static_cast<std::uint32_t>(std::ranges::count(latest_.findings, static_cast<finding_code>(i), &finding::code));
+      (*counts_)[i] = static_cast<std::uint32_t>(
+        std::ranges::count(latest_diagnosis_.findings, static_cast<finding_code>(i), &finding::code));
     constexpr spdlog::level::level_enum levels[] = {spdlog::level::info, spdlog::level::warn, spdlog::level::err};
-    auto changes = logged_.update(latest_.findings, now());
+    auto changes = logged_findings_.update(latest_diagnosis_.findings, now());
     for (const auto& x : changes.begun)
       log_->log(levels[static_cast<std::size_t>(x.severity)], "finding {}: {} {}", to_string(x.code), x.text, x.remedy);
     for (const auto& x : changes.ended)
@@ -232,8 +234,8 @@ private:
 
   /// Called when the node has exited.
   void reject_all() {
-    auto all = std::exchange(waiting_, {});
-    std::ranges::move(std::exchange(rechecking_, {}), std::back_inserter(all));
+    auto all = std::exchange(waiting_callers_, {});
+    std::ranges::move(std::exchange(recheck_callers_, {}), std::back_inserter(all));
     if (round_)
       std::ranges::move(round_->callers, std::back_inserter(all));
     round_.reset();
@@ -250,14 +252,14 @@ private:
   std::shared_ptr<node_clock> log_clock_;
   std::shared_ptr<spdlog::logger> log_ = component_logger("diagnosis");
   std::optional<diagnosis_round> round_;
-  std::vector<diagnosis_caller> waiting_;    ///< Callers for the next round.
-  std::vector<diagnosis_caller> rechecking_; ///< Callers between their two rounds.
-  diagnosis latest_;
-  bool needs_members_ = false; ///< True if the local status alone cannot explain what this node sees.
-  int quick_polls_ = 0;
+  std::vector<diagnosis_caller> waiting_callers_; ///< Callers for the next round.
+  std::vector<diagnosis_caller> recheck_callers_; ///< Callers between their two rounds.
+  diagnosis latest_diagnosis_;
+  bool must_query_members_ = false; ///< True if the local status alone cannot explain what this node sees.
+  int fast_clock_polls_ = 0;
   time_point checked_at_{};
-  std::optional<time_point> complete_at_; ///< Time of `latest_`, if it covers all members.
-  finding_log logged_;
+  std::optional<time_point> full_diagnosis_at_; ///< Time of `latest_diagnosis_`, if it covers all members.
+  finding_log logged_findings_;
 };
 
 } // namespace

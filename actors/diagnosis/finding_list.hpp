@@ -25,11 +25,11 @@ public:
   std::vector<finding> take();
 
 private:
-  std::map<std::pair<finding_code, raft_id>, std::vector<finding>> found_;
+  std::map<std::pair<finding_code, raft_id>, std::vector<finding>> findings_;
 };
 
 /// True if `used` is at least 80 % of `limit`. 0: no limit.
-constexpr bool is_near(std::uint64_t used, std::uint64_t limit) noexcept {
+constexpr bool is_near_limit(std::uint64_t used, std::uint64_t limit) noexcept {
   return limit != 0 && used >= limit - limit / 5;
 }
 

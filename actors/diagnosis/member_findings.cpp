@@ -97,7 +97,7 @@ void check_disk_health(const std::string& name, raft_id node, const node_status&
                      + " is full, so partitions that need it reject proposals: " + status.disk_shortage),
             "Delete keys, actors or other files there, or enlarge the disk. Never delete files of the node. It "
             "continues by itself.");
-  else if (is_near(used, status.disk_bytes))
+  else if (is_near_limit(used, status.disk_bytes))
     out.add(disk_near_limit, node,
             fmt::format("The disk of {} has only {} of {} left.", name, mebibytes(status.disk_free_bytes),
                         mebibytes(status.disk_bytes)),
@@ -108,7 +108,7 @@ void check_process(const std::string& name, raft_id node, const node_status& sta
   if (status.superseded)
     out.add(member_superseded, node, "This process of " + name + " runs on an old copy of its disk, and takes no part.",
             "End it. If it is the only process of " + name + ", delete its log and its state, and start it again.");
-  if (is_near(status.descriptors, status.descriptors_max))
+  if (is_near_limit(status.descriptors, status.descriptors_max))
     out.add(descriptors_near_limit, node,
             fmt::format("{} uses {} of {} file descriptors.", name, status.descriptors, status.descriptors_max),
             "Raise the limit (ulimit -n, LimitNOFILE), or close connections. At the limit, the node rejects them.");
@@ -140,7 +140,7 @@ void check_process(const std::string& name, raft_id node, const node_status& sta
   for (const auto& resize : status.blocked_resizes)
     out.add(resize_blocked, {}, resize.partition, sentence(resize.text), resize.remedy);
   for (const auto& work : status.stalled)
-    if (work.stalled_for >= stall_time)
+    if (work.stalled_for >= stall_threshold)
       out.add(operation_stalled, work.node,
               fmt::format("No progress for {} s: {}", work.stalled_for / std::chrono::seconds{1}, sentence(work.cause)),
               work.operation
@@ -240,11 +240,11 @@ void check_roster_limits(const cluster_view& view, finding_list& out) {
       fmt::format("The cluster has only {} voter{}{}", voters, voters == 1 ? "" : "s",
                   voters <= 2 ? ", so the next failure stops all writes." : ", fewer than its replication factor."),
       "Add a node. If the cluster has removed a dead member, start that one again.");
-  if (is_near(map.roster.members.size(), members_max))
+  if (is_near_limit(map.roster.members.size(), members_max))
     out.add(cluster_near_limit, {},
             fmt::format("The cluster has {} of at most {} members.", map.roster.members.size(), members_max),
             "Remove members that are not needed. At the limit, no node can join or replace its disk.");
-  if (is_near(view.partitions.size(), map_state::partitions_max))
+  if (is_near_limit(view.partitions.size(), map_state::partitions_max))
     out.add(
       cluster_near_limit, {},
       fmt::format("The cluster has {} of at most {} partitions.", view.partitions.size(), map_state::partitions_max),

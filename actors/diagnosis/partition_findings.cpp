@@ -12,7 +12,7 @@ struct stall_cause {
 };
 
 /// Only the loss of partition 0 requires recovering the whole cluster.
-std::string remedy_for_lost(const cluster_view& view) {
+std::string lost_disks_remedy(const cluster_view& view) {
   return view.partitions.front().leader ? "If the disks are lost for good and the data are expendable: kommanderctl "
                                           "partition remove PARTITION --force"
                                         : "If the disks are lost for good, see: kommanderctl disk recover --help";
@@ -37,13 +37,13 @@ void report_lost_majority(const cluster_view& view, const partition_view& partit
   std::string text = "{has|have} no majority and {takes|take} no writes: ";
   if (down.empty())
     return out.add(finding_code::no_majority, {}, partition.id, text + "too many disks are empty.",
-                   remedy_for_lost(view));
+                   lost_disks_remedy(view));
   auto is_one = down.size() == 1;
   out.add(
     finding_code::no_majority, {}, partition.id,
     text + view.names_of(down) + (is_one ? " does" : " do") + " not respond.",
     (is_one ? "Start it again, or repair the network to it. " : "Start them again, or repair the network to them. ")
-      + remedy_for_lost(view));
+      + lost_disks_remedy(view));
 }
 
 void report_missing_leader(const cluster_view& view, const partition_view& partition, finding_list& out) {
@@ -72,7 +72,7 @@ bool check_stalled_writes(const cluster_view& view, const partition_view& partit
     cause = view.describe_unavailable_voters(partition);
   else if (leader_status != nullptr && partition.id && !leader_status->failure.empty())
     cause = "the state machine of the leader has stopped";
-  else if (leader_status == nullptr || leader_status->stalled_for < stall_time)
+  else if (leader_status == nullptr || leader_status->stalled_for < stall_threshold)
     return false;
   else if (leader_status->applied < leader_status->commit)
     cause = "the leader " + view.name_of(partition.leader) + " does not apply the committed entries";
@@ -121,7 +121,7 @@ bool check_followers(const cluster_view& view, const partition_view& partition, 
         finding_code::snapshot_unavailable, peer.peer, partition.id,
         where + "cannot catch up: the log is compacted, and the leader's state machine exports no state.",
         "Use a state machine that exports its state, as full_state_machine does. If it does, see the leader's log.");
-    } else if (peer.stalled_for >= stall_time) {
+    } else if (peer.stalled_for >= stall_threshold) {
       auto cause = cause_of(view, partition, peer);
       out.add(finding_code::replica_stalled, peer.peer, partition.id,
               where + "{has|have} received nothing for 30 s: " + strip_partition_id(cause.text, partition.id),
@@ -220,7 +220,7 @@ void check_replica(const cluster_view& view, raft_id node, const partition_statu
   if (replica.load.machine_stalled && !is_disk_full)
     out.add(finding_code::machine_stalled, node, id, where + ": the state machine does not respond.",
             "Look for slow or blocked code in its handlers, and at its disk.");
-  else if (replica.stalled_for >= stall_time && replica.applied < replica.commit)
+  else if (replica.stalled_for >= stall_threshold && replica.applied < replica.commit)
     out.add(finding_code::replica_stalled, node, id,
             where + " {has|have} applied nothing for 30 s: "
               + (is_disk_full ? "the disk is full." : "the entries cannot be read, or wait for an export or import."),
@@ -234,12 +234,13 @@ void check_replica(const cluster_view& view, raft_id node, const partition_statu
         ? "Start all other voters, and keep them running until it votes again."
         : "Some voters that it knows have left the cluster. If it waits for them, stop this node, delete its log and "
           "its state, and start it again.");
-  if (replica.role == raft_role::leader && is_near(replica.counted_sessions, counted_sessions_max))
+  if (replica.role == raft_role::leader && is_near_limit(replica.counted_sessions, counted_sessions_max))
     out.add(finding_code::sessions_near_limit, {}, id,
             "{has|have} used 80 % of the " + std::to_string(counted_sessions_max) + " sessions that count from 1.",
             "Use the client, or begin the sequence of a session at the present time in microseconds since 1970. These "
             "sessions end an hour after their last request.");
-  if (auto cause = cause_of(replica.compaction); replica.compaction_stalled_for >= stall_time && !cause.text.empty())
+  if (auto cause = cause_of(replica.compaction);
+      replica.compaction_stalled_for >= stall_threshold && !cause.text.empty())
     out.add(finding_code::compaction_stalled, node, id, where + " {is|are} not compacted: " + cause.text + ".",
             cause.remedy);
 }
@@ -257,7 +258,7 @@ partition_health diagnose_partition(const cluster_view& view, const partition_vi
     report_lost_majority(view, partition, out);
     return partition_health::no_majority;
   }
-  if (!partition.leader && partition.replicas.empty() && !view.facts.queried_all)
+  if (!partition.leader && partition.replicas.empty() && !view.facts.queried_all_members)
     return partition_health::good; // the nodes that host it check it
   if (!partition.leader && partition.is_receiving())
     return partition_health::changing; // every split begins with an election; a stalled split has its own finding

@@ -12,7 +12,8 @@ bool is_log_only(const partition_status& replica) noexcept {
 }
 
 /// Returns why a replica's log does not count towards a quorum. Empty: it counts once it has the entries.
-std::string log_problem(const cluster_view& view, const partition_view& partition, const replica_view& replica) {
+std::string replica_log_problem(const cluster_view& view, const partition_view& partition,
+                                const replica_view& replica) {
   if (partition.leader_status != nullptr) {
     const auto& peers = partition.leader_status->peers;
     if (std::ranges::count(peers, replica.node, &peer_status::peer) > 1)
@@ -38,7 +39,7 @@ std::string quorum_blocker(const cluster_view& view, const partition_view& parti
   const auto* status = replica->status;
   if (status != nullptr && !status->failure.empty() && !is_log_only(*status))
     return "has a stopped state machine";
-  if (auto reason = log_problem(view, partition, *replica); !reason.empty())
+  if (auto reason = replica_log_problem(view, partition, *replica); !reason.empty())
     return reason;
   if (!partition.leader || replica->leader != partition.leader)
     return "follows no leader";
@@ -59,28 +60,29 @@ voter_health voter_health_of(const cluster_view& view, const partition_view& par
     return voter_health::absent;
   const auto* replica = partition.find(node);
   if (replica == nullptr)
-    return view.facts.queried_all ? voter_health::absent : voter_health::counts;
+    return view.facts.queried_all_members ? voter_health::absent : voter_health::counts;
   const auto* status = replica->status;
   if (status != nullptr
       && ((!status->failure.empty() && !is_log_only(*status)) || status->quarantined || status->load.disk_stalled))
     return voter_health::absent;
   auto is_behind = partition.is_behind(node) && (status == nullptr || !is_log_only(*status));
-  return is_behind || !log_problem(view, partition, *replica).empty() ? voter_health::behind : voter_health::counts;
+  return is_behind || !replica_log_problem(view, partition, *replica).empty() ? voter_health::behind
+                                                                              : voter_health::counts;
 }
 
 class stop_checker {
 public:
   stop_checker(const cluster_view& view, const get_diagnosis& request)
     : view_{view},
-      departs_{request.departs},
-      excluded_{without_disks(request.without)} {}
+      is_removal_{request.departs},
+      excluded_nodes_{without_disks(request.without)} {}
 
   stop_verdict evaluate() {
     stop_verdict result;
     for (const auto& partition : view_.partitions) {
       // Removing a member often repairs an unhealthy partition, so only the groups that the removal changes count.
       auto is_affected =
-        !departs_ || std::ranges::any_of(excluded_, [&](raft_id node) { return partition.votes(node); });
+        !is_removal_ || std::ranges::any_of(excluded_nodes_, [&](raft_id node) { return partition.votes(node); });
       auto has_quorum = !is_affected || (partition.is_receiving() && !partition.leader)
                         || (keeps_majority(partition, partition.voters)
                             && (partition.former_voters.empty() || keeps_majority(partition, partition.former_voters)));
@@ -98,7 +100,7 @@ public:
 private:
   [[nodiscard]] bool is_excluded(raft_id node) const {
     const auto* member = view_.facts.map.roster.find(node);
-    return std::ranges::count(excluded_, node) > 0 || (member != nullptr && member->role == member_role::leaving);
+    return std::ranges::count(excluded_nodes_, node) > 0 || (member != nullptr && member->role == member_role::leaving);
   }
 
   /// Returns the number of members that can take over a placed replica.
@@ -117,15 +119,15 @@ private:
     std::vector<raft_id> available;
     std::size_t moved = 0;
     std::size_t size = voters.size();
-    auto spare = departs_ ? spare_members(partition) : 0;
+    auto spare = is_removal_ ? spare_members(partition) : 0;
     std::map<raft_id, std::string> missing;
     for (auto voter : voters) {
-      if (is_excluded(voter) && departs_ && spare > 0) { // its replica is moved before it leaves
+      if (is_excluded(voter) && is_removal_ && spare > 0) { // its replica is moved before it leaves
         --spare;
         ++moved;
       } else if (is_excluded(voter)) {
-        size -= departs_ ? 1 : 0;
-        if (std::ranges::count(excluded_, voter) == 0)
+        size -= is_removal_ ? 1 : 0;
+        if (std::ranges::count(excluded_nodes_, voter) == 0)
           missing[voter] = "leaves the cluster";
       } else if (auto reason = quorum_blocker(view_, partition, voter); !reason.empty()) {
         missing[voter] = std::move(reason);
@@ -133,14 +135,14 @@ private:
         available.push_back(voter);
       }
     }
-    auto has_quorum = 2 * (max_reachable(available, missing) + moved) > size;
+    auto has_quorum = 2 * (max_reachable_voters(available, missing) + moved) > size;
     if (!has_quorum)
-      missing_.merge(missing);
+      unavailable_voters_.merge(missing);
     return has_quorum;
   }
 
   /// Returns the most voters that any one of them could reach as leader. Records broken links in `missing`.
-  std::size_t max_reachable(const std::vector<raft_id>& voters, std::map<raft_id, std::string>& missing) const {
+  std::size_t max_reachable_voters(const std::vector<raft_id>& voters, std::map<raft_id, std::string>& missing) const {
     std::size_t most = 0;
     for (auto leader : voters) {
       std::size_t reached = 0;
@@ -156,19 +158,19 @@ private:
 
   [[nodiscard]] std::string causes() const {
     std::string text;
-    for (const auto& [node, reason] : missing_)
+    for (const auto& [node, reason] : unavailable_voters_)
       text += (text.empty() ? "" : ", ") + view_.name_of(node) + " " + reason;
     return text.empty() ? "too few voters would remain" : text;
   }
 
   const cluster_view& view_;
-  bool departs_;
-  std::vector<raft_id> excluded_;
-  std::map<raft_id, std::string> missing_; ///< First reason found for each unavailable voter.
+  bool is_removal_;
+  std::vector<raft_id> excluded_nodes_;
+  std::map<raft_id, std::string> unavailable_voters_; ///< First reason found for each unavailable voter.
 };
 
 /// True if the replica is moving to or from the node, whose readiness then does not depend on it.
-bool is_in_transit(const partition_view& partition, raft_id node) {
+bool is_replica_moving(const partition_view& partition, raft_id node) {
   if (partition.info == nullptr || !partition.info->placement.is_placed())
     return false;
   const auto& placement = partition.info->placement;
@@ -182,7 +184,7 @@ bool is_in_transit(const partition_view& partition, raft_id node) {
 
 std::string readiness_blocker(const cluster_view& view, const partition_view& partition, raft_id node) {
   const auto* replica = partition.find(node);
-  if (is_in_transit(partition, node) || partition.is_receiving())
+  if (is_replica_moving(partition, node) || partition.is_receiving())
     return {};
   if (replica == nullptr)
     return "has not started on this node yet";
@@ -197,7 +199,7 @@ std::string readiness_blocker(const cluster_view& view, const partition_view& pa
     return "accepts no proposals now: this node transfers its leadership, or has just been elected";
   if (status != nullptr && !status->restored)
     return "delivers the entries before the start of this node";
-  if (auto reason = log_problem(view, partition, *replica); !reason.empty())
+  if (auto reason = replica_log_problem(view, partition, *replica); !reason.empty())
     return reason;
   return partition.is_behind(node) ? "lacks " + std::to_string(partition.lag_of(node)) + " entries" : "";
 }

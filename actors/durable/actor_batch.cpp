@@ -51,7 +51,7 @@ millis actor_batch::now() const {
 }
 
 bool actor_batch::is_full(std::size_t more) const noexcept {
-  return is_out_of_time_ || rows_.size() + more >= write_set_bytes_target;
+  return is_time_budget_spent_ || rows_.size() + more >= write_set_bytes_target;
 }
 
 /// Returns the end of a backoff that starts at `first` and has doubled `times` times, up to `limit`.
@@ -62,7 +62,7 @@ millis actor_batch::backoff_deadline(millis first, std::uint64_t times, millis l
 actor_response actor_batch::run_handler(const packed& message, std::optional<durable_id> sender,
                                         const std::optional<std::string>& rejection) {
   auto result = handlers_.run(message, std::move(sender), rejection);
-  is_out_of_time_ = now() > started_at_ + batch_time_max;
+  is_time_budget_spent_ = now() > started_at_ + batch_time_max;
   return result;
 }
 
@@ -74,7 +74,7 @@ bool actor_batch::is_removal(const std::optional<bytes>& state_before) const {
 }
 
 void actor_batch::write_record() {
-  auto is_needed = record_.state || rows_.has_other_rows();
+  auto is_needed = record_.state || rows_.has_non_record_rows();
   if (!is_needed && now() > record_.keep_until)
     return rows_.erase(writes_.record);
   writes_.after = record_.version = context_.random() | 1;

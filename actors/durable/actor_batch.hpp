@@ -35,7 +35,7 @@ struct acknowledgement_input {
   acknowledgement content;
 };
 
-struct due_input {
+struct due_rows_input {
   task_id task = 0;
   due_rows content;
 };
@@ -45,21 +45,21 @@ struct effect_input {
   effect_result content;
 };
 
-struct resolve_input {
+struct resolve_problem_input {
   task_id task = 0;
   resolve_request content;
   actor_response result = {}; ///< Set by `run_batch`.
 };
 
 using actor_input =
-  std::variant<request_input, inbox_input, acknowledgement_input, due_input, effect_input, resolve_input>;
+  std::variant<request_input, inbox_input, acknowledgement_input, due_rows_input, effect_input, resolve_problem_input>;
 
 struct batch_outcome {
-  std::size_t inputs_handled = 0; ///< At least 1.
-  std::uint64_t version = 0;      ///< Record version that the batch read.
-  bytes payload = {};             ///< The encoded write set. Empty if nothing changed.
-  bool has_read = false;          ///< Results must wait for the commit or, without a write set, for a read barrier.
-  millis time = {};               ///< Lower bound on the time of the write set's entry.
+  std::size_t inputs_handled = 0;  ///< At least 1.
+  std::uint64_t version = 0;       ///< Record version that the batch read.
+  bytes payload = {};              ///< The encoded write set. Empty if nothing changed.
+  bool needs_read_barrier = false; ///< Results must wait for the commit or, without a write set, for a read barrier.
+  millis time = {};                ///< Lower bound on the time of the write set's entry.
   post_commit_actions post_commit = {};
   bool is_removal = false; ///< True if the write set destroys the actor or shrinks its rows.
 };
@@ -106,7 +106,7 @@ private:
   [[nodiscard]] bool is_read(const actor_request& request) const;
   std::vector<actor_response> run_requests(const std::vector<actor_request>& requests);
   actor_response deduplicate_and_run(const actor_request& request);
-  void retain_key(const std::string& name, const bytes& content);
+  void store_idempotency_key(const std::string& name, const bytes& content);
   actor_response admit(const actor_request& request);
 
   // outbox.cpp
@@ -120,7 +120,7 @@ private:
   std::string deliver(const durable_id& sender, const envelope& next);
 
   // timers.cpp
-  void handle(const due_input& input);
+  void handle(const due_rows_input& input);
   bool postpone(const std::string& name, const bytes& value);
   void on_due(const row_name& parts, const std::string& name, const bytes& value);
   void fire_timer(const std::string& name, timer_row timer);
@@ -131,7 +131,7 @@ private:
 
   // dead_letters.cpp
   void add_dead_letter(const durable_id& receiver, packed message, std::string reason);
-  void handle(resolve_input& input);
+  void handle(resolve_problem_input& input);
   [[nodiscard]] std::uint64_t problem_fingerprint(const row_name& parts, const row_change& stored) const;
 
   host_context& context_;
@@ -143,7 +143,7 @@ private:
   handler_invoker handlers_;
   millis request_deadline_ = millis::max(); ///< Earliest deadline of the request batches in the write set.
   bool is_record_due_ = false;
-  bool is_out_of_time_ = false;
+  bool is_time_budget_spent_ = false;
 };
 
 } // namespace kommander::durable

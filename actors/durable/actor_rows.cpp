@@ -10,7 +10,7 @@ namespace {
 /// Upper bound on what encoding adds to a change's name and value.
 constexpr std::size_t change_overhead_bytes = 32;
 
-// Limits for one `erase_up_to` call: the bytes of names it removes, and of values it reads.
+// Limits for one `erase_range_limited` call: the bytes of names it removes, and of values it reads.
 constexpr std::size_t erased_names_bytes_max = std::size_t{64} << 10, erased_values_bytes_max = std::size_t{8} << 20;
 
 std::size_t size_of(const row_change& x) {
@@ -42,7 +42,7 @@ void actor_rows::rethrow_disk_error() const {
 std::optional<row_change> actor_rows::get(const std::string& name) const {
   if (auto changed = changes_.find(name); changed != changes_.end())
     return changed->second.value ? std::optional{changed->second} : std::nullopt;
-  auto found = track_disk_error([&] { return stored_.get(name); });
+  auto found = track_disk_error([&] { return stored_rows_.get(name); });
   if (!found)
     return std::nullopt;
   auto deadline = found->deadline ? std::optional{std::chrono::floor<millis>(*found->deadline)} : std::nullopt;
@@ -58,7 +58,7 @@ void actor_rows::scan(const std::string& first, const std::string& end, const vi
         keep_going = visit(next->first, *value);
   };
   track_disk_error([&] {
-    stored_.scan({.first = first, .end = end}, [&](const row& each) {
+    stored_rows_.scan({.first = first, .end = end}, [&](const row& each) {
       visit_changes_before(each.name);
       if (keep_going && (next == changes_.end() || next->first != each.name))
         keep_going = visit(each.name, each.value);
@@ -69,15 +69,16 @@ void actor_rows::scan(const std::string& first, const std::string& end, const vi
 }
 
 void actor_rows::scan_outbox(const durable_id& receiver, std::uint64_t first, const visitor& visit) const {
-  scan(envelope_name(receiver, first), envelope_name(receiver, std::numeric_limits<std::uint64_t>::max()), visit);
+  scan(envelope_row_name(receiver, first), envelope_row_name(receiver, std::numeric_limits<std::uint64_t>::max()),
+       visit);
 }
 
 bool actor_rows::has_envelope(const durable_id& receiver, const message_position& position) const {
-  auto found = load<envelope>(envelope_name(receiver, position.number));
+  auto found = load<envelope>(envelope_row_name(receiver, position.number));
   return found && found->position == position;
 }
 
-bool actor_rows::has_other_rows() const {
+bool actor_rows::has_non_record_rows() const {
   auto found = std::ranges::any_of(changes_, [](const auto& each) { return each.second.value.has_value(); });
   // Outbox rows imply a channel row, and leftover table and timer rows imply a garbage row.
   for (auto kind : {row_kind::receipt, row_kind::key, row_kind::inbox, row_kind::channel, row_kind::effect,
@@ -93,12 +94,12 @@ bool actor_rows::has_other_rows() const {
 void actor_rows::change(row_change next) {
   auto [it, is_new] = changes_.try_emplace(next.name);
   undo_.try_emplace(next.name, is_new ? std::nullopt : std::optional{it->second});
-  size_ += size_of(next) - (is_new ? 0 : size_of(it->second));
+  changed_bytes_ += size_of(next) - (is_new ? 0 : size_of(it->second));
   it->second = std::move(next);
 }
 
-std::optional<std::string> actor_rows::erase_up_to(const std::string& first, const std::string& end,
-                                                   std::size_t limit) {
+std::optional<std::string> actor_rows::erase_range_limited(const std::string& first, const std::string& end,
+                                                           std::size_t limit) {
   std::vector<std::string> names;
   std::optional<std::string> rest;
   std::size_t names_size = 0, values_size = 0;
@@ -129,14 +130,15 @@ bool actor_rows::frees_space(bool state_has_shrunk) const {
   for (const auto& [name, each] : changes_)
     needed += each.value && is_counted(each) ? size_of(each) : 0;
   for (auto next = changes_.begin(); next != changes_.end() && freed < needed; ++next)
-    if (auto old = is_counted(next->second) ? track_disk_error([&] { return stored_.get(next->first); }) : std::nullopt)
+    if (auto old =
+          is_counted(next->second) ? track_disk_error([&] { return stored_rows_.get(next->first); }) : std::nullopt)
       freed += size_of({old->name, old->value});
   return freed >= needed;
 }
 
 void actor_rows::set_savepoint() {
   undo_.clear();
-  savepoint_size_ = size_;
+  savepoint_size_ = changed_bytes_;
 }
 
 void actor_rows::rollback() {
@@ -146,7 +148,7 @@ void actor_rows::rollback() {
     else
       changes_.erase(name);
   }
-  size_ = savepoint_size_;
+  changed_bytes_ = savepoint_size_;
 }
 
 std::vector<row_change> actor_rows::take_changes() {

@@ -31,7 +31,7 @@ public:
   /// Returns false to stop the scan. Must not change rows.
   using visitor = std::function<bool(const std::string& name, const bytes& value)>;
 
-  actor_rows(const key_rows& stored, durable_id actor) : stored_{stored}, actor_{std::move(actor)} {}
+  actor_rows(const key_rows& stored, durable_id actor) : stored_rows_{stored}, actor_{std::move(actor)} {}
 
   [[nodiscard]] const durable_id& actor() const noexcept {
     return actor_;
@@ -41,11 +41,11 @@ public:
     return name_of(kind, actor_, suffix);
   }
 
-  [[nodiscard]] std::string channel_name(const durable_id& receiver) const {
+  [[nodiscard]] std::string channel_row_name(const durable_id& receiver) const {
     return name(row_kind::channel, encode_id(receiver));
   }
 
-  [[nodiscard]] std::string envelope_name(const durable_id& receiver, std::uint64_t number) const {
+  [[nodiscard]] std::string envelope_row_name(const durable_id& receiver, std::uint64_t number) const {
     return name(row_kind::outbox, encode_id(receiver) + encode_number(number));
   }
 
@@ -67,7 +67,7 @@ public:
   [[nodiscard]] bool has_envelope(const durable_id& receiver, const message_position& position) const;
 
   /// True if the actor has a row besides its record.
-  [[nodiscard]] bool has_other_rows() const;
+  [[nodiscard]] bool has_non_record_rows() const;
 
   void change(row_change next);
 
@@ -81,7 +81,7 @@ public:
   }
 
   /// Removes up to `limit` rows in [`first`, `end`). Returns the first remaining name.
-  std::optional<std::string> erase_up_to(const std::string& first, const std::string& end, std::size_t limit);
+  std::optional<std::string> erase_range_limited(const std::string& first, const std::string& end, std::size_t limit);
 
   /// Marks the point to which `rollback` returns.
   void set_savepoint();
@@ -89,11 +89,11 @@ public:
 
   /// Size in bytes of all changes, and of those since the savepoint.
   [[nodiscard]] std::size_t size() const noexcept {
-    return size_;
+    return changed_bytes_;
   }
 
   [[nodiscard]] std::size_t size_since_savepoint() const noexcept {
-    return size_ - std::min(size_, savepoint_size_);
+    return changed_bytes_ - std::min(changed_bytes_, savepoint_size_);
   }
 
   /// True if the changes shrink the stored rows. Reads the store only if a row is erased or `state_has_shrunk`.
@@ -108,11 +108,11 @@ private:
   template <class Access>
   auto track_disk_error(Access access) const;
 
-  const key_rows& stored_;
+  const key_rows& stored_rows_;
   durable_id actor_;
   std::map<std::string, row_change> changes_;
   std::map<std::string, std::optional<row_change>> undo_; ///< Entries of `changes_` at the savepoint.
-  std::size_t size_ = 0;
+  std::size_t changed_bytes_ = 0;
   std::size_t savepoint_size_ = 0;
   mutable std::exception_ptr disk_error_;
 };

@@ -12,11 +12,11 @@ void actor_batch::add_dead_letter(const durable_id& receiver, packed message, st
                 encode(dead_letter{receiver, std::move(message), std::move(reason), time}), true});
 }
 
-void actor_batch::handle(resolve_input& input) {
+void actor_batch::handle(resolve_problem_input& input) {
   const auto& [name, discard, fingerprint] = input.content;
   auto parts = *parse_name(name);
   auto stored = rows_.get(name);
-  outcome_.has_read = true;
+  outcome_.needs_read_barrier = true;
   input.result = {};
   if (!stored || !stored->listed || parts.kind == row_kind::record
       || problem_fingerprint(parts, *stored) != fingerprint) {

@@ -69,9 +69,9 @@ std::string truncate_reason(std::string reason) {
   return reason;
 }
 
-bytes host_context::with_guard(bytes content, millis length, std::optional<millis> date) const {
+bytes host_context::with_expiry_guard(bytes content, millis length, std::optional<millis> date) const {
   auto [steady, version] = time();
-  if (version < guard_version)
+  if (version < expiry_guard_version)
     return content;
   return pack_guarded(
     {std::move(content), steady_guard{partition, std::chrono::floor<millis>(steady) + length, length, date}});
@@ -91,18 +91,18 @@ actor_response handler_invoker::run(const packed& message, std::optional<durable
     return failure_response(status::unknown_fields, "the message " + message.type + " is not in KOMMANDER_DURABLE of "
                                                       + self().type + " on the leader" + remedy);
   sender_ = std::move(from);
-  unreadable_.reset();
+  decode_error_.reset();
   is_destroyed_ = has_thrown_ = false;
   auto before = record_;
   rows_.set_savepoint();
   context_.counters->begin_handler(this, {context_.partition, self(), message.type, std::chrono::steady_clock::now()});
   auto result = invoke_handler(*type, *handler, message.payload, rejection.value_or(""));
-  context_.counters->end_handler(this, has_thrown_ && !unreadable_);
+  context_.counters->end_handler(this, has_thrown_ && !decode_error_);
   rows_.rethrow_disk_error();
-  if (unreadable_)
-    result = failure_response(unreadable_->code, "the leader's release cannot read the data for " + message.type
-                                                   + " at " + describe_actor(self()) + ": " + unreadable_->message);
-  auto staged = std::exchange(staged_, {});
+  if (decode_error_)
+    result = failure_response(decode_error_->code, "the leader's release cannot read the data for " + message.type
+                                                     + " at " + describe_actor(self()) + ": " + decode_error_->message);
+  auto staged = std::exchange(staged_post_commit_, {});
   if (result.code == status::success) {
     post_commit_.hints.merge(staged.hints);
     post_commit_.effects.merge(staged.effects);
@@ -150,17 +150,17 @@ actor_response handler_invoker::invoke_handler(const detail::durable_type& type,
 /// Fields are stored by position, so a release that reorders them would read wrong values and write them back.
 void handler_invoker::load_object(const detail::durable_type& type) {
   auto fields = type.fields();
-  layout_ = layout_of(fields);
-  if (record_.state && record_.layout != layout_) {
-    unreadable_ = check_field_order(fields, record_.layout);
-    throw_if_error(unreadable_);
+  field_layout_ = layout_of(fields);
+  if (record_.state && record_.layout != field_layout_) {
+    decode_error_ = check_field_order(fields, record_.layout);
+    throw_if_error(decode_error_);
   }
   object_ = type.load(record_.state, *this);
 }
 
 void handler_invoker::save_object() {
   if (is_destroyed_) {
-    erase_lazily(table_name(0), table_name(record_.last_number + 1));
+    erase_lazily(table_row_name(0), table_row_name(record_.last_number + 1));
     auto timers = rows_.name(row_kind::timer);
     erase_lazily(timers + encode_number(record_.incarnation), timers + encode_number(record_.incarnation + 1));
     ++record_.incarnation;
@@ -168,14 +168,14 @@ void handler_invoker::save_object() {
     object_.reset();
   } else {
     record_.state = object_->save();
-    record_.layout = layout_;
+    record_.layout = field_layout_;
     throw_if_error(check_size("the state", record_.state->size(), durable_state_bytes_max));
   }
 }
 
 /// A write set is limited in size, so this leaves a garbage row for later write sets to remove the rest.
 void handler_invoker::erase_lazily(const std::string& first, const std::string& end) {
-  if (auto rest = rows_.erase_up_to(first, end, inline_erase_rows_max))
+  if (auto rest = rows_.erase_range_limited(first, end, inline_erase_rows_max))
     rows_.put(rows_.name(row_kind::garbage, encode_number(++record_.last_number)), encode(garbage_row{*rest, end}),
               now());
 }
@@ -187,8 +187,8 @@ void handler_invoker::require_capacity(std::size_t extra_bytes) const {
 }
 
 void handler_invoker::record_decode_error(const failure& error) {
-  if (!unreadable_ || error.code == status::unknown_fields)
-    unreadable_ = error;
+  if (!decode_error_ || error.code == status::unknown_fields)
+    decode_error_ = error;
 }
 
 // -- the context ------------------------------------------------------------------------------------------------------
@@ -202,8 +202,8 @@ void handler_invoker::post(const durable_id& to, packed message, std::optional<s
   auto value = encode(envelope{{number, context_.random()}, std::move(message), std::move(rejection)});
   ++record_.outbox_messages;
   record_.outbox_bytes += value.size();
-  rows_.change({rows_.envelope_name(to, number), std::move(value)});
-  if (auto channel = rows_.channel_name(to); !rows_.get(channel))
+  rows_.change({rows_.envelope_row_name(to, number), std::move(value)});
+  if (auto channel = rows_.channel_row_name(to); !rows_.get(channel))
     rows_.put(std::move(channel), encode(channel_row{number}), now() + hint_retry_delay);
 }
 
@@ -218,7 +218,7 @@ void handler_invoker::send(durable_id to, packed message) {
   require_message_size("the message ", message);
   require_capacity(message.payload.size());
   post(to, std::move(message));
-  staged_.hints.insert(std::move(to));
+  staged_post_commit_.hints.insert(std::move(to));
 }
 
 void handler_invoker::reply(packed message) {
@@ -231,7 +231,7 @@ void handler_invoker::reply(packed message) {
   send(*sender_, std::move(message));
 }
 
-std::string handler_invoker::timer_name(std::string_view name) const {
+std::string handler_invoker::timer_row_name(std::string_view name) const {
   throw_if_error(check_name("the name of the timer", name));
   return rows_.name(row_kind::timer, encode_number(record_.incarnation).append(name));
 }
@@ -246,12 +246,12 @@ void handler_invoker::set_timer(std::string_view name, millis delay, packed mess
   auto lag = context_.uncertainty();
   auto due = now() + delay;
   auto value = encode(timer_row{std::move(message), due});
-  rows_.put(timer_name(name), lag.count() > 0 ? context_.with_guard(value, delay, due + lag) : value, due);
+  rows_.put(timer_row_name(name), lag.count() > 0 ? context_.with_expiry_guard(value, delay, due + lag) : value, due);
 }
 
 void handler_invoker::cancel_timer(std::string_view name) {
   require_capacity(0);
-  if (auto full = timer_name(name); rows_.get(full))
+  if (auto full = timer_row_name(name); rows_.get(full))
     rows_.erase(std::move(full));
 }
 
@@ -264,7 +264,7 @@ void handler_invoker::emit(packed effect) {
   auto name = rows_.name(row_kind::effect, encode_number(++record_.last_number));
   effect_row pending{std::move(effect), effect_id(context_.random), now()};
   rows_.put(name, encode(pending), pending.time + effect_retry_delay);
-  staged_.effects.emplace(std::move(name), std::move(pending));
+  staged_post_commit_.effects.emplace(std::move(name), std::move(pending));
 }
 
 void handler_invoker::destroy() {
@@ -273,7 +273,7 @@ void handler_invoker::destroy() {
 
 // -- tables -----------------------------------------------------------------------------------------------------------
 
-std::string handler_invoker::table_name(std::uint64_t table, std::string_view key) const {
+std::string handler_invoker::table_row_name(std::uint64_t table, std::string_view key) const {
   return rows_.name(row_kind::table, encode_number(table).append(key));
 }
 
@@ -283,18 +283,18 @@ std::uint64_t handler_invoker::new_table() {
 
 void handler_invoker::drop_table(std::uint64_t table) {
   require_capacity(0);
-  erase_lazily(table_name(table), table_name(table + 1));
+  erase_lazily(table_row_name(table), table_row_name(table + 1));
 }
 
 std::optional<bytes> handler_invoker::get_row(std::uint64_t table, std::string_view key) {
-  auto found = rows_.get(table_name(table, key));
+  auto found = rows_.get(table_row_name(table, key));
   return found ? std::move(found->value) : std::nullopt;
 }
 
 detail::table_rows handler_invoker::list_rows(std::uint64_t table, std::string_view first, std::size_t limit) {
   detail::table_rows found;
-  auto skipped = table_name(table).size();
-  rows_.scan(table_name(table, first), table_name(table + 1), [&](const std::string& name, const bytes& value) {
+  auto skipped = table_row_name(table).size();
+  rows_.scan(table_row_name(table, first), table_row_name(table + 1), [&](const std::string& name, const bytes& value) {
     found.emplace_back(name.substr(skipped), value);
     return found.size() < limit;
   });
@@ -308,7 +308,7 @@ void handler_invoker::set_row(std::uint64_t table, std::string_view key, std::op
                              + std::to_string(durable_name_bytes_max) + "; use a hash of it"});
   throw_if_error(check_size("the value of a table", value ? value->size() : 0, durable_message_bytes_max));
   require_capacity(value ? value->size() : 0);
-  rows_.change({table_name(table, key), std::move(value)});
+  rows_.change({table_row_name(table, key), std::move(value)});
 }
 
 } // namespace kommander::durable

@@ -31,9 +31,9 @@ struct host_context {
   std::function<partition_time()> time = {}; ///< Never ahead of the partition's stopwatch.
   std::function<millis()> uncertainty = {};  ///< How far `now` may be behind the real time.
 
-  /// Wraps a row value in a guard that expires after `length` of steady time, or at `date`. Before `guard_version`,
+  /// Wraps a row value in a guard that expires after `length` of steady time, or at `date`. Before `expiry_guard_version`,
   /// returns the bare content.
-  [[nodiscard]] bytes with_guard(bytes content, millis length, std::optional<millis> date = {}) const;
+  [[nodiscard]] bytes with_expiry_guard(bytes content, millis length, std::optional<millis> date = {}) const;
 };
 
 /// Work that the host starts once a batch's write set is committed. A row deadline retries each item.
@@ -96,19 +96,19 @@ private:
   void save_object();
   void erase_lazily(const std::string& first, const std::string& end);
   void require_capacity(std::size_t extra_bytes) const;
-  [[nodiscard]] std::string table_name(std::uint64_t table, std::string_view key = {}) const;
-  [[nodiscard]] std::string timer_name(std::string_view name) const;
+  [[nodiscard]] std::string table_row_name(std::uint64_t table, std::string_view key = {}) const;
+  [[nodiscard]] std::string timer_row_name(std::string_view name) const;
 
   host_context& context_;
   actor_rows& rows_;
   actor_record& record_;
   post_commit_actions& post_commit_;
   std::unique_ptr<detail::durable_object> object_; ///< Null until loaded, and after a failed run.
-  std::string layout_;                             ///< Field layout of `object_`; see `actor_record`.
+  std::string field_layout_;                       ///< Field layout of `object_`; see `actor_record`.
   // State of the current run:
   std::optional<durable_id> sender_;
-  std::optional<failure> unreadable_;
-  post_commit_actions staged_;
+  std::optional<failure> decode_error_;
+  post_commit_actions staged_post_commit_;
   bool is_destroyed_ = false;
   bool has_thrown_ = false;
 };

@@ -159,21 +159,21 @@ public:
       this, worker_.node(), get_clock{},
       [this](const hybrid_clock& found) {
         log_clock_ = found;
-        read_time();
+        query_partition_time();
       },
       [this](const caf::error& error) { quit(error); });
     return {
       [this](worker_task& task) {
         auto promise = make_response_promise<worker_response>();
-        read_time();
+        query_partition_time();
         tasks_.emplace(++last_task_, promise);
         on_input(task_arrived{last_task_, task.key.hash(), std::move(task.payload)});
         return promise;
       },
       [this](host_event& event) { on_input(std::move(event.input)); },
       [this](retry_time_query) {
-        is_reading_time_ = false;
-        read_time();
+        is_time_query_pending_ = false;
+        query_partition_time();
       },
     };
   }
@@ -190,15 +190,15 @@ public:
 
 private:
   /// One stopwatch reading is enough, because it never stops on a leader. The rules version may still rise, though.
-  void read_time() {
-    if (!log_clock_ || *version_ >= guard_version || std::exchange(is_reading_time_, true))
+  void query_partition_time() {
+    if (!log_clock_ || *rules_version_ >= expiry_guard_version || std::exchange(is_time_query_pending_, true))
       return;
     ask(
       this, worker_.log, query{.payload = bytes::copy(time_query), .policy = read_policy::local, .forward = false},
       [this](const query_result& found) {
         auto time = decode<partition_time>(found.response).value();
-        is_reading_time_ = false;
-        *version_ = time.version;
+        is_time_query_pending_ = false;
+        *rules_version_ = time.version;
         if (!core_)
           start_core(*log_clock_, time.steady);
       },
@@ -214,7 +214,7 @@ private:
     context.now = [clock] { return clock.now(); };
     context.advance = [clock](const hlc_timestamp& seen) { return detail::follow_peer_clock(clock, seen); };
     context.uncertainty = [clock] { return clock.uncertainty(); };
-    context.time = [local = &system().clock(), origin = system().clock().now() - steady, version = version_] {
+    context.time = [local = &system().clock(), origin = system().clock().now() - steady, version = rules_version_] {
       return partition_time{std::chrono::floor<time_span>(local->now() - origin), *version};
     };
     auto unique = clock.now();
@@ -364,11 +364,11 @@ private:
   std::shared_ptr<host_resources> resources_;
   std::uint64_t seed_;
   std::optional<hybrid_clock> log_clock_;
-  std::shared_ptr<std::atomic<std::uint32_t>> version_ = std::make_shared<std::atomic<std::uint32_t>>(0);
-  bool is_reading_time_ = false;     ///< True during a `time_query` and its backoff.
-  std::shared_ptr<host_state> core_; ///< Null until both clocks have arrived.
-  bool is_core_busy_ = false;        ///< True while a job owns the core.
-  std::vector<host_input> inputs_;   ///< Buffered until the core is free.
+  std::shared_ptr<std::atomic<std::uint32_t>> rules_version_ = std::make_shared<std::atomic<std::uint32_t>>(0);
+  bool is_time_query_pending_ = false; ///< True during a `time_query` and its backoff.
+  std::shared_ptr<host_state> core_;   ///< Null until both clocks have arrived.
+  bool is_core_busy_ = false;          ///< True while a job owns the core.
+  std::vector<host_input> inputs_;     ///< Buffered until the core is free.
   std::map<task_id, caf::typed_response_promise<worker_response>> tasks_;
   task_id last_task_ = 0;
   std::shared_ptr<std::atomic<bool>> stopped_ = std::make_shared<std::atomic<bool>>(false);

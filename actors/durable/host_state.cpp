@@ -14,7 +14,7 @@ constexpr millis work_time_max{50};
 constexpr std::size_t pending_write_bytes_max = std::size_t{16} << 20;
 
 /// Limits on outstanding hints and receipt checks. Any excess is retried at its row's deadline.
-constexpr std::size_t outgoing_hints_max = 1024, pending_checks_max = 256;
+constexpr std::size_t outgoing_hints_max = 1024, receipt_checks_max = 256;
 
 /// Limit on pending outbox hints. It is below the worker's queue limit, so hints cannot starve requests and timers.
 constexpr std::size_t incoming_hints_max = 768;
@@ -22,7 +22,7 @@ constexpr std::size_t incoming_hints_max = 768;
 constexpr int batch_retries_max = 3;
 
 /// Index into `unreachable_ranges_`. A partition owns a contiguous hash range, so its actors get adjacent indexes.
-std::size_t range_index(const durable_id& actor) {
+std::size_t hash_range_index(const durable_id& actor) {
   return hash_of(actor) / (key_hash_max / 256 + 1);
 }
 
@@ -68,7 +68,7 @@ failure_or<durable_id> actor_of(const host_task& task) {
 
 /// Runs a function that reads the store. An exception fails only one actor's inputs, and their senders retry.
 template <class Reader>
-std::optional<failure> try_reading(Reader reader) {
+std::optional<failure> try_store_read(Reader reader) {
   try {
     reader();
     return std::nullopt;
@@ -83,10 +83,10 @@ host_state::host_state(host_context context) : context_{std::move(context)} {}
 
 host_state::~host_state() {
   for (const auto& each : actors_)
-    count_active(each.first, -1);
+    adjust_active_count(each.first, -1);
 }
 
-void host_state::count_active(const durable_id& actor, int delta) {
+void host_state::adjust_active_count(const durable_id& actor, int delta) {
   if (context_.app->find(actor.type) != nullptr)
     context_.counters->add_active(actor.type, delta);
 }
@@ -101,8 +101,8 @@ void host_state::enqueue(const durable_id& actor, actor_input input) {
   auto [it, is_new] = actors_.try_emplace(actor);
   it->second.inputs.push_back(std::move(input));
   if (is_new) {
-    count_active(actor, 1);
-    ready_.push_back(it);
+    adjust_active_count(actor, 1);
+    runnable_actors_.push_back(it);
   }
 }
 
@@ -118,11 +118,11 @@ void host_state::on(task_arrived& input) {
   else if (auto* incoming = std::get_if<hint>(&*task))
     on_hint(input.task, *incoming);
   else if (auto* due = std::get_if<due_rows>(&*task))
-    enqueue(*actor, due_input{input.task, std::move(*due)});
+    enqueue(*actor, due_rows_input{input.task, std::move(*due)});
   else if (auto* effect = std::get_if<effect_result>(&*task))
     enqueue(*actor, effect_input{input.task, std::move(*effect)});
   else
-    enqueue(*actor, resolve_input{input.task, std::get<resolve_request>(std::move(*task))});
+    enqueue(*actor, resolve_problem_input{input.task, std::get<resolve_request>(std::move(*task))});
 }
 
 void host_state::on_hint(task_id task, const hint& incoming) {
@@ -157,7 +157,7 @@ void host_state::on(backoff_elapsed&) {
 void host_state::on(barrier_done& input) {
   for (const auto& actor : input.actors) {
     if (input.error.code == status::success)
-      confirmed_.push_back(actors_.find(actor));
+      confirmed_readers_.push_back(actors_.find(actor));
     else
       finish_batch(actors_.find(actor), input.error);
   }
@@ -178,15 +178,15 @@ void host_state::on(hint_done& input) {
   const auto& [sender, receiver] = input.sent;
   auto ack =
     input.response ? decode<acknowledgement>(*input.response) : failure_or<acknowledgement>{input.response.error()};
-  unreachable_ranges_[range_index(receiver)] = !ack;
+  unreachable_ranges_[hash_range_index(receiver)] = !ack;
   if (ack && context_.advance(ack->time))
     enqueue(sender, acknowledgement_input{receiver, *std::move(ack)});
   else
-    hints_.erase({sender, receiver});
+    outgoing_hints_.erase({sender, receiver});
 }
 
 void host_state::on(effect_lost& input) {
-  effects_.erase(input.id);
+  running_effect_ids_.erase(input.id);
 }
 
 host_state::pending_pull& host_state::ensure_pull(const actor_pair& channel) {
@@ -199,17 +199,18 @@ host_state::pending_pull& host_state::ensure_pull(const actor_pair& channel) {
 // -- work -------------------------------------------------------------------------------------------------------------
 
 bool host_state::has_work() const noexcept {
-  return !confirmed_.empty() || !unsent_pulls_.empty() || (!ready_.empty() && pending_bytes_ < pending_write_bytes_max);
+  return !confirmed_readers_.empty() || !unsent_pulls_.empty()
+         || (!runnable_actors_.empty() && pending_bytes_ < pending_write_bytes_max);
 }
 
 void host_state::work() {
-  for (auto it : std::exchange(confirmed_, {}))
+  for (auto it : std::exchange(confirmed_readers_, {}))
     confirm_read(it);
   auto end = time_of(context_.now()) + work_time_max;
-  for (auto batches = std::min(ready_.size(), work_batches_max);
+  for (auto batches = std::min(runnable_actors_.size(), work_batches_max);
        batches > 0 && pending_bytes_ < pending_write_bytes_max; --batches) {
-    auto it = ready_.front();
-    ready_.pop_front();
+    auto it = runnable_actors_.front();
+    runnable_actors_.pop_front();
     start_batch(it);
     if (time_of(context_.now()) > end)
       break;
@@ -220,7 +221,7 @@ void host_state::work() {
 
 void host_state::start_pull(const actor_pair& channel) {
   pull_request request{channel.first, channel.second};
-  if (auto failed = try_reading([&] { request.handled = read_receipt(context_, request.receiver, request.sender); }))
+  if (auto failed = try_store_read([&] { request.handled = read_receipt(context_, request.receiver, request.sender); }))
     finish_pull(channel, *failed);
   else
     output_.pulls.push_back(std::move(request));
@@ -230,12 +231,12 @@ void host_state::start_batch(actor_iterator it) {
   auto& [actor, state] = *it;
   auto& pending = state.pending.emplace(batch_outcome{state.inputs.size()});
   state.is_uncertain = false;
-  if (auto failed = try_reading([&] { pending = run_batch(context_, it->first, it->second.inputs); }))
+  if (auto failed = try_store_read([&] { pending = run_batch(context_, it->first, it->second.inputs); }))
     return finish_batch(it, failed);
   pending_bytes_ += pending.payload.size();
   if (!pending.payload.empty())
     propose_write_set(it);
-  else if (pending.has_read)
+  else if (pending.needs_read_barrier)
     output_.readers.push_back(actor);
   else
     finish_batch(it, std::nullopt);
@@ -250,7 +251,7 @@ void host_state::propose_write_set(actor_iterator it) {
 /// A host that crashed in this term may have left a write set in flight, which changes the actor behind our back.
 void host_state::confirm_read(actor_iterator it) {
   std::uint64_t version = 0;
-  if (auto failed = try_reading([&] { version = read_version(context_, it->first); }))
+  if (auto failed = try_store_read([&] { version = read_version(context_, it->first); }))
     finish_batch(it, failed);
   else if (version != it->second.pending->version)
     retry_batch(it, {status::errored, "another write set has changed the actor"});
@@ -265,7 +266,7 @@ void host_state::retry_batch(actor_iterator it, const failure& error) {
   if (++state.rejections > batch_retries_max)
     return finish_batch(it, failure{status::errored, error.message});
   pending_bytes_ -= std::exchange(state.pending, std::nullopt)->payload.size();
-  ready_.push_back(it);
+  runnable_actors_.push_back(it);
 }
 
 /// If `error` is set, the batch has had no effect and never will.
@@ -283,8 +284,8 @@ void host_state::finish_batch(actor_iterator it, const std::optional<failure>& e
     run_post_commit(actor, finished.post_commit);
   }
   if (!state.inputs.empty())
-    return ready_.push_back(it);
-  count_active(actor, -1);
+    return runnable_actors_.push_back(it);
+  adjust_active_count(actor, -1);
   actors_.erase(it);
 }
 
@@ -300,21 +301,21 @@ void host_state::finish_input(const durable_id& actor, actor_input& input, const
     auto failed = error || inbox->found ? error : inbox->found.error();
     finish_pull({inbox->sender, actor}, failed ? failure_or<bytes>{*failed} : encode(inbox->result));
   } else if (auto* ack = std::get_if<acknowledgement_input>(&input)) {
-    hints_.erase({actor, ack->receiver});
-  } else if (auto* due = std::get_if<due_input>(&input)) {
+    outgoing_hints_.erase({actor, ack->receiver});
+  } else if (auto* due = std::get_if<due_rows_input>(&input)) {
     output_.responses.emplace_back(due->task, empty_response());
   } else if (auto* effect = std::get_if<effect_input>(&input)) {
-    effects_.erase(effect->content.id);
+    running_effect_ids_.erase(effect->content.id);
     output_.responses.emplace_back(effect->task, empty_response());
   } else {
-    const auto& resolution = std::get<resolve_input>(input);
+    const auto& resolution = std::get<resolve_problem_input>(input);
     output_.responses.emplace_back(resolution.task, encode(error ? rejection() : resolution.result));
   }
 }
 
 void host_state::finish_pull(const actor_pair& channel, const failure_or<bytes>& response) {
   auto finished = pulls_.extract(channel);
-  pending_checks_ -= finished.mapped().is_receipt_check ? 1 : 0;
+  pending_receipt_checks_ -= finished.mapped().is_receipt_check ? 1 : 0;
   incoming_hints_ -= finished.mapped().hints.size();
   for (auto task : finished.mapped().hints)
     output_.responses.emplace_back(task, response ? response : failure{status::rejected, response.error().message});
@@ -323,15 +324,16 @@ void host_state::finish_pull(const actor_pair& channel, const failure_or<bytes>&
 void host_state::run_post_commit(const durable_id& actor, post_commit_actions& post_commit) {
   for (const auto& receiver : post_commit.hints) {
     // Hints to a partition that is down stay pending until they time out. They must not crowd out other partitions.
-    auto limit = unreachable_ranges_[range_index(receiver)] ? outgoing_hints_max / 2 : outgoing_hints_max;
-    if (hints_.size() < limit && hints_.emplace(actor, receiver).second)
+    auto limit = unreachable_ranges_[hash_range_index(receiver)] ? outgoing_hints_max / 2 : outgoing_hints_max;
+    if (outgoing_hints_.size() < limit && outgoing_hints_.emplace(actor, receiver).second)
       output_.hints.push_back({actor, receiver});
   }
   for (const auto& sender : post_commit.receipt_checks)
-    if (pending_checks_ < pending_checks_max && !std::exchange(ensure_pull({sender, actor}).is_receipt_check, true))
-      ++pending_checks_;
+    if (pending_receipt_checks_ < receipt_checks_max
+        && !std::exchange(ensure_pull({sender, actor}).is_receipt_check, true))
+      ++pending_receipt_checks_;
   for (auto& [name, effect] : post_commit.effects)
-    if (effects_.insert(effect.id).second)
+    if (running_effect_ids_.insert(effect.id).second)
       output_.effects.push_back({actor, name, std::move(effect)});
 }
 

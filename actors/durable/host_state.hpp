@@ -124,20 +124,20 @@ private:
   void finish_input(const durable_id& actor, actor_input& input, const std::optional<failure>& error);
   void finish_pull(const actor_pair& channel, const failure_or<bytes>& response);
   void run_post_commit(const durable_id& actor, post_commit_actions& post_commit);
-  void count_active(const durable_id& actor, int delta);
+  void adjust_active_count(const durable_id& actor, int delta);
 
   host_context context_;
   std::map<durable_id, activation> actors_;
-  std::deque<actor_iterator> ready_;           ///< Actors with inputs and no pending batch.
-  std::vector<actor_iterator> confirmed_;      ///< Actors whose read barrier has passed.
-  std::vector<actor_iterator> awaiting_retry_; ///< Actors whose write set must be proposed again.
-  std::size_t pending_bytes_ = 0;              ///< Total size of pending write sets.
+  std::deque<actor_iterator> runnable_actors_;    ///< Actors with inputs and no pending batch.
+  std::vector<actor_iterator> confirmed_readers_; ///< Actors whose read barrier has passed.
+  std::vector<actor_iterator> awaiting_retry_;    ///< Actors whose write set must be proposed again.
+  std::size_t pending_bytes_ = 0;                 ///< Total size of pending write sets.
   /// Entries in these three stay until the batch that handles their result has finished.
   std::map<actor_pair, pending_pull> pulls_;
-  std::set<actor_pair> hints_;
-  std::set<std::string> effects_; ///< Effect ids.
+  std::set<actor_pair> outgoing_hints_;
+  std::set<std::string> running_effect_ids_; ///< Effect ids.
   std::vector<actor_pair> unsent_pulls_;
-  std::size_t pending_checks_ = 0; ///< Number of `pulls_` with `is_receipt_check`.
+  std::size_t pending_receipt_checks_ = 0; ///< Number of `pulls_` with `is_receipt_check`.
   host_output output_;
   std::size_t incoming_hints_ = 0;      ///< Hint tasks waiting in `pulls_`.
   std::bitset<256> unreachable_ranges_; ///< One bit per equal hash range: set if its last hint failed.

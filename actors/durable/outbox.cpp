@@ -17,7 +17,7 @@ void actor_batch::post(const durable_id& to, packed message, std::optional<std::
 
 void actor_batch::handle(const acknowledgement_input& input) {
   const auto& [handled, time, last_error] = input.content;
-  auto stored = rows_.get(rows_.channel_name(input.receiver));
+  auto stored = rows_.get(rows_.channel_row_name(input.receiver));
   if (!stored)
     return;
   auto channel = decode_row<channel_row>(stored->name, *stored->value);
@@ -49,9 +49,9 @@ void actor_batch::trim_outbox(const durable_id& receiver, channel_row channel, s
   for (auto& each : names)
     rows_.erase(std::move(each));
   if (!remaining)
-    return rows_.erase(rows_.channel_name(receiver));
+    return rows_.erase(rows_.channel_row_name(receiver));
   channel.first = *remaining;
-  rows_.put(rows_.channel_name(receiver), encode(channel), now() + hint_retry_delay, !channel.last_error.empty());
+  rows_.put(rows_.channel_row_name(receiver), encode(channel), now() + hint_retry_delay, !channel.last_error.empty());
   if (channel.last_error.empty())
     outcome_.post_commit.hints.insert(receiver);
 }

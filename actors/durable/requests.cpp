@@ -20,7 +20,7 @@ void actor_batch::handle(request_input& input) {
     input.result = {request_batch_status::bad_deadline, time};
   } else {
     input.result = {request_batch_status::handled, time, run_requests(batch.requests)};
-    outcome_.has_read = true;
+    outcome_.needs_read_barrier = true;
     // Our clock proves nothing about a batch with an unknown outcome, because the next leader's may be behind.
     auto is_settled = batch.unknown_until == millis{0} || context_.committed_time > batch.unknown_until;
     // Check all requests, not only the handled ones: a delayed duplicate of the batch might reach the others.
@@ -30,7 +30,7 @@ void actor_batch::handle(request_input& input) {
     auto until =
       std::max({receipt.keep_until, batch.deadline, std::min(batch.unknown_until, time + deadline_lead_max)});
     auto value =
-      context_.with_guard(encode(request_receipt{batch.number, until, input.result.responses}), until - time);
+      context_.with_expiry_guard(encode(request_receipt{batch.number, until, input.result.responses}), until - time);
     if (stored) // keep its deadline, so that the deadline index rarely changes
       rows_.change({name, value, false, stored->deadline});
     else
@@ -69,14 +69,14 @@ actor_response actor_batch::deduplicate_and_run(const actor_request& request) {
   }
   auto result = admit(request);
   if (result.code == status::success || result.code == status::rejected)
-    retain_key(name, encode(idempotency_row{digest, result}));
+    store_idempotency_key(name, encode(idempotency_row{digest, result}));
   return result;
 }
 
 /// Steady time loses a little at each election. The margin keeps that from forcing a second check of every key.
-void actor_batch::retain_key(const std::string& name, const bytes& content) {
+void actor_batch::store_idempotency_key(const std::string& name, const bytes& content) {
   auto retention = context_.app->key_retention;
-  rows_.put(name, context_.with_guard(content, retention), now() + retention + retention / 64);
+  rows_.put(name, context_.with_expiry_guard(content, retention), now() + retention + retention / 64);
 }
 
 actor_response actor_batch::admit(const actor_request& request) {

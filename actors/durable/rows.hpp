@@ -49,7 +49,7 @@ std::optional<row_name> parse_name(std::string_view name);
 std::string group_of(std::string_view name, bool listed);
 
 /// First rules version in which hosts write guards. A leader on release 0.9.0 cannot read them.
-inline constexpr std::uint32_t guard_version = 2;
+inline constexpr std::uint32_t expiry_guard_version = 2;
 
 /// Keeps a row from expiring early. A row's deadline is in log time, so a log clock jump brings it closer. The deadline
 /// therefore only triggers a check of the guard.

@@ -45,7 +45,7 @@ bytes apply_write_set(const entry& next, entry_rows& rows) {
 pull_response serve_pull(const pull_request& request, const key_rows& stored) {
   actor_rows rows{stored, request.sender};
   pull_response found;
-  auto channel = rows.load<channel_row>(rows.channel_name(request.receiver));
+  auto channel = rows.load<channel_row>(rows.channel_row_name(request.receiver));
   if (!channel)
     return found;
   found.has_handled = request.handled && rows.has_envelope(request.receiver, *request.handled);
@@ -60,7 +60,7 @@ pull_response serve_pull(const pull_request& request, const key_rows& stored) {
 }
 
 /// Two actors may share a key hash. The second one's rows stay due, so the store reports them again.
-worker_request task_for(const std::vector<row>& due) {
+worker_request make_due_rows_task(const std::vector<row>& due) {
   due_rows task;
   auto owner = [](const row& x) { return parse_name(x.name).value_or(row_name{}).actor; };
   auto first = owner(due.front());
@@ -74,7 +74,7 @@ worker_request task_for(const std::vector<row>& due) {
 
 store_rules make_rules(std::shared_ptr<const application> app) {
   store_rules rules{.name = host_name,
-                    .version = guard_version,
+                    .version = expiry_guard_version,
                     .apply = apply_write_set,
                     .group_of = group_of,
                     .deadlines_are_dates = true};
@@ -86,7 +86,7 @@ store_rules make_rules(std::shared_ptr<const application> app) {
       return encode(serve_pull(*pull, rows.of(request_key::of_hash(hash_of(pull->sender)))));
     return serve_inspection(*app, std::get<bytes>(decoded), request, rows);
   };
-  rules.on_deadline = [](const std::vector<row>& due, const key_rows&) { return task_for(due); };
+  rules.on_deadline = [](const std::vector<row>& due, const key_rows&) { return make_due_rows_task(due); };
   rules.may_use_reserve = [](std::string_view type, const bytes&) { return type == removal_type; };
   return rules;
 }

@@ -6,7 +6,7 @@
 namespace kommander::durable {
 
 /// A skipped row stays due, so the store reports it again.
-void actor_batch::handle(const due_input& input) {
+void actor_batch::handle(const due_rows_input& input) {
   for (const auto& name : input.content.rows) {
     auto stored = is_full() ? std::nullopt : rows_.get(name);
     if (stored && stored->deadline && *stored->deadline < now() && !postpone(name, *stored->value))
@@ -25,7 +25,7 @@ bool actor_batch::postpone(const std::string& name, const bytes& value) {
   auto time = now();
   auto end = std::min(time + rest, guard->date.value_or(millis::max()));
   if (end > time)
-    rows_.put(name, context_.with_guard(content, rest, guard->date), end);
+    rows_.put(name, context_.with_expiry_guard(content, rest, guard->date), end);
   return end > time;
 }
 
@@ -38,7 +38,7 @@ void actor_batch::on_due(const row_name& parts, const std::string& name, const b
         return rows_.put(name, value, until);
       return rows_.erase(name);
     case row_kind::key: // without a guard, nothing proves the key's age
-      return unpack_guarded(value).guard ? rows_.erase(name) : retain_key(name, value);
+      return unpack_guarded(value).guard ? rows_.erase(name) : store_idempotency_key(name, value);
     case row_kind::inbox: outcome_.post_commit.receipt_checks.insert(consume_id(rest).value()); return;
     case row_kind::channel: return retry_hint(name, consume_id(rest).value(), decode_row<channel_row>(name, value));
     case row_kind::timer:
@@ -48,7 +48,7 @@ void actor_batch::on_due(const row_name& parts, const std::string& name, const b
     case row_kind::effect: return retry_effect(name, decode_row<effect_row>(name, value));
     case row_kind::garbage: {
       auto names = decode_row<garbage_row>(name, value);
-      if (auto next = rows_.erase_up_to(names.first, names.end, erased_rows_max))
+      if (auto next = rows_.erase_range_limited(names.first, names.end, erased_rows_max))
         return rows_.put(name, encode(garbage_row{*next, names.end}), now());
       return rows_.erase(name);
     }

@@ -12,7 +12,7 @@ namespace {
 using reply_ptr = std::shared_ptr<http_reply>;
 using store_handle = std::shared_ptr<const store>;
 
-constexpr std::size_t tags_max = 8; ///< Revisions in a write's If-Match. Each may cost a log entry.
+constexpr std::size_t if_match_etags_max = 8; ///< Revisions in a write's If-Match. Each may cost a log entry.
 constexpr std::size_t chunk_bytes = std::size_t{256} << 10; ///< Target size of a chunk in a watch stream.
 
 // -- responses --------------------------------------------------------------------------------------------------------
@@ -234,9 +234,9 @@ void write_key(const store_handle& keys, const http_request& request, transactio
       reply->send(write_response(result, removes ? key_statuses : precondition_statuses));
     });
   }
-  if (if_match->revisions.size() > tags_max)
+  if (if_match->revisions.size() > if_match_etags_max)
     reject_request("If-Match has " + std::to_string(if_match->revisions.size()) + " revisions. Send at most "
-                   + std::to_string(tags_max));
+                   + std::to_string(if_match_etags_max));
   if (must_be_absent || (!if_match->any && if_match->revisions.empty()))
     return reply->send(rejection_response(
       rejection_code::changed,
@@ -398,7 +398,7 @@ std::vector<http_route> http_routes(std::function<std::shared_ptr<const store>()
       }
     };
     auto permission = method == std::string_view{"GET"} ? access_level::read : access_level::write;
-    routes.push_back({method, path, permission, web::operation_named(id), guarded});
+    routes.push_back({method, path, permission, web::openapi_operation_json(id), guarded});
     routes.back().checks_keys = true;
     return routes.back();
   };

@@ -11,7 +11,7 @@ std::vector<http_route> http_routes(std::function<std::shared_ptr<const store>()
 namespace web {
 
 /// Returns the Operation Object with this `operationId`. Throws if there is none.
-std::string operation_named(const char* id);
+std::string openapi_operation_json(const char* id);
 
 } // namespace web
 

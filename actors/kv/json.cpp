@@ -13,13 +13,13 @@ namespace {
 
 // A few bytes of JSON can take a hundred times their size in memory.
 constexpr int json_depth_max = 3;
-constexpr std::size_t json_parts_max = 10'000;
+constexpr std::size_t json_tokens_max = 10'000;
 
 [[noreturn]] void reject(std::string reason) {
   throw invalid_argument(std::move(reason));
 }
 
-std::string decoded_value(const std::string& text) {
+std::string decode_base64_value(const std::string& text) {
   auto data = from_base64(text);
   if (!data)
     reject("\"value_base64\" is " + quote_input(text)
@@ -34,7 +34,7 @@ json parse_strictly(std::string_view text) {
   auto check = [&](int depth, json::parse_event_t step, json& part) {
     if (depth > json_depth_max)
       reject("the JSON is nested too deeply: a value must be a string, so send other JSON as a string");
-    if (++parts > json_parts_max)
+    if (++parts > json_tokens_max)
       throw failure{status::payload_too_large, "the JSON has too many parts: a transaction has at most "
                                                  + std::to_string(transaction_keys_max)
                                                  + " expectations and changes each. Divide it"};
@@ -121,7 +121,7 @@ expectation read_expectation(const json& content) {
 change read_put(const json& content) {
   json_object in{content, "an element of \"put\"", {"key", "value", "value_base64", "lease"}};
   change next{in.text("key")};
-  next.value = in.either("value", "value_base64") ? in.text("value") : decoded_value(in.text("value_base64"));
+  next.value = in.either("value", "value_base64") ? in.text("value") : decode_base64_value(in.text("value_base64"));
   if (in.has("lease") && (next.lease = in.text("lease")).empty())
     reject("the \"lease\" of " + quote_input(next.key) + " is empty. Name a lease, or leave the field out");
   return next;

@@ -16,7 +16,7 @@ namespace {
 constexpr std::size_t hash_digits = 8, time_digits = 16;
 
 /// Returns the length of the first UTF-8 character (RFC 3629, section 4), or 0 if it is invalid or a control character.
-std::size_t character_bytes(std::string_view text) {
+std::size_t printable_char_length(std::string_view text) {
   char32_t code = 0;
   auto length = decode_utf8(text, code);
   return code < 0x20 || (code >= 0x7f && code <= 0x9f) ? 0 : length;
@@ -33,7 +33,7 @@ failure_or<done> check_utf8(const char* what, std::string_view text, std::size_t
   if (text.size() > bytes_max)
     return invalid_argument(limit_message(named(), text.size(), "bytes", bytes_max, "use a shorter one"));
   for (std::size_t at = 0, length = 0; at < text.size(); at += length)
-    if (length = character_bytes(text.substr(at)); length == 0)
+    if (length = printable_char_length(text.substr(at)); length == 0)
       return invalid_argument(named() + " must be UTF-8 without control characters: replace byte "
                               + std::to_string(at + 1));
   return done{};
@@ -97,7 +97,7 @@ const std::string& first_key(const transaction& txn) {
   return txn.expected.empty() ? txn.changes.front().key : txn.expected.front().key;
 }
 
-std::vector<const change*> last_changes(const transaction& txn) {
+std::vector<const change*> effective_changes(const transaction& txn) {
   if (txn.changes.size() == 1)
     return {&txn.changes.front()};
   std::vector<const change*> effective;
@@ -125,7 +125,7 @@ std::string quote_bytes(std::string_view text) {
   constexpr std::size_t quoted_bytes_max = 200; // callers get 1,024 bytes of a reason
   std::string out = "\"";
   while (!text.empty() && out.size() <= quoted_bytes_max) {
-    auto length = character_bytes(text);
+    auto length = printable_char_length(text);
     out += length != 0 ? std::string{text.substr(0, length)} : "\\x" + to_hex(text.substr(0, 1));
     text.remove_prefix(std::max<std::size_t>(length, 1));
   }
@@ -146,7 +146,8 @@ failure_or<done> check(const transaction& txn) {
   if (auto valid = check_utf8("the idempotency key", txn.idempotency_key, idempotency_key_bytes_max);
       !valid || txn.ttl.count() == 0)
     return valid;
-  if (std::ranges::none_of(last_changes(txn), [](const change* each) { return each->value && each->lease.empty(); }))
+  if (std::ranges::none_of(effective_changes(txn),
+                           [](const change* each) { return each->value && each->lease.empty(); }))
     return invalid_argument("the transaction has a ttl, but writes no key without a lease: leave the ttl out");
   return check_ttl(txn.ttl);
 }

@@ -125,7 +125,7 @@ inline std::string prefix_end(std::string_view prefix) {
 const std::string& first_key(const transaction& txn);
 
 /// Returns the effective changes in order: the last one for each key.
-std::vector<const change*> last_changes(const transaction& txn);
+std::vector<const change*> effective_changes(const transaction& txn);
 
 /// Returns the id of the lease that an entry creates.
 lease_id lease_granted_by(const entry& next);

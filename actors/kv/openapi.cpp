@@ -7,7 +7,7 @@ namespace kommander::kv::web {
 namespace {
 
 /// A string "$name" expands to the part with that name. A string in place of a response is an error's description.
-constexpr const char* shared_parts = R"json({
+constexpr const char* openapi_fragments = R"json({
   "text": {"type": "string"},
   "flag": {"type": "boolean"},
   "texts": {"type": "array", "items": "$text"},
@@ -107,19 +107,19 @@ constexpr const char* store_operations = R"json({
       "410": "The position is too old. Watch without it, and list the keys again"}}
 })json";
 
-void insert_parts(json& content, const json& parts) {
+void expand_fragments(json& content, const json& parts) {
   if (content.is_string() && content.get_ref<const std::string&>().starts_with('$'))
     content = parts.at(content.get<std::string>().substr(1));
   if (content.is_structured())
     for (auto& each : content)
-      insert_parts(each, parts);
+      expand_fragments(each, parts);
 }
 
 } // namespace
 
-std::string operation_named(const char* id) {
+std::string openapi_operation_json(const char* id) {
   json operation = json::parse(store_operations).at(id);
-  insert_parts(operation, json::parse(shared_parts));
+  expand_fragments(operation, json::parse(openapi_fragments));
   operation["operationId"] = id;
   operation["tags"] = json::array({"store"});
   auto& responses = operation["responses"];

@@ -39,15 +39,15 @@ KOMMANDER_FIELDS(idempotency_row, digest, first)
 
 constexpr char lease_tag = '\1', lease_key_tag = '\2', idempotency_tag = '\3';
 
-std::string lease_name(const lease_id& id) {
+std::string lease_row_name(const lease_id& id) {
   return lease_tag + id;
 }
 
-std::string lease_key_name(const lease_id& id, const std::string& key = {}) {
+std::string lease_key_row_name(const lease_id& id, const std::string& key = {}) {
   return lease_key_tag + id + key;
 }
 
-std::string idempotency_name(const transaction& txn) {
+std::string idempotency_row_name(const transaction& txn) {
   return idempotency_tag + std::string{key_group_of(first_key(txn))} + idempotency_tag + txn.idempotency_key;
 }
 
@@ -73,7 +73,7 @@ struct stored_lease {
 
 /// A lease id holds only a hash of its key group. Hashes collide, so only the row shows whether the lease is `within`.
 std::optional<stored_lease> find_lease(const key_rows& rows, const lease_id& id, const prefixes& within = {}) {
-  auto stored = lease_key_hash(id) ? rows.get(lease_name(id)) : std::nullopt;
+  auto stored = lease_key_hash(id) ? rows.get(lease_row_name(id)) : std::nullopt;
   if (!stored)
     return std::nullopt;
   stored_lease lease{id, decode_row<lease_row>(*stored), stored->deadline.value()};
@@ -83,7 +83,7 @@ std::optional<stored_lease> find_lease(const key_rows& rows, const lease_id& id,
 
 std::vector<std::string> keys_of(const key_rows& rows, const lease_id& id) {
   std::vector<std::string> keys;
-  auto prefix = lease_key_name(id);
+  auto prefix = lease_key_row_name(id);
   rows.scan({prefix}, [&](const row& each) {
     keys.push_back(each.name.substr(prefix.size()));
     return true;
@@ -114,7 +114,7 @@ void require(const failure_or<done>& valid) {
 /// Applies one entry's command and returns the response.
 class command_applier {
 public:
-  command_applier(const entry& next, entry_rows& rows) : next_{next}, rows_{rows}, now_{next.time.time} {}
+  command_applier(const entry& next, entry_rows& rows) : entry_{next}, rows_{rows}, entry_revision_{next.time.time} {}
 
   bytes operator()(const transaction& txn) {
     require(check(txn));
@@ -123,43 +123,43 @@ public:
       reject_duplicate(txn);
     for (const auto& each : txn.expected)
       require_revision(each);
-    require_later_than(rows_.latest_time().time);
-    receipt result{now_};
+    require_revision_after(rows_.latest_time().time);
+    receipt result{entry_revision_};
     if (txn.ttl.count() != 0)
       result.lease = create_lease(first_key(txn), txn.ttl, true);
-    auto changes = last_changes(txn);
+    auto changes = effective_changes(txn);
     std::vector<lease_id> detached_from;
     for (const auto* each : changes)
-      write(*each, lease_for(*each, txn, next_), detached_from);
+      write(*each, lease_for(*each, txn, entry_), detached_from);
     for (const auto* each : changes)
       if (!each->lease.empty())
         require_lease_capacity(each->lease);
     for (const auto& id : detached_from)
       if (auto lease = find_lease(rows_, id); lease && lease->data.ends_when_empty && lease->data.keys == 0)
-        rows_.erase(lease_name(id));
+        rows_.erase(lease_row_name(id));
     if (!txn.idempotency_key.empty())
-      rows_.put({idempotency_name(txn), encode(idempotency_row{digest(), result}), false,
-                 next_.steady_time + idempotency_key_ttl});
+      rows_.put({idempotency_row_name(txn), encode(idempotency_row{digest(), result}), false,
+                 entry_.steady_time + idempotency_key_ttl});
     return encode(result);
   }
 
   bytes operator()(const grant_lease& request) {
     require(check(request));
     require_key_group(request.key);
-    require_later_than(rows_.latest_time().time); // keeps the id unique
+    require_revision_after(rows_.latest_time().time); // keeps the id unique
     return encode(lease_info{create_lease(request.key, request.ttl, false), request.ttl, request.ttl});
   }
 
   bytes operator()(const renew_lease& request) {
     auto lease = active_lease(request.lease, request.within);
-    lease.deadline = next_.steady_time + lease.data.ttl;
+    lease.deadline = entry_.steady_time + lease.data.ttl;
     save_lease(lease);
     return encode(lease_info{lease.id, lease.data.ttl, lease.data.ttl});
   }
 
   bytes operator()(const close_lease& request) {
     auto lease = existing_lease(request.lease, request.within);
-    lease.deadline = std::min(lease.deadline, next_.steady_time);
+    lease.deadline = std::min(lease.deadline, entry_.steady_time);
     save_lease(lease);
     return {};
   }
@@ -167,16 +167,16 @@ public:
   /// An expired lease can only lose keys, so the key list can go stale at most `lease_keys_max` times.
   bytes operator()(const delete_lease& request) {
     auto lease = existing_lease(request.lease, request.within);
-    if (next_.steady_time < lease.deadline)
+    if (entry_.steady_time < lease.deadline)
       reject(rejection_code::invalid, "the lease " + lease.id + " has not expired");
     if (request.keys != keys_of(rows_, lease.id))
       reject(stale_keys{});
-    require_later_than(lease.data.latest.value()); // several lease deletions share one proposal and its timestamp
+    require_revision_after(lease.data.latest.value()); // several lease deletions share one proposal and its timestamp
     for (const auto& key : request.keys) {
       rows_.erase(key);
-      rows_.erase(lease_key_name(lease.id, key));
+      rows_.erase(lease_key_row_name(lease.id, key));
     }
-    rows_.erase(lease_name(lease.id));
+    rows_.erase(lease_row_name(lease.id));
     return {};
   }
 
@@ -186,31 +186,31 @@ public:
                                         + " rows, but the maximum is " + std::to_string(transaction_keys_max));
     for (const auto& name : request.rows)
       if (name.starts_with(idempotency_tag) && name.size() <= row_name_bytes_max)
-        if (auto stored = rows_.get(name); stored && stored->deadline.value() <= next_.steady_time)
+        if (auto stored = rows_.get(name); stored && stored->deadline.value() <= entry_.steady_time)
           rows_.erase(name);
     return {};
   }
 
 private:
   [[nodiscard]] std::uint64_t digest() const {
-    return hash64(next_.payload.view());
+    return hash64(entry_.payload.view());
   }
 
   void require_key_group(const std::string& key) const {
-    if (route_key(key) != next_.key_hash)
+    if (route_key(key) != entry_.key_hash)
       reject(rejection_code::invalid,
              "the proposal needs the key " + quote_bytes(key) + ", or another one in its key group");
   }
 
   /// A revision is its entry's timestamp, so an entry with an old one would move revisions backwards.
-  void require_later_than(std::uint64_t time) const {
-    if (now_.value() <= time)
+  void require_revision_after(std::uint64_t time) const {
+    if (entry_revision_.value() <= time)
       reject(stale_time{time});
   }
 
   /// Watches see every applied entry as an event, so a duplicate must be rejected.
   void reject_duplicate(const transaction& txn) const {
-    auto stored = rows_.get(idempotency_name(txn));
+    auto stored = rows_.get(idempotency_row_name(txn));
     if (!stored)
       return;
     auto known = decode_row<idempotency_row>(*stored);
@@ -245,13 +245,13 @@ private:
       auto lease = existing_lease(old_lease);
       --lease.data.keys;
       save_lease(lease);
-      rows_.erase(lease_key_name(old_lease, request.key));
+      rows_.erase(lease_key_row_name(old_lease, request.key));
       detached_from.push_back(old_lease);
     }
     if (!new_lease.empty())
       attach_key(request.key, active_lease(new_lease), old_lease != new_lease);
     if (request.value)
-      rows_.put({request.key, encode(key_row{now_, new_lease, *request.value}), true});
+      rows_.put({request.key, encode(key_row{entry_revision_, new_lease, *request.value}), true});
     else if (before)
       rows_.erase(request.key);
   }
@@ -261,22 +261,22 @@ private:
       reject(no_such_lease(lease.id));
     if (is_new) {
       ++lease.data.keys;
-      rows_.put({lease_key_name(lease.id, key)});
+      rows_.put({lease_key_row_name(lease.id, key)});
     }
-    lease.data.latest = now_;
+    lease.data.latest = entry_revision_;
     save_lease(lease);
   }
 
   lease_id create_lease(const std::string& key, std::chrono::milliseconds ttl, bool ends_when_empty) {
     stored_lease lease{
-      lease_granted_by(next_), {std::string{key_group_of(key)}, ttl, ends_when_empty}, next_.steady_time + ttl};
+      lease_granted_by(entry_), {std::string{key_group_of(key)}, ttl, ends_when_empty}, entry_.steady_time + ttl};
     save_lease(lease);
     return lease.id;
   }
 
   [[nodiscard]] stored_lease existing_lease(const lease_id& id, const prefixes& within = {}) const {
     auto lease = find_lease(rows_, id, within);
-    if (!lease && lease_key_hash(id).value_or(next_.key_hash) != next_.key_hash)
+    if (!lease && lease_key_hash(id).value_or(entry_.key_hash) != entry_.key_hash)
       reject(rejection_code::no_lease, "the lease " + id + " belongs to another key group: create one for this group");
     if (!lease)
       reject(no_such_lease(id));
@@ -285,18 +285,18 @@ private:
 
   [[nodiscard]] stored_lease active_lease(const lease_id& id, const prefixes& within = {}) const {
     auto lease = existing_lease(id, within);
-    if (lease.deadline <= next_.steady_time)
+    if (lease.deadline <= entry_.steady_time)
       reject(no_such_lease(id));
     return lease;
   }
 
   void save_lease(const stored_lease& lease) {
-    rows_.put({lease_name(lease.id), encode(lease.data), false, lease.deadline});
+    rows_.put({lease_row_name(lease.id), encode(lease.data), false, lease.deadline});
   }
 
-  const entry& next_;
+  const entry& entry_;
   entry_rows& rows_;
-  revision now_;
+  revision entry_revision_;
 };
 
 /// Arbitrary bytes can look like a newer release's fields, so those are rejected too. New commands need a new version.
@@ -336,7 +336,7 @@ propose expire_due_rows(const std::vector<row>& due, const key_rows& rows) {
 }
 
 /// An idempotency key adds a row, so the transaction must then be certain to remove one.
-bool only_removes(const transaction& txn) {
+bool is_delete_only(const transaction& txn) {
   auto is_removed = [&](const expectation& each) {
     return each.mod_revision && std::ranges::count(txn.changes, each.key, &change::key) > 0;
   };
@@ -351,7 +351,7 @@ bool may_use_reserve(std::string_view type, const bytes& payload) {
   if (type != entry_type || !request)
     return false;
   const auto* txn = std::get_if<transaction>(&*request);
-  return txn != nullptr ? only_removes(*txn) : !std::holds_alternative<grant_lease>(*request);
+  return txn != nullptr ? is_delete_only(*txn) : !std::holds_alternative<grant_lease>(*request);
 }
 
 // -- queries ----------------------------------------------------------------------------------------------------------
@@ -366,15 +366,15 @@ public:
   list_reader(const list_query& request, const partition_rows& rows, std::uint32_t last_hash)
     : request_{request},
       rows_{rows},
-      first_{request.first},
-      found_{last_hash} {}
+      seek_key_{request.first},
+      response_{last_hash} {}
 
   list_response read() && {
     if (request_.within.empty())
       scan(request_.prefix);
     for (const auto& prefix : request_.within)
       scan(prefix);
-    return std::move(found_);
+    return std::move(response_);
   }
 
 private:
@@ -383,45 +383,46 @@ private:
 
   /// The resume point of `list` reveals a row name, so its range must never exceed one of the caller's prefixes.
   void scan(const std::string& prefix) {
-    for (skips_ = true; skips_ && !found_.rest && (first_ < prefix || first_.starts_with(prefix));) {
+    for (must_skip_prefix_ = true;
+         must_skip_prefix_ && !response_.rest && (seek_key_ < prefix || seek_key_.starts_with(prefix));) {
       if (++seeks_ > seeks_max) {
-        found_.rest = std::max(first_, prefix);
+        response_.rest = std::max(seek_key_, prefix);
         return;
       }
-      skips_ = false;
-      auto rest = rows_.list({prefix, first_, request_.end}, {request_.first_hash, found_.last_hash},
+      must_skip_prefix_ = false;
+      auto rest = rows_.list({prefix, seek_key_, request_.end}, {request_.first_hash, response_.last_hash},
                              [this](const row& each) { return on_row(each); });
-      if (!found_.rest)
-        found_.rest = std::move(rest);
+      if (!response_.rest)
+        response_.rest = std::move(rest);
     }
   }
 
   bool on_row(const row& each) {
     std::string common_prefix{request_.shallow ? common_prefix_of(request_.prefix, each.name) : std::string_view{}};
-    skips_ = !common_prefix.empty();
-    found_.is_full =
-      found_.items.size() >= std::clamp<std::size_t>(request_.limit, 1, page_items_max) || size_ >= page_bytes_max;
-    if (found_.is_full) {
-      found_.rest = skips_ ? common_prefix : each.name;
+    must_skip_prefix_ = !common_prefix.empty();
+    response_.is_full = response_.items.size() >= std::clamp<std::size_t>(request_.limit, 1, page_items_max)
+                        || page_bytes_ >= page_bytes_max;
+    if (response_.is_full) {
+      response_.rest = must_skip_prefix_ ? common_prefix : each.name;
       return false;
     }
-    auto next = skips_ ? item{common_prefix} : item_of(each.name, decode_row<key_row>(each));
+    auto next = must_skip_prefix_ ? item{common_prefix} : item_of(each.name, decode_row<key_row>(each));
     if (request_.keys_only)
       std::string{}.swap(next.value); // releases the memory
-    size_ += size_in_page(found_.items.emplace_back(std::move(next)));
-    if (skips_)
-      first_ = prefix_end(common_prefix);
-    if (scanned_ += each.value.size(); scanned_ >= scanned_bytes_max)
-      found_.rest = skips_ ? first_ : each.name + '\0';
-    return !found_.rest && !skips_;
+    page_bytes_ += size_in_page(response_.items.emplace_back(std::move(next)));
+    if (must_skip_prefix_)
+      seek_key_ = prefix_end(common_prefix);
+    if (scanned_bytes_ += each.value.size(); scanned_bytes_ >= scanned_bytes_max)
+      response_.rest = must_skip_prefix_ ? seek_key_ : each.name + '\0';
+    return !response_.rest && !must_skip_prefix_;
   }
 
   const list_query& request_;
   const partition_rows& rows_;
-  std::string first_; ///< Lowest key of the next seek.
-  list_response found_;
-  bool skips_ = false; ///< The scan must seek past a common prefix.
-  std::size_t size_ = 0, scanned_ = 0, seeks_ = 0;
+  std::string seek_key_; ///< Lowest key of the next seek.
+  list_response response_;
+  bool must_skip_prefix_ = false; ///< The scan must seek past a common prefix.
+  std::size_t page_bytes_ = 0, scanned_bytes_ = 0, seeks_ = 0;
 };
 
 struct query_handler {
@@ -480,7 +481,7 @@ std::vector<event> events_of(const entry& applied) {
     return events;
   revision changed{applied.time.time};
   if (const auto* txn = std::get_if<transaction>(&*request))
-    for (const auto* each : wire::last_changes(*txn))
+    for (const auto* each : wire::effective_changes(*txn))
       events.push_back(
         {{each->key, each->value.value_or(""), changed, rules_detail::lease_for(*each, *txn, applied)}, !each->value});
   if (const auto* deletion = std::get_if<wire::delete_lease>(&*request))

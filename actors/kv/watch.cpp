@@ -40,17 +40,17 @@ using watch_id = std::uint64_t;
 
 constexpr std::size_t catch_up_feeds_max = 4; ///< Feeds for lagging watches.
 constexpr std::size_t key_feeds_max = 4;      ///< Single-key live feeds, which spare a small client all other entries.
-constexpr std::uint64_t recent_bytes_max = std::uint64_t{8} << 20;    ///< Buffer size per feed.
-constexpr std::size_t update_bytes = std::size_t{64} << 10;           ///< Target size of an update.
-constexpr std::size_t small_update_bytes = std::size_t{16} << 10;     ///< Smaller updates bypass the budget.
-constexpr std::size_t large_update_bytes_max = std::size_t{64} << 20; ///< Budget for updates held by listeners.
+constexpr std::uint64_t feed_buffer_bytes_max = std::uint64_t{8} << 20; ///< Buffer size per feed.
+constexpr std::size_t update_bytes_target = std::size_t{64} << 10;      ///< Target size of an update.
+constexpr std::size_t small_update_bytes = std::size_t{16} << 10;       ///< Smaller updates bypass the budget.
+constexpr std::size_t large_update_bytes_max = std::size_t{64} << 20;   ///< Budget for updates held by listeners.
 /// A watch gets a position-only update after this many bytes of changes to other keys.
-constexpr std::uint64_t progress_bytes = std::uint64_t{1} << 20;
+constexpr std::uint64_t progress_notify_bytes = std::uint64_t{1} << 20;
 
 // Times, in ticks of one second.
-constexpr std::uint64_t progress_ticks = 10; ///< With fewer changes, it gets one after this time.
-constexpr std::uint64_t hold_ticks = 10;     ///< How long a listener may hold a large update while others wait.
-constexpr std::uint64_t confirm_ticks = 3;   ///< A feed reports a lost position within this time.
+constexpr std::uint64_t progress_notify_ticks = 10; ///< With fewer changes, it gets one after this time.
+constexpr std::uint64_t update_hold_ticks_max = 10; ///< How long a listener may hold a large update while others wait.
+constexpr std::uint64_t feed_confirm_ticks = 3;     ///< A feed reports a lost position within this time.
 
 // -- position encoding --------------------------------------------------------------------------------------------------
 
@@ -97,7 +97,7 @@ struct feed_message {
   partition_id partition;
   std::vector<logged_event> events;
   bytes position;
-  std::uint64_t weight_before; ///< Weight of all earlier messages of the feed.
+  std::uint64_t bytes_before_message; ///< Weight of all earlier messages of the feed.
 };
 
 /// A feed and its recent messages, which are numbered from the start of the feed.
@@ -108,11 +108,11 @@ struct shared_feed {
   bool is_confirmed = false;           ///< The replicas have the entries at its start.
   bytes base = {};                     ///< Position before `recent`. Empty until the feed starts.
   std::deque<feed_message> recent = {};
-  std::uint64_t first = 0;                                     ///< Number of the first message in `recent`.
-  std::uint64_t weight = 0;                                    ///< Weight of all messages.
-  std::set<std::pair<std::uint64_t, watch_id>> readers = {};   ///< Unparked watches, by next message.
-  std::set<std::pair<std::string_view, watch_id>> parked = {}; ///< Watches waiting for a change, by prefix.
-  std::map<std::size_t, std::size_t> parked_lengths = {};      ///< Number of parked prefixes of each length.
+  std::uint64_t first = 0;                                       ///< Number of the first message in `recent`.
+  std::uint64_t weight = 0;                                      ///< Weight of all messages.
+  std::set<std::pair<std::uint64_t, watch_id>> readers = {};     ///< Unparked watches, by next message.
+  std::set<std::pair<std::string_view, watch_id>> parked = {};   ///< Watches waiting for a change, by prefix.
+  std::map<std::size_t, std::size_t> parked_prefix_lengths = {}; ///< Number of parked prefixes of each length.
   std::optional<caf::typed_response_promise<entries_seen>> paused = {};
 
   [[nodiscard]] std::uint64_t end() const noexcept {
@@ -127,13 +127,14 @@ struct shared_feed {
     return feed_position::parse(position_before(number)).value();
   }
 
-  [[nodiscard]] std::uint64_t weight_from(std::uint64_t number) const {
-    return number == end() ? 0 : weight - recent[number - first].weight_before;
+  [[nodiscard]] std::uint64_t buffered_bytes_from(std::uint64_t number) const {
+    return number == end() ? 0 : weight - recent[number - first].bytes_before_message;
   }
 
   /// True if even the fastest watch is far behind.
-  [[nodiscard]] bool is_ahead_of_all() const {
-    return parked.empty() && !readers.empty() && weight_from(readers.rbegin()->first) > recent_bytes_max / 2;
+  [[nodiscard]] bool is_far_ahead_of_watches() const {
+    return parked.empty() && !readers.empty()
+           && buffered_bytes_from(readers.rbegin()->first) > feed_buffer_bytes_max / 2;
   }
 };
 
@@ -154,8 +155,8 @@ struct running_watch {
   bool is_due = false;              ///< Send an update even without events.
   std::uint64_t updates_sent = 0;
   std::uint64_t last_update_tick = 0;
-  std::uint64_t last_update_weight = 0; ///< Weight of the messages in `feed` up to the last update.
-  std::size_t charge = 0;               ///< Size of the large update that the listener holds.
+  std::uint64_t feed_bytes_at_last_update = 0; ///< Weight of the messages in `feed` up to the last update.
+  std::size_t charge = 0;                      ///< Size of the large update that the listener holds.
 
   [[nodiscard]] bool matches(std::string_view key) const noexcept {
     return (request.exact ? key == request.prefix : key.starts_with(request.prefix))
@@ -174,7 +175,7 @@ struct running_watch {
   void attach(shared_feed& source, std::uint64_t number) {
     feed = &source;
     next = number;
-    last_update_weight = source.weight - source.weight_from(number);
+    feed_bytes_at_last_update = source.weight - source.buffered_bytes_from(number);
     source.readers.emplace(next, id);
   }
 
@@ -187,7 +188,7 @@ struct running_watch {
     unregister();
     is_parked = true;
     feed->parked.emplace(request.prefix, id);
-    ++feed->parked_lengths[request.prefix.size()];
+    ++feed->parked_prefix_lengths[request.prefix.size()];
   }
 
   void detach() {
@@ -202,8 +203,8 @@ struct running_watch {
     if (!std::exchange(is_parked, false))
       return void(feed->readers.erase({next, id}));
     feed->parked.erase({request.prefix, id});
-    if (--feed->parked_lengths[request.prefix.size()] == 0)
-      feed->parked_lengths.erase(request.prefix.size());
+    if (--feed->parked_prefix_lengths[request.prefix.size()] == 0)
+      feed->parked_prefix_lengths.erase(request.prefix.size());
   }
 };
 
@@ -259,8 +260,8 @@ public:
   }
 
   void add(running_watch watch) {
-    last_ = watch.id;
-    auto& added = watches_.emplace(last_, std::move(watch)).first->second;
+    last_watch_id_ = watch.id;
+    auto& added = watches_.emplace(last_watch_id_, std::move(watch)).first->second;
     if (watches_.size() > watches_max)
       return fail(added, {status::proposal_queue_full, "this store has " + std::to_string(watches_max)
                                                          + " watches, the maximum; end some, or use another node"});
@@ -280,7 +281,7 @@ public:
       added.resume_from = *std::move(position);
       added.request.position = std::string{};
     }
-    ready_.push_back(last_);
+    ready_watches_.push_back(last_watch_id_);
   }
 
   void remove(watch_id id) {
@@ -289,8 +290,8 @@ public:
       return;
     if (found->second.feed != nullptr)
       found->second.unregister();
-    charged_ -= found->second.charge;
-    lagging_.erase(id);
+    held_update_bytes_ -= found->second.charge;
+    lagging_watches_.erase(id);
     watches_.erase(found);
   }
 
@@ -320,7 +321,7 @@ private:
     for (auto& [id, watch] : watches_) {
       if (watch.feed == &feed) {
         watch.detach();
-        ready_.push_back(id);
+        ready_watches_.push_back(id);
       }
       if (watch.live_feed == &feed)
         watch.live_feed = nullptr;
@@ -352,7 +353,7 @@ private:
   void on_entries(shared_feed& feed, const followed_entries& next) {
     if (feed.base.empty()) {
       feed.base = next.position;
-      return wake_all();
+      return wake_unparked_watches();
     }
     feed_message message{next.partition, {}, next.position, feed.weight};
     feed.weight += sizeof message + next.position.size();
@@ -360,12 +361,12 @@ private:
       for (auto& found : events_of(each))
         feed.weight += message.events.emplace_back(logged_event{std::move(found), each.index, each.key_hash}).weight();
     for (const auto& each : message.events)
-      wake_for(feed, each.data.current.key);
+      wake_watches_of_key(feed, each.data.current.key);
     feed.recent.push_back(std::move(message));
-    for (; feed.recent.size() > 1 && feed.weight_from(feed.first) > recent_bytes_max; ++feed.first) {
+    for (; feed.recent.size() > 1 && feed.buffered_bytes_from(feed.first) > feed_buffer_bytes_max; ++feed.first) {
       while (!feed.readers.empty() && feed.readers.begin()->first == feed.first) {
-        ready_.push_back(feed.readers.begin()->second);
-        watches_.at(ready_.back()).detach();
+        ready_watches_.push_back(feed.readers.begin()->second);
+        watches_.at(ready_watches_.back()).detach();
       }
       feed.base = std::move(feed.recent.front().position);
       feed.recent.pop_front();
@@ -379,9 +380,9 @@ private:
       confirm(feed);
   }
 
-  void wake_for(shared_feed& feed, std::string_view key) {
+  void wake_watches_of_key(shared_feed& feed, std::string_view key) {
     std::vector<watch_id> found;
-    for (auto [length, count] : feed.parked_lengths) {
+    for (auto [length, count] : feed.parked_prefix_lengths) {
       if (length > key.size())
         break;
       auto prefix = key.substr(0, length);
@@ -390,32 +391,32 @@ private:
     }
     for (auto id : found) {
       watches_.at(id).move_to(feed.end());
-      ready_.push_back(id);
+      ready_watches_.push_back(id);
     }
   }
 
-  void wake_all() {
+  void wake_unparked_watches() {
     for (const auto& [id, watch] : watches_)
       if (!watch.is_parked)
-        ready_.push_back(id);
+        ready_watches_.push_back(id);
   }
 
   void confirm(shared_feed& feed) {
     feed.is_confirmed = true;
-    wake_all();
+    wake_unparked_watches();
   }
 
-  [[nodiscard]] std::size_t catch_up_feeds() const {
+  [[nodiscard]] std::size_t catch_up_feed_count() const {
     return static_cast<std::size_t>(std::ranges::count_if(feeds_, [](const auto& each) { return !each.live_keys; }));
   }
 
   void start_catch_up() {
-    auto from = *watches_.at(*lagging_.begin()).resume_from;
-    for (auto id : lagging_)
+    auto from = *watches_.at(*lagging_watches_.begin()).resume_from;
+    for (auto id : lagging_watches_)
       from = from.earliest(*watches_.at(id).resume_from);
     auto feed = open({.position = from.encoded()});
-    for (auto id : std::exchange(lagging_, {})) {
-      ready_.push_back(id);
+    for (auto id : std::exchange(lagging_watches_, {})) {
+      ready_watches_.push_back(id);
       feed ? watches_.at(id).attach(**feed, 0) : fail(watches_.at(id), feed.error());
     }
   }
@@ -426,7 +427,7 @@ private:
     for (auto keys : {hash_range{}, watch.keys})
       if (auto found = std::ranges::find(feeds_, std::optional{keys}, &shared_feed::live_keys); found != feeds_.end())
         return &*found;
-    return open({.keys = feeds_.size() - catch_up_feeds() < key_feeds_max ? watch.keys : hash_range{}});
+    return open({.keys = feeds_.size() - catch_up_feed_count() < key_feeds_max ? watch.keys : hash_range{}});
   }
 
   /// Returns false unless the watch has a live feed that has started. The watch may then have been removed.
@@ -442,7 +443,7 @@ private:
 
   /// Attaches a watch to its live feed, or queues it for catch-up. Returns false if it must wait or was removed.
   bool assign_feed(running_watch& watch) {
-    if (lagging_.contains(watch.id) || !assign_live_feed(watch))
+    if (lagging_watches_.contains(watch.id) || !assign_live_feed(watch))
       return false;
     auto& live = *watch.live_feed;
     auto low = watch.resume_from ? live.first : live.end();
@@ -453,7 +454,7 @@ private:
       return false;
     }
     if (watch.resume_from && !watch.resume_from->covers(live.parsed_position_before(low), watch.keys))
-      return lagging_.insert(watch.id), false;
+      return lagging_watches_.insert(watch.id), false;
     for (auto high = live.end(); low < high;)
       if (auto middle = high - (high - low) / 2;
           watch.resume_from->covers(live.parsed_position_before(middle), watch.keys))
@@ -473,7 +474,7 @@ private:
     std::vector<const event*> found;
     std::size_t size = 0;
     auto next = watch.next;
-    for (; next < feed.end() && size < update_bytes; ++next) {
+    for (; next < feed.end() && size < update_bytes_target; ++next) {
       const auto& message = feed.recent[next - feed.first];
       std::optional<feed_position> after;
       for (const auto& each : message.events) {
@@ -487,10 +488,10 @@ private:
         size += each.weight();
       }
     }
-    if (size > small_update_bytes && charged_ >= large_update_bytes_max)
+    if (size > small_update_bytes && held_update_bytes_ >= large_update_bytes_max)
       return wait_for_budget(watch.id);
     watch.move_to(next);
-    charged_ += watch.charge = size > small_update_bytes ? size : 0;
+    held_update_bytes_ += watch.charge = size > small_update_bytes ? size : 0;
     !found.empty() || watch.is_due ? notify(watch, found) : watch.park();
   }
 
@@ -511,21 +512,21 @@ private:
     watch.is_busy = true;
     watch.is_due = false;
     watch.last_update_tick = ticks_;
-    watch.last_update_weight = feed.weight - feed.weight_from(watch.next);
+    watch.feed_bytes_at_last_update = feed.weight - feed.buffered_bytes_from(watch.next);
     auto more = [hub = caf::weak_actor_ptr{ctrl()}, id = watch.id, updates_sent = ++watch.updates_sent] {
-      post_to_hub(hub, [id, updates_sent](watch_hub& self) { self.on_more(id, updates_sent); });
+      post_to_hub(hub, [id, updates_sent](watch_hub& self) { self.on_listener_ready(id, updates_sent); });
     };
     if (!call_listener(watch, std::move(next), std::move(more)))
       fail(watch, {status::errored, "the watch listener has thrown; correct it, and watch again"});
   }
 
-  void on_more(watch_id id, std::uint64_t updates_sent) {
+  void on_listener_ready(watch_id id, std::uint64_t updates_sent) {
     auto found = watches_.find(id);
     if (found == watches_.end() || found->second.updates_sent != updates_sent)
       return;
     found->second.is_busy = false;
-    charged_ -= std::exchange(found->second.charge, 0);
-    ready_.push_back(id);
+    held_update_bytes_ -= std::exchange(found->second.charge, 0);
+    ready_watches_.push_back(id);
   }
 
   static bool call_listener(const running_watch& watch, failure_or<watch_update> next,
@@ -547,9 +548,10 @@ private:
   // -- after each message -----------------------------------------------------------------------------------------------
 
   /// Watches that were waiting for budget go first.
-  void serve_all() {
+  void serve_ready_watches() {
     for (;;) {
-      auto& queue = !awaiting_budget_.empty() && charged_ < large_update_bytes_max ? awaiting_budget_ : ready_;
+      auto& queue =
+        !awaiting_budget_.empty() && held_update_bytes_ < large_update_bytes_max ? awaiting_budget_ : ready_watches_;
       if (queue.empty())
         return;
       auto found = watches_.find(queue.front());
@@ -560,22 +562,22 @@ private:
   }
 
   void advance() {
-    serve_all();
+    serve_ready_watches();
     for (auto next = feeds_.begin(); next != feeds_.end();) {
       auto& feed = *next++;
       if (watches_.empty() || (!feed.live_keys && feed.readers.empty() && feed.parked.empty()))
         close(feed);
-      else if (feed.paused && (feed.live_keys || !feed.is_ahead_of_all()))
+      else if (feed.paused && (feed.live_keys || !feed.is_far_ahead_of_watches()))
         std::exchange(feed.paused, std::nullopt)->deliver(entries_seen{});
     }
-    if (!lagging_.empty() && catch_up_feeds() < catch_up_feeds_max) {
+    if (!lagging_watches_.empty() && catch_up_feed_count() < catch_up_feeds_max) {
       start_catch_up();
       return advance();
     }
     if (!watches_.empty())
       return;
     std::lock_guard lock{registry_->mutex};
-    if (registry_->last != last_)
+    if (registry_->last != last_watch_id_)
       return; // another watch is about to arrive
     registry_->hub = caf::weak_actor_ptr{};
     quit();
@@ -593,19 +595,19 @@ private:
     for (auto next = feeds_.begin(); next != feeds_.end();) {
       auto& feed = *next++;
       auto is_needed = [&](const auto& each) { return each.second.live_feed == &feed; };
-      if (!feed.is_confirmed && ticks_ - feed.started >= confirm_ticks)
+      if (!feed.is_confirmed && ticks_ - feed.started >= feed_confirm_ticks)
         confirm(feed);
       else if (feed.live_keys ? std::ranges::none_of(watches_, is_needed)
-                              : feed.is_confirmed && feed.paused && !lagging_.empty())
+                              : feed.is_confirmed && feed.paused && !lagging_watches_.empty())
         close(feed); // slow listeners must not hog a feed that queued watches need
     }
   }
 
   void tick_watch(running_watch& watch) {
-    if (watch.charge > 0 && !awaiting_budget_.empty() && ticks_ - watch.last_update_tick > hold_ticks)
-      return fail(watch,
-                  {status::proposal_timeout, "the listener has held a large update for " + std::to_string(hold_ticks)
-                                               + " s while others wait; watch again from the last position"});
+    if (watch.charge > 0 && !awaiting_budget_.empty() && ticks_ - watch.last_update_tick > update_hold_ticks_max)
+      return fail(watch, {status::proposal_timeout, "the listener has held a large update for "
+                                                      + std::to_string(update_hold_ticks_max)
+                                                      + " s while others wait; watch again from the last position"});
     if (watch.feed == nullptr || !assign_live_feed(watch))
       return;
     const auto& live = *watch.live_feed;
@@ -615,15 +617,16 @@ private:
                                            watch.keys)) {
       watch.detach();
       watch.is_due = true;
-      ready_.push_back(watch.id);
+      ready_watches_.push_back(watch.id);
       return void(assign_feed(watch)); // may remove the watch
     }
-    auto skipped = watch.feed->weight - watch.last_update_weight;
+    auto skipped = watch.feed->weight - watch.feed_bytes_at_last_update;
     if (watch.is_parked
-        && (skipped >= progress_bytes || (skipped > 0 && ticks_ - watch.last_update_tick >= progress_ticks))) {
+        && (skipped >= progress_notify_bytes
+            || (skipped > 0 && ticks_ - watch.last_update_tick >= progress_notify_ticks))) {
       watch.move_to(watch.feed->end());
       watch.is_due = true;
-      ready_.push_back(watch.id);
+      ready_watches_.push_back(watch.id);
     }
   }
 
@@ -631,11 +634,11 @@ private:
   std::shared_ptr<hub_registry> registry_;
   std::list<shared_feed> feeds_;
   std::map<watch_id, running_watch> watches_;
-  std::deque<watch_id> ready_;           ///< Watches that may have an update.
-  std::set<watch_id> lagging_;           ///< Watches waiting for a catch-up feed.
+  std::deque<watch_id> ready_watches_;   ///< Watches that may have an update.
+  std::set<watch_id> lagging_watches_;   ///< Watches waiting for a catch-up feed.
   std::deque<watch_id> awaiting_budget_; ///< Watches with a large update to send.
-  std::size_t charged_ = 0;              ///< Total size of the large updates that listeners hold.
-  watch_id last_ = 0;
+  std::size_t held_update_bytes_ = 0;    ///< Total size of the large updates that listeners hold.
+  watch_id last_watch_id_ = 0;
   std::uint64_t ticks_ = 0;
 };
 

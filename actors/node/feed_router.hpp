@@ -14,7 +14,7 @@ public:
   static constexpr std::size_t remote_reads_max = 256;
 
   /// Beyond this many, remote reads stop long-polling, so that waiting reads cannot lock a feed out.
-  static constexpr std::size_t remote_waits_max = 192;
+  static constexpr std::size_t remote_long_polls_max = 192;
 
   feed_router(const node_context& node, const replica_table& running, const leader_locator& locator,
               const helper_handles& helpers)
@@ -32,7 +32,7 @@ public:
     auto id = read.from.partition;
     auto replica = read.from.next ? replica_of(id, read.turn, *map) : raft_id{};
     if (id && map->was_removed(id))
-      return read_removed({replica, read}, page_after_removal(read.from, *map));
+      return read_removed_partition({replica, read}, page_after_removal(read.from, *map));
     if (!is_same_node(replica, node_.self.id)) {
       read_remote({replica, read}, make_responder());
       return caf::delegated<applied_page>{};
@@ -86,7 +86,7 @@ private:
 
   /// A merge source stays on a node while feeds read it there. If the replica has nothing, the survivor knows whether
   /// the cursor is at the end. Until then the cursor stays on the source, so its next read tries another replica.
-  caf::result<applied_page> read_removed(const replica_call& request, applied_page after) {
+  caf::result<applied_page> read_removed_partition(const replica_read_call& request, applied_page after) {
     if (!request.of || (after.code == status::success && after.next.front().next == end_of_log))
       return after;
     read_remote(request, [this, after, read = request.what, handler = make_responder()](applied_page page) {
@@ -101,13 +101,13 @@ private:
     return caf::delegated<applied_page>{};
   }
 
-  void read_remote(replica_call request, const page_handler& handler) {
+  void read_remote(replica_read_call request, const page_handler& handler) {
     if (remote_reads_ >= remote_reads_max)
       return handler({status::proposal_queue_full,
                       {},
                       "feeds of this node have " + std::to_string(remote_reads_max)
                         + " open reads at other nodes, the maximum; follow through spawn_client"});
-    request.what.waits = request.what.waits && remote_reads_ < remote_waits_max;
+    request.what.waits = request.what.waits && remote_reads_ < remote_long_polls_max;
     ++remote_reads_;
     send_read(caf::actor_cast<caf::strong_actor_ptr>(helpers_.caller), caf::make_message(request),
               [this, handler](applied_page page) {

@@ -25,7 +25,7 @@ hosted_replicas::hosted_replicas(const node_context& node, node_parts& parts, co
     leadership_{leaders},
     on_failure_{std::move(failed)},
     hosting_{std::move(parts.hosted), node.self.id},
-    known_nodes_{known_nodes(parts)},
+    known_node_count_{known_nodes(parts)},
     recovered_{std::move(parts.recovered)},
     machines_{std::move(parts.machines)},
     factory_{std::move(parts.factory)} {}
@@ -49,12 +49,12 @@ void hosted_replicas::start_partition(partition_id id, recovered_partition found
     auto prepared = machines_.extract(id);
     machine = prepared ? std::move(prepared.mapped()) : factory_(id);
   } catch (const std::exception& e) {
-    return start_failed(id, std::string{"the state machine factory has failed: "} + e.what());
+    return report_start_failure(id, std::string{"the state machine factory has failed: "} + e.what());
   }
   if (!machine)
-    return start_failed(id, "the state machine factory has returned none");
+    return report_start_failure(id, "the state machine factory has returned none");
   if (auto reason = machine_mismatch_error(id, machine, node_); !reason.empty())
-    return start_failed(id, reason);
+    return report_start_failure(id, reason);
   if (!found.damage.empty())
     shared_.logger->error("partition {}: {}. The other replicas send the missing entries", id.value(), found.damage);
   auto divisible = static_cast<bool>(machine.divisible);
@@ -64,8 +64,8 @@ void hosted_replicas::start_partition(partition_id id, recovered_partition found
   if (started.store = parts.machine.store; started.store)
     node_.disk->watch_store(started.store);
   started.actor = node_.monitored(spawn_partition(node_.system(), std::move(parts)));
-  addresses_.emplace(started.actor.address(), id);
-  unrouted_.push_back(started.actor);
+  partition_by_address_.emplace(started.actor.address(), id);
+  unrouted_replicas_.push_back(started.actor);
   partitions_.emplace(id, std::move(started));
   routes_dirty_ = true;
 }
@@ -125,7 +125,7 @@ group_configuration hosted_replicas::initial_group(partition_id id) const {
   return group_configuration::of(std::move(voters));
 }
 
-void hosted_replicas::start_failed(partition_id id, const std::string& reason) {
+void hosted_replicas::report_start_failure(partition_id id, const std::string& reason) {
   on_failure_({id, "partition " + to_string(id) + " could not be started: " + reason});
   hosting_.on_stopped(id);
 }
@@ -139,7 +139,7 @@ void hosted_replicas::publish_routes() {
   for (const auto& [id, partition] : partitions_)
     table.try_emplace(id, partition.actor);
   node_.routes->set(std::move(table));
-  for (const auto& partition : std::exchange(unrouted_, {}))
+  for (const auto& partition : std::exchange(unrouted_replicas_, {}))
     node_.send(partition, partition_tick{});
 }
 
@@ -181,8 +181,8 @@ void hosted_replicas::drop(partition_id id) {
 
 void hosted_replicas::recover(partition_id id) {
   if (!logs_.reader_of(id))
-    return start_failed(id, "the actor that reads its log has ended");
-  ++recovering_;
+    return report_start_failure(id, "the actor that reads its log has ended");
+  ++pending_recoveries_;
   node_.send(logs_.reader_of(id), wal_recover{id, node_.actor});
 }
 
@@ -230,25 +230,25 @@ void hosted_replicas::on_recovered(wal_recovered& recovered) {
   auto& content = recovered.content;
   if (loading_votes_.erase(id) > 0) {
     if (recovered.failure.empty() && !content.vote_lost)
-      hosting_.votes_loaded(id, content.state, placement_of(content, node_.self.id));
+      hosting_.votes_loaded(id, content.state, member_placement_version(content, node_.self.id));
     else
       node_.logger->error("partition {} stays in the log, because its term and vote cannot be read", id.value());
     return reconcile();
   }
-  --recovering_;
+  --pending_recoveries_;
   if (!hosting_.should_host(id)) {
     hosting_.on_stopped(id);
   } else if (!recovered.failure.empty()) {
-    start_failed(id, recovered.failure);
+    report_start_failure(id, recovered.failure);
   } else if (auto safe = check_vote(id, content); !safe) {
-    start_failed(id, safe.error().message);
-  } else if (auto good = check_recovered(id, content, known_nodes_); !good) {
-    start_failed(id, good.error().message);
+    report_start_failure(id, safe.error().message);
+  } else if (auto good = check_recovered(id, content, known_node_count_); !good) {
+    report_start_failure(id, good.error().message);
   } else {
     hosting_.on_started(id);
     start_partition(id, std::move(content));
   }
-  if (recovering_ == 0)
+  if (pending_recoveries_ == 0)
     publish_routes();
   finish_restart(id);
   reconcile();
@@ -256,7 +256,7 @@ void hosted_replicas::on_recovered(wal_recovered& recovered) {
 
 // -- reseed of a failed replica -------------------------------------------------------------------------------------
 
-std::optional<caf::result<operation_result>> hosted_replicas::reseed_failed(const reseed& request) {
+std::optional<caf::result<operation_result>> hosted_replicas::reseed_failed_replica(const reseed& request) {
   auto id = request.partition;
   const auto& failure = leadership_.failure(id);
   if (request.timeout.count() < 0)
@@ -327,7 +327,7 @@ void hosted_replicas::fail_restarts(const std::string& failure) {
 // -- terminated actors --------------------------------------------------------------------------------------------
 
 bool hosted_replicas::on_down(const caf::down_msg& down) {
-  auto source = addresses_.extract(down.source);
+  auto source = partition_by_address_.extract(down.source);
   if (!source)
     return false;
   auto id = source.mapped();
@@ -371,7 +371,7 @@ void hosted_replicas::release_all() {
   for (const auto& [id, partition] : std::exchange(leaving_, {}))
     shut_down(partition);
   dropped_machines_.clear();
-  unrouted_.clear();
+  unrouted_replicas_.clear();
   machines_.clear();
   factory_ = nullptr;
 }

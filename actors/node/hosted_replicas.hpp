@@ -32,7 +32,7 @@ struct running_replica {
   bool divisible = false;                    ///< True if the state machine can move parts of its state.
   full_state_machine droppable_machine = {}; ///< Set if the state machine deletes the data of dropped partitions.
   std::uint64_t proposed = 0;                ///< Entry count, kept here so as not to disturb quiesced partitions.
-  std::uint64_t proposed_before = 0;         ///< Value at the last measurement of `load_meter`.
+  std::uint64_t proposed_at_last_sample = 0; ///< Value at the last measurement of `load_meter`.
   std::uint64_t rate = 0;                    ///< Entries per second at that measurement.
   std::shared_ptr<detail::store_health> store = {}; ///< Null unless the state machine is a `row_store`.
 };
@@ -54,7 +54,7 @@ public:
   void publish_routes();
   void on_recovered(wal_recovered& recovered);
   /// Restarts a failed replica and forwards the request to it. Unset: the replica has not failed.
-  std::optional<caf::result<operation_result>> reseed_failed(const reseed& request);
+  std::optional<caf::result<operation_result>> reseed_failed_replica(const reseed& request);
   /// The writer has completed all writes of a restarting replica.
   void on_writes_drained(const wal_compacted& ended);
   void fail_restarts(const std::string& failure);
@@ -76,7 +76,7 @@ public:
 
   /// True if no replica is running or leaving.
   [[nodiscard]] bool all_stopped() const noexcept {
-    return addresses_.empty();
+    return partition_by_address_.empty();
   }
 
 private:
@@ -93,7 +93,7 @@ private:
   partition_parts parts_of(partition_id id, recovered_partition found, machine_handle machine);
   /// Returns a partition's initial configuration, which applies until its log contains one.
   group_configuration initial_group(partition_id id) const;
-  void start_failed(partition_id id, const std::string& reason);
+  void report_start_failure(partition_id id, const std::string& reason);
   void drop(partition_id id);
   void recover(partition_id id);
   void load_votes(partition_id id);
@@ -106,18 +106,18 @@ private:
   leadership_core& leadership_;
   failure_handler on_failure_;
   hosting_core hosting_;
-  std::size_t known_nodes_;
+  std::size_t known_node_count_;
   std::map<partition_id, recovered_partition> recovered_; ///< Partitions that wait for `start_recovered`.
   std::map<partition_id, machine_handle> machines_;       ///< State machines of these partitions.
   state_machine_factory factory_;
   log_actor forwarder_;
   replica_table partitions_;
-  std::map<partition_id, partition_actor> leaving_;             ///< Removed partitions that have not exited yet.
-  std::map<partition_id, full_state_machine> dropped_machines_; ///< State machines of partitions with data to delete.
-  std::map<caf::actor_addr, partition_id> addresses_;           ///< Running and leaving partitions.
-  std::size_t recovering_ = 0;            ///< Number of logs that are being read to start partitions.
-  std::set<partition_id> loading_votes_;  ///< Dropping partitions whose log is being read.
-  std::vector<partition_actor> unrouted_; ///< New partitions, which wait for their first message.
+  std::map<partition_id, partition_actor> leaving_;              ///< Removed partitions that have not exited yet.
+  std::map<partition_id, full_state_machine> dropped_machines_;  ///< State machines of partitions with data to delete.
+  std::map<caf::actor_addr, partition_id> partition_by_address_; ///< Running and leaving partitions.
+  std::size_t pending_recoveries_ = 0;             ///< Number of logs that are being read to start partitions.
+  std::set<partition_id> loading_votes_;           ///< Dropping partitions whose log is being read.
+  std::vector<partition_actor> unrouted_replicas_; ///< New partitions, which wait for their first message.
   std::map<partition_id, restart> restarts_;
   bool routes_dirty_ = false;
 };

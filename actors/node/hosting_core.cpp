@@ -23,7 +23,7 @@ bool hosting_core::apply_map(std::shared_ptr<const partition_map> map) {
   map_ = std::move(map);
   for (const auto& partition : map_->partitions)
     reconcile(partition);
-  remove_forgotten();
+  remove_unlisted_partitions();
   for (auto& [id, replica] : slots_)
     if (replica.joined)
       drop_if_due(id, replica);
@@ -43,7 +43,7 @@ void hosting_core::reconcile(const partition_info& partition) {
 }
 
 /// A node that was offline may skip every map version that lists a partition as removed.
-void hosting_core::remove_forgotten() {
+void hosting_core::remove_unlisted_partitions() {
   std::vector<partition_info> forgotten;
   for (const auto& [id, hosted] : record_.partitions)
     if (map_->find(id) == nullptr && map_->was_removed(id)) {
@@ -58,7 +58,7 @@ void hosting_core::add(const partition_info& partition) {
   record_.partitions.try_emplace(partition.id, hosted_partition{initial_info_of(partition)}).first->second.moved_away =
     false;
   auto& replica = slots_[partition.id];
-  replica.change = ++changes_;
+  replica.change = ++record_version_;
   if (!write_failed_)
     return;
   replica.at = stage::stopped;
@@ -72,13 +72,13 @@ void hosting_core::remove(const partition_info& partition) {
   if (hosted->second.moved_away) {
     if (partition.state == partition_state::removed) {
       record_.partitions.erase(hosted);
-      ++changes_;
+      ++record_version_;
     }
     return;
   }
   auto& replica = slots_.at(partition.id);
   hosted->second.dropping = true;
-  replica.change = ++changes_;
+  replica.change = ++record_version_;
   if (replica.at == stage::running)
     actions_.stop.push_back(partition.id);
   else if (replica.at == stage::recording)
@@ -91,12 +91,12 @@ void hosting_core::on_recorded(bool success) {
   is_recording_ = false;
   write_failed_ = write_failed_ || !success;
   if (!write_failed_)
-    durable_ = submitted_;
+    durable_record_version_ = submitted_record_version_;
   for (auto& [id, replica] : slots_) {
     if (replica.at == stage::recording && write_failed_) {
       replica.at = stage::stopped;
       actions_.failed_starts.push_back(id);
-    } else if (replica.at == stage::recording && replica.change <= durable_) {
+    } else if (replica.at == stage::recording && replica.change <= durable_record_version_) {
       replica.at = stage::recovering;
       actions_.recover.push_back(id);
     }
@@ -117,7 +117,7 @@ void hosting_core::votes_loaded(partition_id id, const hard_state& vote, map_ver
   // The votes from the record may be newer than those in the log.
   if (!hosted.saved_vote || hosted.saved_vote->current_term <= vote.current_term)
     hosted.saved_vote = vote;
-  found->second = {stage::stopped, ++changes_, true, joined};
+  found->second = {stage::stopped, ++record_version_, true, joined};
 }
 
 void hosting_core::on_stopped(partition_id id) {
@@ -131,7 +131,7 @@ void hosting_core::on_stopped(partition_id id) {
 bool hosting_core::restart_partition(partition_id id) {
   auto found = slots_.find(id);
   if (!should_host(id) || found == slots_.end() || found->second.at != stage::stopped
-      || found->second.change > durable_)
+      || found->second.change > durable_record_version_)
     return false;
   found->second.at = stage::recovering;
   actions_.recover.push_back(id);
@@ -142,7 +142,7 @@ void hosting_core::on_dropped(partition_id id) {
   const auto* current = map_ ? map_->find(id) : nullptr;
   auto& hosted = record_.partitions[id];
   slots_.erase(id);
-  ++changes_;
+  ++record_version_;
   if (!hosted.saved_vote || (map_ && map_->was_removed(id))) {
     record_.partitions.erase(id);
     return;
@@ -155,7 +155,7 @@ void hosting_core::on_dropped(partition_id id) {
 
 /// The votes are not needed if the partition was removed from the cluster.
 void hosting_core::drop_if_due(partition_id id, slot& replica) {
-  if (replica.at != stage::stopped || replica.change > durable_ || !record_.partitions[id].dropping)
+  if (replica.at != stage::stopped || replica.change > durable_record_version_ || !record_.partitions[id].dropping)
     return;
   auto is_removed = map_ && map_->was_removed(id);
   if (!is_removed && replica.joined && keeps_log(id, replica))
@@ -172,16 +172,16 @@ bool hosting_core::keeps_log(partition_id id, slot& replica) {
   if (!is_wanted(*current))
     return false;
   record_.partitions[id].dropping = false;
-  replica = slot{stage::recording, ++changes_};
+  replica = slot{stage::recording, ++record_version_};
   return true;
 }
 
 hosting_core::actions hosting_core::take_actions() {
   auto result = std::exchange(actions_, {});
-  if (submitted_ == changes_ || is_recording_ || write_failed_)
+  if (submitted_record_version_ == record_version_ || is_recording_ || write_failed_)
     return result;
   result.record = record_;
-  submitted_ = changes_;
+  submitted_record_version_ = record_version_;
   is_recording_ = true;
   return result;
 }

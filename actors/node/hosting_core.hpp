@@ -84,7 +84,7 @@ private:
 
   [[nodiscard]] bool is_wanted(const partition_info& partition) const noexcept;
   void reconcile(const partition_info& partition);
-  void remove_forgotten();
+  void remove_unlisted_partitions();
   void add(const partition_info& partition);
   void remove(const partition_info& partition);
   void drop_if_due(partition_id id, slot& replica);
@@ -95,11 +95,11 @@ private:
   hosted_record record_;
   std::map<partition_id, slot> slots_; ///< Recorded partitions that have not moved away.
   actions actions_;
-  std::uint64_t changes_ = 0;   ///< Sequence number of the last change to the record.
-  std::uint64_t submitted_ = 0; ///< Last change submitted for storing.
-  std::uint64_t durable_ = 0;   ///< Last change stored.
-  bool is_recording_ = false;   ///< True while a record is being stored.
-  bool write_failed_ = false;   ///< True if no further record can be stored.
+  std::uint64_t record_version_ = 0;           ///< Sequence number of the last change to the record.
+  std::uint64_t submitted_record_version_ = 0; ///< Last change submitted for storing.
+  std::uint64_t durable_record_version_ = 0;   ///< Last change stored.
+  bool is_recording_ = false;                  ///< True while a record is being stored.
+  bool write_failed_ = false;                  ///< True if no further record can be stored.
 };
 
 } // namespace kommander

@@ -26,7 +26,7 @@ public:
     complete_waits();
     if (waits_.size() > waiting_requests_max) { // a request that need not wait has already completed
       leadership_.cancel(id);
-      deliver({{id, status::proposal_queue_full, {}, {}, too_many_waits()}});
+      deliver({{id, status::proposal_queue_full, {}, {}, wait_limit_message()}});
     }
     return promise;
   }
@@ -35,7 +35,7 @@ public:
     if (!node_.is_running())
       return stopping<operation_result>();
     if (waits_.size() + joining_callers_.size() >= waiting_requests_max)
-      return operation_result{status::proposal_queue_full, too_many_waits()};
+      return operation_result{status::proposal_queue_full, wait_limit_message()};
     auto promise = node_.promise<operation_result>();
     if (member_)
       await_voter_role(promise);
@@ -95,7 +95,7 @@ private:
     request_sender sender;
   };
 
-  static std::string too_many_waits() {
+  static std::string wait_limit_message() {
     return std::to_string(waiting_requests_max) + " requests wait for leaders on this node, the maximum; retry later";
   }
 

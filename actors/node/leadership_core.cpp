@@ -14,12 +14,12 @@ void leadership_core::add(partition_id partition, bool must_vote) {
 }
 
 void leadership_core::update_slot(slot& state, const leadership& known, bool must_vote) {
-  ready_ -= is_ready(state) ? 1 : 0;
-  lacking_votes_ -= lacks_vote(state) ? 1 : 0;
+  ready_partition_count_ -= is_ready(state) ? 1 : 0;
+  pending_voter_count_ -= lacks_vote(state) ? 1 : 0;
   state.known = known;
   state.must_vote = must_vote;
-  ready_ += is_ready(state) ? 1 : 0;
-  lacking_votes_ += lacks_vote(state) ? 1 : 0;
+  ready_partition_count_ += is_ready(state) ? 1 : 0;
+  pending_voter_count_ += lacks_vote(state) ? 1 : 0;
 }
 
 std::optional<local_voting_state> leadership_core::take_vote_update() {
@@ -52,9 +52,9 @@ std::optional<published_leader> leadership_core::update(partition_id partition, 
     failures_[partition] = report.halted;
   auto restores = report.restoring > known.restoring;
   auto event = apply_report(partition, found->second, report);
-  if (restores || ready_ > ready_peak_)
-    advanced_at_ = now;
-  ready_peak_ = std::max(ready_peak_, ready_);
+  if (restores || ready_partition_count_ > peak_ready_count_)
+    last_progress_at_ = now;
+  peak_ready_count_ = std::max(peak_ready_count_, ready_partition_count_);
   return event;
 }
 
@@ -69,7 +69,7 @@ std::optional<published_leader> leadership_core::fail(partition_id partition, st
 std::optional<published_leader> leadership_core::apply_report(partition_id partition, slot& state,
                                                               const leadership& report) {
   update_slot(state, report, state.must_vote);
-  changed_.insert(partition);
+  changed_partitions_.insert(partition);
   // This node is announced as leader only when it has applied everything that it inherited (design rule 4).
   auto visible = report.leader == self_ && !report.ready ? raft_id{} : report.leader;
   if (visible == state.published && (!visible || report.term == state.published_term))
@@ -122,54 +122,54 @@ void leadership_core::wait(waiter_id id, partition_id partition, time_span stabl
 }
 
 void leadership_core::wait_for_all(waiter_id id, time_point deadline, time_span timeout) {
-  ready_peak_ = for_all_.empty() ? ready_ : ready_peak_;
+  peak_ready_count_ = all_partition_waiters_.empty() ? ready_partition_count_ : peak_ready_count_;
   add_waiter({id, std::nullopt, time_span{0}, deadline, time_point::min(), timeout});
-  for_all_.insert(id);
+  all_partition_waiters_.insert(id);
 }
 
 void leadership_core::add_waiter(const waiter& new_waiter) {
   waiters_.emplace(new_waiter.id, new_waiter);
-  by_time_.emplace(new_waiter.due, new_waiter.id);
+  waiters_by_due_time_.emplace(new_waiter.due, new_waiter.id);
 }
 
 void leadership_core::cancel(waiter_id id) {
   auto found = waiters_.extract(id);
   if (found.empty())
     return;
-  by_time_.erase({found.mapped().due, id});
+  waiters_by_due_time_.erase({found.mapped().due, id});
   if (found.mapped().partition)
     by_partition_.erase({*found.mapped().partition, id});
-  for_all_.erase(id);
+  all_partition_waiters_.erase(id);
 }
 
 std::vector<wait_response> leadership_core::take_responses(time_point now) {
   std::vector<wait_response> result;
-  for (auto id : take_affected(now)) {
+  for (auto id : take_affected_waiters(now)) {
     auto& waiting = waiters_.at(id);
     if (!waiting.partition)
-      waiting.deadline = std::max(waiting.deadline, advanced_at_ + waiting.timeout);
+      waiting.deadline = std::max(waiting.deadline, last_progress_at_ + waiting.timeout);
     if (auto response = evaluate(waiting, now)) {
       result.push_back(std::move(*response));
       cancel(id);
       continue;
     }
-    by_time_.erase({waiting.due, id});
+    waiters_by_due_time_.erase({waiting.due, id});
     waiting.due = next_due(waiting, now);
-    by_time_.emplace(waiting.due, id);
+    waiters_by_due_time_.emplace(waiting.due, id);
   }
   return result;
 }
 
-std::set<waiter_id> leadership_core::take_affected(time_point now) {
+std::set<waiter_id> leadership_core::take_affected_waiters(time_point now) {
   std::set<waiter_id> result;
-  for (auto next = by_time_.begin(); next != by_time_.end() && next->first <= now; ++next)
+  for (auto next = waiters_by_due_time_.begin(); next != waiters_by_due_time_.end() && next->first <= now; ++next)
     result.insert(next->second);
-  for (auto partition : std::exchange(changed_, {}))
+  for (auto partition : std::exchange(changed_partitions_, {}))
     for (auto next = by_partition_.lower_bound({partition, {}});
          next != by_partition_.end() && next->first == partition; ++next)
       result.insert(next->second);
-  if (!for_all_.empty() && evaluate_all(waiters_.at(*for_all_.begin())))
-    result.insert(for_all_.begin(), for_all_.end());
+  if (!all_partition_waiters_.empty() && evaluate_all(waiters_.at(*all_partition_waiters_.begin())))
+    result.insert(all_partition_waiters_.begin(), all_partition_waiters_.end());
   return result;
 }
 
@@ -194,7 +194,7 @@ std::optional<wait_response> leadership_core::evaluate(const waiter& waiting, ti
     return response;
   wait_response timed_out{
     waiting.id, status::proposal_timeout, {}, {}, "there was no stable leader before the timeout"};
-  if (!waiting.partition && ready_ < slots_.size())
+  if (!waiting.partition && ready_partition_count_ < slots_.size())
     timed_out.reason = blocker();
   const auto* known = waiting.partition ? find(*waiting.partition) : nullptr;
   if (known != nullptr && known->transferring)
@@ -220,7 +220,7 @@ std::string leadership_core::blocker() const {
 
 std::optional<wait_response> leadership_core::evaluate_one(const waiter& waiting, time_point now) const {
   auto found = slots_.find(*waiting.partition);
-  if (found == slots_.end() && all_known_)
+  if (found == slots_.end() && all_partitions_known_)
     return wait_response{waiting.id, status::unknown_partition,      {},
                          {},         "the partition does not exist", *waiting.partition};
   if (found == slots_.end())
@@ -237,7 +237,7 @@ std::optional<wait_response> leadership_core::evaluate_one(const waiter& waiting
 std::optional<wait_response> leadership_core::evaluate_all(const waiter& waiting) const {
   if (!failures_.empty())
     return wait_response{waiting.id, status::errored, {}, {}, failures_.begin()->second};
-  if (!all_known_ || ready_ < slots_.size())
+  if (!all_partitions_known_ || ready_partition_count_ < slots_.size())
     return std::nullopt;
   return wait_response{waiting.id, status::success, {}, {}, {}};
 }

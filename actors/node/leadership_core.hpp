@@ -54,9 +54,9 @@ public:
 
   /// Declares that all partitions have been added. Until then, a wait for an unknown partition stays pending.
   void mark_all_known() {
-    if (!std::exchange(all_known_, true))
+    if (!std::exchange(all_partitions_known_, true))
       for (const auto& [partition, id] : by_partition_)
-        changed_.insert(partition);
+        changed_partitions_.insert(partition);
   }
 
   std::optional<published_leader> update(partition_id partition, const leadership& report, time_point now);
@@ -98,7 +98,7 @@ public:
   void wait_for_all(waiter_id id, time_point deadline, time_span timeout = {});
 
   [[nodiscard]] local_voting_state votes() const noexcept {
-    return {all_known_ && lacking_votes_ == 0, !failures_.empty()};
+    return {all_partitions_known_ && pending_voter_count_ == 0, !failures_.empty()};
   }
 
   /// Returns `votes` if it has changed since the last call.
@@ -146,7 +146,7 @@ private:
   [[nodiscard]] std::string blocker() const;
   std::optional<published_leader> apply_report(partition_id partition, slot& state, const leadership& report);
   void add_waiter(const waiter& new_waiter);
-  [[nodiscard]] std::set<waiter_id> take_affected(time_point now);
+  [[nodiscard]] std::set<waiter_id> take_affected_waiters(time_point now);
   [[nodiscard]] time_point next_due(const waiter& waiting, time_point now) const;
   std::optional<wait_response> evaluate(const waiter& waiting, time_point now) const;
   std::optional<wait_response> evaluate_one(const waiter& waiting, time_point now) const;
@@ -156,16 +156,16 @@ private:
   std::map<partition_id, slot> slots_;
   std::map<partition_id, std::string> failures_;
   std::map<waiter_id, waiter> waiters_;
-  std::set<std::pair<time_point, waiter_id>> by_time_;        ///< All waiters, by `due`.
-  std::set<std::pair<partition_id, waiter_id>> by_partition_; ///< Waiters for one partition.
-  std::set<waiter_id> for_all_;                               ///< The other waiters.
-  std::set<partition_id> changed_;                            ///< Partitions updated since `take_responses`.
-  std::size_t ready_ = 0;                                     ///< Number of slots for which `is_ready` holds.
-  std::size_t lacking_votes_ = 0;                             ///< Number of slots for which `lacks_vote` holds.
-  std::size_t ready_peak_ = 0;                                ///< Peak `ready_` during the current `wait_for_all`.
-  time_point advanced_at_{};                                  ///< When that peak last rose, or a restore made progress.
+  std::set<std::pair<time_point, waiter_id>> waiters_by_due_time_; ///< All waiters, by `due`.
+  std::set<std::pair<partition_id, waiter_id>> by_partition_;      ///< Waiters for one partition.
+  std::set<waiter_id> all_partition_waiters_;                      ///< The other waiters.
+  std::set<partition_id> changed_partitions_;                      ///< Partitions updated since `take_responses`.
+  std::size_t ready_partition_count_ = 0;                          ///< Number of slots for which `is_ready` holds.
+  std::size_t pending_voter_count_ = 0;                            ///< Number of slots for which `lacks_vote` holds.
+  std::size_t peak_ready_count_ = 0; ///< Peak `ready_partition_count_` during the current `wait_for_all`.
+  time_point last_progress_at_{};    ///< When that peak last rose, or a restore made progress.
   local_voting_state reported_votes_;
-  bool all_known_ = false;
+  bool all_partitions_known_ = false;
 };
 
 } // namespace kommander

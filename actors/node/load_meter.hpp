@@ -34,7 +34,7 @@ private:
     if (measured_at_ && passed < std::chrono::seconds{1})
       return;
     for (auto& [id, partition] : running) {
-      auto entries = partition.proposed - std::exchange(partition.proposed_before, partition.proposed);
+      auto entries = partition.proposed - std::exchange(partition.proposed_at_last_sample, partition.proposed);
       auto milliseconds = std::chrono::duration_cast<std::chrono::milliseconds>(passed).count();
       partition.rate = measured_at_ ? entries * 1000 / static_cast<std::uint64_t>(milliseconds) : 0;
     }

@@ -19,7 +19,7 @@ namespace {
 
 using recovered_replicas = std::map<partition_id, recovered_partition>;
 
-constexpr const char* remedy_with_members =
+constexpr const char* rejoin_empty_remedy =
   "Start this node with empty directories: it then returns as a new member, and the others send the data";
 
 /// Rejects a loss that a quarantine cannot repair.
@@ -45,11 +45,11 @@ failure_or<done> check_losses_at_start(wal& log, const tail_loss& loss, raft_id 
     if (!loss.evidence.empty())
       return rejection(evidence + ". Partition " + to_string(id)
                        + " has no other voter. Restore a backup, or give that " + "partition up and remove it. "
-                       + remedy_with_members + " of the other partitions");
+                       + rejoin_empty_remedy + " of the other partitions");
   }
   if (loss.may_include_metadata)
     return rejection(loss.evidence + ". The node's own records are among the lost writes, so it could vote twice. "
-                     + remedy_with_members + ". If it has the only copy, restore a backup, or accept the loss with "
+                     + rejoin_empty_remedy + ". If it has the only copy, restore a backup, or accept the loss with "
                      + "kommanderctl disk recover --force (recover_offline)");
   return done{};
 }
@@ -109,7 +109,7 @@ failure_or<done> guard_replicas(wal& log, const log_guard_options& start, const 
   if (!superseded->empty())
     return invalid_argument(
       std::string{"the members reject this log, because it is an old copy of the node's disk. Use "}
-      + "the newest copy. Or, if no other process of this node takes part: " + remedy_with_members);
+      + "the newest copy. Or, if no other process of this node takes part: " + rejoin_empty_remedy);
   auto loss = log.loss();
   if (auto good = check_losses_at_start(log, loss, start.self, hosted, recovered); !good)
     return good;

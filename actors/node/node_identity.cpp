@@ -15,7 +15,7 @@ namespace kommander {
 namespace {
 
 /// True if both may denote the same address, as different host names can.
-bool may_be_equal(const endpoint& x, const endpoint& y) {
+bool may_be_same_address(const endpoint& x, const endpoint& y) {
   auto is_certain = [](const std::string& host) { return is_numeric_address(host) && !is_wildcard_address(host); };
   if (x.port != 0 && y.port != 0 && x.port != y.port)
     return false;
@@ -23,7 +23,7 @@ bool may_be_equal(const endpoint& x, const endpoint& y) {
 }
 
 /// True if the peer's disk cannot be the one that recorded the known start.
-bool is_older(const peer_identity& peer, const known_start& known) {
+bool is_stale_disk_copy(const peer_identity& peer, const known_start& known) {
   if (peer.start < known.number)
     return true;
   auto since = peer.start - known.number; // starts
@@ -39,11 +39,12 @@ bool is_older(const peer_identity& peer, const known_start& known) {
 
 std::string node_identity::check_peer_machine(const peer_identity& peer, const endpoint& address) {
   std::lock_guard guard{mutex_};
-  if (peer.machine_name == own_.machine_name)
+  if (peer.machine_name == own_identity_.machine_name)
     return {};
-  auto reason = encode_peer_rejection(peer_rejection::machine_mismatch,
-                                      machine_text(peer.machine_name) + ", not " + machine_text(own_.machine_name)
-                                        + ": start all nodes of a cluster with the same state machine");
+  auto reason =
+    encode_peer_rejection(peer_rejection::machine_mismatch,
+                          machine_text(peer.machine_name) + ", not " + machine_text(own_identity_.machine_name)
+                            + ": start all nodes of a cluster with the same state machine");
   machine_mismatch_ = "this node has rejected the node at " + to_string(address) + ", because " + reason;
   return reason;
 }
@@ -61,12 +62,14 @@ std::string node_identity::check_peer(const peer_identity& peer, const endpoint&
       !reason.empty())
     return "it " + reason;
   std::lock_guard guard{mutex_};
-  if (peer.cluster != 0 && own_.cluster != 0 && peer.cluster != own_.cluster)
-    return "it belongs to cluster " + cluster_text(peer.cluster) + ", not to cluster " + cluster_text(own_.cluster)
-           + ": check the addresses in the settings of both nodes";
-  if (peer.cluster == 0 && own_.cluster == 0)
+  if (peer.cluster != 0 && own_identity_.cluster != 0 && peer.cluster != own_identity_.cluster)
+    return "it belongs to cluster " + format_cluster_id(peer.cluster) + ", not to cluster "
+           + format_cluster_id(own_identity_.cluster)
+           + ": check the addresses in the settings of both nodes. A data directory may also already belong to "
+             "another cluster, if its node was once started without --initial-members";
+  if (peer.cluster == 0 && own_identity_.cluster == 0)
     for (const auto& member : initial_members_)
-      if (is_same_node(member.id, peer.node) && !may_be_equal(member.address, address))
+      if (is_same_node(member.id, peer.node) && !may_be_same_address(member.address, address))
         return "it listens at " + to_string(address) + ", but the list of initial members has its name at "
                + to_string(member.address) + ": start all initial members with the same list";
   if (peer.start == 0 || peer.start_values.empty())
@@ -92,7 +95,7 @@ std::string node_identity::check_peer(const peer_identity& peer, const endpoint&
 const known_start* node_identity::conflicting_start(const peer_identity& process) const {
   auto contradicts = [&](const known_starts& starts) -> const known_start* {
     auto found = starts.find(process.node);
-    return found != starts.end() && is_older(process, found->second) ? &found->second : nullptr;
+    return found != starts.end() && is_stale_disk_copy(process, found->second) ? &found->second : nullptr;
   };
   const auto* other = contradicts(starts_);
   for (auto reporter = identities_.begin(); other == nullptr && reporter != identities_.end(); ++reporter)
@@ -107,12 +110,13 @@ void node_identity::record_identity(const peer_identity& peer) {
     return;
   identity = peer;
   superseded_.erase(peer.node);
-  if (peer.cluster == 0 || peer.cluster != own_.cluster || peer.known.size() > 4 * starts_max)
+  if (peer.cluster == 0 || peer.cluster != own_identity_.cluster || peer.known.size() > 4 * starts_max)
     identity.known.clear();
   for (const auto& [node, start] : identity.known) {
-    if (node == own_.node && own_.start != 0 && is_older(own_, start))
+    if (node == own_identity_.node && own_identity_.start != 0 && is_stale_disk_copy(own_identity_, start))
       is_replaced_ = true;
-    else if (auto accepted = identities_.find(node); accepted != identities_.end() && is_older(accepted->second, start))
+    else if (auto accepted = identities_.find(node);
+             accepted != identities_.end() && is_stale_disk_copy(accepted->second, start))
       superseded_.insert(node);
   }
   std::erase_if(identities_, [this](const auto& each) { return !starts_.contains(each.first); });
@@ -121,16 +125,16 @@ void node_identity::record_identity(const peer_identity& peer) {
 
 std::uint8_t node_identity::lowest_format(const std::vector<node_info>& nodes) const {
   std::lock_guard guard{mutex_};
-  auto lowest = own_.format;
+  auto lowest = own_identity_.format;
   for (const auto& node : nodes)
-    if (auto found = identities_.find(node.id); !is_same_node(node.id, own_.node))
+    if (auto found = identities_.find(node.id); !is_same_node(node.id, own_identity_.node))
       lowest = std::min<std::uint8_t>(lowest, found != identities_.end() ? found->second.format : 1);
   return lowest;
 }
 
 std::uint32_t node_identity::lowest_machine_version(const std::vector<node_info>& nodes) const {
   std::lock_guard guard{mutex_};
-  auto lowest = own_.machine_version;
+  auto lowest = own_identity_.machine_version;
   for (const auto& node : nodes)
     if (auto found = identities_.find(node.id); found != identities_.end())
       lowest = std::min(lowest, found->second.machine_version);
@@ -167,7 +171,7 @@ void node_identity::on_recorded(bool is_durable) {
   is_writing_ = false;
   if (!is_durable)
     return; // the next peer message triggers a retry
-  recorded_ = std::move(writing_);
+  persisted_starts_ = std::move(pending_starts_);
   persist();
 }
 
@@ -175,13 +179,13 @@ bool node_identity::accepts_messages_from(raft_id peer) {
   std::lock_guard guard{mutex_};
   if (is_replaced_ || superseded_.contains(peer))
     return false;
-  if (is_recorded_)
+  if (starts_persisted_)
     return true;
   auto known = starts_.find(peer);
-  auto on_disk = recorded_.find(peer);
+  auto on_disk = persisted_starts_.find(peer);
   // One renewal may still be unpersisted, but not two.
   if (!store_ || known == starts_.end()
-      || (on_disk != recorded_.end() && on_disk->second.number == known->second.number
+      || (on_disk != persisted_starts_.end() && on_disk->second.number == known->second.number
           && on_disk->second.renewals + 1 >= known->second.renewals))
     return true;
   persist();
@@ -190,12 +194,12 @@ bool node_identity::accepts_messages_from(raft_id peer) {
 
 /// Called whenever the starts or their record change. One write is pending at a time; the next batches the rest.
 void node_identity::persist() {
-  is_recorded_ = starts_ == recorded_;
-  if (!store_ || is_writing_ || is_recorded_)
+  starts_persisted_ = starts_ == persisted_starts_;
+  if (!store_ || is_writing_ || starts_persisted_)
     return;
   is_writing_ = true;
-  writing_ = starts_;
-  store_(encode(writing_));
+  pending_starts_ = starts_;
+  store_(encode(pending_starts_));
 }
 
 template <class Codec>

@@ -46,13 +46,13 @@ public:
   static constexpr std::size_t starts_max = 256;
 
   explicit node_identity(const peer_identity& own, known_starts known = {})
-    : own_{own},
+    : own_identity_{own},
       starts_{std::move(known)},
-      recorded_{starts_} {}
+      persisted_starts_{starts_} {}
 
   [[nodiscard]] peer_identity identity() const {
     std::lock_guard guard{mutex_};
-    auto result = own_;
+    auto result = own_identity_;
     result.known = starts_;
     return result;
   }
@@ -60,14 +60,14 @@ public:
   /// Sets the cluster id, once. Connected peers learn it when they reconnect.
   void set_cluster(std::uint64_t cluster) {
     std::lock_guard guard{mutex_};
-    own_.cluster = cluster;
+    own_identity_.cluster = cluster;
   }
 
   /// Sets the state machine's name and version. Call before the first connection.
   void set_machine(std::string name, std::uint32_t version) {
     std::lock_guard guard{mutex_};
-    own_.machine_name = std::move(name);
-    own_.machine_version = version;
+    own_identity_.machine_name = std::move(name);
+    own_identity_.machine_version = version;
   }
 
   /// Returns the newest format that this node and all of `nodes` are known to read.
@@ -94,8 +94,8 @@ public:
   /// Counts a renewal once it is durable.
   void on_renewed() {
     std::lock_guard guard{mutex_};
-    if (!own_.renewals.empty())
-      ++own_.renewals.front();
+    if (!own_identity_.renewals.empty())
+      ++own_identity_.renewals.front();
   }
 
   /// Returns the reason to reject a peer, or records its start and returns an empty string. `map` may be null.
@@ -141,15 +141,15 @@ private:
   void record_identity(const peer_identity& peer);
 
   mutable std::mutex mutex_; ///< Protects all fields.
-  peer_identity own_;
+  peer_identity own_identity_;
   std::vector<node_info> initial_members_;
   group_configuration stored_members_;
   known_starts starts_;
   std::map<raft_id, peer_identity> identities_; ///< Last accepted identity per peer in `starts_`, since startup.
   std::set<raft_id> superseded_;                ///< Peers whose identity is contradicted by another peer's.
-  known_starts recorded_;                       ///< What is on disk.
-  bool is_recorded_ = false;                    ///< True if that equals `starts_`, which saves a lookup per frame.
-  known_starts writing_;                        ///< Content of the pending write.
+  known_starts persisted_starts_;               ///< What is on disk.
+  bool starts_persisted_ = false;               ///< True if that equals `starts_`, which saves a lookup per frame.
+  known_starts pending_starts_;                 ///< Content of the pending write.
   bool is_writing_ = false;                     ///< True while a write is pending.
   bool is_replaced_ = false;                    ///< True if a later start or the original of this disk is known.
   std::function<void(std::string value)> store_;

@@ -22,7 +22,7 @@ failure unusable(partition_id partition, const std::string& reason) {
 
 } // namespace
 
-std::string audit_key(std::uint32_t number) {
+std::string recovery_report_key(std::uint32_t number) {
   return "recovery_" + std::to_string(number);
 }
 
@@ -92,7 +92,7 @@ static failure_or<bool> is_unused(wal& log, const std::string& own_id) {
   auto cluster = log.get_metadata(cluster_key);
   if (!cluster)
     return cluster.error();
-  auto was_joining = *members == joined_later && cluster->empty();
+  auto was_joining = *members == not_initial_member && cluster->empty();
   if (!members->empty() && *members != own_id && !was_joining)
     return false;
   auto system = log.recover(partition_id{});
@@ -176,7 +176,7 @@ failure_or<raft_id> bind_node(wal& log, raft_id number, std::optional<std::uint3
       return written.error();
     return id;
   }
-  if (*stored == incomplete_log)
+  if (*stored == incomplete_log_marker)
     return failure{status::storage_failed,
                    "the log is an incomplete copy or restore: delete it, and rerun that command"};
   auto ids = parse_node_list(*stored);
@@ -196,7 +196,7 @@ failure_or<std::uint64_t> read_cluster(wal& log) {
 }
 
 failure_or<done> write_cluster(wal& log, std::uint64_t cluster) {
-  return log.set_metadata(cluster_key, cluster_text(cluster));
+  return log.set_metadata(cluster_key, format_cluster_id(cluster));
 }
 
 failure_or<std::vector<std::uint64_t>> read_former_clusters(wal& log) {

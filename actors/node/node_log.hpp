@@ -20,13 +20,13 @@ inline constexpr const char* node_id_key = "node_id";
 
 /// Metadata keys for this log's recovery count and for each recovery's report, numbered from 1.
 inline constexpr const char* recoveries_key = "recoveries";
-std::string audit_key(std::uint32_t number);
+std::string recovery_report_key(std::uint32_t number);
 
 /// Returns the error for a stored value that this version cannot read.
 failure unreadable_value(const std::string& value);
 
 /// Placeholder for the node id during a copy or restore, so that no node can start from a partial log.
-inline constexpr const char* incomplete_log = "incomplete copy";
+inline constexpr const char* incomplete_log_marker = "incomplete copy";
 
 /// Metadata key for the newest format that the cluster uses (kommander/detail/formats.hpp).
 inline constexpr const char* format_key = "format";

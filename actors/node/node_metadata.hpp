@@ -33,7 +33,7 @@ public:
     if (cluster == 0 || node_.identity->identity().cluster != 0)
       return;
     node_.identity->set_cluster(cluster);
-    logs_.store(cluster_key, cluster_text(cluster));
+    logs_.store(cluster_key, format_cluster_id(cluster));
   }
 
   /// Persists the format, so that an older release cannot start on a log it cannot read. False: this node must stop.
@@ -63,7 +63,7 @@ public:
     return reason.empty();
   }
 
-  void renew_start() {
+  void renew_start_record() {
     if (is_renewing_ || node_.now() - renewed_at_ < node_.config.start_record_interval)
       return;
     renewed_at_ = node_.now();

@@ -19,7 +19,7 @@ class node_impl final : public node_actor::base {
 public:
   node_impl(caf::actor_config& cfg, node_parts parts)
     : node_actor::base{cfg},
-      is_new_{!parts.recovered.at(system_partition).state.current_term},
+      is_new_node_{!parts.recovered.at(system_partition).state.current_term},
       initial_listeners_{std::move(parts.listeners)},
       node_{parts, this},
       logs_{node_, parts},
@@ -44,30 +44,30 @@ public:
         auto cost = cost_of(x);
         return router_.append(std::move(x), cost);
       },
-      [this](const commit_proposal& x) { return router_.append(x, small_request); },
-      [this](const rollback_proposal& x) { return router_.append(x, small_request); },
-      [this](const checkpoint& x) { return router_.append(x, small_request); },
+      [this](const commit_proposal& x) { return router_.append(x, small_request_cost); },
+      [this](const rollback_proposal& x) { return router_.append(x, small_request_cost); },
+      [this](const checkpoint& x) { return router_.append(x, small_request_cost); },
       [this](query& x) { return router_.on_query(x); },
       [this](worker_request& x) { return router_.on_worker_request(x); },
       [this](const read_barrier& x) { return router_.on_read(x); },
       [this](const transfer_leadership& x) { return router_.on_transfer(x); },
-      [this](const get_pending_tickets& x) { return router_.to_replica(x); },
-      [this](const step_down& x) { return router_.to_replica(x); },
+      [this](const get_pending_tickets& x) { return router_.route_to_replica(x); },
+      [this](const step_down& x) { return router_.route_to_replica(x); },
       [this](const reseed& x) {
-        auto result = replicas_.reseed_failed(x);
-        return result ? *std::move(result) : router_.to_replica(x);
+        auto result = replicas_.reseed_failed_replica(x);
+        return result ? *std::move(result) : router_.route_to_replica(x);
       },
       [this](const wal_compacted& x) { replicas_.on_writes_drained(x); },
-      [this](const retain& x) { return router_.to_replica(x); },
-      [this](const release& x) { return router_.to_replica(x); },
+      [this](const retain& x) { return router_.route_to_replica(x); },
+      [this](const release& x) { return router_.route_to_replica(x); },
       [this](const read_applied& x) { return feeds_.on_read(x); },
-      [this](const copy_state& x) { return router_.to_replica(x); },
-      [this](const copy_log& x) { return router_.to_replica(x); },
-      [this](const retain_for_client& x) { return router_.to_replica(x); },
+      [this](const copy_state& x) { return router_.route_to_replica(x); },
+      [this](const copy_log& x) { return router_.route_to_replica(x); },
+      [this](const retain_for_client& x) { return router_.route_to_replica(x); },
       [this](const end_copy& x) { router_.notify_replica(x); },
       [this](const batch_tick& x) { router_.notify_replica(x); },
       [this](const delivery_tick&) {
-        for (auto partition : shared_.active->take_lingering())
+        for (auto partition : shared_.active->take_delayed_deliveries())
           router_.notify_replica(batch_tick{partition});
       },
       [this](const change_partitions& x) { return router_.on_change(x); },
@@ -76,9 +76,11 @@ public:
       [this](const split_partition& x) { return router_.on_change(x); },
       [this](const merge_partitions& x) { return router_.on_change(x); },
       [this](const change_membership& x) {
-        return router_.to_service(helpers_.member, x, membership_result{{}, members_.roster().version, {}});
+        return router_.route_to_service(helpers_.member, x, membership_result{{}, members_.roster().version, {}});
       },
-      [this](const progress_request& x) { return router_.to_service(helpers_.coordinator, x, progress_report{}); },
+      [this](const progress_request& x) {
+        return router_.route_to_service(helpers_.coordinator, x, progress_report{});
+      },
       [this](const wait_for_leader& x) { return waits_.on_wait_for_leader(x); },
       [this](const wait_for_join&) { return waits_.on_join(); },
       [this](const get_leader& x) { return locator_.leader_of(x.partition); },
@@ -137,7 +139,7 @@ public:
       [this](const liveness_changed& x) { on_liveness(x); },
       [this](const roster_received& x) {
         if (members_.on_roster_gossip(x))
-          notifier_.wake_removed(members_.roster());
+          notifier_.wake_after_removal(members_.roster());
       },
       [this](const bootstrap_call& x) { return helpers_.on_bootstrap_call(x); },
       [this](const bootstrap_rejected& x) { helpers_.bootstrap_rejections = x.rejections; },
@@ -181,7 +183,7 @@ private:
     for (const auto& listener : std::exchange(initial_listeners_, {}))
       events_.add(listener);
     metadata_.start();
-    members_.start(is_new_);
+    members_.start(is_new_node_);
     helpers_.start_caller();
     leadership_.add(system_partition);
     if (node_.bootstrap_members.empty())
@@ -224,7 +226,7 @@ private:
     if (members_.disconnect_if_replaced())
       logs_.store(superseded_key, "1");
     notifier_.drain_leaders();
-    metadata_.renew_start();
+    metadata_.renew_start_record();
     logs_.measure_disks();
     notifier_.watch_disks();
     rebuild_.tick();
@@ -334,7 +336,7 @@ private:
     return result;
   }
 
-  bool is_new_; ///< True if this node had not taken part in any term before it started.
+  bool is_new_node_; ///< True if this node had not taken part in any term before it started.
   std::vector<event_listener> initial_listeners_;
   node_context node_;
   leadership_core leadership_{node_.self.id};

@@ -39,7 +39,7 @@ using contacts_receiver = cafx::typed<void(contacts_found)>;
 using node_actor =
   cafx::extended<raft_actor::extend_with<node_observer>::extend_with<wal_recover_client>::extend_with<wal_drop_client>::
                    extend_with<wal_metadata_client>::extend_with<swim_observer>::extend_with<liveness_source>::
-                     extend_with<introduction_receiver>::extend_with<node_source>::extend_with<join_observer>::
+                     extend_with<introduction_receiver>::extend_with<node_request_handler>::extend_with<join_observer>::
                        extend_with<bootstrap_observer>::extend_with<contacts_receiver>::extend_with<copy_source>,
                  void(node_tick), void(wal_compacted), void(registration_change)>;
 

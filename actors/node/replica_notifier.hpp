@@ -67,7 +67,7 @@ public:
 
   /// Quiesced partitions get no ticks, so they need a message to compact their logs or transfer leadership.
   void watch_disks() {
-    if (node_.disk->has_worsened())
+    if (node_.disk->take_level_increase())
       for (const auto& [id, partition] : partitions_)
         node_.send(partition.actor, disk_degraded{});
   }
@@ -95,7 +95,7 @@ public:
   }
 
   /// Members still acknowledge a removed node's pings, so its quiesced partition 0 would never suspect them.
-  void wake_removed(const cluster_roster& former) {
+  void wake_after_removal(const cluster_roster& former) {
     auto zero = partitions_.find(system_partition);
     if (zero != partitions_.end() && !shared_.active->is_active(system_partition))
       for (const auto& member : former.members)

@@ -143,7 +143,7 @@ caf::result<change_result> request_router::on_change(const change_partitions& ch
       "the state machine of partition " + to_string(source->first)
         + " cannot move parts of its state: implement divisible_state_machine, or set application_moves_data if the "
           "application moves the data itself");
-  return to_service(helpers_.coordinator, change, change_result{});
+  return route_to_service(helpers_.coordinator, change, change_result{});
 }
 
 // -- leadership transfers -----------------------------------------------------------------------------------------
@@ -161,7 +161,7 @@ caf::result<operation_result> request_router::on_transfer(const transfer_leaders
                                                            + to_string(transfer.partition)
                                                            + " are in maintenance: end it on one of them first"};
   if (!transfer.target || !is_led_elsewhere || !node_.is_running())
-    return to_replica(transfer);
+    return route_to_replica(transfer);
   auto promise = node_.promise<operation_result>();
   forward_transfer({transfer, promise, node_.now() + 4 * node_.config.heartbeat_interval});
   return promise;

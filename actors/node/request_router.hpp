@@ -41,7 +41,7 @@ public:
 
   /// Routes a request that only the local replica can serve.
   template <class Request, class Response = decltype(response_to(std::declval<Request>()))>
-  caf::result<Response> to_replica(const Request& request) {
+  caf::result<Response> route_to_replica(const Request& request) {
     if (auto rejection = check_local(request.partition))
       return error_response_of<Response>(rejection->code, std::move(rejection->reason));
     return node_.actor->delegate(partitions_.at(request.partition).actor, request);
@@ -49,7 +49,7 @@ public:
 
   /// Routes a request to a helper that starts once the cluster exists. `blank` is the template for an error response.
   template <class Helper, class Request, class Response>
-  caf::result<Response> to_service(const Helper& helper, const Request& request, Response blank) {
+  caf::result<Response> route_to_service(const Helper& helper, const Request& request, Response blank) {
     if (!node_.is_running())
       return stopping(std::move(blank));
     if (!helper)
@@ -84,7 +84,7 @@ private:
   template <class Request>
   [[nodiscard]] partition_id target_of(const Request& request) const {
     auto key_hash = routing_key(request);
-    return key_hash == any_key ? partition_named_by(request) : key_owners_.find(key_hash).value_or(no_partition);
+    return key_hash == any_key ? requested_partition_id(request) : key_owners_.find(key_hash).value_or(no_partition);
   }
 
   /// True if the request needs the forwarder: it has a timeout, its key has no known owner, or another node leads.

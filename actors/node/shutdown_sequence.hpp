@@ -16,7 +16,7 @@ public:
   /// Share of that time for leadership transfers.
   static constexpr std::chrono::milliseconds transfers_timeout{2500};
   /// Share for final writes and for closing the log and links. State machines get the rest, but at least as much.
-  static constexpr std::chrono::milliseconds closing_time{1000};
+  static constexpr std::chrono::milliseconds close_timeout{1000};
   /// Heartbeat intervals without a completed transfer after which the node stops waiting. A voter that has just started
   /// needs two before it can take over.
   static constexpr int transfer_stall_heartbeats = 3;
@@ -44,13 +44,13 @@ public:
       exit_reason_ = std::move(reason);
     if (!node_.is_running() || stop_deadline_ != time_point{})
       return;
-    node_.logger->info("the node stops");
+    node_.logger->info("shutting down");
     keep_alive_ = node_.actor->ctrl(); // the sender of an exit message may release the last handle at once
     stop_deadline_ = node_.now() + shutdown_timeout;
     last_transfer_at_ = node_.now();
     for (const auto& [id, partition] : replicas_.running())
       if (leadership_.leads(id))
-        to_transfer_.push_back(id);
+        partitions_to_transfer_.push_back(id);
     transfer_next();
   }
 
@@ -96,9 +96,9 @@ public:
 private:
   /// Partition 0 goes last, because the others need its map.
   void transfer_next() {
-    while (active_transfers_ < concurrent_transfers_max && !to_transfer_.empty()) {
-      auto id = to_transfer_.back();
-      to_transfer_.pop_back();
+    while (active_transfers_ < concurrent_transfers_max && !partitions_to_transfer_.empty()) {
+      auto id = partitions_to_transfer_.back();
+      partitions_to_transfer_.pop_back();
       auto found = replicas_.running().find(id);
       if (found == replicas_.running().end())
         continue;
@@ -121,7 +121,7 @@ private:
     if (!has_stalled && t < stop_deadline_ - shutdown_timeout + transfers_timeout)
       return;
     node_.logger->warn("{} partitions have no new leader yet and must elect one",
-                       active_transfers_ + to_transfer_.size());
+                       active_transfers_ + partitions_to_transfer_.size());
     stop_partitions();
   }
 
@@ -129,11 +129,11 @@ private:
     if (!node_.is_running())
       return;
     node_.phase = node_phase::stopping_partitions;
-    to_transfer_.clear();
+    partitions_to_transfer_.clear();
     stop_services_();
     auto remaining = std::chrono::duration_cast<std::chrono::milliseconds>(stop_deadline_ - node_.now());
     for (const auto& [id, partition] : replicas_.running())
-      node_.send(partition.actor, partition_stop{false, std::max(remaining - closing_time, closing_time)});
+      node_.send(partition.actor, partition_stop{false, std::max(remaining - close_timeout, close_timeout)});
     continue_stop();
   }
 
@@ -153,11 +153,11 @@ private:
   std::vector<operation_promise> stop_promises_;
   std::string stop_failure_;
   caf::error exit_reason_;
-  caf::strong_actor_ptr keep_alive_;      ///< Keeps the raft actor alive during shutdown.
-  time_point stop_deadline_{};            ///< 0: no stop was requested.
-  std::vector<partition_id> to_transfer_; ///< Leaderships still to be transferred.
-  std::size_t active_transfers_ = 0;      ///< Number of transfers in progress.
-  time_point last_transfer_at_{};         ///< When the last transfer finished.
+  caf::strong_actor_ptr keep_alive_;                 ///< Keeps the raft actor alive during shutdown.
+  time_point stop_deadline_{};                       ///< 0: no stop was requested.
+  std::vector<partition_id> partitions_to_transfer_; ///< Leaderships still to be transferred.
+  std::size_t active_transfers_ = 0;                 ///< Number of transfers in progress.
+  time_point last_transfer_at_{};                    ///< When the last transfer finished.
 };
 
 } // namespace kommander

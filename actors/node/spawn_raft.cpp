@@ -41,7 +41,7 @@ void ensure_descriptor_limit(const raft_config& config) {
   auto limit = raise_descriptor_limit(needed);
   auto log = component_logger("raft");
   if (limit.now > limit.before)
-    log->info("the limit of open files is raised from {} to {}", limit.before, limit.now);
+    log->info("raised the limit of open files from {} to {}", limit.before, limit.now);
   if (limit.now < needed)
     log->warn("the limit of open files is {}, but this node may need {}. Near the limit, connections are rejected and "
               "writes are delayed. Raise the hard limit (ulimit -Hn, LimitNOFILE), or lower client_connections_max",
@@ -184,7 +184,7 @@ failure_or<done> choose_start_mode(node_parts& node, const static_discovery& boo
       return ids.error();
     if (bootstrap.join && !ids->empty())
       return invalid_argument("join is set, but the log already belongs to an initial member of cluster "
-                              + cluster_text(node.identity->identity().cluster)
+                              + format_cluster_id(node.identity->identity().cluster)
                               + ": start the node without it, or with an empty log to join another cluster");
     node.initial_members = with_addresses(*ids, nodes);
     return done{};
@@ -192,7 +192,7 @@ failure_or<done> choose_start_mode(node_parts& node, const static_discovery& boo
   const auto& system = node.recovered.at(system_partition);
   auto has_joined = system.state.current_term || system.last;
   if (bootstrap.join || has_joined)
-    return log.set_metadata(initial_members_key, std::string{joined_later});
+    return log.set_metadata(initial_members_key, std::string{not_initial_member});
   if (node.config.read_only)
     return invalid_argument("read_only is set, but this node is an initial member, and those vote. Begin the cluster "
                             "without it, and then start it with join");
@@ -487,7 +487,7 @@ failure_or<raft_actor> spawn_raft(caf::actor_system& system, const raft_config& 
     auto opened = open_http_port(system, node, config, std::move(routes), confine.is_exclusive);
     if (!opened)
       return stop_after(opened.error());
-    log->info("node {} has its console, metrics and probes at port {}", config.effective_node_name(), opened->port);
+    log->info("node {} serves its console, metrics and probes at port {}", config.effective_node_name(), opened->port);
   }
   if (config.client_port != 0) {
     auto published = publish_client_port(system, node, {config.host, config.client_port}, {},

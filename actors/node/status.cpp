@@ -207,18 +207,19 @@ void status_collector::collect_status(const std::set<partition_id>& ids, status_
   auto add =
     gather(ids.size(), &partition_status::partition, [this, next, own = local_status()](auto&& partitions) mutable {
       own.partitions = std::move(partitions);
-      add_application(std::move(own), next);
+      add_application_report(std::move(own), next);
     });
   for (auto id : ids)
     if (auto found = sources_.running.find(id); found == sources_.running.end())
-      add(absent_status(id, sources_.locator.why_unavailable(id).reason));
+      add(missing_replica_status(id, sources_.locator.why_unavailable(id).reason));
     else
       node_.actor->request(found->second.actor, caf::infinite, get_partition_status{id})
-        .then([add](partition_status& response) { add(std::move(response)); },
-              [=, this](const caf::error&) { add(absent_status(id, "the partition has ended on this node")); });
+        .then(
+          [add](partition_status& response) { add(std::move(response)); },
+          [=, this](const caf::error&) { add(missing_replica_status(id, "the partition has ended on this node")); });
 }
 
-void status_collector::add_application(node_status found, status_handler next) {
+void status_collector::add_application_report(node_status found, status_handler next) {
   if (!sources_.helpers.reporter)
     return next(std::move(found));
   auto result = std::make_shared<node_status>(std::move(found));
@@ -231,7 +232,7 @@ void status_collector::add_application(node_status found, status_handler next) {
       [=](const caf::error&) { next(std::move(*result)); });
 }
 
-static void add_stores(const disk_state& disk, node_status& to) {
+static void add_store_health(const disk_state& disk, node_status& to) {
   for (const auto& store : disk.stores()) {
     auto state = store->describe();
     if (!state.failure.empty())
@@ -292,13 +293,13 @@ node_status status_collector::local_status() {
   result.disk_full = disk.level == disk_level::full;
   result.disk_shortage = std::move(disk.shortage);
   result.log_failure = node_.disk->log_failure();
-  add_stores(*node_.disk, result);
+  add_store_health(*node_.disk, result);
   result.overloaded_for = std::chrono::duration_cast<std::chrono::milliseconds>(
     std::max(node_.counters->overload.duration(node_.now()), node_.counters->client_overload->duration(node_.now())));
   return result;
 }
 
-partition_status status_collector::absent_status(partition_id id, const std::string& reason) const {
+partition_status status_collector::missing_replica_status(partition_id id, const std::string& reason) const {
   partition_status response;
   response.partition = id;
   response.role = raft_role::failed;
@@ -312,7 +313,7 @@ caf::result<partition_status> status_collector::on_get_partition_status(const ge
   if (found != sources_.running.end())
     return node_.actor->delegate(found->second.actor, query);
   auto error = sources_.locator.why_unavailable(query.partition);
-  auto response = absent_status(query.partition, error.reason);
+  auto response = missing_replica_status(query.partition, error.reason);
   response.code = sources_.leaders.failure(query.partition).empty() ? error.code : status::success;
   return response;
 }

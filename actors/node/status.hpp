@@ -46,14 +46,14 @@ private:
   void add_stalled_work(node_status found, status_handler next);
   void collect_links(std::function<void(std::vector<link_status>&&)> next);
   void collect_status(const std::set<partition_id>& ids, status_handler next);
-  void add_application(node_status found, status_handler next);
+  void add_application_report(node_status found, status_handler next);
   node_status local_status();
-  partition_status absent_status(partition_id id, const std::string& reason) const;
+  partition_status missing_replica_status(partition_id id, const std::string& reason) const;
 
   const node_context& node_;
   sources sources_;
   const time_point started_ = node_.now();
-  const std::shared_ptr<audit_trail> audit_ = audit_of(&node_.system(), node_.actor->id());
+  const std::shared_ptr<audit_trail> audit_ = audit_trail_of(&node_.system(), node_.actor->id());
   const admission_ptr admission_ = admission_of(&node_.system(), node_.actor->id());
   /// Budget for pending status requests and the partitions they cover.
   std::shared_ptr<node_budget> status_budget_ = std::make_shared<node_budget>(queue_cost{1024, 262'144});

@@ -14,8 +14,8 @@ void format_1_layout(auto& codec, peer_status& peer) {
   codec(peer.peer, peer.match, peer.next, peer.recently_active, peer.lag, peer.snapshot_bytes);
   codec.choice(peer.state, catch_up_state::saturated);
   codec.choice(peer.snapshot, snapshot_progress::snapshot_required);
-  span_field(codec, peer.silent_for);
-  span_field(codec, peer.stalled_for);
+  duration_field(codec, peer.silent_for);
+  duration_field(codec, peer.stalled_for);
   codec(peer.problem);
   codec.flags(peer.quarantined, peer.votes);
 }
@@ -26,8 +26,8 @@ void format_1_layout(auto& codec, partition_load& load) {
   auto rate = static_cast<std::uint64_t>(load.operations_per_second * 1000);
   codec(rate);
   load.operations_per_second = static_cast<double>(rate) / 1000;
-  span_field(codec, load.commit_wait_p50);
-  span_field(codec, load.commit_wait_p99);
+  duration_field(codec, load.commit_wait_p50);
+  duration_field(codec, load.commit_wait_p99);
   codec.flags(load.disk_stalled, load.machine_stalled);
 }
 
@@ -48,8 +48,8 @@ void format_1_layout(auto& codec, partition_status& partition) {
   codec.list(partition.peers);
   codec(partition.quarantine_reason);
   codec.choice(partition.compaction, compaction_blocker::write_failed);
-  span_field(codec, partition.compaction_stalled_for);
-  span_field(codec, partition.stalled_for);
+  duration_field(codec, partition.compaction_stalled_for);
+  duration_field(codec, partition.stalled_for);
   codec.list(partition.voters);
   codec.list(partition.former_voters);
   codec(partition.log_bytes, partition.state_bytes, partition.machine_version, partition.basis);
@@ -63,7 +63,7 @@ void fields(Codec& codec, node_info& node) {
 void format_1_layout(auto& codec, stalled_work& work) {
   codec.choice(work.kind, work_kind::leave);
   codec(work.operation, work.partition, work.node, work.cause);
-  span_field(codec, work.stalled_for);
+  duration_field(codec, work.stalled_for);
 }
 
 void format_1_layout(auto& codec, metric_row& row) {
@@ -112,8 +112,8 @@ void format_1_layout(auto& codec, node_status& node) {
   codec.list(node.blocked_resizes);
   codec.list(node.application.tables, application_report::tables_max);
   codec.list(node.application.problems);
-  span_field(codec, node.overloaded_for);
-  span_field(codec, node.uptime);
+  duration_field(codec, node.overloaded_for);
+  duration_field(codec, node.uptime);
   codec(node.http_port, node.http_encrypted, node.disk_reserve_bytes, node.credentials_problem,
         node.credentials_digest);
   codec.list(node.audit);
@@ -132,7 +132,7 @@ struct added_status_field {
     if constexpr (detail::is_instance<T, std::vector>)
       codec.list(*field.value);
     else if constexpr (detail::is_instance<T, std::chrono::duration>)
-      span_field(codec, *field.value);
+      duration_field(codec, *field.value);
     else
       codec(*field.value);
   }

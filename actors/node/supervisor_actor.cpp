@@ -105,7 +105,7 @@ public:
 
   /// If the supervisor exited while the factory ran, it never learned of the last worker.
   void on_exit() override {
-    send_worker_exit(caf::actor_cast<caf::strong_actor_ptr>(last_), caf::exit_reason::kill);
+    send_worker_exit(caf::actor_cast<caf::strong_actor_ptr>(last_worker_), caf::exit_reason::kill);
     factory_ = nullptr;
   }
 
@@ -116,7 +116,7 @@ private:
       auto worker = factory_(system(), context).pointer;
       if (!worker || worker->node() != node())
         return {nullptr, "its factory has returned no actor of this process"};
-      last_ = caf::actor_cast<caf::weak_actor_ptr>(worker);
+      last_worker_ = caf::actor_cast<caf::weak_actor_ptr>(worker);
       return {std::move(worker), {}};
     } catch (const std::exception& e) {
       return {nullptr, "its factory has thrown: " + truncate_worker_text(e.what())};
@@ -126,7 +126,7 @@ private:
   }
 
   worker_factory factory_;
-  caf::weak_actor_ptr last_;
+  caf::weak_actor_ptr last_worker_;
 };
 
 // -- the supervisor -----------------------------------------------------------------------------------------------
@@ -205,7 +205,7 @@ private:
   void process_actions() {
     for (const auto& action : core_.take_actions())
       execute_action(action);
-    if ((!core_.is_idle() || !awaited_.empty()) && !std::exchange(tick_scheduled_, true))
+    if ((!core_.is_idle() || !workers_with_tasks_.empty()) && !std::exchange(tick_scheduled_, true))
       delayed_send(this, supervisor_tick_interval, supervisor_tick{});
   }
 
@@ -259,9 +259,9 @@ private:
   void forget(worker_id id, const std::string& cause) {
     auto worker = std::move(workers_.extract(id).mapped());
     addresses_.erase(worker.actor->id());
-    awaited_.erase(id);
-    pending_.entries -= worker.tasks.size();
-    pending_.bytes -= worker.task_bytes;
+    workers_with_tasks_.erase(id);
+    pending_task_cost_.entries -= worker.tasks.size();
+    pending_task_cost_.bytes -= worker.task_bytes;
     for (auto& [number, task] : worker.tasks) {
       cafx::abandon_request(*this, task.request);
       if (task.caller)
@@ -295,20 +295,22 @@ private:
     auto size = request.payload.size();
     auto is_full = worker.tasks.size() >= worker_tasks_max
                    || (!worker.tasks.empty() && worker.task_bytes + size > worker_task_bytes_max);
-    if (is_full || pending_.entries >= node_tasks_max.entries || pending_.bytes + size > node_tasks_max.bytes)
+    if (is_full || pending_task_cost_.entries >= node_tasks_max.entries
+        || pending_task_cost_.bytes + size > node_tasks_max.bytes)
       return result_of(status::proposal_queue_full,
                        (is_full ? worker.label + " has " : "the workers of the leader have ")
-                         + std::to_string(is_full ? worker.tasks.size() : pending_.entries) + " pending requests with "
-                         + std::to_string(is_full ? worker.task_bytes : pending_.bytes)
+                         + std::to_string(is_full ? worker.tasks.size() : pending_task_cost_.entries)
+                         + " pending requests with "
+                         + std::to_string(is_full ? worker.task_bytes : pending_task_cost_.bytes)
                          + " bytes, and no capacity for this one; retry the request later");
-    auto number = ++last_task_;
+    auto number = ++last_task_id_;
     auto promise = make_response_promise<caf::typed_response_promise<worker_result>>();
     auto timeout = request.timeout.count() > 0 ? std::min(request.timeout, parts_.timeout) : parts_.timeout;
     worker.tasks.emplace(number, pending_task{size, now(), timeout, promise});
     worker.task_bytes += size;
-    pending_.entries += 1;
-    pending_.bytes += size;
-    awaited_.insert(id);
+    pending_task_cost_.entries += 1;
+    pending_task_cost_.bytes += size;
+    workers_with_tasks_.insert(id);
     worker.tasks.at(number).request =
       cafx::open_request(*this, worker.actor, caf::make_message(worker_task{request.key, request.payload.compacted()}),
                          [this, id, number](cafx::message_content* response, const caf::error& error) {
@@ -325,8 +327,8 @@ private:
     auto& worker = found->second;
     auto task = std::move(worker.tasks.extract(number).mapped());
     worker.task_bytes -= task.size;
-    pending_.entries -= 1;
-    pending_.bytes -= task.size;
+    pending_task_cost_.entries -= 1;
+    pending_task_cost_.bytes -= task.size;
     if (task.caller)
       task.caller->deliver(response != nullptr ? result_of(worker, cafx::take<worker_response>(*response))
                                                : result_of(worker, error));
@@ -367,11 +369,11 @@ private:
   void on_tick() {
     tick_scheduled_ = false;
     auto at = now();
-    for (auto id : std::exchange(awaited_, {})) {
+    for (auto id : std::exchange(workers_with_tasks_, {})) {
       auto& worker = workers_.at(id);
       for (auto& [number, task] : worker.tasks) {
         if (at - task.sent_at < task.timeout)
-          awaited_.insert(id);
+          workers_with_tasks_.insert(id);
         else if (auto caller = std::exchange(task.caller, std::nullopt))
           caller->deliver(result_of(status::proposal_timeout,
                                     worker.label + timeout_text(task.timeout) + "; the outcome is unknown"));
@@ -397,9 +399,9 @@ private:
   std::map<std::uint64_t, starter_actor> starters_; ///< By registration.
   std::map<worker_id, running_worker> workers_;
   std::map<caf::actor_id, worker_id> addresses_;
-  std::set<worker_id> awaited_; ///< Workers that may have tasks that have not timed out.
-  queue_cost pending_;          ///< Pending tasks of all workers.
-  std::uint64_t last_task_ = 0;
+  std::set<worker_id> workers_with_tasks_; ///< Workers that may have tasks that have not timed out.
+  queue_cost pending_task_cost_;           ///< Pending tasks of all workers.
+  std::uint64_t last_task_id_ = 0;
   bool tick_scheduled_ = false;
 };
 
@@ -418,7 +420,7 @@ void worker_registration::end() const {
 
 failure_or<worker_registration> spawn_on_leader(const raft_actor& node, std::optional<partition_id> partition,
                                                 worker_factory factory, std::string name) {
-  static std::atomic<std::uint64_t> last_number{0};
+  static std::atomic<std::uint64_t> last_registration_id{0};
   auto target = caf::actor_cast<caf::strong_actor_ptr>(node);
   if (!target || target->node() != target->home_system->node())
     return invalid_argument("the node is not in this process: call spawn_on_leader with the handle from spawn_raft");
@@ -429,7 +431,7 @@ failure_or<worker_registration> spawn_on_leader(const raft_actor& node, std::opt
   if (name.size() > worker_name_bytes_max)
     return invalid_argument("the name of the worker has " + std::to_string(name.size()) + " bytes, but the maximum is "
                             + std::to_string(worker_name_bytes_max) + ": use a shorter one");
-  auto number = ++last_number;
+  auto number = ++last_registration_id;
   cafx::enqueue(target, nullptr,
                 caf::make_message(registration_change{number, partition, std::move(name), std::move(factory)}),
                 nullptr);

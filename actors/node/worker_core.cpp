@@ -67,7 +67,7 @@ void worker_core::on_exited(worker_id id, const std::string& problem, time_point
 }
 
 void worker_core::tick(time_point now) {
-  for (auto id : std::vector<worker_id>{timed_.begin(), timed_.end()})
+  for (auto id : std::vector<worker_id>{workers_to_tick_.begin(), workers_to_tick_.end()})
     reconcile(id, now);
   dispatch(now);
 }
@@ -84,7 +84,7 @@ void worker_core::reconcile(worker_id id, time_point now) {
   auto& worker = owner.slots[id.partition];
   supervise(id, worker, is_led && led->second == worker.scope, now);
   owner.due.erase(id.partition);
-  timed_.erase(id);
+  workers_to_tick_.erase(id);
   if (worker.state == phase::waiting || worker.state == phase::finished) {
     if (!is_led)
       return void(owner.slots.erase(id.partition));
@@ -104,7 +104,7 @@ void worker_core::reconcile(worker_id id, time_point now) {
   auto is_steady =
     worker.state == phase::running || worker.state == phase::finished || owner.due.contains(id.partition);
   if (!is_steady || !worker.problem.empty())
-    timed_.insert(id);
+    workers_to_tick_.insert(id);
 }
 
 /// Supervises a worker that exists or is being created.
@@ -152,7 +152,7 @@ void worker_core::dispatch(time_point now) {
     each.is_starting = true;
     worker.state = phase::starting;
     worker.due = now + start_timeout;
-    timed_.insert(id);
+    workers_to_tick_.insert(id);
     actions_.push_back({worker_action_kind::start, id, worker.scope});
   }
   std::erase_if(registrations_, [this](const auto& each) {
@@ -198,7 +198,7 @@ failure_or<worker_id> worker_core::receiver(partition_id partition, const std::s
 
 std::map<worker_id, std::string> worker_core::problems() const {
   std::map<worker_id, std::string> found;
-  for (auto id : timed_)
+  for (auto id : workers_to_tick_)
     if (const auto& worker = registrations_.at(id.registration).slots.at(id.partition); !worker.problem.empty())
       found.emplace(id, label_of(id) + " " + worker.problem);
   return found;

@@ -75,7 +75,7 @@ public:
 
   /// True if the core needs no ticks.
   [[nodiscard]] bool is_idle() const noexcept {
-    return timed_.empty();
+    return workers_to_tick_.empty();
   }
 
   std::vector<worker_action> take_actions() {
@@ -125,7 +125,7 @@ private:
 
   std::map<std::uint64_t, registration> registrations_;
   std::map<partition_id, worker_scope> scopes_;
-  std::set<worker_id> timed_; ///< Workers with a pending deadline or a problem.
+  std::set<worker_id> workers_to_tick_; ///< Workers with a pending deadline or a problem.
   std::vector<worker_action> actions_;
 };
 

@@ -30,7 +30,7 @@ constexpr std::uint64_t manifest_bytes_max = std::uint64_t{64} << 20;
 constexpr std::size_t manifest_depth_max = 8;
 constexpr std::size_t manifest_values_max = 2'000'000;
 
-failure unusable_backup(const std::string& reason) {
+failure unusable_backup_error(const std::string& reason) {
   return {status::errored, "the backup is not usable: " + reason + ". Take it again"};
 }
 
@@ -40,7 +40,7 @@ struct replayed_partition {
   backup_partition info;
   replicated_state end;          ///< Replicated state at backup time.
   bool begins_operation = false; ///< True if an operation has begun after the exported state.
-  bool lacks_totals = false;     ///< True if nothing shows that the exported rows are complete.
+  bool lacks_row_totals = false; ///< True if nothing shows that the exported rows are complete.
 };
 
 /// `initial`: the partition as it was created; id 0 for the system partition.
@@ -57,14 +57,14 @@ failure_or<replayed_partition> replay_partition(const std::string& directory, co
     auto verified = (*state)->verify();
     if (!verified)
       return verified.error();
-    found.lacks_totals = !*verified;
+    found.lacks_row_totals = !*verified;
   }
   auto visit = [&](entry&& next) -> failure_or<done> {
     auto command = !initial.id && next.kind == entry_kind::control ? decode_map_command(next.payload) : std::nullopt;
-    operation_id begun{command && std::holds_alternative<map_begin>(*command) ? next.index.value() : 0};
+    operation_id begun{command && std::holds_alternative<map_begin_operation>(*command) ? next.index.value() : 0};
     if (milliseconds != 0 && next.time.milliseconds() > milliseconds)
-      return unusable_backup("entry " + to_string(next.index) + " of partition " + to_string(initial.id)
-                             + " is later than the backup");
+      return unusable_backup_error("entry " + to_string(next.index) + " of partition " + to_string(initial.id)
+                                   + " is later than the backup");
     found.end.commit(std::move(next));
     found.begins_operation = found.begins_operation || found.end.map().map().find(begun) != nullptr; // unless rejected
     return done{};
@@ -149,10 +149,13 @@ failure_or<json> describe(const std::string& directory, const backup_report& rep
     if (auto described = describe_files(directory, partition, files); !described)
       return described.error();
   }
-  return json{
-    {"format", directory_format},     {"time_ms", report.milliseconds}, {"cluster", cluster_text(report.map.cluster)},
-    {"machine", report.machine_name}, {"members", std::move(members)},  {"partitions", partitions},
-    {"files", std::move(files)}};
+  return json{{"format", directory_format},
+              {"time_ms", report.milliseconds},
+              {"cluster", format_cluster_id(report.map.cluster)},
+              {"machine", report.machine_name},
+              {"members", std::move(members)},
+              {"partitions", partitions},
+              {"files", std::move(files)}};
 }
 
 failure_or<done> sync_backup_path(const std::string& path) {
@@ -190,7 +193,7 @@ struct manifest {
 };
 
 /// True for valid backup file names. Anything else could escape the directory.
-bool is_file_name(const std::string& name) {
+bool is_backup_file_name(const std::string& name) {
   constexpr std::string_view begin = "partition-";
   auto end = name.find_first_not_of("0123456789", begin.size());
   return name.starts_with(begin) && end != std::string::npos
@@ -206,7 +209,7 @@ std::optional<manifest> manifest_of(const std::string& directory, json& content)
     return std::nullopt;
   for (auto& each : content["files"]) {
     if (!each.is_object() || !each["file"].is_string() || !each["bytes"].is_number_unsigned()
-        || !each["xxh3"].is_string() || !is_file_name(each["file"].get<std::string>()))
+        || !each["xxh3"].is_string() || !is_backup_file_name(each["file"].get<std::string>()))
       return std::nullopt;
     auto path = (std::filesystem::path{directory} / each["file"].get<std::string>()).string();
     found.files[path] = {each["bytes"].get<std::uint64_t>(), each["xxh3"].get<std::string>()};
@@ -218,7 +221,7 @@ failure_or<manifest> read_manifest(const std::string& directory) {
   auto path = manifest_path(directory);
   if (!std::filesystem::exists(path))
     return failure{status::storage_failed, "there is no " + path + ": the directory is no complete backup"};
-  auto file = open_regular(path);
+  auto file = open_regular_file(path);
   if (!file)
     return file.error();
   failure damaged{status::storage_failed, path + " is damaged. Use another backup"};
@@ -260,27 +263,27 @@ failure_or<backup_content> read_backup(const std::string& directory, std::uint64
   backup_content content{{milliseconds, system->end.map().map(), {system->info}, {}}, system->end.map()};
   auto& report = content.report;
   if (!report.map.version)
-    return unusable_backup("partition 0 has no partition map");
+    return unusable_backup_error("partition 0 has no partition map");
   for (const auto& operation : report.map.operations)
     if (!is_over(operation.phase))
-      return unusable_backup("operation " + to_string(operation.id) + " was moving keys");
+      return unusable_backup_error("operation " + to_string(operation.id) + " was moving keys");
   if (system->begins_operation && system->info.state)
-    return unusable_backup("the partitions have changed in the meantime");
-  auto lacks_totals = false;
+    return unusable_backup_error("the partitions have changed in the meantime");
+  auto lacks_row_totals = false;
   for (const auto& partition : report.map.partitions) {
     if (partition.state == partition_state::removed)
       continue;
     if (!std::filesystem::exists(log_file_of(directory, partition.id)))
-      return unusable_backup("partition " + to_string(partition.id) + " was created in the meantime");
+      return unusable_backup_error("partition " + to_string(partition.id) + " was created in the meantime");
     auto found = replay_partition(directory, initial_info_of(partition), milliseconds);
     if (!found)
       return found.error();
     if (auto reason = map_mismatch(partition, found->end); !reason.empty())
-      return unusable_backup("partition " + to_string(partition.id) + ": " + reason);
+      return unusable_backup_error("partition " + to_string(partition.id) + ": " + reason);
     report.partitions.push_back(found->info);
-    lacks_totals = lacks_totals || found->lacks_totals;
+    lacks_row_totals = lacks_row_totals || found->lacks_row_totals;
   }
-  if (lacks_totals)
+  if (lacks_row_totals)
     report.warnings.emplace_back("a node of release 0.9.0 has exported rows without totals: if its store was damaged, "
                                  "rows may be missing. Take a new backup after the upgrade");
   warn_of_gaps(report.map, report.warnings);
@@ -291,7 +294,7 @@ failure_or<backup_content> read_backup(const std::string& directory, std::uint64
 
 failure_or<backup_report> seal_backup(const std::string& directory, std::uint64_t milliseconds,
                                       const std::string& machine_name) {
-  return without_exceptions(directory, [&]() -> failure_or<backup_report> {
+  return catch_backup_errors(directory, [&]() -> failure_or<backup_report> {
     auto content = read_backup(directory, milliseconds);
     if (!content)
       return content.error();
@@ -307,7 +310,7 @@ failure_or<backup_report> seal_backup(const std::string& directory, std::uint64_
 }
 
 failure_or<backup_report> check_backup(const std::string& directory) {
-  return without_exceptions(directory, [&]() -> failure_or<backup_report> {
+  return catch_backup_errors(directory, [&]() -> failure_or<backup_report> {
     auto content = read_sealed_backup(directory);
     if (!content)
       return content.error();

@@ -23,7 +23,7 @@ failure_or<backup_content> read_sealed_backup(const std::string& directory);
 
 /// Runs `work` on a backup and converts exceptions, such as path errors or out of memory, into failures.
 template <class F>
-auto without_exceptions(const std::string& directory, F work) -> decltype(work()) {
+auto catch_backup_errors(const std::string& directory, F work) -> decltype(work()) {
   try {
     return work();
   } catch (const std::exception& error) {

@@ -21,7 +21,7 @@ failure damaged_file(const std::string& path, const std::string& reason) {
 }
 
 /// Guards against crafted backups: the largest log record, its base64 line, and an index far from overflow.
-constexpr std::size_t library_bytes_max = std::size_t{1} << 30;
+constexpr std::size_t replicated_state_bytes_max = std::size_t{1} << 30;
 constexpr std::size_t line_bytes_max = std::size_t{3} << 29;
 constexpr log_index restored_index_max{std::uint64_t{1} << 62};
 
@@ -50,7 +50,7 @@ std::string log_file_of(const std::string& directory, partition_id id) {
   return (std::filesystem::path{directory} / ("partition-" + to_string(id) + ".log")).string();
 }
 
-failure_or<std::ifstream> open_regular(const std::string& path) {
+failure_or<std::ifstream> open_regular_file(const std::string& path) {
   std::error_code error;
   auto kind = std::filesystem::status(path, error);
   if (!error && !std::filesystem::is_regular_file(kind))
@@ -64,7 +64,7 @@ failure_or<std::ifstream> open_regular(const std::string& path) {
 }
 
 failure_or<file_digest> digest_of(const std::string& path) {
-  auto opened = open_regular(path);
+  auto opened = open_regular_file(path);
   if (!opened)
     return opened.error();
   auto& file = *opened;
@@ -85,7 +85,7 @@ failure_or<std::optional<state_file>> state_file::open(const std::string& path) 
   std::error_code error;
   if (!std::filesystem::exists(path, error) && !error)
     return std::optional<state_file>{};
-  auto opened = open_regular(path);
+  auto opened = open_regular_file(path);
   if (!opened)
     return opened.error();
   auto size = std::filesystem::file_size(path, error);
@@ -95,7 +95,7 @@ failure_or<std::optional<state_file>> state_file::open(const std::string& path) 
   std::array<char, length_bytes> head{};
   found.file_.read(head.data(), head.size());
   auto length = read_little_endian({head.data(), head.size()});
-  if (error || !found.file_ || length > std::min<std::uint64_t>(size - length_bytes, library_bytes_max))
+  if (error || !found.file_ || length > std::min<std::uint64_t>(size - length_bytes, replicated_state_bytes_max))
     return damaged_file(path, "it ends within the library's state");
   std::string content(length, '\0');
   found.file_.read(content.data(), static_cast<std::streamsize>(length));
@@ -135,7 +135,7 @@ failure_or<bool> state_file::verify() {
 
 failure_or<done> read_log_file(const std::string& path, log_index first,
                                const std::function<failure_or<done>(entry&&)>& visit) {
-  auto file = open_regular(path);
+  auto file = open_regular_file(path);
   if (!file)
     return file.error();
   std::size_t number = 0;

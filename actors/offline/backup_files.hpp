@@ -21,7 +21,7 @@ struct file_digest {
 };
 
 /// Opens a regular file. A pipe would block, and a device may never end.
-failure_or<std::ifstream> open_regular(const std::string& path);
+failure_or<std::ifstream> open_regular_file(const std::string& path);
 
 failure_or<file_digest> digest_of(const std::string& path);
 

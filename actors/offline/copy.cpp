@@ -17,7 +17,7 @@ namespace kommander {
 
 namespace {
 
-constexpr std::size_t copied_bytes_max = std::size_t{4} << 20;
+constexpr std::size_t copy_batch_bytes_max = std::size_t{4} << 20;
 
 /// All metadata keys except the node id. A log cannot enumerate its keys.
 failure_or<std::vector<std::string>> metadata_keys(wal& log) {
@@ -31,7 +31,7 @@ failure_or<std::vector<std::string>> metadata_keys(wal& log) {
   std::uint32_t count = 0;
   std::from_chars(recoveries->data(), recoveries->data() + recoveries->size(), count);
   for (std::uint32_t i = 1; i <= count; ++i)
-    keys.push_back(audit_key(i));
+    keys.push_back(recovery_report_key(i));
   keys.insert(keys.end(), {start_location_key, superseded_key});
   return keys;
 }
@@ -67,7 +67,7 @@ const entry* compacted_configuration(const recovered_partition& found) {
 template <class F>
 failure_or<done> for_each_entry_batch(wal& log, partition_id id, const recovered_partition& found, F visit) {
   for (auto next = found.boundary.index + 1; next <= found.last;) {
-    auto entries = log.read(id, next, found.last, copied_bytes_max);
+    auto entries = log.read(id, next, found.last, copy_batch_bytes_max);
     if (!entries)
       return entries.error();
     next = entries->back().index + 1;
@@ -148,14 +148,14 @@ failure_or<done> for_each_metadata(wal& from, F use) {
   return done{};
 }
 
-failure_or<std::unique_ptr<wal>> open_empty(const wal_factory& factory) {
+failure_or<std::unique_ptr<wal>> open_empty_log(const wal_factory& factory) {
   auto log = open_log(factory);
   if (!log)
     return log;
   auto owner = (*log)->get_metadata(node_id_key);
   if (!owner)
     return owner.error();
-  if (*owner == incomplete_log)
+  if (*owner == incomplete_log_marker)
     return invalid_argument("the target has an incomplete copy: delete it, and copy again");
   if (!owner->empty())
     return invalid_argument("the target already has the log of node " + *owner + ": choose an empty directory");
@@ -179,10 +179,10 @@ failure_or<copy_report> copy_offline(const wal_factory& from, const wal_factory&
   auto partitions = load_partitions(**original);
   if (!partitions)
     return partitions.error();
-  auto copy = open_empty(to);
+  auto copy = open_empty_log(to);
   if (!copy)
     return copy.error();
-  if (auto marked = (*copy)->set_metadata(node_id_key, incomplete_log); !marked)
+  if (auto marked = (*copy)->set_metadata(node_id_key, incomplete_log_marker); !marked)
     return marked.error();
   auto store = [&](const std::string& key, const std::string& value) {
     return value.empty() ? failure_or<done>{done{}} : (*copy)->set_metadata(key, value);

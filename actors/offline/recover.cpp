@@ -49,7 +49,7 @@ struct stored_group {
   }
 
   /// True if `self` has a quorum alone and a complete log, so there is nothing to recover.
-  [[nodiscard]] bool is_complete_alone(raft_id self) const {
+  [[nodiscard]] bool is_intact_sole_voter(raft_id self) const {
     return configuration.is_only_voter(self) && found.damage.empty() && !found.state.incomplete
            && check_vote(partition, found);
   }
@@ -69,14 +69,14 @@ struct stopped_node {
 };
 
 /// Returns the name of a member, or `prefix` and its number.
-std::string name_in(const stopped_node& node, raft_id id, const std::string& prefix = "node ") {
+std::string member_display_name(const stopped_node& node, raft_id id, const std::string& prefix = "node ") {
   auto is_named = [id](const node_info& member) { return is_same_node(member.id, id) && !member.name.empty(); };
   auto found = std::ranges::find_if(node.members, is_named);
   return found != node.members.end() ? found->name : prefix + to_string(without_disk(id));
 }
 
 std::string voters_text(const stopped_node& node, const std::vector<raft_id>& voters) {
-  auto names = join_with(without_disks(voters), ",", [&](raft_id id) { return name_in(node, id, ""); });
+  auto names = join_with(without_disks(voters), ",", [&](raft_id id) { return member_display_name(node, id, ""); });
   return names.empty() ? "none" : names;
 }
 
@@ -180,13 +180,13 @@ failure_or<recovery_report> describe(stopped_node& node) {
   report.machine_name = *machine;
   report.members = node.members;
   report.node = without_disk(node.self);
-  report.cluster = node.cluster != 0 ? cluster_text(node.cluster) : std::string{};
+  report.cluster = node.cluster != 0 ? format_cluster_id(node.cluster) : std::string{};
   for (const auto& group : node.groups)
     report.groups.push_back({group.partition, group.found.state.current_term, group.last(), group.found.commit,
                              without_disks(group.voters()), group.found.state.incomplete || group.found.vote_lost,
                              group.found.damage});
   for (std::uint32_t i = 1; i <= node.recoveries; ++i) {
-    auto audit = node.log->get_metadata(audit_key(i));
+    auto audit = node.log->get_metadata(recovery_report_key(i));
     if (!audit)
       return audit.error();
     if (!audit->empty()) // empty if this node joined after that recovery
@@ -199,15 +199,16 @@ failure_or<recovery_report> describe(stopped_node& node) {
 
 failure_or<done> check_request(const stopped_node& node, const recovery_request& request) {
   if (!is_same_node(request.survivor, node.self))
-    return invalid_argument("the log belongs to " + name_in(node, node.self) + ", but the request names "
-                            + name_in(node, request.survivor) + " as the survivor: use the survivor's own log");
+    return invalid_argument("the log belongs to " + member_display_name(node, node.self) + ", but the request names "
+                            + member_display_name(node, request.survivor)
+                            + " as the survivor: use the survivor's own log");
   if (request.reason.empty() || request.reason.size() > reason_bytes_max)
     return invalid_argument("the reason has " + std::to_string(request.reason.size())
                             + " bytes, but must have 1 to 1000: the log records it");
   // The loss may be known only to the state machine, so a forced recovery needs no evidence in the log.
-  auto is_complete = [&](const stored_group& group) { return group.is_complete_alone(node.self); };
+  auto is_complete = [&](const stored_group& group) { return group.is_intact_sole_voter(node.self); };
   if (!request.force && std::ranges::all_of(node.groups, is_complete))
-    return invalid_argument(name_in(node, node.self)
+    return invalid_argument(member_display_name(node, node.self)
                             + " is already the only voter of all its partitions: start it without a recovery");
   return done{};
 }
@@ -234,8 +235,8 @@ std::string recovery_blocker(const stored_group& group, const stopped_node& node
 }
 
 /// Checks whether the other voters are down and adds the results to the report. Returns what blocks recovery.
-std::vector<std::string> check_losses(const stopped_node& node, const recovery_request& request,
-                                      recovery_report& report) {
+std::vector<std::string> find_recovery_blockers(const stopped_node& node, const recovery_request& request,
+                                                recovery_report& report) {
   std::set<raft_id> others;
   for (const auto& group : node.groups)
     for (auto id : group.voters())
@@ -253,7 +254,7 @@ std::vector<std::string> check_losses(const stopped_node& node, const recovery_r
     if (reached == report.reachable.end() && std::ranges::any_of(probed, matches))
       continue;
     maybe_alive.push_back(id);
-    auto name = name_in(node, id);
+    auto name = member_display_name(node, id);
     report.warnings.push_back(reached != report.reachable.end()
                                 ? name + " accepts connections at " + to_string(reached->address)
                                     + ": stop it, and delete its log"
@@ -282,7 +283,7 @@ failure blocked_recovery_error(const std::vector<std::string>& blockers, const s
   for (const auto& blocker : blockers)
     text += "; " + blocker;
   for (const auto& peer : report.reachable)
-    text += "; " + name_in(node, peer.id) + " accepts connections at " + to_string(peer.address);
+    text += "; " + member_display_name(node, peer.id) + " accepts connections at " + to_string(peer.address);
   return {status::insufficient_voters, text + ". To recover nevertheless, force it (--force)"};
 }
 
@@ -318,11 +319,11 @@ std::set<raft_id> lost_members(const stopped_node& node) {
 }
 
 /// Returns the next step of a placement towards `self` alone. The node hosts the partition after each step.
-std::optional<map_place> step_towards(const partition_info& partition, raft_id self) {
+std::optional<map_place_replicas> next_placement_step(const partition_info& partition, raft_id self) {
   const auto& now = partition.placement;
   auto is_at_target = now.replicas == std::vector{self};
   auto step = [&](placement_phase to, std::vector<raft_id> replicas = {}) {
-    return map_place{partition.id, now.version, to, std::move(replicas)};
+    return map_place_replicas{partition.id, now.version, to, std::move(replicas)};
   };
   if (partition.state == partition_state::removed || !now.is_placed() || !now.hosts(self)
       || (is_at_target && now.phase == placement_phase::settled))
@@ -345,40 +346,40 @@ void rewrite_map(const stopped_node& node, std::uint64_t cluster, partition_writ
   append(member_change{member_step::stay, node.self, {}, {}, false, {}});
   append(member_change{node.read_only ? member_step::take_over : member_step::promote, node.self, {}, {}, false, {}});
   for (const auto& partition : node.map.map().partitions) // a member with replicas cannot leave
-    for (auto step = step_towards(*state.map().find(partition.id), node.self); step && append(*step);)
-      step = step_towards(*state.map().find(partition.id), node.self);
+    for (auto step = next_placement_step(*state.map().find(partition.id), node.self); step && append(*step);)
+      step = next_placement_step(*state.map().find(partition.id), node.self);
   for (auto id : lost_members(node)) {
     append(member_change{member_step::leave, id, {}, {}, true, {}});
     append(member_change{member_step::remove, id, {}, {}, false, {}});
   }
-  append(map_rename{cluster});
+  append(map_set_cluster_id{cluster});
 }
 
 failure_or<done> perform_recovery(stopped_node& node, const recovery_request& request, recovery_report& report) {
   auto cluster = random_nonzero();
-  report.cluster = cluster_text(cluster);
+  report.cluster = format_cluster_id(cluster);
   auto now = std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
-  auto audit =
-    fmt::format("cluster {} ({}), recovered from {} alone on {:%Y-%m-%d %H:%M:%S} UTC{}\nreason: {}\n", report.cluster,
-                node.cluster_id, name_in(node, node.self), fmt::gmtime(std::chrono::system_clock::to_time_t(now)),
-                request.force ? ", forced" : "", request.reason);
+  auto audit = fmt::format("cluster {} ({}), recovered from {} alone on {:%Y-%m-%d %H:%M:%S} UTC{}\nreason: {}\n",
+                           report.cluster, node.cluster_id, member_display_name(node, node.self),
+                           fmt::gmtime(std::chrono::system_clock::to_time_t(now)), request.force ? ", forced" : "",
+                           request.reason);
   for (const auto& warning : report.warnings)
     audit += "warning: " + warning + "\n";
   std::vector<partition_write> writes;
   for (const auto& group : node.groups) {
     // Partition 0 must record the new cluster id. A placement may be newer than the map in this log.
-    if (group.partition && group.is_complete_alone(node.self) && !group.configuration.placed && !request.force)
+    if (group.partition && group.is_intact_sole_voter(node.self) && !group.configuration.placed && !request.force)
       continue;
     auto& write = writes.emplace_back(rewrite(group, node.self));
     const auto& entry = write.entries.front();
     audit +=
       fmt::format("partition {}: voters {} became {}, with entry {} of term {} after entry {} of term {}\n",
-                  group.partition.value(), voters_text(node, group.voters()), name_in(node, node.self, ""),
+                  group.partition.value(), voters_text(node, group.voters()), member_display_name(node, node.self, ""),
                   entry.index.value(), entry.term.value(), group.last().index.value(), group.last().term.value());
     if (!group.partition)
       rewrite_map(node, cluster, write);
   }
-  auto key = audit_key(node.recoveries + 1);
+  auto key = recovery_report_key(node.recoveries + 1);
   if (auto written = add_former_cluster(*node.log, node.cluster); !written)
     return written;
   if (auto written = write_cluster(*node.log, cluster); !written)
@@ -421,7 +422,7 @@ failure_or<recovery_report> recover_offline(const wal_factory& log, const recove
   auto report = describe(*node);
   if (!report)
     return report.error();
-  auto blockers = check_losses(*node, request, *report);
+  auto blockers = find_recovery_blockers(*node, request, *report);
   if (!blockers.empty() && !request.force)
     return blocked_recovery_error(blockers, *node, *report);
   if (auto written = perform_recovery(*node, request, *report); !written)

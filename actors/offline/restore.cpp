@@ -32,7 +32,7 @@ constexpr std::size_t part_bytes = std::size_t{256} << 10;
 constexpr std::size_t write_bytes_max = std::size_t{4} << 20;
 constexpr raft_term restored_term{1};
 
-failure changed_backup(partition_id id) {
+failure backup_changed_error(partition_id id) {
   return {status::storage_failed, "the files of partition " + to_string(id)
                                     + " have changed during the restore: check the backup and its disk"};
 }
@@ -41,30 +41,30 @@ failure changed_backup(partition_id id) {
 class partition_restorer {
 public:
   partition_restorer(wal& log, partition_id id, raft_id self) : log_{log} {
-    next_.partition = id;
-    next_.state = hard_state{restored_term, self};
+    pending_write_.partition = id;
+    pending_write_.state = hard_state{restored_term, self};
   }
 
   /// Starts the log above the exported index, with the replicated state as its state record.
   void begin(replicated_state library) {
-    last_ = first_index_after(library.index());
-    library.begin_restored_log(last_);
-    next_.install = snapshot_boundary{{last_, restored_term}, false, {}, {}};
-    next_.kept = state_snapshot{last_, library.encode()};
+    last_index_ = first_index_after(library.index());
+    library.begin_restored_log(last_index_);
+    pending_write_.install = snapshot_boundary{{last_index_, restored_term}, false, {}, {}};
+    pending_write_.kept = state_snapshot{last_index_, library.encode()};
   }
 
   /// Writes the state machine's exported state in chunks.
   failure_or<done> add_state(state_file& from) {
     auto count = std::max<std::uint64_t>((from.machine_bytes + part_bytes - 1) / part_bytes, 1);
-    auto end = last_ + count;
-    for (std::uint64_t offset = 0; last_ < end;) {
+    auto end = last_index_ + count;
+    for (std::uint64_t offset = 0; last_index_ < end;) {
       auto data = from.read(part_bytes);
       if (!data)
         return data.error();
       auto size = data->size();
       if (size != std::min<std::uint64_t>(part_bytes, from.machine_bytes - offset))
-        return changed_backup(next_.partition);
-      restored_part part{end, offset, std::move(*data), last_ + 1 == end};
+        return backup_changed_error(pending_write_.partition);
+      restored_part part{end, offset, std::move(*data), last_index_ + 1 == end};
       offset += size;
       if (auto added = add({{}, {}, {}, entry_kind::control, {}, encode(part)}); !added)
         return added;
@@ -76,43 +76,44 @@ public:
   failure_or<done> add(entry next) {
     if (next.kind == entry_kind::config)
       next = {{}, {}, {}, entry_kind::noop, {}, {}};
-    next.index = ++last_;
+    next.index = ++last_index_;
     next.term = restored_term;
-    if (weight_ >= write_bytes_max && !same_proposal(next_.entries.back(), next))
+    if (pending_bytes_ >= write_bytes_max && !same_proposal(pending_write_.entries.back(), next))
       if (auto written = flush(); !written)
         return written;
-    weight_ += next.weight();
-    next_.entries.push_back(std::move(next));
+    pending_bytes_ += next.weight();
+    pending_write_.entries.push_back(std::move(next));
     return done{};
   }
 
   failure_or<done> flush() {
-    next_.commit = next_.entries.empty() ? last_ : next_.entries.back().index;
-    auto written = log_.write({&next_, 1});
-    if (written && !next_.entries.empty())
+    pending_write_.commit = pending_write_.entries.empty() ? last_index_ : pending_write_.entries.back().index;
+    auto written = log_.write({&pending_write_, 1});
+    if (written && !pending_write_.entries.empty())
       written = read_back();
-    auto id = next_.partition;
-    next_ = {};
-    next_.partition = id;
-    weight_ = 0;
+    auto id = pending_write_.partition;
+    pending_write_ = {};
+    pending_write_.partition = id;
+    pending_bytes_ = 0;
     return written;
   }
 
 private:
   failure_or<done> read_back() {
-    auto stored = log_.read(next_.partition, next_.entries.front().index, next_.entries.back().index, SIZE_MAX);
+    auto stored = log_.read(pending_write_.partition, pending_write_.entries.front().index,
+                            pending_write_.entries.back().index, SIZE_MAX);
     if (!stored)
       return stored.error();
-    if (*stored != next_.entries)
-      return failure{status::storage_failed, "the restored log of partition " + to_string(next_.partition)
+    if (*stored != pending_write_.entries)
+      return failure{status::storage_failed, "the restored log of partition " + to_string(pending_write_.partition)
                                                + " differs from the backup: empty the directory, and check its disk"};
     return done{};
   }
 
   wal& log_;
-  partition_write next_;
-  log_index last_;
-  std::size_t weight_ = 0;
+  partition_write pending_write_;
+  log_index last_index_;
+  std::size_t pending_bytes_ = 0;
 };
 
 /// `end`: a final entry for partition 0.
@@ -123,7 +124,7 @@ failure_or<done> restore_partition(wal& log, const std::string& directory, const
   if (!state)
     return state.error();
   if ((*state ? (*state)->machine_bytes : 0) != from.state_bytes)
-    return changed_backup(from.partition);
+    return backup_changed_error(from.partition);
   if (*state) {
     auto& exported = **state;
     auto has_data =
@@ -155,7 +156,7 @@ failure_or<done> restore_partition(wal& log, const std::string& directory, const
   if (auto read = read_log_file(path, from.state + 1, visit); !read)
     return read;
   if (last != from.last)
-    return changed_backup(from.partition);
+    return backup_changed_error(from.partition);
   if (end)
     if (auto added = to.add({{}, {}, {}, entry_kind::control, {}, encode(*end)}); !added)
       return added;
@@ -208,7 +209,7 @@ failure_or<backup_report> restore_all(const wal_factory& factory, const restore_
   auto self = bind_node(**log, without_disk(request.node.id), std::nullopt, names);
   if (!self)
     return self.error();
-  if (auto marked = (*log)->set_metadata(node_id_key, incomplete_log); !marked)
+  if (auto marked = (*log)->set_metadata(node_id_key, incomplete_log_marker); !marked)
     return marked.error();
   map_restore bootstrap;
   bootstrap.bootstrap_node.id = *self;
@@ -241,7 +242,7 @@ failure_or<backup_report> restore_all(const wal_factory& factory, const restore_
 } // namespace
 
 failure_or<backup_report> restore_offline(const wal_factory& factory, const restore_request& request) {
-  return without_exceptions(request.directory, [&] { return restore_all(factory, request); });
+  return catch_backup_errors(request.directory, [&] { return restore_all(factory, request); });
 }
 
 } // namespace kommander

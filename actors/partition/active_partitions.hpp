@@ -33,7 +33,7 @@ public:
   /// Stops ticking `partition`. Returns false and leaves it active if a node in `relies_on` is suspected.
   [[nodiscard]] bool sleep(partition_id partition, const std::vector<raft_id>& relies_on) {
     std::lock_guard guard{mutex_};
-    if (std::ranges::any_of(relies_on, [this](raft_id node) { return kommander::suspects(view_, node); }))
+    if (std::ranges::any_of(relies_on, [this](raft_id node) { return kommander::suspects(liveness_view_, node); }))
       return false;
     active_.erase(partition);
     return true;
@@ -96,30 +96,30 @@ public:
   }
 
   /// Registers `partition` as holding back committed entries. True for the first one, which must start the timer.
-  [[nodiscard]] bool await_delivery(partition_id partition) {
+  [[nodiscard]] bool register_delayed_delivery(partition_id partition) {
     std::lock_guard guard{mutex_};
-    lingering_.push_back(partition);
-    return lingering_.size() == 1;
+    delayed_deliveries_.push_back(partition);
+    return delayed_deliveries_.size() == 1;
   }
 
   /// Returns the registered partitions. Call when the timer fires.
-  std::vector<partition_id> take_lingering() {
+  std::vector<partition_id> take_delayed_deliveries() {
     std::lock_guard guard{mutex_};
-    return std::exchange(lingering_, {});
+    return std::exchange(delayed_deliveries_, {});
   }
 
   /// Updates the failure detector's view. Returns the newly suspected nodes; the caller must wake the quiesced
   /// partitions that rely on them.
   std::vector<raft_id> set_liveness(liveness_view_ptr view) {
     std::lock_guard guard{mutex_};
-    auto result = newly_suspected_or_restarted(view_, view);
-    view_ = std::move(view);
+    auto result = newly_suspected_or_restarted(liveness_view_, view);
+    liveness_view_ = std::move(view);
     return result;
   }
 
   [[nodiscard]] bool suspects(raft_id node) const {
     std::lock_guard guard{mutex_};
-    return kommander::suspects(view_, node);
+    return kommander::suspects(liveness_view_, node);
   }
 
 private:
@@ -131,8 +131,8 @@ private:
   mutable std::mutex mutex_; ///< Guards the following fields.
   std::map<partition_id, active_partition> active_;
   std::map<partition_id, quiesced_replica> quiesced_;
-  std::vector<partition_id> lingering_;
-  liveness_view_ptr view_; ///< Null: unknown.
+  std::vector<partition_id> delayed_deliveries_;
+  liveness_view_ptr liveness_view_; ///< Null: unknown.
 };
 
 } // namespace kommander

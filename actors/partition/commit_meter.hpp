@@ -24,10 +24,10 @@ public:
 
   /// Records a successful proposal of `entries` entries.
   void committed(time_point now, time_span latency, std::uint64_t entries) {
-    if (seconds_.empty())
-      seconds_.resize(window_seconds);
-    auto number = std::max<std::int64_t>(second_of(now), 0);
-    auto& current = seconds_[static_cast<std::size_t>(number % window_seconds)];
+    if (per_second_stats_.empty())
+      per_second_stats_.resize(window_seconds);
+    auto number = std::max<std::int64_t>(epoch_second(now), 0);
+    auto& current = per_second_stats_[static_cast<std::size_t>(number % window_seconds)];
     if (current.number != number)
       current = second{number, 0, {}};
     current.entries += entries;
@@ -38,8 +38,8 @@ public:
   [[nodiscard]] commit_rates rates(time_point now) const {
     std::array<std::uint64_t, buckets> waits{};
     std::uint64_t entries = 0, proposals = 0;
-    for (const auto& past : seconds_) {
-      if (past.number < 0 || past.number <= second_of(now) - window_seconds)
+    for (const auto& past : per_second_stats_) {
+      if (past.number < 0 || past.number <= epoch_second(now) - window_seconds)
         continue;
       entries += past.entries;
       for (std::size_t i = 0; i < buckets; ++i) {
@@ -67,7 +67,7 @@ private:
     std::array<std::uint32_t, buckets> waits{};
   };
 
-  static std::int64_t second_of(time_point time) {
+  static std::int64_t epoch_second(time_point time) {
     return std::chrono::duration_cast<std::chrono::seconds>(time.time_since_epoch()).count();
   }
 
@@ -81,7 +81,7 @@ private:
     return result;
   }();
 
-  std::vector<second> seconds_; ///< Ring buffer, allocated lazily because most replicas never lead.
+  std::vector<second> per_second_stats_; ///< Ring buffer, allocated lazily because most replicas never lead.
 };
 
 } // namespace kommander

@@ -37,23 +37,23 @@ public:
         replica_.steady.set(next.steady_time, at);
     machine_.on_committed(committed, weight);
     compaction_.committed(committed.size(), weight);
-    if (waiting_.empty())
-      waiting_ = std::move(committed);
+    if (pending_entries_.empty())
+      pending_entries_ = std::move(committed);
     else
-      std::ranges::move(committed, std::back_inserter(waiting_));
+      std::ranges::move(committed, std::back_inserter(pending_entries_));
   }
 
   [[nodiscard]] bool empty() const noexcept {
-    return waiting_.empty();
+    return pending_entries_.empty();
   }
 
   /// True if `push` would make progress.
   [[nodiscard]] bool may_push() const noexcept {
     const auto& log = replica_.core().log();
     auto pushed = machine_.state().index();
-    auto capture_pending = (exports_.wants_begin() && !log.splits_proposal(machine_.settled()))
+    auto capture_pending = (exports_.has_unstarted_export() && !log.splits_proposal(machine_.settled()))
                            || (copies_.waits_for(pushed) && !log.splits_proposal(pushed));
-    return !waiting_.empty() && (!capture_pending || machine_.delivery.is_ahead());
+    return !pending_entries_.empty() && (!capture_pending || machine_.delivery.is_ahead());
   }
 
   /// Feeds the entries into the replicated state, and captures that state wherever compaction may need it.
@@ -63,7 +63,8 @@ public:
     auto is_copy_point = [&](const entry& x, const entry& y) {
       return copies_.waits_for(x.index) && !same_proposal(x, y);
     };
-    for (auto all = take_through(waiting_, std::ranges::adjacent_find(waiting_, is_copy_point)); !all.empty();) {
+    for (auto all = take_through(pending_entries_, std::ranges::adjacent_find(pending_entries_, is_copy_point));
+         !all.empty();) {
       auto part = take_through(all, std::ranges::find(all, entry_kind::checkpoint, &entry::kind));
       auto at = part.back().index;
       auto has_checkpoint = part.back().kind == entry_kind::checkpoint;
@@ -91,7 +92,7 @@ private:
   compaction_core& compaction_;
   const snapshot_export& exports_;
   const copy_service& copies_;
-  std::vector<entry> waiting_;
+  std::vector<entry> pending_entries_;
 };
 
 } // namespace kommander

@@ -44,7 +44,8 @@ void group_changes::handle(const group_request& request, const responder<group_r
   if (!core.is_ready())
     return replica_.reject(reply_to, {status::node_is_not_leader, replica_.explain(status::node_is_not_leader)});
   auto logged = core.configurations().current().placed;
-  if (auto old = request.has_target ? targets_.check(request, replica_.links.map().get(), logged) : ""; !old.empty())
+  if (auto old = request.has_target ? target_filter_.check(request, replica_.links.map().get(), logged) : "";
+      !old.empty())
     return replica_.reject(reply_to, {status::stale_membership, std::move(old)});
   auto current = describe(status::success);
   auto reached = current.settled && current.voters == request.voters && current.learners == request.learners;
@@ -73,7 +74,7 @@ group_report group_changes::describe(status code) const {
   result.voters = groups.current().voters;
   result.learners = groups.current().learners;
   // Newer entries are still in flight. Under load, counting them would look like permanent lag.
-  auto end = std::min(last_at_tick_before_, core.log().last());
+  auto end = std::min(last_index_at_previous_tick_, core.log().last());
   // A member without the current configuration could still act on an older map and delete its log (hosting_core.hpp).
   if (const auto* self = std::get_if<leader>(&core.role()))
     for (const auto& [id, peer] : self->peers)
@@ -86,11 +87,11 @@ group_report group_changes::describe(status code) const {
 
 void group_changes::handle(const transfer_leadership& request, responder<operation_result> reply_to) {
   auto target = replica_.links.with_disk(request.target);
-  if (auto reason = check_target(target); !reason.empty())
+  if (auto reason = check_transfer_target(target); !reason.empty())
     return reply_to({status::errored, replica_.name() + ": " + reason});
   if (auto stopped = replica_.check_running())
     return reply_to(std::move(*stopped));
-  replica_.step(transfer_input{add_admin_request(std::move(reply_to)), target});
+  replica_.step(leader_transfer_input{add_admin_request(std::move(reply_to)), target});
 }
 
 void group_changes::handle(const step_down&, responder<operation_result> reply_to) {
@@ -115,7 +116,7 @@ void group_changes::handle(const leader_transfer_request& request, responder<con
     return control_result{reply.code, {}, replica_.leader_info().id, explain_transfer(reply.code)};
   };
   replica_.step(
-    transfer_input{replies_.add(pending_replies::request_of(std::move(reply_to), result_of)), request.target});
+    leader_transfer_input{replies_.add(pending_replies::request_of(std::move(reply_to), result_of)), request.target});
 }
 
 /// A transfer blocks proposals, so the target must be responsive and nearly caught up.
@@ -126,9 +127,9 @@ std::optional<operation_result> group_changes::check_transfer(raft_id target) co
     return {{status::node_is_not_leader, "this node does not lead it, or is not ready to"}};
   auto group = describe(status::success);
   auto name = replica_.links.short_name(target);
-  if (!group.settled || moves_.is_moving())
+  if (!group.settled || range_mover_.is_moving())
     return {{status::active_proposal, "its group or its content is being changed"}};
-  if (auto reason = check_target(target); !reason.empty())
+  if (auto reason = check_transfer_target(target); !reason.empty())
     return {{status::errored, std::move(reason)}};
   if (std::ranges::binary_search(group.learners, target))
     return {{status::member_not_found, name + " is still a learner in it; retry the request soon"}};
@@ -141,7 +142,7 @@ std::optional<operation_result> group_changes::check_transfer(raft_id target) co
 }
 
 /// Returns why leadership must not go to `target`. Empty: it may.
-std::string group_changes::check_target(raft_id target) const {
+std::string group_changes::check_transfer_target(raft_id target) const {
   const auto& core = replica_.core();
   if (auto map = replica_.links.map(); map && map->roster.is_read_only(target))
     return replica_.links.short_name(target) + " is a read-only member, and never leads: name a voter";
@@ -151,7 +152,7 @@ std::string group_changes::check_target(raft_id target) const {
 }
 
 std::string group_changes::explain_transfer(status code) const {
-  auto hint = replica_.hint_for(code);
+  auto hint = replica_.error_hint_for(code);
   if (code == status::proposal_timeout)
     return "the target of the leadership transfer has not taken over " + replica_.name() + " in time" + hint;
   if (code == status::replication_failed)

@@ -15,7 +15,7 @@ public:
                 const active_partitions& liveness, std::function<std::vector<peer_status>()> peers)
     : replica_{replica},
       replies_{callers},
-      moves_{moves},
+      range_mover_{moves},
       liveness_{liveness},
       peers_{std::move(peers)} {}
 
@@ -26,25 +26,25 @@ public:
 
   /// Samples the last log index. True if it has not changed since the previous tick.
   bool tick() noexcept {
-    last_at_tick_before_ = std::exchange(last_at_tick_, replica_.core().log().last());
-    return last_at_tick_ == last_at_tick_before_;
+    last_index_at_previous_tick_ = std::exchange(last_index_at_tick_, replica_.core().log().last());
+    return last_index_at_tick_ == last_index_at_previous_tick_;
   }
 
 private:
   [[nodiscard]] group_report describe(status code) const;
-  [[nodiscard]] std::string check_target(raft_id target) const;
+  [[nodiscard]] std::string check_transfer_target(raft_id target) const;
   [[nodiscard]] std::optional<operation_result> check_transfer(raft_id target) const;
   [[nodiscard]] std::string explain_transfer(status code) const;
   [[nodiscard]] proposal_id add_admin_request(responder<operation_result> reply_to);
 
   local_replica& replica_;
   pending_replies& replies_;
-  const range_mover& moves_;
+  const range_mover& range_mover_;
   const active_partitions& liveness_;
   std::function<std::vector<peer_status>()> peers_;
-  stale_target_filter targets_;
-  log_index last_at_tick_;        ///< Last log index at the latest tick …
-  log_index last_at_tick_before_; ///< … and at the one before.
+  stale_target_filter target_filter_;
+  log_index last_index_at_tick_;          ///< Last log index at the latest tick …
+  log_index last_index_at_previous_tick_; ///< … and at the one before.
 };
 
 } // namespace kommander

@@ -39,7 +39,7 @@ bool local_replica::propose(propose_input input) {
 
 /// High priority keeps a flood of proposals or Raft messages from starving the flush.
 void local_replica::count_input() {
-  if (++inputs_ == inputs_per_flush_max && !flushing_)
+  if (++inputs_since_flush_ == inputs_per_flush_max && !flushing_)
     caf::anon_send<caf::message_priority::high>(caf::actor_cast<partition_actor>(&actor), flush_output{});
   schedule_flush();
 }
@@ -52,8 +52,8 @@ void local_replica::schedule_flush() {
 void local_replica::flush(const std::function<bool(raft_core&)>& round) {
   flushing_ = true;
   for (auto has_more = true; has_more && is_running();) {
-    inputs_ = 0;
-    has_more = round(core_) || inputs_ > 0;
+    inputs_since_flush_ = 0;
+    has_more = round(core_) || inputs_since_flush_ > 0;
   }
   flushing_ = false;
   if (auto has_leader = static_cast<bool>(core_.leader_id()); has_leader != steady.is_running())
@@ -81,7 +81,7 @@ void local_replica::tick() {
 }
 
 void local_replica::pace_election() {
-  auto actions = pacer_.update(is_running() ? stage_of(core_) : election_stage::none, now());
+  auto actions = pacer_.update(is_running() ? election_stage_of(core_) : election_stage::none, now());
   if (actions.next)
     active_.tick(*actions.next);
   if (actions.elect)
@@ -174,7 +174,7 @@ std::string local_replica::explain(status code) const {
   }
 }
 
-std::string local_replica::hint_for(status code) const {
+std::string local_replica::error_hint_for(status code) const {
   if (code == status::node_is_not_leader && known_leader() && !core_.is_leader())
     return "; " + links.short_name(known_leader()) + " leads it" + links.unresponsive_suffix();
   auto may_be_cause =

@@ -175,7 +175,7 @@ public:
   [[nodiscard]] std::string explain(status code) const;
 
   /// Returns an error suffix that names the leader and, if they may be the cause, the unresponsive members.
-  [[nodiscard]] std::string hint_for(status code) const;
+  [[nodiscard]] std::string error_hint_for(status code) const;
 
   /// Adds the key's current owner to `reason`, if the local map knows it.
   [[nodiscard]] std::string explain_moved(const std::string& reason, std::uint32_t key_hash) const;
@@ -194,13 +194,13 @@ private:
   replica_owner& owner_;
   const caf::weak_actor_ptr& observer_;
   active_partitions& active_;
-  partition_pacer pacer_;
+  election_pacer pacer_;
   raft_core core_;
   std::string failure_;
   bool stopping_ = false;
   bool sleeping_ = true; ///< True while this partition gets no ticks.
   tick_flag tick_pending_ = std::make_shared<std::atomic<bool>>(false);
-  std::size_t inputs_ = 0; ///< Inputs since the last output.
+  std::size_t inputs_since_flush_ = 0; ///< Inputs since the last output.
   bool flush_pending_ = false;
   bool flushing_ = false;
 };

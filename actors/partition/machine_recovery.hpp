@@ -18,8 +18,8 @@ public:
       machine_{machine},
       compactor_{compactor},
       disk_{*parts.disk},
-      configs_{parts.recovered.configs},
-      cluster_{parts.cluster},
+      recovered_configs_{parts.recovered.configs},
+      cluster_id_{parts.cluster},
       former_clusters_{parts.former_clusters},
       restarts_for_reseed_{!parts.previous_failure.empty()} {}
 
@@ -42,7 +42,7 @@ public:
         machine_.halt_or_fail(halt_cause::untrusted,
                               machine_.name() + " did not report its durable index: " + machine_.text_of(reason));
     };
-    machine_.ask<durable_state>(machine_.handles.full, get_durable_index{replica_.id, cluster_, disk_.reserve_bytes},
+    machine_.ask<durable_state>(machine_.handles.full, get_durable_index{replica_.id, cluster_id_, disk_.reserve_bytes},
                                 on_response, on_error);
   }
 
@@ -69,16 +69,16 @@ private:
     const auto& core = replica_.core();
     if (machine_.has_lost_state())
       return;
-    if (reply.index && is_foreign(reply.cluster))
-      return replica_.fail("the state machine has data of cluster " + cluster_text(reply.cluster) + " for "
-                           + replica_.name() + ", but this node belongs to cluster " + cluster_text(cluster_)
+    if (reply.index && is_foreign_cluster(reply.cluster))
+      return replica_.fail("the state machine has data of cluster " + format_cluster_id(reply.cluster) + " for "
+                           + replica_.name() + ", but this node belongs to cluster " + format_cluster_id(cluster_id_)
                            + "; start it with the data of this cluster, or with an empty directory");
     machine_.update_size(reply);
     machine_.exports_under_writes = reply.exports_under_writes;
     if (!reply.directory.empty())
       disk_.watch(reply.directory);
     auto durable = reply.index;
-    auto jumps = follows_recovery(core, configs_, durable);
+    auto jumps = follows_offline_recovery(core, recovered_configs_, durable);
     if (auto reason = unrecoverable_loss(core, durable); !reason.empty() && !jumps)
       return replica_.fail(std::move(reason));
     auto record_index = compactor_.plan.record_index();
@@ -105,8 +105,9 @@ private:
   }
 
   /// True if `cluster` is neither this node's cluster nor one that its log belonged to before a recovery.
-  [[nodiscard]] bool is_foreign(std::uint64_t cluster) const {
-    return cluster != 0 && cluster_ != 0 && cluster != cluster_ && std::ranges::count(former_clusters_, cluster) == 0;
+  [[nodiscard]] bool is_foreign_cluster(std::uint64_t cluster) const {
+    return cluster != 0 && cluster_id_ != 0 && cluster != cluster_id_
+           && std::ranges::count(former_clusters_, cluster) == 0;
   }
 
   local_replica& replica_;
@@ -114,8 +115,8 @@ private:
   machine_driver& machine_;
   log_compactor& compactor_;
   disk_state& disk_;
-  const std::vector<entry>& configs_; ///< Configuration entries in the log at startup.
-  std::uint64_t cluster_;
+  const std::vector<entry>& recovered_configs_; ///< Configuration entries in the log at startup.
+  std::uint64_t cluster_id_;
   const std::vector<std::uint64_t>& former_clusters_;
   bool
     restarts_for_reseed_; ///< The replica applies nothing to its old state, and fails again unless it gets a new one.

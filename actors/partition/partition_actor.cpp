@@ -47,7 +47,7 @@ public:
     machine_.publish_map();
     if (machine_.check_version(machine_.state().machine_version()))
       reseed_.start();
-    start_.begin();
+    recovery_.begin();
     flush();
     // CAF tries the handlers in this order.
     return {
@@ -57,10 +57,10 @@ public:
       [this](const wal_written& x) { on_written(x); },
       [this](const batch_tick&) { on_batch_tick(); },
       [this](const partition_tick&) { on_tick(); },
-      [this](const peer_suspected& x) { on_input(peer_suspected_input{x.peer}); },
+      [this](const peer_suspected& x) { step_if_running(peer_suspected_input{x.peer}); },
       [this](const disk_degraded&) { on_disk_degraded(); },
       [this](const machine_version_raised&) { proposals_.raise_version(); },
-      [this](const maintenance_changed& x) { on_input(maintenance_input{*x.nodes}); },
+      [this](const maintenance_changed& x) { step_if_running(maintenance_input{*x.nodes}); },
       [this](const ticket_timer&) { on_ticket_timer(); },
       [this](wal_read_done& x) { on_read(x); },
       [this](const transfer_leadership& x) { return serve<operation_result>(group_, x); },
@@ -68,9 +68,9 @@ public:
       [this](const read_barrier& x) { return serve<read_result>(reads_, x); },
       [this](const query& x) { return serve<query_result>(reads_, x); },
       [this](propose_batch& x) { return lead_or_forward(x, cost_of(x)); },
-      [this](commit_proposal& x) { return lead_or_forward(x, small_request); },
-      [this](rollback_proposal& x) { return lead_or_forward(x, small_request); },
-      [this](checkpoint& x) { return lead_or_forward(x, small_request); },
+      [this](commit_proposal& x) { return lead_or_forward(x, small_request_cost); },
+      [this](rollback_proposal& x) { return lead_or_forward(x, small_request_cost); },
+      [this](checkpoint& x) { return lead_or_forward(x, small_request_cost); },
       [this](const get_pending_tickets&) { return proposals_.list_tickets(); },
       [this](const get_partition_status&) { return describe(); },
       [this](const control_proposal& x) { return serve<control_result>(moves_, x); },
@@ -129,7 +129,7 @@ private:
   }
 
   template <class Input>
-  void on_input(Input input) {
+  void step_if_running(Input input) {
     if (replica_.is_running())
       replica_.step(std::move(input));
   }
@@ -139,15 +139,15 @@ private:
     for (const auto& message : received.messages) {
       auto rejected_before = core_.unknown_senders_rejected();
       if (const auto* vote = std::get_if<vote_reply>(&message.body))
-        reports_.on_vote(message.from, message.term, *vote);
+        reporter_.on_vote(message.from, message.term, *vote);
       if (std::holds_alternative<snapshot_reply>(message.body))
         replica_.step(snapshot_time_input{replica_.now()});
       replica_.step(message);
       if (core_.unknown_senders_rejected() != rejected_before) {
-        reports_.log_unknown_sender(message.from);
+        reporter_.log_unknown_sender(message.from);
       } else if (const auto* beat = std::get_if<heartbeat>(&message.body)) {
-        monitor_.set_unneeded(beat->unneeded);
-        reports_.on_heartbeat(*beat);
+        monitor_.set_compactable_index(beat->unneeded);
+        reporter_.on_heartbeat(*beat);
         reseed_.on_heartbeat(*beat);
       } else if (const auto* chunk = std::get_if<snapshot_chunk>(&message.body)) {
         reseed_.on_chunk(*chunk);
@@ -159,26 +159,26 @@ private:
         machine_.on_heartbeat_reply(message.from, *reply);
         sample_round_trip();
       } else if (const auto* index = std::get_if<read_index_reply>(&message.body)) {
-        if (!core_.is_leader() && rounds_.sampled_round() != 0 && index->request >= rounds_.sampled_round())
-          rounds_.on_response(replica_.now());
+        if (!core_.is_leader() && round_pacer_.sampled_round() != 0 && index->request >= round_pacer_.sampled_round())
+          round_pacer_.on_response(replica_.now());
       }
       if (core_.leader_id() == message.from && core_.current_term() == message.term) {
         reads_.on_leader_message(message);
-        deliveries_.on_leader_message(message, machine_.since_delivery());
+        deliveries_.on_leader_message(message, machine_.time_since_delivery());
       }
     }
   }
 
   /// Completes the round-trip sample once a quorum has acknowledged its heartbeat round.
   void sample_round_trip() {
-    if (rounds_.sampled_round() != 0 && core_.is_round_confirmed(rounds_.sampled_round()))
-      rounds_.on_response(replica_.now());
+    if (round_pacer_.sampled_round() != 0 && core_.is_round_confirmed(round_pacer_.sampled_round()))
+      round_pacer_.on_response(replica_.now());
   }
 
   void on_written(const wal_written& written) {
-    if (writes_.is_writing() && core_.is_leader())
-      rounds_.on_write(replica_.now() - replica_.batcher.written_at());
-    writes_.on_written(written);
+    if (storage_.is_writing() && core_.is_leader())
+      round_pacer_.on_write(replica_.now() - replica_.batcher.written_at());
+    storage_.on_written(written);
     reseed_.on_written(written);
     if (replica_.is_stopping())
       written.failure.empty() ? continue_stop() : quit();
@@ -193,7 +193,7 @@ private:
     if (found.peer && !found.failure.empty())
       monitor_.record_problem(found.peer, "the leader cannot read the entries from " + to_string(found.first)
                                             + " on: " + found.failure);
-    on_input(entries_read_input{found.peer, std::move(found.entries)});
+    step_if_running(entries_read_input{found.peer, std::move(found.entries)});
   }
 
   void on_disk_degraded() {
@@ -214,26 +214,26 @@ private:
       after_delivery(); // the leader was waiting for the clock
     replica_.tick();
     if (!replica_.is_running()) {
-      if (prompted_at_ && replica_.now() - *prompted_at_ >= parts_.options.heartbeat_interval)
+      if (election_prompted_at_ && replica_.now() - *election_prompted_at_ >= parts_.options.heartbeat_interval)
         prompt_election();
       return;
     }
     auto is_idle = group_.tick();
     proposals_.expire_tickets();
     proposals_.raise_version();
-    writes_.watch();
+    storage_.watch();
     machine_.watch([this] { return replies_.new_id(); });
     proposals_.transfer_if_disk_full();
     compactor_.choose_tail();
     snapshots_.watch_peers();
     compactor_.plan.update(replica_.now());
     compactor_.compact();
-    reports_.report_missing();
+    reporter_.report_missing();
     snapshots_.watch_import();
     reseed_.tick();
     if (is_idle)
       release_memory();
-    if (core_.has_output() || core_.is_quiesced() || committed_.may_push() || moves_.is_throttled())
+    if (core_.has_output() || core_.is_quiesced() || commit_queue_.may_push() || moves_.is_throttled())
       flush(false); // entries wait at most one tick, even if the disk stalls
     try_quiesce();
   }
@@ -253,7 +253,7 @@ private:
       if (core.has_deferred_reads() && !should_batch_reads())
         replica_.step(overlap_reads_input{});
       process_output(core.take_output(may_batch && should_batch_entries(), may_batch && should_batch_committed()));
-      return committed_.may_push(); // callers get their responses before the waiting entries are pushed
+      return commit_queue_.may_push(); // callers get their responses before the waiting entries are pushed
     });
     try_quiesce();
     if (auto observer =
@@ -265,27 +265,27 @@ private:
     if (!core_.has_new_entries())
       return false;
     auto now = replica_.now();
-    auto time = rounds_.entry_linger();
-    auto should_wait = replica_.batcher.should_wait(now, writes_.is_writing(), core_.awaits_apply(),
+    auto time = round_pacer_.entry_linger();
+    auto should_wait = replica_.batcher.should_wait(now, storage_.is_writing(), core_.awaits_apply(),
                                                     time.value_or(append_batcher::linger_max));
-    if (should_wait && time && !writes_.is_writing())
+    if (should_wait && time && !storage_.is_writing())
       flush_at(replica_.batcher.written_at() + *time, now);
     return should_wait;
   }
 
   bool should_batch_reads() {
-    auto time = rounds_.linger_time();
+    auto time = round_pacer_.linger_time();
     if (!time)
       return true;
     auto now = replica_.now();
-    auto end = rounds_.began_at() + *time;
+    auto end = round_pacer_.began_at() + *time;
     if (now < end)
       flush_at(end, now);
     return now < end;
   }
 
   void flush_at(time_point end, time_point now) {
-    if (rounds_.arm_timer(end, now))
+    if (round_pacer_.arm_timer(end, now))
       delayed_send(this, end - now, flush_output{});
   }
 
@@ -295,7 +295,7 @@ private:
     if (!replica_.id || !deliveries_.should_wait(core_.applied_index(), core_.commit_index(), is_awaited))
       return false;
     auto observer = deliveries_.arm_timer() ? caf::actor_cast<caf::strong_actor_ptr>(parts_.observer) : nullptr;
-    if (observer && parts_.active->await_delivery(replica_.id))
+    if (observer && parts_.active->register_delayed_delivery(replica_.id))
       delayed_send<caf::message_priority::high>(caf::actor_cast<node_observer>(observer), delivery_batcher::linger_time,
                                                 delivery_tick{});
     return true;
@@ -303,8 +303,8 @@ private:
 
   void process_output(raft_output out) {
     if (out.role_changed)
-      rounds_ = {}; // round numbers restart
-    writes_.write(out, machine_.delivery.handled());
+      round_pacer_ = {}; // round numbers restart
+    storage_.write(out, machine_.delivery.handled());
     reseed_.on_output(out.write, snapshots_.take_rejection());
     send_messages(std::move(out.messages));
     for (const auto& reply : out.replies) {
@@ -313,10 +313,10 @@ private:
     }
     replies_.respond(out.replies);
     moves_.on_committed(out.apply);
-    committed_.add(std::move(out.apply));
+    commit_queue_.add(std::move(out.apply));
     copies_.serve_log();
-    if (!committed_.empty()) {
-      committed_.push();
+    if (!commit_queue_.empty()) {
+      commit_queue_.push();
       after_delivery();
     }
     if (!core_.configurations().skipped().empty() || moves_.is_throttled())
@@ -326,7 +326,7 @@ private:
       send(parts_.reader, wal_read{replica_.id, read.peer, read.first, read.last, read.bytes_max,
                                    caf::actor_cast<partition_actor>(this)});
     snapshots_.serve(out);
-    snapshots_.continue_import(!committed_.empty());
+    snapshots_.continue_import(!commit_queue_.empty());
     if (out.compact.index)
       compactor_.write(out.compact);
     auto backlog = core_.backlog();
@@ -348,10 +348,10 @@ private:
       } else if (auto* beat = std::get_if<heartbeat>(&message.body)) {
         beat->snapshot_required = core_.needs_snapshot(message.to) && snapshots_.cannot_export();
         beat->unneeded = beat->sleep ? beat->commit.index : monitor_.unneeded();
-        if (rounds_.sent(beat->round, replica_.now()))
+        if (round_pacer_.sent(beat->round, replica_.now()))
           sample_round_trip(); // a single voter needs no response
       } else if (const auto* index_request = std::get_if<read_index_request>(&message.body)) {
-        rounds_.sent(index_request->request, replica_.now());
+        round_pacer_.sent(index_request->request, replica_.now());
       } else if (auto* reply = std::get_if<heartbeat_reply>(&message.body)) {
         reply->disk_full = parts_.disk->is_full();
         // As a leader, this replica would reject proposals. Partition 0 would still serve the map and the roster.
@@ -366,17 +366,17 @@ private:
   void report() {
     replica_.pace_election();
     moves_.resolve_pending();
-    reports_.report();
+    reporter_.report();
   }
 
   partition_status describe() {
     monitor_.update(core_, std::min(core_.applied_index(), machine_.delivery.handled()), exports_, replica_.now());
-    auto result = reports_.describe(monitor_);
+    auto result = reporter_.describe(monitor_);
     auto rates = replies_.rates();
     result.load.operations_per_second = rates.operations_per_second;
     result.load.commit_wait_p50 = std::chrono::duration_cast<std::chrono::microseconds>(rates.wait_p50);
     result.load.commit_wait_p99 = std::chrono::duration_cast<std::chrono::microseconds>(rates.wait_p99);
-    result.load.disk_stalled = writes_.disk().stalled();
+    result.load.disk_stalled = storage_.disk().stalled();
     compactor_.describe(result);
     if (const auto* self = std::get_if<leader>(&core_.role()))
       for (auto next = result.peers.begin(); const auto& [peer, state] : self->peers)
@@ -405,8 +405,8 @@ private:
   void after_delivery() override {
     if (!machine_.check_version(machine_.state().machine_version()))
       return;
-    machine_.report_complete();
-    machine_.check_skips();
+    machine_.report_store_readable();
+    machine_.resume_if_entry_skipped();
     moves_.check_rejected_import();
     if (!replica_.is_running())
       return;
@@ -414,17 +414,17 @@ private:
     snapshots_.continue_exports();
     moves_.continue_exports();
     // A new leader becomes ready with this input, and would then issue tickets with an outdated time.
-    auto awaits_clock = core_.is_leader() && !core_.is_ready() && reports_.awaits_clock();
+    auto awaits_clock = core_.is_leader() && !core_.is_ready() && reporter_.awaits_clock();
     if (auto handled = machine_.settled(); !awaits_clock && handled > core_.applied_index()) {
       auto waiting = core_.waiting_proposals();
       replica_.step(applied_input{handled});
       replica_.batcher.expect_proposals(waiting - core_.waiting_proposals());
     }
-    start_.fast_forward_log();
+    recovery_.fast_forward_log();
     replies_.respond_applied();
-    if (reports_.report_restored())
+    if (reporter_.report_restored())
       report();
-    snapshots_.continue_import(!committed_.empty());
+    snapshots_.continue_import(!commit_queue_.empty());
     if (auto step = moves_.throttle_delivery() ? std::nullopt : machine_.deliver_next()) {
       auto part = decode_restored_part(step->payload);
       part ? snapshots_.deliver_restored(std::move(*part)) : moves_.deliver(*step);
@@ -437,11 +437,11 @@ private:
 
   /// A failed partition still needs ticks while it prompts its peers to elect a new leader.
   void try_quiesce() {
-    if (replica_.is_sleeping() || prompted_at_)
+    if (replica_.is_sleeping() || election_prompted_at_)
       return;
     if (!replica_.is_running())
       return void(replica_.sleep());
-    if (!may_quiesce() || writes_.store_progress(machine_.delivery.handled()) || !replica_.sleep())
+    if (!may_quiesce() || storage_.persist_delivered_index(machine_.delivery.handled()) || !replica_.sleep())
       return;
     release_memory();
     arm_ticket_timer();
@@ -455,24 +455,24 @@ private:
     return core_.is_quiesced() && !core_.has_output() && core_.applied_index() == core_.commit_index()
            && core_.next_deadline() == time_point::max() && !machine_.hangs() && !machine_.needs_reseed()
            && (machine_.halted() ? !core_.is_leader() : !machine_.silent_for()) && compactor_.is_idle()
-           && !writes_.is_writing() && writes_.disk().is_idle()
-           && proposals_.next_expiry() != std::chrono::milliseconds{0} && proposals_.due_version() == 0;
+           && !storage_.is_writing() && storage_.disk().is_idle()
+           && proposals_.next_expiry() != std::chrono::milliseconds{0} && proposals_.pending_machine_version() == 0;
   }
 
   /// Queues keep their memory only while entries arrive.
   void release_memory() {
     replica_.shrink();
-    writes_.disk().shrink();
+    storage_.disk().shrink();
   }
 
   /// A quiesced partition gets no ticks, so it needs its own timer for tickets.
   void arm_ticket_timer() {
-    if (auto wait = proposals_.next_expiry(); wait && !std::exchange(timer_armed_, true))
+    if (auto wait = proposals_.next_expiry(); wait && !std::exchange(ticket_timer_armed_, true))
       delayed_send(this, std::min(*wait, ticket_timer_max), ticket_timer{});
   }
 
   void on_ticket_timer() {
-    timer_armed_ = false;
+    ticket_timer_armed_ = false;
     if (!replica_.is_running() || !replica_.is_sleeping())
       return; // `on_tick` checks the tickets
     if (proposals_.next_expiry() != std::chrono::milliseconds{0})
@@ -510,8 +510,9 @@ private:
   void continue_stop() override {
     if (!replica_.failure().empty())
       return quit();
-    auto waits = writes_.is_writing()
-                 || (!was_removed_ && (machine_.is_awaited() || writes_.store_progress(machine_.delivery.handled())));
+    auto waits =
+      storage_.is_writing()
+      || (!was_removed_ && (machine_.is_awaited() || storage_.persist_delivered_index(machine_.delivery.handled())));
     if (!waits)
       quit();
   }
@@ -521,7 +522,7 @@ private:
     end_transfers();
     replica_.notify_node(partition_failed{replica_.id, replica_.failure()});
     replica_.pace_election();
-    if (!reports_.has_led() || parts_.links->get()->empty())
+    if (!reporter_.was_reported_leader() || parts_.links->get()->empty())
       return try_quiesce();
     replica_.wake(); // ticks retransmit the prompt, which may get lost
     prompt_election();
@@ -545,7 +546,7 @@ private:
   /// Quiesced followers do not notice that their leader has failed or stopped. This message makes them look for
   /// another.
   void prompt_election() {
-    prompted_at_ = replica_.now();
+    election_prompted_at_ = replica_.now();
     auto links = parts_.links->get();
     for (const auto& [peer, linked] : *links)
       caf::anon_send(linked.link,
@@ -558,7 +559,7 @@ private:
       return message.term > core_.current_term() && !(vote != nullptr && vote->pre_vote);
     };
     if (std::ranges::any_of(received.messages, has_newer_term)) {
-      prompted_at_.reset();
+      election_prompted_at_.reset();
       try_quiesce();
     }
   }
@@ -566,7 +567,7 @@ private:
   partition_parts parts_;
   local_replica replica_{*this, *this, parts_};
   const raft_core& core_ = replica_.core();
-  raft_storage writes_{replica_, parts_};
+  raft_storage storage_{replica_, parts_};
   machine_driver machine_{replica_, *this, parts_};
   pending_replies replies_{replica_, machine_, parts_};
   read_service reads_{replica_, machine_, replies_};
@@ -578,10 +579,10 @@ private:
   reseeder reseed_{replica_, machine_, replies_, parts_};
   replica_monitor monitor_;
   snapshot_export exports_;
-  log_compactor compactor_{replica_, machine_, writes_, monitor_, exports_, parts_};
-  machine_recovery start_{replica_, *this, machine_, compactor_, parts_};
+  log_compactor compactor_{replica_, machine_, storage_, monitor_, exports_, parts_};
+  machine_recovery recovery_{replica_, *this, machine_, compactor_, parts_};
   copy_service copies_{replica_, machine_, exports_, parts_.reader};
-  commit_queue committed_{replica_, machine_, compactor_.plan, exports_, copies_};
+  commit_queue commit_queue_{replica_, machine_, compactor_.plan, exports_, copies_};
   snapshot_transfer snapshots_{
     replica_, *this, machine_, compactor_, copies_, exports_, monitor_, parts_, [this](time_span delay) {
       delayed_send(this, std::chrono::ceil<std::chrono::milliseconds>(delay), resume_snapshots{});
@@ -589,12 +590,13 @@ private:
   feed_service feeds_{replica_, machine_, compactor_, parts_.reader, *parts_.active, [this](time_span delay) {
                         delayed_send(this, std::chrono::ceil<std::chrono::milliseconds>(delay), feed_timer{});
                       }};
-  replica_reporter reports_{replica_, machine_, parts_};
+  replica_reporter reporter_{replica_, machine_, parts_};
   delivery_batcher deliveries_{parts_.options.apply_bytes_max, parts_.options.log_cache_bytes_max};
-  round_pacer rounds_;
-  bool was_removed_ = false;              ///< True if it stops because the partition was removed.
-  bool timer_armed_ = false;              ///< True while a `ticket_timer` is pending.
-  std::optional<time_point> prompted_at_; ///< When this failed leader last prompted an election, if it still does.
+  round_pacer round_pacer_;
+  bool was_removed_ = false;        ///< True if it stops because the partition was removed.
+  bool ticket_timer_armed_ = false; ///< True while a `ticket_timer` is pending.
+  std::optional<time_point>
+    election_prompted_at_; ///< When this failed leader last prompted an election, if it still does.
 };
 
 } // namespace

@@ -159,7 +159,7 @@ queue_cost cost_of(const propose& request) noexcept;
 queue_cost cost_of(const propose_batch& request) noexcept;
 
 /// Cost of a decision or a checkpoint.
-inline constexpr queue_cost small_request{1, 64};
+inline constexpr queue_cost small_request_cost{1, 64};
 
 /// Spawns a partition lazily. On its first message it starts taking part in Raft and delivering committed entries.
 partition_actor spawn_partition(caf::actor_system& system, partition_parts parts);

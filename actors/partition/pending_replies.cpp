@@ -15,18 +15,18 @@ proposal_id pending_replies::add(caller reply_to, std::optional<queue_cost> cost
     writer->entries = cost->entries;
   auto now = replica_.now();
   if (cost)
-    gate_.entered(now);
+    overload_gate_.entered(now);
   return callers_.emplace_hint(callers_.end(), new_id(), waiting{std::move(reply_to), cost, now})->first;
 }
 
 /// Partition 0 is exempt, because administration must keep working under overload.
 std::optional<propose_result> pending_replies::check_overload() {
   auto now = replica_.now();
-  if (!replica_.id || !gate_.rejects(now))
+  if (!replica_.id || !overload_gate_.rejects(now))
     return std::nullopt;
   counters_.overload.record(now);
-  return rejection_of(propose{}, status::proposal_queue_full, replica_.leader_info(), gate_.explain(replica_.name()),
-                      gate_.retry_after());
+  return rejection_of(propose{}, status::proposal_queue_full, replica_.leader_info(),
+                      overload_gate_.explain(replica_.name()), overload_gate_.retry_after());
 }
 
 void pending_replies::respond(const std::vector<core_reply>& all) {
@@ -59,9 +59,9 @@ void pending_replies::release_budget(const std::vector<core_reply>& all) {
       continue;
     budget_.release(*cost);
     auto took = at - found->second.since;
-    reply.code == status::success ? gate_.served(at, took) : gate_.dropped();
+    reply.code == status::success ? overload_gate_.served(at, took) : overload_gate_.dropped();
     if (reply.code == status::proposal_queue_full) {
-      gate_.overflowed(at);
+      overload_gate_.overflowed(at);
       counters_.overload.record(at);
     }
     if (reply.code != status::success)
@@ -76,7 +76,7 @@ void pending_replies::fail_all(status code, const std::string& reason) {
   auto fail = [&](auto& reply_to) { reply_to.fail(*this, code, reason); };
   for (const auto& [id, open] : callers_)
     budget_.release(open.cost.value_or(queue_cost{}));
-  gate_ = {};
+  overload_gate_ = {};
   for (auto& [id, open] : std::exchange(callers_, {}))
     std::visit(fail, open.reply_to);
   for (auto& pending : std::exchange(awaiting_apply_, {}))
@@ -98,7 +98,7 @@ bool pending_replies::proposer::respond(pending_replies& from, const core_reply&
   if (result->code == status::success)
     machine.delivery.explain(reply.index, duplicate_of, *result);
   if (reply.code == status::proposal_queue_full)
-    result->retry_after = from.gate_.retry_after();
+    result->retry_after = from.overload_gate_.retry_after();
   from.counters_.count_proposal(result->code, entries);
   reply_to(std::move(*result));
   return true;
@@ -131,7 +131,7 @@ propose_result pending_replies::result_of(const core_reply& reply, std::optional
                                 + std::to_string(core.options().proposal_queue_entries_max)
                                 + ", proposal_queue_bytes_max is "
                                 + std::to_string(core.options().proposal_queue_bytes_max) + ")");
-  return result(reply.code, replica_.explain(reply.code) + replica_.hint_for(reply.code));
+  return result(reply.code, replica_.explain(reply.code) + replica_.error_hint_for(reply.code));
 }
 
 // -- reads ----------------------------------------------------------------------------------------------------------
@@ -178,9 +178,9 @@ std::string pending_replies::explain_read(status code) const {
   if (code == status::proposal_timeout && core.applied_index() < core.commit_index())
     return machine_.name() + " has not applied the entries before this read in time; retry the read";
   if (code == status::proposal_timeout)
-    return "no leader of " + replica_.name() + " was confirmed in time; retry the read" + replica_.hint_for(code);
+    return "no leader of " + replica_.name() + " was confirmed in time; retry the read" + replica_.error_hint_for(code);
   return code == status::storage_failed ? replica_.name() + " has failed"
-                                        : replica_.explain(code) + replica_.hint_for(code);
+                                        : replica_.explain(code) + replica_.error_hint_for(code);
 }
 
 } // namespace kommander

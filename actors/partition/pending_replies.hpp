@@ -79,7 +79,7 @@ public:
 
   /// Returns the id for an input without a caller.
   proposal_id new_id() noexcept {
-    return proposal_id{++last_id_};
+    return proposal_id{++last_proposal_id_};
   }
 
   /// Returns a rejection if a new proposal must be shed because of overload.
@@ -117,8 +117,8 @@ private:
   node_counters& counters_;
   slow_operation_log& slow_commits_;
   commit_meter meter_;
-  detail::overload_gate gate_; ///< Tracks the callers that have a `cost`.
-  std::uint64_t last_id_ = 0;
+  detail::overload_gate overload_gate_; ///< Tracks the callers that have a `cost`.
+  std::uint64_t last_proposal_id_ = 0;
   std::map<proposal_id, waiting> callers_; ///< Waiting for the core.
   std::vector<waiting> awaiting_apply_;    ///< Waiting for the state machine.
 };

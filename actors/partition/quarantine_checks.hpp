@@ -41,7 +41,7 @@ inline std::string quarantine_reason(const raft_core& core, const std::string& d
 /// log. It would then miss new entries that reuse those indexes. Empty: the replica may continue.
 inline std::string unrecoverable_loss(const raft_core& core, log_index machine_index) {
   const auto* leads = std::get_if<leader>(&core.role());
-  auto last = leads != nullptr ? leads->first_of_term - 1 : core.log().last();
+  auto last = leads != nullptr ? leads->term_start_index - 1 : core.log().last();
   auto is_alone = core.configurations().current().is_only_voter(core.options().self) && !core.is_quarantined();
   if (machine_index <= last || (leads == nullptr && !is_alone))
     return {};
@@ -53,7 +53,8 @@ inline std::string unrecoverable_loss(const raft_core& core, log_index machine_i
 
 /// True on the first start after `recover_offline` if the state machine holds entries that the log had lost. `configs`:
 /// the configuration entries in the recovered log.
-inline bool follows_recovery(const raft_core& core, const std::vector<entry>& configs, log_index machine_index) {
+inline bool follows_offline_recovery(const raft_core& core, const std::vector<entry>& configs,
+                                     log_index machine_index) {
   return !configs.empty() && configs.back().type == recovery_entry_type && machine_index >= configs.back().index
          && configs.back().term == core.log().last_position().term && !core.is_leader() && !core.is_quarantined();
 }

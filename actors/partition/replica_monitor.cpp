@@ -8,8 +8,8 @@ namespace kommander {
 void replica_monitor::update(const raft_core& core, log_index applied, const snapshot_export& exports, time_point now) {
   const auto* self = std::get_if<leader>(&core.role());
   auto commit = core.commit_index();
-  applying_.update(applied < commit, applied.value(), now);
-  committing_.update(self != nullptr && commit < core.log().last(), commit.value(), now);
+  apply_stall_.update(applied < commit, applied.value(), now);
+  commit_stall_.update(self != nullptr && commit < core.log().last(), commit.value(), now);
   if (std::exchange(term_, core.current_term()) != core.current_term() || self == nullptr)
     peers_.clear();
   if (self == nullptr)
@@ -31,11 +31,11 @@ void replica_monitor::update(const raft_core& core, log_index applied, const sna
 
 void replica_monitor::record_problem(raft_id peer, std::string description) {
   peers_[peer].problem = std::move(description);
-  peers_[peer].is_explained = true;
+  peers_[peer].has_transfer_problem = true;
 }
 
-void replica_monitor::snapshot_begun(raft_id peer) {
-  peers_[peer].is_explained = false;
+void replica_monitor::on_snapshot_started(raft_id peer) {
+  peers_[peer].has_transfer_problem = false;
 }
 
 void replica_monitor::snapshot_sent(raft_id peer, log_index index, std::uint64_t size) {
@@ -43,8 +43,8 @@ void replica_monitor::snapshot_sent(raft_id peer, log_index index, std::uint64_t
   peers_[peer].snapshot_size = size;
 }
 
-void replica_monitor::snapshot_lost(raft_id peer) {
-  if (!peers_[peer].is_explained)
+void replica_monitor::on_snapshot_aborted(raft_id peer) {
+  if (!peers_[peer].has_transfer_problem)
     record_problem(peer,
                    "its last snapshot has ended early: the peer has restarted, or the export, the link or the import "
                    "has not advanced for snapshot_step_timeout");
@@ -52,16 +52,16 @@ void replica_monitor::snapshot_lost(raft_id peer) {
 
 const std::vector<tail_requirement>& replica_monitor::needs(const raft_core& core, const snapshot_export& exports,
                                                             time_span grace, time_point now, const partition_map* map) {
-  needs_.clear();
+  tail_requirements_.clear();
   auto boundary = core.log().boundary().index;
   auto add = [&](const tail_requirement& need) {
     if (need.after >= boundary)
-      needs_.push_back(need);
+      tail_requirements_.push_back(need);
   };
   const auto* self = std::get_if<leader>(&core.role());
   if (self == nullptr) {
-    add({std::max(unneeded_, boundary)});
-    return needs_;
+    add({std::max(compactable_index_, boundary)});
+    return tail_requirements_;
   }
   for (const auto& [id, state] : self->peers) {
     const auto& peer = peers_[id];
@@ -79,11 +79,11 @@ const std::vector<tail_requirement>& replica_monitor::needs(const raft_core& cor
       add({state.next() - 1, unresponsive});
     }
   }
-  return needs_;
+  return tail_requirements_;
 }
 
 std::chrono::milliseconds replica_monitor::stalled_for(time_point now) const noexcept {
-  return std::max(applying_.stalled_for(now), committing_.stalled_for(now));
+  return std::max(apply_stall_.stalled_for(now), commit_stall_.stalled_for(now));
 }
 
 std::chrono::milliseconds replica_monitor::stalled_for(raft_id peer, time_point now) const {

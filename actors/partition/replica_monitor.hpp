@@ -20,20 +20,20 @@ public:
   void update(const raft_core& core, log_index applied, const snapshot_export& exports, time_point now);
 
   /// The leader's peers need no entry up to `index`.
-  void set_unneeded(log_index index) noexcept {
-    unneeded_ = index;
+  void set_compactable_index(log_index index) noexcept {
+    compactable_index_ = index;
   }
 
   /// Records why `peer` is not advancing. Cleared when it acknowledges more entries.
   void record_problem(raft_id peer, std::string description);
 
-  void snapshot_begun(raft_id peer);
+  void on_snapshot_started(raft_id peer);
 
   /// The last part has been sent. The peer needs the entries after `index`, however long its import takes.
   void snapshot_sent(raft_id peer, log_index index, std::uint64_t size);
 
   /// A transfer has ended, and the peer still needs a snapshot.
-  void snapshot_lost(raft_id peer);
+  void on_snapshot_aborted(raft_id peer);
 
   /// Returns the entries that followers need. A non-leader retains whatever its leader retains. `map` identifies the
   /// read-only members and may be null.
@@ -41,7 +41,7 @@ public:
                                              time_point now, const partition_map* map);
 
   [[nodiscard]] log_index unneeded() const noexcept {
-    return unneeded_;
+    return compactable_index_;
   }
 
   /// How long the applied index or, on a leader, the commit index has been stalled.
@@ -63,16 +63,16 @@ private:
     log_index snapshot_index; ///< Index of the last complete snapshot, until the peer has caught up. 0: none.
     std::uint64_t snapshot_size = 0;
     std::string problem;
-    bool is_explained = false; ///< A problem has already been recorded for the current transfer.
+    bool has_transfer_problem = false; ///< A problem has already been recorded for the current transfer.
   };
 
   [[nodiscard]] time_span silent_for(raft_id peer, const progress& state, time_point now) const;
 
-  stall_timer applying_, committing_;
+  stall_timer apply_stall_, commit_stall_;
   raft_term term_; ///< Term of `peers_`.
   std::map<raft_id, peer_record> peers_;
-  log_index unneeded_;
-  std::vector<tail_requirement> needs_;
+  log_index compactable_index_;
+  std::vector<tail_requirement> tail_requirements_;
 };
 
 } // namespace kommander

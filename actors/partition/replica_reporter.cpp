@@ -8,18 +8,18 @@ namespace kommander {
 namespace {
 
 /// Unresponsive members are logged once partition 0 has been leaderless for this long …
-constexpr std::chrono::seconds missing_log_delay{1};
+constexpr std::chrono::seconds missing_members_log_delay{1};
 /// … and then again at this interval.
-constexpr std::chrono::seconds missing_log_interval{10};
+constexpr std::chrono::seconds missing_members_log_interval{10};
 
 /// Minimum time between two log lines about unknown senders.
 constexpr time_span unknown_sender_log_interval = std::chrono::minutes{1};
 
 /// If the state machine is unresponsive for this long while its disk is full, the disk is blamed.
-constexpr time_span machine_waits_after = std::chrono::seconds{1};
+constexpr time_span disk_full_stall_threshold = std::chrono::seconds{1};
 
 /// Timeout for polling the wall clocks. A partition must keep working without a cluster-wide majority.
-constexpr time_span poll_wait_max = std::chrono::seconds{3};
+constexpr time_span clock_poll_timeout = std::chrono::seconds{3};
 
 } // namespace
 
@@ -28,7 +28,7 @@ void replica_reporter::report() {
   const auto& groups = core.configurations();
   report_quarantine();
   auto campaigns = !core.is_leader() && !core.has_failed() && !std::holds_alternative<follower>(core.role());
-  if (!std::exchange(campaigned_, campaigns) && campaigns)
+  if (!std::exchange(was_campaigning_, campaigns) && campaigns)
     counters_.elections.add();
   leadership current;
   current.leader = core.leader_id();
@@ -67,13 +67,13 @@ std::optional<served_keys> replica_reporter::keys_for_workers() {
   if (!replica_.id || !core.is_ready() || !replica_.is_running() || machine_.halted())
     return std::nullopt;
   auto keys = machine_.state().owner().served();
-  if (std::exchange(served_, keys) != keys)
-    served_from_ = core.commit_index();
-  return core.applied_index() >= served_from_ ? keys : std::nullopt;
+  if (std::exchange(served_keys_, keys) != keys)
+    keys_changed_index_ = core.commit_index();
+  return core.applied_index() >= keys_changed_index_ ? keys : std::nullopt;
 }
 
 bool replica_reporter::report_restored() {
-  if (!machine_.restored() || std::exchange(restored_, true))
+  if (!machine_.restored() || std::exchange(restore_reported_, true))
     return false;
   replica_.notify_node(restore_finished{replica_.id, machine_.delivery.handled()});
   return true;
@@ -100,11 +100,11 @@ void replica_reporter::report_quarantine() {
 /// Only partition 0 reports this: it starts first, and its group has all members.
 void replica_reporter::report_missing() {
   auto at = replica_.now();
-  if (replica_.id || replica_.core().leader_id() || missing_log_due_ == time_point{})
-    missing_log_due_ = at + missing_log_delay;
-  if (at < missing_log_due_)
+  if (replica_.id || replica_.core().leader_id() || missing_members_log_due_ == time_point{})
+    missing_members_log_due_ = at + missing_members_log_delay;
+  if (at < missing_members_log_due_)
     return;
-  missing_log_due_ = at + missing_log_interval;
+  missing_members_log_due_ = at + missing_members_log_interval;
   for (auto id : replica_.core().pending_voters())
     replica_.log.info("waiting for {}", replica_.links.name_of(id));
 }
@@ -126,7 +126,7 @@ void replica_reporter::record_clock(raft_id voter, std::uint64_t wall) {
   auto by_old = group.is_joint() ? clocks_.bounds(group.old_voters, at) : by_new;
   if (!core.is_leader() || !by_new || !by_old)
     return;
-  time_bounds both{std::min(by_new->earliest, by_old->earliest), std::max(by_new->latest, by_old->latest)};
+  wall_clock_bounds both{std::min(by_new->earliest, by_old->earliest), std::max(by_new->latest, by_old->latest)};
   auto map = replica_.links.map();
   auto is_minority =
     replica_.id && (!map || !map->version || 2 * group.majority() <= map->roster.in_role(member_role::voter).size());
@@ -137,7 +137,7 @@ void replica_reporter::record_clock(raft_id voter, std::uint64_t wall) {
     return log_clock.synchronize(both, at);
   log_clock.suggest(both.latest, at);
   if (both.earliest > log_clock.milliseconds(at + node_clock::tolerance))
-    poll_wait_end_ = at + poll_wait_max;
+    clock_poll_deadline_ = at + clock_poll_timeout;
 }
 
 void replica_reporter::on_heartbeat(const heartbeat& beat) {
@@ -151,9 +151,9 @@ void replica_reporter::on_heartbeat(const heartbeat& beat) {
 
 /// Not an error: the sender may be a newer leader whose configuration has not arrived yet.
 void replica_reporter::log_unknown_sender(raft_id sender) {
-  if (replica_.now() < sender_log_due_)
+  if (replica_.now() < unknown_sender_log_due_)
     return;
-  sender_log_due_ = replica_.now() + unknown_sender_log_interval;
+  unknown_sender_log_due_ = replica_.now() + unknown_sender_log_interval;
   replica_.log.info("{}: ignored a leader message from {}, which is not in any known configuration ({} in total)",
                     replica_.name(), replica_.links.short_name(sender), replica_.core().unknown_senders_rejected());
 }
@@ -165,10 +165,10 @@ std::string replica_reporter::explain_failure() const {
     return replica_.failure();
   if (machine_.halted())
     return machine_.halted()->reason;
-  if (!disk_.is_full() || machine_.silent_for().value_or(time_span{0}) < machine_waits_after)
+  if (!disk_.is_full() || machine_.silent_for().value_or(time_span{0}) < disk_full_stall_threshold)
     return {};
   auto disk = disk_.facts();
-  return disk.machine_is_full ? "the state machine waits for space: " + disk.shortage : std::string{};
+  return disk.machine_disk_full ? "the state machine waits for space: " + disk.shortage : std::string{};
 }
 
 partition_status replica_reporter::describe(const replica_monitor& watch) const {

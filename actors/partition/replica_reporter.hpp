@@ -26,14 +26,14 @@ public:
   void report_missing();
 
   /// True if the last report named this node as the leader.
-  [[nodiscard]] bool has_led() const noexcept {
+  [[nodiscard]] bool was_reported_leader() const noexcept {
     return reported_.leader == replica_.core().options().self;
   }
 
   /// True while the node polls other members, because the voters consider the log clock slow but are too few to move
   /// it.
   [[nodiscard]] bool awaits_clock() const {
-    return replica_.ticket_clock.uncertainty().count() > 0 && replica_.now() < poll_wait_end_;
+    return replica_.ticket_clock.uncertainty().count() > 0 && replica_.now() < clock_poll_deadline_;
   }
 
   void on_vote(raft_id voter, raft_term term, const vote_reply& vote);
@@ -58,16 +58,16 @@ private:
   const std::string& damage_; ///< Log corruption found at startup; may be empty.
   voter_clocks clocks_;
   raft_term clocks_term_; ///< Election in which `clocks_` were read.
-  time_point poll_wait_end_{};
+  time_point clock_poll_deadline_{};
   leadership reported_;
-  std::optional<served_keys> served_; ///< Keys served at the last report as leader.
-  log_index served_from_;             ///< Commit index when they last changed.
-  bool restored_ = false;             ///< The node has been notified that the restore is complete.
-  bool quarantined_ = false;          ///< The quarantine state that was last logged.
-  bool campaigned_ = false;           ///< True if the replica campaigned at the last report.
-  bool snapshot_required_ = false;    ///< Taken from the leader's last heartbeat.
-  time_point missing_log_due_{};      ///< Next time to log the members that do not respond.
-  time_point sender_log_due_{};       ///< Next time to log an unknown sender.
+  std::optional<served_keys> served_keys_; ///< Keys served at the last report as leader.
+  log_index keys_changed_index_;           ///< Commit index when they last changed.
+  bool restore_reported_ = false;          ///< The node has been notified that the restore is complete.
+  bool quarantined_ = false;               ///< The quarantine state that was last logged.
+  bool was_campaigning_ = false;           ///< True if the replica campaigned at the last report.
+  bool snapshot_required_ = false;         ///< Taken from the leader's last heartbeat.
+  time_point missing_members_log_due_{};   ///< Next time to log the members that do not respond.
+  time_point unknown_sender_log_due_{};    ///< Next time to log an unknown sender.
 };
 
 } // namespace kommander

@@ -13,20 +13,21 @@ class stall_timer {
 public:
   /// `progress` rises whenever the work advances.
   void update(bool waits, std::uint64_t progress, time_point now) noexcept {
-    if (!waits || !waits_ || progress > progress_)
-      since_ = now;
-    waits_ = waits;
+    if (!waits || !has_pending_work_ || progress > progress_)
+      last_progress_at_ = now;
+    has_pending_work_ = waits;
     progress_ = progress;
   }
 
   [[nodiscard]] std::chrono::milliseconds stalled_for(time_point now) const noexcept {
-    return std::chrono::duration_cast<std::chrono::milliseconds>(waits_ && now > since_ ? now - since_ : time_span{0});
+    return std::chrono::duration_cast<std::chrono::milliseconds>(
+      has_pending_work_ && now > last_progress_at_ ? now - last_progress_at_ : time_span{0});
   }
 
 private:
-  time_point since_{};
+  time_point last_progress_at_{};
   std::uint64_t progress_ = 0;
-  bool waits_ = false;
+  bool has_pending_work_ = false;
 };
 
 } // namespace kommander

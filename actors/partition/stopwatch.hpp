@@ -20,31 +20,32 @@ class stopwatch {
 public:
   /// In all functions, `now` comes from the steady clock.
   [[nodiscard]] time_span read(time_point now) const noexcept {
-    return std::min(reading_ + (since_ ? std::max(now - *since_, time_span{}) : time_span{}), steady_time_max);
+    return std::min(elapsed_ + (running_since_ ? std::max(now - *running_since_, time_span{}) : time_span{}),
+                    steady_time_max);
   }
 
   /// Resumes from the reading in a committed entry that was proposed under another leadership. Ignores 0 (no reading).
   void set(time_span reading, time_point now) noexcept {
     if (reading == time_span{})
       return;
-    reading_ = reading;
-    if (since_)
-      since_ = now;
+    elapsed_ = reading;
+    if (running_since_)
+      running_since_ = now;
   }
 
   [[nodiscard]] bool is_running() const noexcept {
-    return since_.has_value();
+    return running_since_.has_value();
   }
 
   /// Starts or stops. It runs while the replica knows a leader, because only then can a lease holder renew its lease.
   void run(bool running, time_point now) noexcept {
-    reading_ = read(now);
-    since_ = running ? std::optional{now} : std::nullopt;
+    elapsed_ = read(now);
+    running_since_ = running ? std::optional{now} : std::nullopt;
   }
 
 private:
-  time_span reading_{1};
-  std::optional<time_point> since_; ///< Time of `reading_`. Unset: stopped.
+  time_span elapsed_{1};
+  std::optional<time_point> running_since_; ///< Time of `elapsed_`. Unset: stopped.
 };
 
 } // namespace kommander

@@ -53,7 +53,7 @@ public:
   /// Logs one line for each format string that had lines suppressed.
   void log_summaries() {
     std::unique_lock guard{mutex_};
-    auto ended = std::exchange(kinds_, {});
+    auto ended = std::exchange(lines_by_format_, {});
     guard.unlock();
     for (const auto& [format, lines] : ended)
       if (lines.count > lines_max)
@@ -73,7 +73,7 @@ private:
       return;
     auto line = fmt::vformat(format, args);
     std::unique_lock guard{mutex_};
-    auto& lines = kinds_[std::string{format.data(), format.size()}];
+    auto& lines = lines_by_format_[std::string{format.data(), format.size()}];
     lines = {level, lines.count + 1, line};
     auto is_omitted = lines.count > lines_max;
     guard.unlock();
@@ -82,7 +82,7 @@ private:
 
   std::shared_ptr<spdlog::logger> log_;
   std::mutex mutex_; ///< Guards the following fields.
-  std::map<std::string, kind> kinds_;
+  std::map<std::string, kind> lines_by_format_;
   time_point period_end_{};
 };
 

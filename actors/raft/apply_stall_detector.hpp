@@ -16,11 +16,11 @@ public:
 
   /// Returns true if the state machine has stalled or recovered since the last call.
   bool update(log_index applied, log_index committed, time_point now) noexcept {
-    if (applied != applied_ || applied >= committed_)
+    if (applied != applied_index_ || applied >= commit_index_)
       last_progress_ = now; // an entry was applied, or none was waiting at the last check
-    auto is_stalled = now - last_progress_ >= timeout_ || (stalled_ && applied < committed_);
-    applied_ = applied;
-    committed_ = committed;
+    auto is_stalled = now - last_progress_ >= timeout_ || (stalled_ && applied < commit_index_);
+    applied_index_ = applied;
+    commit_index_ = committed;
     return std::exchange(stalled_, is_stalled) != is_stalled;
   }
 
@@ -36,8 +36,8 @@ public:
 private:
   time_span timeout_;
   time_point last_progress_;
-  log_index applied_;
-  log_index committed_;
+  log_index applied_index_;
+  log_index commit_index_;
   bool stalled_ = false;
 };
 

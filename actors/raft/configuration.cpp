@@ -37,7 +37,7 @@ bool is_valid(const group_configuration& x) {
 
 } // namespace
 
-configuration_step first_step(const group_configuration& current, node_list voters, node_list learners) {
+configuration_step first_configuration_step(const group_configuration& current, node_list voters, node_list learners) {
   if (current.is_joint())
     return {status::concurrent_membership_change, current};
   if (voters.empty())
@@ -84,7 +84,7 @@ std::optional<group_configuration> decode_configuration(const bytes& payload) {
   return group;
 }
 
-map_version placement_of(const recovered_partition& log, raft_id node) {
+map_version member_placement_version(const recovered_partition& log, raft_id node) {
   auto last = log.configs.empty() ? std::nullopt : decode_configuration(log.configs.back().payload);
   return last && last->is_member(node) ? last->placed : map_version{};
 }
@@ -94,7 +94,7 @@ map_version placement_of(const recovered_partition& log, raft_id node) {
 configuration_history::configuration_history(group_configuration initial, const std::vector<entry>& recovered) {
   items_.push_back({log_index{}, std::move(initial)});
   for (const auto& x : recovered)
-    ok_ = append(x) && ok_;
+    is_decoded_ = append(x) && is_decoded_;
 }
 
 const group_configuration& configuration_history::at(log_index index) const noexcept {
@@ -134,7 +134,7 @@ std::vector<skipped_entry> configuration_history::skipped() const {
   return result;
 }
 
-log_index configuration_history::commit_for(log_index last, log_index commit) const noexcept {
+log_index configuration_history::commit_index_to_send(log_index last, log_index commit) const noexcept {
   for (const auto& x : items_)
     if (x.group.skipped && x.index > last)
       commit = std::min(commit, x.group.skipped - 1);

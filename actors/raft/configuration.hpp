@@ -36,8 +36,8 @@ struct configuration_step {
 ///
 /// Errors: `concurrent_membership_change` if `current` is joint; `insufficient_voters` without voters; `invalid_argument`
 /// if a list contains node 0, duplicates or more than `configuration_nodes_max` nodes, or if a node is in both lists.
-configuration_step first_step(const group_configuration& current, std::vector<raft_id> voters,
-                              std::vector<raft_id> learners);
+configuration_step first_configuration_step(const group_configuration& current, std::vector<raft_id> voters,
+                                            std::vector<raft_id> learners);
 
 /// Returns the configuration that follows a joint one.
 group_configuration leave_joint(const group_configuration& joint);
@@ -48,12 +48,12 @@ group_configuration leave_joint(const group_configuration& joint);
 /// version. Each list is encoded as varints: its length, then the ids in ascending order.
 bytes encode(const group_configuration& group);
 
-/// Parses a payload. Unset unless `encode` could have written it for a result of `first_step` or `leave_joint`.
+/// Parses a payload. Unset unless `encode` could have written it for a result of `first_configuration_step` or `leave_joint`.
 std::optional<group_configuration> decode_configuration(const bytes& payload);
 
 /// Returns the placement version that made `node` a member, according to the last configuration in the log, or 0 if the
 /// node is not a member of that configuration.
-map_version placement_of(const recovered_partition& log, raft_id node);
+map_version member_placement_version(const recovered_partition& log, raft_id node);
 
 // -- by index -----------------------------------------------------------------------------------------------------
 
@@ -73,7 +73,7 @@ public:
 
   /// False if a recovered entry cannot be decoded.
   [[nodiscard]] bool ok() const noexcept {
-    return ok_;
+    return is_decoded_;
   }
 
   [[nodiscard]] const group_configuration& current() const noexcept {
@@ -102,7 +102,7 @@ public:
 
   /// Returns the commit index to send to a peer whose log ends at `last`. It stops short of a skipped entry until the
   /// peer also has the decision to skip it, so that the peer does not apply the entry.
-  [[nodiscard]] log_index commit_for(log_index last, log_index commit) const noexcept;
+  [[nodiscard]] log_index commit_index_to_send(log_index last, log_index commit) const noexcept;
 
   /// Adds a `config` entry. Returns false without changes if it cannot be decoded.
   bool append(const entry& added);
@@ -121,7 +121,7 @@ private:
   };
 
   std::vector<item> items_; ///< Ascending, never empty.
-  bool ok_ = true;
+  bool is_decoded_ = true;
 };
 
 } // namespace kommander

@@ -16,22 +16,22 @@ enum class replication_mode : std::uint8_t {
 };
 
 /// A peer that misses more heartbeat rounds than this is considered unreachable.
-inline constexpr std::uint64_t missed_rounds_max = 3;
+inline constexpr std::uint64_t missed_heartbeats_max = 3;
 
 /// Replication progress of one peer. Invariant: `match < next`. Entries up to `match` are durable on the peer.
 class progress {
 public:
   progress(log_index next, std::size_t messages_max, std::size_t bytes_max)
-    : next_{next},
-      messages_max_{messages_max},
-      bytes_max_{bytes_max} {}
+    : next_index_{next},
+      inflight_messages_max_{messages_max},
+      inflight_bytes_max_{bytes_max} {}
 
   [[nodiscard]] log_index match() const noexcept {
-    return match_;
+    return match_index_;
   }
 
   [[nodiscard]] log_index next() const noexcept {
-    return next_;
+    return next_index_;
   }
 
   [[nodiscard]] replication_mode mode() const noexcept {
@@ -111,22 +111,22 @@ public:
   bool awaits_commit = false;       ///< `awaits_commit` of the last acknowledgement.
 
 private:
-  struct window_slot {
+  struct inflight_append {
     log_index last;
     std::size_t bytes;
   };
 
-  log_index match_;
-  log_index next_;
+  log_index match_index_;
+  log_index next_index_;
   replication_mode mode_ = replication_mode::probe;
   bool probe_sent_ = false;
   bool paused_ = false;
-  log_index probe_last_; ///< Last entry of the outstanding probe.
+  log_index probe_last_index_; ///< Last entry of the outstanding probe.
   std::size_t probe_bytes_ = 0;
-  ring_queue<window_slot> inflight_;
+  ring_queue<inflight_append> inflight_;
   std::size_t inflight_bytes_ = 0;
-  std::size_t messages_max_;
-  std::size_t bytes_max_;
+  std::size_t inflight_messages_max_;
+  std::size_t inflight_bytes_max_;
 };
 
 /// Ordered, so that simulator runs are reproducible.

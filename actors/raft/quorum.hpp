@@ -15,7 +15,7 @@ struct group_configuration {
   std::vector<raft_id> voters;     ///< If joint, the incoming voters.
   std::vector<raft_id> learners;   ///< Non-voting members. If joint, may include outgoing voters.
   std::vector<raft_id> old_voters; ///< If joint, the outgoing voters, which need their own majority.
-  log_index skipped = {};          ///< Entry that this configuration skips; see `skip_input`. 0: none.
+  log_index skipped = {};          ///< Entry that this configuration skips; see `skip_entry_input`. 0: none.
   map_version placed = {};         ///< Placement version that produced this membership. 0: none.
 
   /// Sorts the lists and removes duplicates.

@@ -13,16 +13,16 @@ raft_core::raft_core(raft_core_options options, raft_core_start start)
     state_{start.recovered.state},
     jitter_{start.seed},
     now_{start.now},
-    commit_{std::clamp(start.recovered.commit, log_.boundary().index, log_.last())},
-    applied_{std::max(start.applied, log_.boundary().index)},
-    apply_sent_{applied_},
-    durable_{log_.last()},
-    submitted_{log_.last()},
-    matched_{commit_},
-    read_request_{start.read_request_base},
-    sender_{options_},
-    receiver_{options_} {
-  role_ = follower{raft_id{}, now_, initial_timeout()};
+    commit_index_{std::clamp(start.recovered.commit, log_.boundary().index, log_.last())},
+    applied_index_{std::max(start.applied, log_.boundary().index)},
+    delivered_index_{applied_index_},
+    durable_index_{log_.last()},
+    submitted_index_{log_.last()},
+    match_index_{commit_index_},
+    last_read_request_id_{start.read_request_base},
+    snapshot_sender_{options_},
+    snapshot_receiver_{options_} {
+  role_ = follower{raft_id{}, now_, initial_election_timeout()};
   prev_soft_state_ = current_soft_state();
   health_.last_leader_contact = now_ - (group().voters.empty() ? options_.start_election_timeout : time_span{0});
   init_quarantine(start);
@@ -40,7 +40,7 @@ void raft_core::step(const raft_message& message) {
     return;
   maybe_wake(message);
   if (!may_act_on(message)) {
-    ++unknown_senders_;
+    ++unknown_sender_count_;
     if (is_quiesced())
       wake(); // the other nodes may follow the unknown node by now
     return;
@@ -72,7 +72,7 @@ void raft_core::step(propose_input input) {
   std::size_t weight = 0;
   for (const auto& proposed : input.entries)
     weight += entry{}.weight() + proposed.type.size() + proposed.payload.size();
-  auto uncommitted = distance(commit_, log_.last());
+  auto uncommitted = distance(commit_index_, log_.last());
   if (uncommitted + input.entries.size() > options_.proposal_queue_entries_max
       || proposals_.size() >= options_.proposal_queue_entries_max
       || uncommitted_bytes_ + weight > options_.proposal_queue_bytes_max) {
@@ -88,17 +88,17 @@ void raft_core::step(propose_input input) {
   proposals_.push_back({input.id, log_.last(), state_.current_term, ticket, now_ + options_.proposal_timeout});
 }
 
-void raft_core::step(const durable_input& input) {
+void raft_core::step(const write_durable_input& input) {
   if (has_failed() || !expect(input.write <= last_write_, "a write became durable that was never issued"))
     return;
   durable_write_ = std::max(durable_write_, input.write);
-  while (!writes_.empty() && writes_.front().sequence <= input.write) {
-    durable_ = std::max(durable_, writes_.front().last);
-    writes_.pop_front();
+  while (!pending_writes_.empty() && pending_writes_.front().sequence <= input.write) {
+    durable_index_ = std::max(durable_index_, pending_writes_.front().last);
+    pending_writes_.pop_front();
   }
-  for (; !held_.empty() && held_.front().after <= durable_write_; held_.pop_front())
-    if (held_.front().message.term == state_.current_term) // messages from an older term are obsolete
-      out_.messages.push_back(std::move(held_.front().message));
+  for (; !held_messages_.empty() && held_messages_.front().after <= durable_write_; held_messages_.pop_front())
+    if (held_messages_.front().message.term == state_.current_term) // messages from an older term are obsolete
+      out_.messages.push_back(std::move(held_messages_.front().message));
   if (auto* self = std::get_if<candidate>(&role_); self != nullptr && state_is_durable() && self->granted.empty()) {
     self->granted.push_back(options_.self); // like any vote, its own counts only once it is durable
     count_votes();
@@ -107,9 +107,9 @@ void raft_core::step(const durable_input& input) {
     maybe_commit();
   else
     acknowledge(false);
-  if (installed_ && durable_ >= installed_->index && !out_.install) {
-    send_snapshot_reply(*installed_); // the installed snapshot is now durable
-    installed_.reset();
+  if (pending_install_reply_ && durable_index_ >= pending_install_reply_->index && !out_.install) {
+    send_snapshot_reply(*pending_install_reply_); // the installed snapshot is now durable
+    pending_install_reply_.reset();
   }
   maybe_end_quarantine();
 }
@@ -119,9 +119,9 @@ void raft_core::step(const storage_failed_input& input) {
 }
 
 void raft_core::step(const applied_input& input) {
-  if (has_failed() || !expect(input.index <= apply_sent_, "an entry was applied that was never delivered"))
+  if (has_failed() || !expect(input.index <= delivered_index_, "an entry was applied that was never delivered"))
     return;
-  applied_ = std::max(applied_, input.index);
+  applied_index_ = std::max(applied_index_, input.index);
   complete_applied_proposals();
   serve_reads();
 }
@@ -130,10 +130,10 @@ void raft_core::step(entries_read_input input) {
   if (has_failed())
     return;
   if (!input.peer) {
-    apply_reading_ = false;
+    apply_read_pending_ = false;
     apply_read_failed_ = input.entries.empty();
     if (!input.entries.empty() && !health_.wants_snapshot)
-      emit_apply(std::move(input.entries));
+      emit_entries_to_apply(std::move(input.entries));
     return;
   }
   // Only the latest log read counts. One issued in an earlier term may match this log and still end in the middle of a
@@ -158,7 +158,7 @@ void raft_core::step(entries_read_input input) {
     send_entries(input.peer, peer, std::move(input.entries));
 }
 
-void raft_core::step(const transfer_input& input) {
+void raft_core::step(const leader_transfer_input& input) {
   wake();
   auto* self = std::get_if<leader>(&role_);
   if (self == nullptr || !is_ready()) {
@@ -201,7 +201,7 @@ void raft_core::choose_transferee(leader& self) {
   auto best = best_transferee(self);
   auto found = self.peers.find(best);
   if (found == self.peers.end() || found->second.acked_round < self.transferee_round || !self.is_healthy(found->second)
-      || found->second.match() < commit_)
+      || found->second.match() < commit_index_)
     return;
   transfer_->target = best;
   begin_transfer(self, best);
@@ -222,10 +222,10 @@ raft_output raft_core::take_output(bool hold_entries, bool hold_apply) {
     is_leader() ? send_heartbeats(std::get<leader>(role_)) : request_read_index();
   std::vector<entry> held_entries;
   auto holds_no_configuration =
-    configurations_.index() <= submitted_; // takes effect when appended, so it must not wait
+    configurations_.index() <= submitted_index_; // takes effect when appended, so it must not wait
   auto is_urgent = out_.state || out_.install || out_.truncate_from || !holds_no_configuration;
   is_urgent =
-    is_urgent || (health_.wants_snapshot && receiver_.is_importing()); // the import keeps only written entries
+    is_urgent || (health_.wants_snapshot && snapshot_receiver_.is_importing()); // the import keeps only written entries
   if (hold_entries && !is_urgent && !out_.append.empty()) {
     held_entries.swap(out_.append);
   } else {
@@ -237,13 +237,13 @@ raft_output raft_core::take_output(bool hold_entries, bool hold_apply) {
     replicate_pending_ = false;
   }
   if (!hold_apply)
-    collect_apply();
+    collect_entries_to_apply();
   evict_entries();
-  out_.commit = commit_;
+  out_.commit = commit_index_;
   if (out_.state || out_.install || out_.truncate_from || !out_.append.empty()) {
     out_.write = ++last_write_;
-    submitted_ = log_.last();
-    writes_.push_back({last_write_, submitted_});
+    submitted_index_ = log_.last();
+    pending_writes_.push_back({last_write_, submitted_index_});
   }
   auto current = current_soft_state();
   out_.role_changed = current.role != prev_soft_state_.role || current.term != prev_soft_state_.term;
@@ -259,22 +259,22 @@ raft_output raft_core::take_output(bool hold_entries, bool hold_apply) {
 void raft_core::evict_entries() {
   // Keep a burst of a few large entries until it is applied: rereading it from disk costs a quarter of the throughput.
   constexpr std::uint64_t burst_entries_max = 32, burst_caches = 5;
-  auto is_burst = !health_.machine_hangs && log_.last() <= applied_ + burst_entries_max;
+  auto is_burst = !health_.machine_hangs && log_.last() <= applied_index_ + burst_entries_max;
   auto cache = std::min(options_.log_cache_bytes_max, SIZE_MAX / burst_caches);
-  log_.evict(std::min(durable_, commit_), is_burst ? burst_caches * cache : cache);
-  auto used = std::min(durable_, applied_);
+  log_.evict(std::min(durable_index_, commit_index_), is_burst ? burst_caches * cache : cache);
+  auto used = std::min(durable_index_, applied_index_);
   log_.evict(used);
   if (is_quiesced())
     return log_.evict(used, 0); // thousands of quiesced groups would otherwise hold too much memory
   if (const auto* self = std::get_if<leader>(&role_))
     for (const auto& [id, peer] : self->peers)
       used = std::min(used, peer.match());
-  log_.evict(used, raft_log::spare_bytes_max);
+  log_.evict(used, raft_log::spare_cache_bytes_max);
 }
 
 void raft_core::shrink() {
   log_.shrink();
-  writes_.shrink();
+  pending_writes_.shrink();
   proposals_.shrink();
   if (auto* self = std::get_if<leader>(&role_))
     for (auto& [id, peer] : self->peers)
@@ -290,8 +290,9 @@ bool raft_core::has_output() const noexcept {
                      || !out_.apply.empty() || !out_.reads.empty() || !out_.replies.empty()
                      || !out_.snapshot_closed.empty() || !out_.snapshot_reads.empty() || !out_.snapshot_writes.empty()
                      || out_.compact.index;
-  auto may_apply = !has_failed() && apply_sent_ == applied_ && apply_sent_ < commit_ && !apply_reading_
-                   && !apply_read_failed_ && !receiver_.is_importing() && !health_.wants_snapshot;
+  auto may_apply = !has_failed() && delivered_index_ == applied_index_ && delivered_index_ < commit_index_
+                   && !apply_read_pending_ && !apply_read_failed_ && !snapshot_receiver_.is_importing()
+                   && !health_.wants_snapshot;
   return has_effects || may_apply || replicate_pending_ || can_start_read_attempt()
          || current_soft_state() != prev_soft_state_;
 }
@@ -307,7 +308,7 @@ void raft_core::fail(std::string reason) {
   fail_proposals(status::storage_failed, log_index{});
   for (const auto& read : reads_.take_all())
     respond(read.id, status::storage_failed);
-  held_.clear();
+  held_messages_.clear();
   out_.state.reset();
   out_.install.reset();
   out_.snapshot_reads.clear();
@@ -317,7 +318,7 @@ void raft_core::fail(std::string reason) {
   out_.append.clear();
   out_.messages.clear();
   maybe_finish_transfer();
-  finish_change(status::storage_failed);
+  finish_config_change(status::storage_failed);
 }
 
 bool raft_core::expect(bool condition, const char* invariant) {
@@ -328,14 +329,14 @@ bool raft_core::expect(bool condition, const char* invariant) {
 
 // -- writes and messages that wait for them ---------------------------------------------------------------------------
 
-void raft_core::save_state(raft_term term, raft_id vote) {
+void raft_core::save_hard_state(raft_term term, raft_id vote) {
   state_ = {term, vote, state_.incomplete, state_.unconfirmed};
   out_.state = state_;
-  state_write_ = last_write_ + 1;
+  hard_state_write_ = last_write_ + 1;
 }
 
 bool raft_core::state_is_durable() const noexcept {
-  return durable_write_ >= state_write_;
+  return durable_write_ >= hard_state_write_;
 }
 
 void raft_core::send(raft_id to, raft_term term, raft_message_body body) {
@@ -347,7 +348,7 @@ void raft_core::send(raft_id to, raft_term term, raft_message_body body) {
   if (is_pre_vote || state_is_durable())
     out_.messages.push_back(std::move(message));
   else
-    held_.push_back({state_write_, std::move(message)});
+    held_messages_.push_back({hard_state_write_, std::move(message)});
 }
 
 void raft_core::send(raft_id to, raft_message_body body) {
@@ -366,52 +367,55 @@ void raft_core::append_entry(entry&& added) {
 }
 
 void raft_core::truncate_log(log_index from) {
-  if (!expect(from > commit_, "a committed entry would be removed"))
+  if (!expect(from > commit_index_, "a committed entry would be removed"))
     return;
   log_.truncate_from(from);
   configurations_.truncate_from(from);
   std::erase_if(out_.append, [from](const entry& pending) { return pending.index >= from; });
-  if (from <= submitted_) {
+  if (from <= submitted_index_) {
     out_.truncate_from = out_.truncate_from ? std::min(out_.truncate_from, from) : from;
-    submitted_ = from - 1;
+    submitted_index_ = from - 1;
   }
-  durable_ = std::min(durable_, from - 1);
-  for (std::size_t i = 0; i < writes_.size(); ++i)
-    writes_[i].last = std::min(writes_[i].last, from - 1);
+  durable_index_ = std::min(durable_index_, from - 1);
+  for (std::size_t i = 0; i < pending_writes_.size(); ++i)
+    pending_writes_[i].last = std::min(pending_writes_[i].last, from - 1);
 }
 
 // -- committing and applying --------------------------------------------------------------------------------------
 
 void raft_core::advance_commit(log_index index) {
-  if (index <= commit_ || !expect(index <= log_.last(), "an entry would be committed that is not in the log"))
+  if (index <= commit_index_ || !expect(index <= log_.last(), "an entry would be committed that is not in the log"))
     return;
   if (const auto* self = std::get_if<leader>(&role_))
-    uncommitted_bytes_ -= std::min(uncommitted_bytes_, log_.weight(std::max(commit_ + 1, self->first_of_term), index));
-  commit_ = index;
+    uncommitted_bytes_ -=
+      std::min(uncommitted_bytes_, log_.weight(std::max(commit_index_ + 1, self->term_start_index), index));
+  commit_index_ = index;
 }
 
-void raft_core::collect_apply() {
-  if (has_failed() || apply_sent_ != applied_ || apply_sent_ >= commit_ || apply_reading_ || apply_read_failed_
-      || receiver_.is_importing() || health_.wants_snapshot)
+void raft_core::collect_entries_to_apply() {
+  if (has_failed() || delivered_index_ != applied_index_ || delivered_index_ >= commit_index_ || apply_read_pending_
+      || apply_read_failed_ || snapshot_receiver_.is_importing() || health_.wants_snapshot)
     return;
-  auto entries = log_.slice(apply_sent_ + 1, commit_, options_.apply_bytes_max);
+  auto entries = log_.slice(delivered_index_ + 1, commit_index_, options_.apply_bytes_max);
   if (!entries.empty()) {
-    emit_apply(std::move(entries));
+    emit_entries_to_apply(std::move(entries));
     return;
   }
-  apply_reading_ = true;
-  auto last = std::min(commit_, log_.first_in_memory() - 1);
-  out_.reads.push_back({raft_id{}, apply_sent_ + 1, last, options_.apply_bytes_max});
+  apply_read_pending_ = true;
+  auto last = std::min(commit_index_, log_.first_in_memory() - 1);
+  out_.reads.push_back({raft_id{}, delivered_index_ + 1, last, options_.apply_bytes_max});
 }
 
-void raft_core::emit_apply(std::vector<entry> entries) {
-  if (apply_sent_ != applied_ || entries.front().index != apply_sent_ + 1 || receiver_.is_importing())
+void raft_core::emit_entries_to_apply(std::vector<entry> entries) {
+  if (delivered_index_ != applied_index_ || entries.front().index != delivered_index_ + 1
+      || snapshot_receiver_.is_importing())
     return;
   for (const auto& next : entries) {
-    auto is_next = next.index == apply_sent_ + 1 && next.index <= commit_ && log_.matches({next.index, next.term});
+    auto is_next =
+      next.index == delivered_index_ + 1 && next.index <= commit_index_ && log_.matches({next.index, next.term});
     if (!expect(is_next, "an entry read from the log is not the committed one"))
       return;
-    apply_sent_ = next.index;
+    delivered_index_ = next.index;
   }
   out_.apply = std::move(entries);
 }
@@ -425,7 +429,7 @@ void raft_core::respond(proposal_id id, status code) {
 void raft_core::complete_applied_proposals() {
   if (out_.replies.empty())
     out_.replies.reserve(proposals_.size());
-  while (!proposals_.empty() && proposals_.front().last <= applied_) {
+  while (!proposals_.empty() && proposals_.front().last <= applied_index_) {
     const auto& proposal = proposals_.front();
     // Design rule 7: report success only if the applied entry has the proposed index and term.
     auto code = log_.term_at(proposal.last) == proposal.term ? status::success : status::replication_failed;
@@ -440,8 +444,8 @@ void raft_core::expire_requests() {
     out_.replies.push_back({proposal.id, status::proposal_timeout, proposal.last, proposal.ticket});
     proposals_.pop_front();
   }
-  if (change_ && change_->deadline <= now_)
-    finish_change(status::proposal_timeout);
+  if (config_change_ && config_change_->deadline <= now_)
+    finish_config_change(status::proposal_timeout);
   for (const auto& read : reads_.take_expired(now_))
     respond(read.id, status::proposal_timeout);
   if (transfer_ && transfer_->deadline <= now_) {
@@ -494,7 +498,7 @@ bool raft_core::is_leader() const noexcept {
 
 bool raft_core::is_ready() const noexcept {
   const auto* self = std::get_if<leader>(&role_);
-  return self != nullptr && applied_ >= self->first_of_term;
+  return self != nullptr && applied_index_ >= self->term_start_index;
 }
 
 bool raft_core::is_transferring_leadership() const noexcept {
@@ -512,15 +516,15 @@ bool raft_core::has_failed() const noexcept {
 }
 
 log_index raft_core::commit_index() const noexcept {
-  return commit_;
+  return commit_index_;
 }
 
 log_index raft_core::applied_index() const noexcept {
-  return applied_;
+  return applied_index_;
 }
 
 log_index raft_core::durable_index() const noexcept {
-  return durable_;
+  return durable_index_;
 }
 
 const raft_log& raft_core::log() const noexcept {
@@ -540,7 +544,7 @@ std::size_t raft_core::uncommitted_bytes() const noexcept {
 }
 
 bool raft_core::awaits_apply() const noexcept {
-  return is_leader() && applied_ < submitted_;
+  return is_leader() && applied_index_ < submitted_index_;
 }
 
 std::size_t raft_core::waiting_reads() const noexcept {
@@ -548,7 +552,7 @@ std::size_t raft_core::waiting_reads() const noexcept {
 }
 
 std::uint64_t raft_core::unknown_senders_rejected() const noexcept {
-  return unknown_senders_;
+  return unknown_sender_count_;
 }
 
 } // namespace kommander

@@ -3,7 +3,7 @@
 ///
 /// The owner calls `step` and `tick` any number of times, then takes the output and carries it out:
 ///  1. If `output.needs_write()`: write `state`, `truncate_from` and `append` atomically, in the order of the write
-///     sequences. When they are durable, step with `durable_input{write}`.
+///     sequences. When they are durable, step with `write_durable_input{write}`.
 ///  2. Send `messages` at once, without waiting for the write. The core holds votes and acknowledgements back until the
 ///     write that they depend on is durable.
 ///  3. Send `apply` to the state machine. Step with `applied_input{index}` after its response.
@@ -67,7 +67,7 @@ struct propose_input {
 };
 
 /// All writes up to this one are durable.
-struct durable_input {
+struct write_durable_input {
   write_sequence write;
 };
 
@@ -88,7 +88,7 @@ struct entries_read_input {
 };
 
 /// The disk has stalled or recovered; see disk_stall_detector.hpp.
-struct disk_input {
+struct disk_stall_input {
   bool stalled = false;
 };
 
@@ -99,7 +99,7 @@ struct election_permit_input {};
 struct disk_probe_input {};
 
 /// The state machine has stalled or recovered; see apply_stall_detector.hpp.
-struct machine_input {
+struct apply_stall_input {
   bool stalled = false;
 };
 
@@ -122,7 +122,7 @@ struct peer_suspected_input {
 
 /// Transfers leadership to `target` or, if that is 0, to the most up-to-date voter that responds to the next heartbeat.
 /// The leader keeps accepting requests until that voter is chosen.
-struct transfer_input {
+struct leader_transfer_input {
   proposal_id id;
   raft_id target;
 };
@@ -144,7 +144,7 @@ struct change_configuration_input {
 /// Skips the committed entry `index`, so that no state machine receives it. The decision is stored as a `config` entry
 /// with unchanged membership, because such entries take effect when appended and are the first to be found after a
 /// restart. The responses are those of `change_configuration_input`.
-struct skip_input {
+struct skip_entry_input {
   proposal_id id;
   log_index index;
 };
@@ -227,7 +227,8 @@ struct raft_core_start {
   /// Base for read-index request ids. Must be far above the value used at any earlier start of this replica (the wall
   /// clock in microseconds will do), or a late response could match a new request.
   std::uint64_t read_request_base = 0;
-  bool awaits_machine = false; ///< True if the replica votes only after a `machine_index_input` or a `machine_input`.
+  bool awaits_machine =
+    false; ///< True if the replica votes only after a `machine_index_input` or a `apply_stall_input`.
 };
 
 /// The class has many fields, because the rules of Raft all read and update the same state.
@@ -237,21 +238,21 @@ public:
 
   void step(const raft_message& message);
   void step(propose_input input);
-  void step(const durable_input& input);
+  void step(const write_durable_input& input);
   void step(const storage_failed_input& input);
   void step(const applied_input& input);
   void step(entries_read_input input);
-  void step(const transfer_input& input);
+  void step(const leader_transfer_input& input);
   void step(const step_down_input& input);
   void step(change_configuration_input input);
-  void step(const skip_input& input);
+  void step(const skip_entry_input& input);
   void step(const read_input& input);
   void step(const overlap_reads_input& input);
   void step(const peer_suspected_input& input);
   void step(const election_permit_input& input);
-  void step(const disk_input& input);
+  void step(const disk_stall_input& input);
   void step(const disk_probe_input& input);
-  void step(const machine_input& input);
+  void step(const apply_stall_input& input);
   void step(maintenance_input input);
   void step(const write_pressure_input& input);
   void step(snapshot_chunk_input input);
@@ -334,8 +335,8 @@ public:
   /// True on a leader if `peer` is waiting for or receiving a snapshot, due to compaction or a reseed.
   [[nodiscard]] bool needs_snapshot(raft_id peer) const noexcept;
   [[nodiscard]] const snapshot_sender& snapshots_sent() const noexcept;
-  [[nodiscard]] snapshot_session snapshot_received() const noexcept; ///< Incoming session. 0: none.
-  [[nodiscard]] time_point next_deadline() const noexcept;           ///< Latest time for the next `tick`.
+  [[nodiscard]] snapshot_session incoming_snapshot_session() const noexcept; ///< Incoming session. 0: none.
+  [[nodiscard]] time_point next_deadline() const noexcept;                   ///< Latest time for the next `tick`.
 
 private:
   /// A write that was submitted to the owner, but not yet reported as durable.
@@ -361,7 +362,7 @@ private:
   struct local_health {
     bool stalled = false;
     bool machine_hangs = false;
-    time_point machine_changed_at{}; ///< Time of the last change of `machine_hangs`.
+    time_point apply_stall_changed_at{}; ///< Time of the last change of `machine_hangs`.
     bool node_queue_full = false;
     bool rejected = false;            ///< Set when an append is rejected, until half of the queue is free.
     time_point last_leader_contact{}; ///< When a leader was last known, or when the stall began.
@@ -378,7 +379,7 @@ private:
   };
 
   /// A configuration change whose caller is waiting.
-  struct pending_change {
+  struct pending_config_change {
     proposal_id id;
     time_point deadline{};
   };
@@ -398,16 +399,16 @@ private:
 
   void fail(std::string reason);
   bool expect(bool condition, const char* invariant);
-  void save_state(raft_term term, raft_id vote);
+  void save_hard_state(raft_term term, raft_id vote);
   [[nodiscard]] bool state_is_durable() const noexcept;
   void send(raft_id to, raft_term term, raft_message_body body);
   void send(raft_id to, raft_message_body body);
   void append_entry(entry&& added);
   void truncate_log(log_index from);
   void advance_commit(log_index index);
-  void collect_apply();
+  void collect_entries_to_apply();
   void evict_entries();
-  void emit_apply(std::vector<entry> entries);
+  void emit_entries_to_apply(std::vector<entry> entries);
   void respond(proposal_id id, status code);
   void complete_applied_proposals();
   void expire_requests();
@@ -425,10 +426,10 @@ private:
   [[nodiscard]] bool has_active_leader(bool pre_vote) const noexcept;
   [[nodiscard]] time_span randomized_timeout();
   [[nodiscard]] time_span follower_timeout();
-  [[nodiscard]] time_span effective_timeout(const follower& self) const noexcept;
-  [[nodiscard]] time_span initial_timeout();
+  [[nodiscard]] time_span effective_election_timeout(const follower& self) const noexcept;
+  [[nodiscard]] time_span initial_election_timeout();
   [[nodiscard]] bool is_new_group() const noexcept;
-  bool wait_for_turn();
+  bool wait_for_campaign_turn();
   void maybe_resend_vote_request(const raft_message& message);
   void heartbeat_new_replica(const raft_message& message);
   [[nodiscard]] time_point role_deadline() const noexcept;
@@ -478,10 +479,10 @@ private:
   void replicate(raft_id peer, progress& state);
   void send_entries(raft_id peer, progress& state, std::vector<entry> entries);
   void send_heartbeats(leader& self);
-  void begin_round(leader& self);
+  void begin_heartbeat_round(leader& self);
   void send_commit_notices(leader& self, bool to_all = true);
   void send_heartbeat(const leader& self, raft_id peer, progress& state);
-  [[nodiscard]] log_index commit_for(const progress& peer) const noexcept;
+  [[nodiscard]] log_index commit_index_to_send(const progress& peer) const noexcept;
   void maybe_send_timeout_now(leader& self);
 
   // -- raft_core_configuration.cpp --------------------------------------------------------------------------------
@@ -492,13 +493,13 @@ private:
   [[nodiscard]] bool is_known_node(raft_id node) const;
   [[nodiscard]] bool may_act_on(const raft_message& message) const;
   [[nodiscard]] bool may_campaign() const noexcept;
-  [[nodiscard]] time_point last_resort_deadline() const noexcept;
+  [[nodiscard]] time_point fallback_campaign_deadline() const noexcept;
   [[nodiscard]] raft_id best_transferee(const leader& self) const;
-  [[nodiscard]] status check_change_allowed();
+  [[nodiscard]] status check_config_change_allowed();
   void append_configuration(const group_configuration& next);
   void update_peers(leader& self, log_index next);
   void configuration_committed();
-  void finish_change(status code);
+  void finish_config_change(status code);
 
   // -- raft_core_reads.cpp ----------------------------------------------------------------------------------------
 
@@ -531,7 +532,7 @@ private:
   bool transfer_if_stalled(leader& self);
   [[nodiscard]] bool should_yield_leadership(const leader& self) const;
   [[nodiscard]] bool has_better_leader(const leader& self) const;
-  [[nodiscard]] bool is_saturated(std::size_t divisor) const noexcept;
+  [[nodiscard]] bool is_write_queue_saturated(std::size_t divisor) const noexcept;
 
   // -- raft_core_snapshots.cpp ------------------------------------------------------------------------------------
 
@@ -557,44 +558,44 @@ private:
   seeded_random jitter_;
   time_point now_{};
 
-  log_index commit_;
-  log_index applied_;    ///< Last entry applied by the state machine.
-  log_index apply_sent_; ///< Last entry sent to the state machine.
-  bool apply_reading_ = false;
+  log_index commit_index_;
+  log_index applied_index_;   ///< Last entry applied by the state machine.
+  log_index delivered_index_; ///< Last entry sent to the state machine.
+  bool apply_read_pending_ = false;
   bool apply_read_failed_ = false;
 
-  write_sequence last_write_;    ///< Last write submitted to the owner.
-  write_sequence durable_write_; ///< Last write reported as durable.
-  write_sequence state_write_;   ///< Last write with a hard state.
-  log_index durable_;            ///< Last durable entry.
-  log_index submitted_;          ///< Last entry submitted to the owner for writing.
-  ring_queue<pending_write> writes_;
-  std::list<held_message> held_;
+  write_sequence last_write_;       ///< Last write submitted to the owner.
+  write_sequence durable_write_;    ///< Last write reported as durable.
+  write_sequence hard_state_write_; ///< Last write with a hard state.
+  log_index durable_index_;         ///< Last durable entry.
+  log_index submitted_index_;       ///< Last entry submitted to the owner for writing.
+  ring_queue<pending_write> pending_writes_;
+  std::list<held_message> held_messages_;
 
   quarantine_state quarantine_;
   vote_restrictions restrictions_;
   local_health health_;
-  std::vector<raft_id> maintenance_;  ///< Members in maintenance, ascending.
-  std::uint64_t unknown_senders_ = 0; ///< Number of rejected messages.
+  std::vector<raft_id> maintenance_nodes_; ///< Members in maintenance, ascending.
+  std::uint64_t unknown_sender_count_ = 0; ///< Number of rejected messages.
 
-  log_index matched_;      ///< Follower: last entry known to match the leader's log.
-  log_index acknowledged_; ///< Follower: last entry acknowledged to the leader.
+  log_index match_index_; ///< Follower: last entry known to match the leader's log.
+  log_index acked_index_; ///< Follower: last entry acknowledged to the leader.
 
   bool replicate_pending_ = false;
   std::map<raft_id, std::uint64_t> inflight_log_reads_; ///< By peer, including those from earlier terms.
   std::size_t uncommitted_bytes_ = 0;                   ///< Leader: uncommitted bytes of its own term.
   proposal_queue proposals_;
   std::optional<pending_transfer> transfer_;
-  std::optional<pending_change> change_;
+  std::optional<pending_config_change> config_change_;
 
   read_queue reads_;
-  std::uint64_t read_request_ = 0; ///< Id of the last read-index request.
-  time_point read_requested_at_{}; ///< Time of that request.
+  std::uint64_t last_read_request_id_ = 0; ///< Id of the last read-index request.
+  time_point read_requested_at_{};         ///< Time of that request.
 
-  snapshot_sender sender_;
-  snapshot_receiver receiver_;
-  std::optional<snapshot_reply> installed_; ///< Sent when the installed snapshot is durable.
-  time_point exact_time_{};                 ///< Last `snapshot_time_input`.
+  snapshot_sender snapshot_sender_;
+  snapshot_receiver snapshot_receiver_;
+  std::optional<snapshot_reply> pending_install_reply_; ///< Sent when the installed snapshot is durable.
+  time_point snapshot_clock_time_{};                    ///< Last `snapshot_time_input`.
 
   soft_state prev_soft_state_;
   raft_output out_;

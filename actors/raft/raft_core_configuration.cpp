@@ -60,7 +60,7 @@ bool raft_core::is_from_leader(const raft_message& message) noexcept {
 
 /// True if `node` is in a configuration that may be in effect here, or is the current leader.
 bool raft_core::is_known_node(raft_id node) const {
-  return group().is_member(node) || configurations_.has_member_from(commit_, node) || leader_id() == node;
+  return group().is_member(node) || configurations_.has_member_from(commit_index_, node) || leader_id() == node;
 }
 
 /// Design rule 5: guards against nodes that the transport admits but this node does not know. As long as there is an
@@ -89,16 +89,16 @@ bool raft_core::may_act_on(const raft_message& message) const {
 /// True for a voter, and for a node with an uncommitted removal in its log: the others may be unable to win without
 /// that entry (thesis, section 4.2.2). It then does not count its own vote.
 bool raft_core::may_campaign() const noexcept {
-  return !is_quarantined() && !receiver_.is_importing() && restrictions_.may_vote_for(log_.last_position())
-         && (group().is_voter(options_.self) || configurations_.at(commit_).is_voter(options_.self)
-             || now_ >= last_resort_deadline());
+  return !is_quarantined() && !snapshot_receiver_.is_importing() && restrictions_.may_vote_for(log_.last_position())
+         && (group().is_voter(options_.self) || configurations_.at(commit_index_).is_voter(options_.self)
+             || now_ >= fallback_campaign_deadline());
 }
 
 /// Returns when a non-voter campaigns as a last resort. A leader may fail after replicating entries only to such nodes,
 /// and a voter with an older log then cannot win if it needs their votes. The non-voter does not count its own vote,
 /// and transfers leadership as soon as it wins. Read-only members never campaign, because no voter needs their vote.
-time_point raft_core::last_resort_deadline() const noexcept {
-  if (options_.read_only || group().voters.empty() || log_.last() <= commit_ || is_quiesced())
+time_point raft_core::fallback_campaign_deadline() const noexcept {
+  if (options_.read_only || group().voters.empty() || log_.last() <= commit_index_ || is_quiesced())
     return time_point::max();
   return health_.last_leader_contact + last_resort_timeouts * options_.end_election_timeout;
 }
@@ -125,11 +125,11 @@ bool raft_core::reaches(raft_id node) const {
   if (self == nullptr || !self->peers.contains(node))
     return node == options_.self;
   const auto& peer = self->peers.at(node);
-  auto is_recent = now_ - peer.last_contact <= options_.heartbeat_interval * static_cast<int>(missed_rounds_max);
+  auto is_recent = now_ - peer.last_contact <= options_.heartbeat_interval * static_cast<int>(missed_heartbeats_max);
   return peer.acked_round != 0 && (is_recent || self->is_responsive(peer));
 }
 
-status raft_core::check_change_allowed() {
+status raft_core::check_config_change_allowed() {
   if (has_failed())
     return status::errored;
   // The leader must first commit an entry in its own term. Otherwise two leaders could change the membership with
@@ -138,21 +138,22 @@ status raft_core::check_change_allowed() {
   if (self == nullptr || !is_ready() || self->transferee)
     return not_leader_status();
   // Design rule 6: one change at a time.
-  return change_ || configurations_.index() > commit_ ? status::concurrent_membership_change : status::success;
+  return config_change_ || configurations_.index() > commit_index_ ? status::concurrent_membership_change
+                                                                   : status::success;
 }
 
-void raft_core::step(const skip_input& input) {
+void raft_core::step(const skip_entry_input& input) {
   wake();
-  auto code = check_change_allowed();
+  auto code = check_config_change_allowed();
   if (code == status::success && group().is_joint())
     code = status::concurrent_membership_change;
-  if (code == status::success && (!input.index || input.index > commit_))
+  if (code == status::success && (!input.index || input.index > commit_index_))
     code = status::invalid_argument;
   if (code != status::success) {
     respond(input.id, code);
     return;
   }
-  change_ = pending_change{input.id, now_ + options_.proposal_timeout};
+  config_change_ = pending_config_change{input.id, now_ + options_.proposal_timeout};
   auto next = group();
   next.skipped = input.index;
   append_configuration(next);
@@ -160,16 +161,16 @@ void raft_core::step(const skip_input& input) {
 
 void raft_core::step(change_configuration_input input) {
   wake();
-  if (auto code = check_change_allowed(); code != status::success) {
+  if (auto code = check_config_change_allowed(); code != status::success) {
     respond(input.id, code);
     return;
   }
-  auto step = first_step(group(), std::move(input.voters), std::move(input.learners));
+  auto step = first_configuration_step(group(), std::move(input.voters), std::move(input.learners));
   if (step.code != status::success || step.next == group()) {
     respond(input.id, step.code);
     return;
   }
-  change_ = pending_change{input.id, now_ + options_.proposal_timeout};
+  config_change_ = pending_config_change{input.id, now_ + options_.proposal_timeout};
   step.next.placed = input.placed;
   append_configuration(step.next);
 }
@@ -183,7 +184,7 @@ void raft_core::append_configuration(const group_configuration& next) {
 /// Brings the peer list in line with the configuration. New members are probed from `next`. A removed member keeps
 /// receiving entries until its removal is committed.
 void raft_core::update_peers(leader& self, log_index next) {
-  auto members = configurations_.members_from(commit_);
+  auto members = configurations_.members_from(commit_index_);
   auto is_removed = [&members](raft_id id) { return !std::binary_search(members.begin(), members.end(), id); };
   for (auto& [id, peer] : self.peers)
     if (is_removed(id))
@@ -198,15 +199,15 @@ void raft_core::update_peers(leader& self, log_index next) {
 /// Called when the leader's commit index may have moved to or beyond an entry of its own term.
 void raft_core::configuration_committed() {
   auto& self = std::get<leader>(role_);
-  if (configurations_.index() > commit_ || configurations_.index() <= self.processed_configuration)
+  if (configurations_.index() > commit_index_ || configurations_.index() <= self.processed_config_index)
     return;
-  self.processed_configuration = configurations_.index();
+  self.processed_config_index = configurations_.index();
   update_peers(self, log_.last());
   if (group().is_joint()) {
     append_configuration(leave_joint(group())); // thesis, section 4.3: the leader leaves joint consensus on its own
     return;
   }
-  finish_change(status::success);
+  finish_config_change(status::success);
   if (group().is_voter(options_.self))
     return;
   // This leader was removed (thesis, section 4.2.2): notify the peers, transfer leadership and step down.
@@ -216,11 +217,11 @@ void raft_core::configuration_committed() {
   become_follower(state_.current_term, raft_id{});
 }
 
-void raft_core::finish_change(status code) {
-  if (!change_)
+void raft_core::finish_config_change(status code) {
+  if (!config_change_)
     return;
-  respond(change_->id, code);
-  change_.reset();
+  respond(config_change_->id, code);
+  config_change_.reset();
 }
 
 } // namespace kommander

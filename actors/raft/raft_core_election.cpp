@@ -96,7 +96,7 @@ time_span raft_core::follower_timeout() {
 /// One follower campaigns early, so that failover takes little more than the minimum timeout. Which one depends on the
 /// partition id, which spreads out a failed leader's partitions. Other followers and later campaigns use the full
 /// range.
-time_span raft_core::effective_timeout(const follower& self) const noexcept {
+time_span raft_core::effective_election_timeout(const follower& self) const noexcept {
   const auto& voters = group().voters;
   auto leader_position = static_cast<std::size_t>(std::ranges::find(voters, self.leader) - voters.begin());
   auto extra = self.election_timeout - options_.start_election_timeout;
@@ -109,20 +109,20 @@ time_span raft_core::effective_timeout(const follower& self) const noexcept {
 void raft_core::become_follower(raft_term term, raft_id leader_of_term) {
   auto was_leader = is_leader();
   if (term > state_.current_term)
-    save_state(term, raft_id{});
+    save_hard_state(term, raft_id{});
   role_ = follower{leader_of_term, now_, follower_timeout()};
-  matched_ = commit_;
-  acknowledged_ = log_index{};
+  match_index_ = commit_index_;
+  acked_index_ = log_index{};
   if (was_leader) {
     // Committed proposals still complete when they are applied. The outcome of the others is unknown (design rule 7).
-    fail_proposals(status::replication_failed, commit_);
+    fail_proposals(status::replication_failed, commit_index_);
     uncommitted_bytes_ = 0;
-    finish_change(status::replication_failed);
+    finish_config_change(status::replication_failed);
     health_.last_leader_contact = now_;
   }
-  sender_.close_all();
-  if (!receiver_.is_importing())
-    receiver_.close();
+  snapshot_sender_.close_all();
+  if (!snapshot_receiver_.is_importing())
+    snapshot_receiver_.close();
   emit_closed_sessions();
   for (const auto& read : reads_.take_unconfirmed(read_policy::leader))
     respond(read.id, status::node_is_not_leader);
@@ -151,20 +151,20 @@ void raft_core::record_leader_contact(raft_id from) {
 
 void raft_core::become_leader() {
   leader self;
-  self.first_of_term = log_.last() + 1;
+  self.term_start_index = log_.last() + 1;
   self.last_heartbeat = now_;
   self.last_quorum_check = now_;
   if (is_in_maintenance(options_.self)) // two such nodes with different maps must not pass leadership back and forth
     self.next_transfer_at = now_ + options_.start_election_timeout;
   self.quiescence.idle_since = now_;
-  update_peers(self, self.first_of_term);
+  update_peers(self, self.term_start_index);
   role_ = std::move(self);
   uncommitted_bytes_ = 0;
   // Design rule 4: the no-op commits all inherited entries (Raft paper, sections 5.4.2 and 8).
   append_entry({log_.last() + 1, state_.current_term, {}, entry_kind::noop, {}, {}});
   // The state machine holds only committed entries, and this log contains them (section 5.4.3). Without this, a node
   // that needs a snapshot could not get the current state, although the next commit may depend on that node.
-  advance_commit(applied_);
+  advance_commit(applied_index_);
   commit_to_machine_index();
   send_heartbeats(std::get<leader>(role_));
 }
@@ -181,14 +181,14 @@ bool raft_core::is_new_group() const noexcept {
   return !state_.current_term && !log_.last();
 }
 
-time_span raft_core::initial_timeout() {
+time_span raft_core::initial_election_timeout() {
   auto timeout = follower_timeout();
   return is_new_group() && group().is_voter(options_.self) ? time_span{0} : timeout;
 }
 
 /// True if another voter campaigns first. Pings that voter, whose vote request may have arrived before this node
 /// started.
-bool raft_core::wait_for_turn() {
+bool raft_core::wait_for_campaign_turn() {
   auto* self = std::get_if<follower>(&role_);
   const auto& voters = group().voters;
   if (self == nullptr || self->election_timeout > time_span{0} || !is_new_group() || !group().is_voter(options_.self))
@@ -234,7 +234,7 @@ std::vector<raft_id> raft_core::pending_voters() const {
 void raft_core::campaign() {
   if (!may_campaign())
     seek_leader();
-  else if (!retry_vote_requests() && !wait_for_turn())
+  else if (!retry_vote_requests() && !wait_for_campaign_turn())
     options_.enable_pre_vote ? start_pre_vote() : start_election(false);
 }
 
@@ -278,7 +278,7 @@ void raft_core::start_pre_vote() {
 
 void raft_core::start_election(bool transfer) {
   become_follower(state_.current_term + 1, raft_id{});
-  save_state(state_.current_term, options_.self);
+  save_hard_state(state_.current_term, options_.self);
   role_ = candidate{{{}, {}, now_, randomized_timeout()}, transfer};
   for (auto voter : group().members())
     request_vote(voter);
@@ -329,7 +329,7 @@ void raft_core::on(const raft_message& message, const vote_request& request) {
   if (grants) {
     auto is_duplicate = state_.voted_for == message.from;
     if (!is_duplicate)
-      save_state(state_.current_term, message.from);
+      save_hard_state(state_.current_term, message.from);
     if (auto* self = std::get_if<follower>(&role_);
         self != nullptr && (!is_duplicate || self->duplicate_votes++ < duplicate_votes_max))
       self->last_contact = now_;
@@ -354,7 +354,7 @@ void raft_core::on(const raft_message& message, const timeout_now&) {
   if (self == nullptr || self->leader != message.from)
     return;
   if (health_.stalled)
-    self->campaign_until = now_ + options_.start_election_timeout;
+    self->timeout_now_deadline = now_ + options_.start_election_timeout;
   campaign_as_transferee();
 }
 
@@ -431,8 +431,9 @@ void raft_core::tick_leader(leader& self) {
 }
 
 time_point raft_core::next_deadline() const noexcept {
-  return has_failed() ? time_point::max()
-                      : std::min({role_deadline(), reads_.deadline(), read_retry_deadline(), receiver_.deadline()});
+  return has_failed()
+           ? time_point::max()
+           : std::min({role_deadline(), reads_.deadline(), read_retry_deadline(), snapshot_receiver_.deadline()});
 }
 
 time_point raft_core::role_deadline() const noexcept {
@@ -442,8 +443,8 @@ time_point raft_core::role_deadline() const noexcept {
     return quarantine_.requested_at + options_.heartbeat_interval;
   if (const auto* self = std::get_if<follower>(&role_)) {
     if (!may_campaign() && !should_seek_leader())
-      return last_resort_deadline();
-    auto next = self->last_contact + effective_timeout(*self);
+      return fallback_campaign_deadline();
+    auto next = self->last_contact + effective_election_timeout(*self);
     auto timeout = grace_timeouts * options_.end_election_timeout;
     return avoids_leadership() ? std::max(next, health_.last_leader_contact + timeout) : next;
   }
@@ -453,8 +454,8 @@ time_point raft_core::role_deadline() const noexcept {
     auto next = self->last_heartbeat + options_.heartbeat_interval;
     if (!proposals_.empty())
       next = std::min(next, proposals_.front().deadline);
-    if (change_)
-      next = std::min(next, change_->deadline);
+    if (config_change_)
+      next = std::min(next, config_change_->deadline);
     if (self->transfer_deadline > time_point{})
       next = std::min(next, self->transfer_deadline);
     return transfer_ ? std::min(next, transfer_->deadline) : next;

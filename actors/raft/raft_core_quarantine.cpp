@@ -36,7 +36,7 @@ void raft_core::init_quarantine(const raft_core_start& start) {
 void raft_core::begin_quarantine() {
   quarantine_ = {quarantine_.nonce + 1, false, {}, {}, {}};
   state_.incomplete = true;
-  save_state(state_.current_term, state_.voted_for);
+  save_hard_state(state_.current_term, state_.voted_for);
 }
 
 bool raft_core::is_quarantined() const noexcept {
@@ -54,7 +54,7 @@ const vote_restrictions& raft_core::restrictions() const noexcept {
 void raft_core::end_quarantine() {
   quarantine_.settled = true;
   state_.incomplete = false;
-  save_state(state_.current_term, state_.voted_for);
+  save_hard_state(state_.current_term, state_.voted_for);
   if (auto* self = std::get_if<follower>(&role_))
     self->last_contact = now_;
 }
@@ -120,12 +120,12 @@ void raft_core::maybe_confirm_log() {
     return;
   // The previous process may have voted in this term. Voting for itself keeps the replica from voting twice.
   if (restrictions_.try_finish_poll(group(), options_.self) && state_.current_term && !state_.voted_for)
-    save_state(state_.current_term, options_.self);
-  if (!restrictions_.is_up_to_date_with_voters({durable_, log_.term_at(durable_).value_or(raft_term{})}))
+    save_hard_state(state_.current_term, options_.self);
+  if (!restrictions_.is_up_to_date_with_voters({durable_index_, log_.term_at(durable_index_).value_or(raft_term{})}))
     return;
   restrictions_.clear_responses();
   state_.unconfirmed = false;
-  save_state(state_.current_term, state_.voted_for);
+  save_hard_state(state_.current_term, state_.voted_for);
 }
 
 void raft_core::maybe_end_quarantine() {
@@ -135,7 +135,7 @@ void raft_core::maybe_end_quarantine() {
     return;
   if (!is_quarantined())
     quarantine_.settled = true; // the log contains all entries that the leader counts as durable here
-  else if (std::min(matched_, durable_) >= quarantine_.target)
+  else if (std::min(match_index_, durable_index_) >= quarantine_.target)
     end_quarantine();
 }
 

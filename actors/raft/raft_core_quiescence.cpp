@@ -28,9 +28,10 @@ bool raft_core::is_quiesced() const noexcept {
 /// False if a peer lags, or does not know the commit index: it would stay behind permanently.
 bool raft_core::leader_can_quiesce(const leader& self) const {
   auto last = log_.last();
-  auto all_done = commit_ == last && applied_ == last && durable_ == last && state_is_durable() && !group().is_joint();
-  auto has_no_requests =
-    proposals_.empty() && reads_.size() == 0 && self.peer_reads.empty() && !change_ && !transfer_ && !self.transferee;
+  auto all_done = commit_index_ == last && applied_index_ == last && durable_index_ == last && state_is_durable()
+                  && !group().is_joint();
+  auto has_no_requests = proposals_.empty() && reads_.size() == 0 && self.peer_reads.empty() && !config_change_
+                         && !transfer_ && !self.transferee;
   if (is_in_maintenance(options_.self) && has_better_leader(self))
     return false; // it still has to transfer leadership
   auto is_caught_up = [&](const auto& item) {
@@ -65,17 +66,19 @@ void raft_core::quiesce_if_all_agree(leader& self) {
   if (self.quiescence.quiesce_round != 0 && leader_can_quiesce(self)
       && std::all_of(self.peers.begin(), self.peers.end(), has_quiesced)) {
     self.quiescence.quiesced = true;
-    log_.evict(std::min(durable_, applied_), 0); // as a follower does when its response is sent
+    log_.evict(std::min(durable_index_, applied_index_), 0); // as a follower does when its response is sent
   }
 }
 
 bool raft_core::follower_can_quiesce(const heartbeat& beat) const noexcept {
   auto last = log_.last();
-  auto has_all = log_.last_position() == beat.commit && commit_ == last && durable_ == last && matched_ == last;
+  auto has_all =
+    log_.last_position() == beat.commit && commit_index_ == last && durable_index_ == last && match_index_ == last;
   auto has_no_requests = proposals_.empty() && reads_.size() == 0 && !transfer_ && !health_.wants_snapshot;
   // A running import may be newer than this heartbeat, so wait for its outcome. Entries that are not applied may have
   // to be read again, which takes time.
-  auto is_stable = applied_ == last && state_is_durable() && quarantine_.settled && !receiver_.is_importing();
+  auto is_stable =
+    applied_index_ == last && state_is_durable() && quarantine_.settled && !snapshot_receiver_.is_importing();
   return beat.sleep && options_.enable_quiescence && has_all && is_stable && has_no_requests;
 }
 
@@ -152,7 +155,7 @@ bool raft_core::should_seek_leader() const noexcept {
   const auto* self = std::get_if<follower>(&role_);
   if (self == nullptr || may_campaign())
     return false;
-  return options_.enable_quiescence || (self->leader && !receiver_.is_importing());
+  return options_.enable_quiescence || (self->leader && !snapshot_receiver_.is_importing());
 }
 
 void raft_core::seek_leader() {

@@ -12,7 +12,7 @@ void raft_core::step(const read_input& input) {
   if (has_failed())
     respond(input.id, status::errored);
   else if (input.policy == read_policy::local)
-    out_.replies.push_back({input.id, status::success, applied_, {}});
+    out_.replies.push_back({input.id, status::success, applied_index_, {}});
   else if (input.policy == read_policy::leader && (!is_leader() || is_transferring_leadership()))
     respond(input.id, not_leader_status());
   else if (reads_.size() >= options_.waiting_reads_max)
@@ -25,7 +25,7 @@ void raft_core::step(const read_input& input) {
 
 void raft_core::step(const overlap_reads_input&) {
   if (has_deferred_reads())
-    is_leader() ? begin_round(std::get<leader>(role_)) : request_read_index();
+    is_leader() ? begin_heartbeat_round(std::get<leader>(role_)) : request_read_index();
 }
 
 bool raft_core::needs_read_attempt() const noexcept {
@@ -54,9 +54,9 @@ bool raft_core::is_round_confirmed(std::uint64_t round) const {
 }
 
 void raft_core::request_read_index() {
-  reads_.begin(++read_request_);
+  reads_.begin(++last_read_request_id_);
   read_requested_at_ = now_;
-  send(leader_id(), read_index_request{read_request_});
+  send(leader_id(), read_index_request{last_read_request_id_});
 }
 
 /// Returns when a follower retransmits its read-index request.
@@ -76,23 +76,23 @@ bool raft_core::has_quorum_ack(const leader& self, std::uint64_t round) const {
 void raft_core::confirm_reads() {
   auto* self = std::get_if<leader>(&role_);
   // A leader does not know the commit index before its no-op is committed (thesis, section 6.4, step 1).
-  if (self == nullptr || commit_ < self->first_of_term)
+  if (self == nullptr || commit_index_ < self->term_start_index)
     return;
   for (auto round = reads_.oldest_attempt(); round != 0 && has_quorum_ack(*self, round);
        round = reads_.oldest_attempt())
-    reads_.confirm(round, commit_);
+    reads_.confirm(round, commit_index_);
   std::erase_if(self->peer_reads, [&](const auto& item) {
     const auto& [peer, read] = item;
     if (read.round == 0 || !has_quorum_ack(*self, read.round))
       return false;
-    send(peer, read_index_reply{read.request, commit_});
+    send(peer, read_index_reply{read.request, commit_index_});
     return true;
   });
   serve_reads();
 }
 
 void raft_core::serve_reads() {
-  for (const auto& read : reads_.take_applied(applied_))
+  for (const auto& read : reads_.take_applied(applied_index_))
     out_.replies.push_back({read.id, status::success, read.index, {}});
 }
 
@@ -108,7 +108,7 @@ void raft_core::on(const raft_message& message, const read_index_request& reques
 
 void raft_core::on(const raft_message& message, const read_index_reply& reply) {
   // Accept only replies from the current leader, to requests made since this node started.
-  if (is_leader() || leader_id() != message.from || reply.request > read_request_)
+  if (is_leader() || leader_id() != message.from || reply.request > last_read_request_id_)
     return;
   reads_.confirm(reply.request, reply.index);
   serve_reads();

@@ -15,15 +15,15 @@ void raft_core::on(const raft_message& message, const append_request& request) {
   if (!is_well_formed(message, request))
     return;
   record_leader_contact(message.from);
-  if (has_failed() || receiver_.is_importing())
+  if (has_failed() || snapshot_receiver_.is_importing())
     return; // the log will be replaced
   // Design rule 2. Every leader has the entries committed here, so the logs cannot conflict below the commit index.
   if (!log_.matches(request.previous)) {
-    if (request.previous.index > commit_) {
+    if (request.previous.index > commit_index_) {
       auto at = std::min(request.previous.index, log_.last());
       log_position conflict;
       if (at > log_.boundary().index)
-        conflict = {log_.first_of_term_at(at), log_.term_at(at).value_or(raft_term{})};
+        conflict = {log_.term_start_index_at(at), log_.term_at(at).value_or(raft_term{})};
       send(message.from, append_reply{true, request.previous.index, conflict, log_.last()});
       return;
     }
@@ -32,7 +32,7 @@ void raft_core::on(const raft_message& message, const append_request& request) {
   }
   // Entries that this log already contains need no write, and are acknowledged as usual.
   auto is_known = [this](const entry& last) { return log_.matches({last.index, last.term}); };
-  if (!request.entries.empty() && is_saturated(1) && !is_known(request.entries.back())) {
+  if (!request.entries.empty() && is_write_queue_saturated(1) && !is_known(request.entries.back())) {
     health_.rejected = true;
     send(message.from, append_reply{true, request.previous.index, log_position{}, log_.last(), true});
     return;
@@ -41,9 +41,9 @@ void raft_core::on(const raft_message& message, const append_request& request) {
   if (has_failed())
     return;
   if (auto* self = std::get_if<follower>(&role_); self != nullptr && !request.entries.empty())
-    self->campaign_until = time_point{}; // the leader accepts proposals again
+    self->timeout_now_deadline = time_point{}; // the leader accepts proposals again
   auto last = request.previous.index + request.entries.size();
-  matched_ = std::max(matched_, last);
+  match_index_ = std::max(match_index_, last);
   advance_commit(std::min(request.commit, last));
   acknowledge(true);
   maybe_end_quarantine();
@@ -80,10 +80,10 @@ void raft_core::acknowledge(bool resend) {
   const auto* self = std::get_if<follower>(&role_);
   if (self == nullptr || !self->leader)
     return;
-  auto index = std::min(matched_, durable_); // only entries on this disk
-  if (index > acknowledged_ || (resend && matched_ <= durable_)) {
+  auto index = std::min(match_index_, durable_index_); // only entries on this disk
+  if (index > acked_index_ || (resend && match_index_ <= durable_index_)) {
     send(self->leader, append_reply{false, index, log_position{}, log_.last()});
-    acknowledged_ = std::max(acknowledged_, index);
+    acked_index_ = std::max(acked_index_, index);
   }
 }
 
@@ -91,15 +91,15 @@ void raft_core::on(const raft_message& message, const heartbeat& beat) {
   record_leader_contact(message.from);
   if (has_failed())
     return;
-  if (log_.matches(beat.commit) && !receiver_.is_importing()) {
-    matched_ = std::max(matched_, beat.commit.index);
+  if (log_.matches(beat.commit) && !snapshot_receiver_.is_importing()) {
+    match_index_ = std::max(match_index_, beat.commit.index);
     advance_commit(beat.commit.index);
   }
   if (auto* self = std::get_if<follower>(&role_); self != nullptr)
     self->quiesced = follower_can_quiesce(beat);
   if (is_quiesced())
-    receiver_.close(); // the old leader's snapshot session is obsolete
-  health_.rejected = health_.rejected && is_saturated(2);
+    snapshot_receiver_.close(); // the old leader's snapshot session is obsolete
+  health_.rejected = health_.rejected && is_write_queue_saturated(2);
   heartbeat_reply reply{beat.round, is_quiesced(), health_.rejected, !quarantine_.settled, health_.is_apply_blocked()};
   reply.wants_snapshot = health_.wants_snapshot;
   send(message.from, reply);
@@ -111,7 +111,7 @@ void raft_core::on(const raft_message& message, const append_reply& reply) {
     return;
   if (!self->peers.contains(message.from)) {
     // This peer was removed before it had acknowledged its own removal. It needs the final commit index.
-    auto index = std::min(commit_, reply.index);
+    auto index = std::min(commit_index_, reply.index);
     if (auto term = log_.term_at(index); term && !reply.rejected)
       send(message.from, heartbeat{{index, *term}, self->round});
     return;
@@ -186,7 +186,7 @@ void raft_core::on(const raft_message& message, const heartbeat_reply& reply) {
   auto previous = peer.next() - 1;
   auto term = log_.term_at(previous);
   if (term && (peer.mode() == replication_mode::replicate || previous == log_.last()))
-    send(message.from, append_request{{previous, *term}, commit_for(peer), {}});
+    send(message.from, append_request{{previous, *term}, commit_index_to_send(peer), {}});
   else if (!term)
     peer.needs_snapshot(); // the entries after the in-flight ones are compacted
 }
@@ -196,21 +196,21 @@ void raft_core::maybe_commit() {
   if (self == nullptr)
     return;
   auto match = [this, self](raft_id voter) {
-    return voter == options_.self ? durable_ : self->peers.at(voter).match();
+    return voter == options_.self ? durable_index_ : self->peers.at(voter).match();
   };
   auto reached = majority_index(group(), match);
   // Design rule 3: entries from older terms commit only via a later entry from this term (Raft paper, section 5.4.2).
-  if (reached > commit_ && log_.term_at(reached) == state_.current_term)
+  if (reached > commit_index_ && log_.term_at(reached) == state_.current_term)
     advance_commit(reached);
   // Notify immediately: other partitions start once their nodes have the map, and a merge soon stops its source's
   // leader.
-  if (const auto* last = log_.find(commit_);
+  if (const auto* last = log_.find(commit_index_);
       !options_.partition || (last != nullptr && last->kind == entry_kind::control))
     send_commit_notices(*self);
-  else if (commit_ == log_.last()) // otherwise, the commit of the next entries follows soon
+  else if (commit_index_ == log_.last()) // otherwise, the commit of the next entries follows soon
     send_commit_notices(*self, false);
   confirm_reads();
-  if (commit_ >= self->first_of_term && !has_failed())
+  if (commit_index_ >= self->term_start_index && !has_failed())
     configuration_committed();
 }
 
@@ -241,19 +241,19 @@ void raft_core::send_entries(raft_id peer, progress& state, std::vector<entry> e
     weight += next.weight();
   auto last = entries.back().index;
   state.sent(last, weight);
-  auto commit = commit_for(state);
+  auto commit = commit_index_to_send(state);
   state.commit_sent = std::max(state.commit_sent, std::min(commit, last));
   send(peer, append_request{{previous, *term}, commit, std::move(entries)});
 }
 
 void raft_core::send_heartbeats(leader& self) {
   self.last_heartbeat = now_;
-  std::shift_left(self.recent_rounds.begin(), self.recent_rounds.end(), 1);
-  self.recent_rounds.back() = self.round + 1;
-  begin_round(self);
+  std::shift_left(self.recent_heartbeat_rounds.begin(), self.recent_heartbeat_rounds.end(), 1);
+  self.recent_heartbeat_rounds.back() = self.round + 1;
+  begin_heartbeat_round(self);
 }
 
-void raft_core::begin_round(leader& self) {
+void raft_core::begin_heartbeat_round(leader& self) {
   ++self.round;
   for (auto& [id, peer] : self.peers) {
     if (std::exchange(peer.read_failed, false)) {
@@ -270,21 +270,21 @@ void raft_core::begin_round(leader& self) {
 
 void raft_core::send_commit_notices(leader& self, bool to_all) {
   for (auto& [id, peer] : self.peers) {
-    if ((to_all || peer.awaits_commit) && std::min(commit_for(peer), peer.match()) > peer.commit_sent)
+    if ((to_all || peer.awaits_commit) && std::min(commit_index_to_send(peer), peer.match()) > peer.commit_sent)
       send_heartbeat(self, id, peer);
   }
 }
 
 void raft_core::send_heartbeat(const leader& self, raft_id peer, progress& state) {
-  auto index = std::min(commit_for(state), state.match());
+  auto index = std::min(commit_index_to_send(state), state.match());
   auto term = log_.term_at(index);
   state.commit_sent = std::max(state.commit_sent, index);
   auto sleep = self.quiescence.quiesce_round != 0 && self.round >= self.quiescence.quiesce_round;
   send(peer, heartbeat{term ? log_position{index, *term} : log_position{}, self.round, sleep});
 }
 
-log_index raft_core::commit_for(const progress& peer) const noexcept {
-  return configurations_.commit_for(peer.match(), commit_);
+log_index raft_core::commit_index_to_send(const progress& peer) const noexcept {
+  return configurations_.commit_index_to_send(peer.match(), commit_index_);
 }
 
 void raft_core::maybe_send_timeout_now(leader& self) {

@@ -38,7 +38,7 @@ constexpr int transfer_backoff_timeouts = 4;
 
 } // namespace
 
-void raft_core::step(const disk_input& input) {
+void raft_core::step(const disk_stall_input& input) {
   if (has_failed() || health_.stalled == input.stalled)
     return;
   health_.stalled = input.stalled;
@@ -48,7 +48,7 @@ void raft_core::step(const disk_input& input) {
     const auto* successor = std::get_if<follower>(&role_);
     if (input.stalled && successor == nullptr)
       become_follower(state_.current_term, raft_id{}); // a candidacy from before the stall must not win now
-    else if (successor != nullptr && now_ < successor->campaign_until)
+    else if (successor != nullptr && now_ < successor->timeout_now_deadline)
       campaign_as_transferee();
     return;
   }
@@ -67,12 +67,12 @@ void raft_core::step(const disk_probe_input&) {
     out_.state = state_;
 }
 
-void raft_core::step(const machine_input& input) {
+void raft_core::step(const apply_stall_input& input) {
   if (has_failed() || health_.machine_hangs == input.stalled)
     return;
   health_.machine_hangs = input.stalled;
   restrictions_.set_machine_index({}); // the other voters may need this vote
-  health_.machine_changed_at = now_;
+  health_.apply_stall_changed_at = now_;
   auto* self = std::get_if<leader>(&role_);
   if (self != nullptr && !health_.is_impaired())
     abort_transfer(*self);
@@ -81,10 +81,10 @@ void raft_core::step(const machine_input& input) {
 }
 
 void raft_core::step(maintenance_input input) {
-  if (has_failed() || maintenance_ == input.nodes)
+  if (has_failed() || maintenance_nodes_ == input.nodes)
     return;
   auto was_in_maintenance = is_in_maintenance(options_.self);
-  maintenance_ = std::move(input.nodes);
+  maintenance_nodes_ = std::move(input.nodes);
   auto* self = std::get_if<leader>(&role_);
   if (!is_in_maintenance(options_.self)) {
     if (self != nullptr && was_in_maintenance && !health_.is_impaired())
@@ -99,7 +99,7 @@ void raft_core::step(maintenance_input input) {
 }
 
 bool raft_core::is_in_maintenance(raft_id node) const noexcept {
-  return std::ranges::binary_search(maintenance_, node);
+  return std::ranges::binary_search(maintenance_nodes_, node);
 }
 
 /// True if this node campaigns only as a last resort.
@@ -111,7 +111,7 @@ bool raft_core::avoids_leadership() const noexcept {
 bool raft_core::should_yield_leadership(const leader& self) const {
   if (is_in_maintenance(options_.self) && now_ >= self.next_transfer_at && has_better_leader(self))
     return true;
-  if (!health_.is_apply_blocked() || now_ - health_.machine_changed_at < options_.start_election_timeout)
+  if (!health_.is_apply_blocked() || now_ - health_.apply_stall_changed_at < options_.start_election_timeout)
     return false;
   auto best = best_transferee(self);
   return best && self.is_healthy(self.peers.at(best));
@@ -124,7 +124,7 @@ bool raft_core::has_better_leader(const leader& self) const {
   if (!best || is_in_maintenance(best))
     return false;
   const auto& peer = self.peers.at(best);
-  return self.is_healthy(peer) && peer.acked_round >= self.transferee_round && peer.match() >= commit_;
+  return self.is_healthy(peer) && peer.acked_round >= self.transferee_round && peer.match() >= commit_index_;
 }
 
 /// Aborts the transfer because this node is fit to lead again. If `timeout_now` was already sent, `transfer_if_stalled`
@@ -156,7 +156,7 @@ bool raft_core::transfer_if_stalled(leader& self) {
       self.transferee = raft_id{}; // the transferee did not campaign; its disk may be stalled too
     return false;
   }
-  if (!yields || commit_ < self.first_of_term || transfer_ || self.transferee)
+  if (!yields || commit_index_ < self.term_start_index || transfer_ || self.transferee)
     return false; // not needed, too early, or a transfer is in progress
   begin_transfer(self, best_transferee(self));
   return false;
@@ -167,13 +167,13 @@ void raft_core::step(const write_pressure_input& input) {
 }
 
 write_backlog raft_core::backlog() const noexcept {
-  auto first = std::max(durable_, log_.boundary().index) + 1;
+  auto first = std::max(durable_index_, log_.boundary().index) + 1;
   return {distance(first, log_.last() + 1), log_.weight(first, log_.last())}; // they are all in memory
 }
 
 /// True if at least 1/`divisor` of the write queue is in use.
-bool raft_core::is_saturated(std::size_t divisor) const noexcept {
-  if (log_.last() <= std::max(durable_, log_.boundary().index))
+bool raft_core::is_write_queue_saturated(std::size_t divisor) const noexcept {
+  if (log_.last() <= std::max(durable_index_, log_.boundary().index))
     return false;
   auto queued = backlog();
   return health_.node_queue_full || queued.entries * divisor >= options_.wal_queue_entries_max

@@ -16,7 +16,7 @@ namespace kommander {
 class raft_log {
 public:
   /// Limit on cached entries that no replica is known to need, in bytes. They can save a new leader a disk read.
-  static constexpr std::size_t spare_bytes_max = std::size_t{2} << 10;
+  static constexpr std::size_t spare_cache_bytes_max = std::size_t{2} << 10;
 
   /// Starts with the recovered log, without entries in memory.
   raft_log(const recovered_partition& recovered, std::size_t cache_bytes_max);
@@ -32,7 +32,7 @@ public:
   }
 
   [[nodiscard]] log_index last() const noexcept {
-    return last_;
+    return last_index_;
   }
 
   /// Returns the last entry with its term, or the boundary if the log is empty.
@@ -40,7 +40,7 @@ public:
 
   /// Returns the term at `index`, also at the boundary; 0 at index 0. Unset: unknown.
   [[nodiscard]] std::optional<raft_term> term_at(log_index index) const noexcept {
-    if (index < boundary_.index || index > last_)
+    if (index < boundary_.index || index > last_index_)
       return std::nullopt;
     if (index == boundary_.index)
       return boundary_.term;
@@ -56,7 +56,7 @@ public:
   [[nodiscard]] bool is_up_to_date(const log_position& other) const noexcept;
 
   /// Returns the first index still in the log that has the same term as `index`.
-  [[nodiscard]] log_index first_of_term_at(log_index index) const noexcept;
+  [[nodiscard]] log_index term_start_index_at(log_index index) const noexcept;
 
   /// Returns the last entry up to `index` whose term is at most `term`: the next probe position after a conflict.
   [[nodiscard]] log_index last_not_above(log_index index, raft_term term) const noexcept;
@@ -78,7 +78,7 @@ public:
 
   /// Returns the first entry in memory; `last() + 1` if there is none.
   [[nodiscard]] log_index first_in_memory() const noexcept {
-    return last_ + 1 - memory_.size();
+    return last_index_ + 1 - entry_cache_.size();
   }
 
   /// Returns the cached entries in [`first`, `last`], limited to `bytes_max`. Returns at least one entry and never
@@ -101,11 +101,11 @@ public:
 
   /// Releases unused cache memory.
   void shrink() {
-    memory_.shrink();
+    entry_cache_.shrink();
   }
 
   [[nodiscard]] std::size_t memory_bytes() const noexcept {
-    return end_ - begin_;
+    return cache_end_offset_ - cache_begin_offset_;
   }
 
   [[nodiscard]] const std::vector<term_run>& terms() const noexcept {
@@ -124,11 +124,11 @@ private:
   void evict_oldest() noexcept;
 
   log_position boundary_;
-  log_index last_;
-  std::vector<term_run> terms_;     ///< Runs of (boundary, last], ascending. Neighbours have different terms.
-  ring_queue<cached_entry> memory_; ///< Newest entries, contiguous up to `last_`.
-  std::size_t begin_ = 0;           ///< Prefix sums at both ends of `memory_`.
-  std::size_t end_ = 0;
+  log_index last_index_;
+  std::vector<term_run> terms_;          ///< Runs of (boundary, last], ascending. Neighbours have different terms.
+  ring_queue<cached_entry> entry_cache_; ///< Newest entries, contiguous up to `last_index_`.
+  std::size_t cache_begin_offset_ = 0;   ///< Prefix sums at both ends of `entry_cache_`.
+  std::size_t cache_end_offset_ = 0;
   std::size_t cache_bytes_max_;
 };
 

@@ -80,7 +80,7 @@ private:
   std::vector<completed_read> take_front(Predicate should_remove);
 
   ring_queue<pending_read> reads_;
-  std::size_t confirmed_ = 0; ///< Number of confirmed reads, at the front of the queue.
+  std::size_t confirmed_count_ = 0; ///< Number of confirmed reads, at the front of the queue.
 };
 
 } // namespace kommander

@@ -21,7 +21,7 @@ struct follower {
   bool quiesced = false;        ///< True if the leader has quiesced this follower, which stops its election timer.
   unsigned duplicate_votes = 0; ///< Retransmitted vote requests granted since the last leader.
   /// Until when a `timeout_now` may wait for a stalled disk to recover. 0: none is pending.
-  time_point campaign_until{};
+  time_point timeout_now_deadline{};
 };
 
 /// The votes received in a campaign.
@@ -60,7 +60,7 @@ struct quiesce_state {
 /// Leads the group in its term.
 struct leader {
   progress_map peers;
-  log_index first_of_term; ///< No-op at the start of this term.
+  log_index term_start_index; ///< No-op at the start of this term.
   time_point last_heartbeat{};
   time_point last_quorum_check{};
   std::uint64_t round = 0;            ///< Last heartbeat round.
@@ -69,16 +69,16 @@ struct leader {
   time_point transfer_deadline{};     ///< Deadline for finding a successor. 0: not looking for one.
   time_point next_transfer_at{};      ///< In maintenance: earliest time of the next transfer.
   std::uint64_t transferee_round = 0; ///< Round that an automatically chosen transferee must have acknowledged.
-  log_index processed_configuration;  ///< Last committed configuration that was processed.
+  log_index processed_config_index;   ///< Last committed configuration that was processed.
   std::multimap<raft_id, peer_read> peer_reads;
   quiesce_state quiescence;
   /// The latest rounds, ascending. Excludes overlapping read rounds: a distant peer always has many of those
   /// outstanding.
-  std::array<std::uint64_t, missed_rounds_max + 1> recent_rounds{};
+  std::array<std::uint64_t, missed_heartbeats_max + 1> recent_heartbeat_rounds{};
 
-  /// True if `peer` has missed at most `missed_rounds_max` of the `recent_rounds`.
+  /// True if `peer` has missed at most `missed_heartbeats_max` of the `recent_heartbeat_rounds`.
   [[nodiscard]] bool is_responsive(const progress& peer) const noexcept {
-    return peer.acked_round >= recent_rounds.front();
+    return peer.acked_round >= recent_heartbeat_rounds.front();
   }
 
   /// True if `peer` would be useful as a voter: it is responsive, accepts entries, and reports neither possible data

@@ -17,7 +17,7 @@ snapshot_receiver::decision snapshot_receiver::on_chunk(raft_id from, const snap
     session fresh;
     fresh.leader = from;
     fresh.leader_session = chunk.session;
-    fresh.number = ++last_;
+    fresh.number = ++last_session_id_;
     fresh.boundary = {chunk.position, false, chunk.configuration_index, chunk.configuration};
     session_ = std::move(fresh);
   }
@@ -34,7 +34,7 @@ snapshot_receiver::decision snapshot_receiver::on_chunk(raft_id from, const snap
   current.received += chunk.data.size();
   current.complete = chunk.last;
   current.last_progress = now;
-  closed_.reset(); // the owner discards old chunks when a session begins
+  closed_session_.reset(); // the owner discards old chunks when a session begins
   return {snapshot_write{current.number, chunk.position, chunk.offset, chunk.data, chunk.last}, {}};
 }
 
@@ -61,7 +61,7 @@ snapshot_reply snapshot_receiver::finish(bool ok) {
 
 void snapshot_receiver::close() {
   if (session_)
-    closed_ = snapshot_close{raft_id{}, session_->number};
+    closed_session_ = snapshot_close{raft_id{}, session_->number};
   session_.reset();
 }
 
@@ -71,7 +71,7 @@ void snapshot_receiver::expire(time_point now) {
 }
 
 std::optional<snapshot_close> snapshot_receiver::take_closed() {
-  return std::exchange(closed_, std::nullopt);
+  return std::exchange(closed_session_, std::nullopt);
 }
 
 time_point snapshot_receiver::deadline() const noexcept {

@@ -75,9 +75,9 @@ private:
   };
 
   snapshot_settings limits_;
-  snapshot_session last_ = 0;
+  snapshot_session last_session_id_ = 0;
   std::optional<session> session_;
-  std::optional<snapshot_close> closed_;
+  std::optional<snapshot_close> closed_session_;
 };
 
 } // namespace kommander

@@ -31,34 +31,34 @@ snapshot_sender::snapshot_sender(const protocol_settings& limits)
 std::optional<snapshot_read> snapshot_sender::open(raft_id peer, time_point now) {
   if (sessions_.contains(peer) || sessions_.size() >= limits_.snapshot_sessions_max)
     return std::nullopt;
-  if (auto backoff = not_before_.find(peer); backoff != not_before_.end() && now < backoff->second)
+  if (auto backoff = backoff_until_.find(peer); backoff != backoff_until_.end() && now < backoff->second)
     return std::nullopt;
-  not_before_.erase(peer);
+  backoff_until_.erase(peer);
   session fresh;
-  fresh.number = ++last_;
+  fresh.number = ++last_session_id_;
   fresh.last_progress = now;
   sessions_.emplace(peer, std::move(fresh));
-  return snapshot_read{peer, last_, 0, limits_.snapshot_chunk_bytes};
+  return snapshot_read{peer, last_session_id_, 0, limits_.snapshot_chunk_bytes};
 }
 
 void snapshot_sender::close(raft_id peer) {
   auto i = sessions_.find(peer);
   if (i == sessions_.end())
     return;
-  closed_.push_back({peer, i->second.number});
+  closed_sessions_.push_back({peer, i->second.number});
   sessions_.erase(i);
 }
 
 void snapshot_sender::fail(raft_id peer, time_point now) {
   close(peer);
-  not_before_[peer] = now + limits_.snapshot_step_timeout;
+  backoff_until_[peer] = now + limits_.snapshot_step_timeout;
 }
 
 void snapshot_sender::close_all() {
   for (const auto& [peer, transfer] : sessions_)
-    closed_.push_back({peer, transfer.number});
+    closed_sessions_.push_back({peer, transfer.number});
   sessions_.clear();
-  not_before_.clear();
+  backoff_until_.clear();
 }
 
 void snapshot_sender::expire(time_point now) {
@@ -71,7 +71,7 @@ void snapshot_sender::expire(time_point now) {
 }
 
 std::vector<snapshot_close> snapshot_sender::take_closed() {
-  return std::exchange(closed_, {});
+  return std::exchange(closed_sessions_, {});
 }
 
 bool snapshot_sender::expects(const snapshot_chunk_input& input) const {
@@ -90,7 +90,7 @@ void snapshot_sender::on_chunk(snapshot_chunk_input input, const header& metadat
   to.position = metadata.position;
   to.last_progress = now;
   to.is_reading = false;
-  to.has_last = input.last;
+  to.has_last_chunk = input.last;
   to.offset += input.data.size();
   snapshot_chunk chunk{to.number,
                        metadata.position,
@@ -131,7 +131,7 @@ void snapshot_sender::adapt_window(session& transfer, const buffered_chunk& acke
   if (acked.transmissions > 1)
     return; // the acknowledgement may be for an earlier transmission, so the round-trip time is unknown
   transfer.min_rtt = std::min(transfer.min_rtt, rtt);
-  if (rtt > std::min(transfer.min_rtt + queue_time_max, response_time_max))
+  if (rtt > std::min(transfer.min_rtt + queueing_delay_max, response_time_max))
     transfer.window = std::clamp<std::size_t>(acked.window / 2, 1, transfer.window);
   else // if a slow export does not fill the window, that says nothing about the link
     transfer.window = std::min({transfer.window + 1, 2 * transfer.peak_in_flight, window_max_});
@@ -146,7 +146,7 @@ bool snapshot_sender::maybe_retransmit(raft_id peer, std::uint64_t acked_round, 
   auto waited = now - transfer.waiting_since;
   // Reads cause frequent heartbeats, and a brief delay must not retransmit a whole window.
   auto retransmit_delay =
-    transfer.in_flight > 1 ? std::max(transfer.retransmit_delay, 4 * queue_time_max) : transfer.retransmit_delay;
+    transfer.in_flight > 1 ? std::max(transfer.retransmit_delay, 4 * queueing_delay_max) : transfer.retransmit_delay;
   if (acked_round <= transfer.round
       || waited < std::min(retransmit_delay, time_span{limits_.snapshot_step_timeout} / retransmits_min))
     return false;
@@ -177,7 +177,8 @@ const snapshot_chunk* snapshot_sender::next_chunk(raft_id peer, time_point now, 
 
 std::optional<snapshot_read> snapshot_sender::next_read(raft_id peer) {
   auto i = sessions_.find(peer);
-  if (i == sessions_.end() || i->second.is_reading || i->second.has_last || i->second.chunks.size() >= i->second.window)
+  if (i == sessions_.end() || i->second.is_reading || i->second.has_last_chunk
+      || i->second.chunks.size() >= i->second.window)
     return std::nullopt;
   i->second.is_reading = true;
   return snapshot_read{peer, i->second.number, i->second.offset, limits_.snapshot_chunk_bytes};
@@ -200,7 +201,7 @@ std::vector<raft_id> snapshot_sender::peers() const {
   return result;
 }
 
-log_index snapshot_sender::lowest_position(log_index limit) const {
+log_index snapshot_sender::lowest_snapshot_index(log_index limit) const {
   for (const auto& [peer, transfer] : sessions_)
     if (transfer.position.index)
       limit = std::min(limit, transfer.position.index);

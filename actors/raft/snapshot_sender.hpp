@@ -21,7 +21,7 @@ namespace kommander {
 class snapshot_sender {
 public:
   /// An acknowledgement is late if it exceeds the session's minimum round-trip time by this much.
-  static constexpr time_span queue_time_max = std::chrono::milliseconds{50};
+  static constexpr time_span queueing_delay_max = std::chrono::milliseconds{50};
 
   /// It is also late after this long in total, so a slow link carries one chunk at a time.
   static constexpr time_span response_time_max = std::chrono::milliseconds{500};
@@ -86,7 +86,7 @@ public:
   [[nodiscard]] std::vector<raft_id> peers() const;
 
   /// Returns the lowest index of any snapshot being sent, at most `limit`. Its peer will need all later entries.
-  [[nodiscard]] log_index lowest_position(log_index limit) const;
+  [[nodiscard]] log_index lowest_snapshot_index(log_index limit) const;
 
   [[nodiscard]] std::size_t size() const noexcept {
     return sessions_.size();
@@ -107,7 +107,7 @@ private:
     std::size_t window = 1;            ///< Limit on `in_flight`.
     std::size_t peak_in_flight = 1;    ///< Highest `in_flight` so far.
     bool is_reading = true;            ///< True while the chunk at `offset` is being read.
-    bool has_last = false;             ///< True if the last chunk was read.
+    bool has_last_chunk = false;       ///< True if the last chunk was read.
     log_position position;
     std::uint64_t offset = 0; ///< Bytes read so far.
     std::uint64_t stored = 0; ///< Bytes that the peer has stored.
@@ -123,10 +123,10 @@ private:
 
   snapshot_settings limits_;
   std::size_t window_max_; ///< In chunks.
-  snapshot_session last_ = 0;
+  snapshot_session last_session_id_ = 0;
   std::map<raft_id, session> sessions_;
-  std::map<raft_id, time_point> not_before_; ///< Backoff for peers whose last session failed.
-  std::vector<snapshot_close> closed_;
+  std::map<raft_id, time_point> backoff_until_; ///< Backoff for peers whose last session failed.
+  std::vector<snapshot_close> closed_sessions_;
 };
 
 } // namespace kommander

@@ -62,7 +62,7 @@ public:
 
   /// Records a voter's last log position. Every response accounts for the previous process, so the lowest one is kept.
   void record_response(raft_id voter, log_position last) {
-    auto& known = responses_.try_emplace(voter, last).first->second;
+    auto& known = voter_positions_.try_emplace(voter, last).first->second;
     if (is_up_to_date(known, last))
       known = last;
   }
@@ -70,7 +70,7 @@ public:
   /// Returns the other voters that have not responded yet.
   [[nodiscard]] std::vector<raft_id> pending_voters(const group_configuration& group, raft_id self) const {
     auto voters = group.members();
-    std::erase_if(voters, [&](raft_id x) { return x == self || !group.is_voter(x) || responses_.contains(x); });
+    std::erase_if(voters, [&](raft_id x) { return x == self || !group.is_voter(x) || voter_positions_.contains(x); });
     return voters;
   }
 
@@ -87,11 +87,11 @@ public:
   /// True if enough voters have responded, and a log that ends at `last` is at least as up to date as each of theirs.
   [[nodiscard]] bool is_up_to_date_with_voters(log_position last) const noexcept {
     return !polling_voters_
-           && std::ranges::all_of(responses_, [&](const auto& each) { return is_up_to_date(last, each.second); });
+           && std::ranges::all_of(voter_positions_, [&](const auto& each) { return is_up_to_date(last, each.second); });
   }
 
   void clear_responses() noexcept {
-    responses_.clear();
+    voter_positions_.clear();
   }
 
   /// True if the replica may vote for a log that ends at `last`.
@@ -107,7 +107,7 @@ private:
   bool awaits_machine_ = false;
   bool polling_voters_ = false;
   log_index machine_index_;
-  std::map<raft_id, log_position> responses_;
+  std::map<raft_id, log_position> voter_positions_;
 };
 
 } // namespace kommander

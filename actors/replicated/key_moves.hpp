@@ -14,15 +14,15 @@ namespace kommander {
 struct key_move {
   log_index index;
   moving_state what;
-  hash_range owned_before;
+  hash_range previous_range;
   /// For incoming keys, the source's last entry that is relevant to feeds. 0 if the application moved the data.
-  log_index source_end = {};
+  log_index source_last_index = {};
 
   friend bool operator==(const key_move&, const key_move&) = default;
 
   template <class Codec>
   friend void fields(Codec& codec, key_move& move) {
-    codec(move.index, move.what, move.owned_before, move.source_end);
+    codec(move.index, move.what, move.previous_range, move.source_last_index);
   }
 };
 
@@ -35,7 +35,7 @@ public:
     moves_.push_back(move);
     if (moves_.size() <= moves_max)
       return;
-    forgotten_ = moves_.front().index;
+    last_evicted_index_ = moves_.front().index;
     moves_.erase(moves_.begin());
   }
 
@@ -58,20 +58,20 @@ public:
 
   /// Returns the index of the last evicted move, or 0.
   [[nodiscard]] log_index forgotten() const noexcept {
-    return forgotten_;
+    return last_evicted_index_;
   }
 
   friend bool operator==(const key_moves&, const key_moves&) = default;
 
   template <class Codec>
   friend void fields(Codec& codec, key_moves& all) {
-    codec(all.forgotten_);
+    codec(all.last_evicted_index_);
     codec.list(all.moves_, moves_max);
   }
 
 private:
   std::vector<key_move> moves_; ///< Ascending.
-  log_index forgotten_;
+  log_index last_evicted_index_;
 };
 
 } // namespace kommander

@@ -8,9 +8,9 @@
 namespace kommander {
 
 // A command's position in the variant is its tag in the log format.
-static_assert(std::is_same_v<map_command,
-                             std::variant<map_initialize, map_create, map_begin, map_advance, map_cancel, member_change,
-                                          map_replication, map_place, map_rename, map_prefer, map_restore, map_pause>>);
+static_assert(std::is_same_v<map_command, std::variant<map_initialize, map_create, map_begin_operation, map_advance,
+                                                       map_cancel, member_change, map_replication, map_place_replicas,
+                                                       map_set_cluster_id, map_prefer_leader, map_restore, map_pause>>);
 
 template <class Codec>
 void fields(Codec& codec, map_initialize& command) {
@@ -33,13 +33,13 @@ void fields(Codec& codec, map_create& command) {
 }
 
 template <class Codec>
-void fields(Codec& codec, map_begin& command) {
+void fields(Codec& codec, map_begin_operation& command) {
   codec.choice(command.kind, operation_kind::merge);
   codec.require(command.kind != operation_kind::create);
   codec(command.source, command.target);
   codec.flags(command.routed, command.application_moves_data, command.allow_unowned_range, command.force);
   key_hash_field(codec, command.boundary, true);
-  codec(command.planned_in);
+  codec(command.planned_map_version);
   node_ids(codec, command.replicas, members_max);
 }
 
@@ -78,7 +78,7 @@ void fields(Codec& codec, map_replication& command) {
 }
 
 template <class Codec>
-void fields(Codec& codec, map_place& command) {
+void fields(Codec& codec, map_place_replicas& command) {
   codec(command.partition, command.expected);
   codec.choice(command.to, placement_phase::switching);
   if (command.to == placement_phase::adding)
@@ -86,13 +86,13 @@ void fields(Codec& codec, map_place& command) {
 }
 
 template <class Codec>
-void fields(Codec& codec, map_rename& command) {
+void fields(Codec& codec, map_set_cluster_id& command) {
   codec.fixed(command.cluster);
   codec.require(command.cluster != 0);
 }
 
 template <class Codec>
-void fields(Codec& codec, map_prefer& command) {
+void fields(Codec& codec, map_prefer_leader& command) {
   codec(command.partition, command.preferred);
 }
 

@@ -36,7 +36,7 @@ struct map_create {
 };
 
 /// Begins a multi-step operation.
-struct map_begin {
+struct map_begin_operation {
   operation_kind kind = operation_kind::split; ///< Not `create`.
   partition_id source;                         ///< Partition to split, to merge into `target`, or to remove.
   partition_id target;                         ///< Merge: surviving partition. Split: new one; 0: next id.
@@ -46,10 +46,10 @@ struct map_begin {
   bool allow_unowned_range = false; ///< Remove: true if the keys may remain without an owner.
   bool force = false;               ///< Remove: true if the replicas need not agree, because they are lost.
   /// For an automatic split or merge, the map version it was planned in; it is rejected in any other. 0 if manual.
-  map_version planned_in = {};
+  map_version planned_map_version = {};
   std::vector<raft_id> replicas = {}; ///< Automatic split: voters of a target with its own placement, ascending.
 
-  friend bool operator==(const map_begin&, const map_begin&) = default;
+  friend bool operator==(const map_begin_operation&, const map_begin_operation&) = default;
 };
 
 /// Advances an operation from the completed phase `from` to the next. `failed` marks the end of a rollback; a cancelled
@@ -110,7 +110,7 @@ struct map_replication {
 };
 
 /// One step of a replica move.
-struct map_place {
+struct map_place_replicas {
   partition_id partition;
   map_version expected; ///< Must match the current placement version.
   placement_phase to = placement_phase::adding;
@@ -118,22 +118,22 @@ struct map_place {
   /// the former voters are accepted, which reverses the switch.
   std::vector<raft_id> replicas;
 
-  friend bool operator==(const map_place&, const map_place&) = default;
+  friend bool operator==(const map_place_replicas&, const map_place_replicas&) = default;
 };
 
 /// Gives a recovered cluster its new id.
-struct map_rename {
+struct map_set_cluster_id {
   std::uint64_t cluster = 0; ///< The new cluster id; not 0.
 
-  friend bool operator==(const map_rename&, const map_rename&) = default;
+  friend bool operator==(const map_set_cluster_id&, const map_set_cluster_id&) = default;
 };
 
 /// Sets a partition's preferred leader. Partition 0 stands for the cluster-wide default.
-struct map_prefer {
+struct map_prefer_leader {
   partition_id partition;
   leader_preference preferred; ///< Not set: none.
 
-  friend bool operator==(const map_prefer&, const map_prefer&) = default;
+  friend bool operator==(const map_prefer_leader&, const map_prefer_leader&) = default;
 };
 
 /// Last entry of a restored log: one node is the only member of a new cluster, and has a replica of each partition.
@@ -149,8 +149,9 @@ struct map_pause {
   friend bool operator==(const map_pause&, const map_pause&) = default;
 };
 
-using map_command = std::variant<map_initialize, map_create, map_begin, map_advance, map_cancel, member_change,
-                                 map_replication, map_place, map_rename, map_prefer, map_restore, map_pause>;
+using map_command =
+  std::variant<map_initialize, map_create, map_begin_operation, map_advance, map_cancel, member_change, map_replication,
+               map_place_replicas, map_set_cluster_id, map_prefer_leader, map_restore, map_pause>;
 
 /// Longer reasons are truncated.
 inline constexpr std::size_t reason_bytes_max = 512;

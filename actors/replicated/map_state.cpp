@@ -80,7 +80,7 @@ bool has_passed(operation_phase now, operation_phase passed) {
 
 /// Returns the completed split or merge that an identical request started, or null. Ids are never reused, so a split's
 /// target or a merge's source identifies the operation.
-const operation_info* find_done(const partition_map& map, const map_begin& request) {
+const operation_info* find_done(const partition_map& map, const map_begin_operation& request) {
   if (request.kind == operation_kind::remove || !request.target)
     return nullptr;
   auto matches = [&](const operation_info& x) {
@@ -101,7 +101,7 @@ map_outcome map_state::apply(log_index index, const map_command& command) {
   if (!map_.version && !std::holds_alternative<map_initialize>(command))
     return rejected(status::restore_in_progress, "the partition map does not exist yet");
   operation_id id{index.value()};
-  auto begins = std::holds_alternative<map_create>(command) || std::holds_alternative<map_begin>(command);
+  auto begins = std::holds_alternative<map_create>(command) || std::holds_alternative<map_begin_operation>(command);
   if (begins && id <= last_operation_) // log indexes only increase
     return rejected(status::errored, "entry " + to_string(index) + " is out of order");
   return std::visit([&](const auto& content) { return apply(id, content); }, command);
@@ -119,7 +119,7 @@ map_outcome map_state::apply(operation_id, const map_initialize& command) {
     return already_applied({}, {}); // every new leader may propose it again
   map_.roster = initial_roster(command.members);
   if (!map_.roster.members.empty())
-    map_.format = min_supported(map_.roster, &member_info::format);
+    map_.format = min_supported_version(map_.roster, &member_info::format);
   map_.machine_version = command.machine_version;
   for (auto& member : map_.roster.members)
     member.machine_version = command.machine_version;
@@ -137,7 +137,7 @@ map_outcome map_state::apply(operation_id, const map_initialize& command) {
   return changed({}, {});
 }
 
-map_outcome map_state::apply(operation_id, const map_rename& command) {
+map_outcome map_state::apply(operation_id, const map_set_cluster_id& command) {
   if (map_.cluster == command.cluster)
     return already_applied({}, {});
   map_.cluster = command.cluster;
@@ -198,11 +198,11 @@ map_outcome map_state::apply(operation_id id, const map_create& command) {
   return changed(id, created);
 }
 
-map_outcome map_state::apply(operation_id id, const map_begin& command) {
+map_outcome map_state::apply(operation_id id, const map_begin_operation& command) {
   if (command.kind == operation_kind::create || (command.boundary > key_hash_max && command.boundary != any_key))
     return rejected(status::invalid_argument, "the kind of the operation or the boundary is invalid");
-  if (command.planned_in && command.planned_in != map_.version)
-    return rejected(status::errored, "the operation was planned in version " + to_string(command.planned_in)
+  if (command.planned_map_version && command.planned_map_version != map_.version)
+    return rejected(status::errored, "the operation was planned in version " + to_string(command.planned_map_version)
                                        + " of the map, but the current one is " + to_string(map_.version));
   if (const auto* same = find_done(map_, command))
     return already_applied(same->id, same->target);
@@ -221,7 +221,7 @@ map_outcome map_state::apply(operation_id id, const map_begin& command) {
   }
 }
 
-map_outcome map_state::begin_remove(operation_id id, const map_begin& command, partition_info& source) {
+map_outcome map_state::begin_remove(operation_id id, const map_begin_operation& command, partition_info& source) {
   if (source.routed && !command.allow_unowned_range)
     return rejected(status::errored, name(source.id) + " owns key hashes " + to_string(source.range)
                                        + ", which would have no owner: merge it, or set allow_unowned_range");
@@ -247,7 +247,7 @@ map_outcome map_state::remove_lost(operation_id id, partition_info& lost) {
   return changed(id, removed);
 }
 
-map_outcome map_state::begin_split(operation_id id, const map_begin& command, partition_info& source) {
+map_outcome map_state::begin_split(operation_id id, const map_begin_operation& command, partition_info& source) {
   if (!command.routed && command.boundary != any_key)
     return rejected(status::invalid_argument, "an unrouted split has no boundary");
   if (command.routed && !source.routed)
@@ -272,13 +272,13 @@ map_outcome map_state::begin_split(operation_id id, const map_begin& command, pa
   operation.application_moves_data = command.application_moves_data;
   auto nodes = make_replica_selector();
   operation.target = add_partition(command.target, command.routed, moving, true, factor, nodes, command.replicas);
-  find(operation.target)->automatic_boundary = static_cast<bool>(command.planned_in);
+  find(operation.target)->automatic_boundary = static_cast<bool>(command.planned_map_version);
   find(operation.target)->preferred = std::move(preferred);
   operation.target_generation = generation{1};
   return on_started(operation, command);
 }
 
-map_outcome map_state::begin_merge(operation_id id, const map_begin& command, partition_info& source) {
+map_outcome map_state::begin_merge(operation_id id, const map_begin_operation& command, partition_info& source) {
   if (command.source == command.target)
     return rejected(status::invalid_argument, "a partition cannot be merged with itself");
   auto* target = find(command.target);
@@ -323,7 +323,8 @@ map_outcome map_state::apply(operation_id, const map_advance& step) {
     case operation_phase::rolling_back: roll_back(*operation, step.reason); break;
     case operation_phase::done: end(step.operation, operation_phase::done); break;
     default:
-      end(step.operation, cancelled_.contains(step.operation) ? operation_phase::cancelled : operation_phase::failed);
+      end(step.operation,
+          cancelled_operations_.contains(step.operation) ? operation_phase::cancelled : operation_phase::failed);
   }
   return changed(step.operation, target);
 }
@@ -337,7 +338,7 @@ map_outcome map_state::apply(operation_id, const map_cancel& command) {
   if (operation->phase >= operation_phase::committed)
     return rejected(status::errored, name(command.operation) + " is committed, and cannot be cancelled",
                     command.operation);
-  cancelled_.insert(command.operation);
+  cancelled_operations_.insert(command.operation);
   roll_back(*operation, "it was cancelled");
   return changed(command.operation, operation->target);
 }
@@ -366,8 +367,8 @@ map_outcome map_state::apply(operation_id, const member_change& change) {
   for (auto& partition : map_.partitions)
     if (exists(&partition))
       sync_read_only_replicas(partition.placement, map_.roster, map_.version + 1);
-  map_.format = std::max(map_.format, min_supported(map_.roster, &member_info::format));
-  map_.machine_version = min_supported(map_.roster, &member_info::machine_version); // no member has a lower one
+  map_.format = std::max(map_.format, min_supported_version(map_.roster, &member_info::format));
+  map_.machine_version = min_supported_version(map_.roster, &member_info::machine_version); // no member has a lower one
   return changed({}, {});
 }
 
@@ -384,7 +385,7 @@ map_outcome map_state::apply(operation_id, const map_replication& change) {
   return changed({}, change.partition);
 }
 
-map_outcome map_state::apply(operation_id, const map_prefer& change) {
+map_outcome map_state::apply(operation_id, const map_prefer_leader& change) {
   const auto& [node, zone] = change.preferred;
   const auto& members = map_.roster.members;
   if (node && !zone.empty())
@@ -414,7 +415,7 @@ map_outcome map_state::apply(operation_id, const map_prefer& change) {
   return changed({}, change.partition);
 }
 
-map_outcome map_state::apply(operation_id, const map_place& step) {
+map_outcome map_state::apply(operation_id, const map_place_replicas& step) {
   auto* found = find(step.partition);
   if (!exists(found))
     return missing(step.partition, map_);
@@ -426,8 +427,8 @@ map_outcome map_state::apply(operation_id, const map_place& step) {
 
 // -- steps ----------------------------------------------------------------------------------------------------------
 
-map_outcome map_state::on_started(operation_info& operation, const map_begin& command) {
-  operation.automatic = static_cast<bool>(command.planned_in);
+map_outcome map_state::on_started(operation_info& operation, const map_begin_operation& command) {
+  operation.automatic = static_cast<bool>(command.planned_map_version);
   if (operation.automatic)
     map_.paused = {};
   return changed(operation.id, operation.target);
@@ -476,17 +477,17 @@ void map_state::roll_back(operation_info& operation, const std::string& reason) 
 /// Finishes an operation. Only the most recent finished operations stay in the map.
 void map_state::end(operation_id id, operation_phase final_phase) {
   find(id)->phase = final_phase;
-  cancelled_.erase(id);
-  ended_.push_back(id);
-  if (ended_.size() > ended_operations_max) {
-    std::erase_if(map_.operations, [&](const auto& x) { return x.id == ended_.front(); });
-    ended_.erase(ended_.begin());
-    prune_removed();
+  cancelled_operations_.erase(id);
+  ended_operations_.push_back(id);
+  if (ended_operations_.size() > ended_operations_max) {
+    std::erase_if(map_.operations, [&](const auto& x) { return x.id == ended_operations_.front(); });
+    ended_operations_.erase(ended_operations_.begin());
+    prune_tombstones();
   }
 }
 
 /// A removed partition is retained while an operation refers to it, or while nothing else marks its id as used.
-void map_state::prune_removed() {
+void map_state::prune_tombstones() {
   std::erase_if(map_.partitions, [this](const partition_info& partition) {
     auto references_it = [&](const operation_info& x) { return x.source == partition.id || x.target == partition.id; };
     return !exists(&partition) && partition.id < map_.next_id && std::ranges::none_of(map_.operations, references_it);
@@ -521,16 +522,16 @@ map_outcome map_state::changed(operation_id operation, partition_id partition) {
 
 /// Returns a rejection if a partition with this id cannot be created. Id 0 stands for the next free id.
 std::optional<map_outcome> map_state::check_new_partition(partition_id id) const {
-  if (live_count_ >= partitions_max)
-    return rejected(status::errored, "there are already " + std::to_string(live_count_)
+  if (live_partition_count_ >= partitions_max)
+    return rejected(status::errored, "there are already " + std::to_string(live_partition_count_)
                                        + " partitions, the maximum: merge or remove some of them");
   if (map_.was_removed(id))
     return rejected(status::errored, name(id) + " was removed, and its id cannot be used again");
   if (map_.find(id) != nullptr)
     return rejected(status::errored, name(id) + " already exists");
-  if (auto removed = map_.partitions.size() - live_count_; id > map_.next_id && removed >= removed_max)
+  if (auto removed = map_.partitions.size() - live_partition_count_; id > map_.next_id && removed >= tombstones_max)
     return rejected(status::errored, name(id) + " has an explicit id, but the map remembers " + std::to_string(removed)
-                                       + " removed partitions, and the maximum is " + std::to_string(removed_max)
+                                       + " removed partitions, and the maximum is " + std::to_string(tombstones_max)
                                        + ": omit the id, so that the cluster selects it");
   if (!id && map_.next_id > id_max)
     return rejected(status::errored, "no partition id is left");
@@ -561,7 +562,7 @@ partition_id map_state::add_partition(partition_id id, bool routed, const hash_r
     nodes.place({}, added.placement.replicas);
   }
   map_.partitions.insert(std::ranges::lower_bound(map_.partitions, added.id, {}, &partition_info::id), added);
-  ++live_count_;
+  ++live_partition_count_;
   while (map_.find(map_.next_id) != nullptr)
     ++map_.next_id;
   return added.id;
@@ -573,7 +574,7 @@ replica_selector map_state::make_replica_selector() const {
 
 void map_state::remove(partition_info& partition) {
   partition.state = partition_state::removed;
-  --live_count_;
+  --live_partition_count_;
 }
 
 /// Adds the operation at the end, because it has the highest id.

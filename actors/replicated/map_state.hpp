@@ -47,7 +47,7 @@ class map_state {
 public:
   // Not settings, because all replicas must agree on them. Changing one requires a new log format.
   static constexpr std::uint64_t partitions_max = 65'536;   ///< Limit on live partitions.
-  static constexpr std::uint64_t removed_max = 10'000;      ///< Tombstones at which explicit ids are rejected.
+  static constexpr std::uint64_t tombstones_max = 10'000;   ///< Tombstones at which explicit ids are rejected.
   static constexpr std::size_t ended_operations_max = 64;   ///< Finished operations retained in the map.
   static constexpr partition_id id_max{0x7fffffffffffffff}; ///< Highest id of a partition.
 
@@ -80,27 +80,27 @@ private:
   // `id`: the operation that the command begins, if any.
   map_outcome apply(operation_id id, const map_initialize& command);
   map_outcome apply(operation_id id, const map_create& command);
-  map_outcome apply(operation_id id, const map_begin& command);
+  map_outcome apply(operation_id id, const map_begin_operation& command);
   map_outcome apply(operation_id id, const map_advance& step);
   map_outcome apply(operation_id id, const map_cancel& command);
   map_outcome apply(operation_id id, const member_change& change);
   map_outcome apply(operation_id id, const map_replication& change);
-  map_outcome apply(operation_id id, const map_place& step);
-  map_outcome apply(operation_id id, const map_rename& command);
-  map_outcome apply(operation_id id, const map_prefer& change);
+  map_outcome apply(operation_id id, const map_place_replicas& step);
+  map_outcome apply(operation_id id, const map_set_cluster_id& command);
+  map_outcome apply(operation_id id, const map_prefer_leader& change);
   map_outcome apply(operation_id id, const map_restore& command);
   map_outcome apply(operation_id id, const map_pause& command);
 
-  map_outcome begin_remove(operation_id id, const map_begin& command, partition_info& source);
+  map_outcome begin_remove(operation_id id, const map_begin_operation& command, partition_info& source);
   map_outcome remove_lost(operation_id id, partition_info& lost);
-  map_outcome begin_split(operation_id id, const map_begin& command, partition_info& source);
-  map_outcome begin_merge(operation_id id, const map_begin& command, partition_info& source);
+  map_outcome begin_split(operation_id id, const map_begin_operation& command, partition_info& source);
+  map_outcome begin_merge(operation_id id, const map_begin_operation& command, partition_info& source);
 
-  map_outcome on_started(operation_info& operation, const map_begin& command);
+  map_outcome on_started(operation_info& operation, const map_begin_operation& command);
   void commit(operation_info& operation);
   void roll_back(operation_info& operation, const std::string& reason);
   void end(operation_id id, operation_phase final_phase);
-  void prune_removed();
+  void prune_tombstones();
 
   [[nodiscard]] const partition_info* find_sole_leadership(raft_id id) const;
   map_outcome changed(operation_id operation, partition_id partition);
@@ -117,10 +117,10 @@ private:
   [[nodiscard]] bool is_consistent(const operation_info& x) const;
 
   partition_map map_;
-  std::uint64_t live_count_ = 0;     ///< Number of partitions that are not removed.
-  operation_id last_operation_;      ///< Last operation that has begun.
-  std::set<operation_id> cancelled_; ///< Operations that are rolling back on request.
-  std::vector<operation_id> ended_;  ///< Finished operations in the map, in completion order.
+  std::uint64_t live_partition_count_ = 0;      ///< Number of partitions that are not removed.
+  operation_id last_operation_;                 ///< Last operation that has begun.
+  std::set<operation_id> cancelled_operations_; ///< Operations that are rolling back on request.
+  std::vector<operation_id> ended_operations_;  ///< Finished operations in the map, in completion order.
 };
 
 } // namespace kommander

@@ -77,8 +77,8 @@ void map_state::serialize(Codec& codec) {
   codec(map_.version, map_.next_id, last_operation_);
   codec.list(map_.partitions);
   codec.list(map_.operations);
-  codec.list(cancelled_);
-  codec.list(ended_);
+  codec.list(cancelled_operations_);
+  codec.list(ended_operations_);
   codec.number(map_.replication_factor, members_max);
   codec.fixed(map_.cluster);
   codec(map_.preferred, map_.format, map_.machine_version, map_.paused);
@@ -95,22 +95,22 @@ map_state map_state::decode(byte_reader& in) {
   map_state found;
   found.serialize(in);
   auto exists = [](const partition_info& partition) { return partition.state != partition_state::removed; };
-  found.live_count_ = static_cast<std::size_t>(std::ranges::count_if(found.map_.partitions, exists));
+  found.live_partition_count_ = static_cast<std::size_t>(std::ranges::count_if(found.map_.partitions, exists));
   in.require(found.is_consistent());
   return in.ok() ? found : map_state{};
 }
 
 bool map_state::is_consistent() const {
   if (!is_sorted_by_id(map_.partitions) || !is_sorted_by_id(map_.operations) || !are_disjoint(map_.partitions)
-      || live_count_ > partitions_max)
+      || live_partition_count_ > partitions_max)
     return false;
   if (!map_.next_id || map_.next_id > id_max + 1 || map_.find(map_.next_id) != nullptr)
     return false;
   if (!map_.version)
     return *this == map_state{};
   if (!kommander::is_consistent(map_.roster) || map_.roster.version.value() > map_.version.value()
-      || map_.format < min_supported(map_.roster, &member_info::format)
-      || map_.machine_version != min_supported(map_.roster, &member_info::machine_version))
+      || map_.format < min_supported_version(map_.roster, &member_info::format)
+      || map_.machine_version != min_supported_version(map_.roster, &member_info::machine_version))
     return false;
   auto is_valid_partition = [&](const partition_info& x) {
     return x.id <= id_max && x.current && x.created <= map_.version && !x.initial_voters.empty()
@@ -134,15 +134,15 @@ bool map_state::is_consistent() const {
     if (!is_stable && (by == busy.end() || !may_roll_back(*by->second)))
       return false; // no step would ever complete it
   }
-  auto ended = ended_;
+  auto ended = ended_operations_;
   std::ranges::sort(ended);
   auto has_ended = [&](operation_id x) { return map_.find(x) != nullptr && is_over(map_.find(x)->phase); };
   auto is_rolling_back = [&](operation_id x) {
     return map_.find(x) != nullptr && map_.find(x)->phase == operation_phase::rolling_back;
   };
-  return ended_count == ended_.size() && ended_count <= ended_operations_max
+  return ended_count == ended_operations_.size() && ended_count <= ended_operations_max
          && std::ranges::adjacent_find(ended) == ended.end() && std::ranges::all_of(ended, has_ended)
-         && std::ranges::all_of(cancelled_, is_rolling_back);
+         && std::ranges::all_of(cancelled_operations_, is_rolling_back);
 }
 
 /// True if the remaining steps of the operation are possible.

@@ -14,7 +14,7 @@ moving_state moving_state_of(const operation_info& operation) {
   return result;
 }
 
-std::vector<partition_step> steps_of(const operation_info& operation) {
+std::vector<partition_step> current_phase_steps(const operation_info& operation) {
   using step = ownership_step;
   switch (operation.phase) {
     case operation_phase::copying:

@@ -26,7 +26,7 @@ struct partition_step {
 };
 
 /// Returns the steps of the current phase in order, except the copy itself.
-std::vector<partition_step> steps_of(const operation_info& operation);
+std::vector<partition_step> current_phase_steps(const operation_info& operation);
 
 /// Returns the phase after the current one, or the same phase if the operation has ended.
 operation_phase next_phase(const operation_info& operation) noexcept;

@@ -55,9 +55,9 @@ std::string already_ended_error(operation_id x) {
 } // namespace
 
 ownership::ownership(const partition_info& initial)
-  : serves_{!initial.created_by_split},
-    routed_{initial.routed},
-    owns_{initial.initial_range} {
+  : is_serving_{!initial.created_by_split},
+    has_key_range_{initial.routed},
+    owned_range_{initial.initial_range} {
   // nop
 }
 
@@ -75,90 +75,90 @@ ownership::outcome ownership::commit(const ownership_change& change) {
 }
 
 void ownership::end(const ownership_change& change) {
-  last_ended_ = change.what.operation;
-  current_ = std::max(current_, change.current);
+  last_ended_operation_ = change.what.operation;
+  generation_ = std::max(generation_, change.current);
   fence_.reset();
-  incoming_.reset();
+  pending_import_.reset();
 }
 
 ownership::outcome ownership::commit_fence(const ownership_change& change) {
-  if (change.what.operation <= last_ended_)
+  if (change.what.operation <= last_ended_operation_)
     return rejected(already_ended_error(change.what.operation));
   if (fence_ && fence_->operation == change.what.operation)
     return already_applied();
-  if (fence_ || incoming_)
-    return rejected("operation " + to_string(fence_ ? fence_->operation : incoming_->operation)
+  if (fence_ || pending_import_)
+    return rejected("operation " + to_string(fence_ ? fence_->operation : pending_import_->operation)
                     + " is in progress here");
-  if (!serves_)
+  if (!is_serving_)
     return rejected("it owns nothing yet");
   fence_ = change.what;
-  current_ = std::max(current_, change.current);
+  generation_ = std::max(generation_, change.current);
   return applied();
 }
 
 /// Ends the operation even if nothing is fenced, so that a late fence is rejected.
 ownership::outcome ownership::commit_unfence(const ownership_change& change) {
-  if (change.what.operation <= last_ended_)
+  if (change.what.operation <= last_ended_operation_)
     return already_applied();
   end(change);
   return applied();
 }
 
 ownership::outcome ownership::commit_import(const ownership_change& change) {
-  if (change.what.operation <= last_ended_)
+  if (change.what.operation <= last_ended_operation_)
     return rejected(already_ended_error(change.what.operation));
   if (fence_)
     return rejected("operation " + to_string(fence_->operation) + " is in progress here");
-  auto is_known = incoming_ && incoming_->operation == change.what.operation;
+  auto is_known = pending_import_ && pending_import_->operation == change.what.operation;
   // The last part is exported under the fence, so every complete attempt has the same data. The leader that saw this
   // attempt complete may commit the operation at any time, even if another leader has started a later attempt.
-  if (is_known && incoming_->complete)
+  if (is_known && pending_import_->complete)
     return already_applied();
-  if (is_known && change.attempt < incoming_->attempt)
-    return rejected("attempt " + std::to_string(incoming_->attempt) + " has already begun");
-  if (!is_known || change.attempt > incoming_->attempt) {
+  if (is_known && change.attempt < pending_import_->attempt)
+    return rejected("attempt " + std::to_string(pending_import_->attempt) + " has already begun");
+  if (!is_known || change.attempt > pending_import_->attempt) {
     if (change.number != 0)
       return rejected("part " + std::to_string(change.number) + " must come first");
-    incoming_ = incoming{change.what.operation, change.attempt, 0, false, {}};
+    pending_import_ = incoming{change.what.operation, change.attempt, 0, false, {}};
   }
-  if (change.number < incoming_->next)
+  if (change.number < pending_import_->next)
     return already_applied();
-  if (change.number > incoming_->next)
+  if (change.number > pending_import_->next)
     return rejected("part " + std::to_string(change.number) + " arrived instead of part "
-                    + std::to_string(incoming_->next));
-  ++incoming_->next;
-  incoming_->complete = change.last;
-  incoming_->library = change.library;
+                    + std::to_string(pending_import_->next));
+  ++pending_import_->next;
+  pending_import_->complete = change.last;
+  pending_import_->library = change.library;
   return applied();
 }
 
 ownership::outcome ownership::commit_activate(const ownership_change& change) {
-  if (change.what.operation == last_ended_)
+  if (change.what.operation == last_ended_operation_)
     return already_applied();
-  if (change.what.operation < last_ended_)
+  if (change.what.operation < last_ended_operation_)
     return rejected(already_ended_error(change.what.operation));
-  auto complete = incoming_ && incoming_->operation == change.what.operation && incoming_->complete;
+  auto complete = pending_import_ && pending_import_->operation == change.what.operation && pending_import_->complete;
   if (!complete && !change.without_data)
     return rejected("the import of the moving data is not complete");
-  auto library = complete ? std::move(incoming_->library) : bytes{};
+  auto library = complete ? std::move(pending_import_->library) : bytes{};
   end(change);
-  serves_ = true;
-  owns_ = change.owns;
+  is_serving_ = true;
+  owned_range_ = change.owns;
   return applied(std::move(library));
 }
 
 ownership::outcome ownership::commit_release(const ownership_change& change) {
-  if (change.what.operation <= last_ended_)
+  if (change.what.operation <= last_ended_operation_)
     return already_applied();
   if (!fence_ || fence_->operation != change.what.operation)
     return rejected("operation " + to_string(change.what.operation) + " has fenced nothing here");
   end(change);
-  owns_ = change.owns;
+  owned_range_ = change.owns;
   return applied();
 }
 
 ownership::outcome ownership::commit_discard(const ownership_change& change) {
-  if (change.what.operation <= last_ended_)
+  if (change.what.operation <= last_ended_operation_)
     return already_applied();
   end(change);
   return applied();
@@ -174,26 +174,26 @@ bool ownership::is_fenced(std::uint32_t key_hash) const noexcept {
 
 /// A fence covers one end of the range, or all of it.
 std::optional<served_keys> ownership::served() const noexcept {
-  if (!serves_ || is_fenced(any_key) || (is_fenced(owns_.first) && is_fenced(owns_.last)))
+  if (!is_serving_ || is_fenced(any_key) || (is_fenced(owned_range_.first) && is_fenced(owned_range_.last)))
     return std::nullopt;
-  auto range = owns_;
-  if (is_fenced(owns_.first))
+  auto range = owned_range_;
+  if (is_fenced(owned_range_.first))
     range.first = fence_->range.last + 1;
-  else if (fence_ && fence_->range.overlaps(owns_))
+  else if (fence_ && fence_->range.overlaps(owned_range_))
     range.last = fence_->range.first - 1;
-  return served_keys{current_, routed_ ? std::optional{range} : std::nullopt};
+  return served_keys{generation_, has_key_range_ ? std::optional{range} : std::nullopt};
 }
 
 ownership::blocker ownership::blocker_for(std::uint32_t key_hash, generation expected) const noexcept {
-  if (expected && expected != current_)
+  if (expected && expected != generation_)
     return blocker::other_generation;
-  if (!serves_)
+  if (!is_serving_)
     return blocker::copying;
   if (is_fenced(key_hash))
     return blocker::fenced;
   if (fence_ && key_hash == any_key && !expected)
     return blocker::no_key;
-  if (routed_ && key_hash != any_key && !owns_.contains(key_hash))
+  if (has_key_range_ && key_hash != any_key && !owned_range_.contains(key_hash))
     return blocker::other_owner;
   return blocker::none;
 }
@@ -201,7 +201,8 @@ ownership::blocker ownership::blocker_for(std::uint32_t key_hash, generation exp
 std::optional<std::string> ownership::rejection(std::uint32_t key_hash, generation expected) const {
   switch (blocker_for(key_hash, expected)) {
     case blocker::none: break;
-    case blocker::other_generation: return "it has generation " + to_string(current_) + ", not " + to_string(expected);
+    case blocker::other_generation:
+      return "it has generation " + to_string(generation_) + ", not " + to_string(expected);
     case blocker::copying: return "its data are still being copied, and it owns no keys yet";
     case blocker::fenced:
       return "operation " + to_string(fence_->operation)
@@ -210,7 +211,7 @@ std::optional<std::string> ownership::rejection(std::uint32_t key_hash, generati
       return "operation " + to_string(fence_->operation)
              + " moves a part of it: set the key_hash or the expected_generation of the request";
     case blocker::other_owner:
-      return "it owns the key hashes " + to_string(owns_) + ", not " + std::to_string(key_hash);
+      return "it owns the key hashes " + to_string(owned_range_) + ", not " + std::to_string(key_hash);
   }
   return std::nullopt;
 }

@@ -88,7 +88,7 @@ public:
 
   /// False while a split is still populating the partition.
   [[nodiscard]] bool serves() const noexcept {
-    return serves_;
+    return is_serving_;
   }
 
   /// Returns the owned keys minus the fenced ones, or nothing if the partition serves none.
@@ -96,26 +96,26 @@ public:
 
   /// True if the partition owns a range of keys.
   [[nodiscard]] bool is_routed() const noexcept {
-    return routed_;
+    return has_key_range_;
   }
 
   /// Returns the owned keys, including fenced ones. Requires `is_routed`.
   [[nodiscard]] hash_range owns() const noexcept {
-    return owns_;
+    return owned_range_;
   }
 
   [[nodiscard]] generation current() const noexcept {
-    return current_;
+    return generation_;
   }
 
   /// True if the operation has ended in this partition, with or without success.
   [[nodiscard]] bool has_ended(operation_id operation) const noexcept {
-    return operation <= last_ended_;
+    return operation <= last_ended_operation_;
   }
 
   /// True if these keys may be exported: no other operation is in progress here, and this one has not ended.
   [[nodiscard]] bool may_export(const moving_state& what) const noexcept {
-    return fence_ ? *fence_ == what : serves_ && !incoming_ && !has_ended(what.operation);
+    return fence_ ? *fence_ == what : is_serving_ && !pending_import_ && !has_ended(what.operation);
   }
 
   /// Returns the keys that are currently fenced for a move, if any.
@@ -126,14 +126,14 @@ public:
   template <class Codec>
   friend void fields(Codec& codec, ownership& state) {
     auto is_fenced = state.fence_.has_value();
-    auto receives = state.incoming_.has_value();
-    codec(state.current_);
-    codec.flags(state.serves_, state.routed_, is_fenced, receives);
-    codec(state.owns_, state.last_ended_);
+    auto receives = state.pending_import_.has_value();
+    codec(state.generation_);
+    codec.flags(state.is_serving_, state.has_key_range_, is_fenced, receives);
+    codec(state.owned_range_, state.last_ended_operation_);
     if (is_fenced)
       codec(state.fence_ ? *state.fence_ : state.fence_.emplace());
     if (receives)
-      codec(state.incoming_ ? *state.incoming_ : state.incoming_.emplace(incoming{}));
+      codec(state.pending_import_ ? *state.pending_import_ : state.pending_import_.emplace(incoming{}));
   }
 
   friend bool operator==(const ownership&, const ownership&) = default;
@@ -167,13 +167,13 @@ private:
   outcome commit_discard(const ownership_change& change);
   void end(const ownership_change& change);
 
-  generation current_{1};
-  bool serves_ = true;
-  bool routed_ = false;
-  hash_range owns_;
+  generation generation_{1};
+  bool is_serving_ = true;
+  bool has_key_range_ = false;
+  hash_range owned_range_;
   std::optional<moving_state> fence_;
-  std::optional<incoming> incoming_;
-  operation_id last_ended_; ///< Last operation that has ended in this partition.
+  std::optional<incoming> pending_import_;
+  operation_id last_ended_operation_; ///< Last operation that has ended in this partition.
 };
 
 } // namespace kommander

@@ -45,7 +45,7 @@ std::string validate_replicas(const std::vector<raft_id>& replicas, const cluste
   return {};
 }
 
-placement_outcome add(partition_info& partition, const cluster_roster& roster, const map_place& step) {
+placement_outcome add(partition_info& partition, const cluster_roster& roster, const map_place_replicas& step) {
   auto& placement = partition.placement;
   if (placement.phase == placement_phase::switching && step.replicas == placement.former) {
     // Reverse the switch. It may already have happened, so all nodes keep their replicas until the group settles.
@@ -68,8 +68,8 @@ placement_outcome add(partition_info& partition, const cluster_roster& roster, c
 
 } // namespace
 
-placement_outcome change_placement(partition_info& partition, const cluster_roster& roster, const map_place& step,
-                                   map_version next) {
+placement_outcome change_placement(partition_info& partition, const cluster_roster& roster,
+                                   const map_place_replicas& step, map_version next) {
   auto& placement = partition.placement;
   if (step.expected != placement.version)
     return placement_rejected(status::stale_membership, "the step is for the replicas of map version "

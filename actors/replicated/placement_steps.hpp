@@ -28,8 +28,8 @@ struct placement_outcome {
 };
 
 /// Changes the placement of a live partition. `next` is the resulting map version.
-placement_outcome change_placement(partition_info& partition, const cluster_roster& roster, const map_place& step,
-                                   map_version next);
+placement_outcome change_placement(partition_info& partition, const cluster_roster& roster,
+                                   const map_place_replicas& step, map_version next);
 
 /// After a roster change, gives each read-only member a replica in map version `next`. A member that has taken over
 /// becomes the sole voter in the same step, because an intermediate version without its replica would delete its log.

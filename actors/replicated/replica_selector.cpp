@@ -19,7 +19,7 @@ bool replica_sizes::fits(raft_id id, std::uint64_t size) const {
 
 replica_selector::replica_selector(const partition_map& map, std::vector<raft_id> candidates, replica_sizes sizes)
   : candidates_{std::move(candidates)},
-    maintenance_{map.roster.in_maintenance()},
+    maintenance_nodes_{map.roster.in_maintenance()},
     sizes_{std::move(sizes)} {
   for (const auto& member : map.roster.members)
     if (!member.zone.empty())
@@ -66,20 +66,20 @@ replica_selector::node_load replica_selector::load_of(raft_id id) const {
 }
 
 std::uint64_t replica_selector::weight(const node_load& load) const {
-  return sizes_.bytes.empty() ? load.replicas : load.bytes + load.replicas * (sizes_.full_bytes / 16);
+  return sizes_.bytes.empty() ? load.replicas : load.bytes + load.replicas * (sizes_.full_partition_bytes / 16);
 }
 
 bool replica_selector::is_low_on_space(raft_id id) const {
-  return !sizes_.fits(id, sizes_.full_bytes / 2);
+  return !sizes_.fits(id, sizes_.full_partition_bytes / 2);
 }
 
 /// Leaves a wide margin to `is_low_on_space`, so that the node does not shed the replica again.
 bool replica_selector::can_host(raft_id id, std::uint64_t size) const {
-  return sizes_.fits(id, size + sizes_.full_bytes);
+  return sizes_.fits(id, size + sizes_.full_partition_bytes);
 }
 
 std::vector<raft_id> replica_selector::choose(std::size_t count, std::vector<raft_id> keep, std::uint64_t size) const {
-  auto is_in_maintenance = [&](raft_id x) { return std::ranges::binary_search(maintenance_, x); };
+  auto is_in_maintenance = [&](raft_id x) { return std::ranges::binary_search(maintenance_nodes_, x); };
   auto removal_rank = [&](raft_id x) {
     return std::tuple{is_in_maintenance(x), replicas_in_zone(keep, x), is_low_on_space(x), weight(load_of(x)), x};
   };

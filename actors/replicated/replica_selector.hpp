@@ -18,7 +18,7 @@ struct replica_sizes {
   std::map<partition_id, std::uint64_t> bytes = {};      ///< Only reported sizes.
   std::map<raft_id, std::uint64_t> available_bytes = {}; ///< From `node_status`. A missing node has enough.
   /// Size of a full partition. A node with less space sheds replicas. An empty replica weighs a sixteenth of this.
-  std::uint64_t full_bytes = std::uint64_t{256} << 20;
+  std::uint64_t full_partition_bytes = std::uint64_t{256} << 20;
   map_version version = {}; ///< Map version before the measurement.
 
   /// Returns 0 for a size that is not reported.
@@ -60,8 +60,8 @@ private:
   [[nodiscard]] bool can_host(raft_id id, std::uint64_t size) const;
 
   std::vector<raft_id> candidates_;
-  std::vector<raft_id> maintenance_;     ///< Nodes in maintenance, ascending.
-  std::map<raft_id, std::string> zones_; ///< Zones of the nodes that have one.
+  std::vector<raft_id> maintenance_nodes_; ///< Nodes in maintenance, ascending.
+  std::map<raft_id, std::string> zones_;   ///< Zones of the nodes that have one.
   std::map<raft_id, node_load> loads_;
   replica_sizes sizes_; ///< `place` keeps the available space up to date.
 };

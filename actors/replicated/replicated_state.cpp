@@ -45,7 +45,7 @@ entry_outcome rejection(const entry& committed, const session_table::lookup_resu
   }
 }
 
-/// Returns the source's log time from the output of `encode_moving`, or 0 if `library` is empty.
+/// Returns the source's log time from the output of `encode_for_key_move`, or 0 if `library` is empty.
 std::uint64_t source_log_time(const bytes& library) {
   std::uint64_t milliseconds = 0;
   byte_reader{library}.formatted(milliseconds);
@@ -61,11 +61,11 @@ result_table::is_needed needed_by(const session_table& sessions, const ticket_ta
 } // namespace
 
 void replicated_state::advance_time(const entry& committed) noexcept {
-  milliseconds_ = std::max(milliseconds_, committed.time.milliseconds());
+  log_time_ms_ = std::max(log_time_ms_, committed.time.milliseconds());
   sessions_.advance(committed.steady_time);
 }
 
-bool replicated_state::commit_if_plain(const entry& committed) noexcept {
+bool replicated_state::try_commit_sessionless(const entry& committed) noexcept {
   if (committed.kind != entry_kind::command || committed.origin.client)
     return false;
   last_delivered_ = index_ = committed.index;
@@ -74,20 +74,20 @@ bool replicated_state::commit_if_plain(const entry& committed) noexcept {
 }
 
 replicated_state::effect replicated_state::commit(entry committed) {
-  if (commit_if_plain(committed))
+  if (try_commit_sessionless(committed))
     return {std::move(committed), std::nullopt};
   index_ = committed.index;
   advance_time(committed);
-  auto known = committed.origin.client ? std::optional{sessions_.commit(committed, milliseconds_)} : std::nullopt;
+  auto known = committed.origin.client ? std::optional{sessions_.commit(committed, log_time_ms_)} : std::nullopt;
   auto is_fresh = !known || known->what == session_table::request_state::fresh;
-  auto result = is_fresh ? commit_kind(std::move(committed))
-                         : effect{{}, rejection(committed, *known, sessions_.first_sequence(milliseconds_))};
+  auto result = is_fresh ? commit_by_entry_kind(std::move(committed))
+                         : effect{{}, rejection(committed, *known, sessions_.first_sequence(log_time_ms_))};
   if (result.deliver)
     last_delivered_ = index_;
   return result;
 }
 
-replicated_state::effect replicated_state::commit_kind(entry&& committed) {
+replicated_state::effect replicated_state::commit_by_entry_kind(entry&& committed) {
   switch (committed.kind) {
     case entry_kind::command:
       results_.expect(committed.time, committed.origin);
@@ -127,7 +127,7 @@ bytes replicated_state::with_results(const bytes& earlier) const {
   auto state = decode(earlier);
   if (!state || state->results_.size() == 0)
     return earlier;
-  state->results_.complete_from(results_, needed_by(sessions_, tickets_));
+  state->results_.fill_missing_results(results_, needed_by(sessions_, tickets_));
   return state->encode();
 }
 
@@ -142,7 +142,7 @@ replicated_state::effect replicated_state::commit_control(entry&& committed) {
     return {};
   }
   auto malformed = entry_outcome{status::invalid_argument, {}, {}, "the entry cannot be read"};
-  if (!is_system_) {
+  if (!is_system_partition_) {
     auto change = decode_ownership_change(committed.payload);
     return change ? commit_ownership(std::move(committed), *change) : effect{std::nullopt, std::move(malformed)};
   }
@@ -158,19 +158,19 @@ replicated_state::effect replicated_state::commit_control(entry&& committed) {
 }
 
 replicated_state::effect replicated_state::commit_ownership(entry&& committed, const ownership_change& change) {
-  auto owned_before = ownership_.owns();
+  auto previous_range = ownership_.owns();
   auto found = ownership_.commit(change);
   if (found.code != status::success)
     return {std::nullopt, entry_outcome{found.code, {}, {}, std::move(found.reason)}};
   if (!found.is_new)
     return {};
   machine_version_ = std::max(machine_version_, change.machine_version);
-  milliseconds_ = std::max(milliseconds_, source_log_time(change.library));
-  auto source_end = import_library_state(found.library);
+  log_time_ms_ = std::max(log_time_ms_, source_log_time(change.library));
+  auto source_last_index = import_library_state(found.library);
   if (change.step == ownership_step::activate || change.step == ownership_step::release)
-    moves_.add({index_, change.what, owned_before, source_end});
+    moves_.add({index_, change.what, previous_range, source_last_index});
   if (change.step == ownership_step::activate && change.without_data)
-    sessions_.reject_earlier_requests(milliseconds_);
+    sessions_.reject_earlier_requests(log_time_ms_);
   auto has_moved = change.step == ownership_step::release;
   auto deletes_data = has_moved || change.step == ownership_step::discard;
   if (has_moved)
@@ -185,10 +185,10 @@ std::optional<served_keys> replicated_state::readable(partition_id self, log_ind
   for (const auto* move = moves_.from(applied + 1); keys && move != nullptr; move = moves_.from(move->index + 1)) {
     if (move->what.target != self)
       continue;
-    if (!move->what.all || (keys->range && !keys->range->overlaps(move->owned_before))) // a split, or nothing is left
+    if (!move->what.all || (keys->range && !keys->range->overlaps(move->previous_range))) // a split, or nothing is left
       return std::nullopt;
     if (auto& range = keys->range)
-      range = {std::max(range->first, move->owned_before.first), std::min(range->last, move->owned_before.last)};
+      range = {std::max(range->first, move->previous_range.first), std::min(range->last, move->previous_range.last)};
   }
   return keys;
 }
@@ -200,21 +200,21 @@ void replicated_state::begin_restored_log(log_index index) noexcept {
   missing_up_to_ = missing_up_to_ ? index : log_index{};
 }
 
-bytes replicated_state::encode_moving(const moving_state& what) const {
+bytes replicated_state::encode_for_key_move(const moving_state& what) const {
   std::string result;
   auto tickets = tickets_.moving(what);
   session_table sessions;
   result_table results;
-  for (auto with_results = session_table::moved_with_results_max;; with_results /= 2) {
-    sessions = sessions_.for_move(with_results);
+  for (auto with_results = session_table::moved_result_sessions_max;; with_results /= 2) {
+    sessions = sessions_.copy_for_key_move(with_results);
     results = results_;
-    results.trim(needed_by(sessions, tickets), result_table::moved_bytes_max);
+    results.trim(needed_by(sessions, tickets), result_table::moved_result_bytes_max);
     std::string both;
     byte_writer{both}(sessions, results);
     if (both.size() <= moved_sessions_bytes_max || with_results == 1)
       break;
   }
-  byte_writer{result}.formatted(milliseconds_, sessions, tickets, results, std::max(last_change(), log_index{1}));
+  byte_writer{result}.formatted(log_time_ms_, sessions, tickets, results, std::max(last_change(), log_index{1}));
   return bytes{std::move(result)};
 }
 
@@ -228,19 +228,19 @@ log_index replicated_state::import_library_state(const bytes& library) {
   ticket_table tickets;
   result_table results;
   std::uint64_t milliseconds = 0;
-  log_index source_end;
-  in.formatted(milliseconds, sessions, tickets, results, source_end);
+  log_index source_last_index;
+  in.formatted(milliseconds, sessions, tickets, results, source_last_index);
   if (!in.complete())
     return {};
-  tickets.move_deadlines(sessions.steady_time(), steady_time());
-  results.complete_from(results_,
-                        needed_by(sessions_, tickets_)); // both know the requests from before an earlier split
-  results_.complete_from(results, needed_by(sessions, tickets));
+  tickets.rebase_deadlines(sessions.steady_time(), steady_time());
+  results.fill_missing_results(results_,
+                               needed_by(sessions_, tickets_)); // both know the requests from before an earlier split
+  results_.fill_missing_results(results, needed_by(sessions, tickets));
   results_.add(results);
   sessions_.add(sessions);
   tickets_.add(tickets);
   last_import_index_ = index_;
-  return source_end;
+  return source_last_index;
 }
 
 replicated_state::effect replicated_state::commit_decision(const entry& committed) {
@@ -292,9 +292,9 @@ replicated_state::effect replicated_state::commit_decision(const entry& committe
 
 template <class Codec>
 void replicated_state::serialize(Codec& codec) {
-  codec(is_system_, index_, last_delivered_, last_import_index_, checkpoint_, missing_up_to_, milliseconds_, sessions_,
-        tickets_);
-  if (is_system_)
+  codec(is_system_partition_, index_, last_delivered_, last_import_index_, checkpoint_, missing_up_to_, log_time_ms_,
+        sessions_, tickets_);
+  if (is_system_partition_)
     codec(map_);
   else
     codec(ownership_, machine_version_, moves_);
@@ -307,19 +307,19 @@ bytes replicated_state::encode() const {
     const_cast<replicated_state*>(this)->serialize(out); // encoding does not mutate
     out(results_);
   });
-  if (!record_.empty())
-    out(record_);
+  if (!applied_record_.empty())
+    out(applied_record_);
   return bytes{std::move(result)};
 }
 
-bytes replicated_state::with_record(const bytes& state, const bytes& record) {
+bytes replicated_state::with_applied_record(const bytes& state, const bytes& record) {
   std::string result{state.view()};
   if (!record.empty())
     byte_writer{result}(record);
   return bytes{std::move(result)};
 }
 
-bytes replicated_state::encode_common() const {
+bytes replicated_state::encode_without_results() const {
   std::string result;
   byte_writer out{result};
   out.formatted_by([&] { const_cast<replicated_state*>(this)->serialize(out); });
@@ -333,8 +333,8 @@ std::optional<replicated_state> replicated_state::decode(const bytes& data) {
   result.serialize(in);
   in(result.results_);
   if (in.remaining() > 0) {
-    in(result.record_);
-    in.require(!result.record_.empty());
+    in(result.applied_record_);
+    in.require(!result.applied_record_.empty());
   }
   if (!in.complete())
     return std::nullopt;

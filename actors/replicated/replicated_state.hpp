@@ -43,7 +43,7 @@ public:
                             const session_table::limits& sessions = {}) noexcept
     : index_{index},
       machine_version_{initial.initial_machine_version},
-      is_system_{!initial.id},
+      is_system_partition_{!initial.id},
       sessions_{sessions},
       ownership_{initial} {}
 
@@ -58,7 +58,7 @@ public:
 
   /// Fast path for a command without a session, which is always delivered unchanged. If false, the entry needs
   /// `commit`.
-  bool commit_if_plain(const entry& next) noexcept;
+  bool try_commit_sessionless(const entry& next) noexcept;
 
   /// Records the state machine's result for the next delivered entry with this ticket. Null means unknown.
   void record_result(const hlc_timestamp& ticket, const payload_result* result);
@@ -89,11 +89,11 @@ public:
   }
 
   /// Appends a replica's `applied_record` to an encoded state. Replica state records have one; snapshots do not.
-  static bytes with_record(const bytes& state, const bytes& record);
+  static bytes with_applied_record(const bytes& state, const bytes& record);
 
   /// Removes and returns that record, which is empty if there is none.
   bytes take_record() noexcept {
-    return std::exchange(record_, {});
+    return std::exchange(applied_record_, {});
   }
 
   /// Returns the last entry that imported sessions and tickets from another partition. Their own indexes refer to the
@@ -123,18 +123,18 @@ public:
 
   /// Returns the latest entry time, in milliseconds since 1970, including the logs from which keys have moved here.
   [[nodiscard]] std::uint64_t milliseconds() const noexcept {
-    return milliseconds_;
+    return log_time_ms_;
   }
 
   /// Returns the state machine version in effect from `index()` on.
   [[nodiscard]] std::uint32_t machine_version() const noexcept {
-    return is_system_ ? map_.map().machine_version : machine_version_;
+    return is_system_partition_ ? map_.map().machine_version : machine_version_;
   }
 
   /// True if a `version_raise` to `version` would take effect. A fence defers it, because the fenced data must not
   /// change version while it is being copied.
   [[nodiscard]] bool can_raise_version(std::uint32_t version) const noexcept {
-    return !is_system_ && version > machine_version_ && !ownership_.fence();
+    return !is_system_partition_ && version > machine_version_ && !ownership_.fence();
   }
 
   /// Returns the steady time of the latest entry.
@@ -168,12 +168,12 @@ public:
   }
 
   /// Encodes the library state that accompanies moving keys.
-  [[nodiscard]] bytes encode_moving(const moving_state& what) const;
+  [[nodiscard]] bytes encode_for_key_move(const moving_state& what) const;
 
   [[nodiscard]] bytes encode() const;
 
   /// Encodes the part that is identical on all replicas, for comparison. This excludes the results.
-  [[nodiscard]] bytes encode_common() const;
+  [[nodiscard]] bytes encode_without_results() const;
 
   /// Parses a state. Unset if `data` is invalid or of another version.
   static std::optional<replicated_state> decode(const bytes& data);
@@ -185,7 +185,7 @@ private:
   void serialize(Codec& codec);
 
   void advance_time(const entry& next) noexcept;
-  effect commit_kind(entry&& next);
+  effect commit_by_entry_kind(entry&& next);
   effect commit_decision(const entry& next);
   effect commit_control(entry&& next);
   effect commit_ownership(entry&& next, const ownership_change& change);
@@ -196,16 +196,16 @@ private:
   log_index last_import_index_;
   log_index checkpoint_;
   log_index missing_up_to_;
-  std::uint64_t milliseconds_ = 0;
+  std::uint64_t log_time_ms_ = 0;
   std::uint32_t machine_version_;
-  bool is_system_;
+  bool is_system_partition_;
   session_table sessions_;
   ticket_table tickets_;
   result_table results_;
   ownership ownership_;
   map_state map_;
   key_moves moves_;
-  bytes record_;
+  bytes applied_record_;
 };
 
 } // namespace kommander

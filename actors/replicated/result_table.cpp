@@ -95,7 +95,7 @@ void fields(Codec& codec, proposal_record& record) {
 // -- the table --------------------------------------------------------------------------------------------------------
 
 void result_table::expect(const hlc_timestamp& ticket, const entry_origin& origin) {
-  if (auto before = records_.find(std::exchange(newest_, ticket));
+  if (auto before = records_.find(std::exchange(newest_ticket_, ticket));
       before != records_.end() && before->first != ticket && before->second.is_plain())
     records_.erase(before);
   ++records_.try_emplace(records_.end(), ticket, proposal_record{origin})->second.entries;
@@ -106,10 +106,10 @@ void result_table::record_result(const hlc_timestamp& ticket, const payload_resu
   if (found == records_.end() || found->second.completed == found->second.entries)
     return;
   auto& record = found->second;
-  bytes_ -= record.weight();
+  response_bytes_ -= record.weight();
   record.add(result);
-  bytes_ += record.weight();
-  if (record.is_plain() && ticket != newest_)
+  response_bytes_ += record.weight();
+  if (record.is_plain() && ticket != newest_ticket_)
     records_.erase(found);
 }
 
@@ -121,15 +121,15 @@ const proposal_record* result_table::find(const hlc_timestamp& ticket) const {
 void result_table::trim(const is_needed& needed, std::size_t max_bytes) {
   std::erase_if(records_, [&](const auto& each) { return !needed(each.first, each.second.origin); });
   recompute_weight();
-  for (auto next = records_.begin(); bytes_ > max_bytes; ++next)
+  for (auto next = records_.begin(); response_bytes_ > max_bytes; ++next)
     if (auto weight = next->second.weight(); weight > 0) {
-      bytes_ -= weight;
+      response_bytes_ -= weight;
       mark_lost(next->second);
     }
   trim_threshold_ = 2 * records_.size() + trim_threshold_min;
 }
 
-void result_table::complete_from(const result_table& other, const is_needed& needed_by_other) {
+void result_table::fill_missing_results(const result_table& other, const is_needed& needed_by_other) {
   for (auto next = records_.begin(); next != records_.end();) {
     auto& [ticket, record] = *next;
     const auto* theirs = is_known(record) ? &record : other.find(ticket);
@@ -146,9 +146,9 @@ void result_table::add(const result_table& other) {
 }
 
 void result_table::recompute_weight() noexcept {
-  bytes_ = 0;
+  response_bytes_ = 0;
   for (const auto& [ticket, record] : records_)
-    bytes_ += record.weight();
+    response_bytes_ += record.weight();
 }
 
 void fields(byte_writer& out, result_table& table) {

@@ -47,7 +47,7 @@ public:
   static constexpr std::size_t bytes_max = std::size_t{4} << 20;
 
   /// The limit during a split or merge, where the results share one part with the sessions.
-  static constexpr std::size_t moved_bytes_max = std::size_t{1} << 20;
+  static constexpr std::size_t moved_result_bytes_max = std::size_t{1} << 20;
 
   /// True if a session or a decision still refers to this ticket.
   using is_needed = std::function<bool(const hlc_timestamp&, const entry_origin&)>;
@@ -63,14 +63,14 @@ public:
 
   /// True if `trim` is due.
   [[nodiscard]] bool needs_trim() const noexcept {
-    return bytes_ > bytes_max || records_.size() > trim_threshold_;
+    return response_bytes_ > bytes_max || records_.size() > trim_threshold_;
   }
 
   /// Removes unreferenced records, then evicts the oldest responses down to `max_bytes`.
   void trim(const is_needed& needed, std::size_t max_bytes);
 
   /// Fills in unknown results from another table, which covers the tickets selected by `needed_by_other`.
-  void complete_from(const result_table& other, const is_needed& needed_by_other);
+  void fill_missing_results(const result_table& other, const is_needed& needed_by_other);
 
   /// Merges in the records of a partition whose keys are moving here.
   void add(const result_table& other);
@@ -80,7 +80,7 @@ public:
   }
 
   [[nodiscard]] std::size_t weight() const noexcept {
-    return bytes_;
+    return response_bytes_;
   }
 
   friend void fields(byte_writer& out, result_table& table);
@@ -96,8 +96,8 @@ private:
   void recompute_weight() noexcept;
 
   std::map<hlc_timestamp, proposal_record> records_;
-  hlc_timestamp newest_; ///< Ticket of the last expected entry. Further entries may follow, so its record stays.
-  std::size_t bytes_ = 0;
+  hlc_timestamp newest_ticket_; ///< Ticket of the last expected entry. Further entries may follow, so its record stays.
+  std::size_t response_bytes_ = 0;
   std::size_t trim_threshold_ = trim_threshold_min; ///< Twice the size after the last `trim`, which amortizes its cost.
 };
 

@@ -61,7 +61,7 @@ bool is_consistent(const cluster_roster& roster);
 
 /// Returns the newest `format` or `machine_version` that all members support.
 template <class Number>
-Number min_supported(const cluster_roster& roster, Number member_info::*which) {
+Number min_supported_version(const cluster_roster& roster, Number member_info::*which) {
   return std::ranges::min(roster.members, {}, which).*which;
 }
 

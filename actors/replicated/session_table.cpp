@@ -34,11 +34,12 @@ session_table::lookup_result session_table::look_up(const entry_origin& origin, 
 session_table::request_state session_table::check_new_session(std::uint64_t sequence,
                                                               std::uint64_t milliseconds) const {
   if (sequence >= time_based_sequence_min)
-    return sequence > floor_ && sequence <= sequence_max(milliseconds) ? request_state::fresh : request_state::expired;
+    return sequence > sequence_floor_ && sequence <= sequence_max(milliseconds) ? request_state::fresh
+                                                                                : request_state::expired;
   if (sequence != 1)
     return request_state::expired; // an expired session may have applied it
   auto has_capacity =
-    counter_based_.size() < limits_.counter_based || counter_based(steady_time_) < limits_.counter_based;
+    counter_based_sessions_.size() < limits_.counter_based || counter_based(steady_time_) < limits_.counter_based;
   return has_capacity ? request_state::fresh : request_state::table_full;
 }
 
@@ -53,7 +54,7 @@ session_table::lookup_result session_table::commit(const entry& committed, std::
     return known;
   }
   if (find(client) == nullptr) {
-    auto floor = sequence >= time_based_sequence_min ? floor_ : 0;
+    auto floor = sequence >= time_based_sequence_min ? sequence_floor_ : 0;
     remove_expired();
     sessions_[client].evicted_up_to = floor; // the session may have been evicted earlier
   }
@@ -61,7 +62,7 @@ session_table::lookup_result session_table::commit(const entry& committed, std::
   auto is_first_result = mine.results.empty();
   touch(client, mine);
   mine.last = std::max(mine.last, sequence);
-  highest_ = std::max(highest_, sequence);
+  highest_sequence_ = std::max(highest_sequence_, sequence);
   if (mine.results.size() == results_max && !is_same_proposal)
     mine.evict_oldest(); // first, so that the array does not grow
   mine.results[sequence] = {committed.time, committed.index};
@@ -83,12 +84,12 @@ bool session_table::remembers(const entry_origin& origin, const hlc_timestamp& t
 void session_table::close(client_id client) {
   if (auto found = sessions_.find(client); found != sessions_.end()) {
     found->second.evict_all();
-    with_results_.erase({found->second.last_active, client});
+    sessions_with_results_.erase({found->second.last_active, client});
   }
 }
 
 std::uint64_t session_table::first_sequence(std::uint64_t milliseconds) const noexcept {
-  return std::max({highest_ + 1, milliseconds * 1000, time_based_sequence_min});
+  return std::max({highest_sequence_ + 1, milliseconds * 1000, time_based_sequence_min});
 }
 
 std::uint64_t session_table::sequence_max(std::uint64_t milliseconds) const noexcept {
@@ -96,13 +97,14 @@ std::uint64_t session_table::sequence_max(std::uint64_t milliseconds) const noex
 }
 
 std::size_t session_table::size() const noexcept {
-  return with_results_.size();
+  return sessions_with_results_.size();
 }
 
 std::size_t session_table::counter_based(time_span steady_time) const noexcept {
-  auto live =
-    std::ranges::find_if(counter_based_, [=](const auto& each) { return !is_idle_too_long(each.first, steady_time); });
-  return counter_based_.size() - static_cast<std::size_t>(std::distance(counter_based_.begin(), live));
+  auto live = std::ranges::find_if(counter_based_sessions_,
+                                   [=](const auto& each) { return !is_idle_too_long(each.first, steady_time); });
+  return counter_based_sessions_.size()
+         - static_cast<std::size_t>(std::distance(counter_based_sessions_.begin(), live));
 }
 
 // -- eviction --- ----------------------------------------------------------------------------------------------------
@@ -121,13 +123,13 @@ void session_table::session::evict_all() {
 void session_table::remove(client_id client) {
   auto removed = sessions_.extract(client);
   if (removed.mapped().is_time_based())
-    floor_ = std::max(floor_, removed.mapped().last);
-  for (auto* index : {&time_based_, &counter_based_, &with_results_})
+    sequence_floor_ = std::max(sequence_floor_, removed.mapped().last);
+  for (auto* index : {&time_based_sessions_, &counter_based_sessions_, &sessions_with_results_})
     index->erase({removed.mapped().last_active, client});
 }
 
 void session_table::remove_expired() {
-  for (auto* index : {&time_based_, &counter_based_})
+  for (auto* index : {&time_based_sessions_, &counter_based_sessions_})
     while (!index->empty() && is_idle_too_long(index->begin()->first, steady_time_))
       remove(index->begin()->second);
 }
@@ -137,18 +139,19 @@ void session_table::evict(std::size_t with_results, client_id exempt) {
   auto oldest = [exempt](const age_index& index) {
     return std::next(index.begin(), index.begin()->second == exempt ? 1 : 0)->second;
   };
-  while (time_based_.size() > limits_.time_based)
-    remove(oldest(time_based_));
-  while (with_results_.size() > with_results)
-    close(oldest(with_results_));
+  while (time_based_sessions_.size() > limits_.time_based)
+    remove(oldest(time_based_sessions_));
+  while (sessions_with_results_.size() > with_results)
+    close(oldest(sessions_with_results_));
 }
 
 // -- indexes --------------------------------------------------------------------------------------------------------
 
 /// Reuses the index nodes, so a request of an open session allocates nothing here.
 void session_table::touch(client_id client, session& known) {
-  auto before = std::exchange(known.last_active, offset_time(steady_time_));
-  for (auto* index : {known.is_time_based() ? &time_based_ : &counter_based_, &with_results_})
+  auto before = std::exchange(known.last_active, offset_steady_micros(steady_time_));
+  for (auto* index :
+       {known.is_time_based() ? &time_based_sessions_ : &counter_based_sessions_, &sessions_with_results_})
     if (auto node = index->extract({before, client})) {
       node.value().first = known.last_active;
       index->insert(index->end(), std::move(node));
@@ -156,20 +159,20 @@ void session_table::touch(client_id client, session& known) {
 }
 
 void session_table::add_to_indexes(client_id client, const session& known) {
-  (known.is_time_based() ? time_based_ : counter_based_).emplace(known.last_active, client);
+  (known.is_time_based() ? time_based_sessions_ : counter_based_sessions_).emplace(known.last_active, client);
   if (!known.results.empty())
-    with_results_.emplace(known.last_active, client);
+    sessions_with_results_.emplace(known.last_active, client);
 }
 
 void session_table::rebuild_indexes() {
-  time_based_ = counter_based_ = with_results_ = age_index{};
+  time_based_sessions_ = counter_based_sessions_ = sessions_with_results_ = age_index{};
   for (const auto& [client, each] : sessions_)
     add_to_indexes(client, each);
 }
 
 // -- sessions that come from another partition ----------------------------------------------------------------------
 
-session_table session_table::for_move(std::size_t with_results) const {
+session_table session_table::copy_for_key_move(std::size_t with_results) const {
   auto trimmed = *this;
   trimmed.evict(with_results, {});
   return trimmed;
@@ -184,19 +187,19 @@ void session_table::reject_up_to(std::uint64_t floor, const session_table& excep
   for (auto& [client, each] : sessions_)
     if (each.is_time_based() && !except.sessions_.contains(client))
       each.evicted_up_to = std::max(each.evicted_up_to, floor);
-  floor_ = std::max(floor_, floor);
-  highest_ = std::max(highest_, floor);
+  sequence_floor_ = std::max(sequence_floor_, floor);
+  highest_sequence_ = std::max(highest_sequence_, floor);
 }
 
 void session_table::add(session_table other) {
-  auto local_now = offset_time(steady_time_);
-  auto source_now = offset_time(other.steady_time_);
+  auto local_now = offset_steady_micros(steady_time_);
+  auto source_now = offset_steady_micros(other.steady_time_);
   for (auto& [client, each] : other.sessions_)
     each.last_active = local_now - std::min(local_now, source_now - std::min(source_now, each.last_active));
-  auto their_floor = other.floor_;
-  other.reject_up_to(floor_, *this);
+  auto their_floor = other.sequence_floor_;
+  other.reject_up_to(sequence_floor_, *this);
   reject_up_to(their_floor, other);
-  highest_ = std::max(highest_, other.highest_);
+  highest_sequence_ = std::max(highest_sequence_, other.highest_sequence_);
   for (const auto& [client, theirs] : other.sessions_)
     if (auto [mine, is_new] = sessions_.try_emplace(client, theirs); !is_new)
       merge(mine->second, theirs);

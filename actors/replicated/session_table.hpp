@@ -31,7 +31,7 @@ public:
   static constexpr std::uint64_t expiry_milliseconds = 3'600'000; ///< Idle timeout, in steady time.
 
   /// Limit on sessions that keep their results in a move. With 64 results each, they take less than 2 MiB.
-  static constexpr std::size_t moved_with_results_max = 1024;
+  static constexpr std::size_t moved_result_sessions_max = 1024;
 
   /// How far a sequence may exceed all earlier ones and the log time. Keeps a client from exhausting the sequence
   /// space.
@@ -103,7 +103,7 @@ public:
   void reject_earlier_requests(std::uint64_t milliseconds);
 
   /// Returns a copy with fewer results, which fits into the last part of a split or merge.
-  [[nodiscard]] session_table for_move(std::size_t with_results = moved_with_results_max) const;
+  [[nodiscard]] session_table copy_for_key_move(std::size_t with_results = moved_result_sessions_max) const;
 
   /// Merges in the sessions of a partition whose keys are moving here. Known requests stay known, and sessions keep
   /// their age. If a client used the same sequence for different requests in the two partitions, it gets `expired` from
@@ -126,9 +126,10 @@ public:
 
   template <class Codec>
   friend void fields(Codec& codec, session_table& table) {
-    codec(table.limits_.with_results, table.limits_.time_based, table.limits_.counter_based, table.floor_,
-          table.highest_);
-    codec.require(table.limits_.with_results > 0 && table.limits_.time_based > 0 && table.floor_ <= table.highest_);
+    codec(table.limits_.with_results, table.limits_.time_based, table.limits_.counter_based, table.sequence_floor_,
+          table.highest_sequence_);
+    codec.require(table.limits_.with_results > 0 && table.limits_.time_based > 0
+                  && table.sequence_floor_ <= table.highest_sequence_);
     codec.list(table.sessions_);
     auto steady = static_cast<std::uint64_t>(table.steady_time_.count());
     codec.number(steady, steady_time_max.count());
@@ -145,16 +146,16 @@ private:
 
   /// Returns the steady time in microseconds plus an offset, so that a new log can represent the age of imported
   /// sessions.
-  static std::uint64_t offset_time(time_span steady_time) noexcept {
+  static std::uint64_t offset_steady_micros(time_span steady_time) noexcept {
     return static_cast<std::uint64_t>(steady_time.count()) + 2 * expiry;
   }
 
   static bool is_idle_too_long(std::uint64_t last_active, time_span steady_time) noexcept {
-    return last_active < offset_time(steady_time) - expiry;
+    return last_active < offset_steady_micros(steady_time) - expiry;
   }
 
   struct session {
-    std::uint64_t last_active = 0;   ///< The `offset_time` of the last request.
+    std::uint64_t last_active = 0;   ///< The `offset_steady_micros` of the last request.
     std::uint64_t evicted_up_to = 0; ///< Results up to this sequence were dropped.
     std::uint64_t last = 0;          ///< Highest applied sequence.
     std::map<std::uint64_t, result> results;
@@ -193,12 +194,12 @@ private:
   using age_index = std::set<std::pair<std::uint64_t, client_id>>;
 
   limits limits_;
-  std::uint64_t floor_ = 0;   ///< Highest sequence of any evicted time-based session.
-  std::uint64_t highest_ = 0; ///< Highest sequence of all sessions, and at least the floor.
+  std::uint64_t sequence_floor_ = 0;   ///< Highest sequence of any evicted time-based session.
+  std::uint64_t highest_sequence_ = 0; ///< Highest sequence of all sessions, and at least the floor.
   std::map<client_id, session> sessions_;
-  age_index time_based_;
-  age_index counter_based_;
-  age_index with_results_;
+  age_index time_based_sessions_;
+  age_index counter_based_sessions_;
+  age_index sessions_with_results_;
   time_span steady_time_{}; ///< Steady time of the latest entry.
 };
 

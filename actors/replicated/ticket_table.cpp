@@ -55,7 +55,7 @@ bytes prepare(std::uint64_t decide_before, const bytes& payload, std::uint32_t k
   std::string result;
   byte_writer out{result};
   out.put_varint(decide_before);
-  key_and_owner(out, key_hash, owner);
+  key_and_owner_fields(out, key_hash, owner);
   result.append(payload.view());
   return bytes{std::move(result)};
 }
@@ -74,23 +74,23 @@ void ticket_table::commit(const entry& x) {
   auto decide_before = in.get_varint();
   std::uint32_t key_hash = 0;
   std::uint64_t owner = 0;
-  key_and_owner(in, key_hash, owner);
+  key_and_owner_fields(in, key_hash, owner);
   if (!in.ok())
     return;
-  auto& ticket = open_[x.time];
+  auto& ticket = open_tickets_[x.time];
   ticket.index = x.index;
   ticket.decide_before = decide_before;
   ticket.key_hash = key_hash > key_hash_max ? any_key : key_hash;
   ticket.owner = owner;
   auto payload = x.payload.slice(x.payload.size() - in.remaining(), in.remaining());
   ticket.entries.push_back({x.type, payload.compacted(), x.origin}); // outlives the frame or the read
-  open_bytes_ += weight_of(ticket.entries.back());
+  open_ticket_bytes_ += weight_of(ticket.entries.back());
 }
 
 ticket_table::outcome ticket_table::commit(const entry& x, const ticket_decision& decision) {
   if (has_other_owner(decision.ticket, decision.owner))
     return {effect::wrong_owner, {}, {}};
-  if (auto found = open_.find(decision.ticket); found != open_.end())
+  if (auto found = open_tickets_.find(decision.ticket); found != open_tickets_.end())
     return close(found, x, decision);
   const auto* known = find_decided(decision.ticket);
   if (known == nullptr)
@@ -111,36 +111,36 @@ ticket_table::outcome ticket_table::close(std::map<hlc_timestamp, undecided>::it
     if (ticket.committed_by != by.time)
       return {effect::unknown, {}, {}};
     auto& part = ticket.entries[decision.part];
-    open_bytes_ -= weight_of(part);
+    open_ticket_bytes_ -= weight_of(part);
     result.deliver = std::exchange(part, prepared_entry{});
-    open_bytes_ += weight_of(part);
+    open_ticket_bytes_ += weight_of(part);
     if (decision.part + 1 < decision.parts)
       return result;
   }
   for (const auto& y : ticket.entries)
-    open_bytes_ -= weight_of(y);
+    open_ticket_bytes_ -= weight_of(y);
   remember(x->first, {decision.what, by.index, ticket.owner});
-  open_.erase(x);
+  open_tickets_.erase(x);
   return result;
 }
 
 void ticket_table::remember(const hlc_timestamp& ticket, decided x) {
-  decided_.emplace(ticket, x);
+  decided_tickets_.emplace(ticket, x);
   decided_order_.push_back(ticket);
-  if (decided_order_.size() > decided_max) {
-    decided_.erase(decided_order_.front());
+  if (decided_order_.size() > decision_history_max) {
+    decided_tickets_.erase(decided_order_.front());
     decided_order_.pop_front();
   }
 }
 
 const ticket_table::undecided* ticket_table::find_undecided(const hlc_timestamp& ticket) const {
-  auto found = open_.find(ticket);
-  return found == open_.end() ? nullptr : &found->second;
+  auto found = open_tickets_.find(ticket);
+  return found == open_tickets_.end() ? nullptr : &found->second;
 }
 
 const ticket_table::decided* ticket_table::find_decided(const hlc_timestamp& ticket) const {
-  auto found = decided_.find(ticket);
-  return found == decided_.end() ? nullptr : &found->second;
+  auto found = decided_tickets_.find(ticket);
+  return found == decided_tickets_.end() ? nullptr : &found->second;
 }
 
 bool ticket_table::has_other_owner(const hlc_timestamp& ticket, std::uint64_t owner) const {
@@ -153,8 +153,8 @@ bool ticket_table::has_other_owner(const hlc_timestamp& ticket, std::uint64_t ow
 }
 
 partition_id ticket_table::find_moved(const hlc_timestamp& ticket) const {
-  auto found = moved_.find(ticket);
-  return found == moved_.end() ? partition_id{} : found->second;
+  auto found = moved_tickets_.find(ticket);
+  return found == moved_tickets_.end() ? partition_id{} : found->second;
 }
 
 // -- tickets that move to another partition -------------------------------------------------------------------------
@@ -170,44 +170,44 @@ bool is_moving(const moving_state& what, const ticket_table::undecided& x) {
 
 ticket_table ticket_table::moving(const moving_state& what) const {
   ticket_table result;
-  for (const auto& [ticket, x] : open_)
+  for (const auto& [ticket, x] : open_tickets_)
     if (is_moving(what, x))
-      result.open_.emplace(ticket, x);
+      result.open_tickets_.emplace(ticket, x);
   for (const auto& ticket : decided_order_)
-    result.remember(ticket, decided_.at(ticket));
+    result.remember(ticket, decided_tickets_.at(ticket));
   return result;
 }
 
-void ticket_table::move_deadlines(time_span source, time_span target) {
+void ticket_table::rebase_deadlines(time_span source, time_span target) {
   auto from = static_cast<std::uint64_t>(source.count());
-  for (auto& [ticket, x] : open_)
+  for (auto& [ticket, x] : open_tickets_)
     if (x.decide_before != 0)
       x.decide_before = static_cast<std::uint64_t>(target.count()) + std::max(x.decide_before, from + 1) - from;
 }
 
 void ticket_table::add(const ticket_table& other) {
-  for (const auto& [ticket, x] : other.open_) {
-    if (!open_.emplace(ticket, x).second)
+  for (const auto& [ticket, x] : other.open_tickets_) {
+    if (!open_tickets_.emplace(ticket, x).second)
       continue;
     for (const auto& y : x.entries)
-      open_bytes_ += weight_of(y);
+      open_ticket_bytes_ += weight_of(y);
   }
   for (const auto& ticket : other.decided_order_)
-    if (!decided_.contains(ticket))
-      remember(ticket, other.decided_.at(ticket));
+    if (!decided_tickets_.contains(ticket))
+      remember(ticket, other.decided_tickets_.at(ticket));
 }
 
 void ticket_table::drop(const moving_state& what) {
-  moved_.clear();
-  for (auto i = open_.begin(); i != open_.end();) {
+  moved_tickets_.clear();
+  for (auto i = open_tickets_.begin(); i != open_tickets_.end();) {
     if (!is_moving(what, i->second)) {
       ++i;
       continue;
     }
     for (const auto& y : i->second.entries)
-      open_bytes_ -= weight_of(y);
-    moved_.emplace(i->first, what.target);
-    i = open_.erase(i);
+      open_ticket_bytes_ -= weight_of(y);
+    moved_tickets_.emplace(i->first, what.target);
+    i = open_tickets_.erase(i);
   }
 }
 
@@ -223,26 +223,26 @@ void fields(Codec& codec, ticket_table::decided& decision) {
 }
 
 void ticket_table::encode(byte_writer& out) const {
-  out.list(open_);
+  out.list(open_tickets_);
   out.put_varint(decided_order_.size());
   for (const auto& ticket : decided_order_)
-    out(ticket, decided_.at(ticket));
-  out.list(moved_);
+    out(ticket, decided_tickets_.at(ticket));
+  out.list(moved_tickets_);
 }
 
 ticket_table ticket_table::decode(byte_reader& in) {
   ticket_table table;
-  in.list(table.open_);
-  for (const auto& [ticket, content] : table.open_)
+  in.list(table.open_tickets_);
+  for (const auto& [ticket, content] : table.open_tickets_)
     for (const auto& prepared : content.entries)
-      table.open_bytes_ += weight_of(prepared);
+      table.open_ticket_bytes_ += weight_of(prepared);
   for (auto decisions = in.get_varint(); decisions > 0 && in.ok(); --decisions) {
     hlc_timestamp ticket;
     decided decision;
     in(ticket, decision);
     table.remember(ticket, decision);
   }
-  in.list(table.moved_);
+  in.list(table.moved_tickets_);
   return table;
 }
 

@@ -53,7 +53,7 @@ std::string wrong_owner_error(const hlc_timestamp& ticket);
 
 /// Encodes a key hash and an optional owner. Bit 32 of the first number indicates that an owner follows.
 template <class Codec>
-void key_and_owner(Codec& codec, std::uint32_t& key_hash, std::uint64_t& owner) {
+void key_and_owner_fields(Codec& codec, std::uint32_t& key_hash, std::uint64_t& owner) {
   constexpr auto has_owner = std::uint64_t{1} << 32;
   auto marked = key_hash | (owner != 0 ? has_owner : 0);
   codec.number(marked, has_owner | any_key);
@@ -68,7 +68,7 @@ void key_and_owner(Codec& codec, std::uint32_t& key_hash, std::uint64_t& owner) 
 class ticket_table {
 public:
   /// Size of the decision history. Older tickets get `proposal_not_found`. All replicas must use the same value.
-  static constexpr std::size_t decided_max = 4096;
+  static constexpr std::size_t decision_history_max = 4096;
 
   struct prepared_entry {
     std::string type;
@@ -96,7 +96,7 @@ public:
     template <class Codec>
     friend void fields(Codec& codec, undecided& ticket) {
       codec(ticket.index, ticket.decide_before);
-      key_and_owner(codec, ticket.key_hash, ticket.owner);
+      key_and_owner_fields(codec, ticket.key_hash, ticket.owner);
       codec(ticket.committed_by);
       codec.require(ticket.key_hash <= key_hash_max || ticket.key_hash == any_key);
       codec.list(ticket.entries);
@@ -144,12 +144,12 @@ public:
   [[nodiscard]] partition_id find_moved(const hlc_timestamp& ticket) const;
 
   [[nodiscard]] const std::map<hlc_timestamp, undecided>& open() const noexcept {
-    return open_;
+    return open_tickets_;
   }
 
   /// Returns the memory that open tickets use.
   [[nodiscard]] std::size_t open_bytes() const noexcept {
-    return open_bytes_;
+    return open_ticket_bytes_;
   }
 
   // -- tickets that move to another partition -----------------------------------------------------------------------
@@ -158,7 +158,7 @@ public:
   [[nodiscard]] ticket_table moving(const moving_state& what) const;
 
   /// Rebases the deadlines from the source's steady time to the target's, preserving the remaining time.
-  void move_deadlines(time_span source, time_span target);
+  void rebase_deadlines(time_span source, time_span target);
 
   /// Adds the tickets of a source.
   void add(const ticket_table& other);
@@ -183,11 +183,11 @@ private:
   outcome close(std::map<hlc_timestamp, undecided>::iterator open, const entry& by, const ticket_decision& decision);
   void remember(const hlc_timestamp& ticket, decided decision);
 
-  std::map<hlc_timestamp, undecided> open_;
-  std::size_t open_bytes_ = 0;
-  std::map<hlc_timestamp, decided> decided_;
-  std::list<hlc_timestamp> decided_order_;      ///< Oldest first.
-  std::map<hlc_timestamp, partition_id> moved_; ///< Tickets that have left with the last move.
+  std::map<hlc_timestamp, undecided> open_tickets_;
+  std::size_t open_ticket_bytes_ = 0;
+  std::map<hlc_timestamp, decided> decided_tickets_;
+  std::list<hlc_timestamp> decided_order_;              ///< Oldest first.
+  std::map<hlc_timestamp, partition_id> moved_tickets_; ///< Tickets that have left with the last move.
 };
 
 } // namespace kommander

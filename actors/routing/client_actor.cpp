@@ -54,7 +54,7 @@ using std::chrono::milliseconds;
 constexpr milliseconds tick_interval{5};
 
 /// Fixed overhead of a request, in bytes.
-constexpr std::size_t request_bytes = 128;
+constexpr std::size_t request_overhead_bytes = 128;
 
 constexpr milliseconds timeout_max{std::chrono::hours{24}};
 
@@ -181,10 +181,10 @@ public:
     return {
       [this](client_write& x) { return on_write(x); },
       [this](client_read& x) {
-        return submit(reads_, x, {x.key.hash(), request_bytes, false, x.policy}, 0);
+        return submit(reads_, x, {x.key.hash(), request_overhead_bytes, false, x.policy}, 0);
       },
       [this](client_query& x) {
-        auto bytes = request_bytes + x.payload.size();
+        auto bytes = request_overhead_bytes + x.payload.size();
         return submit(queries_, x, {x.key.hash(), bytes, false, x.policy}, bytes);
       },
       [this](worker_request& x) { return on_worker_request(x); },
@@ -203,7 +203,7 @@ public:
 
   /// CAF 1.x may call this twice.
   void on_exit() override {
-    for (const auto& closing : core_.close_requests())
+    for (const auto& closing : core_.session_close_requests())
       if (auto node = nodes_.find(closing.node); node != nodes_.end())
         caf::anon_send(node->second.handle,
                        close_session(closing.partition, closing.session.client, closing.session.sequence));
@@ -230,7 +230,7 @@ private:
   }
 
   /// False if only in-process nodes are configured, in which case the client may lack credentials for a client port.
-  [[nodiscard]] bool uses_ports() const {
+  [[nodiscard]] bool has_remote_nodes() const {
     return std::ranges::any_of(nodes_, [](const auto& each) { return each.second.address.port != 0; });
   }
 
@@ -295,7 +295,7 @@ private:
     if (!outcome.handle)
       found->second.uses_roster_address = !found->second.uses_roster_address;
     if (outcome.found.id && outcome.found.id != id)
-      correct_id(id, outcome);
+      correct_node_id(id, outcome);
     else if (outcome.handle)
       attach_node(id, outcome.handle, false);
     else
@@ -306,7 +306,7 @@ private:
   }
 
   /// Leader hints carry node ids, so each connection must be keyed by its node's real id.
-  void correct_id(raft_id assumed_id, const connector_result& outcome) {
+  void correct_node_id(raft_id assumed_id, const connector_result& outcome) {
     auto replaced = std::move(nodes_.extract(assumed_id).mapped());
     if (auto& known = nodes_[outcome.found.id]; !known.handle) {
       std::swap(known, replaced);
@@ -347,7 +347,7 @@ private:
   // -- requests -----------------------------------------------------------------------------------------------------
 
   caf::result<client_write_result> on_write(client_write& write) {
-    auto bytes = request_bytes + write.type.size();
+    auto bytes = request_overhead_bytes + write.type.size();
     for (const auto& payload : write.payloads)
       bytes += payload.size();
     return submit(writes_, write, {write.key.hash(), bytes}, bytes + write.payloads.size() * sizeof(std::uint64_t));
@@ -360,7 +360,7 @@ private:
                                         "key, for example .key = \"orders/17\", or its partition");
     if (request.timeout.count() == 0)
       request.timeout = client_query{}.timeout;
-    auto bytes = request_bytes + request.name.size() + request.payload.size();
+    auto bytes = request_overhead_bytes + request.name.size() + request.payload.size();
     return submit(worker_calls_, request,
                   {request.key.hash(), bytes, false, read_policy::leader, true, request.partition}, bytes);
   }
@@ -372,7 +372,7 @@ private:
     if (!spec.is_for_worker && spec.key_hash > key_hash_max)
       return failed_call<Result>(status::invalid_argument,
                                  "the request has no valid key: set its key, for example .key = \"orders/17\"");
-    if (message_bytes > config_.request_bytes_max && uses_ports())
+    if (message_bytes > config_.request_bytes_max && has_remote_nodes())
       return failed_call<Result>(status::payload_too_large, "the request has about " + std::to_string(message_bytes)
                                                               + " bytes, but request_bytes_max is "
                                                               + std::to_string(config_.request_bytes_max)
@@ -421,7 +421,7 @@ private:
     std::ranges::sort(order);
     auto node = std::get<raft_id>(order[read.turn % order.size()]);
     read.turn /= order.size();
-    auto number = ++last_feed_read_;
+    auto number = ++last_feed_read_id_;
     feed_reads_.emplace(number, std::pair{node, make_response_promise<caf::typed_response_promise<applied_page>>()});
     auto on_done = [=, this](cafx::message_content* response, const caf::error& error) {
       auto page = response != nullptr ? cafx::take<applied_page>(*response) : std::nullopt;
@@ -454,7 +454,7 @@ private:
       core_.on_unauthorized(*reason);
     for (const auto& attempt : core_.take_sends())
       send_attempt(attempt);
-    if (auto node = core_.take_refresh())
+    if (auto node = core_.take_map_refresh_target())
       fetch_map(*node);
     for (auto& completion : core_.take_completions())
       deliver(completion);
@@ -524,7 +524,7 @@ private:
 
   /// Discovers unconfigured nodes, tracks their addresses, and forgets them once they leave the cluster.
   void apply_roster(const cluster_roster& roster) {
-    if (roster.version < roster_version_ || !uses_ports())
+    if (roster.version < roster_version_ || !has_remote_nodes())
       return;
     roster_version_ = roster.version;
     std::erase_if(nodes_, [&](const auto& each) {
@@ -546,14 +546,14 @@ private:
   /// Polls the connected nodes round-robin, even when idle: by the next request, all known nodes may have left.
   void poll_roster() {
     auto is_free = [](const auto& each) { return each.second.handle && !each.second.is_roster_pending; };
-    auto next = std::find_if(nodes_.upper_bound(roster_node_), nodes_.end(), is_free);
+    auto next = std::find_if(nodes_.upper_bound(last_polled_node_), nodes_.end(), is_free);
     if (next == nodes_.end())
       next = std::ranges::find_if(nodes_, is_free);
     if (next == nodes_.end())
       return;
-    roster_node_ = next->first;
+    last_polled_node_ = next->first;
     next->second.is_roster_pending = true;
-    auto on_done = [this, id = roster_node_](const membership& found) {
+    auto on_done = [this, id = last_polled_node_](const membership& found) {
       if (auto known = nodes_.find(id); known != nodes_.end())
         known->second.is_roster_pending = false;
       apply_roster(found.roster);
@@ -627,10 +627,10 @@ private:
   client_calls<worker_request, worker_result> worker_calls_;
   roster_timer timer_;            ///< Null while no node is connected.
   roster_version roster_version_; ///< Highest version seen.
-  raft_id roster_node_;           ///< Node polled last.
+  raft_id last_polled_node_;      ///< Node polled last.
   bool tick_scheduled_ = false;
   std::map<std::uint64_t, std::pair<raft_id, caf::typed_response_promise<applied_page>>> feed_reads_;
-  std::uint64_t last_feed_read_ = 0;
+  std::uint64_t last_feed_read_id_ = 0;
   std::shared_ptr<detail::overload_counter> rejections_ = detail::client_overload_counter(&system());
 };
 

@@ -41,7 +41,7 @@ client_core::client_core(client_core_options options)
 
 void client_core::on_connected(raft_id node, bool local) {
   nodes_[node] = local;
-  pump_all();
+  dispatch_all_queues();
 }
 
 void client_core::on_disconnected(raft_id node) {
@@ -54,25 +54,25 @@ void client_core::on_disconnected(raft_id node) {
     if (auto at = next++; at->second.node == node) {
       // A path that drops large packets would accept the next connection and lose the request again.
       if (now_ - at->second.sent_at >= options_.attempt_timeout / 2)
-        avoided_[node] = now_ + options_.avoid_time;
+        avoided_nodes_[node] = now_ + options_.node_avoid_duration;
       abandon_attempt(at, lost);
     }
   for (auto& [id, queue] : queues_)
     try_next_node(queue, node);
-  pump_all();
+  dispatch_all_queues();
 }
 
 request_number client_core::add(const client_request& request, time_point deadline) {
   auto flow = routes_.find(request.key_hash).value_or(partition_id{}).value();
-  if (!request.is_for_worker && gate_.rejects(now_, flow) && deadline - now_ < detail::shedding_exempt_timeout)
+  if (!request.is_for_worker && overload_gate_.rejects(now_, flow) && deadline - now_ < detail::shedding_exempt_timeout)
     return {};
   if (is_full_for(request)) {
     if (!request.is_for_worker)
-      gate_.overflowed(now_);
+      overload_gate_.overflowed(now_);
     return {};
   }
   if (!request.is_for_worker)
-    gate_.entered(now_, flow);
+    overload_gate_.entered(now_, flow);
   pending_bytes_ += request.bytes;
   auto number = ++last_request_;
   auto& pending = requests_[number];
@@ -94,12 +94,12 @@ bool client_core::is_full_for(const client_request& request) const noexcept {
 
 failure client_core::rejection(const client_request& request) const {
   if (!is_full_for(request))
-    return {status::proposal_queue_full, gate_.explain("the cluster"), gate_.retry_after()};
+    return {status::proposal_queue_full, overload_gate_.explain("the cluster"), overload_gate_.retry_after()};
   return {status::proposal_queue_full,
           "too many requests of this client are open; wait for responses (open_requests_max is "
             + std::to_string(options_.open_requests_max) + ", open_bytes_max is "
             + std::to_string(options_.open_bytes_max) + ")",
-          gate_.retry_after()};
+          overload_gate_.retry_after()};
 }
 
 void client_core::on_response(request_number number, std::uint64_t attempt, const attempt_result& result) {
@@ -111,7 +111,7 @@ void client_core::on_response(request_number number, std::uint64_t attempt, cons
     // A late result of an earlier attempt completes a write, because all attempts are the same write. Late read results
     // are ignored.
     if (is_machine_result(result.code))
-      avoided_.erase(request.timed_out_node); // it was only slow
+      avoided_nodes_.erase(request.timed_out_node); // it was only slow
     if (is_machine_result(result.code) && request.spec.is_write)
       complete(at, result.code, result.reason, request.node);
     return pump();
@@ -121,7 +121,7 @@ void client_core::on_response(request_number number, std::uint64_t attempt, cons
   auto& queue = queues_[*request.partition];
   queue.forwards = needs_forwarding(queue, node, result);
   if (is_machine_result(result.code)) {
-    avoided_.erase(node);
+    avoided_nodes_.erase(node);
     queue.failures = 0;
     queue.not_before = time_point{};
     if (queue.leader == node)
@@ -144,18 +144,18 @@ void client_core::tick(time_point now) {
         at != requests_.end())
       route(at->first, at->second);
   while (!partition_backoffs_.empty() && partition_backoffs_.begin()->first <= now_)
-    dirty_.push_back(partition_backoffs_.extract(partition_backoffs_.begin()).value().second);
-  if (now_ >= next_scan_) {
-    visits_ += requests_.size();
-    next_scan_ = now_ + options_.attempt_timeout / 8;
+    dirty_partitions_.push_back(partition_backoffs_.extract(partition_backoffs_.begin()).value().second);
+  if (now_ >= next_timeout_scan_) {
+    queue_visit_count_ += requests_.size();
+    next_timeout_scan_ = now_ + options_.attempt_timeout / 8;
     // A hung node keeps its connections open, so only a timeout detects it.
     auto cutoff = now_ - options_.attempt_timeout;
-    std::erase_if(avoided_, [this](const auto& each) { return each.second <= now_; });
+    std::erase_if(avoided_nodes_, [this](const auto& each) { return each.second <= now_; });
     for (auto next = requests_.begin(); next != requests_.end();) {
       auto at = next++;
       if (auto& request = at->second;
           request.node && !request.spec.is_for_worker && now_ - request.sent_at >= timeout_for(request)) {
-        avoided_[request.node] = now_ + options_.avoid_time;
+        avoided_nodes_[request.node] = now_ + options_.node_avoid_duration;
         request.timed_out_node = request.node;
         ++request.timeouts;
         abandon_attempt(at, {status::proposal_timeout, {}, options_.name_of(request.node) + " does not respond"});
@@ -177,10 +177,10 @@ std::uint64_t client_core::clock() const noexcept {
   return static_cast<std::uint64_t>(now_.time_since_epoch().count()) + options_.clock_offset;
 }
 
-std::vector<client_send> client_core::close_requests() {
+std::vector<client_send> client_core::session_close_requests() {
   std::vector<client_send> result;
   if (!nodes_.empty())
-    for (const auto& [partition, number] : sessions_.closing_numbers()) {
+    for (const auto& [partition, number] : sessions_.closing_sequence_numbers()) {
       auto leader = queues_[partition].leader;
       result.push_back({{}, 0, is_usable(leader) ? leader : next_host(partition), partition, number, true});
     }
@@ -189,7 +189,7 @@ std::vector<client_send> client_core::close_requests() {
 
 // -- the map ------------------------------------------------------------------------------------------------------
 
-std::optional<raft_id> client_core::take_refresh() {
+std::optional<raft_id> client_core::take_map_refresh_target() {
   if (!refresh_.is_needed || refresh_.pending_node || now_ < refresh_.not_before || nodes_.empty())
     return std::nullopt;
   auto next = nodes_.upper_bound(refresh_.last); // a separate rotation, or the leader search could always skip a node
@@ -215,10 +215,10 @@ void client_core::on_map_response(raft_id node, const std::shared_ptr<const part
   if (is_newer)
     reroute_all();
   if (map && map_)
-    for (auto number : std::exchange(unrouted_, {})) {
+    for (auto number : std::exchange(unrouted_requests_, {})) {
       auto at = requests_.find(number);
       const auto& request = at->second;
-      if (moved_without_sessions(*map_, request.maybe_applied_at, request.spec.key_hash)) {
+      if (moved_without_sessions(*map_, request.maybe_applied_partition, request.spec.key_hash)) {
         complete(at, status::session_expired,
                  "the key has moved without its sessions, so the outcome of the write is unknown");
         continue;
@@ -229,13 +229,14 @@ void client_core::on_map_response(raft_id node, const std::shared_ptr<const part
                  request.spec.partition ? "there is no partition " + to_string(*request.spec.partition)
                                         : "no partition owns the key");
     }
-  refresh_.is_needed = !map_ || !unrouted_.empty();
+  refresh_.is_needed = !map_ || !unrouted_requests_.empty();
   pump();
 }
 
 void client_core::on_unauthorized(const std::string& reason) {
-  while (nodes_.empty() ? !requests_.empty() : !unrouted_.empty())
-    complete(nodes_.empty() ? requests_.begin() : requests_.find(*unrouted_.begin()), status::unauthorized, reason);
+  while (nodes_.empty() ? !requests_.empty() : !unrouted_requests_.empty())
+    complete(nodes_.empty() ? requests_.begin() : requests_.find(*unrouted_requests_.begin()), status::unauthorized,
+             reason);
   refresh_.is_needed = nodes_.empty(); // the first connection needs the map
   pump();
 }
@@ -250,7 +251,7 @@ void client_core::reroute_all() {
     for (auto* numbers : {&queue.retries, &queue.new_writes})
       for (auto number : std::exchange(*numbers, {}))
         if (requests_.contains(number))
-          unrouted_.insert(number);
+          unrouted_requests_.insert(number);
     if (is_gone(id))
       sessions_.forget(id);
   }
@@ -267,7 +268,7 @@ void client_core::route(request_number number, pending_request& request) {
   }
   if (request.partition)
     return enqueue(number, request, false);
-  unrouted_.insert(number);
+  unrouted_requests_.insert(number);
   refresh_.is_needed = true;
 }
 
@@ -275,13 +276,13 @@ void client_core::enqueue(request_number number, const pending_request& request,
   auto& queue = queues_[*request.partition];
   auto& numbers = request.spec.is_write && !request.session.client ? queue.new_writes : queue.retries;
   numbers.insert(at_front ? numbers.begin() : numbers.end(), number);
-  dirty_.push_back(*request.partition);
+  dirty_partitions_.push_back(*request.partition);
 }
 
 // -- nodes --------------------------------------------------------------------------------------------------------
 
 bool client_core::is_usable(raft_id node) const {
-  return nodes_.contains(node) && !avoided_.contains(node);
+  return nodes_.contains(node) && !avoided_nodes_.contains(node);
 }
 
 /// A node without a working replica knows no leader, but can find one. A leaderless replica is better left to fail
@@ -346,21 +347,21 @@ std::optional<raft_id> client_core::target(partition_queue& queue, request_numbe
 
 // -- sending ------------------------------------------------------------------------------------------------------
 
-void client_core::pump_all() {
+void client_core::dispatch_all_queues() {
   for (const auto& [id, queue] : queues_)
-    dirty_.push_back(id);
+    dirty_partitions_.push_back(id);
   pump();
 }
 
 void client_core::pump() {
-  for (auto id : dirty_)
+  for (auto id : dirty_partitions_)
     if (auto found = queues_.find(id); found != queues_.end())
       pump(id, found->second);
-  dirty_.clear();
+  dirty_partitions_.clear();
 }
 
 void client_core::pump(partition_id id, partition_queue& queue) {
-  ++visits_;
+  ++queue_visit_count_;
   drop_completed(queue.retries);
   drop_completed(queue.new_writes);
   while (!(queue.retries.empty() && queue.new_writes.empty())) {
@@ -426,7 +427,7 @@ void client_core::drop_completed(std::deque<request_number>& numbers) const {
 void client_core::finish_attempt(request_number number, pending_request& request) {
   if (!std::exchange(request.node, {}))
     return;
-  dirty_.push_back(*request.partition);
+  dirty_partitions_.push_back(*request.partition);
   if (request.spec.is_for_worker)
     return;
   auto& queue = queues_.at(*request.partition);
@@ -440,7 +441,7 @@ void client_core::finish_attempt(request_number number, pending_request& request
 void client_core::release_sequence(pending_request& request) {
   if (auto partition = sessions_.release(std::exchange(request.session, {}));
       partition && partition != request.partition)
-    dirty_.push_back(*partition);
+    dirty_partitions_.push_back(*partition);
 }
 
 /// Abandons the current attempt, which got no response.
@@ -469,14 +470,14 @@ void client_core::on_attempt_failed(request_map::iterator at, raft_id node, cons
     return;
   }
   if (action == retry::only_with_session && request.spec.is_write)
-    request.maybe_applied_at = request.partition;
+    request.maybe_applied_partition = request.partition;
   auto& queue = queues_[*request.partition];
   if (action == retry::after_new_map) {
     // The write was not applied. Keeping its sequence number would block the session while the key moves.
     if (request.session.client && !request.tracker.may_be_applied())
       release_sequence(request);
     request.partition.reset();
-    unrouted_.insert(number);
+    unrouted_requests_.insert(number);
     refresh_.is_needed = true;
     return;
   }
@@ -544,14 +545,15 @@ void client_core::complete(request_map::iterator at, status code, std::string re
   auto result = request.tracker.report({code, std::move(reason), retry_after});
   finish_attempt(at->first, request);
   if (request.partition) // it may have been blocking the head of its queue
-    dirty_.push_back(*request.partition);
+    dirty_partitions_.push_back(*request.partition);
   release_sequence(request);
   if (!request.spec.is_for_worker)
-    is_machine_result(code) ? gate_.served(now_, now_ - request.added_at, request.flow) : gate_.dropped(request.flow);
+    is_machine_result(code) ? overload_gate_.served(now_, now_ - request.added_at, request.flow)
+                            : overload_gate_.dropped(request.flow);
   completions_.push_back({at->first, request.partition.value_or(partition_id{}), node, result.code,
                           std::move(result.message), request.tracker.attempts(), result.retry_after});
   deadlines_.erase({request.deadline, at->first});
-  unrouted_.erase(at->first);
+  unrouted_requests_.erase(at->first);
   pending_bytes_ -= request.spec.bytes;
   requests_.erase(at);
 }
@@ -560,7 +562,7 @@ void client_core::on_deadline(request_map::iterator at) {
   auto& request = at->second;
   if (request.node && request.spec.is_for_worker) { // the node may hang, and there is no retry to detect that
     if (now_ - request.sent_at >= options_.attempt_timeout)
-      avoided_[request.node] = now_ + options_.avoid_time;
+      avoided_nodes_[request.node] = now_ + options_.node_avoid_duration;
     if (auto& queue = queues_[*request.partition]; queue.leader == request.node)
       forget_leader(queue);
   }

@@ -44,7 +44,7 @@ struct client_core_options {
   time_span backoff_max = std::chrono::milliseconds{500};     ///< Maximum partition backoff.
   time_span map_backoff_max = std::chrono::milliseconds{100}; ///< Maximum backoff between map requests.
   time_span attempt_timeout = std::chrono::seconds{5};        ///< After this, a node counts as unresponsive.
-  time_span avoid_time = std::chrono::minutes{1};             ///< How long an unresponsive node is avoided.
+  time_span node_avoid_duration = std::chrono::minutes{1};    ///< How long an unresponsive node is avoided.
   std::uint64_t clock_offset = 0; ///< Unix time of `tick`'s epoch in microseconds, modulo 2^64.
   /// Returns a node's name for error messages.
   std::function<std::string(raft_id)> name_of = [](raft_id id) { return "node " + to_string(id); };
@@ -122,7 +122,7 @@ public:
 
   void on_response(request_number number, std::uint64_t attempt, const attempt_result& result);
 
-  /// Handles the response to the map request from `take_refresh`. `map` is null if the request failed.
+  /// Handles the response to the map request from `take_map_refresh_target`. `map` is null if the request failed.
   void on_map_response(raft_id node, const std::shared_ptr<const partition_map>& map);
 
   /// A node rejected the client's credential, on connect or in response to a map request. Fails the requests waiting
@@ -139,14 +139,14 @@ public:
   }
 
   /// Returns the node to fetch the map from, if a refresh is due. At most one refresh is in flight.
-  std::optional<raft_id> take_refresh();
+  std::optional<raft_id> take_map_refresh_target();
 
   std::vector<client_completion> take_completions() {
     return std::exchange(completions_, {});
   }
 
   /// Returns the requests that close the sessions on shutdown.
-  std::vector<client_send> close_requests();
+  std::vector<client_send> session_close_requests();
 
   /// True if no request is pending.
   [[nodiscard]] bool is_idle() const noexcept {
@@ -160,7 +160,7 @@ public:
 
   /// Work counter: visits to partition queues, and to pending requests that had no input.
   [[nodiscard]] std::uint64_t visits() const noexcept {
-    return visits_;
+    return queue_visit_count_;
   }
 
 private:
@@ -172,10 +172,11 @@ private:
     retry_tracker tracker;
     raft_id node; ///< Target of the current attempt. 0: none.
     time_point sent_at{};
-    raft_id timed_out_node;                            ///< Last node that timed out. 0: none.
-    unsigned timeouts = 0;                             ///< Number of attempts that timed out.
-    std::optional<partition_id> maybe_applied_at = {}; ///< Partition of the last attempt with an unknown outcome.
-    attempt_result last_error;                         ///< Code `success`: none yet.
+    raft_id timed_out_node; ///< Last node that timed out. 0: none.
+    unsigned timeouts = 0;  ///< Number of attempts that timed out.
+    std::optional<partition_id> maybe_applied_partition =
+      {};                      ///< Partition of the last attempt with an unknown outcome.
+    attempt_result last_error; ///< Code `success`: none yet.
     time_point added_at{};
     std::uint64_t flow = 0; ///< Key in the overload gate: the request's first partition.
   };
@@ -224,7 +225,7 @@ private:
   void adjust_window(partition_queue& queue, time_span latency, std::size_t response_bytes) const;
   void release_sequence(pending_request& request);
 
-  void pump_all();
+  void dispatch_all_queues();
   void pump();
   void pump(partition_id id, partition_queue& queue);
   bool send(partition_id id, partition_queue& queue, request_number number);
@@ -243,26 +244,26 @@ private:
   client_core_options options_;
   client_sessions sessions_;
   time_point now_{};
-  std::map<raft_id, bool> nodes_;         ///< Reachable nodes. True: runs in this process.
-  std::map<raft_id, time_point> avoided_; ///< Nodes that timed out, and when their `avoid_time` ends.
-  raft_id last_node_;                     ///< Last node in the rotation.
+  std::map<raft_id, bool> nodes_;               ///< Reachable nodes. True: runs in this process.
+  std::map<raft_id, time_point> avoided_nodes_; ///< Nodes that timed out, and when their `node_avoid_duration` ends.
+  raft_id last_node_;                           ///< Last node in the rotation.
   std::shared_ptr<const partition_map> map_;
   routing_table routes_;
   map_refresh refresh_;
-  time_point next_scan_{}; ///< Next scan for timed-out attempts.
+  time_point next_timeout_scan_{}; ///< Next scan for timed-out attempts.
   request_map requests_;
   request_number last_request_;
   std::size_t pending_bytes_ = 0;
   std::set<std::pair<time_point, request_number>> deadlines_;
-  std::set<request_number> unrouted_;
+  std::set<request_number> unrouted_requests_;
   std::set<std::pair<time_point, request_number>> worker_backoffs_; ///< Worker requests, by end of backoff.
   std::map<partition_id, partition_queue> queues_;
-  std::vector<partition_id> dirty_; ///< Partitions that may be able to send after this input.
+  std::vector<partition_id> dirty_partitions_; ///< Partitions that may be able to send after this input.
   std::set<std::pair<time_point, partition_id>>
-    partition_backoffs_;       ///< Partitions with queued requests, by end of backoff.
-  detail::overload_gate gate_; ///< Tracks all but worker requests, which may be slow by design.
+    partition_backoffs_;                ///< Partitions with queued requests, by end of backoff.
+  detail::overload_gate overload_gate_; ///< Tracks all but worker requests, which may be slow by design.
   seeded_random jitter_;
-  std::uint64_t visits_ = 0;
+  std::uint64_t queue_visit_count_ = 0;
   std::vector<client_send> sends_;
   std::vector<client_completion> completions_;
 };

@@ -11,12 +11,13 @@ client_sessions::client_sessions(client_sessions_options options) : options_{opt
 }
 
 bool client_sessions::has_capacity(partition_id partition) const {
-  auto found = current_.find(partition);
-  return found == current_.end() || found->second.size() < options_.sessions_max || first_with_capacity(found->second);
+  auto found = active_sessions_.find(partition);
+  return found == active_sessions_.end() || found->second.size() < options_.sessions_max
+         || first_available_session(found->second);
 }
 
 /// Prefers the oldest session, so that the others become idle when the load falls. 0: all windows are full.
-client_id client_sessions::first_with_capacity(const std::vector<client_id>& ids) const {
+client_id client_sessions::first_available_session(const std::vector<client_id>& ids) const {
   for (auto id : ids)
     if (const auto& state = sessions_.at(id);
         state.pending.empty() || state.last + 1 - *state.pending.begin() < options_.window_max)
@@ -25,8 +26,8 @@ client_id client_sessions::first_with_capacity(const std::vector<client_id>& ids
 }
 
 session_number client_sessions::assign(partition_id partition, std::uint64_t clock) {
-  auto& ids = current_[partition];
-  auto id = first_with_capacity(ids);
+  auto& ids = active_sessions_[partition];
+  auto id = first_available_session(ids);
   if (!id) {
     id = ids.emplace_back(next_id());
     sessions_[id].partition = partition;
@@ -48,14 +49,14 @@ void client_sessions::on_expired(const session_number& write, std::uint64_t firs
 
 void client_sessions::forget(partition_id partition) {
   clock_offsets_.erase(partition);
-  if (auto found = current_.extract(partition); !found.empty())
+  if (auto found = active_sessions_.extract(partition); !found.empty())
     for (auto id : found.mapped())
       retire(id);
 }
 
-std::vector<std::pair<partition_id, session_number>> client_sessions::closing_numbers() const {
+std::vector<std::pair<partition_id, session_number>> client_sessions::closing_sequence_numbers() const {
   std::vector<std::pair<partition_id, session_number>> result;
-  for (const auto& [partition, ids] : current_)
+  for (const auto& [partition, ids] : active_sessions_)
     for (auto id : ids)
       result.emplace_back(partition, session_number{id, sessions_.at(id).last + 1});
   return result;
@@ -79,7 +80,7 @@ void client_sessions::retire(client_id id) {
   if (found == sessions_.end())
     return;
   found->second.is_retired = true;
-  if (auto current = current_.find(found->second.partition); current != current_.end())
+  if (auto current = active_sessions_.find(found->second.partition); current != active_sessions_.end())
     std::erase(current->second, id);
   if (found->second.pending.empty())
     sessions_.erase(found);

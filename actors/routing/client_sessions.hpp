@@ -59,7 +59,7 @@ public:
   void forget(partition_id partition);
 
   /// Returns each session's partition and closing sequence number.
-  [[nodiscard]] std::vector<std::pair<partition_id, session_number>> closing_numbers() const;
+  [[nodiscard]] std::vector<std::pair<partition_id, session_number>> closing_sequence_numbers() const;
 
   /// Returns the number of sessions in use.
   [[nodiscard]] std::size_t size() const noexcept {
@@ -74,15 +74,15 @@ private:
     bool is_retired = false;         ///< True if it gets no new writes.
   };
 
-  [[nodiscard]] client_id first_with_capacity(const std::vector<client_id>& ids) const;
+  [[nodiscard]] client_id first_available_session(const std::vector<client_id>& ids) const;
   client_id next_id();
   void retire(client_id id);
 
   client_sessions_options options_;
   seeded_random random_;
   std::map<client_id, session> sessions_;
-  std::map<partition_id, std::vector<client_id>> current_; ///< Sessions for new writes, the oldest first.
-  std::map<partition_id, std::uint64_t> clock_offsets_;    ///< Clock offsets, modulo 2^64.
+  std::map<partition_id, std::vector<client_id>> active_sessions_; ///< Sessions for new writes, the oldest first.
+  std::map<partition_id, std::uint64_t> clock_offsets_;            ///< Clock offsets, modulo 2^64.
 };
 
 } // namespace kommander

@@ -115,12 +115,12 @@ std::vector<feed_core::stream_map::iterator> feed_core::neighbours(stream_map::i
 void feed_core::wake_neighbours(stream_map::iterator at) {
   for (auto other : neighbours(at))
     if (!other->second.is_pending)
-      due_.emplace(time_point{}, other->first);
+      scheduled_reads_.emplace(time_point{}, other->first);
 }
 
 /// Coalesces neighbours at the same entry, so that cursors do not multiply with every split and merge.
 void feed_core::add(log_cursor cursor, std::uint64_t turn) {
-  auto [at, is_new] = streams_.try_emplace(key_of(cursor), stream{cursor, ++last_serial_, turn});
+  auto [at, is_new] = streams_.try_emplace(key_of(cursor), stream{cursor, ++last_cursor_serial_, turn});
   if (!is_new) { // a keyless partition that the feed already reads
     if (at->second.cursor.next > cursor.next)
       error_ = failure{status::snapshot_required, "the feed has entered partition " + to_string(cursor.partition)
@@ -128,7 +128,7 @@ void feed_core::add(log_cursor cursor, std::uint64_t turn) {
                                                     + "; follow from now on, and read the state again with a query"};
     return;
   }
-  starting_ += has_begun(cursor) ? 0 : 1;
+  starting_cursor_count_ += has_begun(cursor) ? 0 : 1;
   for (auto other : neighbours(at)) {
     const auto& theirs = other->second.cursor;
     if (theirs.next != cursor.next)
@@ -140,29 +140,29 @@ void feed_core::add(log_cursor cursor, std::uint64_t turn) {
     streams_.erase(at);
     return add(cursor, turn);
   }
-  due_.emplace(time_point{}, at->first);
+  scheduled_reads_.emplace(time_point{}, at->first);
   wake_neighbours(at);
 }
 
 void feed_core::advance(stream_map::iterator at, const std::vector<log_cursor>& next) {
   wake_neighbours(at);
   auto old = std::move(streams_.extract(at).mapped());
-  starting_ -= has_begun(old.cursor) ? 0 : 1;
+  starting_cursor_count_ -= has_begun(old.cursor) ? 0 : 1;
   for (const auto& cursor : next)
     add(cursor, cursor.partition == old.cursor.partition && has_begun(old.cursor) ? old.turn : 0);
   position_changed_ = true;
-  if (!has_begun(old.cursor) && starting_ == 0)
+  if (!has_begun(old.cursor) && starting_cursor_count_ == 0)
     for (const auto& [key, each] : streams_)
-      due_.emplace(time_point{}, key);
+      scheduled_reads_.emplace(time_point{}, key);
 }
 
 // -- reads ----------------------------------------------------------------------------------------------------------
 
 std::vector<feed_read> feed_core::take_reads(time_point now) {
   std::vector<feed_read> reads;
-  while (!error_ && !due_.empty() && due_.begin()->first <= now) {
-    auto at = streams_.find(due_.extract(due_.begin()).value().second);
-    if (at == streams_.end() || at->second.is_pending || (starting_ > 0 && has_begun(at->second.cursor)))
+  while (!error_ && !scheduled_reads_.empty() && scheduled_reads_.begin()->first <= now) {
+    auto at = streams_.find(scheduled_reads_.extract(scheduled_reads_.begin()).value().second);
+    if (at == streams_.end() || at->second.is_pending || (starting_cursor_count_ > 0 && has_begun(at->second.cursor)))
       continue;
     auto& each = at->second;
     read_applied request{each.cursor, end_of_log,
@@ -184,7 +184,7 @@ std::vector<feed_read> feed_core::take_reads(time_point now) {
 }
 
 std::optional<time_point> feed_core::next_read() const {
-  return due_.empty() || error_ ? std::nullopt : std::optional{due_.begin()->first};
+  return scheduled_reads_.empty() || error_ ? std::nullopt : std::optional{scheduled_reads_.begin()->first};
 }
 
 /// Keyless partitions have no keys to order entries by, so a merge survivor waits until the source is fully read.
@@ -213,7 +213,7 @@ void feed_core::on_response(const feed_read& read, applied_page page, time_point
     each.lost.reset();
     each.first = end_of_log;
     each.is_idle = !must_wait && now - read.sent >= feed_poll_timeout / 2; // an overloaded node responds early
-    due_.emplace(each.is_idle ? now : now + feed_backoff_max, at->first);
+    scheduled_reads_.emplace(each.is_idle ? now : now + feed_backoff_max, at->first);
     return;
   }
   each.turn = read.request.turn;
@@ -221,7 +221,7 @@ void feed_core::on_response(const feed_read& read, applied_page page, time_point
     return advance(at, page.next);
   each.is_pending = true;
   each.page = std::move(page);
-  ready_.push_back(at->first);
+  ready_streams_.push_back(at->first);
 }
 
 void feed_core::fail(stream_map::iterator at, failure cause, time_point now) {
@@ -244,7 +244,8 @@ void feed_core::fail(stream_map::iterator at, failure cause, time_point now) {
                        + std::to_string(std::chrono::duration_cast<std::chrono::milliseconds>(timeout_).count())
                        + " ms; follow again from the last position. The last response was: " + cause.message};
   else
-    due_.emplace(now + exponential_backoff(feed_backoff_min, feed_backoff_max, each.failures - 1), at->first);
+    scheduled_reads_.emplace(now + exponential_backoff(feed_backoff_min, feed_backoff_max, each.failures - 1),
+                             at->first);
 }
 
 /// Includes other cursors that are about to fail, so that the application need not discover them one by one.
@@ -268,9 +269,9 @@ bytes feed_core::needed() const {
 
 std::optional<feed_batch> feed_core::take_batch() {
   feed_batch batch;
-  while (!error_ && !ready_.empty() && batch.entries.empty()) {
-    auto at = streams_.find(ready_.front());
-    ready_.pop_front();
+  while (!error_ && !ready_streams_.empty() && batch.entries.empty()) {
+    auto at = streams_.find(ready_streams_.front());
+    ready_streams_.pop_front();
     if (at == streams_.end() || !at->second.page)
       continue; // coalesced with its neighbour
     auto page = std::move(*at->second.page);
@@ -282,7 +283,7 @@ std::optional<feed_batch> feed_core::take_batch() {
       error_ = failure{status::errored, "a node has sent entries that cannot be read; use the same release everywhere"};
     advance(at, page.next);
   }
-  if (error_ || starting_ > 0 || !std::exchange(position_changed_, false))
+  if (error_ || starting_cursor_count_ > 0 || !std::exchange(position_changed_, false))
     return std::nullopt;
   batch.position = position();
   return batch;

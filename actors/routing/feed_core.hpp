@@ -102,10 +102,11 @@ private:
 
   time_span timeout_;
   stream_map streams_;
-  std::set<std::pair<time_point, stream_key>> due_;
-  std::deque<stream_key> ready_; ///< Cursors with a page, the oldest first.
-  std::uint64_t last_serial_ = 0;
-  std::size_t starting_ = 0;     ///< Cursors that have not located their first entry. The others wait for them.
+  std::set<std::pair<time_point, stream_key>> scheduled_reads_;
+  std::deque<stream_key> ready_streams_; ///< Cursors with a page, the oldest first.
+  std::uint64_t last_cursor_serial_ = 0;
+  std::size_t starting_cursor_count_ =
+    0;                           ///< Cursors that have not located their first entry. The others wait for them.
   bool position_changed_ = true; ///< True if the listener has not seen the current position.
   std::optional<failure> error_;
 };

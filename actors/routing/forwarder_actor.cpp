@@ -63,9 +63,9 @@ queue_cost cost_of_request(const application_request& app_request) {
   if (const auto* batch = std::get_if<propose_batch>(&app_request))
     return cost_of(*batch);
   if (const auto* task = std::get_if<worker_request>(&app_request))
-    return {1, small_request.bytes + task->payload.size()};
+    return {1, small_request_cost.bytes + task->payload.size()};
   const auto* read = std::get_if<query>(&app_request);
-  return {1, small_request.bytes + (read != nullptr ? read->payload.size() : 0)};
+  return {1, small_request_cost.bytes + (read != nullptr ? read->payload.size() : 0)};
 }
 
 /// Exempt are decisions and checkpoints (they reduce load), workers (may be slow by design) and partition 0 (admin).
@@ -73,10 +73,10 @@ template <class Request>
 std::optional<std::uint64_t> flow_of(const Request& request) {
   constexpr auto is_load =
     std::is_same_v<Request, propose> || std::is_same_v<Request, propose_batch> || std::is_same_v<Request, query>;
-  if (!is_load || partition_named_by(request) == system_partition)
+  if (!is_load || requested_partition_id(request) == system_partition)
     return std::nullopt;
   auto key_hash = routing_key(request);
-  return key_hash == any_key ? partition_named_by(request).value() : ~detail::flow_of_key(key_hash);
+  return key_hash == any_key ? requested_partition_id(request).value() : ~detail::flow_of_key(key_hash);
 }
 
 /// Returns the retry delay that the leader asked for.
@@ -105,7 +105,7 @@ bool may_resend(const pending_request& open) {
 }
 
 partition_id partition_in(const application_request& app_request) {
-  return std::visit([](const auto& content) { return partition_named_by(content); }, app_request);
+  return std::visit([](const auto& content) { return requested_partition_id(content); }, app_request);
 }
 
 /// True if the request may still go to another partition.
@@ -177,16 +177,16 @@ public:
       [this](const leader_moved& moved) { on_leader_moved(moved.partition); },
       [this](const local_leadership_changed& change) {
         if (change.leads)
-          led_.insert(change.partition);
+          led_partitions_.insert(change.partition);
         else
-          led_.erase(change.partition);
+          led_partitions_.erase(change.partition);
       },
     };
   }
 
   void on_exit() override {
-    while (!open_.empty())
-      reject(open_.begin()->first, status::stopping, "this node is stopping");
+    while (!pending_requests_.empty())
+      reject(pending_requests_.begin()->first, status::stopping, "this node is stopping");
     share_.reset();
     parts_ = forwarder_parts{};
   }
@@ -202,31 +202,32 @@ private:
     auto cost = cost_of_request(app_request);
     auto at = now();
     auto flow = flow_of(content);
-    if (flow && gate_.rejects(at, *flow) && content.timeout < detail::shedding_exempt_timeout) {
+    if (flow && overload_gate_.rejects(at, *flow) && content.timeout < detail::shedding_exempt_timeout) {
       parts_.counters->overload.record(at);
-      return rejection_of(content, status::proposal_queue_full, {}, gate_.explain("this node"), gate_.retry_after());
+      return rejection_of(content, status::proposal_queue_full, {}, overload_gate_.explain("this node"),
+                          overload_gate_.retry_after());
     }
-    if (open_.size() >= parts_.open_max || !share_->try_acquire(cost)) {
+    if (pending_requests_.size() >= parts_.open_max || !share_->try_acquire(cost)) {
       parts_.counters->overload.record(at);
       if (flow)
-        gate_.overflowed(at);
+        overload_gate_.overflowed(at);
       return rejection_of(content, status::proposal_queue_full, {},
                           "too many forwarded requests are open on this node; retry the request later (at most "
                             + std::to_string(parts_.open_max)
                             + ", within node_queue_entries_max and node_queue_bytes_max)",
-                          gate_.retry_after());
+                          overload_gate_.retry_after());
     }
     if (flow)
-      gate_.entered(at, *flow);
+      overload_gate_.entered(at, *flow);
     auto timeout = content.timeout.count() > 0 ? std::min(content.timeout, wait_time_max) : parts_.timeout;
     request_sender from{current_sender()};
     auto promise = this->template make_response_promise<caf::typed_response_promise<response>>();
-    auto id = ++last_id_;
+    auto id = ++last_request_id_;
     auto key_hash = routing_key(content);
     content.timeout = {}; // or the raft actor would pass each attempt back to this actor
-    auto& open =
-      open_.emplace(id, pending_request{std::move(app_request), promise, cost, timeout, at + timeout, key_hash})
-        .first->second;
+    auto& open = pending_requests_
+                   .emplace(id, pending_request{std::move(app_request), promise, cost, timeout, at + timeout, key_hash})
+                   .first->second;
     open.sender = std::move(from);
     open.accepted_at = at;
     open.flow = flow;
@@ -238,12 +239,12 @@ private:
   void begin(std::uint64_t id) {
     if (!find_partition(id))
       return;
-    std::holds_alternative<query>(open_.at(id).app_request) ? serve_locally(id) : send_to_leader(id);
+    std::holds_alternative<query>(pending_requests_.at(id).app_request) ? serve_locally(id) : send_to_leader(id);
   }
 
   /// Routes a key-only request to the current owner. False: the request has completed or is waiting for the map.
   bool find_partition(std::uint64_t id) {
-    auto& open = open_.at(id);
+    auto& open = pending_requests_.at(id);
     if (!follows_key(open))
       return true;
     auto owner = owner_of(open.key_hash, parts_.links->map().get());
@@ -262,7 +263,7 @@ private:
 
   /// The raft actor serves a request without `forward`, and charges it to its own budget.
   void propose_locally(std::uint64_t id) {
-    auto& open = open_.at(id);
+    auto& open = pending_requests_.at(id);
     auto node = caf::actor_cast<caf::strong_actor_ptr>(parts_.node);
     if (!node)
       return reject(id, status::stopping, "this node has ended");
@@ -286,7 +287,7 @@ private:
 
   /// A local replica may be able to serve a query directly.
   void serve_locally(std::uint64_t id) {
-    auto& open = open_.at(id);
+    auto& open = pending_requests_.at(id);
     const auto& read = std::get<query>(open.app_request);
     auto local = parts_.routes->find(partition_in(open.app_request));
     if (!local && !read.forward)
@@ -302,11 +303,11 @@ private:
   }
 
   void send_to_leader(std::uint64_t id) {
-    auto& open = open_.at(id);
+    auto& open = pending_requests_.at(id);
     if (!may_forward(open.app_request))
       return propose_locally(id);
     assign_sequence(open);
-    if (led_.contains(partition_in(open.app_request)) && !std::holds_alternative<query>(open.app_request))
+    if (led_partitions_.contains(partition_in(open.app_request)) && !std::holds_alternative<query>(open.app_request))
       return propose_locally(id);
     auto attempt = begin_attempt(open);
     request(parts_.caller, caf::infinite, forwarded_request{open.app_request})
@@ -349,7 +350,7 @@ private:
   }
 
   void on_leader_moved(partition_id partition) {
-    for (auto next = open_.begin(); next != open_.end();) {
+    for (auto next = pending_requests_.begin(); next != pending_requests_.end();) {
       auto& [id, open] = *next++;
       if (partition_in(open.app_request) != partition)
         continue;
@@ -362,7 +363,7 @@ private:
 
   /// Requires `may_resend`: the previous attempt may still be in flight.
   void retry_request(std::uint64_t id) {
-    const auto& open = open_.at(id);
+    const auto& open = pending_requests_.at(id);
     follows_key(open) && !open.tracker.is_in_flight() ? begin(id) : send_to_leader(id);
   }
 
@@ -371,8 +372,8 @@ private:
   }
 
   void on_reply(std::uint64_t id, std::uint64_t attempt, forwarded_reply reply, bool was_local) {
-    auto found = open_.find(id);
-    if (found == open_.end())
+    auto found = pending_requests_.find(id);
+    if (found == pending_requests_.end())
       return;
     auto& open = found->second;
     auto is_served = reply.response && reply.code == status::success;
@@ -472,8 +473,8 @@ private:
 
   void reject(std::uint64_t id, status code, std::string reason, raft_id leader = {}) {
     auto ended = close(id, code);
-    auto error = report(
-      ended, {code, std::move(reason), code == status::proposal_queue_full ? gate_.retry_after() : milliseconds{0}});
+    auto error = report(ended, {code, std::move(reason),
+                                code == status::proposal_queue_full ? overload_gate_.retry_after() : milliseconds{0}});
     parts_.counters->unanswered_forwards.add();
     auto reject_kind = [&]<class Request>(const Request& app_request) {
       using response = application_response_to<Request>;
@@ -492,12 +493,12 @@ private:
   }
 
   pending_request close(std::uint64_t id, status code) {
-    auto ended = std::move(open_.extract(id).mapped());
+    auto ended = std::move(pending_requests_.extract(id).mapped());
     share_->release(ended.cost);
     release_sequence(ended, code);
     auto is_served = outcome(code) == proposal_outcome::applied || outcome(code) == proposal_outcome::rejected;
     if (auto at = now(); ended.flow)
-      is_served ? gate_.served(at, at - ended.accepted_at, *ended.flow) : gate_.dropped(*ended.flow);
+      is_served ? overload_gate_.served(at, at - ended.accepted_at, *ended.flow) : overload_gate_.dropped(*ended.flow);
     return ended;
   }
 
@@ -511,7 +512,7 @@ private:
 
   void on_tick() {
     timer_armed_ = false;
-    for (auto next = open_.begin(); next != open_.end();) {
+    for (auto next = pending_requests_.begin(); next != pending_requests_.end();) {
       auto& [id, open] = *next++;
       // If the sender has terminated without waiting for the response, its request falls back to the default timeout.
       if (open.timeout > parts_.timeout && !open.is_expired && open.sender.is_gone()) {
@@ -529,7 +530,7 @@ private:
       else if (due <= now() && may_resend(open))
         retry_request(id);
     }
-    open_.empty() ? last_served_.clear() : arm_timer();
+    pending_requests_.empty() ? last_served_.clear() : arm_timer();
   }
 
   /// While earlier requests are still completing, this one is merely queued. A retry would only lengthen the queue.
@@ -541,7 +542,7 @@ private:
 
   /// Before expiring a request, asks the local replica for the cause. Waits at most until the next tick.
   void explain_delay(std::uint64_t id) {
-    auto& open = open_.at(id);
+    auto& open = pending_requests_.at(id);
     auto partition = partition_in(open.app_request);
     auto local = parts_.routes->find(partition);
     if (!local || std::holds_alternative<worker_request>(open.app_request) || std::exchange(open.is_expired, true))
@@ -549,14 +550,14 @@ private:
     request(local, caf::infinite, get_partition_status{partition})
       .then(
         [=, this](const partition_status& replica) {
-          if (open_.contains(id))
+          if (pending_requests_.contains(id))
             expire(id, cause_of_delay(replica));
         },
         [](const caf::error&) {});
   }
 
   void expire(std::uint64_t id, const std::string& cause) {
-    auto& open = open_.at(id);
+    auto& open = pending_requests_.at(id);
     auto missing = parts_.links->unresponsive_suffix();
     if (!open.tracker.is_uncertain()) {
       if (!open.last.response)
@@ -581,13 +582,13 @@ private:
 
   forwarder_parts parts_;
   std::unique_ptr<budget_share> share_;
-  std::map<std::uint64_t, pending_request> open_; ///< By id, so the oldest comes first.
-  std::uint64_t last_id_ = 0;
+  std::map<std::uint64_t, pending_request> pending_requests_; ///< By id, so the oldest comes first.
+  std::uint64_t last_request_id_ = 0;
   client_sessions sessions_{{.seed = parts_.seed}};
   seeded_random jitter_{~parts_.seed};
-  detail::overload_gate gate_;
+  detail::overload_gate overload_gate_;
   std::map<partition_id, served_attempt> last_served_; ///< Empty while no request is open.
-  std::set<partition_id> led_;                         ///< Partitions that this node leads.
+  std::set<partition_id> led_partitions_;              ///< Partitions that this node leads.
   bool timer_armed_ = false;
 };
 

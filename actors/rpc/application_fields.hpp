@@ -11,7 +11,7 @@ namespace kommander {
 
 /// Preserves invalid values too, so that the leader can reject them with a reason.
 template <class Codec, class Span>
-void span_field(Codec& codec, Span& span) {
+void duration_field(Codec& codec, Span& span) {
   auto count = static_cast<std::uint64_t>(span.count());
   codec(count);
   span = Span{static_cast<std::int64_t>(count)};
@@ -25,15 +25,15 @@ void status_code(Codec& codec, status& code) {
 
 /// Only `proposal_queue_full` carries `retry_after`.
 template <class Codec, class Response>
-void retry_time(Codec& codec, Response& response) {
+void retry_after_field(Codec& codec, Response& response) {
   if (response.code == status::proposal_queue_full)
-    span_field(codec, response.retry_after);
+    duration_field(codec, response.retry_after);
 }
 
 /// The forwarder always resolves the partition before it sends a request.
 template <class Codec, class Request>
-void chosen_partition(Codec& codec, Request& request) {
-  auto id = partition_named_by(request);
+void resolved_partition_field(Codec& codec, Request& request) {
+  auto id = requested_partition_id(request);
   codec(id);
   if constexpr (Codec::reads)
     request.partition = id;
@@ -49,11 +49,11 @@ void fields(Codec& codec, request_key& key) {
 
 template <class Codec>
 void fields(Codec& codec, propose& request) {
-  chosen_partition(codec, request);
+  resolved_partition_field(codec, request);
   codec(request.type);
   codec.list(request.payloads);
   codec(request.auto_commit, request.expected_generation, request.key, request.client, request.sequence);
-  span_field(codec, request.decide_within);
+  duration_field(codec, request.decide_within);
   codec(request.expected_term, request.not_before, request.owner);
 }
 
@@ -64,22 +64,22 @@ void fields(Codec& codec, batch_entry& entry) {
 
 template <class Codec>
 void fields(Codec& codec, propose_batch& request) {
-  chosen_partition(codec, request);
+  resolved_partition_field(codec, request);
   codec.list(request.entries);
   codec(request.client, request.sequence);
-  span_field(codec, request.decide_within);
+  duration_field(codec, request.decide_within);
   codec(request.expected_term, request.not_before, request.owner);
 }
 
 template <class Codec>
 void fields(Codec& codec, commit_proposal& request) {
-  chosen_partition(codec, request);
+  resolved_partition_field(codec, request);
   codec(request.ticket, request.key, request.expected_term, request.owner);
 }
 
 template <class Codec>
 void fields(Codec& codec, rollback_proposal& request) {
-  chosen_partition(codec, request);
+  resolved_partition_field(codec, request);
   codec(request.ticket, request.key, request.expected_term, request.owner);
 }
 
@@ -91,14 +91,14 @@ void fields(Codec& codec, checkpoint& request) {
 template <class Codec>
 void fields(Codec& codec, query& request) {
   auto policy = static_cast<std::uint8_t>(request.policy);
-  chosen_partition(codec, request);
+  resolved_partition_field(codec, request);
   codec(request.payload, policy, request.expected_generation, request.key, request.expected_term);
   request.policy = static_cast<read_policy>(policy);
 }
 
 template <class Codec>
 void fields(Codec& codec, worker_request& request) {
-  chosen_partition(codec, request);
+  resolved_partition_field(codec, request);
   codec(request.name, request.payload, request.key);
 }
 
@@ -106,7 +106,7 @@ template <class Codec>
 void fields(Codec& codec, worker_result& response) {
   status_code(codec, response.code);
   codec(response.response, response.leader.id, response.reason);
-  retry_time(codec, response);
+  retry_after_field(codec, response);
 }
 
 template <class Codec>
@@ -115,7 +115,7 @@ void fields(Codec& codec, propose_result& response) {
   codec(response.ticket, response.index, response.leader.id, response.reason, response.first_sequence,
         response.response);
   codec.list(response.results, SIZE_MAX, [&](payload_result& each) { codec(each.response, each.rejected); });
-  retry_time(codec, response);
+  retry_after_field(codec, response);
 }
 
 template <class Codec>
@@ -127,9 +127,9 @@ template <class Codec>
 void fields(Codec& codec, query_result& response) {
   status_code(codec, response.code);
   codec(response.response, response.index, response.leader.id, response.reason);
-  span_field(codec, response.age);
+  duration_field(codec, response.age);
   codec(response.time);
-  retry_time(codec, response);
+  retry_after_field(codec, response);
 }
 
 } // namespace kommander

@@ -31,7 +31,7 @@ inline constexpr partition_id no_partition{UINT64_MAX};
 
 /// Returns the partition that a request names, or `no_partition`.
 template <class Request>
-partition_id partition_named_by(const Request& request) noexcept {
+partition_id requested_partition_id(const Request& request) noexcept {
   return std::optional<partition_id>{request.partition}.value_or(no_partition);
 }
 

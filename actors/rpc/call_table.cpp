@@ -5,34 +5,34 @@
 namespace kommander {
 
 call_id call_table::open(time_point now) {
-  if (open_.size() >= options_.open_max)
+  if (open_requests_.size() >= options_.open_max)
     return {};
-  ++last_;
-  open_.emplace(last_, request{now + options_.timeout, {}});
-  return last_;
+  ++last_call_id_;
+  open_requests_.emplace(last_call_id_, request{now + options_.timeout, {}});
+  return last_call_id_;
 }
 
 void call_table::sent(call_id id, raft_id peer) {
-  if (auto found = open_.find(id); found != open_.end())
+  if (auto found = open_requests_.find(id); found != open_requests_.end())
     found->second.peer = without_disk(peer); // the caller may not know the disk
 }
 
 bool call_table::is_sent(call_id id) const {
-  auto found = open_.find(id);
-  return found != open_.end() && found->second.peer;
+  auto found = open_requests_.find(id);
+  return found != open_requests_.end() && found->second.peer;
 }
 
 bool call_table::expects(call_id id, raft_id peer) const {
-  return is_sent(id) && open_.at(id).peer == without_disk(peer);
+  return is_sent(id) && open_requests_.at(id).peer == without_disk(peer);
 }
 
 bool call_table::close(call_id id) {
-  return open_.erase(id) > 0;
+  return open_requests_.erase(id) > 0;
 }
 
 std::vector<call_id> call_table::expired(time_point now) const {
   std::vector<call_id> result;
-  for (const auto& [id, call] : open_) {
+  for (const auto& [id, call] : open_requests_) {
     if (call.deadline > now)
       break; // deadlines ascend with the ids
     result.push_back(id);
@@ -47,7 +47,7 @@ call_table::admission call_table::admit(raft_id peer, call_id id, time_point now
   calls.last_call = now;
   if (calls.seen.contains(id))
     return admission::duplicate;
-  if (calls.in_flight.size() >= options_.served_max)
+  if (calls.in_flight.size() >= options_.calls_per_peer_max)
     std::erase_if(calls.in_flight, [now](const auto& x) { return x.second <= now; });
   calls.seen.insert(id); // even if rejected, because its caller is told that it had no effect
   calls.order.push_back(id);
@@ -55,7 +55,7 @@ call_table::admission call_table::admit(raft_id peer, call_id id, time_point now
     calls.seen.erase(calls.order.front());
     calls.order.pop_front();
   }
-  if (calls.in_flight.size() >= options_.served_max)
+  if (calls.in_flight.size() >= options_.calls_per_peer_max)
     return admission::rejected;
   calls.in_flight.emplace(id, now + options_.timeout);
   return admission::admitted;

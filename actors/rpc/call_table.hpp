@@ -13,12 +13,12 @@
 namespace kommander {
 
 struct call_table_options {
-  time_span timeout{0};            ///< After this, a request fails and a peer's call stops counting as in flight.
-  std::uint64_t base = 0;          ///< Request ids start above this. A timestamp, so that a restart reuses no id.
-  std::size_t open_max = 256;      ///< Limit on pending outgoing requests.
-  std::size_t served_max = 256;    ///< Limit on concurrent calls per peer.
-  std::size_t dedup_window = 1024; ///< Call ids remembered per peer for deduplication.
-  std::size_t peers_max = 256;     ///< Limit on tracked peers. Each new disk is a new peer and evicts the oldest.
+  time_span timeout{0};                 ///< After this, a request fails and a peer's call stops counting as in flight.
+  std::uint64_t base = 0;               ///< Request ids start above this. A timestamp, so that a restart reuses no id.
+  std::size_t open_max = 256;           ///< Limit on pending outgoing requests.
+  std::size_t calls_per_peer_max = 256; ///< Limit on concurrent calls per peer.
+  std::size_t dedup_window = 1024;      ///< Call ids remembered per peer for deduplication.
+  std::size_t peers_max = 256;          ///< Limit on tracked peers. Each new disk is a new peer and evicts the oldest.
 };
 
 /// Identifies an outgoing request and the call that carries it.
@@ -26,7 +26,7 @@ using call_id = tagged_number<struct call_id_tag>;
 
 class call_table {
 public:
-  explicit call_table(call_table_options options) : options_{options}, last_{options.base} {}
+  explicit call_table(call_table_options options) : options_{options}, last_call_id_{options.base} {}
 
   // -- outgoing requests ----------------------------------------------------------------------------------------------
 
@@ -49,7 +49,7 @@ public:
   [[nodiscard]] std::vector<call_id> expired(time_point now) const;
 
   [[nodiscard]] bool is_idle() const noexcept {
-    return open_.empty();
+    return open_requests_.empty();
   }
 
   // -- incoming calls -------------------------------------------------------------------------------------------------
@@ -79,8 +79,8 @@ private:
   };
 
   call_table_options options_;
-  call_id last_;
-  std::map<call_id, request> open_;
+  call_id last_call_id_;
+  std::map<call_id, request> open_requests_;
   std::map<raft_id, peer_calls> peers_;
 };
 

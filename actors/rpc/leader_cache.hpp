@@ -47,7 +47,7 @@ public:
   /// True if `node` last responded that it does not lead the partition. It may still appear as the leader locally,
   /// because a replica that was removed from its group never learns the new one. A higher `term` on the local replica
   /// means that it has seen an election, and invalidates the cached responses.
-  [[nodiscard]] bool has_denied(partition_id partition, raft_id node, raft_term term = {}) {
+  [[nodiscard]] bool has_denied_leadership(partition_id partition, raft_id node, raft_term term = {}) {
     auto& known = slot_of(partition);
     if (term > known.term)
       known = {{}, known.last, {}, term};

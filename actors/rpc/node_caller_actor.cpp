@@ -33,10 +33,10 @@ constexpr std::size_t leader_checks_max = 128;
 constexpr unsigned relay_tries_max = 3;
 
 /// Minimum time between two log lines about invalid messages.
-constexpr time_span invalid_log_interval = std::chrono::seconds{10};
+constexpr time_span invalid_message_log_interval = std::chrono::seconds{10};
 
 /// Likewise for join requests from removed nodes, which retry until they are stopped.
-constexpr time_span removed_log_interval = std::chrono::minutes{1};
+constexpr time_span removed_node_log_interval = std::chrono::minutes{1};
 
 template <class Reply>
 using reply_promise = caf::typed_response_promise<Reply>;
@@ -65,9 +65,9 @@ struct open_request {
     promise;
   partition_id remote_partition{}; ///< The partition that `receiver` was believed to lead.
   raft_id receiver{};
-  time_point give_up_at = time_point::max(); ///< Deadline for a former leader or a `leader_check`.
-  time_point check_at = time_point::max();   ///< Time of the next `leader_check`.
-  time_span check_delay = leader_check_delay_min;
+  time_point give_up_at = time_point::max();           ///< Deadline for a former leader or a `leader_check`.
+  time_point next_leader_check_at = time_point::max(); ///< Time of the next `leader_check`.
+  time_span leader_check_delay = leader_check_delay_min;
   bool updates_leader_cache = true; ///< False if a `leader_check` found a leader other than `receiver`.
   raft_id target{};                 ///< Unreachable destination to which `via` relays the request. 0: none.
   raft_id via{};
@@ -88,7 +88,7 @@ public:
       table_{{.timeout = parts_.timeout,
               .base = wall_microseconds(),
               .open_max = parts_.open_max,
-              .served_max = parts_.open_max,
+              .calls_per_peer_max = parts_.open_max,
               .dedup_window = 4 * parts_.open_max}} {} // outlasts any duplicate that the network could deliver
 
   const char* name() const override {
@@ -103,12 +103,12 @@ public:
       [this](group_request& what) { return ask(std::move(what)); },
       [this](contact_request& contact) { return ask(std::move(contact.what), contact.to); },
       [this](const leader_transfer_request& what) { return ask(leader_transfer_request{what}); },
-      [this](const load_call& call) { return ask(leader_load_request{}, call.of); },
+      [this](const leader_load_call& call) { return ask(leader_load_request{}, call.of); },
       [this](const progress_request& what) { return ask(progress_request{what}); },
       [this](bootstrap_call& call) { return ask(std::move(call.what), call.peer); },
       [this](forwarded_request& what) { return ask(std::move(what)); },
       [this](status_call& call) { return ask(std::move(call.what), call.of); },
-      [this](const replica_call& call) { return ask(read_applied{call.what}, call.of); },
+      [this](const replica_read_call& call) { return ask(read_applied{call.what}, call.of); },
       [this](const node_calls& calls) { on_calls(calls); },
       [this](const leader_moved& moved) { on_leader_moved(moved.partition); },
       [this](const caller_tick&) { on_tick(); },
@@ -168,7 +168,7 @@ private:
     auto partition = partition_of(found->second.what);
     auto leader = parts_.links->with_disk(result.leader.id);
     auto is_unknown =
-      !leader || (!is_same_node(leader, parts_.self) && leaders_.has_denied(partition, leader, result.term));
+      !leader || (!is_same_node(leader, parts_.self) && leaders_.has_denied_leadership(partition, leader, result.term));
     auto has_failed_here = result.code == status::errored && is_in_map(partition);
     if (result.code == status::not_hosted || has_failed_here
         || (result.code == status::success && is_unknown && is_in_map(partition)))
@@ -201,7 +201,7 @@ private:
       return reject(id, status::node_is_not_leader, "partition " + to_string(partition) + " has no known leader");
     open.remote_partition = partition;
     open.receiver = to;
-    open.check_at = now() + open.check_delay;
+    open.next_leader_check_at = now() + open.leader_check_delay;
     send_if_connected(to, id);
   }
 
@@ -211,7 +211,7 @@ private:
     auto link = parts_.links->find(to);
     if (!link)
       return reject_unlinked(id, to);
-    auto& waiting = unsent_[to];
+    auto& waiting = awaiting_link_status_[to];
     waiting.push_back(id);
     if (waiting.size() == 1)
       request(link, caf::infinite, get_link_status{})
@@ -220,7 +220,7 @@ private:
   }
 
   void send_waiting(raft_id to, bool is_connected) {
-    auto waiting = unsent_.extract(to);
+    auto waiting = awaiting_link_status_.extract(to);
     for (auto id : waiting.mapped())
       if (auto found = open_.find(id); found != open_.end())
         is_connected ? send_to(to, partition_of(found->second.what), id) : send_via_relay(id, found->second, to);
@@ -237,7 +237,7 @@ private:
     open.via = may_try ? relays_.choose(map->roster, parts_.self, open.target) : raft_id{};
     if (open.via)
       return send_if_connected(open.via, id);
-    reject(id, is_for_node(open.what) ? status::errored : status::node_is_not_leader,
+    reject(id, is_node_level_request(open.what) ? status::errored : status::node_is_not_leader,
            "there is no connection to " + parts_.links->short_name(open.target));
   }
 
@@ -259,7 +259,7 @@ private:
 
   void serve_locally(call_id id, open_request& open) {
     auto partition = parts_.find_replica(partition_of(open.what));
-    if (!partition && !is_for_node(open.what))
+    if (!partition && !is_node_level_request(open.what))
       return reject(id, status::unknown_partition,
                     "partition " + to_string(partition_of(open.what)) + " does not run on this node");
     table_.sent(id, parts_.self);
@@ -310,7 +310,7 @@ private:
     };
     auto dispatch = [&]<class Request>(Request& what) {
       auto on_result = [this, call](application_response_to<Request>& result) {
-        end_call(call, reply_with(std::move(result)));
+        end_call(call, make_forwarded_reply(std::move(result)));
       };
       what.forward = false;
       if constexpr (std::is_same_v<Request, query>)
@@ -325,7 +325,7 @@ private:
 
   /// `code` and `leader` show the requesting node whether it has found the leader.
   template <class Response>
-  forwarded_reply reply_with(Response response) const {
+  forwarded_reply make_forwarded_reply(Response response) const {
     forwarded_reply reply{status::success, {}, {}, {}};
     auto copy_status = [&](const auto& result) {
       reply.code = result.code;
@@ -349,7 +349,7 @@ private:
       return on_error();
     using reply_type =
       reply_of<std::conditional_t<std::is_same_v<Request, bootstrap_call>, bootstrap_request, Request>>;
-    request(caf::actor_cast<node_source>(node), caf::infinite, std::move(what))
+    request(caf::actor_cast<node_request_handler>(node), caf::infinite, std::move(what))
       .then([this, call](reply_type& reply) { end_call(call, std::move(reply)); },
             [on_error](const caf::error&) { on_error(); });
   }
@@ -388,7 +388,7 @@ private:
     auto reply = decode_node_reply(response.body);
     auto found = open_.find(id);
     if (!reply || found == open_.end() || !is_reply_to(*reply, found->second.what))
-      return log_invalid(from, "a response");
+      return log_invalid_message(from, "a response");
     finish(id, std::move(*reply));
   }
 
@@ -405,7 +405,7 @@ private:
   void on_call(raft_id from, partition_id partition, const node_call& received) {
     auto what = decode_node_request(received.body.compacted());
     if (!what || partition_of(*what) != partition)
-      return log_invalid(from, "a call");
+      return log_invalid_message(from, "a call");
     served_call call{from, partition, call_id{received.id}};
     auto is_for_all = std::holds_alternative<member_request>(*what) || std::holds_alternative<bootstrap_request>(*what);
     switch (table_.admit(from, call.id, now())) {
@@ -428,7 +428,7 @@ private:
       return relay(call, received.target, std::move(*what));
     if (auto* step = std::get_if<member_request>(&*what))
       return forward_member_request(call, std::move(*step));
-    if (auto served_by = parts_.find_replica(partition); served_by || is_for_node(*what))
+    if (auto served_by = parts_.find_replica(partition); served_by || is_node_level_request(*what))
       execute(call, served_by, std::move(*what));
     else
       end_call(call, rejection_of(*what, status::unknown_partition, {},
@@ -462,32 +462,32 @@ private:
     auto map = step->what == member_step::join ? parts_.links->map() : nullptr;
     if (auto reason = map ? removed_node_error(*map, from) : "";
         !reason.empty()) // the roster would reject it too, but at the cost of an entry
-      return reject_removed(call, step->address, std::move(reason));
+      return reject_removed_node(call, step->address, std::move(reason));
     auto duplicate_node = parts_.links->with_disk(without_disk(from));
     auto node = caf::actor_cast<caf::strong_actor_ptr>(parts_.node);
     if (step->what != member_step::join || duplicate_node == from || !parts_.links->is_member(duplicate_node) || !node)
-      return propose_step(call, std::move(what.change));
+      return propose_member_change(call, std::move(what.change));
     replacement_request replacement{duplicate_node, step->address};
-    request(caf::actor_cast<node_source>(node), caf::infinite, std::move(replacement))
+    request(caf::actor_cast<node_request_handler>(node), caf::infinite, std::move(replacement))
       .then(
         [=, this, step = *step](const replacement_permission& permission) mutable {
           step.replaces = permission.granted ? duplicate_node : raft_id{};
-          propose_step(call, encode(map_command{std::move(step)}));
+          propose_member_change(call, encode(map_command{std::move(step)}));
         },
         [this, call](const caf::error&) {
           end_call(call, control_result{status::stopping, {}, {}, "this node is stopping"});
         });
   }
 
-  void reject_removed(const served_call& call, const endpoint& address, std::string reason) {
-    if (now() >= next_removed_log_) {
-      next_removed_log_ = now() + removed_log_interval;
+  void reject_removed_node(const served_call& call, const endpoint& address, std::string reason) {
+    if (now() >= removed_node_log_due_) {
+      removed_node_log_due_ = now() + removed_node_log_interval;
       log_->warn("rejected the join of the node that names the address {}: {}", to_string(address), reason);
     }
     end_call(call, control_result{status::unauthorized, {}, {}, std::move(reason)});
   }
 
-  void propose_step(const served_call& call, bytes change) {
+  void propose_member_change(const served_call& call, bytes change) {
     request(caf::actor_cast<node_caller_actor>(this), caf::infinite,
             control_proposal{system_partition, std::move(change)})
       .then([this, call](control_result& result) { end_call(call, std::move(result)); },
@@ -506,13 +506,13 @@ private:
     send(link, link_send{{message(call.partition, call.from, node_response{call.id.value(), std::move(body)})}});
   }
 
-  void log_invalid(raft_id from, const char* what) {
-    ++unreadable_;
-    if (invalid_logged_at_ && now() - *invalid_logged_at_ < invalid_log_interval)
+  void log_invalid_message(raft_id from, const char* what) {
+    ++invalid_message_count_;
+    if (invalid_logged_at_ && now() - *invalid_logged_at_ < invalid_message_log_interval)
       return;
     invalid_logged_at_ = now();
     log_->warn("{} has sent {} that cannot be read; {} in total, from all nodes", parts_.links->short_name(from), what,
-               unreadable_);
+               invalid_message_count_);
   }
 
   // -- leaders of partitions without a replica here -------------------------------------------------------------------
@@ -521,9 +521,9 @@ private:
   void check_leaders() {
     std::map<partition_id, raft_id> silent;
     for (auto& [id, open] : open_)
-      if (open.check_at <= now()) {
-        open.check_delay = std::min(2 * open.check_delay, leader_check_delay_max);
-        open.check_at = now() + open.check_delay;
+      if (open.next_leader_check_at <= now()) {
+        open.leader_check_delay = std::min(2 * open.leader_check_delay, leader_check_delay_max);
+        open.next_leader_check_at = now() + open.leader_check_delay;
         silent.emplace(open.remote_partition, open.receiver);
       }
     for (const auto& [partition, node] : silent)
@@ -535,31 +535,31 @@ private:
     std::erase(others.replicas, check.silent);
     std::erase(others.former, check.silent);
     auto to = leaders_.target(check.partition, others, parts_.self);
-    auto id = to && leader_checks_ < leader_checks_max ? table_.open(now()) : call_id{};
+    auto id = to && leader_checks_in_flight_ < leader_checks_max ? table_.open(now()) : call_id{};
     if (!id)
       return;
-    ++leader_checks_;
+    ++leader_checks_in_flight_;
     auto& open = open_.emplace(id, open_request{group_request{check.partition, false, {}, {}}, check}).first->second;
     open.give_up_at = now() + former_leader_grace;
     send_to(to, check.partition, id);
   }
 
   void on_leader_checked(const leader_check& check, const group_report& report) {
-    --leader_checks_;
+    --leader_checks_in_flight_;
     if (!report.leader || is_same_node(report.leader, check.silent))
       return;
     auto has_waited = false;
     for (auto& [id, open] : open_)
       if (open.remote_partition == check.partition && open.receiver == check.silent
           && std::exchange(open.updates_leader_cache, false)) {
-        open.check_at = time_point::max();
+        open.next_leader_check_at = time_point::max();
         has_waited = true;
       }
     auto node = caf::actor_cast<caf::strong_actor_ptr>(parts_.node);
     if (!has_waited || !node)
       return;
     leaders_.record_response(check.partition, check.silent, status::node_is_not_leader, report.leader);
-    send(caf::actor_cast<node_source>(node), leader_moved{check.partition});
+    send(caf::actor_cast<node_request_handler>(node), leader_moved{check.partition});
   }
 
   // -- time -----------------------------------------------------------------------------------------------------------
@@ -607,13 +607,13 @@ private:
   std::shared_ptr<spdlog::logger> log_;
   call_table table_;
   std::map<call_id, open_request> open_;
-  std::map<raft_id, std::vector<call_id>> unsent_; ///< Requests waiting for a link status check.
+  std::map<raft_id, std::vector<call_id>> awaiting_link_status_; ///< Requests waiting for a link status check.
   leader_cache leaders_;
   relay_selector relays_;
-  std::size_t leader_checks_ = 0;               ///< Checks in flight.
-  std::uint64_t unreadable_ = 0;                ///< Number of invalid messages.
+  std::size_t leader_checks_in_flight_ = 0;     ///< Checks in flight.
+  std::uint64_t invalid_message_count_ = 0;     ///< Number of invalid messages.
   std::optional<time_point> invalid_logged_at_; ///< Time of the last log line about them.
-  time_point next_removed_log_ = time_point::min();
+  time_point removed_node_log_due_ = time_point::min();
   bool timer_armed_ = false;
 };
 

@@ -50,7 +50,7 @@ struct replacement_permission {
 };
 
 /// Serves requests addressed to the node itself rather than to a partition. It also forwards `leader_moved`.
-using node_source =
+using node_request_handler =
   cafx::typed<load_report(leader_load_request), progress_report(progress_request), bootstrap_reply(bootstrap_call),
               replacement_permission(replacement_request), status_report(status_request), void(leader_moved)>;
 
@@ -61,7 +61,7 @@ struct contact_request {
 };
 
 /// `leader_load_request` to node `of`.
-struct load_call {
+struct leader_load_call {
   raft_id of;
 };
 
@@ -72,7 +72,7 @@ struct status_call {
 };
 
 /// `read_applied` to the replica on node `of`. 0: to the leader.
-struct replica_call {
+struct replica_read_call {
   raft_id of;
   read_applied what;
 };
@@ -95,9 +95,9 @@ inline bool is_transient_failure(status code) noexcept {
 ///  - `replication_failed`: this node or the partition is stopping. The effect is unknown.
 using node_caller_actor =
   cafx::typed<control_result(control_proposal), range_part(range_export), group_report(group_request),
-              control_result(contact_request), control_result(leader_transfer_request), load_report(load_call),
+              control_result(contact_request), control_result(leader_transfer_request), load_report(leader_load_call),
               progress_report(progress_request), bootstrap_reply(bootstrap_call), forwarded_reply(forwarded_request),
-              status_report(status_call), applied_page(replica_call), void(node_calls), void(leader_moved),
+              status_report(status_call), applied_page(replica_read_call), void(node_calls), void(leader_moved),
               void(caller_tick)>;
 
 /// The requests that a local replica serves for any node.
@@ -107,7 +107,8 @@ using replica_handle =
 
 struct node_caller_parts {
   raft_id self;
-  caf::weak_actor_ptr node; ///< `leader_source`, `node_source` and `log_actor`. Weak, because it owns this actor.
+  caf::weak_actor_ptr
+    node; ///< `leader_source`, `node_request_handler` and `log_actor`. Weak, because it owns this actor.
   std::shared_ptr<const node_directory> links;
   std::function<replica_handle(partition_id)> find_replica; ///< Returns an invalid handle if there is none here.
   std::chrono::milliseconds timeout{11'000};                ///< Must exceed the partitions' `proposal_timeout`.
@@ -126,10 +127,10 @@ node_caller_actor spawn_node_caller(caf::actor_system& system, node_caller_parts
 KOMMANDER_LOCAL_MESSAGE(20'310, kommander::caller_tick)
 KOMMANDER_LOCAL_MESSAGE(20'321, kommander::leader_moved)
 KOMMANDER_LOCAL_MESSAGE(20'311, kommander::contact_request)
-KOMMANDER_LOCAL_MESSAGE(20'312, kommander::load_call)
+KOMMANDER_LOCAL_MESSAGE(20'312, kommander::leader_load_call)
 KOMMANDER_LOCAL_MESSAGE(20'313, kommander::status_call)
 KOMMANDER_LOCAL_MESSAGE(20'314, kommander::bootstrap_call)
 KOMMANDER_LOCAL_MESSAGE(20'291, kommander::bootstrap_reply)
 KOMMANDER_LOCAL_MESSAGE(20'315, kommander::replacement_request)
 KOMMANDER_LOCAL_MESSAGE(20'316, kommander::replacement_permission)
-KOMMANDER_LOCAL_MESSAGE(20'747, kommander::replica_call)
+KOMMANDER_LOCAL_MESSAGE(20'747, kommander::replica_read_call)

@@ -13,7 +13,7 @@ namespace {
 constexpr std::size_t reply_reason_bytes_max = 1024;
 
 /// Limit on partitions in a list. No cluster can start with more.
-constexpr std::size_t led_max = 1'000'000;
+constexpr std::size_t listed_partitions_max = 1'000'000;
 
 } // namespace
 
@@ -88,7 +88,7 @@ void fields(Codec& codec, forwarded_request& request) {
 
 template <class Codec>
 void fields(Codec& codec, status_request& request) {
-  codec.list(request.partitions, led_max);
+  codec.list(request.partitions, listed_partitions_max);
   codec.flags(request.brief, request.with_audit);
 }
 
@@ -141,7 +141,7 @@ template <class Codec>
 void fields(Codec& codec, load_report& reply) {
   reply_fields(codec, reply);
   codec(reply.reluctant, reply.leaders, reply.maintenance, reply.joined);
-  codec.list(reply.led, led_max);
+  codec.list(reply.led, listed_partitions_max);
   codec.require((reply.led.empty() || reply.led.front().partition)
                 && std::ranges::adjacent_find(reply.led, std::ranges::greater_equal{}, &leader_load_entry::partition)
                      == reply.led.end());
@@ -151,7 +151,7 @@ template <class Codec>
 void fields(Codec& codec, progress_report& reply) {
   reply_fields(codec, reply);
   codec(reply.caught_up, reply.partitions);
-  span_field(codec, reply.idle);
+  duration_field(codec, reply.idle);
   codec.text(reply.blocker, reply_reason_bytes_max);
   codec.require(reply.idle.count() >= 0);
   codec.require(reply.caught_up <= reply.partitions);
@@ -197,7 +197,7 @@ void fields(Codec& codec, applied_page& reply) {
 namespace {
 
 template <class Variant>
-bytes encode_any(const Variant& message) {
+bytes encode_variant(const Variant& message) {
   std::string result;
   byte_writer out{result};
   out.formatted_by([&] { out.any_of(message); });
@@ -205,7 +205,7 @@ bytes encode_any(const Variant& message) {
 }
 
 template <class Variant>
-std::optional<Variant> decode_any(const bytes& data) {
+std::optional<Variant> decode_variant(const bytes& data) {
   byte_reader in{data};
   Variant message;
   in.get_format();
@@ -218,11 +218,11 @@ std::optional<Variant> decode_any(const bytes& data) {
 } // namespace
 
 bytes encode(const node_request& request) {
-  return encode_any(request);
+  return encode_variant(request);
 }
 
 bytes encode(const node_reply& reply) {
-  return encode_any(reply);
+  return encode_variant(reply);
 }
 
 bool operator==(const forwarded_request& x, const forwarded_request& y) {
@@ -234,11 +234,11 @@ bool operator==(const forwarded_reply& x, const forwarded_reply& y) {
 }
 
 std::optional<node_request> decode_node_request(const bytes& data) {
-  return decode_any<node_request>(data);
+  return decode_variant<node_request>(data);
 }
 
 std::optional<node_reply> decode_node_reply(const bytes& data) {
-  return decode_any<node_reply>(data);
+  return decode_variant<node_reply>(data);
 }
 
 bytes encode_truncated(node_reply reply, std::size_t size, std::size_t bytes_max) {
@@ -281,11 +281,11 @@ partition_id partition_of(const node_request& x) noexcept {
   if (const auto* handover = std::get_if<leader_transfer_request>(&x))
     return handover->partition;
   if (const auto* forwarded = std::get_if<forwarded_request>(&x))
-    return std::visit([](const auto& what) { return partition_named_by(what); }, forwarded->what);
+    return std::visit([](const auto& what) { return requested_partition_id(what); }, forwarded->what);
   return {}; // partition 0 keeps the roster
 }
 
-bool is_for_node(const node_request& x) noexcept {
+bool is_node_level_request(const node_request& x) noexcept {
   return std::holds_alternative<leader_load_request>(x) || std::holds_alternative<progress_request>(x)
          || std::holds_alternative<bootstrap_request>(x) || std::holds_alternative<status_request>(x);
 }

@@ -261,7 +261,7 @@ using reply_of = decltype(reply_to(std::declval<const Request&>()));
 partition_id partition_of(const node_request& request) noexcept;
 
 /// True if the receiving node serves the request itself, without its partitions.
-bool is_for_node(const node_request& request) noexcept;
+bool is_node_level_request(const node_request& request) noexcept;
 
 /// Builds the error reply for a request.
 node_reply rejection_of(const node_request& request, status code, raft_id leader, std::string reason);

@@ -64,12 +64,20 @@ std::string option_name_of(const std::string& argument, bool has_value) {
     return "http-ports";
   if (!argument.starts_with("--"))
     reject("the argument \"" + argument.substr(0, argument.find('='))
-           + "\" belongs to no option: write --NAME VALUE, or --NAME=false for a switch. --help lists "
-             "the usual options");
+           + "\" does not belong to any option: write --NAME VALUE, or --NAME=false for a switch. --help lists "
+             "the common options");
   auto name = argument.substr(2, argument.find('=') - 2);
   std::ranges::replace(name, '_', '-');
   constexpr std::string_view group = "kommander."; // the spelling in a program that calls `setup`
   return name.starts_with(group) ? name.substr(group.size()) : name;
+}
+
+/// Returns the setting in a name such as "security.ca-file" or "komander.port", or else the whole name.
+std::string without_wrong_group(const std::string& name) {
+  const std::vector<std::string> groups{"kommander", "security"};
+  auto rest = name == "security.mode" ? "auth-mode" : name.substr(name.rfind('.') + 1);
+  auto is_setting = find_setting(rest) != nullptr || rest.starts_with("authorities");
+  return is_setting && !similar_name(name.substr(0, name.find('.')), groups).empty() ? rest : name;
 }
 
 option_values read_command_line(const std::vector<std::string>& arguments, declared_options declared,
@@ -87,13 +95,13 @@ option_values read_command_line(const std::vector<std::string>& arguments, decla
     const auto* option = find_in(original_options, name);
     option = option != nullptr ? option : find_declared(declared, name);
     if (option == nullptr && !argument.starts_with("--kommander.")
-        && (name == "config-file" || name.find('.') != std::string::npos)) {
+        && (name == "config-file" || without_wrong_group(name).find('.') != std::string::npos)) {
       caf_arguments.push_back(has_value() && argument.find('=') == std::string::npos ? argument + "=" + *next++
                                                                                      : argument);
       continue;
     }
     if (option == nullptr)
-      reject("--" + name + " " + no_such_option(name, declared, "--"));
+      reject("--" + name + " " + no_such_option(without_wrong_group(name), declared, "--"));
     auto equals = argument.find('=');
     auto value = equals != std::string::npos        ? argument.substr(equals + 1)
                  : option->kind == value_kind::flag ? "true"
@@ -180,8 +188,8 @@ std::string no_such_option(const std::string& name, const declared_options& all,
   for (const std::string prefix : {"raft-", "node-", "kommander."})
     if (similar.empty() && name.starts_with(prefix))
       similar = similar_name(name.substr(prefix.size()), names);
-  return "is no option" + (similar.empty() ? "" : "; a similar one is " + dashes + similar)
-         + ". --help lists the usual options, and --long-help all";
+  return "is not an option" + (similar.empty() ? "" : "; the closest match is " + dashes + similar)
+         + ". --help lists the common options, and --long-help lists all of them";
 }
 
 option_values read_arguments(const std::vector<std::string>& arguments, const declared_options& declared,
@@ -213,7 +221,7 @@ void read_settings_file(const std::string& path, const declared_options& declare
     const auto* option = find_declared(declared, line.name);
     if (find_in(command_line_options, line.name) != nullptr
         || (option == nullptr && find_in(original_options, line.name)))
-      reject(line.rejection("is only an option of the command line: remove the line").message);
+      reject(line.rejection("is only allowed on the command line: remove the line").message);
     if (option == nullptr)
       reject(line.rejection(no_such_option(line.name, declared, "")).message);
     auto text = option->kind == value_kind::path ? line.path() : line.value;

@@ -1,5 +1,7 @@
 #include "actors/service/data_dir_checks.hpp"
 
+#include <unistd.h>
+
 namespace kommander::server {
 
 namespace {
@@ -11,6 +13,16 @@ bool has_files(const std::string& directory) {
     if (auto name = next->path().filename(); name != "lost+found" && name != "LOCK")
       return true;
   return false;
+}
+
+/// True if `path` is writable or could be created. Creates nothing.
+bool is_writable(const std::filesystem::path& path, bool creates_parents) {
+  if (::access(path.c_str(), W_OK) == 0)
+    return true;
+  if (errno != ENOENT || path == ".")
+    return false;
+  auto parent = path.has_parent_path() ? path.parent_path() : ".";
+  return creates_parents ? is_writable(parent, true) : ::access(parent.c_str(), W_OK) == 0;
 }
 
 failure_or<done> check_machine(const service_machine& machine, const data_directory& files,
@@ -30,7 +42,7 @@ failure_or<done> check_log_and_store(const options& opts, const service_machine&
       return done{};
     return files.unusable("it has a store, but no log in '" + files.log()
                           + "'. Bring the log back. If it is lost, empty '" + files.store()
-                          + "' too: the node then returns to its cluster as one with a new disk");
+                          + "' too: the node then rejoins its cluster as if its disk had been replaced");
   }
   std::error_code ignored;
   auto needs_store = machine.has_store;
@@ -82,6 +94,11 @@ failure_or<data_directory> prepare_files(const options& opts, const service_mach
 }
 
 failure_or<std::string> check_files(const options& opts, std::optional<service_machine> machine) {
+  if (std::error_code ignored;
+      !opts.log_file.empty()
+      && (std::filesystem::is_directory(opts.log_file, ignored) || !is_writable(opts.log_file, false)))
+    return failure{status::invalid_argument, "--log-file '" + opts.log_file
+                                               + "' cannot be written: name a file in an existing, writable directory"};
   auto files = open_data_dir(opts, false);
   if (!files)
     return files.error();
@@ -89,6 +106,8 @@ failure_or<std::string> check_files(const options& opts, std::optional<service_m
   if (opts.wal_adapter == "memory")
     return no_log;
   auto has_log = may_hold_log(files->log());
+  if (!has_log && !is_writable(opts.raft.data_dir, true))
+    return files->unusable("this user cannot create it or write to it. Change its permissions, or --data-dir");
   auto report = has_log ? inspect_offline(log_of(opts, *files)) : failure_or<recovery_report>{recovery_report{}};
   if (!report)
     return report.error();
@@ -99,11 +118,14 @@ failure_or<std::string> check_files(const options& opts, std::optional<service_m
       return valid.error();
   if (!has_log)
     return no_log;
+  if (!opts.raft.node_name.empty() && report->node != raft_id{} && report->node != opts.raft.effective_node_id())
+    return files->unusable("its log belongs to another node than \"" + opts.raft.node_name
+                           + "\". Use the former --node-name and --node-id, or an empty directory");
   for (const auto& group : report->groups)
     if (!group.damage.empty())
       return failure{status::storage_failed,
                      "partition " + to_string(group.partition) + " is damaged: " + group.damage};
-  return "This release reads all " + std::to_string(report->groups.size()) + " partitions of the log.";
+  return "This release can read the log (partitions: " + std::to_string(report->groups.size()) + ").";
 }
 
 } // namespace kommander::server

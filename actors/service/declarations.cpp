@@ -280,7 +280,7 @@ std::string help_text(const std::string& program, const service_definition& defi
   text += "\nOptions:\n"
           + help_line("--config FILE", "File with one option per line: node-name = n1. The command line overrides it.")
           + help_line("--check", "Check the settings and the data directory of the stopped node, and exit.")
-          + help_line("-h, --help", "Print the options of a first cluster, and exit.")
+          + help_line("-h, --help", "Print the most common options, and exit.")
           + help_line("--long-help", "Print all options, and exit.")
           + help_line("--version", "Print the version, and exit.");
   command_line line;

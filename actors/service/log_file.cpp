@@ -102,7 +102,8 @@ std::string json_log_line(const spdlog::details::log_msg& line) {
   };
   return "{\"time\":\"" + (seconds + std::to_string(1000 + fraction).substr(1))
          + "Z\",\"level\":" + quote(spdlog::level::to_string_view(line.level))
-         + ",\"logger\":" + quote(line.logger_name) + ",\"message\":" + quote(line.payload) + "}\n";
+         + ",\"logger\":" + quote(line.logger_name.size() != 0 ? line.logger_name : "service")
+         + ",\"message\":" + quote(line.payload) + "}\n";
 }
 
 void write_log_to(const spdlog::sink_ptr& sink, bool as_json) {

@@ -83,7 +83,9 @@ struct service_system_config : caf::actor_system_config {
     if (definition.configure)
       definition.configure(*this);
     if (auto error = opts.caf_arguments.empty() ? caf::error{} : parse(opts.caf_arguments))
-      reject("an option for CAF is unknown or invalid: " + to_string(error));
+      reject("an option for CAF is unknown or invalid: " + to_string(error)
+             + ". Options with a dot and --config-file are for CAF: use --config FILE for the node's settings, which "
+               "--long-help lists");
   }
 };
 
@@ -155,7 +157,7 @@ private:
     changed_.wait(lock, [this] { return is_over_ || has_sigusr1_; });
     is_serving_ = has_sigusr1_;
     if (has_failed_)
-      throw std::runtime_error{"the node has ended with an error: see its log"};
+      throw std::runtime_error{"the node stopped with an error: see its log"};
     return std::exchange(has_sigusr1_, false);
   }
 
@@ -233,14 +235,22 @@ private:
 };
 
 /// Returns the exit status of `action`, and prints its error.
-int exit_status_of(const options& opts, const std::function<int()>& action) try {
-  return action();
-} catch (const early_exit& end) {
-  announce(opts, end.status == 0 ? spdlog::level::info : spdlog::level::err, end.message);
-  return end.status;
-} catch (const std::exception& error) {
-  announce(opts, spdlog::level::err, error.what());
-  return EXIT_FAILURE;
+int exit_status_of(const options& opts, bool has_log_file, const std::function<int()>& action) {
+  auto report = [&](int code, const std::string& text) {
+    if (code != 0 && has_log_file)
+      spdlog::error("{}", escaped(text));
+    announce(opts, code == 0 ? spdlog::level::info : spdlog::level::err, text);
+    return code;
+  };
+  try {
+    return action();
+  } catch (const early_exit& end) {
+    return report(end.status, end.message);
+  } catch (const std::exception& error) {
+    return report(EXIT_FAILURE, error.what());
+  } catch (...) {
+    return report(EXIT_FAILURE, "the program threw an exception that is not a std::exception");
+  }
 }
 
 } // namespace
@@ -261,7 +271,7 @@ int run_service(int argc, char** argv, const std::function<void(service&)>& run,
   occupy_standard_descriptors();
   raise_descriptor_limit(65'536); // the node reserves none for the store's table files
   server::options options;
-  return server::exit_status_of(options, [&] {
+  return server::exit_status_of(options, false, [&] {
     options = server::parse({argv, argv + argc}, definition);
     if (options.check_only)
       throw server::early_exit{0,
@@ -269,7 +279,7 @@ int run_service(int argc, char** argv, const std::function<void(service&)>& run,
     server::catch_signals();
     server::running_service running{options, definition};
     // An error is printed before the actor system waits for the remaining actors.
-    return server::exit_status_of(options, [&] {
+    return server::exit_status_of(options, !options.log_file.empty(), [&] {
       run(running);
       return EXIT_SUCCESS;
     });

@@ -114,7 +114,7 @@ struct option_group final : cafx::start_hook {
                [](const std::string& text) { return caf::config_value{text}; }};
     for (const auto* name : {"authorities", "authorities-file", "authorities_file"})
       options.add(cafx::make_option(group_name, name, hint, renamed));
-    declare({nullptr, file_option}, "path", "File with settings, a line each: name = value. Options win over it.");
+    declare({nullptr, file_option}, "path", "File with settings, one per line: name = value. Options override it.");
     for (const auto& setting : all_settings())
       declare({&setting, setting.option()}, setting.accepted(), std::string{setting.text});
     show_names_in_help();
@@ -238,7 +238,7 @@ void option_group::init(caf::actor_system&) {
   for (const auto& x : cafx::unparsed_arguments(config))
     if (x.starts_with("--" + group_name + "."))
       reject("the option " + x.substr(0, x.find('='))
-             + " comes after an argument that is no option, where CAF does not read it: put it first");
+             + " comes after an argument that is not an option, where CAF does not read it: put it first");
   if (!first_error.empty())
     config.content[rejection_key] = caf::config_value{first_error};
 }

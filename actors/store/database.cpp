@@ -29,8 +29,8 @@ constexpr time_span sync_delay_step = std::chrono::milliseconds{200};
 constexpr time_span sync_delay_max = std::chrono::minutes{1};
 
 /// RocksDB starts no compactions without writes, so we trigger this many rounds after a large removal.
-constexpr unsigned idle_rounds_max = 16;
-constexpr time_span idle_round_interval = std::chrono::seconds{1};
+constexpr unsigned idle_compactions_max = 16;
+constexpr time_span idle_compaction_interval = std::chrono::seconds{1};
 
 /// Unsynced changes, and garbage when space is low, may use the free space divided by this number.
 constexpr std::uint64_t free_space_divisor = 32;
@@ -62,7 +62,7 @@ class background_events final : public rocksdb::EventListener {
 public:
   background_events(std::shared_ptr<detail::store_health> health, flush_gate& gate)
     : health_{std::move(health)},
-      gate_{gate} {}
+      flush_gate_{gate} {}
 
   void OnCompactionBegin(rocksdb::DB*, const rocksdb::CompactionJobInfo&) override {
     is_compacting_ = true;
@@ -74,7 +74,7 @@ public:
 
   void OnFlushCompleted(rocksdb::DB* db, const rocksdb::FlushJobInfo&) override {
     detail::record_manifest_size(*db);
-    gate_.update([this] { ++gate_.completed_flushes; });
+    flush_gate_.update([this] { ++flush_gate_.completed_flushes; });
   }
 
   void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* error) override {
@@ -82,13 +82,14 @@ public:
       *error = rocksdb::Status{*error, rocksdb::Status::Severity::kHardError};
     else
       health_->stop(error->ToString());
-    std::unique_lock guard{gate_.mutex};
-    gate_.error = *error;
+    std::unique_lock guard{flush_gate_.mutex};
+    flush_gate_.error = *error;
     if (!is_compacting_ && reason != rocksdb::BackgroundErrorReason::kCompaction) // `CompactFiles` reports no start
-      gate_.flush_has_failed = true;
-    gate_.changed.notify_all();
-    gate_.changed.wait(guard, [this] {
-      return gate_.flush_has_failed || gate_.db == nullptr || (gate_.callers == 0 && !gate_.has_pending_flush());
+      flush_gate_.flush_has_failed = true;
+    flush_gate_.changed.notify_all();
+    flush_gate_.changed.wait(guard, [this] {
+      return flush_gate_.flush_has_failed || flush_gate_.db == nullptr
+             || (flush_gate_.callers == 0 && !flush_gate_.has_pending_flush());
     });
   }
 
@@ -98,7 +99,7 @@ public:
 
 private:
   std::shared_ptr<detail::store_health> health_;
-  flush_gate& gate_;
+  flush_gate& flush_gate_;
   /// An error's reason does not say whether a flush or a compaction wrote the manifest.
   static inline thread_local bool is_compacting_ = false;
 };
@@ -243,7 +244,7 @@ bool flush_gate::has_pending_flush() const {
   return buffers > 0;
 }
 
-database::database(store_options options, const std::string& rules) : options_{std::move(options)}, rules_{rules} {
+database::database(store_options options, const std::string& rules) : options_{std::move(options)}, rules_name_{rules} {
   namespace fs = std::filesystem;
   fs::create_directories(directory());
   if (std::error_code ignored; fs::is_empty(directory()))
@@ -259,7 +260,7 @@ database::~database() {
     sync();
   } catch (const std::exception&) { // the next start replays these entries from the log
   }
-  gate_.reset(nullptr);
+  flush_gate_.reset(nullptr);
 }
 
 store_directory database::disk_layout() const {
@@ -273,22 +274,22 @@ void database::open() {
   disk_layout().finish_set_aside();
   check_files(db_options);
   lock.reset();
-  db_options.listeners.push_back(std::make_shared<background_events>(health, gate_));
-  gate_.reset(nullptr);
+  db_options.listeners.push_back(std::make_shared<background_events>(health, flush_gate_));
+  flush_gate_.reset(nullptr);
   rocksdb::DB* opened = nullptr;
   auto outcome = rocksdb::DB::Open(db_options, directory(), &opened);
   db_.reset(opened);
   if (outcome.ok() && operations() == 0) {
     rocksdb::WriteOptions no_wal;
     no_wal.disableWAL = true;
-    if (outcome = db_->Put(no_wal, "format", std::string{format_prefix} + rules_); outcome.ok())
+    if (outcome = db_->Put(no_wal, "format", std::string{format_prefix} + rules_name_); outcome.ok())
       outcome = db_->Flush({});
   }
   if (!outcome.ok()) {
     db_.reset();
     throw std::runtime_error{outcome.ToString()};
   }
-  gate_.update([&] { gate_.db = opened; }); // keeps the error of an early compaction
+  flush_gate_.update([&] { flush_gate_.db = opened; }); // keeps the error of an early compaction
   detail::record_manifest_size(*db_);
   reclaim_ = {};
   reclaim_space();
@@ -318,8 +319,8 @@ void database::check_files(const rocksdb::Options& db_options) const {
     throw std::runtime_error{outcome.ToString() + (is_resource_exhausted(outcome) ? "" : remedy)};
   if (!found.starts_with(format_prefix))
     throw std::runtime_error{"it has the unknown format \"" + found + "\"; start the release that has written it"};
-  if (auto name = found.substr(format_prefix.size()); name != rules_)
-    throw std::runtime_error{"it has the rows of \"" + name + "\", but the rules are \"" + rules_
+  if (auto name = found.substr(format_prefix.size()); name != rules_name_)
+    throw std::runtime_error{"it has the rows of \"" + name + "\", but the rules are \"" + rules_name_
                              + "\"; choose another directory"};
 }
 
@@ -360,9 +361,9 @@ void database::replace() {
   try {
     if (db_) // otherwise an earlier attempt has already counted this rebuild
       disk_layout().begin_set_aside();
-    gate_.reset(nullptr);
+    flush_gate_.reset(nullptr);
     db_.reset();
-    empty_.clear();
+    empty_ranges_.clear();
     open();
     health->record_replacement();
   } catch (const std::exception& error) {
@@ -417,7 +418,7 @@ std::optional<std::string> database::iterate(const std::string& first, const std
 /// release.
 std::optional<std::string> database::scan(const std::string& first, const std::string& end, const record_visitor& visit,
                                           std::uint64_t skipped_max) const {
-  empty_ranges::reader known{empty_, first, end};
+  empty_ranges::reader known{empty_ranges_, first, end};
   rocksdb::Slice bound{end};
   rocksdb::ReadOptions options;
   options.iterate_upper_bound = &bound;
@@ -481,10 +482,10 @@ snapshot_ptr database::snapshot() const {
 
 std::uint64_t database::write(rocksdb::WriteBatch& changes) {
   constexpr std::uint64_t record_overhead_bytes = 32;
-  empty_ranges::writer registration{empty_, changes};
+  empty_ranges::writer registration{empty_ranges_, changes};
   rocksdb::WriteOptions no_wal;
   no_wal.disableWAL = true;
-  require_ok(gate_.admit([&] { return db_->Write(no_wal, &changes); }));
+  require_ok(flush_gate_.admit([&] { return db_->Write(no_wal, &changes); }));
   auto first_sync = last_started_sync_ + 1;
   unsynced_bytes_ += changes.GetDataSize() + changes.Count() * record_overhead_bytes;
   return first_sync;
@@ -496,7 +497,7 @@ void database::await_compactions() {
 }
 
 void database::resume() {
-  if (std::lock_guard guard{gate_.mutex}; gate_.error.ok())
+  if (std::lock_guard guard{flush_gate_.mutex}; flush_gate_.error.ok())
     return;
   await_compactions(); // the error is then in effect: RocksDB rejects writes and starts no jobs
   require_running();
@@ -504,47 +505,48 @@ void database::resume() {
   db_->Flush(immediate_flush()).PermitUncheckedError();
   std::lock_guard guard{resume_mutex_};
   has_resumed_ = true;
-  gate_.reset(db_.get()); // beforehand, because `Resume` ends by starting compactions, which may fail again
+  flush_gate_.reset(db_.get()); // beforehand, because `Resume` ends by starting compactions, which may fail again
   auto outcome = resume_keeping_files(*db_);
   if (!outcome.ok())
-    gate_.update([&] { gate_.error = outcome; });
+    flush_gate_.update([&] { flush_gate_.error = outcome; });
   require_ok(outcome);
 }
 
 rocksdb::Status database::flush() {
-  auto outcome = gate_.admit([&] { return db_->Flush(immediate_flush()); });
+  auto outcome = flush_gate_.admit([&] { return db_->Flush(immediate_flush()); });
   if (!outcome.ok() || !has_resumed_)
     return outcome;
   // After its first full disk, RocksDB 7.8 counts as stopped until it closes, although it takes writes. `Flush` then returns without
   // waiting. A flush that is already running may lack the latest writes, but the one after it has them.
-  std::unique_lock guard{gate_.mutex};
-  auto target = gate_.completed_flushes + 2;
-  gate_.changed.wait(
-    guard, [&] { return gate_.flush_has_failed || gate_.completed_flushes >= target || !gate_.has_pending_flush(); });
-  return gate_.flush_has_failed ? gate_.error : outcome;
+  std::unique_lock guard{flush_gate_.mutex};
+  auto target = flush_gate_.completed_flushes + 2;
+  flush_gate_.changed.wait(guard, [&] {
+    return flush_gate_.flush_has_failed || flush_gate_.completed_flushes >= target || !flush_gate_.has_pending_flush();
+  });
+  return flush_gate_.flush_has_failed ? flush_gate_.error : outcome;
 }
 
 void database::sync() {
   require_running();
   auto needed = last_started_sync_ + 1;
   std::lock_guard guard{sync_mutex_};
-  if (synced_ >= needed)
+  if (last_completed_sync_ >= needed)
     return;
   auto is_idle =
     unsynced_bytes_.exchange(0) <= (is_low_on_space_ ? mebibyte : 0); // a full disk still gets lease renewals
-  reclaim_.paused_rounds = std::max(reclaim_.paused_rounds, idle_rounds_.exchange(0));
-  logged_bytes_ = 0;
+  reclaim_.paused_idle_compactions = std::max(reclaim_.paused_idle_compactions, idle_compactions_left_.exchange(0));
+  unsynced_log_bytes_ = 0;
   sync_requested_ = false;
   auto number = ++last_started_sync_;
   resume();
   require_ok(flush());
-  synced_ = number;
-  auto rounds = idle_rounds_ = std::exchange(reclaim_.paused_rounds, 0);
+  last_completed_sync_ = number;
+  auto rounds = idle_compactions_left_ = std::exchange(reclaim_.paused_idle_compactions, 0);
   measure_disk();
   reclaim_space();
   if (!options_.dedicated_threads) { // waits for compactions, so that a test can copy the files
     await_compactions();
-    idle_rounds_ = 0;
+    idle_compactions_left_ = 0;
   } else if (is_idle && rounds > 0) {
     compact_while_idle();
   }
@@ -552,15 +554,15 @@ void database::sync() {
 
 std::optional<time_span> database::sync_delay() const noexcept {
   if (unsynced_bytes_ == 0)
-    return idle_rounds_ > 0 ? std::optional{idle_round_interval} : std::nullopt;
+    return idle_compactions_left_ > 0 ? std::optional{idle_compaction_interval} : std::nullopt;
   // Sync before RocksDB flushes a full buffer itself, since that would not advance any durable index.
   if (sync_requested_ || unsynced_bytes_ >= buffer_bytes(options_) / 4 * 3)
     return time_span{};
-  if (std::max<std::uint64_t>(unsynced_bytes_, logged_bytes_)
+  if (std::max<std::uint64_t>(unsynced_bytes_, unsynced_log_bytes_)
       >= std::max(free_bytes_ / free_space_divisor, mebibyte / 4))
     return time_span{}; // neither the flush nor the Raft log may use up the reserve
   auto steps = options_.dedicated_threads ? static_cast<time_span::rep>(file_bytes_ / mebibyte) : 0;
-  return std::min(sync_delay_step * (1 + steps), is_low_on_space_ ? idle_round_interval : sync_delay_max);
+  return std::min(sync_delay_step * (1 + steps), is_low_on_space_ ? idle_compaction_interval : sync_delay_max);
 }
 
 std::uint64_t database::property(const std::string& name) const {
@@ -588,11 +590,11 @@ void database::measure_disk() {
   auto is_low_on_space =
     free_bytes_ < std::min<std::uint64_t>(reserve_bytes_, disk.capacity / 10) * (is_low_on_space_ ? 3 : 2);
   if (!is_low_on_space_.exchange(is_low_on_space) && is_low_on_space)
-    idle_rounds_ = idle_rounds_max; // overwrites, and removals before startup, have not been counted
+    idle_compactions_left_ = idle_compactions_max; // overwrites, and removals before startup, have not been counted
 }
 
 /// Left alone, RocksDB would copy the oldest blob files in every compaction, even with no garbage or no space.
-void database::collect_blobs(bool is_enabled) {
+void database::set_blob_gc(bool is_enabled) {
   rocksdb::ColumnFamilyMetaData metadata;
   if (is_enabled)
     db_->GetColumnFamilyMetaData(&metadata);
@@ -609,7 +611,7 @@ void database::collect_blobs(bool is_enabled) {
   reclaim_.blob_gc_cutoff = share;
   auto oldest = share > 0 ? metadata.blob_files.front().blob_file_number : 0;
   if (std::exchange(reclaim_.oldest_blob_file, oldest) < oldest) // the rounds continue while they make progress
-    idle_rounds_ = idle_rounds_max;
+    idle_compactions_left_ = idle_compactions_max;
 }
 
 /// A failure here only delays the work.
@@ -621,10 +623,10 @@ void database::reclaim_space() {
     return std::min<std::uint64_t>(share + buffer_bytes(options_),
                                    is_low_on_space_ ? free_bytes_ / free_space_divisor : UINT64_MAX);
   };
-  collect_blobs(property(names::kLiveBlobFileGarbageSize) > tolerated(blob_bytes / 3));
+  set_blob_gc(property(names::kLiveBlobFileGarbageSize) > tolerated(blob_bytes / 3));
   if (removed_bytes_ > tolerated(file_bytes_ / 4)) {
     removed_bytes_ = 0;
-    idle_rounds_ = idle_rounds_max;
+    idle_compactions_left_ = idle_compactions_max;
     db_->SuggestCompactRange(db_->DefaultColumnFamily(), nullptr, nullptr).PermitUncheckedError();
   }
 }
@@ -647,13 +649,13 @@ void database::compact_while_idle() {
   if (property(names::kCompactionPending) > 0 || property(names::kNumRunningCompactions) > 0)
     return;
   if (!is_low_on_space_ || reclaim_.blob_gc_cutoff == 0 || !release_oldest_blob_file(*db_, reclaim_.oldest_blob_file))
-    --idle_rounds_;
+    --idle_compactions_left_;
   std::string new_files;
   db_->GetProperty(names::kNumFilesAtLevelPrefix + "0", &new_files);
   if ((reclaim_.blob_gc_cutoff > 0 && !is_low_on_space_) || new_files != "0") {
     rocksdb::WriteOptions no_wal;
     no_wal.disableWAL = true;
-    auto remove = [&](const char* key) { return gate_.admit([&] { return db_->Delete(no_wal, key); }).ok(); };
+    auto remove = [&](const char* key) { return flush_gate_.admit([&] { return db_->Delete(no_wal, key); }).ok(); };
     if (remove("a") && remove("q"))
       flush().PermitUncheckedError(); // the next sync will hit the same error
   }

@@ -59,11 +59,11 @@ public:
   perf_counters_disabled& operator=(const perf_counters_disabled&) = delete;
 
   ~perf_counters_disabled() {
-    rocksdb::SetPerfLevel(before_);
+    rocksdb::SetPerfLevel(previous_perf_level_);
   }
 
 private:
-  rocksdb::PerfLevel before_ = rocksdb::GetPerfLevel();
+  rocksdb::PerfLevel previous_perf_level_ = rocksdb::GetPerfLevel();
 };
 
 using snapshot_ptr = std::shared_ptr<const rocksdb::Snapshot>;
@@ -75,7 +75,7 @@ using record_visitor = std::function<bool(std::string_view key, std::string_view
 struct reclaim_state {
   double blob_gc_cutoff = 0; ///< Fraction of the blob files, oldest first, that compactions rewrite.
   std::uint64_t oldest_blob_file = 0;
-  unsigned paused_rounds = 0; ///< Idle rounds to resume after the next successful sync.
+  unsigned paused_idle_compactions = 0; ///< Idle rounds to resume after the next successful sync.
 };
 
 /// Keeps RocksDB 7.8 from losing a flush. A flush job that starts after a background error, and outside `Resume`, exits but leaves
@@ -157,7 +157,7 @@ public:
 
   /// Returns the number of the last successful sync.
   [[nodiscard]] std::uint64_t synced() const noexcept {
-    return synced_;
+    return last_completed_sync_;
   }
 
   /// Returns the delay until the next sync. Unset if neither writes nor garbage call for one.
@@ -169,13 +169,13 @@ public:
   }
 
   /// Records the size of removed rows, so that their space is reclaimed even without further writes.
-  void record_removed(std::uint64_t size) noexcept {
+  void add_removed_bytes(std::uint64_t size) noexcept {
     removed_bytes_ += size;
   }
 
   /// Records the size of applied entries, which occupy the Raft log until the next sync.
-  void record_logged(std::uint64_t size) noexcept {
-    logged_bytes_ += size;
+  void add_raft_log_bytes(std::uint64_t size) noexcept {
+    unsynced_log_bytes_ += size;
   }
 
   /// Sets the node's `disk_reserve_bytes`. Syncs and compactions run sooner as free space nears the reserve.
@@ -200,15 +200,15 @@ private:
   void require_ok(const rocksdb::Status& outcome) const; ///< Unlike the free function, it also stops the store.
   [[nodiscard]] store_directory disk_layout() const;
   void measure_disk();
-  void collect_blobs(bool is_enabled);
+  void set_blob_gc(bool is_enabled);
   void reclaim_space();
   void compact_while_idle();
   [[nodiscard]] std::uint64_t property(const std::string& name) const;
 
   store_options options_;
-  std::string rules_;
+  std::string rules_name_;
   std::unique_ptr<rocksdb::Env> env_ = detail::checked_env(options_.env); ///< Outlives `db_`.
-  flush_gate gate_;
+  flush_gate flush_gate_;
   std::unique_ptr<rocksdb::DB> db_;
   mutable std::shared_mutex db_mutex_; ///< Exclusive while `db_` is replaced.
   scrubber scrubber_;
@@ -216,19 +216,19 @@ private:
   mutable std::mutex
     resume_mutex_;           ///< Releasing a snapshot schedules background jobs, so it must not overlap `Resume`.
   bool has_resumed_ = false; ///< Protected by `sync_mutex_`.
-  mutable empty_ranges empty_;
+  mutable empty_ranges empty_ranges_;
   reclaim_state reclaim_; ///< Protected by `sync_mutex_`.
   std::atomic<std::uint64_t> reserve_bytes_{0};
   std::atomic<std::uint64_t> free_bytes_{UINT64_MAX}; ///< At the last sync; the maximum if not measured.
   std::atomic<bool> is_low_on_space_{false};          ///< Free space is near the reserve.
-  std::atomic<std::uint64_t> logged_bytes_{0};        ///< Since the last sync.
+  std::atomic<std::uint64_t> unsynced_log_bytes_{0};  ///< Since the last sync.
   std::atomic<std::uint64_t> last_started_sync_{0};
-  std::atomic<std::uint64_t> synced_{0};
+  std::atomic<std::uint64_t> last_completed_sync_{0};
   std::atomic<std::uint64_t> unsynced_bytes_{0};
   std::atomic<std::uint64_t> removed_bytes_{0}; ///< Since removals last triggered a compaction.
   std::atomic<std::uint64_t> file_bytes_{0};    ///< At the last sync.
   std::atomic<bool> sync_requested_{false};
-  std::atomic<unsigned> idle_rounds_{0}; ///< Remaining calls of `compact_while_idle`.
+  std::atomic<unsigned> idle_compactions_left_{0}; ///< Remaining calls of `compact_while_idle`.
 };
 
 } // namespace kommander::row_storage

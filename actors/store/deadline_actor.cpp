@@ -29,7 +29,7 @@ public:
     : deadline_actor::base{config},
       worker_{std::move(worker)},
       store_{std::move(store)},
-      has_dates_{has_dates} {}
+      deadlines_are_dates_{has_dates} {}
 
   const char* name() const override {
     return "kommander.deadlines";
@@ -58,8 +58,8 @@ private:
     ask(
       this, worker_.log, query{.payload = steady_time_query(), .policy = read_policy::local, .forward = false},
       [this](const query_result& time) {
-        find(has_dates_ ? std::chrono::milliseconds{time.time.milliseconds()}
-                        : decode<time_span>(time.response).value());
+        find(deadlines_are_dates_ ? std::chrono::milliseconds{time.time.milliseconds()}
+                                  : decode<time_span>(time.response).value());
       },
       [this](const caf::error&) {
         is_busy_ = false;
@@ -84,8 +84,9 @@ private:
     if (work.next && *work.next <= now)
       must_poll_ = true;
     else if (work.next)
-      sleep_until(std::clamp(*work.next, now + sleep_min, now + (has_dates_ ? date_sleep_max : sleep_max)), now);
-    pending_ = work.proposals.size() + 1;
+      sleep_until(std::clamp(*work.next, now + sleep_min, now + (deadlines_are_dates_ ? date_sleep_max : sleep_max)),
+                  now);
+    pending_requests_ = work.proposals.size() + 1;
     for (auto& each : work.proposals)
       std::visit([this](auto& next) { this->submit(std::move(next)); }, each);
     on_request_done();
@@ -121,7 +122,7 @@ private:
   }
 
   void on_request_done() {
-    if (--pending_ > 0)
+    if (--pending_requests_ > 0)
       return;
     is_busy_ = false;
     if (must_poll_)
@@ -130,11 +131,11 @@ private:
 
   worker_context worker_;
   store_actor store_;
-  bool has_dates_;             ///< Copy of `store_rules::deadlines_are_dates`.
+  bool deadlines_are_dates_;   ///< Copy of `store_rules::deadlines_are_dates`.
   std::set<time_span> timers_; ///< Steady times of the pending timers.
   bool is_busy_ = false;       ///< True from a poll until its proposals have completed.
   bool must_poll_ = false;
-  std::size_t pending_ = 0;
+  std::size_t pending_requests_ = 0;
   std::string last_error_ = "the entry of on_deadline neither removes them nor changes their deadlines";
 };
 

@@ -8,7 +8,7 @@ namespace {
 
 // Limits of one step.
 constexpr std::size_t step_keys_max = 1024;
-constexpr std::size_t step_deleted_max = 4096; // between two keys
+constexpr std::size_t step_tombstones_max = 4096; // between two keys
 constexpr std::size_t step_proposals_max = 128;
 constexpr std::size_t step_bytes_max = std::size_t{4} << 20;
 constexpr std::size_t due_rows_max = 256;
@@ -51,9 +51,9 @@ due_work deadline_scanner::find(const find_due& request, const slot& from, const
   auto first = advance(cursor_, end_of(table::deadlines), from);
   add_proposals(work, first.due, from, rules);
   work.next = retry_ ? request_.now : first.next;
-  if (woken_for_ <= request_.now)
-    woken_for_.reset();
-  for (auto other : {retry_at_, woken_for_})
+  if (last_wake_deadline_ <= request_.now)
+    last_wake_deadline_.reset();
+  for (auto other : {retry_at_, last_wake_deadline_})
     if (other && (!work.next || *other < *work.next))
       work.next = other;
   wake_before_ = work.next.value_or(time_span::max());
@@ -69,7 +69,7 @@ deadline_scanner::scan_step deadline_scanner::advance(std::string& cursor, const
     auto is_full = keys++ == step_keys_max || found.due.size() == step_proposals_max || size >= step_bytes_max
                    || largest_group == due_rows_max;
     auto row_key = row_key_of(key);
-    auto body = !is_full && request_.keys.contains(key_hash_of(row_key)) ? from.body_at(row_key) : std::nullopt;
+    auto body = !is_full && request_.keys.contains(key_hash_of(row_key)) ? from.read_row_body(row_key) : std::nullopt;
     if (!is_full && !matches_index_key(body, key))
       return true;
     if (is_full || deadline_of(key) >= request_.now) {
@@ -88,7 +88,7 @@ deadline_scanner::scan_step deadline_scanner::advance(std::string& cursor, const
     return true;
   };
   rocksdb::ReadOptions options;
-  options.max_skippable_internal_keys = step_deleted_max;
+  options.max_skippable_internal_keys = step_tombstones_max;
   if (auto deleted = from.iterate(cursor, end, collect, options)) {
     found.next = std::max(request_.now, deadline_of(*deleted) + time_span{1});
     stop = *std::move(deleted);
@@ -107,12 +107,12 @@ void deadline_scanner::finish_retry_pass(due_work& work) {
     retry_at_ = request_.now + backoff_;
 }
 
-void deadline_scanner::on_new_key(const std::string& key) {
+void deadline_scanner::on_deadline_added(const std::string& key) {
   if (!request_.wake || !request_.keys.contains(key_hash_of(row_key_of(key))))
     return;
   cursor_ = std::min(cursor_, key);
   if (auto due = deadline_of(key) + time_span{1}; due < wake_before_) {
-    woken_for_ = due;
+    last_wake_deadline_ = due;
     wake_before_ = time_span::min();
     request_.wake();
   }

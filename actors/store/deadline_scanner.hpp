@@ -37,7 +37,7 @@ public:
   due_work find(const find_due& request, const slot& from, const store_rules& rules);
 
   /// Called for each new key in the deadline index.
-  void on_new_key(const std::string& key);
+  void on_deadline_added(const std::string& key);
 
   /// Starts over after all rows were replaced.
   void restart();
@@ -70,7 +70,7 @@ private:
   time_span backoff_ = backoff_min;
   time_span wake_before_ = time_span::min();
   /// Deadline behind the last `wake`. The worker polls then even if that row is gone, so later rows need no `wake`.
-  std::optional<time_span> woken_for_;
+  std::optional<time_span> last_wake_deadline_;
 };
 
 } // namespace kommander::row_storage

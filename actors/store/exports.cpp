@@ -67,7 +67,7 @@ private:
   time_span steady_time_;
 };
 
-void require_complete(std::uint64_t scanned, std::uint64_t recorded) {
+void require_complete_scan(std::uint64_t scanned, std::uint64_t recorded) {
   if (scanned != recorded)
     throw_corruption("partition (an export has found " + std::to_string(scanned) + " bytes of rows instead of "
                      + std::to_string(recorded) + ")");
@@ -101,7 +101,7 @@ state_chunk exports::next(const export_state& request, const slot& from, const e
   sent = {sent.size + rows.totals.size, sent.digest + digest};
   if (next_row_key != end)
     return {bytes{std::move(data)}, bytes{concat_key(sent.size, sent.digest, next_row_key)}, false, digest};
-  require_complete(sent.size, state.size);
+  require_complete_scan(sent.size, state.size);
   pack_totals(data, sent, state.header);
   return {bytes{std::move(data)}, {}, true, digest};
 }
@@ -135,14 +135,14 @@ void exports::advance(range_export& state, const export_range& request, const sl
   auto budget = std::min(request.bytes_max, part_bytes_max);
   auto unsent = state.backlog.begin();
   chunk_writer changed{data, budget, request.steady_time};
-  while (unsent != state.backlog.end() && changed.add(*unsent, from.body_at(*unsent)))
+  while (unsent != state.backlog.end() && changed.add(*unsent, from.read_row_body(*unsent)))
     ++unsent;
   const auto end = concat_key(state.keys.last + 1);
   // Every chunk advances the scan, so it finishes under any write load.
   chunk_writer scanned{data, budget - std::min(data.size(), budget / 4 * 3), request.steady_time};
   auto next_row_key = scanned.add_scan(from, state.next, end, bulk_read_options());
   if (next_row_key == end)
-    require_complete(state.scanned_bytes + scanned.totals.size, state.size);
+    require_complete_scan(state.scanned_bytes + scanned.totals.size, state.size);
   std::string part;
   pack_totals(part, {state.size, changed.totals.digest + scanned.totals.digest}, header);
   part += data;
@@ -174,7 +174,7 @@ void exports::end(std::uint64_t session) {
   ranges_.erase(session);
 }
 
-void exports::end_ranges(hash_range keys) {
+void exports::end_range_exports(hash_range keys) {
   std::erase_if(ranges_, [keys](const auto& each) { return each.second.keys.overlaps(keys); });
 }
 

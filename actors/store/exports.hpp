@@ -25,7 +25,7 @@ public:
   void end(std::uint64_t session);
 
   /// Ends the range exports that overlap `keys`.
-  void end_ranges(hash_range keys);
+  void end_range_exports(hash_range keys);
 
 private:
   struct snapshot_export {

@@ -13,20 +13,20 @@ public:
 
   [[nodiscard]] std::optional<row> get(std::string_view name) const override {
     auto found = rows_.get(name);
-    require_in_use();
+    require_active_slot();
     return found;
   }
 
   void scan(const name_range& names, const row_visitor& visit) const override {
     rows_.scan(names, [&](const row& each) {
-      require_in_use();
+      require_active_slot();
       return visit(each);
     });
-    require_in_use();
+    require_active_slot();
   }
 
 private:
-  void require_in_use() const {
+  void require_active_slot() const {
     if (is_replaced_)
       throw std::runtime_error{"a snapshot or a removal has replaced the rows of partition " + to_string(id_)
                                + " during the read; read on its leader"};

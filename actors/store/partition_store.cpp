@@ -104,7 +104,7 @@ void partition_store::load() {
     return false;
   });
   head_ = std::move(head);
-  durable_ = head_.applied;
+  durable_index_ = head_.applied;
   sizes_ = std::move(sizes);
   is_loaded_ = true;
   publish();
@@ -146,11 +146,11 @@ void partition_store::handle(const drop_partition&) {
   rocksdb::WriteBatch batch;
   require_ok(batch.DeleteRange(prefix_, prefix_ + prefix_end));
   shared_->partitions->close(id_);
-  unsynced_ = {{db_.write(batch), {}}};
-  db_.record_removed(sizes_.total());
+  unsynced_writes_ = {{db_.write(batch), {}}};
+  db_.add_removed_bytes(sizes_.total());
   head_ = {};
   sizes_ = {};
-  durable_ = {};
+  durable_index_ = {};
   result_records_.clear();
   import_.reset();
   exports_ = {};
@@ -184,31 +184,33 @@ void partition_store::write(rocksdb::WriteBatch& batch, partition_head next, con
     add_sizes(batch, next, sizes_, sizes);
   require_ok(batch.Put(prefix_ + head_record, encode(next).view()));
   auto first_sync = db_.write(batch);
-  if (unsynced_.empty() || unsynced_.back().sync != first_sync)
-    unsynced_.push_back({first_sync, {}});
-  unsynced_.back().applied = next.applied;
-  if (distance(unsynced_.size() > 1 ? unsynced_.end()[-2].applied : durable_, next.applied) >= unsynced_entries_max)
+  if (unsynced_writes_.empty() || unsynced_writes_.back().sync != first_sync)
+    unsynced_writes_.push_back({first_sync, {}});
+  unsynced_writes_.back().applied = next.applied;
+  if (distance(unsynced_writes_.size() > 1 ? unsynced_writes_.end()[-2].applied : durable_index_, next.applied)
+      >= unsynced_entries_max)
     db_.request_sync();
   head_ = std::move(next);
   auto before = sizes_.total();
   if (sizes_.set(std::move(sizes)))
     shared_->partitions->set_counts(id_, sizes_.counts());
-  db_.record_removed(before - std::min(before, sizes_.total()));
+  db_.add_removed_bytes(before - std::min(before, sizes_.total()));
   for (auto [row_key, delta] : summary.row_keys)
     exports_.on_row_changed(row_key, delta);
   for (const auto& key : summary.deadline_keys)
-    deadlines_.on_new_key(key);
+    deadlines_.on_deadline_added(key);
 }
 
 void partition_store::sync() {
-  if (!unsynced_.empty() && unsynced_.back().sync > db_.synced())
+  if (!unsynced_writes_.empty() && unsynced_writes_.back().sync > db_.synced())
     db_.sync();
 }
 
 applied partition_store::report() {
-  for (; !unsynced_.empty() && unsynced_.front().sync <= db_.synced(); unsynced_.erase(unsynced_.begin()))
-    durable_ = unsynced_.front().applied;
-  return {durable_, {}, {}, std::max<std::uint64_t>(sizes_.total(), 1), sizes_.middle()};
+  for (; !unsynced_writes_.empty() && unsynced_writes_.front().sync <= db_.synced();
+       unsynced_writes_.erase(unsynced_writes_.begin()))
+    durable_index_ = unsynced_writes_.front().applied;
+  return {durable_index_, {}, {}, std::max<std::uint64_t>(sizes_.total(), 1), sizes_.middle()};
 }
 
 // -- entries and queries --------------------------------------------------------------------------------------------
@@ -262,7 +264,7 @@ applied partition_store::handle(const apply_entries& committed) {
 
 bytes partition_store::apply_one(const entry& next, std::uint32_t version, row_changes& changes, latest_times& times,
                                  std::exception_ptr& disk_error) const {
-  db_.record_logged(next.weight());
+  db_.add_raft_log_bytes(next.weight());
   if (next.key_hash > key_hash_max)
     throw rejection{"the entry has no key, but each row of the store belongs to one; set the key of the proposal"};
   entry_writer rows{changes, next.key_hash, version, times.of({next.key_hash, next.key_hash})};
@@ -294,7 +296,7 @@ void partition_store::write_entries(const row_changes& changes, partition_head n
     result_records_.push_back(results.back().index);
 }
 
-size_changes partition_store::removal_outside(hash_range keys) const {
+size_changes partition_store::size_changes_outside(hash_range keys) const {
   size_changes others;
   if (keys.first > 0)
     subtract_range(others, {0, keys.first - 1}, sizes_, active_slot(), shared_->rules);
@@ -305,7 +307,7 @@ size_changes partition_store::removal_outside(hash_range keys) const {
 
 /// Reads no row in `keys`, even in partly covered buckets, so the result can verify a scan of that range.
 std::uint64_t partition_store::size_of(hash_range keys) const {
-  return size_after(sizes_.total(), removal_outside(keys));
+  return size_after(sizes_.total(), size_changes_outside(keys));
 }
 
 machine_response partition_store::handle(const machine_query& request) {
@@ -313,7 +315,7 @@ machine_response partition_store::handle(const machine_query& request) {
     throw std::logic_error{"it serves no queries: set store_rules::query"};
   auto rows = active_slot();
   auto keys = request.keys.value_or(hash_range{});
-  auto count = [&] { return sizes_.counts_after(removal_outside(keys)); };
+  auto count = [&] { return sizes_.counts_after(size_changes_outside(keys)); };
   return {shared_->rules.query(request, partition_reader{rows, keys, count})};
 }
 
@@ -357,7 +359,7 @@ import_result partition_store::handle(const import_state& part) {
   for (const auto& [row_key, body] : found->rows) {
     if (!body || std::exchange(last_row_key, row_key) >= row_key)
       return {false, "the data are damaged: their rows are not in order"};
-    changes.add_new(row_key, *body);
+    changes.add_new_row(row_key, *body);
   }
   rocksdb::WriteBatch batch;
   auto sizes = import_->sizes.after(changes.add_to(batch, shared_->rules).sizes);
@@ -393,9 +395,10 @@ void partition_store::switch_slots(rocksdb::WriteBatch& batch, log_index index, 
     publish(); // the old rows remain
     throw;
   }
-  unsynced_.erase(unsynced_.begin(), unsynced_.end() - 1); // the old state may have had a higher index
-  durable_ = {};
-  db_.record_removed(sizes_.total());
+  unsynced_writes_.erase(unsynced_writes_.begin(),
+                         unsynced_writes_.end() - 1); // the old state may have had a higher index
+  durable_index_ = {};
+  db_.add_removed_bytes(sizes_.total());
   sizes_ = std::exchange(import_, std::nullopt)->sizes;
   sizes_.set(std::move(last_sizes));
   publish();
@@ -414,7 +417,7 @@ void partition_store::discard_import() {
   rocksdb::WriteBatch batch;
   erase_slot(batch, slot_at(!head_.uses_second_slot));
   db_.write(batch);
-  db_.record_removed(import_->sizes.total());
+  db_.add_removed_bytes(import_->sizes.total());
   import_.reset();
 }
 
@@ -489,7 +492,7 @@ void partition_store::drop_rows(hash_range keys, log_index new_applied) {
     next.sweep_from = concat_key(table::deadlines);
   }
   write(batch, std::move(next), summary);
-  exports_.end_ranges(keys);
+  exports_.end_range_exports(keys);
 }
 
 void partition_store::sweep() {
@@ -507,7 +510,7 @@ void partition_store::sweep() {
     }
     auto row_key = row_key_of(key);
     if (hash_range{next.dropped_first, next.dropped_last}.contains(key_hash_of(row_key))
-        && !matches_index_key(rows.body_at(row_key), key))
+        && !matches_index_key(rows.read_row_body(row_key), key))
       require_ok(batch.Delete(concat_key(rows.prefix, key)));
     return true;
   };

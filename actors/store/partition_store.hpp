@@ -99,7 +99,7 @@ private:
   [[nodiscard]] std::string results_key(log_index last) const;
   [[nodiscard]] std::string sizes_key(std::uint32_t number) const;
   [[nodiscard]] size_histogram read_sizes(std::uint32_t records) const;
-  [[nodiscard]] size_changes removal_outside(hash_range keys) const;
+  [[nodiscard]] size_changes size_changes_outside(hash_range keys) const;
   [[nodiscard]] std::uint64_t size_of(hash_range keys) const;
   [[nodiscard]] std::vector<entry_result> results_after(log_index after) const;
   [[nodiscard]] std::optional<std::string> validate_import(const std::optional<unpacked_export>& found,
@@ -126,8 +126,8 @@ private:
   partition_head head_;
   size_histogram sizes_;
   std::deque<log_index> result_records_; ///< Last log index in each result record.
-  std::vector<unsynced_writes> unsynced_;
-  log_index durable_;
+  std::vector<unsynced_writes> unsynced_writes_;
+  log_index durable_index_;
   std::optional<snapshot_import> import_;
   exports exports_;
   deadline_scanner deadlines_;

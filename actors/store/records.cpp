@@ -97,7 +97,7 @@ time_span deadline_of(std::string_view key) {
   return time_span{static_cast<time_span::rep>(read_big_endian<std::uint64_t>(key.substr(1)) ^ sign_bit)};
 }
 
-std::string name_bound(std::string_view name) {
+std::string name_index_lower_bound(std::string_view name) {
   auto key = concat_key(table::names);
   for (auto next : name) {
     key += next;
@@ -108,7 +108,8 @@ std::string name_bound(std::string_view name) {
 }
 
 std::string name_key(std::string_view row_key) {
-  return concat_key(name_bound(row_key.substr(hash_bytes)), std::uint16_t{0}, row_key.substr(0, hash_bytes));
+  return concat_key(name_index_lower_bound(row_key.substr(hash_bytes)), std::uint16_t{0},
+                    row_key.substr(0, hash_bytes));
 }
 
 std::string row_key_of(std::string_view key) {

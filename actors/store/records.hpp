@@ -79,7 +79,7 @@ std::string deadline_key(time_span deadline, std::string_view row_key);
 time_span deadline_of(std::string_view key);
 
 /// Returns an index key below all keys for `name` and above those for lower names.
-std::string name_bound(std::string_view name);
+std::string name_index_lower_bound(std::string_view name);
 std::string name_key(std::string_view row_key);
 
 /// Returns the row key that a key in either index refers to.

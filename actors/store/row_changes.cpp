@@ -8,7 +8,7 @@ namespace {
 
 constexpr std::size_t tracked_row_bytes = 160;
 
-void reject_above(const char* what, std::size_t size, std::size_t limit) {
+void enforce_size_limit(const char* what, std::size_t size, std::size_t limit) {
   if (size > limit)
     throw rejection{std::string{what} + " " + std::to_string(size) + " bytes, but the maximum is "
                     + std::to_string(limit) + "; divide the data"};
@@ -36,7 +36,7 @@ row_changes::tracked_row& row_changes::track(const std::string& row_key, const s
 std::optional<row_body> row_changes::get(const std::string& row_key) {
   if (auto known = rows_.find(row_key); known != rows_.end() && known->second.pending.is_set)
     return known->second.pending.body;
-  auto stored = base_.body_at(row_key);
+  auto stored = base_.read_row_body(row_key);
   track(row_key, stored);
   return stored;
 }
@@ -61,12 +61,12 @@ void row_changes::iterate(const std::string& first, const std::string& end, cons
 
 void row_changes::set(const std::string& row_key, std::optional<row_body> body) {
   auto known = rows_.find(row_key);
-  auto& tracked = known != rows_.end() ? known->second : track(row_key, base_.body_at(row_key));
+  auto& tracked = known != rows_.end() ? known->second : track(row_key, base_.read_row_body(row_key));
   memory_usage_ += body ? body->value.size() : 0;
   undo_.emplace_back(&tracked, std::exchange(tracked.pending, change{true, std::move(body)}));
 }
 
-void row_changes::add_new(const std::string& row_key, row_body body) {
+void row_changes::add_new_row(const std::string& row_key, row_body body) {
   track(row_key, std::nullopt).pending = {true, std::move(body)};
 }
 
@@ -149,12 +149,12 @@ void entry_writer::scan(const name_range& names, const row_visitor& visit) const
 
 void entry_writer::charge(std::size_t size) {
   changed_bytes_ += size + row_overhead_bytes;
-  reject_above("the changes of the entry have", changed_bytes_, entry_rows_bytes_max);
+  enforce_size_limit("the changes of the entry have", changed_bytes_, entry_rows_bytes_max);
 }
 
 void entry_writer::put(row next) {
-  reject_above("the name of a row has", next.name.size(), row_name_bytes_max);
-  reject_above("the value of a row has", next.value.size(), row_value_bytes_max);
+  enforce_size_limit("the name of a row has", next.name.size(), row_name_bytes_max);
+  enforce_size_limit("the value of a row has", next.value.size(), row_value_bytes_max);
   charge(next.name.size() + next.value.size());
   row_body body{std::move(next.value), next.listed};
   if (next.deadline)

@@ -30,7 +30,7 @@ public:
   void set(const std::string& row_key, std::optional<row_body> body);
 
   /// Adds a row that is known not to exist, which saves a read.
-  void add_new(const std::string& row_key, row_body body);
+  void add_new_row(const std::string& row_key, row_body body);
 
   /// These keep or undo every `set` since either was last called.
   void commit() noexcept;
@@ -76,8 +76,8 @@ public:
   entry_writer(row_changes& changes, std::uint32_t key_hash, std::uint32_t rules_version, hlc_timestamp latest)
     : changes_{changes},
       key_hash_{key_hash},
-      version_{rules_version},
-      latest_{latest} {}
+      rules_version_{rules_version},
+      latest_time_{latest} {}
 
   [[nodiscard]] std::optional<row> get(std::string_view name) const override;
   void scan(const name_range& names, const row_visitor& visit) const override;
@@ -85,11 +85,11 @@ public:
   void erase(std::string_view name) override;
 
   [[nodiscard]] std::uint32_t version() const noexcept override {
-    return version_;
+    return rules_version_;
   }
 
   [[nodiscard]] hlc_timestamp latest_time() const noexcept override {
-    return latest_;
+    return latest_time_;
   }
 
   /// Returns the first disk error, even if the rules caught it: their result would then differ from other replicas'.
@@ -105,8 +105,8 @@ private:
 
   row_changes& changes_;
   std::uint32_t key_hash_;
-  std::uint32_t version_;
-  hlc_timestamp latest_;
+  std::uint32_t rules_version_;
+  hlc_timestamp latest_time_;
   std::size_t changed_bytes_ = 0;
   mutable std::exception_ptr disk_error_;
 };

@@ -51,13 +51,13 @@ rocksdb::Status verify_checksum(rocksdb::Env& env, const std::string& path, cons
 
 std::optional<scrubber::progress> scrubber::step(rocksdb::DB& db) {
   auto files = live_files(db);
-  auto next = files.upper_bound(below_);
+  auto next = files.upper_bound(file_number_bound_);
   // Start at random: in a large store a pass may outlast the node's uptime, and would never reach the old files.
-  if (constexpr std::size_t many = 256; !std::exchange(has_begun_, true) && files.size() > many)
+  if (constexpr std::size_t many = 256; !std::exchange(is_pass_running_, true) && files.size() > many)
     std::advance(next, std::random_device{}() % files.size());
   if (next == files.end() && next_key_)
     return read_values(db);
-  below_ = next != files.end() ? next->first : UINT64_MAX;
+  file_number_bound_ = next != files.end() ? next->first : UINT64_MAX;
   if (next == files.end())
     return std::nullopt;
   const auto& file = next->second;
@@ -70,7 +70,7 @@ std::optional<scrubber::progress> scrubber::step(rocksdb::DB& db) {
   uncached.env = db.GetEnv();
   auto outcome = file.checksum.empty() ? rocksdb::VerifySstFileChecksum(uncached, {}, path)
                                        : verify_checksum(*db.GetEnv(), path, file.checksum);
-  if (!outcome.ok() && !live_files(db).contains(below_)) // a compaction has deleted it meanwhile
+  if (!outcome.ok() && !live_files(db).contains(file_number_bound_)) // a compaction has deleted it meanwhile
     outcome = {};
   return progress{outcome, file.bytes};
 }

@@ -31,9 +31,9 @@ public:
 private:
   progress read_values(rocksdb::DB& db);
 
-  bool has_begun_ = false;
-  std::uint64_t below_ = UINT64_MAX;    ///< File numbers descend, so that a pass ends under any load.
-  std::optional<std::string> next_key_; ///< Set if this pass has seen a blob file without a checksum.
+  bool is_pass_running_ = false;
+  std::uint64_t file_number_bound_ = UINT64_MAX; ///< File numbers descend, so that a pass ends under any load.
+  std::optional<std::string> next_key_;          ///< Set if this pass has seen a blob file without a checksum.
 };
 
 } // namespace kommander::row_storage

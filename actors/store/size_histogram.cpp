@@ -93,9 +93,9 @@ bool size_histogram::set(bucket_list changed) {
   for (auto& [bucket, next] : changed) {
     auto it = buckets_.try_emplace(bucket).first;
     auto delta = next.size - it->second.size;
-    total_ += delta;
-    below_ += bucket < boundary_ ? delta : 0;
-    drift_ += std::abs(delta);
+    total_bytes_ += delta;
+    bytes_below_midpoint_ += bucket < midpoint_bucket_ ? delta : 0;
+    bytes_changed_since_search_ += std::abs(delta);
     if (next.counts != it->second.counts) {
       replace_counts(counts_, it->second.counts, next.counts);
       counts_changed = true;
@@ -111,20 +111,21 @@ bool size_histogram::set(bucket_list changed) {
 state_midpoint size_histogram::middle() {
   if (buckets_.empty())
     return {};
-  if (drift_ > total_ / 32 || (buckets_.size() > 1 && (below_ == 0 || below_ == total_)))
-    find_middle();
-  return {hashes_of(boundary_).first, static_cast<std::uint64_t>(below_)};
+  if (bytes_changed_since_search_ > total_bytes_ / 32
+      || (buckets_.size() > 1 && (bytes_below_midpoint_ == 0 || bytes_below_midpoint_ == total_bytes_)))
+    recompute_midpoint();
+  return {hashes_of(midpoint_bucket_).first, static_cast<std::uint64_t>(bytes_below_midpoint_)};
 }
 
-void size_histogram::find_middle() {
-  drift_ = below_ = 0;
-  boundary_ = buckets_.begin()->first;
+void size_histogram::recompute_midpoint() {
+  bytes_changed_since_search_ = bytes_below_midpoint_ = 0;
+  midpoint_bucket_ = buckets_.begin()->first;
   std::int64_t sum = 0;
   for (const auto& [bucket, content] : buckets_) {
-    if (std::abs(2 * sum - total_) > std::abs(2 * below_ - total_))
+    if (std::abs(2 * sum - total_bytes_) > std::abs(2 * bytes_below_midpoint_ - total_bytes_))
       break;
-    boundary_ = bucket;
-    below_ = sum;
+    midpoint_bucket_ = bucket;
+    bytes_below_midpoint_ = sum;
     sum += content.size;
   }
 }

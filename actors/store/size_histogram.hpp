@@ -51,7 +51,7 @@ public:
   }
 
   [[nodiscard]] std::uint64_t total() const noexcept {
-    return static_cast<std::uint64_t>(total_);
+    return static_cast<std::uint64_t>(total_bytes_);
   }
 
   [[nodiscard]] const row_counts& counts() const noexcept {
@@ -72,14 +72,14 @@ public:
   state_midpoint middle();
 
 private:
-  void find_middle();
+  void recompute_midpoint();
 
   std::map<std::uint16_t, bucket_content> buckets_;
   row_counts counts_;
-  std::int64_t total_ = 0;
-  std::uint16_t boundary_ = 0; ///< First bucket of the upper part.
-  std::int64_t below_ = 0;
-  std::int64_t drift_ = 0; ///< Size of all changes since the last search.
+  std::int64_t total_bytes_ = 0;
+  std::uint16_t midpoint_bucket_ = 0; ///< First bucket of the upper part.
+  std::int64_t bytes_below_midpoint_ = 0;
+  std::int64_t bytes_changed_since_search_ = 0; ///< Size of all changes since the last search.
 };
 
 } // namespace kommander::row_storage

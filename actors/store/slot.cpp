@@ -13,7 +13,7 @@ row_body parse_body_or_fail(const database& db, std::string record) {
 
 } // namespace
 
-std::optional<row_body> slot::body_at(std::string_view row_key) const {
+std::optional<row_body> slot::read_row_body(std::string_view row_key) const {
   auto record = db.get(concat_key(prefix, table::rows, row_key));
   return record ? std::optional{parse_body_or_fail(db, *std::move(record))} : std::nullopt;
 }
@@ -51,13 +51,13 @@ std::pair<std::string, std::string> row_key_range(std::uint32_t key_hash, const 
 
 std::optional<row> key_reader::get(std::string_view name) const {
   auto row_key = concat_key(key_hash_, name);
-  auto body = from_.body_at(row_key);
+  auto body = slot_.read_row_body(row_key);
   return body ? std::optional{body->at(row_key)} : std::nullopt;
 }
 
 void key_reader::scan(const name_range& names, const row_visitor& visit) const {
   auto [first, end] = row_key_range(key_hash_, names);
-  from_.iterate_rows(first, end,
+  slot_.iterate_rows(first, end,
                      [&](std::string_view row_key, const row_body& body) { return visit(body.at(row_key)); });
 }
 
@@ -65,7 +65,7 @@ const key_rows& partition_reader::of(const request_key& key) const {
   if (!keys_.contains(key.hash()))
     throw std::out_of_range{"the key hash " + std::to_string(key.hash()) + " is not among the keys " + to_string(keys_)
                             + " of this partition; name the key in the query"};
-  return readers_.try_emplace(key.hash(), from_, key.hash()).first->second;
+  return readers_.try_emplace(key.hash(), slot_, key.hash()).first->second;
 }
 
 std::optional<std::string> partition_reader::list(const name_range& names, hash_range keys,
@@ -74,21 +74,23 @@ std::optional<std::string> partition_reader::list(const name_range& names, hash_
   std::optional<std::string> next;
   std::string last_name;
   std::size_t skipped = 0;
-  from_.iterate(name_bound(first), end ? name_bound(*end) : end_of(table::names), [&](std::string_view key, auto) {
-    auto row_key = row_key_of(key);
-    if (auto name = row_key.substr(hash_bytes); name != last_name) {
-      if (skipped >= skipped_rows_max) {
-        next = std::move(name);
-        return false;
-      }
-      last_name = std::move(name);
-    }
-    auto is_in_range = keys.contains(key_hash_of(row_key)) && keys_.contains(key_hash_of(row_key));
-    if (auto body = is_in_range ? from_.body_at(row_key) : std::nullopt; matches_index_key(body, key))
-      return visit(body->at(row_key));
-    ++skipped;
-    return true;
-  });
+  slot_.iterate(name_index_lower_bound(first), end ? name_index_lower_bound(*end) : end_of(table::names),
+                [&](std::string_view key, auto) {
+                  auto row_key = row_key_of(key);
+                  if (auto name = row_key.substr(hash_bytes); name != last_name) {
+                    if (skipped >= skipped_rows_max) {
+                      next = std::move(name);
+                      return false;
+                    }
+                    last_name = std::move(name);
+                  }
+                  auto is_in_range = keys.contains(key_hash_of(row_key)) && keys_.contains(key_hash_of(row_key));
+                  if (auto body = is_in_range ? slot_.read_row_body(row_key) : std::nullopt;
+                      matches_index_key(body, key))
+                    return visit(body->at(row_key));
+                  ++skipped;
+                  return true;
+                });
   return next;
 }
 

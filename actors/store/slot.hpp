@@ -16,7 +16,7 @@ struct slot {
   const database& db;
   std::string prefix;
 
-  [[nodiscard]] std::optional<row_body> body_at(std::string_view row_key) const;
+  [[nodiscard]] std::optional<row_body> read_row_body(std::string_view row_key) const;
 
   /// `database::iterate` within this slot.
   std::optional<std::string> iterate(std::string_view first, std::string_view end, const record_visitor& visit,
@@ -35,13 +35,13 @@ std::pair<std::string, std::string> row_key_range(std::uint32_t key_hash, const 
 
 class key_reader final : public key_rows {
 public:
-  key_reader(const slot& from, std::uint32_t key_hash) : from_{from}, key_hash_{key_hash} {}
+  key_reader(const slot& from, std::uint32_t key_hash) : slot_{from}, key_hash_{key_hash} {}
 
   [[nodiscard]] std::optional<row> get(std::string_view name) const override;
   void scan(const name_range& names, const row_visitor& visit) const override;
 
 private:
-  const slot& from_;
+  const slot& slot_;
   std::uint32_t key_hash_;
 };
 
@@ -51,21 +51,21 @@ inline constexpr std::size_t skipped_rows_max = 10'000;
 class partition_reader final : public partition_rows {
 public:
   partition_reader(const slot& from, hash_range keys, std::function<row_counts()> count)
-    : from_{from},
+    : slot_{from},
       keys_{keys},
-      count_{std::move(count)} {}
+      count_rows_{std::move(count)} {}
 
   [[nodiscard]] const key_rows& of(const request_key& key) const override;
   std::optional<std::string> list(const name_range& names, hash_range keys, const row_visitor& visit) const override;
 
   [[nodiscard]] row_counts counts() const override {
-    return count_();
+    return count_rows_();
   }
 
 private:
-  const slot& from_;
+  const slot& slot_;
   hash_range keys_;
-  std::function<row_counts()> count_;
+  std::function<row_counts()> count_rows_;
   mutable std::map<std::uint32_t, key_reader> readers_;
 };
 

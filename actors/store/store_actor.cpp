@@ -25,7 +25,7 @@ namespace kommander::row_storage {
 namespace {
 
 /// Maximum number of queries in one job.
-constexpr std::size_t job_queries_max = 32;
+constexpr std::size_t queries_per_job_max = 32;
 
 /// Backoff bounds for resuming after a full disk.
 constexpr time_span resume_backoff_min = std::chrono::milliseconds{100}, resume_backoff_max = std::chrono::seconds{2};
@@ -95,9 +95,9 @@ public:
   store_impl(caf::actor_config& config, std::shared_ptr<shared_store> shared, bool dedicated_threads)
     : store_actor::base{config},
       shared_{std::move(shared)},
-      own_threads_{dedicated_threads},
+      has_dedicated_threads_{dedicated_threads},
       partition_pool_{{.threads_max = threads_max, .system = &system(), .dedicated_threads = dedicated_threads}},
-      syncer_{{.system = &system(), .dedicated_threads = dedicated_threads}} {}
+      sync_pool_{{.system = &system(), .dedicated_threads = dedicated_threads}} {}
 
   const char* name() const override {
     return "kommander.store";
@@ -106,9 +106,9 @@ public:
   behavior_type make_behavior() override {
     cafx::use_library_handlers(this);
     cafx::clean_up_before_monitors(this);
-    syncer_.submit({"", [] {}}); // starts the thread now: in `on_exit`, the actor system may be shutting down
+    sync_pool_.submit({"", [] {}}); // starts the thread now: in `on_exit`, the actor system may be shutting down
     timer_relay_ = system().spawn(relay_timers, address());
-    if (own_threads_) // under the test kit, an idle store has no timers
+    if (has_dedicated_threads_) // under the test kit, an idle store has no timers
       schedule_scrub(scrub_pass_delay);
     return {
       [this](apply_entries& x) { return respond<applied>(x.partition, x); },
@@ -134,9 +134,9 @@ public:
       held->push_back(std::move(each.rows));
     held->push_back(std::move(shared_));
     queues_.clear();
-    if (own_threads_)
-      syncer_.submit({"", [held = std::move(held)] { held->clear(); }});
-    syncer_.finish();
+    if (has_dedicated_threads_)
+      sync_pool_.submit({"", [held = std::move(held)] { held->clear(); }});
+    sync_pool_.finish();
     partition_pool_.finish();
     if (timer_relay_)
       caf::anon_send_exit(std::exchange(timer_relay_, {}), caf::exit_reason::user_shutdown);
@@ -156,9 +156,9 @@ private:
     const auto& health = *shared_->db.health;
     if (health.is_stopped())
       return cafx::exception_response(std::make_exception_ptr(store_failure{health.describe().failure}));
-    if (reopened_ && std::is_same_v<Request, get_durable_index>)
-      reopened_->insert(id);
-    if ((reopened_ && !reopened_->contains(id)) || (reads && !health.serves(id)))
+    if (reopened_partitions_ && std::is_same_v<Request, get_durable_index>)
+      reopened_partitions_->insert(id);
+    if ((reopened_partitions_ && !reopened_partitions_->contains(id)) || (reads && !health.serves(id)))
       return cafx::exception_response(std::make_exception_ptr(not_rebuilt(id)));
     return {};
   }
@@ -229,7 +229,7 @@ private:
     const auto& queue = queues_.at(id);
     std::vector<std::shared_ptr<partition_work>> items;
     for (const auto& each : queue.tasks) {
-      if (!items.empty() && (!each.is_query || !queue.tasks.front().is_query || items.size() == job_queries_max))
+      if (!items.empty() && (!each.is_query || !queue.tasks.front().is_query || items.size() == queries_per_job_max))
         break;
       items.push_back(each.work);
     }
@@ -297,7 +297,7 @@ private:
   /// The syncer runs one task at a time. `on_done` is told whether the work ran out of space.
   void run_maintenance(std::function<void(database&)> work, std::function<void(bool)> on_done) {
     auto outcome = std::make_shared<work_outcome>();
-    syncer_.request(
+    sync_pool_.request(
       *this, "", [outcome, work, shared = shared_] { outcome->capture([&] { work(shared->db); }); },
       [this, outcome, on_done](const caf::error& error) { error ? quit(error) : on_done(outcome->is_retryable); });
   }
@@ -312,7 +312,7 @@ private:
         || std::ranges::any_of(queues_, [](const auto& each) { return each.second.is_active; }))
       return;
     is_replacing_ = true;
-    reopened_.emplace();
+    reopened_partitions_.emplace();
     for (const auto& [id, each] : queues_)
       shared_->partitions->close(id);
     auto replace = [old = std::make_shared<decltype(queues_)>(std::exchange(queues_, {}))](database& db) {
@@ -336,7 +336,7 @@ private:
   }
 
   void schedule_sync() {
-    auto delay = must_resume_ || !waiting_for_space_.empty() ? resume_backoff_ : shared_->db.sync_delay();
+    auto delay = needs_db_resume_ || !waiting_for_space_.empty() ? resume_backoff_ : shared_->db.sync_delay();
     if (is_syncing_ || !delay || (shared_->db.health->is_stopped() && waiting_for_space_.empty()))
       return;
     if (*delay == time_span{})
@@ -357,7 +357,7 @@ private:
   /// Tasks also resume after a disk failure, and then get its error.
   void end_sync(bool is_still_full) {
     is_syncing_ = false;
-    must_resume_ = is_still_full;
+    needs_db_resume_ = is_still_full;
     resume_backoff_ = is_still_full ? std::min(2 * resume_backoff_, resume_backoff_max) : resume_backoff_min;
     for (auto id : waiting_for_space_) // a promise would keep the store open after its node has stopped
       std::erase_if(queues_.at(id).tasks, [](const task& x) { return x.sender && cafx::has_ended(x.sender); });
@@ -370,16 +370,17 @@ private:
   }
 
   std::shared_ptr<shared_store> shared_;
-  bool own_threads_;
+  bool has_dedicated_threads_;
   std::unordered_map<partition_id, partition_queue> queues_;
   std::vector<partition_id> waiting_for_space_;
   blocking_pool partition_pool_; ///< Holds at most one job per partition.
-  blocking_pool syncer_;         ///< Separate, so that blocked partitions cannot delay a sync.
+  blocking_pool sync_pool_;      ///< Separate, so that blocked partitions cannot delay a sync.
   timer_relay timer_relay_;
-  std::optional<std::set<partition_id>> reopened_; ///< Partitions reopened since the database was replaced, if it was.
+  std::optional<std::set<partition_id>>
+    reopened_partitions_; ///< Partitions reopened since the database was replaced, if it was.
   bool is_replacing_ = false;
   bool is_syncing_ = false;
-  bool must_resume_ = false; ///< The last sync ran out of space.
+  bool needs_db_resume_ = false; ///< The last sync ran out of space.
   time_span resume_backoff_ = resume_backoff_min;
   bool has_sync_timer_ = false;
   time_span sync_timer_delay_{};

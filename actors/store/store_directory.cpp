@@ -27,24 +27,24 @@ bool is_database_file(const std::string& name) {
   return false;
 }
 
-void require_io(const rocksdb::Status& outcome) {
+void throw_on_io_error(const rocksdb::Status& outcome) {
   if (!outcome.ok())
     throw std::runtime_error{outcome.ToString() + ". Repair or replace the disk, or free space on it"};
 }
 
 void sync_directory(rocksdb::Env& env, const std::string& path) {
   std::unique_ptr<rocksdb::Directory> directory;
-  require_io(env.NewDirectory(path, &directory));
-  require_io(directory->Fsync());
+  throw_on_io_error(env.NewDirectory(path, &directory));
+  throw_on_io_error(directory->Fsync());
 }
 
 /// The file lists the start of each recent rebuild in seconds since 1970, so a restart does not reset the limit.
 void count_rebuild(rocksdb::Env& env, const std::string& file) {
   std::int64_t now = 0;
-  require_io(env.GetCurrentTime(&now));
+  throw_on_io_error(env.GetCurrentTime(&now));
   std::string earlier, recent;
   if (std::filesystem::exists(file))
-    require_io(rocksdb::ReadFileToString(&env, file, &earlier));
+    throw_on_io_error(rocksdb::ReadFileToString(&env, file, &earlier));
   std::istringstream lines{earlier};
   std::size_t count = 0;
   for (std::int64_t started_at = 0; lines >> started_at;)
@@ -56,8 +56,8 @@ void count_rebuild(rocksdb::Env& env, const std::string& file) {
     throw std::runtime_error{"the limit of " + std::to_string(rebuilds_max)
                              + " rebuilds in 24 hours is reached. Replace the disk, or delete " + file
                              + " to allow more"};
-  require_io(rocksdb::WriteStringToFile(&env, recent + std::to_string(now) + "\n", file + ".new", true));
-  require_io(env.RenameFile(file + ".new", file));
+  throw_on_io_error(rocksdb::WriteStringToFile(&env, recent + std::to_string(now) + "\n", file + ".new", true));
+  throw_on_io_error(env.RenameFile(file + ".new", file));
 }
 
 } // namespace
@@ -82,7 +82,7 @@ void store_directory::begin_set_aside() const {
                              + " unfinished rebuilds is reached. Replace the disk, or delete " + path
                              + "/failed-* to allow more"};
   count_rebuild(env, path + "/rebuilds");
-  require_io(env.CreateDirIfMissing(path + "/moving"));
+  throw_on_io_error(env.CreateDirIfMissing(path + "/moving"));
   sync_directory(env, path);
 }
 
@@ -91,16 +91,16 @@ void store_directory::finish_set_aside() const {
   if (!std::filesystem::exists(moving))
     return;
   std::vector<std::string> names;
-  require_io(env.GetChildren(path, &names));
+  throw_on_io_error(env.GetChildren(path, &names));
   for (const auto& name : names)
     if (is_database_file(name))
-      require_io(env.RenameFile(path + "/" + name, moving + "/" + name));
+      throw_on_io_error(env.RenameFile(path + "/" + name, moving + "/" + name));
   sync_directory(env, moving);
   sync_directory(env, path);
   std::size_t number = 1;
   while (std::filesystem::exists(failed_path(path, number)))
     ++number;
-  require_io(env.RenameFile(moving, failed_path(path, number)));
+  throw_on_io_error(env.RenameFile(moving, failed_path(path, number)));
   sync_directory(env, path);
 }
 

@@ -14,7 +14,7 @@ std::uint32_t retransmit_limit(std::size_t members) {
 }
 
 void gossip_queue::push(const gossip_update& update) {
-  items_[update.subject] = {update, 0, ++arrivals_};
+  items_[update.subject] = {update, 0, ++arrival_counter_};
 }
 
 std::vector<gossip_update> gossip_queue::take(std::size_t bytes_max, std::uint32_t transmits_max,

@@ -45,7 +45,7 @@ private:
   };
 
   std::map<raft_id, item> items_;
-  std::uint64_t arrivals_ = 0;
+  std::uint64_t arrival_counter_ = 0;
 };
 
 } // namespace kommander

@@ -28,21 +28,21 @@ std::vector<raft_id> member_list::set(const std::vector<raft_id>& members, time_
   std::erase_if(members_, [&](const swim_member& member) { return std::ranges::binary_search(removed, member.id); });
   for (auto id : removed) {
     std::erase(suspects_, id);
-    auto at = static_cast<std::size_t>(std::ranges::find(round_, id) - round_.begin());
-    round_.erase(round_.begin() + static_cast<std::ptrdiff_t>(at));
-    next_ -= at < next_ ? 1 : 0;
+    auto at = static_cast<std::size_t>(std::ranges::find(probe_order_, id) - probe_order_.begin());
+    probe_order_.erase(probe_order_.begin() + static_cast<std::ptrdiff_t>(at));
+    next_probe_index_ -= at < next_probe_index_ ? 1 : 0;
   }
   auto changed = !removed.empty();
   members_.reserve(sorted.size());
   for (auto id : sorted) {
     if (!id || id == self_ || find(id) != nullptr)
       continue;
-    auto& added = *members_.emplace(members_.begin() + static_cast<std::ptrdiff_t>(count_up_to(id)));
+    auto& added = *members_.emplace(members_.begin() + static_cast<std::ptrdiff_t>(count_members_up_to(id)));
     added.id = id;
     added.since = now;
-    auto at = random.below(round_.size() + 1);
-    round_.insert(round_.begin() + static_cast<std::ptrdiff_t>(at), id);
-    next_ += at < next_ ? 1 : 0;
+    auto at = random.below(probe_order_.size() + 1);
+    probe_order_.insert(probe_order_.begin() + static_cast<std::ptrdiff_t>(at), id);
+    next_probe_index_ += at < next_probe_index_ ? 1 : 0;
     changed = true;
   }
   version_ += changed ? 1 : 0;
@@ -54,17 +54,17 @@ swim_member* member_list::find(raft_id id) noexcept {
 }
 
 const swim_member* member_list::find(raft_id id) const noexcept {
-  auto count = count_up_to(id);
+  auto count = count_members_up_to(id);
   return count > 0 && members_[count - 1].id == id ? &members_[count - 1] : nullptr;
 }
 
-std::size_t member_list::count_up_to(raft_id id) const noexcept {
+std::size_t member_list::count_members_up_to(raft_id id) const noexcept {
   return static_cast<std::size_t>(std::ranges::upper_bound(members_, id, {}, &swim_member::id) - members_.begin());
 }
 
 // -- updates --------------------------------------------------------------------------------------------------------
 
-merge_outcome member_list::merge(const gossip_update& update, const suspicion_times& times, const swim_time& now) {
+merge_outcome member_list::merge(const gossip_update& update, const suspicion_timeouts& times, const swim_time& now) {
   auto is_next = merge_hint_ < members_.size() && members_[merge_hint_].id == update.subject;
   auto* member = is_next ? &members_[merge_hint_] : find(update.subject);
   if (member == nullptr)
@@ -96,7 +96,7 @@ merge_outcome member_list::mark_alive(swim_member& member, const gossip_update& 
 }
 
 /// At the same incarnation, the update may confirm a suspicion, but cannot revive a dead member.
-merge_outcome member_list::suspect(swim_member& member, const gossip_update& update, const suspicion_times& times,
+merge_outcome member_list::suspect(swim_member& member, const gossip_update& update, const suspicion_timeouts& times,
                                    const swim_time& now) {
   auto is_same = update.incarnation == member.incarnation;
   if (is_same && member.state == liveness::dead)
@@ -147,21 +147,21 @@ gossip_update member_list::latest_update(raft_id id) const {
 
 // -- the next members to ping ---------------------------------------------------------------------------------------
 
-raft_id member_list::next_in_round(raft_id excluded, seeded_random& random) {
+raft_id member_list::next_probe_target(raft_id excluded, seeded_random& random) {
   for (std::size_t i = 0; i < 3; ++i) { // `excluded` may be the last of one round and the first of the next
-    if (next_ >= round_.size()) {
-      random.shuffle(round_);
-      next_ = 0;
+    if (next_probe_index_ >= probe_order_.size()) {
+      random.shuffle(probe_order_);
+      next_probe_index_ = 0;
     }
-    if (!round_.empty() && round_[next_++] != excluded)
-      return round_[next_ - 1];
+    if (!probe_order_.empty() && probe_order_[next_probe_index_++] != excluded)
+      return probe_order_[next_probe_index_ - 1];
   }
   return {};
 }
 
 raft_id member_list::watched() const noexcept {
   auto is_alive = [](const swim_member& member) { return member.state == liveness::alive; };
-  auto above = members_.begin() + static_cast<std::ptrdiff_t>(count_up_to(self_));
+  auto above = members_.begin() + static_cast<std::ptrdiff_t>(count_members_up_to(self_));
   auto found = std::find_if(above, members_.end(), is_alive);
   if (found != members_.end())
     return found->id;
@@ -171,7 +171,7 @@ raft_id member_list::watched() const noexcept {
 
 raft_id member_list::next_own_suspect() {
   for (std::size_t i = 0; i < suspects_.size(); ++i) {
-    auto id = suspects_[++next_suspect_ % suspects_.size()];
+    auto id = suspects_[++next_suspect_index_ % suspects_.size()];
     if (existing(find(id)).suspicion_timer->is_accuser(self_))
       return id;
   }

@@ -54,13 +54,13 @@ public:
   [[nodiscard]] const swim_member* find(raft_id id) const noexcept;
 
   /// Returns the number of members with an id up to this one.
-  [[nodiscard]] std::size_t count_up_to(raft_id id) const noexcept;
+  [[nodiscard]] std::size_t count_members_up_to(raft_id id) const noexcept;
 
   /// Merges an update about another member. Ignores non-members.
   ///
   /// A reported death counts only as a fully confirmed suspicion, so the member always gets the minimum time to refute
   /// it. This matters when a network partition heals and each side reports the other as dead.
-  merge_outcome merge(const gossip_update& update, const suspicion_times& times, const swim_time& now);
+  merge_outcome merge(const gossip_update& update, const suspicion_timeouts& times, const swim_time& now);
 
   /// Declares suspects dead that have not refuted in time. Returns the updates to gossip. Linear in the suspects.
   std::vector<gossip_update> expire(const swim_time& now);
@@ -70,7 +70,7 @@ public:
 
   /// Returns the next probe target other than `excluded`, or 0 if there is none. Each round visits all members in a new
   /// random order (SWIM, section 4.3).
-  raft_id next_in_round(raft_id excluded, seeded_random& random);
+  raft_id next_probe_target(raft_id excluded, seeded_random& random);
 
   /// Returns this node's live successor in the ring of ids, so that every live member is always watched by some node.
   /// Linear in the members that are not alive.
@@ -106,7 +106,7 @@ public:
 
 private:
   merge_outcome mark_alive(swim_member& member, const gossip_update& update, const swim_time& now);
-  merge_outcome suspect(swim_member& member, const gossip_update& update, const suspicion_times& times,
+  merge_outcome suspect(swim_member& member, const gossip_update& update, const suspicion_timeouts& times,
                         const swim_time& now);
   merge_outcome mark_dead(swim_member& member, std::uint64_t incarnation, time_point now);
   void set_state(swim_member& member, liveness state, time_point now);
@@ -115,9 +115,9 @@ private:
   std::vector<swim_member> members_;
   std::size_t merge_hint_ = 0; ///< Position after the last merged member. Saves a search, as syncs are sorted.
   std::vector<raft_id> suspects_;
-  std::vector<raft_id> round_;
-  std::size_t next_ = 0; ///< Next position in the round.
-  std::size_t next_suspect_ = 0;
+  std::vector<raft_id> probe_order_;
+  std::size_t next_probe_index_ = 0; ///< Next position in the round.
+  std::size_t next_suspect_index_ = 0;
   std::uint64_t version_ = 1;
 };
 

@@ -7,7 +7,7 @@ namespace kommander {
 namespace {
 
 /// Lifeguard's beta: timeout multiplier for an unconfirmed suspicion.
-constexpr int unconfirmed_factor = 6;
+constexpr int unconfirmed_timeout_factor = 6;
 
 /// Lifeguard's K, less one, because a small cluster has too few other nodes.
 constexpr std::size_t expected_confirmations = 2;
@@ -18,18 +18,18 @@ time_span scaled(time_span time, double factor) {
 
 } // namespace
 
-suspicion_times suspicion_times_for(std::chrono::milliseconds suspicion_timeout, std::size_t members) {
-  suspicion_times result;
+suspicion_timeouts suspicion_timeouts_for(std::chrono::milliseconds suspicion_timeout, std::size_t members) {
+  suspicion_timeouts result;
   auto growth = std::max(1.0, std::log10(static_cast<double>(std::max<std::size_t>(members, 1))));
   result.shortest = scaled(suspicion_timeout, growth);
   // The suspect and the first accuser cannot confirm it.
   result.confirmations = members >= expected_confirmations + 2 ? expected_confirmations : 0;
-  result.longest = result.confirmations == 0 ? result.shortest : result.shortest * unconfirmed_factor;
+  result.longest = result.confirmations == 0 ? result.shortest : result.shortest * unconfirmed_timeout_factor;
   return result;
 }
 
 bool suspicion::confirm(raft_id accuser) {
-  if (accusers_.size() > times_.confirmations || is_accuser(accuser))
+  if (accusers_.size() > suspicion_timeouts_.confirmations || is_accuser(accuser))
     return false;
   accusers_.push_back(accuser);
   return true;
@@ -37,11 +37,14 @@ bool suspicion::confirm(raft_id accuser) {
 
 /// The first confirmations shorten the duration most.
 time_point suspicion::deadline() const {
-  if (times_.confirmations == 0 || times_.longest <= times_.shortest)
-    return started_at_ + times_.shortest;
-  auto share =
-    std::log(static_cast<double>(accusers_.size())) / std::log(static_cast<double>(times_.confirmations + 1));
-  return started_at_ + std::max(times_.shortest, times_.longest - scaled(times_.longest - times_.shortest, share));
+  if (suspicion_timeouts_.confirmations == 0 || suspicion_timeouts_.longest <= suspicion_timeouts_.shortest)
+    return started_at_ + suspicion_timeouts_.shortest;
+  auto share = std::log(static_cast<double>(accusers_.size()))
+               / std::log(static_cast<double>(suspicion_timeouts_.confirmations + 1));
+  return started_at_
+         + std::max(suspicion_timeouts_.shortest,
+                    suspicion_timeouts_.longest
+                      - scaled(suspicion_timeouts_.longest - suspicion_timeouts_.shortest, share));
 }
 
 } // namespace kommander

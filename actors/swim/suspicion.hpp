@@ -12,7 +12,7 @@
 
 namespace kommander {
 
-struct suspicion_times {
+struct suspicion_timeouts {
   time_span shortest{0};         ///< Duration with enough confirmations.
   time_span longest{0};          ///< Duration while only one node suspects the member.
   std::size_t confirmations = 0; ///< Needed to reach `shortest`. If 0, the duration is always `shortest`.
@@ -20,14 +20,14 @@ struct suspicion_times {
 
 /// Returns the timeouts for a cluster of `members` nodes. `shortest` grows logarithmically, like the dissemination
 /// time. Below four members, too few nodes can confirm a suspicion, so `longest` equals `shortest`.
-suspicion_times suspicion_times_for(std::chrono::milliseconds suspicion_timeout, std::size_t members);
+suspicion_timeouts suspicion_timeouts_for(std::chrono::milliseconds suspicion_timeout, std::size_t members);
 
 /// Suspicion timer for one member. It excludes this node's pauses.
 class suspicion {
 public:
-  suspicion(time_point started_at, raft_id accuser, const suspicion_times& times)
+  suspicion(time_point started_at, raft_id accuser, const suspicion_timeouts& times)
     : started_at_{started_at},
-      times_{times},
+      suspicion_timeouts_{times},
       accusers_{accuser} {}
 
   /// Records another node's confirmation. Returns false for a duplicate, or if there are already enough.
@@ -35,7 +35,7 @@ public:
 
   /// Reduces the duration to the minimum, because another node has declared the member dead.
   void expedite() noexcept {
-    times_.longest = times_.shortest;
+    suspicion_timeouts_.longest = suspicion_timeouts_.shortest;
   }
 
   [[nodiscard]] time_point deadline() const;
@@ -46,7 +46,7 @@ public:
 
 private:
   time_point started_at_;
-  suspicion_times times_;
+  suspicion_timeouts suspicion_timeouts_;
   std::vector<raft_id> accusers_; ///< At most one more than the needed confirmations.
 };
 

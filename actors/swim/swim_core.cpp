@@ -33,10 +33,10 @@ swim_core::swim_core(const swim_options& options)
     incarnation_{std::clamp<std::uint64_t>(options.incarnation, 1, incarnation_max)},
     time_{options.now, {}},
     members_{options.self},
-    times_{times()} {
+    suspicion_timeouts_{times()} {
   // Random offset, so that nodes that start together do not ping in lockstep.
   auto interval = static_cast<std::size_t>(time_span{options_.ping_interval}.count());
-  next_period_ = next_sync_ = time_point{time_span{static_cast<time_span::rep>(random_.below(interval))}};
+  next_protocol_period_ = next_sync_ = time_point{time_span{static_cast<time_span::rep>(random_.below(interval))}};
 }
 
 // -- inputs and output ----------------------------------------------------------------------------------------------
@@ -48,7 +48,7 @@ void swim_core::set_members(const std::vector<raft_id>& members, time_point now)
     std::erase_if(probes_, [id](const probe& x) { return x.target == id; });
     std::erase_if(relays_, [id](const relay& x) { return x.target == id || x.requester == id; });
   }
-  times_ = times();
+  suspicion_timeouts_ = times();
 }
 
 bool swim_core::set_roster(std::uint64_t version, bytes content) {
@@ -94,7 +94,7 @@ void swim_core::tick(time_point now) {
   tick_relays();
   for (const auto& death : members_.expire(time_))
     gossip_.push(death);
-  if (time_.active_time >= next_period_)
+  if (time_.active_time >= next_protocol_period_)
     start_protocol_period();
   if (time_.active_time >= next_sync_)
     start_sync();
@@ -151,7 +151,7 @@ void swim_core::on_update_about_self(const gossip_update& update) {
 }
 
 void swim_core::merge_update(const gossip_update& update) {
-  if (members_.merge(update, times_, time_) != merge_outcome::changed)
+  if (members_.merge(update, suspicion_timeouts_, time_) != merge_outcome::changed)
     return;
   auto merged = members_.latest_update(update.subject);
   if (merged.state == liveness::suspect && update.accuser)
@@ -159,9 +159,9 @@ void swim_core::merge_update(const gossip_update& update) {
   gossip_.push(merged);
 }
 
-suspicion_times swim_core::times() const {
-  auto result = suspicion_times_for(options_.suspicion_timeout, members_.all().size() + 1);
-  return options_.extensions.confirmations ? result : suspicion_times{result.shortest, result.shortest, 0};
+suspicion_timeouts swim_core::times() const {
+  auto result = suspicion_timeouts_for(options_.suspicion_timeout, members_.all().size() + 1);
+  return options_.extensions.confirmations ? result : suspicion_timeouts{result.shortest, result.shortest, 0};
 }
 
 // -- messages -------------------------------------------------------------------------------------------------------
@@ -236,13 +236,13 @@ void swim_core::start_sync() {
 swim_message swim_core::sync_message_for(raft_id to, swim_kind kind) {
   auto message = message_for(to, kind);
   const auto& all = members_.all();
-  auto count = std::min(all.size(), std::max<std::size_t>(options_.state_bytes_max / gossip_update_bytes_max, 1));
+  auto count = std::min(all.size(), std::max<std::size_t>(options_.sync_bytes_max / gossip_update_bytes_max, 1));
   message.updates.reserve(message.updates.size() + count);
-  auto first = members_.count_up_to(sync_from_);
+  auto first = members_.count_members_up_to(last_synced_member_);
   for (std::size_t i = 0; i < count; ++i)
     message.updates.push_back(all[(first + i) % all.size()].latest_update());
   if (count > 0)
-    sync_from_ = message.updates.back().subject;
+    last_synced_member_ = message.updates.back().subject;
   return message;
 }
 

@@ -36,7 +36,7 @@ struct swim_options : swim_settings {
   time_point now{};
 
   std::size_t packet_bytes_max = 1200;                   ///< Maximum packet size, except syncs and rosters.
-  std::size_t state_bytes_max = std::size_t{64} << 10;   ///< Maximum size of a sync. The rest follows in later ones.
+  std::size_t sync_bytes_max = std::size_t{64} << 10;    ///< Maximum size of a sync. The rest follows in later ones.
   std::size_t roster_bytes_max = std::size_t{512} << 10; ///< Maximum size of a roster. Larger ones are rejected.
   std::size_t relays_max = 64;                           ///< Limit on concurrent pings on behalf of other nodes.
   std::uint32_t health_score_max = 8;
@@ -130,7 +130,7 @@ private:
     std::uint64_t number = 0;
     raft_id target;
     raft_id requester;
-    std::uint64_t requester_number = 0; ///< The requester's probe number.
+    std::uint64_t requester_probe_number = 0; ///< The requester's probe number.
     bool nack_sent = false;
     time_point nack_at{};
     time_point deadline{};
@@ -143,7 +143,7 @@ private:
   void on_update_about_self(const gossip_update& update);
   void merge_update(const gossip_update& update);
   void dispatch(raft_id from, const swim_message& message);
-  [[nodiscard]] suspicion_times times() const;
+  [[nodiscard]] suspicion_timeouts times() const;
   swim_message message_for(raft_id to, swim_kind kind, const std::optional<gossip_update>& first = std::nullopt);
   void send(raft_id to, const swim_message& message);
   void send_gossip();
@@ -174,21 +174,21 @@ private:
   std::uint64_t incarnation_;
   swim_time time_;
   member_list members_;
-  suspicion_times times_; ///< For the current cluster size.
+  suspicion_timeouts suspicion_timeouts_; ///< For the current cluster size.
   gossip_queue gossip_;
   swim_counters counters_;
 
-  std::uint64_t last_number_ = 0;
+  std::uint64_t last_probe_number_ = 0;
   std::vector<probe> probes_; ///< Few, because they last about one interval.
   std::vector<relay> relays_;
-  time_point next_period_{};
+  time_point next_protocol_period_{};
   time_point next_gossip_{};
   time_point next_sync_{};
 
   std::uint64_t roster_version_ = 0;
   bytes roster_;
   std::map<raft_id, time_point> non_members_; ///< When the roster was last sent to each non-member.
-  raft_id sync_from_;                         ///< Last member in the previous sync. The next one begins after it.
+  raft_id last_synced_member_;                ///< Last member in the previous sync. The next one begins after it.
 
   swim_output output_;
   std::uint64_t published_version_ = 0; ///< Version of the last view.

@@ -18,9 +18,9 @@ constexpr std::int64_t nack_timeout_percent = 60;
 /// Pings two members per period, regardless of cluster size: the next in the round, which includes dead members, and
 /// the watched member, whose death is thus noticed within one interval. Also pings one member that this node suspects.
 void swim_core::start_protocol_period() {
-  next_period_ = time_.active_time + time_span{options_.ping_interval} * health_.factor();
+  next_protocol_period_ = time_.active_time + time_span{options_.ping_interval} * health_.factor();
   auto watched = members_.watched();
-  auto next = members_.next_in_round(watched, random_);
+  auto next = members_.next_probe_target(watched, random_);
   auto own_suspect = members_.next_own_suspect();
   for (auto id : {watched, next, own_suspect == next ? raft_id{} : own_suspect})
     if (id)
@@ -32,7 +32,7 @@ void swim_core::start_probe(raft_id target) {
     return;
   ++counters_.probes;
   auto& started = probes_.emplace_back();
-  started.number = ++last_number_;
+  started.number = ++last_probe_number_;
   started.target = target;
   started.started_at = time_.active_time;
   started.timeout = time_span{options_.ping_timeout} * health_.factor();
@@ -115,7 +115,7 @@ void swim_core::on_ack(raft_id from, const swim_message& ack) {
   // Forward the ack's own incarnation. A higher one would refute a suspicion that the target may not have seen.
   auto response =
     message_for(found->requester, swim_kind::indirect_ack, gossip_update{from, liveness::alive, ack.incarnation, {}});
-  response.probe = found->requester_number;
+  response.probe = found->requester_probe_number;
   response.subject = from;
   send(found->requester, response);
   relays_.erase(found);
@@ -137,22 +137,22 @@ void swim_core::on_nack(raft_id from, const swim_message& nack) {
 
 /// Nacks immediately if this node cannot help, because the requester needs some response.
 void swim_core::on_ping_request(raft_id from, const swim_message& request) {
-  auto is_known = [&](const relay& x) { return x.requester == from && x.requester_number == request.probe; };
+  auto is_known = [&](const relay& x) { return x.requester == from && x.requester_probe_number == request.probe; };
   if (std::ranges::any_of(relays_, is_known))
     return;
   if (members_.find(request.subject) == nullptr || relays_.size() >= options_.relays_max)
     return send_nack(from, request.probe, request.subject);
-  relays_.push_back({++last_number_, request.subject, from, request.probe, false,
+  relays_.push_back({++last_probe_number_, request.subject, from, request.probe, false,
                      time_.active_time + time_span{std::min(request.timeout, options_.ping_interval)},
                      time_.active_time + time_span{options_.ping_interval}});
-  ping(request.subject, last_number_);
+  ping(request.subject, last_probe_number_);
 }
 
 void swim_core::tick_relays() {
   std::erase_if(relays_, [this](relay& pending) {
     if (!pending.nack_sent && time_.active_time >= pending.nack_at) {
       pending.nack_sent = true;
-      send_nack(pending.requester, pending.requester_number, pending.target);
+      send_nack(pending.requester, pending.requester_probe_number, pending.target);
     }
     return time_.active_time >= pending.deadline;
   });

@@ -35,13 +35,13 @@ disk_report evaluate_disks(const wal_space& log, bool log_waits, std::span<const
     if (space.available_bytes >= needed)
       return false;
     facts.level = disk_level::full;
-    facts.shortage = disk_of(owner, space) + " has space for " + rounded_size(space.available_bytes) + ", but needs "
-                     + rounded_size(reserve + reserve / 4) + " (disk_reserve_bytes)";
+    facts.shortage = disk_of(owner, space) + " has space for " + format_rounded_size(space.available_bytes)
+                     + ", but needs " + format_rounded_size(reserve + reserve / 4) + " (disk_reserve_bytes)";
     return true;
   };
   is_full("log", log);
   for (const auto& space : machines)
-    facts.machine_is_full = is_full("state machine", space) || facts.machine_is_full;
+    facts.machine_disk_full = is_full("state machine", space) || facts.machine_disk_full;
   if (log_waits && facts.level != disk_level::full) {
     facts.level = disk_level::full;
     facts.shortage = disk_of("log", log) + " or its quota has no space for a write";
@@ -54,7 +54,7 @@ void disk_gauge::measure() {
   for (const auto& directory : state_->directories())
     machines.push_back(measure_disk(directory));
   std::lock_guard guard{mutex_};
-  machines_ = std::move(machines);
+  machine_disks_ = std::move(machines);
   evaluate();
   measurement_pending_ = false;
 }
@@ -63,9 +63,9 @@ void disk_gauge::evaluate() {
   auto log = log_.lock();
   if (!log)
     return;
-  written_ = 0;
+  bytes_since_measurement_ = 0;
   auto before = state_->facts().level;
-  auto facts = evaluate_disks(log->space(), log->waits_for_space(), machines_, reserve_bytes_, before);
+  auto facts = evaluate_disks(log->space(), log->waits_for_space(), machine_disks_, reserve_bytes_, before);
   if (facts.level == disk_level::full && before != disk_level::full)
     component_logger("wal")->warn("this node rejects proposals: {}. Free space, or enlarge the disk", facts.shortage);
   else if (facts.level != disk_level::full && before == disk_level::full)
@@ -74,16 +74,16 @@ void disk_gauge::evaluate() {
 }
 
 void disk_gauge::wrote(std::uint64_t bytes) {
-  if (written_.fetch_add(bytes, std::memory_order_relaxed) + bytes < measure_after_bytes)
+  if (bytes_since_measurement_.fetch_add(bytes, std::memory_order_relaxed) + bytes < measure_after_bytes)
     return;
   std::lock_guard guard{mutex_};
   evaluate();
 }
 
 bool disk_gauge::claim_measurement(time_point now) noexcept {
-  if (now < due_ || measurement_pending_.exchange(true))
+  if (now < next_measurement_at_ || measurement_pending_.exchange(true))
     return false;
-  due_ = now + measure_interval;
+  next_measurement_at_ = now + measure_interval;
   return true;
 }
 

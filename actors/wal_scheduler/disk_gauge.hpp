@@ -41,10 +41,11 @@ private:
   std::shared_ptr<disk_state> state_;
   std::uint64_t reserve_bytes_;
   std::mutex mutex_;
-  std::vector<wal_space> machines_;       ///< As of the last `measure`. Protected by `mutex_`.
-  std::atomic<std::uint64_t> written_{0}; ///< Bytes since the last measurement.
+  std::vector<wal_space> machine_disks_;                  ///< As of the last `measure`. Protected by `mutex_`.
+  std::atomic<std::uint64_t> bytes_since_measurement_{0}; ///< Bytes since the last measurement.
   std::atomic<bool> measurement_pending_{false};
-  time_point due_{}; ///< Earliest time for the next measurement. Only one thread calls `claim_measurement`.
+  time_point
+    next_measurement_at_{}; ///< Earliest time for the next measurement. Only one thread calls `claim_measurement`.
 };
 
 } // namespace kommander

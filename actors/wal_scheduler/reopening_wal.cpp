@@ -19,7 +19,8 @@ constexpr unsigned reopen_backoff_max = 32;
 
 } // namespace
 
-bool has_log_after(const recovered_partition& found, partition_id partition, std::span<const partition_write> writes) {
+bool log_reflects_writes(const recovered_partition& found, partition_id partition,
+                         std::span<const partition_write> writes) {
   std::optional<log_position> boundary;
   std::vector<log_position> ends; // positions of the surviving new entries, or the new boundary
   log_index removed_from;         // first truncated index among the old entries
@@ -104,7 +105,7 @@ time_span reopening_wal::sync_time() const noexcept {
 
 failure reopening_wal::reason() {
   std::lock_guard guard{mutex_};
-  return reason_;
+  return last_failure_;
 }
 
 // -- changes ----------------------------------------------------------------------------------------------------------
@@ -117,15 +118,15 @@ failure_or<done> reopening_wal::change(F apply) {
   if (out_of_space_ || !log_)
     return reason();
   auto outcome = apply();
-  if (outcome && backoff_ != 0)
-    backoff_ = 0;
+  if (outcome && reopen_backoff_ != 0)
+    reopen_backoff_ = 0;
   if (outcome || !is_out_of_space(outcome.error()))
     return outcome;
-  if (!out_of_space_ && backoff_ == 0)
+  if (!out_of_space_ && reopen_backoff_ == 0)
     component_logger("wal")->error("the log waits for space: {}", outcome.error().message);
   std::lock_guard guard{mutex_};
   out_of_space_ = true;
-  return reason_ = {status::disk_full, outcome.error().message};
+  return last_failure_ = {status::disk_full, outcome.error().message};
 }
 
 /// After `storage_failed`, a log rejects all further changes.
@@ -137,17 +138,17 @@ failure_or<done> reopening_wal::record_failure(failure_or<done> outcome) {
 
 failure_or<done> reopening_wal::write(std::span<const partition_write> writes) {
   return record_failure(change([&] {
-    auto written = has_uncertain_ ? write_missing(writes) : log_->write(writes);
+    auto written = has_uncertain_writes_ ? write_missing(writes) : log_->write(writes);
     auto is_uncertain = !written && is_out_of_space(written.error());
-    if (!is_uncertain && !has_uncertain_)
+    if (!is_uncertain && !has_uncertain_writes_)
       return written;
     std::lock_guard guard{mutex_};
     for (const auto& part : writes)
       if (is_uncertain)
-        uncertain_.insert(part.partition);
+        uncertain_partitions_.insert(part.partition);
       else
-        uncertain_.erase(part.partition);
-    has_uncertain_ = !uncertain_.empty();
+        uncertain_partitions_.erase(part.partition);
+    has_uncertain_writes_ = !uncertain_partitions_.empty();
     return written;
   }));
 }
@@ -156,7 +157,7 @@ failure_or<done> reopening_wal::write(std::span<const partition_write> writes) {
 failure_or<done> reopening_wal::write_missing(std::span<const partition_write> writes) {
   auto uncertain = [this] {
     std::lock_guard guard{mutex_};
-    return uncertain_;
+    return uncertain_partitions_;
   }();
   std::vector<partition_write> missing{writes.begin(), writes.end()};
   for (const auto& next : writes) {
@@ -168,7 +169,7 @@ failure_or<done> reopening_wal::write_missing(std::span<const partition_write> w
       return found.error();
     if (!found->damage.empty())
       return failure{status::storage_failed, found->damage};
-    if (!has_log_after(*found, partition, writes))
+    if (!log_reflects_writes(*found, partition, writes))
       continue;
     for (auto& part : missing)
       if (part.partition == partition)
@@ -211,10 +212,10 @@ void reopening_wal::reopen_if_space() {
   auto found = current_space();
   directory_ = found.directory;
   if (std::min(found.free_bytes, found.available_bytes) < std::min(reopen_free_bytes, found.disk_bytes / 20)
-      || skipped_++ < backoff_)
+      || skipped_reopens_++ < reopen_backoff_)
     return;
-  skipped_ = 0;
-  backoff_ = std::min(2 * backoff_ + 1, reopen_backoff_max);
+  skipped_reopens_ = 0;
+  reopen_backoff_ = std::min(2 * reopen_backoff_ + 1, reopen_backoff_max);
   auto opened = reopen();
   if (opened) {
     component_logger("wal")->info("the log is opened and verified again after a full disk");
@@ -223,10 +224,10 @@ void reopening_wal::reopen_if_space() {
   }
   std::lock_guard guard{mutex_};
   out_of_space_ = is_out_of_space(opened.error());
-  reason_ = {out_of_space_ ? status::disk_full : status::storage_failed,
-             "the log cannot continue after a full disk: " + opened.error().message};
+  last_failure_ = {out_of_space_ ? status::disk_full : status::storage_failed,
+                   "the log cannot continue after a full disk: " + opened.error().message};
   if (!out_of_space_)
-    state_->record_log_failure(reason_.message);
+    state_->record_log_failure(last_failure_.message);
 }
 
 /// A closed log holds no lock. Its metadata reveals whether the directory was wiped or used in the meantime.

@@ -24,7 +24,8 @@ namespace kommander {
 
 /// True if `found` has the entries and boundary that `writes` would leave in `partition`. Equal last entries imply
 /// equal logs (Raft paper, section 5.3).
-bool has_log_after(const recovered_partition& found, partition_id partition, std::span<const partition_write> writes);
+bool log_reflects_writes(const recovered_partition& found, partition_id partition,
+                         std::span<const partition_write> writes);
 
 class reopening_wal final : public wal {
 public:
@@ -69,8 +70,8 @@ private:
   wal_factory factory_;
   std::shared_ptr<disk_state> state_;
   std::atomic<bool> out_of_space_{false};
-  std::atomic<bool> has_uncertain_{false}; ///< True if `uncertain_` is not empty.
-  std::atomic<unsigned> backoff_{0};       ///< Retries to skip between reopens. Grows until a change succeeds.
+  std::atomic<bool> has_uncertain_writes_{false}; ///< True if `uncertain_partitions_` is not empty.
+  std::atomic<unsigned> reopen_backoff_{0};       ///< Retries to skip between reopens. Grows until a change succeeds.
   mutable std::atomic<std::uint64_t> syncs_{0};
   mutable std::atomic<time_span> sync_time_{};
 
@@ -79,11 +80,11 @@ private:
   std::string directory_;               ///< Directory of the closed log.
   std::uint64_t earlier_syncs_ = 0;     ///< Syncs by previous log instances.
   time_span earlier_sync_time_{};
-  unsigned skipped_ = 0; ///< Retries skipped despite free space since the last reopen.
+  unsigned skipped_reopens_ = 0; ///< Retries skipped despite free space since the last reopen.
 
   std::mutex mutex_;                            ///< Protects the next fields.
-  failure reason_;                              ///< Last out-of-space or reopen error.
-  std::set<partition_id> uncertain_;            ///< Partitions with a failed write that may have reached the disk.
+  failure last_failure_;                        ///< Last out-of-space or reopen error.
+  std::set<partition_id> uncertain_partitions_; ///< Partitions with a failed write that may have reached the disk.
   std::map<std::string, std::string> metadata_; ///< Metadata that the node has written or read.
 };
 

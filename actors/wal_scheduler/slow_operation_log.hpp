@@ -18,8 +18,8 @@ public:
                      std::chrono::nanoseconds period = std::chrono::seconds{10})
     : component_{std::move(component)},
       operation_{std::move(operation)},
-      limit_{limit},
-      period_{period} {}
+      slow_threshold_{limit},
+      log_interval_{period} {}
 
   /// Times `operation` and returns its result.
   template <class F>
@@ -32,27 +32,27 @@ public:
 
   /// Records an operation that the caller has timed.
   void record(std::chrono::nanoseconds took) {
-    if (took < limit_)
+    if (took < slow_threshold_)
       return;
     std::lock_guard guard{mutex_};
-    ++count_;
+    ++unlogged_count_;
     auto now = std::chrono::steady_clock::now();
     if (now < quiet_until_)
       return;
     component_logger(component_)
       ->warn("{} took {} ms ({} slow operations since the last such line)", operation_,
-             std::chrono::duration_cast<std::chrono::milliseconds>(took).count(), std::exchange(count_, 0));
-    quiet_until_ = now + period_;
+             std::chrono::duration_cast<std::chrono::milliseconds>(took).count(), std::exchange(unlogged_count_, 0));
+    quiet_until_ = now + log_interval_;
   }
 
 private:
   std::string component_;
   std::string operation_;
-  std::chrono::nanoseconds limit_;
-  std::chrono::nanoseconds period_;
+  std::chrono::nanoseconds slow_threshold_;
+  std::chrono::nanoseconds log_interval_;
   std::mutex mutex_;
   std::chrono::steady_clock::time_point quiet_until_{};
-  std::uint64_t count_ = 0;
+  std::uint64_t unlogged_count_ = 0;
 };
 
 } // namespace kommander

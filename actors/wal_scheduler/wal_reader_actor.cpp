@@ -19,7 +19,7 @@ public:
     : wal_reader::base{config},
       log_{std::move(log)},
       is_detached_{options.detached_wal_actors},
-      slow_{"wal", "a read from the log", options.slow_wal_log} {}
+      slow_log_{"wal", "a read from the log", options.slow_wal_log} {}
 
   const char* name() const override {
     return "kommander.wal_reader";
@@ -34,12 +34,12 @@ public:
       [this](const wal_read& x) { add(x); },
       [this](const wal_recover& x) { add(x); },
       [](const wal_measure& x) { x.gauge->measure(); },
-      [this](wal_read_retry) { serve_waiting(); },
+      [this](wal_read_retry) { serve_pending_reads(); },
     };
   }
 
   void on_exit() override {
-    waiting_.clear();
+    pending_reads_.clear();
     log_.reset();
   }
 
@@ -47,22 +47,23 @@ private:
   using any_read = std::variant<wal_read, wal_recover>;
 
   void add(any_read request) {
-    waiting_.push_back(std::move(request));
-    if (waiting_.size() == 1)
-      serve_waiting();
+    pending_reads_.push_back(std::move(request));
+    if (pending_reads_.size() == 1)
+      serve_pending_reads();
   }
 
-  void serve_waiting() {
-    while (!waiting_.empty() && std::visit([this](const auto& next) { return respond(next); }, waiting_.front()))
-      waiting_.pop_front();
-    if (!waiting_.empty())
+  void serve_pending_reads() {
+    while (!pending_reads_.empty()
+           && std::visit([this](const auto& next) { return respond(next); }, pending_reads_.front()))
+      pending_reads_.pop_front();
+    if (!pending_reads_.empty())
       delayed_send(this, closed_log_retry_delay, wal_read_retry{});
   }
 
   /// Returns false if the log is closed until the disk has space.
   bool respond(const wal_read& request) {
     auto found =
-      slow_.time([&] { return log_->read(request.partition, request.first, request.last, request.bytes_max); });
+      slow_log_.time([&] { return log_->read(request.partition, request.first, request.last, request.bytes_max); });
     if (!found.ok() && found.error().code == status::disk_full)
       return false;
     if (found.ok())
@@ -85,8 +86,8 @@ private:
 
   std::shared_ptr<wal> log_;
   bool is_detached_;
-  slow_operation_log slow_;
-  std::deque<any_read> waiting_; ///< Empty unless the log is closed.
+  slow_operation_log slow_log_;
+  std::deque<any_read> pending_reads_; ///< Empty unless the log is closed.
 };
 
 } // namespace

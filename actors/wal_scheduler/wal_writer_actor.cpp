@@ -25,7 +25,7 @@ struct group_response {
 };
 
 /// A group write that ran out of space.
-struct held_group {
+struct blocked_group_write {
   std::vector<partition_write> writes;
   std::vector<group_response> responses;
 };
@@ -39,7 +39,7 @@ public:
     : wal_writer::base{config},
       log_{std::move(log)},
       options_{std::move(options)},
-      slow_{"wal", "a write to the log", options_.slow_wal_log} {}
+      slow_log_{"wal", "a write to the log", options_.slow_wal_log} {}
 
   const char* name() const override {
     return "kommander.wal_writer";
@@ -58,13 +58,13 @@ public:
       [this](wal_compact& request) { run_in_order(std::move(request)); },
       [this](wal_drop& request) { run_in_order(std::move(request)); },
       [this](wal_set_metadata& request) { run_in_order(std::move(request)); },
-      [this](wal_flush request) { request.is_retry ? retry_held() : flush(); },
+      [this](wal_flush request) { request.is_retry ? retry_blocked_writes() : flush(); },
     };
   }
 
   void on_exit() override {
-    waiting_.clear();
-    held_.clear();
+    queued_writes_.clear();
+    blocked_groups_.clear();
     deferred_.clear();
     log_.reset(); // the last reader or writer closes the log
   }
@@ -80,9 +80,9 @@ private:
         deferred_.emplace_back(std::move(request));
       else
         run(request);
-    if (waiting_.size() < options_.wal_group_partitions_max
+    if (queued_writes_.size() < options_.wal_group_partitions_max
         && options_.wal_group_linger > std::chrono::milliseconds{0}) {
-      if (!std::exchange(lingering_, true))
+      if (!std::exchange(linger_timer_armed_, true))
         delayed_send(this, options_.wal_group_linger, wal_flush{});
     } else {
       schedule_flush();
@@ -102,22 +102,22 @@ private:
   /// Runs each operation after the writes that precede it, until one runs out of space.
   void run_deferred() {
     while (!lacks_space_ && !deferred_.empty())
-      if (!waiting_.empty() && !std::holds_alternative<wal_write>(deferred_.front()))
+      if (!queued_writes_.empty() && !std::holds_alternative<wal_write>(deferred_.front()))
         flush();
       else if (std::visit([this](auto& next) { return run(next); }, deferred_.front()))
         deferred_.pop_front();
   }
 
-  void retry_held() {
+  void retry_blocked_writes() {
     lacks_space_ = false;
-    for (auto& group : std::exchange(held_, {}))
+    for (auto& group : std::exchange(blocked_groups_, {}))
       write(std::move(group.writes), std::move(group.responses));
     run_deferred();
     flush();
   }
 
   /// True if the operation ran out of space, in which case a retry is scheduled.
-  bool must_wait(const kommander::failure_or<kommander::done>& outcome) {
+  bool retry_if_disk_full(const kommander::failure_or<kommander::done>& outcome) {
     if (outcome.ok() || outcome.error().code != status::disk_full)
       return false;
     if (!std::exchange(lacks_space_, true))
@@ -135,13 +135,13 @@ private:
     if (auto broken = failures_.find(request.work.partition); broken != failures_.end())
       send(request.client, wal_written{request.work.partition, request.sequence, broken->second});
     else
-      waiting_.push_back(std::move(request));
+      queued_writes_.push_back(std::move(request));
     return true;
   }
 
   bool run(wal_compact& request) {
     auto outcome = try_compact(request);
-    if (must_wait(outcome))
+    if (retry_if_disk_full(outcome))
       return false;
     if (!outcome.ok())
       component_logger("wal")->error("partition {}: its log could not be compacted: {}", request.partition.value(),
@@ -159,18 +159,18 @@ private:
       record_write.partition = request.partition;
       record_write.kept = request.kept;
       record_write.commit = request.commit;
-      if (auto written = slow_.time([&] { return log_->write({&record_write, 1}); }); !written.ok())
+      if (auto written = slow_log_.time([&] { return log_->write({&record_write, 1}); }); !written.ok())
         return written;
       request.kept.reset();
     }
     if (!request.boundary.index)
       return kommander::done{};
-    return slow_.time([&] { return log_->compact(request.partition, request.boundary); });
+    return slow_log_.time([&] { return log_->compact(request.partition, request.boundary); });
   }
 
   bool run(const wal_drop& request) {
-    auto outcome = slow_.time([&] { return log_->drop(request.partition); });
-    if (must_wait(outcome))
+    auto outcome = slow_log_.time([&] { return log_->drop(request.partition); });
+    if (retry_if_disk_full(outcome))
       return false;
     if (!outcome.ok())
       component_logger("wal")->error("partition {}: its log could not be dropped: {}", request.partition.value(),
@@ -180,8 +180,8 @@ private:
   }
 
   bool run(const wal_set_metadata& request) {
-    auto outcome = slow_.time([&] { return log_->set_metadata(request.key, request.value); });
-    if (must_wait(outcome))
+    auto outcome = slow_log_.time([&] { return log_->set_metadata(request.key, request.value); });
+    if (retry_if_disk_full(outcome))
       return false;
     if (!outcome.ok())
       component_logger("wal")->error("{} could not be stored: {}", request.key, failure_of(outcome));
@@ -191,27 +191,27 @@ private:
 
   void flush() {
     flush_sent_ = false;
-    lingering_ = false;
-    if (waiting_.empty() || lacks_space_)
+    linger_timer_armed_ = false;
+    if (queued_writes_.empty() || lacks_space_)
       return;
     std::vector<partition_write> group;
     std::vector<group_response> responses;
-    group.reserve(std::min<std::size_t>(waiting_.size(), options_.wal_group_partitions_max));
+    group.reserve(std::min<std::size_t>(queued_writes_.size(), options_.wal_group_partitions_max));
     responses.reserve(group.capacity());
     auto weight = take_group(group, responses);
     if (!group.empty())
       write(std::move(group), std::move(responses));
     if (options_.gauge)
       options_.gauge->wrote(weight);
-    if (!waiting_.empty())
+    if (!queued_writes_.empty())
       schedule_flush();
   }
 
   /// Fills the group from the queue and returns its approximate weight. `responses` is sorted by partition.
   std::size_t take_group(std::vector<partition_write>& group, std::vector<group_response>& responses) {
     std::size_t sum = 0;
-    while (!waiting_.empty()) {
-      auto& next = waiting_[0];
+    while (!queued_writes_.empty()) {
+      auto& next = queued_writes_[0];
       auto partition = next.work.partition;
       auto response = std::ranges::lower_bound(responses, partition, {}, &group_response::partition);
       auto is_new = response == responses.end() || response->partition != partition;
@@ -226,15 +226,15 @@ private:
       response->last = next.sequence;
       response->client = std::move(next.client);
       group.push_back(std::move(next.work));
-      waiting_.pop_front();
+      queued_writes_.pop_front();
     }
     return sum;
   }
 
   void write(std::vector<partition_write> group, std::vector<group_response> responses) {
     auto written = try_write(group);
-    if (must_wait(written))
-      return held_.push_back({std::move(group), std::move(responses)});
+    if (retry_if_disk_full(written))
+      return blocked_groups_.push_back({std::move(group), std::move(responses)});
     if (written.ok()) {
       for (const auto& to : responses)
         caf::anon_send(to.client, wal_written{to.partition, to.last, {}});
@@ -261,14 +261,14 @@ private:
     failures_.emplace(partition, reason);
     component_logger("wal")->error("partition {}: {}", partition.value(), reason);
     send(to.client, wal_written{partition, to.first, reason});
-    for (auto all = std::exchange(waiting_, {}); !all.empty(); all.pop_front())
+    for (auto all = std::exchange(queued_writes_, {}); !all.empty(); all.pop_front())
       if (all.front().work.partition != partition)
-        waiting_.push_back(std::move(all[0]));
+        queued_writes_.push_back(std::move(all[0]));
   }
 
   kommander::failure_or<kommander::done> try_write(const std::vector<partition_write>& group) {
     auto start = std::chrono::steady_clock::now();
-    auto written = slow_.time([&] { return log_->write(group); });
+    auto written = slow_log_.time([&] { return log_->write(group); });
     if (options_.counters && (written.ok() || written.error().code != status::disk_full)) {
       auto& counters = *options_.counters;
       auto took = std::chrono::steady_clock::now() - start;
@@ -286,14 +286,14 @@ private:
 
   std::shared_ptr<wal> log_;
   wal_writer_options options_;
-  slow_operation_log slow_;
-  std::vector<held_group> held_;   ///< The oldest writes, if they ran out of space.
-  ring_queue<wal_write> waiting_;  ///< Writes for the next groups.
+  slow_operation_log slow_log_;
+  std::vector<blocked_group_write> blocked_groups_; ///< The oldest writes, if they ran out of space.
+  ring_queue<wal_write> queued_writes_;             ///< Writes for the next groups.
   std::deque<operation> deferred_; ///< Operations behind those writes. Empty unless the writer lacks space.
   bool lacks_space_ = false;       ///< True while a retry is scheduled.
   std::map<partition_id, std::string> failures_; ///< Partitions with a failed write, and its reason.
   bool flush_sent_ = false;
-  bool lingering_ = false; ///< True while a delayed `wal_flush` is pending.
+  bool linger_timer_armed_ = false; ///< True while a delayed `wal_flush` is pending.
 };
 
 } // namespace

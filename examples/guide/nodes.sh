@@ -23,5 +23,5 @@ ready() { # ready NUMBER...: waits for these nodes, or shows their logs
 
 signal() { # signal NAME NUMBER...: also waits for the end of the processes
   for n in "${@:2}"; do kill -s $1 $(cat trial/n$n.pid); done
-  for n in "${@:2}"; do wait $(cat trial/n$n.pid); echo "n$n has ended with status $?"; done
+  for n in "${@:2}"; do wait $(cat trial/n$n.pid); echo "n$n exited with status $?"; done
 }

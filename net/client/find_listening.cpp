@@ -16,7 +16,7 @@ namespace {
 using std::chrono::steady_clock;
 
 /// Maximum number of nodes probed concurrently.
-constexpr std::size_t sockets_max = 64;
+constexpr std::size_t concurrent_probes_max = 64;
 
 /// A connection attempt. The destructor closes its socket.
 struct attempt {
@@ -65,7 +65,7 @@ bool start_probe(const node_info& node, std::vector<attempt>& pending) {
   return !hosts.empty();
 }
 
-void await_all(std::vector<attempt> pending, steady_clock::time_point end, std::vector<node_info>& found) {
+void await_connect_attempts(std::vector<attempt> pending, steady_clock::time_point end, std::vector<node_info>& found) {
   while (!pending.empty()) {
     auto left = std::chrono::ceil<std::chrono::milliseconds>(end - steady_clock::now()).count();
     if (left < 0)
@@ -90,12 +90,12 @@ void await_all(std::vector<attempt> pending, steady_clock::time_point end, std::
 
 std::vector<node_info> find_listening(const std::vector<node_info>& nodes, std::chrono::milliseconds timeout) {
   std::vector<node_info> found;
-  for (std::size_t first = 0; first < nodes.size(); first += sockets_max) {
+  for (std::size_t first = 0; first < nodes.size(); first += concurrent_probes_max) {
     std::vector<attempt> pending;
-    for (auto i = first; i < std::min(first + sockets_max, nodes.size()); ++i)
+    for (auto i = first; i < std::min(first + concurrent_probes_max, nodes.size()); ++i)
       if (!start_probe(nodes[i], pending))
         found.push_back(nodes[i]);
-    await_all(std::move(pending), steady_clock::now() + timeout, found);
+    await_connect_attempts(std::move(pending), steady_clock::now() + timeout, found);
   }
   std::ranges::sort(found);
   found.erase(std::ranges::unique(found).begin(), found.end());

@@ -141,7 +141,7 @@ void copy_payloads(append_request& x, std::size_t sum) {
 }
 
 /// Copies payloads that are only a small part of `body`, unless the budget allows pinning it.
-void release_body(std::vector<raft_message>& messages, const bytes& body, body_budget* budget) {
+void pin_body_or_copy_payloads(std::vector<raft_message>& messages, const bytes& body, body_budget* budget) {
   for (auto& message : messages) {
     auto* append = std::get_if<append_request>(&message.body);
     if (append == nullptr)
@@ -198,7 +198,7 @@ failure_or<std::vector<raft_message>> decode_messages(const bytes& body, raft_id
     result.push_back(std::move(x));
   }
   if (body.size() > small_body_bytes)
-    release_body(result, body, budget);
+    pin_body_or_copy_payloads(result, body, budget);
   return result;
 }
 

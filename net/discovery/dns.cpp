@@ -14,9 +14,9 @@ namespace {
 
 using namespace net;
 
-constexpr std::chrono::milliseconds refresh_min{50};
-constexpr std::chrono::hours refresh_max{24};
-constexpr std::chrono::milliseconds first_retry{1000};
+constexpr std::chrono::milliseconds dns_refresh_min{50};
+constexpr std::chrono::hours dns_refresh_max{24};
+constexpr std::chrono::milliseconds initial_lookup_backoff{1000};
 constexpr std::size_t name_bytes_max = 253; ///< RFC 1035.
 
 /// The addresses that a DNS name resolves to, with their node ids where known. Thread-safe.
@@ -134,7 +134,7 @@ failure_or<done> check(const dns_options& options) {
     return invalid_option("dns_options.name", "'" + options.name + "'", "a host name of 1 to 253 characters");
   if (options.port == 0)
     return invalid_option("dns_options.port", "0", "1 to 65535");
-  if (options.refresh < refresh_min || options.refresh > refresh_max)
+  if (options.refresh < dns_refresh_min || options.refresh > dns_refresh_max)
     return invalid_option("dns_options.refresh", std::to_string(options.refresh.count()) + " ms", "50 ms to 24 h");
   return done{};
 }
@@ -195,7 +195,7 @@ discovery_ptr make_dns_discovery(dns_options options, resolver look_up, id_probe
 }
 
 std::chrono::milliseconds retry_delay(std::uint32_t failures, std::chrono::milliseconds refresh) {
-  auto doubled = first_retry * (std::int64_t{1} << std::min<std::uint32_t>(std::max(failures, 1u) - 1, 20));
+  auto doubled = initial_lookup_backoff * (std::int64_t{1} << std::min<std::uint32_t>(std::max(failures, 1u) - 1, 20));
   return std::min(doubled, refresh);
 }
 

@@ -25,21 +25,21 @@ std::vector<contact> normalize_contacts(std::vector<contact> all, const node_inf
 
 bool contact_feed::open(discovery_context context) {
   std::lock_guard guard{mutex_};
-  if (opened_)
+  if (was_opened_)
     return false;
-  opened_ = open_ = true;
+  was_opened_ = is_open_ = true;
   context_ = std::move(context);
   return true;
 }
 
 void contact_feed::publish(std::vector<contact> all) {
   std::lock_guard guard{mutex_};
-  if (!open_ || !context_.found)
+  if (!is_open_ || !context_.found)
     return;
   auto normalized = normalize_contacts(std::move(all), context_.self);
-  if (normalized == last_)
+  if (normalized == last_published_)
     return;
-  last_ = normalized;
+  last_published_ = normalized;
   try {
     context_.found(std::move(normalized));
   } catch (const std::exception& error) {
@@ -49,7 +49,7 @@ void contact_feed::publish(std::vector<contact> all) {
 
 void contact_feed::close() {
   std::lock_guard guard{mutex_};
-  open_ = false;
+  is_open_ = false;
   context_.found = nullptr;
 }
 

@@ -26,10 +26,10 @@ public:
 
 private:
   std::mutex mutex_;
-  bool opened_ = false;
-  bool open_ = false;
+  bool was_opened_ = false;
+  bool is_open_ = false;
   discovery_context context_;
-  std::vector<contact> last_;
+  std::vector<contact> last_published_;
 };
 
 /// Returns the error for a second `start`.

@@ -16,8 +16,8 @@ namespace {
 using namespace net;
 using std::chrono::steady_clock;
 
-constexpr std::chrono::milliseconds interval_min{50};
-constexpr std::chrono::hours interval_max{1};
+constexpr std::chrono::milliseconds announce_interval_min{50};
+constexpr std::chrono::hours announce_interval_max{1};
 constexpr std::chrono::seconds log_interval{30};
 constexpr std::size_t key_bytes_max = 1024;
 
@@ -34,17 +34,17 @@ public:
   template <class... Ts>
   void warn(const char* format, const Ts&... values) {
     auto time = steady_clock::now();
-    if (last_ && time - *last_ < log_interval)
+    if (last_warning_at_ && time - *last_warning_at_ < log_interval)
       return;
-    last_ = time;
+    last_warning_at_ = time;
     network_log()->warn(fmt::runtime(format), values...);
   }
 
 private:
-  std::optional<steady_clock::time_point> last_;
+  std::optional<steady_clock::time_point> last_warning_at_;
 };
 
-struct shared_counters {
+struct multicast_counters {
   std::atomic<std::uint64_t> packets{0}, malformed{0}, foreign{0}, failures{0};
 };
 
@@ -67,7 +67,7 @@ announcement own_announcement(const node_info& self) {
 class multicast_task final : public discovery_task {
 public:
   multicast_task(const multicast_settings& settings, std::unique_ptr<multicast_socket> socket,
-                 std::shared_ptr<contact_feed> feed, std::shared_ptr<shared_counters> counters)
+                 std::shared_ptr<contact_feed> feed, std::shared_ptr<multicast_counters> counters)
     : key_{make_packet_key(settings.context.cluster_id, settings.options.key)},
       loopback_only_{is_loopback(settings.context.self.address.host)},
       socket_{std::move(socket)},
@@ -154,7 +154,7 @@ private:
   bool loopback_only_;
   std::unique_ptr<multicast_socket> socket_;
   std::shared_ptr<contact_feed> feed_;
-  std::shared_ptr<shared_counters> counters_;
+  std::shared_ptr<multicast_counters> counters_;
   time_span interval_{0};
   multicast_core core_;
   throttled_warning version_log_, malformed_log_, foreign_log_, duplicate_log_, send_log_;
@@ -163,7 +163,7 @@ private:
 /// Checks options that the operating system does not check.
 failure_or<done> check(const multicast_settings& settings) {
   const auto& [options, context] = settings;
-  if (options.interval < interval_min || options.interval > interval_max)
+  if (options.interval < announce_interval_min || options.interval > announce_interval_max)
     return invalid_option("multicast_options.interval", std::to_string(options.interval.count()) + " ms",
                           "50 ms to 1 h");
   if (options.forget_after < 2 || options.forget_after > 1000)
@@ -235,7 +235,7 @@ private:
   multicast_options options_;
   std::shared_ptr<stop_signal> stop_;
   std::shared_ptr<contact_feed> feed_ = std::make_shared<contact_feed>();
-  std::shared_ptr<shared_counters> counters_ = std::make_shared<shared_counters>();
+  std::shared_ptr<multicast_counters> counters_ = std::make_shared<multicast_counters>();
 };
 
 } // namespace

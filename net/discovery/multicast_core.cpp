@@ -35,26 +35,27 @@ void multicast_core::on_announcement(const announcement& received, const std::st
   auto address = received.address;
   if (address.host.empty())
     address.host = source;
-  auto found = known_.find(received.node);
-  if (found == known_.end() && known_.size() < rules_.known_max)
-    found = known_.emplace(received.node, entry{}).first;
-  if (found != known_.end()) {
+  auto found = known_nodes_.find(received.node);
+  if (found == known_nodes_.end() && known_nodes_.size() < rules_.known_max)
+    found = known_nodes_.emplace(received.node, entry{}).first;
+  if (found != known_nodes_.end()) {
     output_.changed = output_.changed || found->second.address != address;
     found->second = {std::move(address), now};
   }
-  if (received.wants_announcements && last_sent_)
-    next_ = std::min(next_, std::max(*last_sent_ + announcement_gap_min(rules_),
-                                     now + random_delay(time_span{0}, response_delay_max(rules_))));
+  if (received.wants_announcements && last_sent_at_)
+    next_announcement_at_ =
+      std::min(next_announcement_at_, std::max(*last_sent_at_ + announcement_gap_min(rules_),
+                                               now + random_delay(time_span{0}, response_delay_max(rules_))));
 }
 
 void multicast_core::tick(time_point now) {
   expire(now);
-  if (last_sent_ && now < next_)
+  if (last_sent_at_ && now < next_announcement_at_)
     return;
   output_.send = self_;
   self_.wants_announcements = false; // from now on, the other nodes announce themselves periodically
-  last_sent_ = now;
-  next_ = now + random_delay(rules_.interval * 3 / 4, rules_.interval * 5 / 4);
+  last_sent_at_ = now;
+  next_announcement_at_ = now + random_delay(rules_.interval * 3 / 4, rules_.interval * 5 / 4);
 }
 
 multicast_core::output multicast_core::take_output() {
@@ -63,7 +64,7 @@ multicast_core::output multicast_core::take_output() {
 
 std::vector<node_info> multicast_core::known() const {
   std::vector<node_info> all;
-  for (const auto& [id, state] : known_)
+  for (const auto& [id, state] : known_nodes_)
     all.push_back({id, state.address});
   return all;
 }
@@ -71,7 +72,7 @@ std::vector<node_info> multicast_core::known() const {
 void multicast_core::expire(time_point now) {
   auto silence_max = rules_.interval * rules_.forget_after;
   auto expired =
-    std::erase_if(known_, [&](const auto& candidate) { return now - candidate.second.last_seen > silence_max; });
+    std::erase_if(known_nodes_, [&](const auto& candidate) { return now - candidate.second.last_seen > silence_max; });
   output_.changed = output_.changed || expired > 0;
 }
 

@@ -38,7 +38,7 @@ public:
   void tick(time_point now);
 
   [[nodiscard]] time_point due() const noexcept {
-    return next_;
+    return next_announcement_at_;
   }
 
   output take_output();
@@ -58,9 +58,9 @@ private:
   announcement self_;
   multicast_rules rules_;
   seeded_random random_;
-  std::map<raft_id, entry> known_;
-  std::optional<time_point> last_sent_; ///< Time of the last announcement.
-  time_point next_{};
+  std::map<raft_id, entry> known_nodes_;
+  std::optional<time_point> last_sent_at_; ///< Time of the last announcement.
+  time_point next_announcement_at_{};
   output output_;
 };
 

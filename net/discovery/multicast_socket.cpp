@@ -26,7 +26,7 @@ std::optional<in_addr> parse_group(const std::string& text) {
   return group;
 }
 
-sockaddr_in address_of(const multicast_options& options) {
+sockaddr_in group_socket_address(const multicast_options& options) {
   sockaddr_in target{};
   target.sin_family = AF_INET;
   target.sin_port = htons(options.port);
@@ -46,7 +46,7 @@ failure cannot_listen(const multicast_options& options, const std::string& reaso
             + reason};
 }
 
-std::string names_of(const std::vector<network_interface>& all) {
+std::string join_interface_names(const std::vector<network_interface>& all) {
   auto names = join_with(all, ", ", &network_interface::name);
   return names.empty() ? "none" : names;
 }
@@ -54,7 +54,7 @@ std::string names_of(const std::vector<network_interface>& all) {
 /// Configures a socket that other nodes of this machine can share. Without IP_MULTICAST_ALL = 0, Linux would also
 /// deliver packets of groups that other programs have joined.
 bool prepare(int socket, const multicast_options& options) {
-  auto where = address_of(options);
+  auto where = group_socket_address(options);
   return set_option(socket, SOL_SOCKET, SO_REUSEADDR, 1) && set_option(socket, IPPROTO_IP, IP_MULTICAST_ALL, 0)
          && set_option(socket, IPPROTO_IP, IP_MULTICAST_LOOP, 1) && set_option(socket, IPPROTO_IP, IP_PKTINFO, 1)
          && set_option(socket, IPPROTO_IP, IP_MULTICAST_TTL, static_cast<int>(options.hops))
@@ -90,7 +90,7 @@ failure_or<std::unique_ptr<multicast_socket>> multicast_socket::open(const multi
     return invalid_argument(
       "multicast_options.interface is '"
       + options.interface + "', but the active interfaces with multicast and an IPv4 address are: "
-      + names_of(available));
+      + join_interface_names(available));
   auto descriptor = ::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
   if (descriptor < 0)
     return cannot_listen(options, std::strerror(errno));
@@ -98,7 +98,7 @@ failure_or<std::unique_ptr<multicast_socket>> multicast_socket::open(const multi
   if (!prepare(descriptor, options))
     return cannot_listen(options, std::strerror(errno));
   if (socket->refresh() == 0)
-    return cannot_listen(options, "no network interface supports it; there are: " + names_of(available));
+    return cannot_listen(options, "no network interface supports it; there are: " + join_interface_names(available));
   return socket;
 }
 
@@ -114,28 +114,28 @@ multicast_socket::~multicast_socket() {
 
 std::size_t multicast_socket::refresh() {
   auto available = list_interfaces();
-  std::erase_if(joined_, [&](const auto& known) { return !std::ranges::binary_search(available, known); });
+  std::erase_if(joined_interfaces_, [&](const auto& known) { return !std::ranges::binary_search(available, known); });
   for (const auto& known : available) {
     auto selected = options_.interface.empty() || options_.interface == known.name;
-    if (selected && joined_.size() < multicast_interfaces_max && join(known))
-      joined_.insert(known);
+    if (selected && joined_interfaces_.size() < multicast_interfaces_max && join(known))
+      joined_interfaces_.insert(known);
   }
-  return joined_.size();
+  return joined_interfaces_.size();
 }
 
 bool multicast_socket::join(const network_interface& added) {
   ip_mreqn request{};
-  request.imr_multiaddr = address_of(options_).sin_addr;
+  request.imr_multiaddr = group_socket_address(options_).sin_addr;
   request.imr_ifindex = static_cast<int>(added.index);
   // An interface that was temporarily down is still joined.
   return set_option(descriptor_, IPPROTO_IP, IP_ADD_MEMBERSHIP, request) || errno == EADDRINUSE;
 }
 
 std::string multicast_socket::send(std::string_view packet, bool loopback_only) {
-  auto to = address_of(options_);
+  auto to = group_socket_address(options_);
   std::string problem = "no network interface is available";
   auto sent = false;
-  for (const auto& target : joined_) {
+  for (const auto& target : joined_interfaces_) {
     if (loopback_only && !target.is_loopback)
       continue;
     ip_mreqn via{};
@@ -180,8 +180,8 @@ bool multicast_socket::arrived_via_loopback(msghdr& packet) const {
     auto matches = [&](const network_interface& candidate) {
       return candidate.index == static_cast<unsigned>(info.ipi_ifindex);
     };
-    auto via = std::ranges::find_if(joined_, matches);
-    return via != joined_.end() && via->is_loopback;
+    auto via = std::ranges::find_if(joined_interfaces_, matches);
+    return via != joined_interfaces_.end() && via->is_loopback;
   }
   return false;
 }

@@ -66,7 +66,7 @@ private:
 
   int descriptor_;
   multicast_options options_;
-  std::set<network_interface> joined_;
+  std::set<network_interface> joined_interfaces_;
 };
 
 } // namespace kommander::net

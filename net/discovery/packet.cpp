@@ -23,14 +23,14 @@ void fields(Codec& codec, announcement& message) {
 namespace {
 
 constexpr std::string_view magic = "KmDs";
-constexpr std::size_t version_at = magic.size();
-constexpr std::size_t checksum_at = version_at + 1;
-constexpr std::size_t mac_at = checksum_at + sizeof(std::uint64_t);
+constexpr std::size_t packet_version_offset = magic.size();
+constexpr std::size_t packet_checksum_offset = packet_version_offset + 1;
+constexpr std::size_t packet_mac_offset = packet_checksum_offset + sizeof(std::uint64_t);
 constexpr std::size_t mac_bytes = 32;
-constexpr std::size_t content_at = mac_at + mac_bytes;
+constexpr std::size_t packet_content_offset = packet_mac_offset + mac_bytes;
 
 /// Worst case: node (up to 10 bytes), instance (8), length-prefixed host, port and flag.
-static_assert(content_at + 10 + 8 + 2 + packet_host_bytes_max + 3 + 1 <= packet_bytes_max);
+static_assert(packet_content_offset + 10 + 8 + 2 + packet_host_bytes_max + 3 + 1 <= packet_bytes_max);
 
 using mac_type = std::array<unsigned char, EVP_MAX_MD_SIZE>;
 
@@ -80,16 +80,17 @@ std::string encode_packet(const announcement& x, std::string_view key) {
 }
 
 std::variant<announcement, packet_rejection> decode_packet(std::string_view packet, std::string_view key) {
-  if (!packet.starts_with(magic) || packet.size() <= version_at || packet.size() > packet_bytes_max)
+  if (!packet.starts_with(magic) || packet.size() <= packet_version_offset || packet.size() > packet_bytes_max)
     return packet_rejection::malformed;
-  if (static_cast<std::uint8_t>(packet[version_at]) != packet_version)
+  if (static_cast<std::uint8_t>(packet[packet_version_offset]) != packet_version)
     return packet_rejection::other_version;
-  if (packet.size() < content_at
-      || read_little_endian(packet.substr(checksum_at, sizeof(std::uint64_t))) != hash64(packet.substr(mac_at)))
+  if (packet.size() < packet_content_offset
+      || read_little_endian(packet.substr(packet_checksum_offset, sizeof(std::uint64_t)))
+           != hash64(packet.substr(packet_mac_offset)))
     return packet_rejection::malformed;
   mac_type mac;
-  auto content = packet.substr(content_at);
-  if (!compute_mac(key, content, mac) || CRYPTO_memcmp(mac.data(), packet.data() + mac_at, mac_bytes) != 0)
+  auto content = packet.substr(packet_content_offset);
+  if (!compute_mac(key, content, mac) || CRYPTO_memcmp(mac.data(), packet.data() + packet_mac_offset, mac_bytes) != 0)
     return packet_rejection::foreign;
   return decode_content(content);
 }

@@ -34,7 +34,8 @@ std::string qualified_name(const std::string& host) {
   return name;
 }
 
-failure_or<net::access_rules> rules_of(const raft_config& config, bool encrypted, std::shared_ptr<audit_trail> audit) {
+failure_or<net::access_rules> make_access_rules(const raft_config& config, bool encrypted,
+                                                std::shared_ptr<audit_trail> audit) {
   auto control = net::access_control::open(config.security, std::move(audit));
   if (!control)
     return control.error();
@@ -118,7 +119,7 @@ failure_or<endpoint> open_http_port(caf::actor_system& system, const raft_actor&
       return tls.error();
     parts.tls = *tls;
   }
-  auto rules = rules_of(config, parts.tls != nullptr, audit_of(&system, node.id()));
+  auto rules = make_access_rules(config, parts.tls != nullptr, audit_trail_of(&system, node.id()));
   if (!rules)
     return rules.error();
   auto server = std::make_shared<http_server>(system, node, config, *std::move(rules));

@@ -63,8 +63,8 @@ private:
   seeded_random random_;
   std::map<std::pair<time_point, std::uint64_t>, queued_message> queue_; ///< By due time and arrival.
   std::size_t queued_bytes_ = 0;
-  std::uint64_t arrivals_ = 0;
-  time_point last_due_{};
+  std::uint64_t last_enqueue_sequence_ = 0;
+  time_point last_delivery_at_{};
   link_status status_;
 };
 
@@ -106,8 +106,8 @@ void link_impl::accept(const raft_message& message, const network_faults& faults
       due += random_delay(std::chrono::milliseconds{1}, std::max(faults.delay_max, std::chrono::milliseconds{2}));
       put(message, due);
     } else {
-      last_due_ = std::max(last_due_, due); // other messages keep their order
-      put(message, last_due_);
+      last_delivery_at_ = std::max(last_delivery_at_, due); // other messages keep their order
+      put(message, last_delivery_at_);
     }
   }
 }
@@ -120,7 +120,7 @@ void link_impl::put(raft_message message, time_point due) {
     return;
   }
   queued_bytes_ += weight;
-  queue_.emplace(std::pair{due, ++arrivals_}, queued_message{weight, std::move(message)});
+  queue_.emplace(std::pair{due, ++last_enqueue_sequence_}, queued_message{weight, std::move(message)});
   if (auto t = clock().now(); due > t)
     delayed_send(this, due - t, deliver_due{});
 }

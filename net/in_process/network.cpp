@@ -19,39 +19,39 @@ void in_process_network_impl::set_faults(const network_faults& faults) {
 
 void in_process_network_impl::cut(raft_id from, raft_id to) {
   std::lock_guard guard{mutex_};
-  cuts_.emplace(without_disk(from), without_disk(to));
+  cut_links_.emplace(without_disk(from), without_disk(to));
 }
 
 void in_process_network_impl::isolate(raft_id node) {
   std::lock_guard guard{mutex_};
-  isolated_.insert(without_disk(node));
+  isolated_nodes_.insert(without_disk(node));
 }
 
 void in_process_network_impl::silence(raft_id node) {
   std::lock_guard guard{mutex_};
-  silent_.insert(without_disk(node));
+  silenced_nodes_.insert(without_disk(node));
 }
 
 void in_process_network_impl::lose(std::function<bool(const raft_message&)> is_lost) {
   std::lock_guard guard{mutex_};
-  is_lost_ = std::move(is_lost);
+  drop_filter_ = std::move(is_lost);
 }
 
 void in_process_network_impl::heal() {
   std::lock_guard guard{mutex_};
-  cuts_.clear();
-  silent_.clear();
-  isolated_.clear();
+  cut_links_.clear();
+  silenced_nodes_.clear();
+  isolated_nodes_.clear();
 }
 
 std::uint64_t in_process_network_impl::delivered() const {
   std::lock_guard guard{mutex_};
-  return delivered_;
+  return delivered_messages_;
 }
 
 std::uint64_t in_process_network_impl::dropped() const {
   std::lock_guard guard{mutex_};
-  return dropped_;
+  return dropped_messages_;
 }
 
 failure_or<done> in_process_network_impl::join(transport_context context) {
@@ -102,8 +102,9 @@ bool in_process_network_impl::connected_locked(raft_id from, raft_id to) const {
   auto sender = find(from);
   auto receiver = find(to);
   return sender && receiver && sender->cluster_id == receiver->cluster_id
-         && !cuts_.contains({without_disk(from), without_disk(to)}) && !silent_.contains(without_disk(from))
-         && !isolated_.contains(without_disk(from)) && !isolated_.contains(without_disk(to));
+         && !cut_links_.contains({without_disk(from), without_disk(to)})
+         && !silenced_nodes_.contains(without_disk(from)) && !isolated_nodes_.contains(without_disk(from))
+         && !isolated_nodes_.contains(without_disk(to));
 }
 
 network_faults in_process_network_impl::faults() const {
@@ -113,7 +114,7 @@ network_faults in_process_network_impl::faults() const {
 
 std::uint64_t in_process_network_impl::next_link_seed(raft_id from, raft_id to) {
   std::lock_guard guard{mutex_};
-  const std::uint64_t parts[] = {from.value(), to.value(), ++links_[{without_disk(from), without_disk(to)}]};
+  const std::uint64_t parts[] = {from.value(), to.value(), ++link_counts_[{without_disk(from), without_disk(to)}]};
   return XXH3_64bits_withSeed(parts, sizeof parts, seed_);
 }
 
@@ -122,7 +123,7 @@ void in_process_network_impl::deliver(raft_id from, raft_id to, std::vector<raft
   std::unique_lock guard{mutex_};
   auto receiver = connected_locked(from, to) ? find(to) : nullptr;
   auto sender = find(from);
-  auto is_lost = is_lost_;
+  auto is_lost = drop_filter_;
   guard.unlock();
   auto rejects = receiver && receiver->check_peer && sender->identity
                  && !receiver->check_peer(sender->identity(), sender->self.address).empty();
@@ -136,8 +137,8 @@ void in_process_network_impl::deliver(raft_id from, raft_id to, std::vector<raft
   for (auto& message : messages)
     message.to = own;
   guard.lock();
-  dropped_ += all - messages.size();
-  delivered_ += messages.size();
+  dropped_messages_ += all - messages.size();
+  delivered_messages_ += messages.size();
   delivered_to_partitions_ += static_cast<std::uint64_t>(
     std::ranges::count_if(messages, [](const auto& message) { return !message.is_between_nodes(); }));
   guard.unlock();
@@ -154,7 +155,7 @@ std::uint64_t in_process_network_impl::delivered_to_partitions() const {
 
 void in_process_network_impl::count_dropped(std::uint64_t n) {
   std::lock_guard guard{mutex_};
-  dropped_ += n;
+  dropped_messages_ += n;
 }
 
 } // namespace kommander::net

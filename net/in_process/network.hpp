@@ -68,14 +68,14 @@ private:
   network_faults faults_;
   std::map<raft_id, member> members_; ///< Keys here and below omit the disk number.
   std::map<raft_id, std::uint64_t> join_counts_;
-  std::set<std::pair<raft_id, raft_id>> cuts_;
-  std::set<raft_id> isolated_;
-  std::set<raft_id> silent_;
-  std::function<bool(const raft_message&)> is_lost_;
-  std::map<std::pair<raft_id, raft_id>, std::uint64_t> links_; ///< Number of links opened so far.
-  std::uint64_t delivered_ = 0;
+  std::set<std::pair<raft_id, raft_id>> cut_links_;
+  std::set<raft_id> isolated_nodes_;
+  std::set<raft_id> silenced_nodes_;
+  std::function<bool(const raft_message&)> drop_filter_;
+  std::map<std::pair<raft_id, raft_id>, std::uint64_t> link_counts_; ///< Number of links opened so far.
+  std::uint64_t delivered_messages_ = 0;
   std::uint64_t delivered_to_partitions_ = 0;
-  std::uint64_t dropped_ = 0;
+  std::uint64_t dropped_messages_ = 0;
 };
 
 peer_link spawn_in_process_link(caf::actor_system& system, std::shared_ptr<in_process_network_impl> network,

@@ -56,16 +56,16 @@ public:
   void clear();
 
   [[nodiscard]] bool empty() const noexcept {
-    return entries_.empty() && control_.empty() && fragmented_.empty();
+    return entry_queue_.empty() && control_queue_.empty() && fragmented_body_.empty();
   }
 
   /// Includes the unsent fragments of a message.
   [[nodiscard]] std::size_t queued_bytes() const noexcept {
-    return entry_bytes_ + control_bytes_ + (fragmented_.size() - fragment_offset_);
+    return entry_bytes_ + control_bytes_ + (fragmented_body_.size() - fragment_offset_);
   }
 
   [[nodiscard]] std::uint64_t dropped() const noexcept {
-    return dropped_;
+    return dropped_messages_;
   }
 
 private:
@@ -80,17 +80,17 @@ private:
   outgoing_body take_fragment();
 
   outbox_limits limits_;
-  std::size_t body_bytes_ = 0;   ///< Size limit for the current call of `next`.
-  std::uint64_t sent_bytes_ = 0; ///< Total size of all bodies sent.
+  std::size_t body_bytes_max_ = 0; ///< Size limit for the current call of `next`.
+  std::uint64_t sent_bytes_ = 0;   ///< Total size of all bodies sent.
   retransmit_filter retransmits_;
-  ring_queue<queued_message> entries_;
-  ring_queue<queued_message> control_;
+  ring_queue<queued_message> entry_queue_;
+  ring_queue<queued_message> control_queue_;
   std::size_t entry_bytes_ = 0;
   std::size_t control_bytes_ = 0;
-  std::uint64_t arrivals_ = 0;
-  std::uint64_t dropped_ = 0;
+  std::uint64_t last_enqueue_sequence_ = 0;
+  std::uint64_t dropped_messages_ = 0;
   std::uint8_t format_ = format_min;
-  std::string fragmented_; ///< The oversized body that is being sent in fragments.
+  std::string fragmented_body_; ///< The oversized body that is being sent in fragments.
   std::size_t fragment_offset_ = 0;
 };
 

@@ -30,7 +30,7 @@ public:
 
   /// Forgets messages that had arrived by the previous tick. The delay allows time for their responses.
   void tick(std::uint64_t acknowledged) {
-    std::erase_if(end_offsets_, [before = std::exchange(acknowledged_, acknowledged)](const auto& each) {
+    std::erase_if(end_offsets_, [before = std::exchange(acked_bytes_, acknowledged)](const auto& each) {
       return each.second <= before;
     });
   }
@@ -50,7 +50,7 @@ private:
   }
 
   std::map<key_type, std::uint64_t> end_offsets_;
-  std::uint64_t acknowledged_ = 0;
+  std::uint64_t acked_bytes_ = 0;
 };
 
 } // namespace kommander::net

@@ -22,25 +22,25 @@ public:
 
   /// Records that the link has sent `total` bytes in this epoch.
   void on_sent(std::uint64_t total, time_point now) noexcept {
-    if (!rtt_sample_ && total > acked_)
+    if (!rtt_sample_ && total > acked_bytes_)
       rtt_sample_ = {total, now};
   }
 
   /// Records that the peer has acknowledged `total` bytes in this epoch.
   void on_acked(std::uint64_t total, time_point now) noexcept {
     if (rtt_sample_ && total >= rtt_sample_->first) {
-      round_trip_ = std::min(round_trip_, now - rtt_sample_->second);
+      min_rtt_ = std::min(min_rtt_, now - rtt_sample_->second);
       rtt_sample_.reset();
     }
     advance(now);
-    current_ += total - acked_;
-    acked_ = total;
+    current_period_bytes_ += total - acked_bytes_;
+    acked_bytes_ = total;
   }
 
   /// Returns how many bytes may be unacknowledged before entries must wait.
   std::size_t window(time_point now) noexcept {
     advance(now);
-    return std::max<std::size_t>(window_min, previous_ + current_);
+    return std::max<std::size_t>(window_min, previous_period_bytes_ + current_period_bytes_);
   }
 
   /// Returns the maximum size of the next body.
@@ -49,24 +49,24 @@ public:
   }
 
 private:
-  static constexpr time_span queue_time = std::chrono::milliseconds{125};
+  static constexpr time_span target_queue_delay = std::chrono::milliseconds{125};
 
   void advance(time_point now) noexcept {
-    auto period = round_trip_ + queue_time;
+    auto period = min_rtt_ + target_queue_delay;
     if (now - period_start_ < period)
       return;
     auto is_next = now - period_start_ < 2 * period;
-    previous_ = is_next ? current_ : 0;
-    current_ = 0;
+    previous_period_bytes_ = is_next ? current_period_bytes_ : 0;
+    current_period_bytes_ = 0;
     period_start_ = is_next ? period_start_ + period : now;
   }
 
-  time_span round_trip_ = std::chrono::milliseconds{500};          ///< Minimum observed round-trip time.
+  time_span min_rtt_ = std::chrono::milliseconds{500};             ///< Minimum observed round-trip time.
   std::optional<std::pair<std::uint64_t, time_point>> rtt_sample_; ///< Offset and send time of the timed frame.
-  std::uint64_t acked_ = 0;
+  std::uint64_t acked_bytes_ = 0;
   time_point period_start_{};
-  std::uint64_t current_ = 0;  ///< Bytes acknowledged in this period.
-  std::uint64_t previous_ = 0; ///< Bytes acknowledged in the previous period.
+  std::uint64_t current_period_bytes_ = 0;  ///< Bytes acknowledged in this period.
+  std::uint64_t previous_period_bytes_ = 0; ///< Bytes acknowledged in the previous period.
 };
 
 } // namespace kommander::net

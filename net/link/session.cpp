@@ -19,8 +19,8 @@ void link_session::begin(std::uint64_t epoch) {
   acked_bytes_ = 0;
   received_frames_ = 0;
   received_bytes_ = 0;
-  reported_bytes_ = 0;
-  reassembly_ = {};
+  last_ack_sent_bytes_ = 0;
+  reassembly_buffer_ = {};
 }
 
 frame link_session::make_frame(frame_kind kind, outgoing_body content) {
@@ -36,7 +36,7 @@ frame link_session::make_frame(frame_kind kind, outgoing_body content) {
   next.fragment_total = content.fragment_total;
   next.body = bytes{std::move(content.content)};
   sent_bytes_ += next.body.size();
-  reported_bytes_ = received_bytes_;
+  last_ack_sent_bytes_ = received_bytes_;
   return next;
 }
 
@@ -63,7 +63,7 @@ frame_verdict link_session::receive(const frame& received, std::vector<raft_mess
 }
 
 frame_verdict link_session::receive_body(const bytes& body, std::vector<raft_message>& out) {
-  auto messages = decode_messages(body, from_, to_, &bodies_);
+  auto messages = decode_messages(body, from_, to_, &body_budget_);
   if (!messages.ok())
     return reject(messages.error().message);
   if (out.empty())
@@ -77,14 +77,14 @@ frame_verdict link_session::receive_fragment(const frame& part, std::vector<raft
   if (part.fragment_total > limits_.message_bytes_max)
     return reject("a message has " + std::to_string(part.fragment_total) + " bytes, but the maximum is "
                   + std::to_string(limits_.message_bytes_max));
-  if (part.fragment_offset != reassembly_.size())
+  if (part.fragment_offset != reassembly_buffer_.size())
     return reject("a fragment for offset " + std::to_string(part.fragment_offset) + " arrived instead of offset "
-                  + std::to_string(reassembly_.size()));
+                  + std::to_string(reassembly_buffer_.size()));
   // Allocate only for the bytes received, not for the announced size.
-  reassembly_.append(part.body.view());
-  if (reassembly_.size() < part.fragment_total)
+  reassembly_buffer_.append(part.body.view());
+  if (reassembly_buffer_.size() < part.fragment_total)
     return frame_verdict::accepted;
-  bytes whole{std::exchange(reassembly_, {})};
+  bytes whole{std::exchange(reassembly_buffer_, {})};
   return receive_body(whole, out);
 }
 

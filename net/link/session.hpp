@@ -73,11 +73,11 @@ public:
   /// True if the received bytes must be acknowledged now, without waiting for another frame.
   [[nodiscard]] bool ack_is_urgent() const noexcept {
     // The peer's window may be at its minimum.
-    return received_bytes_ - reported_bytes_ >= std::min(limits_.window_bytes / 8, send_window::step_bytes);
+    return received_bytes_ - last_ack_sent_bytes_ >= std::min(limits_.window_bytes / 8, send_window::step_bytes);
   }
 
   [[nodiscard]] bool ack_is_pending() const noexcept {
-    return received_bytes_ != reported_bytes_;
+    return received_bytes_ != last_ack_sent_bytes_;
   }
 
   [[nodiscard]] const std::string& violation() const noexcept {
@@ -101,10 +101,10 @@ private:
   std::uint64_t acked_bytes_ = 0;
   std::uint64_t received_frames_ = 0;
   std::uint64_t received_bytes_ = 0;
-  std::uint64_t reported_bytes_ = 0;
-  std::string reassembly_; ///< Fragments received so far of an oversized message.
+  std::uint64_t last_ack_sent_bytes_ = 0;
+  std::string reassembly_buffer_; ///< Fragments received so far of an oversized message.
   std::string violation_;
-  body_budget bodies_; ///< Spans epochs, because entries outlive their connection.
+  body_budget body_budget_; ///< Spans epochs, because entries outlive their connection.
 };
 
 } // namespace kommander::net

@@ -24,13 +24,13 @@ public:
     std::scoped_lock guard{mutex_};
     client_ = who;
     responses_.emplace(control_, client_resource::response_bytes, who);
-    drained_ = std::move(drained);
+    on_drained_ = std::move(drained);
   }
 
   /// Called when the guard terminates.
   void detach_guard() {
     std::scoped_lock guard{mutex_};
-    drained_ = [] {};
+    on_drained_ = [] {};
   }
 
   /// Charges a partially received request. 0: the request is complete.
@@ -45,7 +45,7 @@ public:
 
   [[nodiscard]] bool is_congested() const {
     std::scoped_lock guard{mutex_};
-    return in_broker_ + unsent_ > backlog_bytes_max;
+    return broker_queued_bytes_ + unsent_bytes_ > backlog_bytes_max;
   }
 
   /// Charges a response queued in the broker's mailbox. Fails if `may_discard` is set and the budget is exhausted.
@@ -53,21 +53,21 @@ public:
     std::scoped_lock guard{mutex_};
     if (may_discard && size > admission_control::small_response_bytes && responses_->exceeds_share())
       return responses_->reject();
-    in_broker_ += size;
-    responses_->resize(in_broker_ + unsent_);
+    broker_queued_bytes_ += size;
+    responses_->resize(broker_queued_bytes_ + unsent_bytes_);
     return done{};
   }
 
   /// Records that the broker wrote `written` more bytes, and that `unsent` bytes are now queued for the socket.
   void record_output(std::size_t written, std::size_t unsent) {
     std::scoped_lock guard{mutex_};
-    auto before = in_broker_ + std::exchange(unsent_, unsent);
-    in_broker_ -= std::min(in_broker_, written);
+    auto before = broker_queued_bytes_ + std::exchange(unsent_bytes_, unsent);
+    broker_queued_bytes_ -= std::min(broker_queued_bytes_, written);
     if (!responses_)
       return;
-    responses_->resize(in_broker_ + unsent_);
-    if (before > backlog_bytes_max && in_broker_ + unsent_ <= backlog_bytes_max)
-      drained_();
+    responses_->resize(broker_queued_bytes_ + unsent_bytes_);
+    if (before > backlog_bytes_max && broker_queued_bytes_ + unsent_bytes_ <= backlog_bytes_max)
+      on_drained_();
   }
 
   /// Returns why a connection with unread responses must be closed. Empty: it may stay.
@@ -82,9 +82,9 @@ private:
   const admission_ptr control_;
   consumer client_{"*new connections"};
   std::optional<admission_control::claim> input_, responses_;
-  std::function<void()> drained_;
-  std::size_t in_broker_ = 0;
-  std::size_t unsent_ = 0;
+  std::function<void()> on_drained_;
+  std::size_t broker_queued_bytes_ = 0;
+  std::size_t unsent_bytes_ = 0;
 };
 
 } // namespace kommander::net

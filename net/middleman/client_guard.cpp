@@ -149,7 +149,7 @@ constexpr bool is_any_of = (std::is_same_v<T, Ts> || ...);
 /// Returns the number of request slots that `x` uses. Requests with a shorter queue weigh more, so a share of the slots
 /// is the same share of each queue. 0: the node responds immediately, or partition limits apply.
 template <class Request>
-std::size_t slots_of(const Request& x) {
+std::size_t request_slots_for(const Request& x) {
   if constexpr (std::is_same_v<Request, get_diagnosis>)
     return admission_control::requests_max / 256 + 1;
   else if constexpr (is_any_of<Request, get_status, get_metrics>)
@@ -164,24 +164,25 @@ std::size_t slots_of(const Request& x) {
 class feed_counter {
 public:
   void add(partition_id partition) {
-    ++levels_[++reads_[partition]];
+    ++partitions_by_read_count_[++reads_[partition]];
   }
 
   void remove(partition_id partition) {
     auto level = reads_[partition]--;
-    if (--levels_[level] == 0)
-      levels_.erase(level);
+    if (--partitions_by_read_count_[level] == 0)
+      partitions_by_read_count_.erase(level);
     if (level == 1)
       reads_.erase(partition);
   }
 
   [[nodiscard]] std::size_t feeds() const noexcept {
-    return levels_.size();
+    return partitions_by_read_count_.size();
   }
 
 private:
   std::map<partition_id, std::size_t> reads_;
-  std::map<std::size_t, std::size_t> levels_; ///< Number of partitions with at least this many pending reads.
+  std::map<std::size_t, std::size_t>
+    partitions_by_read_count_; ///< Number of partitions with at least this many pending reads.
 };
 
 // -- the actor --------------------------------------------------------------------------------------------------------
@@ -213,7 +214,7 @@ public:
     rules_->access->on_change(
       id(), [self = caf::actor_cast<caf::actor>(this)] { caf::anon_send(self, credentials_changed{}); });
     recheck_credential();
-    account_->open(consumer_of(granted_, access_level::read), waker());
+    account_->open(consumer_of(authorized_caller_, access_level::read), waker());
     auto on_reads = [this](const reads_due& due) {
       has_read_timer_ = has_read_timer_ && !due.is_timer;
       if (due.is_timer)
@@ -226,13 +227,13 @@ public:
         close_();
     };
     auto on_due = [this](const audit_due& due) {
-      if (auto open = audited_.find(due.request); open != audited_.end())
+      if (auto open = audited_requests_.find(due.request); open != audited_requests_.end())
         audit().record(open->second.sender, open->second.text, "running");
     };
     auto on_end = [this](const connection_ended&) {
       // Running requests keep their claims for a while, or each reconnect would get a fresh share.
-      lingers_ = std::exchange(has_connection_, false) && running_ > 0;
-      if (lingers_)
+      is_lingering_ = std::exchange(has_connection_, false) && running_requests_ > 0;
+      if (is_lingering_)
         delayed_send(this, admission_control::stall_timeout, connection_ended{});
       connection_claim_.reset();
       start_reads();
@@ -330,7 +331,7 @@ private:
   template <class Request>
   failure_or<admitted_request> admit(const Request& what, consumer client) {
     if constexpr (!is_any_of<Request, query, worker_request, get_pending_tickets>) {
-      return admit({std::move(client)}, client_resource::requests, slots_of(what));
+      return admit({std::move(client)}, client_resource::requests, request_slots_for(what));
     } else {
       std::size_t size = 1024;
       if constexpr (requires { what.payload; })
@@ -367,7 +368,8 @@ private:
 
   /// The per-credential estimate is not enough: small responses on other connections lower it, allowing a burst here.
   [[nodiscard]] bool has_space_for_response() const {
-    auto expected = recent_bytes_ > admission_control::small_response_bytes ? running_reads_ * recent_bytes_ : 0;
+    auto expected =
+      recent_response_bytes_ > admission_control::small_response_bytes ? running_reads_ * recent_response_bytes_ : 0;
     return expected <= client_account::backlog_bytes_max && !account_->is_congested();
   }
 
@@ -381,8 +383,8 @@ private:
     for (; !reads_.empty() && (permit_ || has_space_for_response()); reads_.pop_front()) {
       auto& next = reads_.front();
       if (!permit_)
-        permit_ =
-          std::make_shared<admission_control::read_permit>(rules_->resources, next.client, expects_small_, waker());
+        permit_ = std::make_shared<admission_control::read_permit>(rules_->resources, next.client,
+                                                                   expects_small_response_, waker());
       if (!permit_->is_granted())
         break;
       forward(std::move(next), std::exchange(permit_, nullptr));
@@ -398,8 +400,8 @@ private:
     if (response.match_elements<worker_result>())
       size = response.get_as<worker_result>(0).response.size();
     if (size > 0) // a timeout says nothing about sizes
-      recent_bytes_ = std::max(size, recent_bytes_ - recent_bytes_ / 16);
-    expects_small_ = size <= admission_control::small_response_bytes;
+      recent_response_bytes_ = std::max(size, recent_response_bytes_ - recent_response_bytes_ / 16);
+    expects_small_response_ = size <= admission_control::small_response_bytes;
     if (auto added = account_->add_response(size, is_query); !added)
       response = caf::make_message(failed_response<query_result>(added.error()));
     return size;
@@ -419,7 +421,7 @@ private:
   /// writes unknown. Feeds get an error first: after a reconnect, they would silently continue with different keys.
   void recheck_credential() {
     auto [now, problem] = rules_->access->identify(proof_);
-    auto before = std::exchange(granted_, now);
+    auto before = std::exchange(authorized_caller_, now);
     if (keeps_permissions(before, now) || std::exchange(is_revoked_, true))
       return;
     audit().reject(access_port::client, before, problem.empty(), "open connection",
@@ -482,7 +484,7 @@ private:
         open.promise.deliver(std::move(reply));
       else
         open.promise.deliver(cause);
-      --running_;
+      --running_requests_;
       if (permit) {
         --running_reads_;
         if (!reads_.empty() && !permit_)
@@ -490,21 +492,21 @@ private:
       }
       quit_if_done();
     };
-    ++running_;
+    ++running_requests_;
     running_reads_ += permit ? 1 : 0;
     detail::send_request(*this, raft(), std::move(what), std::move(on_response));
   }
 
   void submit_audited(caf::message what, audited_request line, outcome_reader read_outcome, admitted_request next) {
-    auto number = ++last_audited_;
-    audited_.emplace(number, std::move(line));
+    auto number = ++last_audit_id_;
+    audited_requests_.emplace(number, std::move(line));
     delayed_send(this, audit_timeout, audit_due{number});
     submit(
       std::move(what),
       [=, this](cafx::message_content* response, const caf::error& cause) {
         caf::message reply;
         auto verdict = response != nullptr ? read_outcome(*response, reply) : failure_of(cause);
-        if (auto open = audited_.extract(number))
+        if (auto open = audited_requests_.extract(number))
           audit().record(open.mapped().sender, open.mapped().text, audit_result(verdict));
         return reply;
       },
@@ -538,7 +540,7 @@ private:
       feeds_.remove(partition);
       return reject<applied_page>(reserved.error());
     }
-    auto number = ++last_feed_read_;
+    auto number = ++last_feed_read_id_;
     feed_reads_.emplace(number, make_response_promise());
     auto on_response = [this, number, partition, from = std::move(from)](cafx::message_content* response,
                                                                          const caf::error& cause) {
@@ -559,30 +561,30 @@ private:
   }
 
   void quit_if_done() {
-    if (!has_connection_ && audited_.empty() && (running_ == 0 || !lingers_))
+    if (!has_connection_ && audited_requests_.empty() && (running_requests_ == 0 || !is_lingering_))
       quit();
   }
 
   std::shared_ptr<const guard_rules> rules_;
   presented_credentials proof_;
   std::function<void()> close_; ///< Keeps the socket alive, so it is reset when the connection closes.
-  caller granted_;              ///< Result of the last credential check.
+  caller authorized_caller_;    ///< Result of the last credential check.
   std::shared_ptr<client_account> account_;
   std::optional<admission_control::claim> connection_claim_, stream_claim_;
   std::list<admitted_request> reads_;
   std::shared_ptr<admission_control::read_permit> permit_; ///< For the first of `reads_`.
   bool has_read_timer_ = false;
-  bool expects_small_ = true;
-  bool lingers_ = false;
-  std::size_t running_ = 0;       ///< Requests whose responses go through this actor.
-  std::size_t running_reads_ = 0; ///< The subset that holds a permit.
-  std::size_t recent_bytes_ = 0;  ///< Decaying maximum of their response sizes.
+  bool expects_small_response_ = true;
+  bool is_lingering_ = false;
+  std::size_t running_requests_ = 0;      ///< Requests whose responses go through this actor.
+  std::size_t running_reads_ = 0;         ///< The subset that holds a permit.
+  std::size_t recent_response_bytes_ = 0; ///< Decaying maximum of their response sizes.
   feed_counter feeds_;
   bool is_revoked_ = false;
   std::map<std::uint64_t, caf::response_promise> feed_reads_;
-  std::uint64_t last_feed_read_ = 0;
-  std::map<std::uint64_t, audited_request> audited_; ///< Audited requests still in progress.
-  std::uint64_t last_audited_ = 0;
+  std::uint64_t last_feed_read_id_ = 0;
+  std::map<std::uint64_t, audited_request> audited_requests_; ///< Audited requests still in progress.
+  std::uint64_t last_audit_id_ = 0;
   bool has_connection_ = true;
   bool feeds_audited_ = false; ///< True once this connection's use of feeds has been audited.
 };

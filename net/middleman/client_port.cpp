@@ -58,7 +58,7 @@ bool await_network(const net::network_access& access, std::chrono::milliseconds 
 /// Waits until CAF has cleaned up lost connections. CAF kills their proxies, notifies monitors, and only then posts a
 /// task that removes the proxies by id. A new connection to the same node reuses that id, so the task would kill its
 /// proxy. The first wait covers the posting, the second the task itself.
-bool await_lost_connections(const net::network_access& access, std::chrono::milliseconds timeout) {
+bool await_connection_cleanup(const net::network_access& access, std::chrono::milliseconds timeout) {
   return await_network(access, timeout) && await_network(access, timeout);
 }
 
@@ -84,7 +84,7 @@ failure_or<raft_actor> connect_to(caf::scoped_actor& self, const net::network_ac
                                   const net::dial_target& target, const net::socket_limits_ptr& limits,
                                   std::chrono::milliseconds timeout) {
   auto& system = self->system();
-  if (!await_lost_connections(access, timeout))
+  if (!await_connection_cleanup(access, timeout))
     return cannot_connect(target.where, "the network's thread does not respond");
   auto connection = net::dial(access, target, limits);
   if (!connection.ok())
@@ -116,7 +116,7 @@ failure_or<raft_actor> connect_to(caf::scoped_actor& self, const net::network_ac
 }
 
 /// Picks up credential changes while no requests arrive. Stop the actor with an exit message.
-caf::actor spawn_refresher(caf::actor_system& system, std::shared_ptr<net::access_control> access) {
+caf::actor spawn_credential_reloader(caf::actor_system& system, std::shared_ptr<net::access_control> access) {
   return system.spawn([access](caf::event_based_actor* self) -> caf::behavior {
     cafx::use_library_handlers(self);
     if (access->has_file())
@@ -141,7 +141,7 @@ failure_or<endpoint> publish_client_port(caf::actor_system& system, const raft_a
                                            {net::channel_purpose::clients, security.node, security.cluster_id, *at});
   if (!secured.ok())
     return secured.error();
-  auto access = net::access_control::open(security.security, audit_of(&system, node.id()));
+  auto access = net::access_control::open(security.security, audit_trail_of(&system, node.id()));
   if (!access)
     return access.error();
   auto rules = limits_of(limits, node.id());
@@ -159,7 +159,7 @@ failure_or<endpoint> publish_client_port(caf::actor_system& system, const raft_a
     return port.error();
   auto found = (*port)->where();
   net::log_protection(*secured, "the client port at " + to_string(found));
-  published->get()->attach_functor([port = *port, refresher = spawn_refresher(system, *access)] {
+  published->get()->attach_functor([port = *port, refresher = spawn_credential_reloader(system, *access)] {
     port->close();
     caf::anon_send_exit(refresher, caf::exit_reason::user_shutdown);
   });

@@ -19,7 +19,7 @@ namespace kommander::net {
 
 namespace {
 
-int open_reserve() {
+int open_spare_descriptor() {
   return ::open("/dev/null", O_RDONLY | O_CLOEXEC);
 }
 
@@ -70,13 +70,13 @@ caf::io::accept_handle next_handle() {
 accept_policy::accept_policy(network_state_ptr state, std::shared_ptr<handshake_limiter> rate_limiter)
   : state_{std::move(state)},
     rate_limiter_{std::move(rate_limiter)},
-    reserve_{open_reserve()} {
+    spare_descriptor_{open_spare_descriptor()} {
   // nop
 }
 
 accept_policy::~accept_policy() {
-  if (reserve_ >= 0)
-    ::close(reserve_);
+  if (spare_descriptor_ >= 0)
+    ::close(spare_descriptor_);
 }
 
 bool accept_policy::try_accept(caf::io::network::native_socket& accepted, caf::io::network::native_socket listening) {
@@ -100,14 +100,14 @@ bool accept_policy::try_accept(caf::io::network::native_socket& accepted, caf::i
 
 void accept_policy::shed_connection(caf::io::network::native_socket listening) {
   log_lack_of_descriptors(*state_->log);
-  if (reserve_ >= 0)
-    ::close(reserve_);
+  if (spare_descriptor_ >= 0)
+    ::close(spare_descriptor_);
   if (auto rejected = ::accept4(listening, nullptr, nullptr, SOCK_CLOEXEC); rejected >= 0)
     ::close(rejected);
   else if (errno == EMFILE || errno == ENFILE)
     std::this_thread::sleep_for(
       accept_retry_delay); // another thread has taken the reserve, and the port stays readable
-  reserve_ = open_reserve();
+  spare_descriptor_ = open_spare_descriptor();
 }
 
 doorman::doorman(caf::io::network::default_multiplexer& loop, network_state_ptr state,
@@ -132,7 +132,7 @@ bool doorman::new_connection() {
   auto lacks_descriptors = exhausts_descriptors(socket, *limits_);
   if (lacks_descriptors)
     log_lack_of_descriptors(*state_->log);
-  auto is_full = [this] { return !limits_->resources && accepted_.size() >= limits_->connections_max; };
+  auto is_full = [this] { return !limits_->resources && connections_.size() >= limits_->connections_max; };
   if (lacks_descriptors || is_full())
     evict_oldest_handshake();
   if (is_full())
@@ -148,10 +148,10 @@ bool doorman::new_connection() {
     ::setsockopt(socket, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent, sizeof unsent);
   auto connection = caf::make_counted<scribe>(loop_, state_, socket, limits_,
                                               connection_origin{true, {}, std::move(address), rate_limiter_});
-  accepted_.push_back(connection);
+  connections_.push_back(connection);
   limit_unadmitted();
   auto& maximum = state_->counters.peak_accepted; // only this thread changes it
-  maximum = std::max<std::uint64_t>(maximum, accepted_.size());
+  maximum = std::max<std::uint64_t>(maximum, connections_.size());
   auto handle = connection->hdl();
   parent()->add_scribe(std::move(connection));
   return caf::io::doorman::new_connection(&loop_, handle);
@@ -159,12 +159,12 @@ bool doorman::new_connection() {
 
 /// Closes the oldest connection without a handshake, so that silent connections cannot keep out members.
 void doorman::evict_oldest_handshake() {
-  auto i = std::find_if(accepted_.begin(), accepted_.end(), [](const auto& x) { return !x->peer(); });
-  if (i == accepted_.end())
+  auto i = std::find_if(connections_.begin(), connections_.end(), [](const auto& x) { return !x->peer(); });
+  if (i == connections_.end())
     return;
   ++state_->counters.rejected_full;
   (*i)->disconnect();
-  accepted_.erase(i);
+  connections_.erase(i);
 }
 
 /// A client port accepts every connection, since only the first request reveals the credential. The oldest are evicted.
@@ -172,10 +172,10 @@ void doorman::limit_unadmitted() {
   if (!limits_->resources)
     return;
   auto is_unadmitted = [](const auto& x) { return !x->is_admitted() && !x->is_disconnected() && !x->detached(); };
-  auto count = static_cast<std::size_t>(std::ranges::count_if(accepted_, is_unadmitted));
+  auto count = static_cast<std::size_t>(std::ranges::count_if(connections_, is_unadmitted));
   limits_->resources->set_descriptor_limit(raise_descriptor_limit(0).now);
-  auto maximum = limits_->resources->unadmitted_max(this, count);
-  for (auto next = accepted_.begin(); count > maximum && next != accepted_.end(); ++next)
+  auto maximum = limits_->resources->update_unadmitted_quota(this, count);
+  for (auto next = connections_.begin(); count > maximum && next != connections_.end(); ++next)
     if (is_unadmitted(*next)) {
       ++state_->counters.rejected_full;
       (*next)->disconnect();
@@ -185,14 +185,14 @@ void doorman::limit_unadmitted() {
 
 void doorman::sweep() {
   last_sweep_ = std::chrono::steady_clock::now();
-  for (auto& connection : accepted_)
+  for (auto& connection : connections_)
     connection->check_timeouts();
   limit_unadmitted();
-  std::erase_if(accepted_,
+  std::erase_if(connections_,
                 [](const auto& connection) { return connection->is_disconnected() || connection->detached(); });
   auto idle = static_cast<std::uint64_t>(std::ranges::count_if(
-    accepted_, [this](const auto& x) { return last_sweep_ - x->last_received() > std::chrono::seconds{1}; }));
-  state_->counters.idle += idle - std::exchange(idle_, idle);
+    connections_, [this](const auto& x) { return last_sweep_ - x->last_received() > std::chrono::seconds{1}; }));
+  state_->counters.idle += idle - std::exchange(idle_connections_, idle);
 }
 
 void doorman::close() {
@@ -202,7 +202,7 @@ void doorman::close() {
     return;
   loop_.post([self = doorman_handle{this}] {
     self->closed_ = true;
-    for (auto& connection : std::exchange(self->accepted_, {}))
+    for (auto& connection : std::exchange(self->connections_, {}))
       connection->disconnect();
     self->sweep();
   });
@@ -214,7 +214,7 @@ void doorman::launch() {
 
 void doorman::graceful_shutdown() {
   acceptor_.graceful_shutdown();
-  accepted_.clear();
+  connections_.clear();
   detach(&loop_, false);
 }
 

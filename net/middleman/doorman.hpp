@@ -31,7 +31,7 @@ private:
 
   network_state_ptr state_;
   std::shared_ptr<handshake_limiter> rate_limiter_;
-  int reserve_;
+  int spare_descriptor_;
 };
 
 /// CAF's broker sees this object as a port. Only the middleman's thread calls its functions, except for the constructor
@@ -65,9 +65,9 @@ private:
   socket_limits_ptr limits_;
   std::shared_ptr<handshake_limiter> rate_limiter_; ///< Null if connections are not authenticated.
   caf::io::network::acceptor_impl<accept_policy> acceptor_;
-  std::vector<scribe_handle> accepted_; ///< Oldest first.
+  std::vector<scribe_handle> connections_; ///< Oldest first.
   std::chrono::steady_clock::time_point last_sweep_{};
-  std::uint64_t idle_ = 0; ///< This port's share of `socket_counters::idle`.
+  std::uint64_t idle_connections_ = 0; ///< This port's share of `socket_counters::idle`.
   bool closed_ = false;
 };
 

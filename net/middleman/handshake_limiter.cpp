@@ -41,7 +41,7 @@ address_key key_of(const sockaddr_storage& address) {
 }
 
 handshake_limiter::handshake_limiter(std::uint32_t per_second, std::uint32_t burst)
-  : per_second_{static_cast<double>(std::max(per_second, 1U))},
+  : tokens_per_second_{static_cast<double>(std::max(per_second, 1U))},
     burst_{static_cast<double>(std::max(burst, 1U))} {
   // nop
 }
@@ -55,7 +55,7 @@ bool handshake_limiter::admit(const address_key& key, time_point now) {
   }
   auto& state = found->second;
   auto elapsed = std::chrono::duration<double>(now - state.last_seen).count();
-  state.tokens = std::min(burst_, state.tokens + std::max(elapsed, 0.0) * per_second_);
+  state.tokens = std::min(burst_, state.tokens + std::max(elapsed, 0.0) * tokens_per_second_);
   state.last_seen = std::max(state.last_seen, now);
   if (state.tokens < 1)
     return false;

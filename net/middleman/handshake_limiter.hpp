@@ -46,7 +46,7 @@ private:
     time_point last_seen;
   };
 
-  double per_second_;
+  double tokens_per_second_;
   double burst_;
   std::map<address_key, bucket> buckets_;
 };

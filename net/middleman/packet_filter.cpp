@@ -61,9 +61,9 @@ std::size_t count_messages(std::span<const char> packets) {
 packet_filter::packet_filter(caf::actor_system& system, socket_limits_ptr limits, bool accepted, peer_check accept_peer)
   : system_{system},
     limits_{std::move(limits)},
-    accepted_{accepted},
+    is_inbound_{accepted},
     accept_peer_{std::move(accept_peer)},
-    self_{cafx::save(&system, system.node())},
+    serialized_node_id_{cafx::save(&system, system.node())},
     alias_salt_{alias_salt_for(*limits_)} {
   // nop
 }
@@ -93,11 +93,11 @@ bool packet_filter::header_is_valid() {
            && payload_bytes_ <= token_bytes_max;
   switch (static_cast<basp_type>(operation_)) {
     case basp_type::server_handshake:
-      return !accepted_ && !known && payload_bytes_ >= dialect.node_id_bytes
+      return !is_inbound_ && !known && payload_bytes_ >= dialect.node_id_bytes
              && payload_bytes_ <= introduction_bytes_max;
     case basp_type::client_handshake:
-      return accepted_ && payload_bytes_ == dialect.node_id_bytes && (flags_ & ~dialect.replacing_flag) == 0
-             && handshakes_++ < handshakes_max;
+      return is_inbound_ && payload_bytes_ == dialect.node_id_bytes && (flags_ & ~dialect.replacing_flag) == 0
+             && handshake_count_++ < handshakes_max;
     case basp_type::direct_message:
       return known && payload_bytes_ > 0 && payload_bytes_ <= limits_->payload_bytes_max
              && (operation_data_ & forbidden_bits) == 0 && (flags_ & ~named_receiver) == 0;
@@ -153,7 +153,7 @@ packet_verdict packet_filter::check_handshake(std::span<char> payload) {
     return packet_verdict::disconnect;
   // The connection stays open, so that a process that connects twice can still read this node's id and end the second
   // connection itself. On the dialing side, the broker does this.
-  if (accepted_ && !peer_ && accept_peer_ && !accept_peer_(alias))
+  if (is_inbound_ && !peer_ && accept_peer_ && !accept_peer_(alias))
     return packet_verdict::drop;
   peer_ = std::move(alias);
   return packet_verdict::pass;
@@ -163,10 +163,10 @@ packet_verdict packet_filter::check_monitoring(cafx::byte_buffer& payload) {
   if (payload.size() < 2 * dialect.node_id_bytes)
     return packet_verdict::disconnect;
   auto from = apply_alias(cafx::chars(payload));
-  if (!from || from != peer_ || self_.size() != dialect.node_id_bytes)
+  if (!from || from != peer_ || serialized_node_id_.size() != dialect.node_id_bytes)
     return packet_verdict::disconnect;
   // The second id is the receiver's alias at the peer. Packets are never forwarded, so it means this process.
-  std::ranges::copy(self_, cafx::chars(payload).begin() + dialect.node_id_bytes);
+  std::ranges::copy(serialized_node_id_, cafx::chars(payload).begin() + dialect.node_id_bytes);
   if (static_cast<basp_type>(operation_) == basp_type::monitor_message)
     return is_destination_allowed() ? packet_verdict::pass : packet_verdict::drop;
   return strip_error(payload, 2 * dialect.node_id_bytes);
@@ -186,7 +186,7 @@ packet_verdict packet_filter::check_message(cafx::byte_buffer& payload) {
     if (head->type == frame_content_type)
       frame_sender_ = sender_of_frame(cafx::chars(payload).subspan(head->size));
     if (!basp::is_safe_for_broker(system_, cafx::chars(payload)))
-      make_empty(payload);
+      replace_with_empty_message(payload);
     return packet_verdict::pass;
   }
   if (!response)
@@ -201,7 +201,7 @@ packet_verdict packet_filter::reject_request(cafx::byte_buffer& payload) const {
   auto expects_response = (operation_data_ & caf::message_id::request_id_mask) != 0;
   if (limits_->peers != peer_role::client || !expects_response)
     return packet_verdict::drop;
-  make_empty(payload);
+  replace_with_empty_message(payload);
   return packet_verdict::pass;
 }
 
@@ -209,7 +209,7 @@ bool packet_filter::is_destination_allowed() const {
   return limits_->any_destination || (destination_ != 0 && destination_ == limits_->destination);
 }
 
-void packet_filter::make_empty(cafx::byte_buffer& payload) const {
+void packet_filter::replace_with_empty_message(cafx::byte_buffer& payload) const {
   payload.resize(dialect.stages_bytes);
   cafx::append(payload, cafx::save(&system_, caf::message{}));
 }

@@ -87,16 +87,16 @@ private:
   packet_verdict check_message(cafx::byte_buffer& payload);
   [[nodiscard]] packet_verdict reject_request(cafx::byte_buffer& payload) const;
   [[nodiscard]] bool is_destination_allowed() const;
-  void make_empty(cafx::byte_buffer& payload) const;
+  void replace_with_empty_message(cafx::byte_buffer& payload) const;
   [[nodiscard]] packet_verdict strip_error(cafx::byte_buffer& payload, std::size_t offset) const;
 
   caf::actor_system& system_;
   socket_limits_ptr limits_;
-  bool accepted_;
+  bool is_inbound_;
   peer_check accept_peer_;
   caf::node_id peer_;
-  unsigned handshakes_ = 0;
-  std::string self_; ///< The node id of this process in CAF's wire format.
+  unsigned handshake_count_ = 0;
+  std::string serialized_node_id_; ///< The node id of this process in CAF's wire format.
   std::string alias_salt_;
   std::string token_;
 

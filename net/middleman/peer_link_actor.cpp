@@ -23,9 +23,9 @@ peer_link_impl::peer_link_impl(caf::actor_config& config, link_settings settings
 peer_link_impl::behavior_type peer_link_impl::make_behavior() {
   cafx::use_library_handlers(this);
   set_down_handler([this](caf::down_msg& message) {
-    if (remote_ && message.source == caf::actor_cast<caf::actor_addr>(remote_)) {
+    if (remote_gateway_ && message.source == caf::actor_cast<caf::actor_addr>(remote_gateway_)) {
       // CAF never revives this handle. The next connection provides a new one.
-      remote_ = nullptr;
+      remote_gateway_ = nullptr;
       mark_down("the connection was lost");
     }
   });
@@ -73,7 +73,7 @@ void peer_link_impl::connect_to(const resolution& peer) {
   if (peer.hosts.empty())
     return mark_down(peer.problem);
   const auto& [host, port] = settings_.peer.address;
-  const auto& address = peer.hosts[dials_++ % peer.hosts.size()];
+  const auto& address = peer.hosts[dial_attempts_++ % peer.hosts.size()];
   auto connection = net::dial(settings_.access, {{address, port}, host, settings_.peer.id}, settings_.limits);
   if (!connection.ok())
     return mark_down(connection.error().message);
@@ -99,8 +99,8 @@ void peer_link_impl::connect_to(const resolution& peer) {
 void peer_link_impl::on_connected(const caf::strong_actor_ptr& remote, const std::set<std::string>& interface) {
   if (!remote || interface != gateway_interface())
     return mark_down("no node of a Kommander cluster listens at this port");
-  remote_ = remote;
-  monitor(remote_);
+  remote_gateway_ = remote;
+  monitor(remote_gateway_);
   phase_ = phase::greeting;
   session_.begin(++next_epoch_);
   send_greeting(frame_kind::hello);
@@ -224,13 +224,13 @@ void peer_link_impl::close_connection() {
   if (connection_) {
     connection_->disconnect();
     connection_ = nullptr;
-  } else if (remote_) {
+  } else if (remote_gateway_) {
     settings_.access.loop->post(
-      [state = settings_.access.state, peer = remote_->node()] { state->connections.disconnect(peer, true); });
+      [state = settings_.access.state, peer = remote_gateway_->node()] { state->connections.disconnect(peer, true); });
   }
-  if (remote_) {
-    demonitor(remote_->address());
-    remote_ = nullptr;
+  if (remote_gateway_) {
+    demonitor(remote_gateway_->address());
+    remote_gateway_ = nullptr;
   }
 }
 
@@ -246,15 +246,15 @@ void peer_link_impl::on_send(link_send& batch) {
       outbox_.push(std::move(message));
     else // for another disk of this node
       ++counters_.dropped_messages;
-  if (batched_ == 0)
+  if (unflushed_messages_ == 0)
     send(this, flush_link{});
-  batched_ += batch.messages.size();
-  if (batched_ >= batched_messages_max)
+  unflushed_messages_ += batch.messages.size();
+  if (unflushed_messages_ >= batched_messages_max)
     flush();
 }
 
 void peer_link_impl::flush() {
-  batched_ = 0;
+  unflushed_messages_ = 0;
   if (phase_ != phase::up)
     return;
   auto t = local_time(now());
@@ -281,13 +281,13 @@ void peer_link_impl::send_frame(frame_kind kind, outgoing_body content) {
     return send_hello();
   }
   ++counters_.frames_sent;
-  caf::anon_send(caf::actor_cast<caf::actor>(remote_), std::move(next));
+  caf::anon_send(caf::actor_cast<caf::actor>(remote_gateway_), std::move(next));
 }
 
 /// Only the hello has a sender, because it needs a response. CAF creates a proxy for every sender that it sees.
 void peer_link_impl::send_hello() {
   ++counters_.frames_sent;
-  cafx::enqueue(remote_, settings_.gateway, caf::make_message(hello_), context());
+  cafx::enqueue(remote_gateway_, settings_.gateway, caf::make_message(hello_), context());
 }
 
 // -- receiving ------------------------------------------------------------------------------------------------------
@@ -366,7 +366,7 @@ bool peer_link_impl::yields_to_duplicate_node(const frame& received) {
 /// Replaces the previous connection by a new one from the peer.
 void peer_link_impl::on_hello(const frame& received) {
   auto remote = current_sender();
-  auto is_duplicate_node = phase_ == phase::up && remote && remote->node() != remote_->node();
+  auto is_duplicate_node = phase_ == phase::up && remote && remote->node() != remote_gateway_->node();
   if (is_duplicate_node && now() - last_received_ < takeover_timeout && !yields_to_duplicate_node(received))
     return;
   auto has_begun = phase_ == phase::greeting || phase_ == phase::up;
@@ -383,14 +383,14 @@ void peer_link_impl::on_hello(const frame& received) {
   }
   if (phase_ == phase::dialing || phase_ == phase::greeting)
     close_connection(); // abandon our own attempt
-  if (remote_)
-    demonitor(remote_->address());
+  if (remote_gateway_)
+    demonitor(remote_gateway_->address());
   outbox_.clear();
   // Close older connections of the same process.
   settings_.access.loop->post(
     [state = settings_.access.state, peer = remote->node()] { state->connections.disconnect(peer, false); });
-  remote_ = remote;
-  monitor(remote_);
+  remote_gateway_ = remote;
+  monitor(remote_gateway_);
   session_.begin(received.epoch);
   mark_up();
   learn_address(received);
@@ -438,12 +438,12 @@ void peer_link_impl::on_tick() {
   }
   if (phase_ == phase::up && t - last_received_ > keepalive_interval) // a slow connection may be busy with one frame
     settings_.access.loop->post(
-      [state = settings_.access.state, peer = remote_->node(), link = caf::actor_cast<caf::actor>(this)] {
+      [state = settings_.access.state, peer = remote_gateway_->node(), link = caf::actor_cast<caf::actor>(this)] {
         if (state->connections.is_receiving(peer, keepalive_interval))
           caf::anon_send(link, frame_arriving{});
       });
   outbox_.tick(session_.unacked());
-  check_silence();
+  check_peer_timeout();
   if (phase_ == phase::greeting)
     send_hello(); // if both sides dial, CAF may change the connection without notice, and lose the hello
   if (phase_ == phase::up && settings_.context.is_superseded && settings_.context.is_superseded(peer_.id()))
@@ -455,7 +455,7 @@ void peer_link_impl::on_tick() {
   delayed_send(this, link_tick, tick_link{});
 }
 
-void peer_link_impl::check_silence() {
+void peer_link_impl::check_peer_timeout() {
   auto silence = std::chrono::duration_cast<milliseconds>(now() - last_received_);
   auto waited = std::to_string(silence.count()) + " ms";
   if (phase_ == phase::up && silence > link_timeout)

@@ -69,7 +69,7 @@ private:
   void process_frame(const frame& received);
 
   void on_tick();
-  void check_silence();
+  void check_peer_timeout();
   link_status status();
 
   link_settings settings_;
@@ -78,7 +78,7 @@ private:
   link_session session_;
   send_window window_;
   phase phase_ = phase::down;
-  caf::strong_actor_ptr remote_; ///< The peer's gateway, while a connection to it is open.
+  caf::strong_actor_ptr remote_gateway_; ///< The peer's gateway, while a connection to it is open.
   connected_peer peer_;
   frame hello_;
   scribe_handle connection_;                    ///< Set on the dialing side only.
@@ -87,12 +87,12 @@ private:
   time_point last_received_{}; ///< Time of the last frame, or of the last change of `phase_`.
   time_point last_sent_{};
   time_point last_tick_{};
-  std::size_t batched_ = 0; ///< Messages added to the outbox since the last flush.
-  time_point down_since_{}; ///< When the link started or last lost its connection.
+  std::size_t unflushed_messages_ = 0; ///< Messages added to the outbox since the last flush.
+  time_point down_since_{};            ///< When the link started or last lost its connection.
   time_point next_problem_log_{};
   time_point next_rejection_log_{};
   std::set<std::string> logged_rejections_;  ///< Reasons logged since `next_rejection_log_` last changed.
-  std::size_t dials_ = 0;                    ///< Number of attempts. Selects one of the host name's addresses.
+  std::size_t dial_attempts_ = 0;            ///< Number of attempts. Selects one of the host name's addresses.
   std::vector<std::uint64_t> sent_identity_; ///< `identity_summary` of the identity last sent to the peer.
   link_status counters_;                     ///< Only its counters and its rejection are used.
 };

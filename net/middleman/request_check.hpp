@@ -19,13 +19,13 @@ public:
     if (auto missing = missing_permission(sender_, needed, static_cast<bool>(confine_), confine_.is_exclusive);
         !missing.empty())
       return failure{status::unauthorized, std::move(missing)};
-    return is_confined() && is_for_data(needed) ? check_request(request) : done{};
+    return is_confined() && is_data_access(needed) ? check_request(request) : done{};
   }
 
   /// True if an administrator bypasses the service. A node without credentials has no name for the audit line.
   template <class Request>
   [[nodiscard]] bool bypasses_service(const Request& request, access_level needed) const {
-    if (!confine_.is_exclusive || is_confined() || sender_.name.starts_with('*') || !is_for_data(needed))
+    if (!confine_.is_exclusive || is_confined() || sender_.name.starts_with('*') || !is_data_access(needed))
       return false;
     auto copy = request;
     return !check_request(copy);
@@ -48,7 +48,7 @@ public:
 private:
   using use = confined_request::use;
 
-  static bool is_for_data(access_level needed) {
+  static bool is_data_access(access_level needed) {
     return needed == access_level::read || needed == access_level::write;
   }
 
@@ -71,7 +71,7 @@ private:
     return confine_.is_exclusive ? authorize(kind, {}, none) : done{};
   }
 
-  failure_or<done> only_on_plain_log(const char* description) const {
+  failure_or<done> deny_on_service_log(const char* description) const {
     if (!confine_.is_exclusive)
       return done{};
     return failure{status::unauthorized,
@@ -84,14 +84,14 @@ private:
   failure_or<done> check_request(Request& request) const {
     if constexpr (requires { request.partition == system_partition; })
       if (confine_.is_exclusive && request.partition == system_partition)
-        return only_on_plain_log("partition 0");
+        return deny_on_service_log("partition 0");
     return check(request);
   }
 
   /// A service denies every request that has no overload below.
   template <class Request>
   failure_or<done> check(Request&) const {
-    return only_on_plain_log("this request");
+    return deny_on_service_log("this request");
   }
 
   /// Reveals only an index, which the status exposes anyway.
@@ -101,7 +101,7 @@ private:
 
   failure_or<done> check(read_applied& x) const {
     auto names_system = x.from.stage != cursor_stage::seeking && x.from.partition == system_partition;
-    return names_system ? only_on_plain_log("partition 0") : authorize_service(use::feed);
+    return names_system ? deny_on_service_log("partition 0") : authorize_service(use::feed);
   }
 
   failure_or<done> check(query& x) const {
@@ -115,7 +115,7 @@ private:
   failure_or<done> check(propose& x) const {
     if (x.payloads.empty())
       return x.type == close_session_type && x.auto_commit ? authorize_service(use::session_end)
-                                                           : only_on_plain_log("an empty proposal");
+                                                           : deny_on_service_log("an empty proposal");
     for (auto& payload : x.payloads)
       if (auto allowed = check_entry(x.type, payload, x.auto_commit); !allowed)
         return allowed;
@@ -126,12 +126,12 @@ private:
     for (auto& each : x.entries)
       if (auto allowed = check_entry(each.type, each.payload, each.auto_commit); !allowed)
         return allowed;
-    return x.entries.empty() ? only_on_plain_log("an empty proposal") : done{};
+    return x.entries.empty() ? deny_on_service_log("an empty proposal") : done{};
   }
 
   failure_or<done> check_entry(std::string_view type, bytes& payload, bool auto_commit) const {
     auto allowed = authorize(use::proposal, type, payload);
-    return allowed && !auto_commit ? only_on_plain_log("a manual proposal") : allowed;
+    return allowed && !auto_commit ? deny_on_service_log("a manual proposal") : allowed;
   }
 
   const key_confinement& confine_;

@@ -23,10 +23,10 @@ namespace {
 constexpr std::size_t retained_buffer_bytes = std::size_t{256} << 10;
 
 /// Maximum bytes read at once.
-constexpr std::size_t wire_bytes_max = std::size_t{64} << 10;
+constexpr std::size_t socket_io_bytes_max = std::size_t{64} << 10;
 
 /// The limit on a client port, where each of thousands of connections has such a buffer.
-constexpr std::size_t client_wire_bytes_max = wire_bytes_max / 4;
+constexpr std::size_t client_io_bytes_max = socket_io_bytes_max / 4;
 
 /// Broker mailbox size above which reads are throttled.
 constexpr std::size_t broker_backlog_max = 1000;
@@ -66,7 +66,7 @@ caf::io::connection_handle next_connection_handle() {
 
 template <class Buffer>
 void free_if_large(Buffer& buffer, bool is_client = false) {
-  if (buffer.empty() && buffer.capacity() > (is_client ? client_wire_bytes_max : retained_buffer_bytes))
+  if (buffer.empty() && buffer.capacity() > (is_client ? client_io_bytes_max : retained_buffer_bytes))
     Buffer{}.swap(buffer);
 }
 
@@ -123,9 +123,9 @@ void socket_stream::send_now(const manager_ptr& manager, std::span<const char> w
   if (std::exchange(unsent, unsent + wire.size()) == 0 && unsent > 0)
     progress = std::chrono::steady_clock::now();
   while (on_written && !wire.empty()) {
-    if (chunks_.empty() || chunks_.back().size() == wire_bytes_max)
+    if (chunks_.empty() || chunks_.back().size() == socket_io_bytes_max)
       chunks_.emplace_back();
-    auto part = std::min(wire.size(), wire_bytes_max - chunks_.back().size());
+    auto part = std::min(wire.size(), socket_io_bytes_max - chunks_.back().size());
     chunks_.back().append(wire.data(), part);
     wire = wire.subspan(part);
   }
@@ -183,7 +183,8 @@ void scribe::configure_read(caf::io::receive_policy::config) {
     return;
   }
   state_->connections.add(this);
-  stream_.configure_read(caf::io::receive_policy::at_most(limits_->resources ? client_wire_bytes_max : wire_bytes_max));
+  stream_.configure_read(
+    caf::io::receive_policy::at_most(limits_->resources ? client_io_bytes_max : socket_io_bytes_max));
   stream_.start(this);
   if (!channel_)
     return;
@@ -203,7 +204,7 @@ cafx::byte_buffer& scribe::wr_buf() {
 }
 
 cafx::byte_buffer& scribe::rd_buf() {
-  return staging_;
+  return broker_input_;
 }
 
 void scribe::flush() {
@@ -224,7 +225,7 @@ void scribe::flush() {
 
 /// The broker flushes after every message. While it has more, coalesce them into one system call and one TLS record.
 bool scribe::should_coalesce() {
-  return peer() && !detached() && output_.size() < wire_bytes_max && !has_idle_broker();
+  return peer() && !detached() && output_.size() < socket_io_bytes_max && !has_idle_broker();
 }
 
 bool scribe::has_idle_broker() {
@@ -282,7 +283,7 @@ bool scribe::may_read() {
     limits_->peers == peer_role::node
       ? 1
       : std::max<std::int64_t>(static_cast<std::int64_t>(state_->counters.open - state_->counters.idle), 1);
-  if (detached() || clock::now() - last_received_ >= packet_delay * read_headers_ * sharing)
+  if (detached() || clock::now() - last_received_ >= packet_delay * headers_in_last_read_ * sharing)
     return true;
   auto& mailbox = parent()->mailbox(); // this thread is its reader
   auto is_free = mailbox.closed() || mailbox.blocked() || mailbox.size() <= broker_backlog_max;
@@ -297,9 +298,9 @@ bool scribe::consume(cafx::execution_context* context, const void* data, std::si
   scribe_handle guard{this};
   last_received_ = clock::now();
   const auto* bytes = static_cast<const char*>(data);
-  read_headers_ = 0;
+  headers_in_last_read_ = 0;
   auto keep_reading = channel_ ? on_wire_bytes(context, {bytes, n}) : on_plaintext(context, {bytes, n});
-  if (read_headers_ == 0)
+  if (headers_in_last_read_ == 0)
     last_partial_read_ = last_received_;
   return keep_reading;
 }
@@ -311,11 +312,11 @@ bool scribe::on_header(cafx::execution_context* context, const char* data, std::
     return fail_authentication(
       "it uses version " + std::to_string(version) + " of CAF's wire protocol, and this process version "
       + std::to_string(caf::io::basp::version) + ". Build all nodes and clients with the same generation of CAF");
-  if (is_unrouted_) { // the peer has lost its older connection, but responses would still go there
+  if (lacks_broker_route_) { // the peer has lost its older connection, but responses would still go there
     state_->connections.disconnect(peer(), true);
     return false;
   }
-  ++read_headers_;
+  ++headers_in_last_read_;
   header_.clear();
   cafx::append(header_, {data, n});
   if (filter_.payload_bytes() > 0) {
@@ -325,7 +326,7 @@ bool scribe::on_header(cafx::execution_context* context, const char* data, std::
   cafx::byte_buffer nothing;
   if (filter_.on_payload(nothing) != packet_verdict::pass)
     return reject();
-  staging_ = header_;
+  broker_input_ = header_;
   return deliver_to_broker(context);
 }
 
@@ -337,22 +338,22 @@ bool scribe::on_payload(cafx::execution_context* context, cafx::byte_buffer& pay
     case packet_verdict::drop: ++state_->counters.dropped_packets; return true;
     case packet_verdict::pass: break;
   }
-  if (is_forged())
+  if (has_forged_sender())
     return true;
   if (limits_->admit && filter_.is_message())
     route_request();
   state_->counters.to_broker += count_messages(cafx::chars(header_));
   write_big_endian(cafx::chars(header_).subspan(4, 4), payload.size()); // the filter may have shortened the payload
-  staging_ = header_;
+  broker_input_ = header_;
   if (!deliver_to_broker(context))
     return false;
   // Lend the payload to the base class to avoid a copy.
-  staging_.swap(payload);
+  broker_input_.swap(payload);
   auto keep_reading = deliver_to_broker(context);
-  staging_.swap(payload);
+  broker_input_.swap(payload);
   if (keep_reading && is_handshake && origin_.accepted) {
     // The broker forgets a closed connection later than this class, so only the broker knows what it has accepted.
-    is_unrouted_ = !static_cast<caf::io::basp_broker*>(parent())->instance.tbl().lookup_direct(hdl());
+    lacks_broker_route_ = !static_cast<caf::io::basp_broker*>(parent())->instance.tbl().lookup_direct(hdl());
     pause_for_one_turn();
   }
   return keep_reading;
@@ -367,7 +368,7 @@ void scribe::route_request() {
 }
 
 /// True if the packet carries a frame that this peer must not send. Past the broker, its connection would be unknown.
-bool scribe::is_forged() {
+bool scribe::has_forged_sender() {
   auto sender = filter_.frame_sender();
   if (!limits_->requires_authentication || !sender)
     return false;
@@ -381,15 +382,15 @@ bool scribe::is_forged() {
 }
 
 bool scribe::deliver_to_broker(cafx::execution_context* context) {
-  return caf::io::scribe::consume(context, staging_.data(), staging_.size()) && !disconnected_ && !detached();
+  return caf::io::scribe::consume(context, broker_input_.data(), broker_input_.size()) && !disconnected_ && !detached();
 }
 
 /// CAF kills the proxies of a lost connection, then posts a task that removes them by id. That task must run before
 /// this connection creates a proxy with the same id.
 void scribe::pause_for_one_turn() {
-  held_.emplace();
+  paused_input_.emplace();
   loop_.post([self = scribe_handle{this}] {
-    auto held = *std::exchange(self->held_, std::nullopt);
+    auto held = *std::exchange(self->paused_input_, std::nullopt);
     if (!self->disconnected_ && !self->detached())
       self->on_plaintext(&self->loop_, cafx::chars(held));
   });
@@ -410,11 +411,11 @@ bool scribe::on_wire_bytes(cafx::execution_context* context, std::span<const cha
   write_to_socket(response); // even if the connection is about to close
   if (!received)
     return fail_authentication(received.error().message);
-  return (was_open || count_handshake(wire.size())) && on_plaintext(context, plain);
+  return (was_open || on_handshake_bytes(wire.size())) && on_plaintext(context, plain);
 }
 
 /// Enforces the handshake size limit, and sends the held-back output once the handshake completes.
-bool scribe::count_handshake(std::size_t wire_bytes) {
+bool scribe::on_handshake_bytes(std::size_t wire_bytes) {
   pre_auth_bytes_ += wire_bytes;
   if (!channel_->is_open())
     return pre_auth_bytes_ <= limits_->pre_auth_bytes_max
@@ -427,14 +428,14 @@ bool scribe::count_handshake(std::size_t wire_bytes) {
 }
 
 bool scribe::on_plaintext(cafx::execution_context* context, std::span<const char> plain) {
-  while (!plain.empty() && !held_) {
+  while (!plain.empty() && !paused_input_) {
     auto packet_size = expects_payload_ ? filter_.payload_bytes() : packet_header_bytes;
     auto part = plain.first(std::min(plain.size(), packet_size - packet_.size()));
-    if (plain.size() >= wire_bytes_max / 2) // never allocate on a claimed size alone
+    if (plain.size() >= socket_io_bytes_max / 2) // never allocate on a claimed size alone
       packet_.reserve(packet_size);
     cafx::append(packet_, part);
     plain = plain.subspan(part.size());
-    if (limits_->admit && filter_.is_message() && packet_.size() > client_wire_bytes_max
+    if (limits_->admit && filter_.is_message() && packet_.size() > client_io_bytes_max
         && !account_input(packet_.size() < packet_size ? packet_.size() : 0))
       return false;
     if (packet_.size() < packet_size)
@@ -448,8 +449,8 @@ bool scribe::on_plaintext(cafx::execution_context* context, std::span<const char
     free_if_large(packet, limits_->resources != nullptr);
     packet_.swap(packet);
   }
-  if (held_)
-    cafx::append(*held_, plain);
+  if (paused_input_)
+    cafx::append(*paused_input_, plain);
   return true;
 }
 
@@ -557,7 +558,7 @@ void scribe::check_timeouts() {
     account_output(has_idle_broker() ? SIZE_MAX : 0, stream_.unsent > 0);
   auto now = clock::now();
   auto none = std::chrono::milliseconds{0};
-  if (!peer() && now - created_ > limits_->handshake_timeout) {
+  if (!peer() && now - created_at_ > limits_->handshake_timeout) {
     ++state_->counters.handshake_timeouts;
     disconnect();
   } else if ((limits_->idle_timeout > none && now - last_received_ > limits_->idle_timeout)

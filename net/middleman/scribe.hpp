@@ -144,7 +144,7 @@ private:
   bool may_read();
   bool on_header(cafx::execution_context* context, const char* data, std::size_t n);
   bool on_payload(cafx::execution_context* context, cafx::byte_buffer& payload);
-  bool is_forged();
+  bool has_forged_sender();
   void route_request();
   bool deliver_to_broker(cafx::execution_context* context);
   void pause_for_one_turn();
@@ -153,7 +153,7 @@ private:
 
   bool on_wire_bytes(cafx::execution_context* context, std::span<const char> wire);
   bool on_plaintext(cafx::execution_context* context, std::span<const char> plain);
-  bool count_handshake(std::size_t wire_bytes);
+  bool on_handshake_bytes(std::size_t wire_bytes);
   bool should_coalesce();
   void flush_now();
   bool has_idle_broker();
@@ -169,26 +169,26 @@ private:
   socket_limits_ptr limits_;
   socket_stream stream_;
   packet_filter filter_;
-  cafx::byte_buffer header_;  ///< Header of the packet that is being read.
-  cafx::byte_buffer staging_; ///< Bytes that the base class passes to the broker.
+  cafx::byte_buffer header_;       ///< Header of the packet that is being read.
+  cafx::byte_buffer broker_input_; ///< Bytes that the base class passes to the broker.
   connection_origin origin_;
   channel_ptr channel_; ///< Null if the connection is not protected.
   request_receiver receiver_;
-  cafx::byte_buffer output_;              ///< Broker output since its last flush.
-  std::optional<cafx::byte_buffer> held_; ///< Decoded bytes held back while paused. Unset: not paused.
-  cafx::byte_buffer packet_;              ///< Decoded part of a packet.
-  std::size_t pre_auth_bytes_ = 0;        ///< Bytes received before the channel was open.
-  bool is_unrouted_ = false;              ///< True if the broker kept the peer's older connection instead.
+  cafx::byte_buffer output_;                      ///< Broker output since its last flush.
+  std::optional<cafx::byte_buffer> paused_input_; ///< Decoded bytes held back while paused. Unset: not paused.
+  cafx::byte_buffer packet_;                      ///< Decoded part of a packet.
+  std::size_t pre_auth_bytes_ = 0;                ///< Bytes received before the channel was open.
+  bool lacks_broker_route_ = false;               ///< True if the broker kept the peer's older connection instead.
   bool launched_ = false;
   bool is_flush_posted_ = false;
   bool expects_payload_ = false;
-  unsigned read_headers_ = 0;      ///< Packet headers completed by the last read.
-  bool is_authenticating_ = false; ///< True while the peer is partway through authentication.
-  std::string auth_error_;         ///< Why authentication failed.
+  unsigned headers_in_last_read_ = 0; ///< Packet headers completed by the last read.
+  bool is_authenticating_ = false;    ///< True while the peer is partway through authentication.
+  std::string auth_error_;            ///< Why authentication failed.
   std::atomic<bool> disconnected_{false};
-  clock::time_point created_ = clock::now();
-  clock::time_point last_received_ = created_;
-  clock::time_point last_partial_read_ = created_; ///< Time of the last read without a header.
+  clock::time_point created_at_ = clock::now();
+  clock::time_point last_received_ = created_at_;
+  clock::time_point last_partial_read_ = created_at_; ///< Time of the last read without a header.
 };
 
 using scribe_handle = caf::intrusive_ptr<scribe>;

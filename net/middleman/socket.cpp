@@ -43,7 +43,7 @@ std::optional<address> parse(const endpoint& where) {
   return std::nullopt;
 }
 
-failure not_numeric(const endpoint& where) {
+failure non_numeric_host_error(const endpoint& where) {
   return invalid_argument(
     "the address '" + where.host
     + "' is not numeric: give an IPv4 or IPv6 address, for example 127.0.0.1 or ::1, or localhost");
@@ -80,7 +80,7 @@ void tune(int socket, const socket_limits& limits) {
 failure_or<int> listen_at(const endpoint& where) {
   auto at = parse(where);
   if (!at)
-    return not_numeric(where);
+    return non_numeric_host_error(where);
   auto socket = ::socket(at->content.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
   if (socket < 0)
     return system_failure("make a socket for", where, errno);
@@ -113,7 +113,7 @@ failure_or<endpoint> own_address(const endpoint& where, const resolver& look_up)
 failure_or<int> start_connect(const endpoint& where, const socket_limits& limits, int* socket_errno) {
   auto to = parse(where);
   if (!to)
-    return not_numeric(where);
+    return non_numeric_host_error(where);
   if (where.port == 0)
     return invalid_argument("cannot connect to " + to_string(where) + ": the port must be 1 to 65535");
   auto socket = ::socket(to->content.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);

@@ -42,27 +42,27 @@ caf::node_id make_unique_node_id(const std::string& name) {
 }
 
 void connection_table::add(scribe* connection) {
-  entries_.push_back(connection);
+  connections_.push_back(connection);
 }
 
 void connection_table::remove(scribe* connection) {
-  std::erase(entries_, connection);
+  std::erase(connections_, connection);
 }
 
 bool connection_table::is_receiving(const caf::node_id& peer, std::chrono::milliseconds time) const {
   return std::ranges::any_of(
-    entries_, [&](const scribe* each) { return each->peer() == peer && each->since_partial_read() < time; });
+    connections_, [&](const scribe* each) { return each->peer() == peer && each->since_partial_read() < time; });
 }
 
 bool connection_table::may_introduce(const caf::node_id& peer, const scribe* candidate) const {
-  return std::none_of(entries_.begin(), entries_.end(), [&](const scribe* other) {
+  return std::none_of(connections_.begin(), connections_.end(), [&](const scribe* other) {
     return other != candidate && other->peer() == peer && other->is_active();
   });
 }
 
 void connection_table::disconnect(const caf::node_id& peer, bool all) {
   std::vector<scribe*> found;
-  std::copy_if(entries_.begin(), entries_.end(), std::back_inserter(found),
+  std::copy_if(connections_.begin(), connections_.end(), std::back_inserter(found),
                [&](const scribe* connection) { return connection->peer() == peer; });
   if (!all && !found.empty())
     found.pop_back(); // the newest

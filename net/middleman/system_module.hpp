@@ -31,7 +31,7 @@ public:
   [[nodiscard]] bool is_receiving(const caf::node_id& peer, std::chrono::milliseconds time) const;
 
 private:
-  std::vector<scribe*> entries_;
+  std::vector<scribe*> connections_;
 };
 
 /// Shared with the sockets, some of which outlive their actor system for a short time.

@@ -17,9 +17,9 @@ namespace {
 
 constexpr std::size_t credentials_bytes_max = std::size_t{1} << 20;
 constexpr std::size_t credential_name_bytes_max = 64;
-constexpr std::string_view unlisted_name = "*";
+constexpr std::string_view wildcard_credential_name = "*";
 constexpr std::size_t token_bytes_min = 16;
-constexpr std::string_view short_token = "short"; ///< No hash has this form.
+constexpr std::string_view short_token_marker = "short"; ///< No hash has this form.
 
 /// "anonymous" is reserved for the callers of a node without authentication.
 bool is_credential_name(std::string_view name) {
@@ -42,7 +42,7 @@ std::string add_hash(std::string_view key, std::string_view value, std::vector<s
   return {};
 }
 
-std::string add_proof_or_limit(std::string_view word, credential& to) {
+std::string parse_credential_attribute(std::string_view word, credential& to) {
   auto key = word.substr(0, word.find('='));
   auto value = word.substr(std::min(key.size() + 1, word.size()));
   if (key == "token-sha256")
@@ -65,11 +65,11 @@ std::string add_proof_or_limit(std::string_view word, credential& to) {
 
 std::string validate_credential(const credential& x) {
   auto has_proof = x.matches_common_name || !x.tokens.empty() || !x.certificates.empty();
-  if (x.name == unlisted_name && x.permission == access_level::administer)
+  if (x.name == wildcard_credential_name && x.permission == access_level::administer)
     return "callers that are not listed cannot administer: give * at most the permission write";
-  if (x.name == unlisted_name && has_proof)
+  if (x.name == wildcard_credential_name && has_proof)
     return "* stands for the callers that are not listed: give it no token and no certificate";
-  if (x.name != unlisted_name && !has_proof)
+  if (x.name != wildcard_credential_name && !has_proof)
     return "the credential has no proof: add certificate, certificate-sha256=HEX or token-sha256=HEX";
   if ((!x.prefixes.empty() || !x.actors.empty()) && x.permission != access_level::read
       && x.permission != access_level::write)
@@ -82,14 +82,14 @@ std::string validate_credential(const credential& x) {
 
 std::string read_credential(const std::vector<std::string>& words, credential& to) {
   to.name = words[0];
-  if (to.name != unlisted_name && !is_credential_name(to.name))
+  if (to.name != wildcard_credential_name && !is_credential_name(to.name))
     return "a name has 1 to 64 letters, digits, '-', '_', '.' and '@', and is not \"anonymous\"";
   while (words.size() > 1 && to.permission != access_level::administer && words[1] != to_string(to.permission))
     to.permission = static_cast<access_level>(static_cast<int>(to.permission) + 1);
   if (words.size() < 2 || words[1] != to_string(to.permission))
     return "the second word must be the permission: none, monitor, read, write or administer";
   for (const auto& word : std::span{words}.subspan(2))
-    if (auto violation = add_proof_or_limit(word, to); !violation.empty())
+    if (auto violation = parse_credential_attribute(word, to); !violation.empty())
       return violation;
   return validate_credential(to);
 }
@@ -185,7 +185,7 @@ std::string token_hash(std::string_view token) {
 std::string proof_of_token(std::string_view token) {
   if (token.empty())
     return {};
-  return token.size() < token_bytes_min ? std::string{short_token} : token_hash(token);
+  return token.size() < token_bytes_min ? std::string{short_token_marker} : token_hash(token);
 }
 
 struct access_control::credential_table {
@@ -283,7 +283,7 @@ auth_result access_control::identify(const presented_credentials& proof, clock::
   if (!proof.token.empty()) {
     if (!table)
       return unauthenticated_caller(proof.address, "the node knows no tokens, because it has no credentials file");
-    if (proof.token == short_token)
+    if (proof.token == short_token_marker)
       return unauthenticated_caller(proof.address, "the token has fewer than 16 characters, so it counts as wrong. "
                                                    "The command kommanderctl credential add makes a valid one");
     auto found = table->by_token.find(proof.token);
@@ -293,7 +293,7 @@ auth_result access_control::identify(const presented_credentials& proof, clock::
   }
   if (const auto* found = table ? table->of(proof.peer) : nullptr)
     return as(*found);
-  const auto* wildcard = table ? table->named(unlisted_name) : nullptr;
+  const auto* wildcard = table ? table->named(wildcard_credential_name) : nullptr;
   if (!proof.peer.authenticated && (mode_ != auth_mode::disabled || wildcard == nullptr))
     return unauthenticated_caller(proof.address,
                                   mode_ == auth_mode::mutual_tls
@@ -306,7 +306,7 @@ auth_result access_control::identify(const presented_credentials& proof, clock::
 }
 
 std::string missing_permission(const caller& sender, access_level needed, bool checks_keys, bool checks_actors) {
-  auto is_unlisted = sender.name.starts_with(unlisted_name);
+  auto is_unlisted = sender.name.starts_with(wildcard_credential_name);
   auto lacks_permission = sender.permission < needed;
   auto is_checked = (checks_keys && !sender.prefixes.empty()) || (checks_actors && !sender.actors.empty());
   if (!lacks_permission && (!sender.is_limited() || is_checked || needed < access_level::read))
@@ -332,7 +332,7 @@ bool keeps_permissions(const caller& before, const caller& now) {
 
 std::uint64_t owner_number(const caller& sender) {
   key_array hash{};
-  auto name = std::string_view{sender.name}.substr(sender.name.starts_with(unlisted_name) ? 1 : 0);
+  auto name = std::string_view{sender.name}.substr(sender.name.starts_with(wildcard_credential_name) ? 1 : 0);
   if (!hash_of({"kommander owner ", name}, hash))
     throw std::bad_alloc{}; // the only possible cause; a fallback number would expose another caller's sessions
   return std::max<std::uint64_t>(read_big_endian(view_of(hash).substr(0, 8)), 1);

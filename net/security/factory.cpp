@@ -108,7 +108,7 @@ failure_or<protection> make_channel_factory(const security_config& config, const
   auto created = protect(config, site);
   if (!created)
     return created;
-  created->description = created->channels ? created->channels->describe() : "nothing";
+  created->description = created->channels ? created->channels->describe() : "no authentication or encryption";
   if (is_exposed)
     created->warnings.emplace_back("any process that reaches " + to_string(site.where)
                                    + " can act as a node of the cluster: allow_unauthenticated_cluster is set");
@@ -116,7 +116,7 @@ failure_or<protection> make_channel_factory(const security_config& config, const
 }
 
 void log_protection(const protection& chosen, const std::string& port) {
-  network_log()->info("{} is protected by {}", port, chosen.description);
+  network_log()->info("security of {}: {}", port, chosen.description);
   for (const auto& warning : chosen.warnings)
     network_log()->warn("{}: {}", port, warning);
 }

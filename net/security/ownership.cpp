@@ -28,7 +28,7 @@ void bind_proposal(const caller& sender, Proposal& request) {
   request.client = client_id{std::max<std::uint64_t>(id, 1)};
 }
 
-std::uint64_t decider_number(const caller& sender) {
+std::uint64_t decision_owner_number(const caller& sender) {
   return sender.permission == access_level::administer ? 0 : owner_number(sender);
 }
 
@@ -43,11 +43,11 @@ void bind_to(const caller& sender, propose_batch& request) {
 }
 
 void bind_to(const caller& sender, commit_proposal& request) {
-  request.owner = decider_number(sender);
+  request.owner = decision_owner_number(sender);
 }
 
 void bind_to(const caller& sender, rollback_proposal& request) {
-  request.owner = decider_number(sender);
+  request.owner = decision_owner_number(sender);
 }
 
 } // namespace kommander::net

@@ -4,7 +4,7 @@
 
 namespace kommander::net {
 
-record_writer::record_writer(const key_array& key) : hash_{key} {
+record_writer::record_writer(const key_array& key) : hmac_{key} {
   // nop
 }
 
@@ -13,10 +13,10 @@ failure_or<done> record_writer::write(std::string_view plain, channel_bytes& out
   out.reserve(out.size() + plain.size() + records * (record_length_bytes + record_mac_bytes));
   while (!plain.empty()) {
     auto part = plain.substr(0, record_bytes_max);
-    auto number = big_endian(number_++, 8);
+    auto number = big_endian(next_sequence_++, 8);
     auto length = big_endian(part.size(), record_length_bytes);
     key_array mac;
-    if (!hash_.compute({number, length, part}, mac))
+    if (!hmac_.compute({number, length, part}, mac))
       return failure{status::errored, "OpenSSL cannot compute HMAC-SHA256"};
     out.insert(out.end(), length.begin(), length.end());
     out.insert(out.end(), part.begin(), part.end());
@@ -26,47 +26,47 @@ failure_or<done> record_writer::write(std::string_view plain, channel_bytes& out
   return done{};
 }
 
-record_reader::record_reader(const key_array& key) : hash_{key} {
+record_reader::record_reader(const key_array& key) : hmac_{key} {
   // nop
 }
 
 failure_or<done> record_reader::read(std::string_view wire, channel_bytes& plain) {
   for (;;) {
     // The length is checked before memory is allocated for it.
-    if (pending_.size() < record_length_bytes && !pending_.empty()) {
-      auto part = wire.substr(0, record_length_bytes - pending_.size());
-      pending_.insert(pending_.end(), part.begin(), part.end());
+    if (partial_record_.size() < record_length_bytes && !partial_record_.empty()) {
+      auto part = wire.substr(0, record_length_bytes - partial_record_.size());
+      partial_record_.insert(partial_record_.end(), part.begin(), part.end());
       wire.remove_prefix(part.size());
     }
-    const auto* head = pending_.empty() ? wire.data() : pending_.data();
-    if ((pending_.empty() ? wire.size() : pending_.size()) < record_length_bytes)
+    const auto* head = partial_record_.empty() ? wire.data() : partial_record_.data();
+    if ((partial_record_.empty() ? wire.size() : partial_record_.size()) < record_length_bytes)
       break;
     auto length = static_cast<std::size_t>(read_big_endian({head, record_length_bytes}));
     if (length == 0 || length > record_bytes_max)
       return failure{status::unauthorized, "a record has " + std::to_string(length) + " bytes, but must have 1 to "
                                              + std::to_string(record_bytes_max)};
-    auto missing = record_length_bytes + length + record_mac_bytes - pending_.size();
+    auto missing = record_length_bytes + length + record_mac_bytes - partial_record_.size();
     if (wire.size() < missing)
       break;
     auto record = wire.substr(0, missing);
     wire.remove_prefix(missing);
-    if (!pending_.empty()) {
-      pending_.insert(pending_.end(), record.begin(), record.end());
-      record = {pending_.data(), pending_.size()};
+    if (!partial_record_.empty()) {
+      partial_record_.insert(partial_record_.end(), record.begin(), record.end());
+      record = {partial_record_.data(), partial_record_.size()};
     }
     if (auto verified = verify_record(record, plain); !verified)
       return verified;
-    pending_.clear();
+    partial_record_.clear();
   }
-  pending_.insert(pending_.end(), wire.begin(), wire.end());
+  partial_record_.insert(partial_record_.end(), wire.begin(), wire.end());
   return done{};
 }
 
 failure_or<done> record_reader::verify_record(std::string_view record, channel_bytes& plain) {
   auto covered = record.substr(0, record.size() - record_mac_bytes);
-  auto number = big_endian(number_++, 8);
+  auto number = big_endian(next_sequence_++, 8);
   key_array mac;
-  if (!hash_.compute({number, covered}, mac))
+  if (!hmac_.compute({number, covered}, mac))
     return failure{status::errored, "OpenSSL cannot compute HMAC-SHA256"};
   if (!constant_time_equal(record.substr(covered.size()), view_of(mac).substr(0, record_mac_bytes)))
     return failure{status::unauthorized, "a record was altered, replayed, omitted or reordered"};

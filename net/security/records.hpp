@@ -27,8 +27,8 @@ public:
   failure_or<done> write(std::string_view plain, channel_bytes& out);
 
 private:
-  hmac_sha256 hash_;
-  std::uint64_t number_ = 0;
+  hmac_sha256 hmac_;
+  std::uint64_t next_sequence_ = 0;
 };
 
 /// Verifies the records of one direction. Buffers at most one.
@@ -43,9 +43,9 @@ public:
 private:
   failure_or<done> verify_record(std::string_view record, channel_bytes& plain);
 
-  hmac_sha256 hash_;
-  std::uint64_t number_ = 0;
-  channel_bytes pending_; ///< A partially received record.
+  hmac_sha256 hmac_;
+  std::uint64_t next_sequence_ = 0;
+  channel_bytes partial_record_; ///< A partially received record.
 };
 
 } // namespace kommander::net

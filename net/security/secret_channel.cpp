@@ -13,10 +13,10 @@ namespace kommander::net {
 namespace {
 
 constexpr std::string_view protocol_name = "kommander secret channel 1";
-constexpr std::string_view dialing_proof = "the dialing side proves";
-constexpr std::string_view accepting_proof = "the accepting side proves";
-constexpr std::string_view dialing_records = "the dialing side sends";
-constexpr std::string_view accepting_records = "the accepting side sends";
+constexpr std::string_view dialer_proof_label = "the dialing side proves";
+constexpr std::string_view acceptor_proof_label = "the accepting side proves";
+constexpr std::string_view dialer_record_key_label = "the dialing side sends";
+constexpr std::string_view acceptor_record_key_label = "the accepting side sends";
 
 failure reject(std::string reason) {
   return {status::unauthorized, std::move(reason)};
@@ -66,7 +66,7 @@ private:
   failure_or<done> on_greeting(channel_bytes& out);
   failure_or<done> on_proof(channel_bytes& out);
   failure_or<done> check(const greeting& received) const;
-  failure_or<done> check_names(const greeting& received) const;
+  failure_or<done> check_greeting_node_ids(const greeting& received) const;
   void send_greeting(channel_bytes& out);
   failure_or<done> make_transcript();
   failure_or<done> open(std::string_view secret);
@@ -81,11 +81,11 @@ private:
   phase phase_ = phase::head;
   std::string input_; ///< Received part of the next message; at most `expected_bytes_` bytes.
   std::size_t expected_bytes_ = greeting_head_bytes;
-  greeting own_;
-  greeting theirs_;
-  std::string own_text_;   ///< The encoded greeting of this side.
-  std::string their_text_; ///< The encoded greeting of the peer.
-  std::string salt_;       ///< The nonces of both sides.
+  greeting own_greeting_;
+  greeting peer_greeting_;
+  std::string own_greeting_bytes_;  ///< The encoded greeting of this side.
+  std::string peer_greeting_bytes_; ///< The encoded greeting of the peer.
+  std::string salt_;                ///< The nonces of both sides.
   key_array transcript_{};
   key_array dialing_proof_{};
   channel_peer peer_;
@@ -105,15 +105,15 @@ secret_channel::~secret_channel() {
 }
 
 failure_or<done> secret_channel::start(channel_bytes& out) {
-  own_.side = connection_.side;
-  own_.purpose = settings_->purpose;
-  own_.cluster_hash = hash_cluster_id(settings_->cluster);
-  own_.from = dials() && own_.purpose == channel_purpose::clients ? raft_id{} : settings_->self;
-  own_.to = connection_.expected;
-  own_.address = connection_.address;
-  if (own_.cluster_hash.empty())
+  own_greeting_.side = connection_.side;
+  own_greeting_.purpose = settings_->purpose;
+  own_greeting_.cluster_hash = hash_cluster_id(settings_->cluster);
+  own_greeting_.from = dials() && own_greeting_.purpose == channel_purpose::clients ? raft_id{} : settings_->self;
+  own_greeting_.to = connection_.expected;
+  own_greeting_.address = connection_.address;
+  if (own_greeting_.cluster_hash.empty())
     return crypto_failure("SHA-256");
-  if (!connection_.random(own_.nonce))
+  if (!connection_.random(own_greeting_.nonce))
     return failure{status::errored, "the system has no random numbers"};
   if (dials())
     send_greeting(out);
@@ -168,7 +168,7 @@ failure_or<done> secret_channel::on_head() {
     return reject(input_.starts_with('\x16') ? "it begins with TLS, but this node expects a shared secret without TLS"
                                              : "it does not begin with a greeting: check that it uses a shared secret");
   if (*length > 0) {
-    their_text_ = input_;
+    peer_greeting_bytes_ = input_;
     await(phase::body, *length);
   }
   return done{};
@@ -178,12 +178,12 @@ failure_or<done> secret_channel::on_greeting(channel_bytes& out) {
   auto read = decode_greeting(input_);
   if (!read)
     return reject("its greeting cannot be read");
-  theirs_ = *std::move(read);
-  if (auto good = check(theirs_); !good)
+  peer_greeting_ = *std::move(read);
+  if (auto good = check(peer_greeting_); !good)
     return good;
-  their_text_ += input_;
+  peer_greeting_bytes_ += input_;
   if (!dials()) {
-    own_.to = theirs_.from;
+    own_greeting_.to = peer_greeting_.from;
     send_greeting(out);
   }
   if (auto hashed = make_transcript(); !hashed)
@@ -191,7 +191,7 @@ failure_or<done> secret_channel::on_greeting(channel_bytes& out) {
   await(phase::proof, key_bytes);
   if (!dials())
     return done{};
-  if (!prove(settings_->secret, dialing_proof, {}, dialing_proof_))
+  if (!prove(settings_->secret, dialer_proof_label, {}, dialing_proof_))
     return crypto_failure("a proof");
   auto proof = view_of(dialing_proof_);
   out.insert(out.end(), proof.begin(), proof.end());
@@ -203,18 +203,18 @@ failure_or<done> secret_channel::check(const greeting& received) const {
   if (received.version != secret_channel_version)
     return reject("its handshake has version " + std::to_string(received.version) + ", but this node uses version "
                   + std::to_string(secret_channel_version));
-  if (received.side == connection_.side || received.nonce == own_.nonce)
+  if (received.side == connection_.side || received.nonce == own_greeting_.nonce)
     return reject("it returns this node's own greeting");
   if (received.purpose != settings_->purpose)
     return reject(received.purpose == channel_purpose::clients
                     ? "clients and nodes use different ports: this one is for nodes"
                     : "clients and nodes use different ports: this one is for clients");
-  if (received.cluster_hash != own_.cluster_hash)
+  if (received.cluster_hash != own_greeting_.cluster_hash)
     return reject("it belongs to another cluster");
-  return check_names(received);
+  return check_greeting_node_ids(received);
 }
 
-failure_or<done> secret_channel::check_names(const greeting& received) const {
+failure_or<done> secret_channel::check_greeting_node_ids(const greeting& received) const {
   auto is_node = settings_->purpose == channel_purpose::nodes || dials();
   if (is_node != static_cast<bool>(received.from))
     return reject(is_node ? "it does not tell its node id"
@@ -223,21 +223,21 @@ failure_or<done> secret_channel::check_names(const greeting& received) const {
     return reject("it claims to be this node, " + to_string(received.from));
   if (dials() && connection_.expected && received.from != connection_.expected)
     return reject("it is " + node_label(received.from) + ", but " + node_label(connection_.expected) + " was dialed");
-  if (dials() ? received.to != own_.from : received.to && received.to != settings_->self)
+  if (dials() ? received.to != own_greeting_.from : received.to && received.to != settings_->self)
     return reject("it expects " + node_label(received.to) + ", but this is " + node_label(settings_->self));
   return done{};
 }
 
 void secret_channel::send_greeting(channel_bytes& out) {
-  own_text_ = encode_greeting(own_);
-  out.insert(out.end(), own_text_.begin(), own_text_.end());
+  own_greeting_bytes_ = encode_greeting(own_greeting_);
+  out.insert(out.end(), own_greeting_bytes_.begin(), own_greeting_bytes_.end());
 }
 
 failure_or<done> secret_channel::make_transcript() {
-  const auto& dialing = dials() ? own_text_ : their_text_;
-  const auto& accepting = dials() ? their_text_ : own_text_;
-  salt_ = std::string{view_of(dials() ? own_.nonce : theirs_.nonce)};
-  salt_ += view_of(dials() ? theirs_.nonce : own_.nonce);
+  const auto& dialing = dials() ? own_greeting_bytes_ : peer_greeting_bytes_;
+  const auto& accepting = dials() ? peer_greeting_bytes_ : own_greeting_bytes_;
+  salt_ = std::string{view_of(dials() ? own_greeting_.nonce : peer_greeting_.nonce)};
+  salt_ += view_of(dials() ? peer_greeting_.nonce : own_greeting_.nonce);
   if (!hash_of({length_prefixed(protocol_name), length_prefixed(settings_->cluster),
                 length_prefixed(connection_.binding), length_prefixed(dialing), length_prefixed(accepting)},
                transcript_))
@@ -260,7 +260,7 @@ failure_or<done> secret_channel::on_proof(channel_bytes& out) {
   auto wrong_secret = reject("it does not know the secret of this cluster");
   key_array expected_proof;
   if (dials()) {
-    if (!prove(settings_->secret, accepting_proof, view_of(dialing_proof_), expected_proof))
+    if (!prove(settings_->secret, acceptor_proof_label, view_of(dialing_proof_), expected_proof))
       return crypto_failure("a proof");
     return constant_time_equal(input_, view_of(expected_proof)) ? open(settings_->secret)
                                                                 : failure_or<done>{wrong_secret};
@@ -269,12 +269,12 @@ failure_or<done> secret_channel::on_proof(channel_bytes& out) {
   for (const auto* secret : {&settings_->secret, &settings_->accepted}) {
     if (secret->empty())
       continue;
-    if (!prove(*secret, dialing_proof, {}, expected_proof))
+    if (!prove(*secret, dialer_proof_label, {}, expected_proof))
       return crypto_failure("a proof");
     if (!constant_time_equal(input_, view_of(expected_proof)))
       continue;
     key_array response;
-    if (!prove(*secret, accepting_proof, input_, response))
+    if (!prove(*secret, acceptor_proof_label, input_, response))
       return crypto_failure("a proof");
     auto proof = view_of(response);
     out.insert(out.end(), proof.begin(), proof.end());
@@ -286,15 +286,15 @@ failure_or<done> secret_channel::on_proof(channel_bytes& out) {
 failure_or<done> secret_channel::open(std::string_view secret) {
   key_array dialing;
   key_array accepting;
-  if (!derive(secret, dialing_records, dialing) || !derive(secret, accepting_records, accepting))
+  if (!derive(secret, dialer_record_key_label, dialing) || !derive(secret, acceptor_record_key_label, accepting))
     return crypto_failure("HKDF");
   writer_ = record_writer{dials() ? dialing : accepting};
   reader_ = record_reader{dials() ? accepting : dialing};
   for (auto* key : {&dialing, &accepting})
     wipe({reinterpret_cast<char*>(key->data()), key->size()});
   peer_.authenticated = true;
-  peer_.client = !theirs_.from;
-  peer_.node = theirs_.from;
+  peer_.client = !peer_greeting_.from;
+  peer_.node = peer_greeting_.from;
   phase_ = phase::open;
   input_.clear();
   return done{};

@@ -11,7 +11,7 @@ namespace {
 constexpr const char* whitespace = " \t\r\n";
 
 /// Checks the length of a secret from `setting`.
-failure_or<std::string> check_length(std::string secret, const std::string& setting) {
+failure_or<std::string> check_secret_length(std::string secret, const std::string& setting) {
   if (secret.find_first_not_of(whitespace) == std::string::npos)
     return invalid_argument(setting + " is blank, but a secret needs at least " + std::to_string(secret_bytes_min)
                             + " bytes");
@@ -29,14 +29,14 @@ failure_or<std::string> read_file(const std::string& path, const std::string& se
   line.resize(static_cast<std::size_t>(file.gcount()));
   line = line.substr(0, line.find('\n'));
   line.resize(line.find_last_not_of(whitespace) + 1); // npos + 1 is zero
-  return check_length(std::move(line), setting + " \"" + path + "\"");
+  return check_secret_length(std::move(line), setting + " \"" + path + "\"");
 }
 
-failure_or<std::string> read_variable(const std::string& name, const std::string& setting) {
+failure_or<std::string> read_secret_from_env(const std::string& name, const std::string& setting) {
   const auto* value = std::getenv(name.c_str());
   if (value == nullptr)
     return invalid_argument(setting + " names " + name + ", but the environment has no such variable");
-  return check_length(value, setting + " " + name);
+  return check_secret_length(value, setting + " " + name);
 }
 
 void warn_if_short(const std::string& secret, const std::string& which, shared_secrets& out) {
@@ -47,7 +47,7 @@ void warn_if_short(const std::string& secret, const std::string& which, shared_s
                            + " random bytes, for example from: openssl rand -hex 32");
 }
 
-failure_or<std::string> load_primary(const security_config& config) {
+failure_or<std::string> load_primary_secret(const security_config& config) {
   auto sources = int{!config.shared_secret.empty()} + int{!config.shared_secret_file.empty()}
                  + int{!config.shared_secret_variable.empty()};
   if (sources != 1)
@@ -57,21 +57,22 @@ failure_or<std::string> load_primary(const security_config& config) {
   if (!config.shared_secret_file.empty())
     return read_file(config.shared_secret_file, "shared_secret_file");
   if (!config.shared_secret_variable.empty())
-    return read_variable(config.shared_secret_variable, "shared_secret_variable");
-  return check_length(config.shared_secret, "shared_secret");
+    return read_secret_from_env(config.shared_secret_variable, "shared_secret_variable");
+  return check_secret_length(config.shared_secret, "shared_secret");
 }
 
 /// Loads an optional secret: `secret`, or the first line of `file`.
-failure_or<std::string> load_optional(const std::string& setting, const std::string& secret, const std::string& file) {
+failure_or<std::string> load_optional_secret(const std::string& setting, const std::string& secret,
+                                             const std::string& file) {
   if (!secret.empty() && !file.empty())
     return invalid_argument(setting + " and " + setting + "_file exclude each other, but both are set");
   if (!file.empty())
     return read_file(file, setting + "_file");
-  return secret.empty() ? failure_or<std::string>{std::string{}} : check_length(secret, setting);
+  return secret.empty() ? failure_or<std::string>{std::string{}} : check_secret_length(secret, setting);
 }
 
 /// True if clients hold a node secret, which would let them impersonate nodes.
-bool is_shared(const shared_secrets& clients, const shared_secrets& nodes) {
+bool reuses_node_secret(const shared_secrets& clients, const shared_secrets& nodes) {
   for (const auto* secret : {&clients.first, &clients.accepted})
     if (!secret->empty() && (*secret == nodes.first || *secret == nodes.accepted))
       return true;
@@ -81,10 +82,10 @@ bool is_shared(const shared_secrets& clients, const shared_secrets& nodes) {
 } // namespace
 
 failure_or<shared_secrets> load_secrets(const security_config& config) {
-  auto first = load_primary(config);
+  auto first = load_primary_secret(config);
   if (!first)
     return first.error();
-  auto accepted = load_optional("accepted_secret", config.accepted_secret, config.accepted_secret_file);
+  auto accepted = load_optional_secret("accepted_secret", config.accepted_secret, config.accepted_secret_file);
   if (!accepted)
     return accepted.error();
   shared_secrets found{*std::move(first), *std::move(accepted), {}};
@@ -97,11 +98,11 @@ failure_or<shared_secrets> load_client_secrets(const security_config& config) {
   auto nodes = load_secrets(config);
   if (!nodes)
     return nodes;
-  auto first = load_optional("client_secret", config.client_secret, config.client_secret_file);
+  auto first = load_optional_secret("client_secret", config.client_secret, config.client_secret_file);
   if (!first)
     return first.error();
   auto accepted =
-    load_optional("accepted_client_secret", config.accepted_client_secret, config.accepted_client_secret_file);
+    load_optional_secret("accepted_client_secret", config.accepted_client_secret, config.accepted_client_secret_file);
   if (!accepted)
     return accepted.error();
   if (first->empty() && !accepted->empty())
@@ -110,7 +111,7 @@ failure_or<shared_secrets> load_client_secrets(const security_config& config) {
   if (first->empty())
     return nodes;
   shared_secrets found{*std::move(first), *std::move(accepted), {}};
-  if (is_shared(found, *nodes))
+  if (reuses_node_secret(found, *nodes))
     return invalid_argument(
       "client_secret is also a secret of the nodes, so clients could act as nodes: use another one");
   warn_if_short(found.first, "client secret", found);

@@ -19,7 +19,7 @@ tls_channel::wire_buffers& buffers_of(BIO* bio) {
   return *static_cast<tls_channel::wire_buffers*>(BIO_get_data(bio));
 }
 
-int read_wire(BIO* bio, char* to, int requested) {
+int bio_read_callback(BIO* bio, char* to, int requested) {
   auto& in = buffers_of(bio).in;
   BIO_clear_retry_flags(bio);
   if (in.empty()) {
@@ -32,7 +32,7 @@ int read_wire(BIO* bio, char* to, int requested) {
   return static_cast<int>(n);
 }
 
-int write_wire(BIO* bio, const char* from, int n) {
+int bio_write_callback(BIO* bio, const char* from, int n) {
   auto* out = buffers_of(bio).out;
   BIO_clear_retry_flags(bio);
   if (out == nullptr || n < 0)
@@ -45,22 +45,23 @@ int write_wire(BIO* bio, const char* from, int n) {
   return n;
 }
 
-long control_wire(BIO*, int command, long, void*) {
+long bio_ctrl_callback(BIO*, int command, long, void*) {
   return command == BIO_CTRL_FLUSH ? 1 : 0;
 }
 
-using wire_method_ptr = std::unique_ptr<BIO_METHOD, openssl_deleter<BIO_meth_free>>;
+using bio_method_ptr = std::unique_ptr<BIO_METHOD, openssl_deleter<BIO_meth_free>>;
 
-wire_method_ptr make_wire_method() {
-  wire_method_ptr method{BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "kommander wire")};
-  if (!method || BIO_meth_set_read(method.get(), read_wire) != 1 || BIO_meth_set_write(method.get(), write_wire) != 1
-      || BIO_meth_set_ctrl(method.get(), control_wire) != 1)
+bio_method_ptr make_bio_method() {
+  bio_method_ptr method{BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "kommander wire")};
+  if (!method || BIO_meth_set_read(method.get(), bio_read_callback) != 1
+      || BIO_meth_set_write(method.get(), bio_write_callback) != 1
+      || BIO_meth_set_ctrl(method.get(), bio_ctrl_callback) != 1)
     return nullptr;
   return method;
 }
 
-bio_ptr make_wire(tls_channel::wire_buffers& ends) {
-  static const auto method = make_wire_method();
+bio_ptr make_buffer_bio(tls_channel::wire_buffers& ends) {
+  static const auto method = make_bio_method();
   bio_ptr wire{method ? BIO_new(method.get()) : nullptr};
   if (wire) {
     BIO_set_data(wire.get(), &ends);
@@ -85,7 +86,7 @@ tls_channel::tls_channel(tls_context_ptr context, channel_side side, raft_id exp
 
 bool tls_channel::prepare(const std::string& host) {
   ssl_.reset(SSL_new(context_->get()));
-  auto wire = ssl_ ? make_wire(wire_) : nullptr;
+  auto wire = ssl_ ? make_buffer_bio(wire_) : nullptr;
   if (!wire || SSL_set_app_data(ssl_.get(), &verifier_) != 1)
     return false;
   auto* bio = wire.release();

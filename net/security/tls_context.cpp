@@ -18,7 +18,7 @@ namespace {
 
 constexpr int chain_length_max = 8;
 constexpr long certificate_bytes_max = 32 * 1024;
-constexpr std::time_t warning_period = 14 * 24 * 3600;
+constexpr std::time_t expiry_warning_seconds = 14 * 24 * 3600;
 
 failure bad_file(const char* setting, const std::string& file, const std::string& reason) {
   return invalid_argument(std::string{setting} + ": \"" + file + "\" " + reason);
@@ -72,13 +72,13 @@ std::string password_problem(const tls_files& files) {
 }
 
 /// Content of a PKCS #12 file.
-struct key_bundle {
+struct pkcs12_bundle {
   std::vector<x509_ptr> chain;
   private_key_ptr key;
 };
 
 /// Returns nothing if `text` is in another format, and an empty bundle if the password is wrong.
-std::optional<key_bundle> read_bundle(const std::string& text, const std::string& password) {
+std::optional<pkcs12_bundle> read_pkcs12_bundle(const std::string& text, const std::string& password) {
   auto in = read_only_bio(text);
   std::unique_ptr<PKCS12, openssl_deleter<PKCS12_free>> file{in ? d2i_PKCS12_bio(in.get(), nullptr) : nullptr};
   ERR_clear_error();
@@ -87,7 +87,7 @@ std::optional<key_bundle> read_bundle(const std::string& text, const std::string
   EVP_PKEY* key = nullptr;
   X509* own = nullptr;
   STACK_OF(X509)* others = nullptr;
-  key_bundle out;
+  pkcs12_bundle out;
   if (PKCS12_parse(file.get(), password.c_str(), &key, &own, &others) != 1)
     return out;
   out.key.reset(key);
@@ -151,7 +151,7 @@ failure_or<tls_context_ptr> tls_context::make(const security_config& settings, b
   if (auto good = context->load_certificate(settings, files); !good)
     return good.error();
   if (!settings.ca_file.empty())
-    if (auto good = context->load_cas(settings.ca_file, files.ca_certificates); !good)
+    if (auto good = context->load_ca_certificates(settings.ca_file, files.ca_certificates); !good)
       return good.error();
   return tls_context_ptr{std::move(context)};
 }
@@ -178,7 +178,7 @@ std::string tls_context::warning() const {
     return {};
   if (auto valid = check_validity(*own); !valid)
     return valid.error().message + "; other nodes reject it, so replace it";
-  auto soon = std::time(nullptr) + warning_period;
+  auto soon = std::time(nullptr) + expiry_warning_seconds;
   const auto* end = X509_get0_notAfter(own);
   return X509_cmp_time(end, &soon) < 0 ? "the certificate of this node expires soon, on " + to_text(end)
                                        : std::string{};
@@ -296,7 +296,7 @@ failure_or<done> tls_context::load_certificate(const security_config& settings, 
 }
 
 failure_or<done> tls_context::load_chain(const std::string& file, const tls_files& files) {
-  auto bundle = read_bundle(files.certificate, files.password);
+  auto bundle = read_pkcs12_bundle(files.certificate, files.password);
   if (bundle && bundle->chain.empty())
     return bad_file("certificate_file", file, password_problem(files));
   auto chain = bundle ? std::move(bundle->chain) : read_certificates(files.certificate);
@@ -313,7 +313,7 @@ failure_or<done> tls_context::load_chain(const std::string& file, const tls_file
 }
 
 failure_or<done> tls_context::load_private_key(const std::string& file, const tls_files& files) {
-  auto bundle = read_bundle(files.private_key, files.password);
+  auto bundle = read_pkcs12_bundle(files.private_key, files.password);
   auto in = read_only_bio(files.private_key);
   auto password = files.password;
   private_key_ptr key{bundle ? bundle->key.release()
@@ -328,7 +328,7 @@ failure_or<done> tls_context::load_private_key(const std::string& file, const tl
   return done{};
 }
 
-failure_or<done> tls_context::load_cas(const std::string& file, const std::string& text) {
+failure_or<done> tls_context::load_ca_certificates(const std::string& file, const std::string& text) {
   auto ca_certificates = read_certificates(text);
   if (ca_certificates.empty())
     return bad_file("ca_file", file, "has no certificate in PEM, or a broken one: " + take_openssl_reason());

@@ -73,7 +73,7 @@ private:
   failure_or<done> load_certificate(const security_config& settings, const tls_files& files);
   failure_or<done> load_chain(const std::string& file, const tls_files& files);
   failure_or<done> load_private_key(const std::string& file, const tls_files& files);
-  failure_or<done> load_cas(const std::string& file, const std::string& text);
+  failure_or<done> load_ca_certificates(const std::string& file, const std::string& text);
   [[nodiscard]] std::string trust_error(const tls_context& presented, int purpose, bool checks_time) const;
 
   ssl_context_ptr context_;

@@ -72,12 +72,12 @@ failure_or<std::shared_ptr<const tls_factory>> tls_factory::initialize(std::shar
 }
 
 channel_ptr tls_factory::make(channel_side side, raft_id expected, const std::string& host) const {
-  if (is_due()) {
+  if (try_claim_file_poll()) {
     poll_files();
     // Reload the other ports too: the Raft port rarely gets a connection, yet findings describe its certificate.
     for (const auto& other : live_factories())
       if (other.get() != this && !settings_.certificate_file.empty()
-          && other->settings_.certificate_file == settings_.certificate_file && other->is_due())
+          && other->settings_.certificate_file == settings_.certificate_file && other->try_claim_file_poll())
         other->poll_files();
   }
   return std::make_unique<tls_channel>(current(), side, expected, host);
@@ -96,11 +96,11 @@ std::string tls_factory::describe() const {
 
 std::string tls_factory::reload_problem() const {
   std::lock_guard guard{mutex_};
-  return problem_;
+  return reload_problem_;
 }
 
 failure_or<done> tls_factory::reload() const {
-  std::lock_guard guard{reloading_};
+  std::lock_guard guard{reload_mutex_};
   return reinstall(read_tls_files(settings_));
 }
 
@@ -121,10 +121,10 @@ failure_or<done> tls_factory::reload_all() {
 }
 
 failure_or<bool> tls_factory::reload_if_changed() const {
-  std::lock_guard guard{reloading_};
+  std::lock_guard guard{reload_mutex_};
   auto files = read_tls_files(settings_);
   // A missing file is reported each time, because it may need an administrator.
-  auto is_known = files && *files == last_tried_;
+  auto is_known = files && *files == last_tried_files_;
   if (is_known && reload_problem().empty())
     return false;
   auto good = reinstall(files); // a rejected certificate may have become valid
@@ -141,7 +141,7 @@ std::string tls_factory::warning() const {
   return current()->warning();
 }
 
-bool tls_factory::is_due() const {
+bool tls_factory::try_claim_file_poll() const {
   auto now = clock::now();
   std::lock_guard guard{mutex_};
   if (now < next_poll_)
@@ -166,19 +166,19 @@ void tls_factory::poll_files() const {
 failure_or<done> tls_factory::reinstall(const failure_or<tls_files>& files) const {
   auto good = files ? install(*files) : failure_or<done>{files.error()};
   std::lock_guard guard{mutex_};
-  problem_ = good ? "" : good.error().message;
+  reload_problem_ = good ? "" : good.error().message;
   if (!good)
-    return failure{good.error().code, problem_ + "; the previous certificates stay in use"};
+    return failure{good.error().code, reload_problem_ + "; the previous certificates stay in use"};
   return good;
 }
 
 failure_or<done> tls_factory::install(const tls_files& files) const {
-  last_tried_ = files;
+  last_tried_files_ = files;
   auto created =
     tls_context::make(settings_, require_client_certificate_, admit_clients_, files, request_client_certificate_);
   if (!created)
     return created.error();
-  if (auto good = check_owner((*created)->own_name()); !good)
+  if (auto good = check_certificate_node((*created)->own_name()); !good)
     return good;
   if (auto previous = current())
     if (auto reason = (*created)->check_replacement(*previous, settings_.mode == auth_mode::mutual_tls);
@@ -190,7 +190,7 @@ failure_or<done> tls_factory::install(const tls_files& files) const {
 }
 
 /// Other nodes would reject a certificate for another node, some of them only when they dial.
-failure_or<done> tls_factory::check_owner(const certificate_name& name) const {
+failure_or<done> tls_factory::check_certificate_node(const certificate_name& name) const {
   if (!self_ || name.node == self_)
     return done{};
   return failure{status::invalid_argument,

@@ -63,12 +63,12 @@ private:
 
   static failure_or<std::shared_ptr<const tls_factory>> initialize(std::shared_ptr<const tls_factory> factory);
 
-  [[nodiscard]] bool is_due() const;
+  [[nodiscard]] bool try_claim_file_poll() const;
   void poll_files() const;
 
   failure_or<done> reinstall(const failure_or<tls_files>& files) const;
   failure_or<done> install(const tls_files& files) const;
-  [[nodiscard]] failure_or<done> check_owner(const certificate_name& name) const;
+  [[nodiscard]] failure_or<done> check_certificate_node(const certificate_name& name) const;
   [[nodiscard]] tls_context_ptr current() const;
 
   const security_config settings_;
@@ -77,12 +77,12 @@ private:
   const bool request_client_certificate_;
   const raft_id self_;
   const std::chrono::seconds reload_interval_;
-  mutable std::mutex reloading_; ///< Locked before `mutex_`.
-  mutable tls_files last_tried_; ///< Protected by `reloading_`.
-  mutable std::mutex mutex_;     ///< Protects the fields below.
+  mutable std::mutex reload_mutex_;    ///< Locked before `mutex_`.
+  mutable tls_files last_tried_files_; ///< Protected by `reload_mutex_`.
+  mutable std::mutex mutex_;           ///< Protects the fields below.
   mutable tls_context_ptr context_;
   mutable clock::time_point next_poll_;
-  mutable std::string problem_;
+  mutable std::string reload_problem_;
 };
 
 } // namespace kommander::net

@@ -276,12 +276,12 @@ CAF_TEST(a node reports its leaderships without its partitions) {
   three_nodes x;
   x.at(2).leads->load.led = {{p, 60, 7}};
   x.at(2).routes->set({}); // the response needs no partition
-  auto other = x.await(x.ask<load_report>(1, load_call{raft_id{2}}));
+  auto other = x.await(x.ask<load_report>(1, leader_load_call{raft_id{2}}));
   CAF_CHECK((other == load_report{status::success, {}, {}, false, {{p, 60, 7}}}));
-  CAF_CHECK(x.await(x.ask<load_report>(1, load_call{raft_id{1}})).led.empty()); // the node itself
-  CAF_CHECK(x.await(x.ask<load_report>(1, load_call{raft_id{9}})).code == status::errored);
+  CAF_CHECK(x.await(x.ask<load_report>(1, leader_load_call{raft_id{1}})).led.empty()); // the node itself
+  CAF_CHECK(x.await(x.ask<load_report>(1, leader_load_call{raft_id{9}})).code == status::errored);
   x.network->isolate(raft_id{3});
-  CAF_CHECK(x.await(x.ask<load_report>(1, load_call{raft_id{3}})).code == status::proposal_timeout);
+  CAF_CHECK(x.await(x.ask<load_report>(1, leader_load_call{raft_id{3}})).code == status::proposal_timeout);
 }
 
 CAF_TEST(requests for progress go to the leader of partition 0 and transfers to the leader of the group) {
@@ -302,7 +302,7 @@ CAF_TEST(a node that has ended responds with stopping) {
   three_nodes x;
   caf::anon_send_exit(x.at(2).source, caf::exit_reason::kill);
   x.scheduler.settle();
-  CAF_CHECK(x.await(x.ask<load_report>(1, load_call{raft_id{2}})).code == status::stopping);
+  CAF_CHECK(x.await(x.ask<load_report>(1, leader_load_call{raft_id{2}})).code == status::stopping);
 }
 
 CAF_TEST(a request reaches the partition on the node that leads it) {
@@ -328,7 +328,7 @@ CAF_TEST(a node outside the roster is not served and may retry its request) {
   for (auto code : {x.await(x.propose(3)).code, x.await(x.ask<range_part>(3, an_export())).code,
                     x.await(x.ask<forwarded_reply>(3, forwarded_request{propose{p, "t", "x"}})).code,
                     x.await(x.ask<forwarded_reply>(3, forwarded_request{query{p}})).code,
-                    x.await(x.ask<applied_page>(3, replica_call{raft_id{1}, {}})).code,
+                    x.await(x.ask<applied_page>(3, replica_read_call{raft_id{1}, {}})).code,
                     x.await(x.ask<status_report>(3, status_call{raft_id{1}, {}})).code,
                     x.await(x.ask<group_report>(3, group_request{p, false, {}, {}})).code,
                     x.await(x.ask<control_result>(3, leader_transfer_request{p, raft_id{2}})).code})

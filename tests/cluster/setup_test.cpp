@@ -181,8 +181,8 @@ CAF_TEST(a node does not start with one of its settings in the CAF configuration
     CAF_MESSAGE(file << said);
     CAF_CHECK(said.ends_with("--kommander.config=FILE") || said.starts_with("--kommander."));
   }
-  CAF_CHECK(rejection_of(block(block(mode, "security"))).starts_with("kommander.security is no option"));
-  CAF_CHECK(rejection_of(block("auth_modes = 1")).find("a similar one is auth-mode") != std::string::npos);
+  CAF_CHECK(rejection_of(block(block(mode, "security"))).starts_with("kommander.security is not an option"));
+  CAF_CHECK(rejection_of(block("auth_modes = 1")).find("the closest match is auth-mode") != std::string::npos);
 }
 
 CAF_TEST(a node does not start if its configuration file is a directory) {
@@ -217,10 +217,10 @@ CAF_TEST(a node does not start with an invalid setting in the file) {
     {"node-id=-1", "node-id is \"-1\", but must be 0 to 4294967295"},
     {"enable-pre-vote=1", "enable-pre-vote is \"1\", but must be true or false"},
     {"require-tls=yes", "require-tls is \"yes\", but must be true or false"},
-    {"shared-secrett=12345", "shared-secrett is no option; a similar one is shared-secret."},
-    {"heartbeat-intervall=100ms", "heartbeat-intervall is no option; a similar one is heartbeat-interval"},
-    {"detached-wal-actors=true", "detached-wal-actors is no option. --help lists"},
-    {"config=other.conf", "config is only an option of the command line"},
+    {"shared-secrett=12345", "shared-secrett is not an option; the closest match is shared-secret."},
+    {"heartbeat-intervall=100ms", "heartbeat-intervall is not an option; the closest match is heartbeat-interval"},
+    {"detached-wal-actors=true", "detached-wal-actors is not an option. --help lists"},
+    {"config=other.conf", "config is only allowed on the command line"},
     {"authorities=a.pem", "authorities has been renamed: use ca-file"},
     {"node_name=b", "node-name is also set in line 1"}};
   for (const auto& [line, complaint] : all) {

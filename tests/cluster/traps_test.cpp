@@ -330,8 +330,8 @@ CAF_TEST(a new cluster rejects the data of another one) {
 
 CAF_TEST(replicas with different states are found) {
   test::temporary_directory directory{true};
-  for (const auto& directory : {std::string{}, directory.path()}) {
-    shop<random_data> x{directory};
+  for (const auto& data_path : {std::string{}, directory.path()}) {
+    shop<random_data> x{data_path};
     CAF_REQUIRE(x.call(1, change_of("apples", 1)));
     CAF_CHECK(contains(complaint_of(x), "have different states of partition 1"));
   }

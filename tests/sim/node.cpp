@@ -212,7 +212,7 @@ void sim_node::end_writes(std::uint64_t tick) {
       x.durable = done.sequence;
       x.watch.on_write_durable(done.sequence, clock_.now());
       unquiesce(x);
-      x.core->step(durable_input{done.sequence});
+      x.core->step(write_durable_input{done.sequence});
       touched(x, tick);
     },
     [&](partition_id partition) {
@@ -304,7 +304,7 @@ void sim_node::take_requests(std::uint64_t tick) {
       id = context_.book.ask(each.kind, each.partition, id_, life_, now);
       context_.facts.asked(id_, x.partition, id);
       if (each.kind == request_kind::transfer)
-        x.core->step(transfer_input{id, each.target});
+        x.core->step(leader_transfer_input{id, each.target});
       else if (each.kind == request_kind::change)
         x.core->step(change_configuration_input{id, each.voters, each.learners});
       else if (each.kind == request_kind::step_down)
@@ -431,7 +431,7 @@ void sim_node::watch_disk(replica& x) {
     context_.trace.line(id_, x.partition, x.watch.stalled() ? "finds its disk stalled" : "finds its disk well");
   context_.counts.stalls += x.watch.stalled() ? 1 : 0;
   unquiesce(x);
-  x.core->step(disk_input{x.watch.stalled()});
+  x.core->step(disk_stall_input{x.watch.stalled()});
 }
 
 void sim_node::watch_machine(replica& x) {
@@ -442,7 +442,7 @@ void sim_node::watch_machine(replica& x) {
     context_.trace.line(id_, x.partition, x.machine.stalled() ? "finds its machine hanging" : "finds its machine well");
   context_.counts.hangs += x.machine.stalled() ? 1 : 0;
   unquiesce(x);
-  x.core->step(machine_input{x.machine.stalled()});
+  x.core->step(apply_stall_input{x.machine.stalled()});
 }
 
 void sim_node::write(replica& x, raft_output& out, std::uint64_t tick) {
@@ -456,7 +456,7 @@ void sim_node::write(replica& x, raft_output& out, std::uint64_t tick) {
     job.prefix = context_.facts.committed_entries(x.partition, *out.install);
   disk_.submit(std::move(job), tick);
   if (seeded("durable-before-sync")) {
-    x.core->step(durable_input{out.write});
+    x.core->step(write_durable_input{out.write});
     x.touched = true;
   }
 }

@@ -69,30 +69,30 @@ inline constexpr std::size_t partition_prefix_bytes = 9;
 
 inline constexpr log_index highest_index{~std::uint64_t{0}};
 
-inline key of_entry(partition_id partition, log_index index) noexcept {
+inline key key_for_entry(partition_id partition, log_index index) noexcept {
   return {wal_record::tag::entry, partition, index};
 }
 
 /// Returns a key that sorts directly before that of the entry and belongs to no entry. Deleted ranges begin with it.
-inline key before_entry(partition_id partition, log_index index) noexcept {
-  return index ? of_entry(partition, index - 1).successor() : key{wal_record::tag::entry, partition};
+inline key key_before_entry(partition_id partition, log_index index) noexcept {
+  return index ? key_for_entry(partition, index - 1).successor() : key{wal_record::tag::entry, partition};
 }
 
 inline range entries_from(partition_id partition, log_index first) {
-  return {before_entry(partition, first), of_entry(partition, highest_index).successor()};
+  return {key_before_entry(partition, first), key_for_entry(partition, highest_index).successor()};
 }
 
 inline range entries_up_to(partition_id partition, log_index last) {
-  return {before_entry(partition, log_index{}), of_entry(partition, last + 1)};
+  return {key_before_entry(partition, log_index{}), key_for_entry(partition, last + 1)};
 }
 
 /// Returns the key of the copy of a `config` entry. The copy remains when the entry is compacted away.
-inline key of_config(partition_id partition, log_index index) noexcept {
+inline key key_for_config(partition_id partition, log_index index) noexcept {
   return {wal_record::tag::config, partition, index};
 }
 
 inline range configs_from(partition_id partition, log_index first) {
-  return {of_config(partition, first), of_config(partition, highest_index).successor()};
+  return {key_for_config(partition, first), key_for_config(partition, highest_index).successor()};
 }
 
 inline bool is_entry(std::string_view key) noexcept {
@@ -104,14 +104,14 @@ inline log_index index_of(std::string_view entry_key) noexcept {
 }
 
 /// Returns the key of a node metadata value.
-inline std::string of_metadata(std::string_view name) {
+inline std::string key_for_metadata(std::string_view name) {
   return static_cast<char>(wal_record::tag::metadata) + std::string{name};
 }
 
 /// Metadata name and value of the format version. Stored as plain text, not as a record, so that any version can read
 /// it.
-inline constexpr const char* format_name = "kommander.format";
-inline constexpr const char* format_value = "1";
+inline constexpr const char* format_version_key = "kommander.format";
+inline constexpr const char* format_version_value = "1";
 
 /// Returns for example "entry 7 of partition 3".
 inline std::string describe_entry(partition_id partition, log_index index) {

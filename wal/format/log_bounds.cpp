@@ -38,7 +38,7 @@ entry configuration_entry(const snapshot_boundary& snapshot) {
   return {snapshot.configuration_index, snapshot.position.term, {}, entry_kind::config, {}, snapshot.configuration};
 }
 
-failure_or<log_bounds> bounds_after(const log_bounds& before, const partition_write& part) {
+failure_or<log_bounds> bounds_after_write(const log_bounds& before, const partition_write& part) {
   if (part.kept && part.kept->data.size() > wal_record::payload_bytes_max)
     return invalid_write(part,
                          "a state record of " + std::to_string(part.kept->data.size()) + " bytes; at most "

@@ -23,7 +23,7 @@ entry configuration_entry(const snapshot_boundary& snapshot);
 
 /// Returns the bounds after `part`. Fails with `invalid_argument` for a gap, a decreasing term or a truncation of
 /// compacted entries, and with `payload_too_large` if an entry does not fit into a record.
-failure_or<log_bounds> bounds_after(const log_bounds& before, const partition_write& part);
+failure_or<log_bounds> bounds_after_write(const log_bounds& before, const partition_write& part);
 
 /// Checks that the log can be compacted up to `boundary`. `read_term` returns the term of that entry.
 failure_or<done> check_boundary(partition_id partition, log_position boundary, const log_bounds& bounds,

@@ -22,7 +22,7 @@ static_assert(rocksdb_version < std::tuple{8, 1, 0} || rocksdb_version >= std::t
               "RocksDB 8.1 to 8.3.2 can lose data when a compaction meets a read error; use another version");
 
 /// All releases from 8.6 on have upstream's fixes (pull requests 11782 and 11786), and may use other block checksums.
-constexpr bool drops_errors = rocksdb_version < std::tuple{8, 6, 0};
+constexpr bool iterator_drops_errors = rocksdb_version < std::tuple{8, 6, 0};
 
 /// Errors that the file system has observed on behalf of one iterator.
 struct read_watch {
@@ -97,7 +97,7 @@ public:
                                         std::unique_ptr<rocksdb::FSRandomAccessFile>* file,
                                         rocksdb::IODebugContext* debug) override {
     auto outcome = target()->NewRandomAccessFile(path, options, file, debug);
-    if (!drops_errors || !path.ends_with(".sst")) // RocksDB reports the errors of blob files
+    if (!iterator_drops_errors || !path.ends_with(".sst")) // RocksDB reports the errors of blob files
       return outcome;
     if (outcome.ok())
       *file = std::make_unique<watched_table>(std::move(*file), path);
@@ -174,7 +174,7 @@ std::unique_ptr<rocksdb::Env> checked_env(rocksdb::Env* base, std::shared_ptr<ro
 }
 
 std::unique_ptr<rocksdb::Iterator> checked_iterator(rocksdb::DB& db, rocksdb::ReadOptions options) {
-  if (drops_errors)
+  if (iterator_drops_errors)
     return std::make_unique<watched_iterator>(db, options);
   return std::unique_ptr<rocksdb::Iterator>{db.NewIterator(options)};
 }

@@ -10,7 +10,7 @@ using std::chrono::microseconds;
 
 constexpr microseconds refill_time{1 + 1'000'000 * flush_budget::burst_bytes / flush_budget::bytes_per_second_min};
 
-constexpr std::int64_t bytes_in(microseconds time) noexcept {
+constexpr std::int64_t refill_bytes_for(microseconds time) noexcept {
   return flush_budget::bytes_per_second_min * time.count() / 1'000'000;
 }
 
@@ -18,20 +18,22 @@ constexpr std::int64_t bytes_in(microseconds time) noexcept {
 
 bool flush_budget::on_log_write(std::int64_t bytes) noexcept {
   auto credit = bytes * bytes_per_logged_byte;
-  available_ = std::max(available_, std::min(available_ + credit, std::max(credit_bytes_max, credit)));
-  return available_ >= burst_bytes;
+  available_bytes_ =
+    std::max(available_bytes_, std::min(available_bytes_ + credit, std::max(credit_bytes_max, credit)));
+  return available_bytes_ >= burst_bytes;
 }
 
 microseconds flush_budget::take(std::int64_t bytes, time_point now) noexcept {
   auto elapsed = std::chrono::duration_cast<microseconds>(now - last_refill_);
   if (elapsed > microseconds{0}) {
     last_refill_ += elapsed;
-    available_ = std::max(available_, std::min(available_ + bytes_in(std::min(elapsed, refill_time)), burst_bytes));
+    available_bytes_ = std::max(
+      available_bytes_, std::min(available_bytes_ + refill_bytes_for(std::min(elapsed, refill_time)), burst_bytes));
   }
   auto needed = std::min(bytes, burst_bytes);
-  if (needed > available_)
-    return microseconds{1 + (needed - available_) * 1'000'000 / bytes_per_second_min};
-  available_ -= needed;
+  if (needed > available_bytes_)
+    return microseconds{1 + (needed - available_bytes_) * 1'000'000 / bytes_per_second_min};
+  available_bytes_ -= needed;
   return microseconds{0};
 }
 

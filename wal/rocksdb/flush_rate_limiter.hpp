@@ -42,7 +42,7 @@ public:
   std::chrono::microseconds take(std::int64_t bytes, time_point now) noexcept;
 
 private:
-  std::int64_t available_ = burst_bytes;
+  std::int64_t available_bytes_ = burst_bytes;
   time_point last_refill_;
 };
 

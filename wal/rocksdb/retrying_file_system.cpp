@@ -25,14 +25,14 @@ retrying_file_system::retrying_file_system(std::shared_ptr<rocksdb::FileSystem> 
 rocksdb::IOStatus retrying_file_system::retry(const std::function<rocksdb::IOStatus()>& open) {
   auto opened = open();
   while (!opened.ok() && retrying_ && is_out_of_descriptors(opened.ToString())) {
-    log_wait();
+    log_descriptor_wait();
     std::this_thread::sleep_for(descriptor_retry_delay);
     opened = open();
   }
   return opened;
 }
 
-void retrying_file_system::log_wait() {
+void retrying_file_system::log_descriptor_wait() {
   auto now = std::chrono::steady_clock::now();
   std::lock_guard guard{mutex_};
   if (now < next_log_at_)

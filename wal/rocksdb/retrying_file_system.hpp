@@ -45,7 +45,7 @@ public:
 
 private:
   rocksdb::IOStatus retry(const std::function<rocksdb::IOStatus()>& open);
-  void log_wait();
+  void log_descriptor_wait();
 
   std::string directory_;
   std::atomic<bool> retrying_{false};

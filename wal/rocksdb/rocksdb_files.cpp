@@ -28,17 +28,17 @@ namespace {
 constexpr std::size_t zero_fill_bytes = std::size_t{512} << 10;
 
 /// Log file that is zero-filled ahead of its data through a second descriptor. If that fails, writes go on without it.
-class zeroed_ahead_file final : public rocksdb::FSWritableFileOwnerWrapper {
+class zero_filling_file final : public rocksdb::FSWritableFileOwnerWrapper {
 public:
-  zeroed_ahead_file(std::unique_ptr<rocksdb::FSWritableFile> target, const std::string& path)
+  zero_filling_file(std::unique_ptr<rocksdb::FSWritableFile> target, const std::string& path)
     : FSWritableFileOwnerWrapper{std::move(target)},
       descriptor_{::open(path.c_str(), O_WRONLY | O_CLOEXEC)},
       disk_{measure_disk(path)} {
     // nop
   }
 
-  ~zeroed_ahead_file() override {
-    stop_filling();
+  ~zero_filling_file() override {
+    stop_zero_filling();
   }
 
   /// A single preallocation must not use up a small disk.
@@ -51,50 +51,50 @@ public:
 
   rocksdb::IOStatus Append(const rocksdb::Slice& data, const rocksdb::IOOptions& options,
                            rocksdb::IODebugContext* context) override {
-    zero_fill_from(end_ + data.size());
+    zero_fill_from(data_end_offset_ + data.size());
     auto appended = FSWritableFileOwnerWrapper::Append(data, options, context);
-    end_ += data.size();
+    data_end_offset_ += data.size();
     return appended;
   }
 
   rocksdb::IOStatus Append(const rocksdb::Slice& data, const rocksdb::IOOptions& options,
                            const rocksdb::DataVerificationInfo& verification,
                            rocksdb::IODebugContext* context) override {
-    zero_fill_from(end_ + data.size());
+    zero_fill_from(data_end_offset_ + data.size());
     auto appended = FSWritableFileOwnerWrapper::Append(data, options, verification, context);
-    end_ += data.size();
+    data_end_offset_ += data.size();
     return appended;
   }
 
   rocksdb::IOStatus Close(const rocksdb::IOOptions& options, rocksdb::IODebugContext* context) override {
-    stop_filling();
+    stop_zero_filling();
     return FSWritableFileOwnerWrapper::Close(options, context);
   }
 
 private:
   void zero_fill_from(std::size_t end) {
     static const std::vector<char> zeros(zero_fill_bytes);
-    if (descriptor_ < 0 || end <= filled_)
+    if (descriptor_ < 0 || end <= zero_fill_end_)
       return;
     if (::pwrite(descriptor_, zeros.data(), zeros.size(), static_cast<off_t>(end)) < 0)
-      stop_filling();
-    filled_ = end + zero_fill_bytes;
+      stop_zero_filling();
+    zero_fill_end_ = end + zero_fill_bytes;
   }
 
-  void stop_filling() {
+  void stop_zero_filling() {
     if (descriptor_ >= 0)
       ::close(descriptor_);
     descriptor_ = -1;
   }
 
   int descriptor_;
-  wal_space disk_;         ///< Measured when the file was created.
-  std::size_t end_ = 0;    ///< End of the data.
-  std::size_t filled_ = 0; ///< End of the zeros.
+  wal_space disk_;                  ///< Measured when the file was created.
+  std::size_t data_end_offset_ = 0; ///< End of the data.
+  std::size_t zero_fill_end_ = 0;   ///< End of the zeros.
 };
 
 /// Names are numbers with at least six digits, so longer names are newer.
-bool is_older(const std::filesystem::path& x, const std::filesystem::path& y) {
+bool is_older_log_file(const std::filesystem::path& x, const std::filesystem::path& y) {
   return std::pair{x.filename().native().size(), x.filename()} < std::pair{y.filename().native().size(), y.filename()};
 }
 
@@ -105,7 +105,7 @@ std::vector<std::filesystem::path> log_files_in(const std::filesystem::path& dir
     if (next->path().extension() == ".log"
         && next->path().stem().native().find_first_not_of("0123456789") == std::string::npos)
       files.push_back(next->path());
-  std::ranges::sort(files, is_older);
+  std::ranges::sort(files, is_older_log_file);
   return files;
 }
 
@@ -129,7 +129,7 @@ public:
                                     rocksdb::IODebugContext* context) override {
     auto opened = target()->NewWritableFile(path, options, file, context);
     if (opened.ok() && path.ends_with(".log"))
-      *file = std::make_unique<zeroed_ahead_file>(std::move(*file), path);
+      *file = std::make_unique<zero_filling_file>(std::move(*file), path);
     return opened;
   }
 
@@ -140,10 +140,10 @@ public:
       return target()->DeleteFile(path, options, context);
     std::error_code error;
     auto files = log_files_in(std::filesystem::path{path}.parent_path(), error);
-    if (files.empty() || !is_older(path, files.back())) // the newest file proves nothing about the older ones
+    if (files.empty() || !is_older_log_file(path, files.back())) // the newest file proves nothing about the older ones
       return target()->DeleteFile(path, options, context);
     for (const auto& file : files)
-      if (!is_older(path, file))
+      if (!is_older_log_file(path, file))
         if (auto deleted = target()->DeleteFile(file, options, context);
             !deleted.ok() && std::filesystem::exists(file, error))
           return deleted;
@@ -255,7 +255,7 @@ public:
       first_invalid_ = gap{file, pending_->offset};
     if (first_invalid_ && !earlier_invalid_)
       earlier_invalid_ = first_invalid_;
-    garbled_before_ = garbled_before_ || garbled_;
+    earlier_file_garbled_ = earlier_file_garbled_ || has_garbled_region_;
     return std::nullopt;
   }
 
@@ -287,7 +287,7 @@ private:
       pending_.reset();
       if (is_zeros(rest))
         return true;
-      garbled_ = true;
+      has_garbled_region_ = true;
       ++at; // the length may be damaged, so the next fragment can begin at any byte
     }
     return true;
@@ -318,7 +318,7 @@ private:
     auto count = read_little_endian(record.header.substr(8, 4));
     // The first intact record has no expected sequence number, but RocksDB never writes after a torn record. The
     // exception is the empty record that ends a recovery, before the old files are deleted.
-    if (next_sequence_ ? sequence > *next_sequence_ : first_invalid_ || (garbled_before_ && count > 0)) {
+    if (next_sequence_ ? sequence > *next_sequence_ : first_invalid_ || (earlier_file_garbled_ && count > 0)) {
       gap_ = first_invalid_ ? *first_invalid_ : earlier_invalid_ ? *earlier_invalid_ : gap{file, record.gap_offset};
       return false;
     }
@@ -330,8 +330,8 @@ private:
   std::optional<pending_record> pending_;      ///< Record that still lacks its last fragment.
   std::optional<gap> first_invalid_;           ///< First invalid position in this file.
   std::optional<gap> earlier_invalid_;         ///< First invalid position in earlier files.
-  bool garbled_ = false;                       ///< True if an invalid region contains non-zero bytes.
-  bool garbled_before_ = false;                ///< `garbled_` of earlier files.
+  bool has_garbled_region_ = false;            ///< True if an invalid region contains non-zero bytes.
+  bool earlier_file_garbled_ = false;          ///< `has_garbled_region_` of earlier files.
   gap gap_;
 };
 

@@ -49,7 +49,7 @@ private:
 
 /// Tells RocksDB that the entries of a partition arrive in order, so that an insertion needs no search. RocksDB 7.8
 /// corrupts its table if a range deletion begins with such a key. Therefore each range begins with
-/// `wal_keys::before_entry`.
+/// `wal_keys::key_before_entry`.
 class entries_in_order final : public rocksdb::SliceTransform {
 public:
   const char* Name() const override {
@@ -175,11 +175,11 @@ failure_or<std::unique_ptr<wal>> rocksdb_log::open(const std::string& path, cons
 }
 
 failure_or<done> rocksdb_log::check_format() {
-  auto key = wal_keys::of_metadata(wal_keys::format_name);
+  auto key = wal_keys::key_for_metadata(wal_keys::format_version_key);
   std::string found;
   auto got = database_->Get({}, key, &found);
   if (got.ok()) {
-    if (found == wal_keys::format_value)
+    if (found == wal_keys::format_version_value)
       return done{};
     return unknown_format(path_, found);
   }
@@ -194,7 +194,7 @@ failure_or<done> rocksdb_log::check_format() {
                                              + "format version; choose another directory"};
   rocksdb::WriteOptions synced;
   synced.sync = true;
-  if (auto put = database_->Put(synced, key, wal_keys::format_value); !put.ok())
+  if (auto put = database_->Put(synced, key, wal_keys::format_version_value); !put.ok())
     return failed("store the format version", put);
   return done{};
 }

@@ -30,9 +30,10 @@ void delete_entries(rocksdb::WriteBatch& batch, partition_id partition, log_inde
     return;
   if (distance(first, last) < point_deletions_max) {
     for (auto i = first; i <= last; ++i)
-      batch.Delete(wal_keys::of_entry(partition, i));
+      batch.Delete(wal_keys::key_for_entry(partition, i));
   } else {
-    batch.DeleteRange(wal_keys::before_entry(partition, first), wal_keys::of_entry(partition, last).successor());
+    batch.DeleteRange(wal_keys::key_before_entry(partition, first),
+                      wal_keys::key_for_entry(partition, last).successor());
   }
 }
 
@@ -44,7 +45,7 @@ void stage_boundary(rocksdb::WriteBatch& batch, partition_id partition, log_posi
   delete_range(batch, wal_keys::entries_up_to(partition, boundary.index));
 }
 
-void stage_install(rocksdb::WriteBatch& batch, partition_id partition, const snapshot_boundary& snapshot) {
+void stage_snapshot_install(rocksdb::WriteBatch& batch, partition_id partition, const snapshot_boundary& snapshot) {
   stage_boundary(batch, partition, snapshot.position);
   if (snapshot.keeps_tail)
     return;
@@ -55,7 +56,7 @@ void stage_install(rocksdb::WriteBatch& batch, partition_id partition, const sna
     return;
   std::string record;
   wal_record::encode(record, partition, configuration_entry(snapshot));
-  batch.Put(wal_keys::of_config(partition, snapshot.configuration_index), record);
+  batch.Put(wal_keys::key_for_config(partition, snapshot.configuration_index), record);
 }
 
 } // namespace
@@ -96,7 +97,7 @@ failure_or<done> rocksdb_log::write(std::span<const partition_write> writes) {
 
 failure_or<done> rocksdb_log::write(std::span<const partition_write> writes, scratch& buffers) {
   for (const auto& part : writes) {
-    auto bounds = bounds_in(buffers.staged_bounds, part.partition);
+    auto bounds = staged_bounds_of(buffers.staged_bounds, part.partition);
     if (!bounds)
       return bounds.error();
     if (auto staged = stage(buffers, part, **bounds); !staged)
@@ -115,7 +116,7 @@ failure_or<done> rocksdb_log::write(std::span<const partition_write> writes, scr
 }
 
 failure_or<done> rocksdb_log::stage(scratch& buffers, const partition_write& part, log_bounds& bounds) {
-  auto after = bounds_after(bounds, part);
+  auto after = bounds_after_write(bounds, part);
   if (!after)
     return after.error();
   auto partition = part.partition;
@@ -125,16 +126,16 @@ failure_or<done> rocksdb_log::stage(scratch& buffers, const partition_write& par
     buffers.batch.Put(key, buffers.record);
   };
   if (part.install)
-    stage_install(buffers.batch, partition, *part.install);
+    stage_snapshot_install(buffers.batch, partition, *part.install);
   if (part.truncate_from) {
     // Overwritten entries need no deletion, because the last operation on a key wins.
     delete_entries(buffers.batch, partition, std::max(part.truncate_from, after->last + 1), bounds.last);
     delete_range(buffers.batch, wal_keys::configs_from(partition, part.truncate_from));
   }
   for (const auto& added : part.entries) {
-    put(wal_keys::of_entry(partition, added.index), added);
+    put(wal_keys::key_for_entry(partition, added.index), added);
     if (added.kind == entry_kind::config)
-      buffers.batch.Put(wal_keys::of_config(partition, added.index), buffers.record);
+      buffers.batch.Put(wal_keys::key_for_config(partition, added.index), buffers.record);
   }
   if (part.state)
     put({tag::hard_state, partition}, *part.state);
@@ -260,7 +261,7 @@ failure_or<done> rocksdb_log::set_metadata(const std::string& key, const std::st
     rocksdb::WriteBatch batch;
     std::string record;
     wal_record::encode_metadata(record, key, value);
-    batch.Put(wal_keys::of_metadata(key), record);
+    batch.Put(wal_keys::key_for_metadata(key), record);
     return commit(batch, true);
   });
 }

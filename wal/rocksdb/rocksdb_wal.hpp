@@ -56,7 +56,7 @@ private:
   std::unique_ptr<scratch> acquire_scratch();
   void release_scratch(std::unique_ptr<scratch> used);
 
-  record_access access_to(partition_id) override {
+  record_access access_records(partition_id) override {
     return {this, {}};
   }
 

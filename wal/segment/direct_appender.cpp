@@ -45,14 +45,14 @@ bool direct_appender::map_buffer() noexcept {
 }
 
 int direct_appender::append(std::span<const iovec> parts, std::size_t zeros) {
-  filled_ = last_block_.copy(buffer_, last_block_.size());
-  zeros_from_ = std::max(zeros_from_, filled_);
+  buffer_used_bytes_ = last_block_.copy(buffer_, last_block_.size());
+  zeroed_from_offset_ = std::max(zeroed_from_offset_, buffer_used_bytes_);
   for (const auto& part : parts)
     if (auto error = put(static_cast<const char*>(part.iov_base), part.iov_len); error != 0)
       return error;
-  auto rest = filled_ % direct_block_bytes;
-  last_block_.assign(buffer_ + filled_ - rest, rest);
-  auto next_offset = offset_ + filled_ - rest;
+  auto rest = buffer_used_bytes_ % direct_block_bytes;
+  last_block_.assign(buffer_ + buffer_used_bytes_ - rest, rest);
+  auto next_offset = offset_ + buffer_used_bytes_ - rest;
   auto blocks = (rest + zeros + direct_block_bytes - 1) / direct_block_bytes;
   auto error = put(nullptr, blocks * direct_block_bytes - rest);
   if (error == 0)
@@ -64,27 +64,28 @@ int direct_appender::append(std::span<const iovec> parts, std::size_t zeros) {
 /// Adds `content`, or zeros if it is null, to the buffer, and flushes on overflow.
 int direct_appender::put(const char* content, std::size_t size) {
   for (std::size_t taken = 0; taken < size;) {
-    if (auto error = filled_ == buffer_bytes ? flush() : 0; error != 0)
+    if (auto error = buffer_used_bytes_ == buffer_bytes ? flush() : 0; error != 0)
       return error;
-    auto step = std::min(size - taken, buffer_bytes - filled_);
+    auto step = std::min(size - taken, buffer_bytes - buffer_used_bytes_);
     if (content != nullptr) {
-      std::memcpy(buffer_ + filled_, content + taken, step);
-      zeros_from_ = std::max(zeros_from_, filled_ + step);
-    } else if (filled_ + step < zeros_from_) {
-      std::memset(buffer_ + filled_, 0, step);
-    } else if (filled_ < zeros_from_) {
-      std::memset(buffer_ + filled_, 0, std::exchange(zeros_from_, filled_) - filled_);
+      std::memcpy(buffer_ + buffer_used_bytes_, content + taken, step);
+      zeroed_from_offset_ = std::max(zeroed_from_offset_, buffer_used_bytes_ + step);
+    } else if (buffer_used_bytes_ + step < zeroed_from_offset_) {
+      std::memset(buffer_ + buffer_used_bytes_, 0, step);
+    } else if (buffer_used_bytes_ < zeroed_from_offset_) {
+      std::memset(buffer_ + buffer_used_bytes_, 0,
+                  std::exchange(zeroed_from_offset_, buffer_used_bytes_) - buffer_used_bytes_);
     }
-    filled_ += step;
+    buffer_used_bytes_ += step;
     taken += step;
   }
   return 0;
 }
 
 int direct_appender::flush() {
-  iovec all{buffer_, filled_};
+  iovec all{buffer_, buffer_used_bytes_};
   auto error = disk_.write(*file_, {&all, 1}, offset_);
-  offset_ += std::exchange(filled_, 0);
+  offset_ += std::exchange(buffer_used_bytes_, 0);
   return error;
 }
 

@@ -46,10 +46,10 @@ private:
   file_ptr file_;
   void* mapping_ = nullptr; ///< Mapped on first use, so a quiet log has no buffer.
   char* buffer_ = nullptr;  ///< Aligned part of the mapping.
-  std::size_t filled_ = 0;
-  std::size_t zeros_from_ = 0; ///< The buffer is already zero from here on, so `put` need not clear it.
-  std::uint64_t offset_ = 0;   ///< File offset of the buffer.
-  std::string last_block_;     ///< Content of the partially filled last block.
+  std::size_t buffer_used_bytes_ = 0;
+  std::size_t zeroed_from_offset_ = 0; ///< The buffer is already zero from here on, so `put` need not clear it.
+  std::uint64_t offset_ = 0;           ///< File offset of the buffer.
+  std::string last_block_;             ///< Content of the partially filled last block.
 };
 
 } // namespace kommander

@@ -146,19 +146,19 @@ std::uint64_t end_of_data(const open_file& file) noexcept {
   return UINT64_MAX;
 }
 
-failure_or<std::string_view> file_window::view(std::uint64_t offset, std::size_t size) {
-  if (offset < begin_ || offset + size > begin_ + content_.size()) {
-    auto step = std::clamp(2 * content_.size(), step_min, step_max);
-    auto end = begin_ + content_.size();
+failure_or<std::string_view> buffered_file_reader::view(std::uint64_t offset, std::size_t size) {
+  if (offset < buffer_file_offset_ || offset + size > buffer_file_offset_ + content_.size()) {
+    auto step = std::clamp(2 * content_.size(), read_ahead_bytes_min, read_ahead_bytes_max);
+    auto end = buffer_file_offset_ + content_.size();
     auto gap =
       offset > end && offset - end < content_.size() ? offset - end : 0; // a seek would stop the kernel's read-ahead
     if (auto error = disk_.read(*file_, offset - gap, std::max<std::size_t>(gap + size, step), content_); error != 0) {
       content_.clear();
       return disk_failure(file_->path(), "read", error);
     }
-    begin_ = offset - gap;
+    buffer_file_offset_ = offset - gap;
   }
-  auto from = static_cast<std::size_t>(offset - begin_);
+  auto from = static_cast<std::size_t>(offset - buffer_file_offset_);
   return std::string_view{content_}.substr(std::min(from, content_.size()), size);
 }
 

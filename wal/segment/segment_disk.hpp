@@ -86,9 +86,9 @@ bool is_disk_full_errno(int error) noexcept;
 std::uint64_t end_of_data(const open_file& file) noexcept;
 
 /// Sequential reader with a growing buffer, because many files are small and cleaning needs only part of one.
-class file_window {
+class buffered_file_reader {
 public:
-  file_window(segment_disk& disk, file_ptr file) : disk_{disk}, file_{std::move(file)} {
+  buffered_file_reader(segment_disk& disk, file_ptr file) : disk_{disk}, file_{std::move(file)} {
     // nop
   }
 
@@ -96,12 +96,12 @@ public:
   failure_or<std::string_view> view(std::uint64_t offset, std::size_t size);
 
 private:
-  static constexpr std::size_t step_min = std::size_t{16} << 10;
-  static constexpr std::size_t step_max = std::size_t{1} << 20;
+  static constexpr std::size_t read_ahead_bytes_min = std::size_t{16} << 10;
+  static constexpr std::size_t read_ahead_bytes_max = std::size_t{1} << 20;
 
   segment_disk& disk_;
   file_ptr file_;
-  std::uint64_t begin_ = 0;
+  std::uint64_t buffer_file_offset_ = 0;
   std::string content_;
 };
 

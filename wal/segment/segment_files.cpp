@@ -52,7 +52,10 @@ failure_or<segment_ptr> open_segment(segment_disk& disk, const std::string& name
 /// Separates a log's segments from its unused files, and replays the segments.
 class segment_loader {
 public:
-  segment_loader(segment_disk& disk, const std::string& path, std::uint64_t log) : disk_{disk}, path_{path}, log_{log} {
+  segment_loader(segment_disk& disk, const std::string& path, std::uint64_t log)
+    : disk_{disk},
+      path_{path},
+      log_id_{log} {
     // nop
   }
 
@@ -64,7 +67,7 @@ public:
       return sorted.error();
     if (auto replayed = replay(); !replayed)
       return replayed.error();
-    if (auto checked = check_unused(); !checked)
+    if (auto checked = check_unused_files(); !checked)
       return checked.error();
     return std::move(loaded_);
   }
@@ -77,10 +80,10 @@ private:
       if (!found)
         return found.error();
       auto& header = (*found)->header;
-      if (header.generation != 0 && header.log != log_)
+      if (header.generation != 0 && header.log != log_id_)
         return damage("file '" + (*found)->file->path() + "' belongs to another log");
-      (*found)->salt = segment_format::salt_of(log_, header.generation);
-      loaded_.next_file = number + 1;
+      (*found)->salt = segment_format::segment_salt(log_id_, header.generation);
+      loaded_.next_file_number = number + 1;
       files.push_back(std::move(*found));
     }
     return files;
@@ -123,7 +126,8 @@ private:
     loaded_.next_sequence = segments.front()->header.first;
     for (std::size_t i = 0; i < segments.size(); ++i) {
       segment_scan scan{disk_, path_, *segments[i], loaded_.index, loaded_.next_sequence};
-      auto scanned = i + 1 < segments.size() ? scan.replay_up_to(segments[i + 1]->header.first) : scan.replay_last();
+      auto scanned =
+        i + 1 < segments.size() ? scan.replay_up_to(segments[i + 1]->header.first) : scan.replay_newest_segment();
       if (!scanned)
         return scanned;
     }
@@ -132,11 +136,11 @@ private:
 
   /// A segment's header is durable before its first batch, so a batch after an invalid or older header proves that the
   /// newest segment's header was lost.
-  failure_or<done> check_unused() {
+  failure_or<done> check_unused_files() {
     auto number = loaded_.segments.back()->header.generation + 1;
     for (auto& file : loaded_.unused) {
       auto as_newest = *file;
-      as_newest.salt = segment_format::salt_of(log_, number);
+      as_newest.salt = segment_format::segment_salt(log_id_, number);
       segment_scan scan{disk_, path_, as_newest, loaded_.index, loaded_.next_sequence};
       auto search_end = file->header.generation == 0 ? file->size : header_bytes + segment_format::alignment;
       auto found = scan.has_later_batch(header_bytes, search_end);
@@ -155,7 +159,7 @@ private:
 
   segment_disk& disk_;
   const std::string& path_;
-  std::uint64_t log_;
+  std::uint64_t log_id_;
   loaded_segments loaded_;
 };
 

@@ -35,8 +35,8 @@ struct loaded_segments {
   std::deque<segment_ptr> segments; ///< Ascending, without gaps.
   std::vector<segment_ptr> unused;  ///< Files available for recycling.
   segment_index index;
-  std::uint64_t next_sequence = 1; ///< Of the next batch.
-  std::uint64_t next_file = 1;     ///< Number of the next new file.
+  std::uint64_t next_sequence = 1;    ///< Of the next batch.
+  std::uint64_t next_file_number = 1; ///< Number of the next new file.
 };
 
 /// Loads the log with id `log` from `path`, ignoring a torn last batch. Invalid records are still indexed. Anything

@@ -13,7 +13,7 @@ namespace {
 constexpr std::string_view magic = "kommander segment log 1\n";
 constexpr std::size_t number_bytes = 8;
 
-std::uint64_t number_at(std::string_view text, std::size_t offset) noexcept {
+std::uint64_t read_uint64_at(std::string_view text, std::size_t offset) noexcept {
   return read_little_endian({text.data() + offset, number_bytes});
 }
 
@@ -25,7 +25,7 @@ bool has_record(action what) noexcept {
   return what != action::truncate && what != action::clear_log && what != action::clear_commit && what != action::drop;
 }
 
-bool is_known(std::uint8_t tag) noexcept {
+bool is_known_action(std::uint8_t tag) noexcept {
   constexpr std::string_view known{"egbsckmtlhd"};
   return tag == 'e' || std::ranges::find(known, static_cast<char>(tag)) != known.end();
 }
@@ -44,14 +44,14 @@ std::string encode(const header& segment) {
 std::optional<header> decode_header(std::string_view file) {
   constexpr auto checked = header_bytes - number_bytes;
   if (file.size() < header_bytes || !file.starts_with(magic)
-      || number_at(file, checked) != XXH3_64bits(file.data(), checked))
+      || read_uint64_at(file, checked) != XXH3_64bits(file.data(), checked))
     return std::nullopt;
   auto at = magic.size();
-  return header{number_at(file, at), number_at(file, at + 8), number_at(file, at + 16), number_at(file, at + 24),
-                number_at(file, at + 32)};
+  return header{read_uint64_at(file, at), read_uint64_at(file, at + 8), read_uint64_at(file, at + 16),
+                read_uint64_at(file, at + 24), read_uint64_at(file, at + 32)};
 }
 
-std::uint64_t salt_of(std::uint64_t log, std::uint64_t number) {
+std::uint64_t segment_salt(std::uint64_t log, std::uint64_t number) {
   std::string both;
   byte_writer writer{both};
   writer.put_fixed64(log);
@@ -72,15 +72,15 @@ std::string encode(const batch_head& head, std::uint64_t seed) {
 
 std::optional<batch_head> decode_head(std::string_view file, std::uint64_t seed) {
   if (file.size() < head_bytes
-      || number_at(file, 0) != XXH3_64bits_withSeed(file.data() + number_bytes, head_bytes - number_bytes, seed))
+      || read_uint64_at(file, 0) != XXH3_64bits_withSeed(file.data() + number_bytes, head_bytes - number_bytes, seed))
     return std::nullopt;
-  auto sizes = number_at(file, 16);
-  return batch_head{number_at(file, 8), static_cast<std::uint32_t>(sizes), static_cast<std::uint32_t>(sizes >> 32),
-                    number_at(file, 24)};
+  auto sizes = read_uint64_at(file, 16);
+  return batch_head{read_uint64_at(file, 8), static_cast<std::uint32_t>(sizes), static_cast<std::uint32_t>(sizes >> 32),
+                    read_uint64_at(file, 24)};
 }
 
-std::uint64_t sequence_in(std::string_view file) {
-  return number_at(file, number_bytes);
+std::uint64_t peek_batch_sequence(std::string_view file) {
+  return read_uint64_at(file, number_bytes);
 }
 
 std::uint64_t directory_checksum(std::string_view directory, std::uint64_t seed) {
@@ -106,7 +106,7 @@ bool directory_reader::next(change& into) {
   if (in_.remaining() == 0)
     return false;
   auto tag = in_.get_byte();
-  in_.require(is_known(tag));
+  in_.require(is_known_action(tag));
   into = {};
   into.what = static_cast<action>(tag);
   if (into.what == action::metadata)
@@ -124,15 +124,15 @@ bool directory_reader::next(change& into) {
 
 // -- records --------------------------------------------------------------------------------------------------------
 
-void toggle_seed(char* record, std::size_t size, std::uint64_t seed) {
+void xor_checksum_seed(char* record, std::size_t size, std::uint64_t seed) {
   auto at = size - number_bytes;
-  write_little_endian({record + at, number_bytes}, number_at({record, size}, at) ^ seed);
+  write_little_endian({record + at, number_bytes}, read_uint64_at({record, size}, at) ^ seed);
 }
 
-void toggle_seeds(std::span<const std::uint32_t> sizes, std::string& records, std::uint64_t seed) {
+void xor_checksum_seeds(std::span<const std::uint32_t> sizes, std::string& records, std::uint64_t seed) {
   std::size_t at = 0;
   for (auto size : sizes) {
-    toggle_seed(records.data() + at, size, seed + at);
+    xor_checksum_seed(records.data() + at, size, seed + at);
     at += size;
   }
 }
@@ -141,7 +141,7 @@ bool is_intact(std::string_view record, std::uint64_t seed) {
   if (record.size() < number_bytes)
     return false;
   auto body = record.size() - number_bytes;
-  return (number_at(record, body) ^ seed) == XXH3_64bits(record.data(), body);
+  return (read_uint64_at(record, body) ^ seed) == XXH3_64bits(record.data(), body);
 }
 
 } // namespace kommander::segment_format

@@ -66,7 +66,7 @@ std::string encode(const header& segment);
 std::optional<header> decode_header(std::string_view file);
 
 /// Returns the `seed` at offset 0 of segment `number`.
-std::uint64_t salt_of(std::uint64_t log, std::uint64_t number);
+std::uint64_t segment_salt(std::uint64_t log, std::uint64_t number);
 
 struct batch_head {
   std::uint64_t sequence = 0;
@@ -87,7 +87,7 @@ std::string encode(const batch_head& head, std::uint64_t seed);
 std::optional<batch_head> decode_head(std::string_view file, std::uint64_t seed);
 
 /// Returns the sequence number from an unverified head. `file` must hold at least `head_bytes`.
-std::uint64_t sequence_in(std::string_view file);
+std::uint64_t peek_batch_sequence(std::string_view file);
 
 std::uint64_t directory_checksum(std::string_view directory, std::uint64_t seed);
 
@@ -135,10 +135,10 @@ private:
 };
 
 /// XORs `seed` into a record's checksum. A second call undoes it.
-void toggle_seed(char* record, std::size_t size, std::uint64_t seed);
+void xor_checksum_seed(char* record, std::size_t size, std::uint64_t seed);
 
-/// Applies `toggle_seed` to all records of a batch. `seed` belongs to the first one.
-void toggle_seeds(std::span<const std::uint32_t> sizes, std::string& records, std::uint64_t seed);
+/// Applies `xor_checksum_seed` to all records of a batch. `seed` belongs to the first one.
+void xor_checksum_seeds(std::span<const std::uint32_t> sizes, std::string& records, std::uint64_t seed);
 
 /// Verifies the checksum of a record that was stored with `seed`.
 bool is_intact(std::string_view record, std::uint64_t seed);

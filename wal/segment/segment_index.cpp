@@ -15,7 +15,7 @@ namespace {
 constexpr std::size_t tag_bytes = 1;
 
 /// Returns the first index whose key is not below `key`.
-log_index bound_of(std::string_view key) {
+log_index index_bound_of(std::string_view key) {
   constexpr auto entry_key_bytes = wal_keys::partition_prefix_bytes + 8;
   if (key.size() < entry_key_bytes)
     return {};
@@ -30,7 +30,8 @@ partition_id partition_of(std::string_view key) {
 } // namespace
 
 record_range decode_range(const wal_keys::range& keys) {
-  return {static_cast<action>(keys.from.front()), partition_of(keys.from), bound_of(keys.from), bound_of(keys.to)};
+  return {static_cast<action>(keys.from.front()), partition_of(keys.from), index_bound_of(keys.from),
+          index_bound_of(keys.to)};
 }
 
 // -- changes --------------------------------------------------------------------------------------------------------
@@ -73,22 +74,22 @@ void segment_index::apply(const change& next, record_location location) {
 
 void segment_index::put(record_location& old, record_location next) {
   if (next) {
-    auto& in = live_[next.generation];
+    auto& in = live_segments_[next.generation];
     auto part = next.offset / part_bytes;
     if (part >= in.parts.size())
       in.parts.resize(part + 1);
     if (in.parts[part].records++ == 0)
       in.parts[part].first_batch = batch_offset_;
     in.bytes += next.size;
-    live_sum_ += next.size;
+    total_live_bytes_ += next.size;
   }
   if (old) {
-    auto in = live_.find(old.generation);
+    auto in = live_segments_.find(old.generation);
     --in->second.parts[old.offset / part_bytes].records;
     in->second.bytes -= old.size;
-    live_sum_ -= old.size;
+    total_live_bytes_ -= old.size;
     if (in->second.bytes == 0)
-      live_.erase(in);
+      live_segments_.erase(in);
   }
   old = next;
 }
@@ -155,7 +156,7 @@ record_location segment_index::find(std::string_view key) const {
     lookup.name = key.substr(tag_bytes);
   } else {
     lookup.partition = partition_of(key);
-    lookup.index = bound_of(key);
+    lookup.index = index_bound_of(key);
   }
   return find(lookup);
 }
@@ -219,12 +220,12 @@ std::vector<segment_index::found_record> segment_index::list(const record_range&
 }
 
 std::uint64_t segment_index::live_bytes(std::uint64_t number) const {
-  auto found = live_.find(number);
-  return found == live_.end() ? 0 : found->second.bytes;
+  auto found = live_segments_.find(number);
+  return found == live_segments_.end() ? 0 : found->second.bytes;
 }
 
 std::uint64_t segment_index::next_live_batch(std::uint64_t number, std::uint64_t from) const {
-  if (auto found = live_.find(number); found != live_.end())
+  if (auto found = live_segments_.find(number); found != live_segments_.end())
     for (auto part = from / part_bytes; part < found->second.parts.size(); ++part)
       if (const auto& live = found->second.parts[part]; live.records > 0)
         return std::max<std::uint64_t>(from, live.first_batch);

@@ -61,7 +61,7 @@ public:
   /// Return the size of the live records in one segment, or in all.
   [[nodiscard]] std::uint64_t live_bytes(std::uint64_t number) const;
   [[nodiscard]] std::uint64_t live_bytes() const noexcept {
-    return live_sum_;
+    return total_live_bytes_;
   }
 
   /// Skips batches without live records, starting with the batch at offset `from`. Returns the offset of the next batch
@@ -74,14 +74,14 @@ private:
   static constexpr std::uint32_t part_bytes = 64 << 10;
 
   /// The live records that start in one chunk of a segment.
-  struct live_part {
+  struct live_chunk {
     std::uint32_t records = 0;
     std::uint32_t first_batch = 0; ///< Lower bound for the offsets of their batches.
   };
 
   struct live_segment {
     std::uint64_t bytes = 0;
-    std::vector<live_part> parts;
+    std::vector<live_chunk> parts;
   };
 
   struct partition_records {
@@ -104,8 +104,8 @@ private:
 
   std::map<partition_id, partition_records> partitions_;
   std::map<std::string, record_location, std::less<>> metadata_;
-  std::map<std::uint64_t, live_segment> live_; ///< Keyed by generation.
-  std::uint64_t live_sum_ = 0;
+  std::map<std::uint64_t, live_segment> live_segments_; ///< Keyed by generation.
+  std::uint64_t total_live_bytes_ = 0;
   std::uint32_t batch_offset_ = 0; ///< Offset of the batch being applied.
 };
 

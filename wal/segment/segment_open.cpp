@@ -26,7 +26,7 @@ struct log_marker {
 };
 
 std::string encode(std::uint64_t log) {
-  return fmt::format("{}{}{}{:016x}\n", marker_prefix, wal_keys::format_value, marker_separator, log);
+  return fmt::format("{}{}{}{:016x}\n", marker_prefix, wal_keys::format_version_value, marker_separator, log);
 }
 
 log_marker decode_marker(std::string_view text) {
@@ -104,14 +104,14 @@ failure_or<done> segment_log::open_store(const segment_wal_options& options, std
     if (error != 0)
       return disk_failure(name, "read", error);
     auto marker = decode_marker(text);
-    if (!marker.version.empty() && marker.version != wal_keys::format_value)
+    if (!marker.version.empty() && marker.version != wal_keys::format_version_value)
       return unknown_format(path_, marker.version);
     if (marker.log == 0)
       return damaged_log(path_, "file '" + name + "' at offset 0: its content is invalid");
     store_ = std::make_unique<segment_store>(path_, marker.log, options, std::move(disk));
     auto loaded = store_->load();
     if (loaded)
-      loaded = end_mark_.open(path_, {false, store_->last_batch(), store_->describe_truncation()});
+      loaded = end_mark_.open(path_, {false, store_->last_batch_sequence(), store_->describe_truncation()});
     return loaded ? sync_directory(path_) : loaded; // a killed process may not have synced the marker's name
   }
   if (auto removed = remove_unfinished_segments(*disk, path_); !removed)

@@ -61,7 +61,7 @@ failure_or<std::optional<bytes>> segment_store::get(std::string_view key) {
   if (auto error = disk_->read(*in->file, location.offset, location.size, record); error != 0)
     return disk_failure(in->file->path(), "read", error);
   if (record.size() == location.size)
-    segment_format::toggle_seed(record.data(), record.size(), in->salt + location.offset);
+    segment_format::xor_checksum_seed(record.data(), record.size(), in->salt + location.offset);
   return std::optional<bytes>{bytes{std::move(record)}};
 }
 
@@ -92,10 +92,11 @@ failure_or<bool> segment_store::visit_records(const segment& in, partition_id pa
     return disk_failure(in.file->path(), "read", error);
   for (const auto& [index, location] : records)
     if (std::size_t{location.offset} - begin + location.size <= content.size())
-      segment_format::toggle_seed(content.data() + (location.offset - begin), location.size, in.salt + location.offset);
+      segment_format::xor_checksum_seed(content.data() + (location.offset - begin), location.size,
+                                        in.salt + location.offset);
   const bytes all{std::move(content)};
   for (const auto& [index, location] : records) // a record beyond the end of the file is empty, and so damaged
-    if (!visit(wal_keys::of_entry(partition, index).view(), all.slice(location.offset - begin, location.size)))
+    if (!visit(wal_keys::key_for_entry(partition, index).view(), all.slice(location.offset - begin, location.size)))
       return false;
   return true;
 }

@@ -23,7 +23,7 @@ failure_or<done> segment_scan::replay_up_to(std::uint64_t end) {
   return done{};
 }
 
-failure_or<done> segment_scan::replay_last() {
+failure_or<done> segment_scan::replay_newest_segment() {
   auto last = offset_;
   while (true) {
     auto head = next_batch();
@@ -57,7 +57,7 @@ failure_or<bool> segment_scan::has_later_batch(std::uint64_t from, std::uint64_t
     if (!piece)
       return piece.error();
     for (std::size_t i = 0; i < step && i + head_bytes <= piece->size(); i += alignment) {
-      auto sequence = segment_format::sequence_in(piece->substr(i));
+      auto sequence = segment_format::peek_batch_sequence(piece->substr(i));
       if (sequence >= sequence_ && sequence - sequence_ < segment_.size
           && segment_format::decode_head(piece->substr(i), segment_.salt + from + i))
         return true;

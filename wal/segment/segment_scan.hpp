@@ -29,7 +29,7 @@ public:
 
   /// Applies the newest segment's batches, ignoring a torn last one. Then makes the last batch durable, because after a
   /// process crash or a failed sync it may exist only in the page cache.
-  failure_or<done> replay_last();
+  failure_or<done> replay_newest_segment();
 
   /// True if an intact head of the next or a later batch starts in [from, end).
   failure_or<bool> has_later_batch(std::uint64_t from, std::uint64_t end);
@@ -50,7 +50,7 @@ private:
   segment& segment_;
   segment_index& index_;
   std::uint64_t& sequence_;
-  file_window window_;
+  buffered_file_reader window_;
   std::string directory_;                               ///< Of the next batch.
   std::uint64_t offset_ = segment_format::header_bytes; ///< Offset of the next batch.
 };

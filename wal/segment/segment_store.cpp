@@ -23,7 +23,7 @@ constexpr std::size_t spare_files_max = 4;
 
 /// A new file is zero-filled ahead of the data, so that the next syncs change no file system metadata. The amount
 /// varies between half and all of this, so that replicas do not all hit their slow write in the same round.
-constexpr std::uint64_t zeros_ahead = std::uint64_t{768} << 10;
+constexpr std::uint64_t zero_ahead_bytes = std::uint64_t{768} << 10;
 
 /// Larger batches skip the zero fill: writing every byte twice would cost more than the metadata updates.
 constexpr std::uint64_t small_batch_bytes = std::uint64_t{64} << 10;
@@ -50,7 +50,7 @@ constexpr int reclaiming_batches_max = 64;
 /// Capacity that a cleared batch may retain.
 constexpr std::size_t retained_capacity_max = std::size_t{16} << 20;
 
-iovec part_of(std::string& text) {
+iovec to_iovec(std::string& text) {
   return {text.data(), text.size()};
 }
 
@@ -76,7 +76,7 @@ void segment_batch::clear() {
 segment_store::segment_store(std::string path, std::uint64_t log, const segment_wal_options& options,
                              std::shared_ptr<segment_disk> disk)
   : path_{std::move(path)},
-    log_{log},
+    log_id_{log},
     options_{options},
     disk_{std::move(disk)} {
   // nop
@@ -98,15 +98,15 @@ failure_or<done> segment_store::create() {
 failure_or<done> segment_store::load() {
   if (auto opened = open_directory(); !opened)
     return opened;
-  auto loaded = load_segments(*disk_, path_, log_);
+  auto loaded = load_segments(*disk_, path_, log_id_);
   if (!loaded)
     return loaded.error();
   segments_ = std::move(loaded->segments);
-  unused_ = std::move(loaded->unused);
+  spare_segments_ = std::move(loaded->unused);
   index_ = std::move(loaded->index);
   next_sequence_ = loaded->next_sequence;
-  next_file_ = loaded->next_file;
-  has_started_ = false;
+  next_file_number_ = loaded->next_file_number;
+  has_started_segment_ = false;
   return done{};
 }
 
@@ -132,24 +132,24 @@ failure_or<done> segment_store::commit(segment_batch& batch) {
                                                 + std::to_string(segment_format::batch_bytes_max) + " fit"};
   segment_format::batch_head head{next_sequence_, static_cast<std::uint32_t>(batch.directory.size()),
                                   static_cast<std::uint32_t>(batch.records.size()), 0};
-  if (!active_ || active_->end + head.size() > active_->size)
+  if (!active_segment_ || active_segment_->end + head.size() > active_segment_->size)
     if (auto started = start_segment(head.size()); !started)
       return started;
-  auto records_at = active_->end + segment_format::head_bytes + batch.directory.size();
-  segment_format::toggle_seeds(batch.sizes, batch.records, active_->salt + records_at);
-  auto seed = active_->salt + active_->end;
+  auto records_at = active_segment_->end + segment_format::head_bytes + batch.directory.size();
+  segment_format::xor_checksum_seeds(batch.sizes, batch.records, active_segment_->salt + records_at);
+  auto seed = active_segment_->salt + active_segment_->end;
   head.directory_checksum = segment_format::directory_checksum(batch.directory, seed);
   if (auto written = write(batch, encode(head, seed), head.size()); !written)
     return written;
   {
     std::lock_guard guard{mutex_};
-    index_.apply(batch.directory, static_cast<std::uint32_t>(active_->header.generation), records_at);
-    active_->end += head.size();
+    index_.apply(batch.directory, static_cast<std::uint32_t>(active_segment_->header.generation), records_at);
+    active_segment_->end += head.size();
     ++next_sequence_;
     release_segments();
   }
-  free_in_files_ = active_->size - active_->end + unused_bytes();
-  if (!std::exchange(copied_damage_, false))
+  free_bytes_in_files_ = active_segment_->size - active_segment_->end + unused_bytes();
+  if (!std::exchange(has_copied_damaged_record_, false))
     return done{};
   // Recovery would mistake a last batch with a damaged record for a torn write. An empty batch after it prevents that.
   segment_batch proof;
@@ -160,26 +160,28 @@ failure_or<done> segment_store::commit(segment_batch& batch) {
 
 /// Writes a batch of `size` bytes, and zero-fills ahead if that part of the file was never written.
 failure_or<done> segment_store::write(segment_batch& batch, std::string head, std::uint64_t size) {
-  static std::array<char, zeros_ahead + segment_format::alignment> zeros; // never changed, so it takes no memory
-  auto end = active_->end + size;
-  auto ahead = size <= small_batch_bytes ? zeros_ahead - active_->salt % (zeros_ahead / 2) : 0;
-  auto written = end <= active_->written ? active_->written : std::min(active_->size, end + ahead);
+  static std::array<char, zero_ahead_bytes + segment_format::alignment> zeros; // never changed, so it takes no memory
+  auto end = active_segment_->end + size;
+  auto ahead = size <= small_batch_bytes ? zero_ahead_bytes - active_segment_->salt % (zero_ahead_bytes / 2) : 0;
+  auto written =
+    end <= active_segment_->written ? active_segment_->written : std::min(active_segment_->size, end + ahead);
   auto unused = size - head.size() - batch.directory.size() - batch.records.size();
-  auto extra = written > active_->written ? written - end : 0;
+  auto extra = written > active_segment_->written ? written - end : 0;
   if (end > options_.cached_bytes_max && std::exchange(may_open_direct_, false))
-    direct_.open(*active_);
-  iovec rest{zeros.data(), unused + (direct_.is_open() ? 0 : extra)};
-  std::array<iovec, 4> parts{part_of(head), part_of(batch.directory), part_of(batch.records), rest};
+    direct_appender_.open(*active_segment_);
+  iovec rest{zeros.data(), unused + (direct_appender_.is_open() ? 0 : extra)};
+  std::array<iovec, 4> parts{to_iovec(head), to_iovec(batch.directory), to_iovec(batch.records), rest};
   auto started_at = std::chrono::steady_clock::now();
-  if (auto error = direct_.is_open() ? direct_.append(parts, extra) : disk_->write(*active_->file, parts, active_->end);
+  if (auto error = direct_appender_.is_open() ? direct_appender_.append(parts, extra)
+                                              : disk_->write(*active_segment_->file, parts, active_segment_->end);
       error != 0)
-    return failed(*active_->file, "written", error);
-  if (!direct_.is_open()) // a direct write waits for the disk, so it counts as sync time
+    return failed(*active_segment_->file, "written", error);
+  if (!direct_appender_.is_open()) // a direct write waits for the disk, so it counts as sync time
     started_at = std::chrono::steady_clock::now();
-  if (auto error = options_.sync_writes ? disk_->sync(*active_->file) : 0; error != 0)
-    return failed(*active_->file, "synced", error);
+  if (auto error = options_.sync_writes ? disk_->sync(*active_segment_->file) : 0; error != 0)
+    return failed(*active_segment_->file, "synced", error);
   sync_time_ = sync_time() + std::chrono::ceil<time_span>(std::chrono::steady_clock::now() - started_at);
-  active_->written = written;
+  active_segment_->written = written;
   return done{};
 }
 
@@ -199,22 +201,22 @@ failure_or<done> segment_store::start_segment(std::uint64_t batch_size) {
   auto& next = **file;
   auto number = segments_.empty() ? 1 : segments_.back()->header.generation + 1;
   auto oldest = segments_.empty() ? number : segments_.front()->header.generation;
-  next.header = {log_, number, next_sequence_, oldest, next.size};
-  next.salt = segment_format::salt_of(log_, number);
+  next.header = {log_id_, number, next_sequence_, oldest, next.size};
+  next.salt = segment_format::segment_salt(log_id_, number);
   next.end = header_bytes;
   auto text = encode(next.header);
-  auto part = part_of(text);
+  auto part = to_iovec(text);
   if (auto error = disk_->write(*next.file, {&part, 1}, 0); error != 0)
     return failed(*next.file, "written", error);
   if (auto error = options_.sync_writes ? disk_->sync(*next.file) : 0; error != 0)
     return failed(*next.file, "synced", error);
-  active_ = *file;
-  direct_.close();
+  active_segment_ = *file;
+  direct_appender_.close();
   may_open_direct_ = options_.sync_writes;
   {
     std::lock_guard guard{mutex_};
-    active_->prefetched_until.clear();
-    segments_.push_back(active_);
+    active_segment_->prefetched_until.clear();
+    segments_.push_back(active_segment_);
   }
   remove_spare_files();
   return done{};
@@ -224,8 +226,8 @@ failure_or<done> segment_store::start_segment(std::uint64_t batch_size) {
 failure_or<segment_ptr> segment_store::acquire_file(std::uint64_t size) {
   auto file_bytes = std::max<std::uint64_t>(size, options_.segment_bytes);
   auto fits = [&](const segment_ptr& x) { return x.use_count() == 1 && x->size == file_bytes; };
-  auto is_first = !std::exchange(has_started_, true);
-  auto unused = std::ranges::find_if(unused_, fits);
+  auto is_first = !std::exchange(has_started_segment_, true);
+  auto unused = std::ranges::find_if(spare_segments_, fits);
   auto disk = disk_->space(path_);
   auto share = disk.disk_bytes == 0
                  ? UINT64_MAX
@@ -234,24 +236,24 @@ failure_or<segment_ptr> segment_store::acquire_file(std::uint64_t size) {
                                            options_.segment_bytes);
   new_bytes = std::max(new_bytes, size);
   // `reclaim` must free large files rather than recycle them, unless a full disk leaves no other place for the header.
-  if (unused == unused_.end() || (is_reclaiming_ && disk.free_bytes >= 2 * new_bytes))
+  if (unused == spare_segments_.end() || (is_reclaiming_ && disk.free_bytes >= 2 * new_bytes))
     return create_file(new_bytes);
   auto found = std::move(*unused);
-  unused_.erase(unused);
+  spare_segments_.erase(unused);
   return found;
 }
 
 failure_or<segment_ptr> segment_store::create_file(std::uint64_t size) {
-  auto name = segment_file_name(path_, next_file_);
+  auto name = segment_file_name(path_, next_file_number_);
   auto created = std::make_shared<segment>();
   created->size = size;
-  auto error = open_new(name, created->file);
+  auto error = open_new_file(name, created->file);
   if (error == 0)
     error = disk_->allocate(*created->file, size);
   if (error == 0)
     error = disk_->sync(*directory_);
   if (error == 0) {
-    ++next_file_;
+    ++next_file_number_;
     return created;
   }
   if (created->file)
@@ -262,7 +264,7 @@ failure_or<segment_ptr> segment_store::create_file(std::uint64_t size) {
 }
 
 /// Waits for a file descriptor if the process has none, because a failed write would stop partitions.
-int segment_store::open_new(const std::string& name, file_ptr& file) {
+int segment_store::open_new_file(const std::string& name, file_ptr& file) {
   constexpr std::chrono::milliseconds delay{20};
   auto error = disk_->open(name, true, file);
   if (error == EMFILE || error == ENFILE)
@@ -276,7 +278,7 @@ int segment_store::open_new(const std::string& name, file_ptr& file) {
 
 void segment_store::release_segments() {
   while (segments_.size() > 1 && index_.live_bytes(segments_.front()->header.generation) == 0) {
-    unused_.push_back(std::move(segments_.front()));
+    spare_segments_.push_back(std::move(segments_.front()));
     segments_.pop_front();
   }
 }
@@ -287,8 +289,8 @@ void segment_store::remove_spare_files() {
   auto disk = disk_->space(path_);
   auto kept_max =
     is_low_on_space(disk) ? disk.free_bytes / free_space_divisor / options_.segment_bytes : spare_files_max;
-  std::erase_if(unused_, [&](const segment_ptr& x) {
-    if (x->header.generation >= active_->header.oldest)
+  std::erase_if(spare_segments_, [&](const segment_ptr& x) {
+    if (x->header.generation >= active_segment_->header.oldest)
       return false;
     if (x->size == options_.segment_bytes && ++kept <= std::min<std::uint64_t>(kept_max, spare_files_max))
       return false;
@@ -300,13 +302,13 @@ void segment_store::remove_spare_files() {
 
 wal_space segment_store::space() const {
   auto found = disk_->space(path_);
-  found.available_bytes += free_in_files_;
+  found.available_bytes += free_bytes_in_files_;
   return found;
 }
 
 std::uint64_t segment_store::unused_bytes() const noexcept {
   std::uint64_t sum = 0;
-  for (const auto& file : unused_)
+  for (const auto& file : spare_segments_)
     sum += file->size;
   return sum;
 }
@@ -318,7 +320,7 @@ failure_or<done> segment_store::reclaim() {
     return done{};
   std::uint64_t used = 0;
   for (const auto& next : segments_)
-    used += next == active_ ? next->end : next->size;
+    used += next == active_segment_ ? next->end : next->size;
   auto live = index_.live_bytes();
   auto moves = used >= live + std::max(reclaim_threshold(disk), live / 4);
   is_reclaiming_ = true;
@@ -338,15 +340,15 @@ failure_or<done> segment_store::reclaim() {
 }
 
 failure_or<done> segment_store::start_small_segment() {
-  has_started_ = false;
+  has_started_segment_ = false;
   auto started = start_segment(0);
   if (started)
-    free_in_files_ = active_->size - active_->end + unused_bytes();
+    free_bytes_in_files_ = active_segment_->size - active_segment_->end + unused_bytes();
   return started;
 }
 
 bool segment_store::needs_cleaning() const {
-  if (segments_.size() < 2 || segments_.front() == active_)
+  if (segments_.size() < 2 || segments_.front() == active_segment_)
     return false;
   auto threshold = std::min<std::uint64_t>(copied_bytes_min, options_.segment_bytes / 16);
   if (is_reclaiming_ || index_.live_bytes(segments_.front()->header.generation) <= threshold)
@@ -370,7 +372,7 @@ void segment_store::relocate_live_records(segment_batch& batch) {
   auto copied_max = is_reclaiming_ ? reclaimed_bytes_min : copied_bytes_min + 2 * batch.records.size();
   auto read_max = is_reclaiming_ ? 4 * reclaimed_bytes_min : read_bytes_min + 4 * batch.records.size();
   segment_batch copies;
-  std::optional<file_window> window;
+  std::optional<buffered_file_reader> window;
   for (std::uint64_t scanned = 0; scanned < read_max && copies.records.size() < copied_max;) {
     auto next = std::min(oldest.end, index_.next_live_batch(cleaned_generation_, cleaned_up_to_));
     if (std::exchange(cleaned_up_to_, next) != next || !window)
@@ -388,7 +390,7 @@ void segment_store::relocate_live_records(segment_batch& batch) {
 
 /// Copies the next batch's live records; a damaged record stays damaged. Returns false if the batch is unreadable. The
 /// segment is then kept, and the next startup reports the damage.
-bool segment_store::copy_batch(file_window& from, const segment& oldest, segment_batch& into) {
+bool segment_store::copy_batch(buffered_file_reader& from, const segment& oldest, segment_batch& into) {
   auto seed = oldest.salt + cleaned_up_to_;
   auto text = from.view(cleaned_up_to_, segment_format::head_bytes);
   auto head = text ? segment_format::decode_head(*text, seed) : std::nullopt;
@@ -410,10 +412,11 @@ bool segment_store::copy_batch(file_window& from, const segment& oldest, segment
     auto record = from.view(offset, next.size);
     if (!record || record->size() != next.size)
       return false;
-    copied_damage_ = copied_damage_ || !segment_format::is_intact(*record, oldest.salt + offset);
+    has_copied_damaged_record_ =
+      has_copied_damaged_record_ || !segment_format::is_intact(*record, oldest.salt + offset);
     auto at = copies.records.size();
     copies.put(next, [&](std::string& out) { out += *record; });
-    segment_format::toggle_seed(copies.records.data() + at, next.size, oldest.salt + offset);
+    segment_format::xor_checksum_seed(copies.records.data() + at, next.size, oldest.salt + offset);
   }
   into.add(copies);
   cleaned_up_to_ += head->size();

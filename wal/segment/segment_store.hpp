@@ -69,7 +69,7 @@ public:
   [[nodiscard]] wal_space space() const;
 
   /// Returns the sequence number of the last durable batch. Writer thread only.
-  [[nodiscard]] std::uint64_t last_batch() const noexcept {
+  [[nodiscard]] std::uint64_t last_batch_sequence() const noexcept {
     return next_sequence_ - 1;
   }
 
@@ -97,7 +97,7 @@ private:
   failure_or<done> start_segment(std::uint64_t batch_size);
   failure_or<segment_ptr> acquire_file(std::uint64_t size);
   failure_or<segment_ptr> create_file(std::uint64_t size);
-  int open_new(const std::string& name, file_ptr& file);
+  int open_new_file(const std::string& name, file_ptr& file);
   failure_or<done> write(segment_batch& batch, std::string head, std::uint64_t size);
   void release_segments();
   void remove_spare_files();
@@ -109,7 +109,7 @@ private:
   failure_or<done> start_small_segment();
   [[nodiscard]] std::uint64_t unused_bytes() const noexcept;
   void relocate_live_records(segment_batch& batch);
-  bool copy_batch(file_window& from, const segment& oldest, segment_batch& into);
+  bool copy_batch(buffered_file_reader& from, const segment& oldest, segment_batch& into);
 
   // -- reading ------------------------------------------------------------------------------------------------------
 
@@ -120,24 +120,24 @@ private:
                                  std::span<const segment_index::found_record> records, const scan_callback& visit);
 
   const std::string path_;
-  const std::uint64_t log_;
+  const std::uint64_t log_id_;
   const segment_wal_options options_;
   const std::shared_ptr<segment_disk> disk_;
   file_ptr directory_;
   std::atomic<time_span> sync_time_{};
-  segment_ptr active_;             ///< Segment for the next batch. If null, that batch starts a new one.
-  direct_appender direct_{*disk_}; ///< Once open, writes all further batches of that segment.
-  bool may_open_direct_ = false;   ///< Opening is attempted only once per segment.
-  std::vector<segment_ptr> unused_;
+  segment_ptr active_segment_;              ///< Segment for the next batch. If null, that batch starts a new one.
+  direct_appender direct_appender_{*disk_}; ///< Once open, writes all further batches of that segment.
+  bool may_open_direct_ = false;            ///< Opening is attempted only once per segment.
+  std::vector<segment_ptr> spare_segments_;
   std::uint64_t next_sequence_ = 1;
-  std::uint64_t next_file_ = 1;
-  std::uint64_t cleaned_generation_ = 0;        ///< Segment that is being cleaned.
-  std::uint64_t cleaned_up_to_ = 0;             ///< All live records before this offset have been rewritten.
-  bool is_reclaiming_ = false;                  ///< True while `reclaim` moves records.
-  std::atomic<std::uint64_t> free_in_files_{0}; ///< Free space inside the files, as of the last batch.
+  std::uint64_t next_file_number_ = 1;
+  std::uint64_t cleaned_generation_ = 0;              ///< Segment that is being cleaned.
+  std::uint64_t cleaned_up_to_ = 0;                   ///< All live records before this offset have been rewritten.
+  bool is_reclaiming_ = false;                        ///< True while `reclaim` moves records.
+  std::atomic<std::uint64_t> free_bytes_in_files_{0}; ///< Free space inside the files, as of the last batch.
   std::atomic<bool> has_failed_{false};
-  bool has_started_ = true;    ///< False from opening the log until the first new segment.
-  bool copied_damage_ = false; ///< True if the next batch contains a copy of a damaged record.
+  bool has_started_segment_ = true;        ///< False from opening the log until the first new segment.
+  bool has_copied_damaged_record_ = false; ///< True if the next batch contains a copy of a damaged record.
 
   mutable std::mutex mutex_; ///< Protects the fields below. Only the writer thread modifies them.
   std::deque<segment_ptr> segments_;

@@ -9,23 +9,23 @@ namespace {
 using segment_format::action;
 using segment_format::change;
 
-change of_partition(action what, partition_id partition, log_index index = {}) {
+change make_partition_change(action what, partition_id partition, log_index index = {}) {
   return {what, partition, index, {}, 0};
 }
 
 void put_boundary(segment_batch& batch, partition_id partition, log_position boundary) {
-  batch.put(of_partition(action::boundary, partition, boundary.index),
+  batch.put(make_partition_change(action::boundary, partition, boundary.index),
             [&](std::string& out) { wal_record::encode_boundary(out, partition, boundary); });
 }
 
 void put_entry(segment_batch& batch, action what, partition_id partition, const entry& stored) {
-  batch.put(of_partition(what, partition, stored.index),
+  batch.put(make_partition_change(what, partition, stored.index),
             [&](std::string& out) { wal_record::encode(out, partition, stored); });
 }
 
 void put_snapshot(segment_batch& batch, partition_id partition, const snapshot_boundary& snapshot) {
   if (!snapshot.keeps_tail)
-    batch.put(of_partition(action::clear_log, partition));
+    batch.put(make_partition_change(action::clear_log, partition));
   put_boundary(batch, partition, snapshot.position);
   if (!snapshot.keeps_tail && snapshot.configuration_index)
     put_entry(batch, action::config, partition, configuration_entry(snapshot));
@@ -39,7 +39,7 @@ failure_or<done> segment_log::write(std::span<const partition_write> writes) {
     batch_.clear();
     staged_bounds_.clear();
     for (const auto& part : writes) {
-      auto bounds = bounds_in(staged_bounds_, part.partition);
+      auto bounds = staged_bounds_of(staged_bounds_, part.partition);
       if (!bounds)
         return bounds.error();
       if (auto staged = stage(part, **bounds); !staged)
@@ -57,32 +57,32 @@ failure_or<done> segment_log::write(std::span<const partition_write> writes) {
 }
 
 failure_or<done> segment_log::stage(const partition_write& part, log_bounds& bounds) {
-  auto after = bounds_after(bounds, part);
+  auto after = bounds_after_write(bounds, part);
   if (!after)
     return after.error();
   auto partition = part.partition;
   if (part.install)
     put_snapshot(batch_, partition, *part.install);
   if (part.truncate_from && part.truncate_from <= bounds.last)
-    batch_.put(of_partition(action::truncate, partition, part.truncate_from));
+    batch_.put(make_partition_change(action::truncate, partition, part.truncate_from));
   for (const auto& added : part.entries) {
     put_entry(batch_, action::entry, partition, added);
     if (added.kind == entry_kind::config)
       put_entry(batch_, action::config, partition, added);
   }
   if (part.state)
-    batch_.put(of_partition(action::hard_state, partition),
+    batch_.put(make_partition_change(action::hard_state, partition),
                [&](std::string& out) { wal_record::encode(out, partition, *part.state); });
   if (part.kept)
-    batch_.put(of_partition(action::kept, partition),
+    batch_.put(make_partition_change(action::kept, partition),
                [&](std::string& out) { wal_record::encode(out, partition, *part.kept); });
   auto changed = encode_commit(record_, *store_, part, bounds, *after);
   if (!changed)
     return changed.error();
   if (*changed && record_.empty())
-    batch_.put(of_partition(action::clear_commit, partition));
+    batch_.put(make_partition_change(action::clear_commit, partition));
   else if (*changed)
-    batch_.put(of_partition(action::commit, partition), [&](std::string& out) { out += record_; });
+    batch_.put(make_partition_change(action::commit, partition), [&](std::string& out) { out += record_; });
   bounds = *after;
   return done{};
 }
@@ -92,7 +92,7 @@ failure_or<done> segment_log::commit(bool is_metadata) {
     return running;
   auto committed = store_->commit(batch_);
   if (committed)
-    return advance_end_mark(store_->last_batch(), is_metadata);
+    return advance_end_mark(store_->last_batch_sequence(), is_metadata);
   return !store_->has_failed() ? committed : stop(committed.error());
 }
 
@@ -108,7 +108,7 @@ failure_or<done> segment_log::store_boundary(partition_id partition, log_positio
   batch_.clear();
   put_boundary(batch_, partition, boundary);
   if (is_last)
-    batch_.put(of_partition(action::clear_commit, partition)); // everything up to the boundary is committed
+    batch_.put(make_partition_change(action::clear_commit, partition)); // everything up to the boundary is committed
   return commit_removal();
 }
 
@@ -116,7 +116,7 @@ failure_or<done> segment_log::drop(partition_id partition) {
   return guarded([&]() -> failure_or<done> {
     std::lock_guard guard{write_mutex_};
     batch_.clear();
-    batch_.put(of_partition(action::drop, partition));
+    batch_.put(make_partition_change(action::drop, partition));
     auto dropped = commit_removal();
     if (dropped)
       cache_bounds(partition, {});

@@ -48,7 +48,7 @@ private:
   /// Commits a batch that deletes records, and reclaims their space if the disk is low.
   failure_or<done> commit_removal();
 
-  record_access access_to(partition_id) override {
+  record_access access_records(partition_id) override {
     return {store_.get(), {}};
   }
 

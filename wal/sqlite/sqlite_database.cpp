@@ -17,7 +17,7 @@ namespace {
 
 /// Checkpoint and restart the write-ahead file after this many pages (16 MiB). Syncing reused space is faster, because
 /// the file size does not change.
-constexpr const char* checkpoint_pages = "PRAGMA wal_autocheckpoint=4096";
+constexpr const char* autocheckpoint_pragma = "PRAGMA wal_autocheckpoint=4096";
 
 /// Not named `bind`: the compiler would prefer `std::bind` for a `std::string`, and nothing would be bound.
 void bind_value(sqlite3_stmt* statement, int position, std::string_view value) {
@@ -65,7 +65,7 @@ failure_or<done> check_header(const std::string& file) {
 }
 
 /// Creates the file with mode 0600 (owner only). SQLite gives the files beside it the same mode.
-failure_or<done> create_for_owner(const std::string& file) {
+failure_or<done> create_owner_only_file(const std::string& file) {
   auto opened = ::open(file.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
   if (opened < 0)
     return failure{status::storage_failed, "the log in '" + file + "' cannot be opened: " + std::strerror(errno)};
@@ -80,7 +80,7 @@ failure_or<done> create_for_owner(const std::string& file) {
 failure_or<std::unique_ptr<sqlite_database>> sqlite_database::open(const std::string& file, access mode,
                                                                    bool sync_writes, const char* vfs) {
   if (mode == access::write) {
-    if (auto created = create_for_owner(file); !created)
+    if (auto created = create_owner_only_file(file); !created)
       return created.error();
     if (auto checked = check_header(file); !checked)
       return checked.error();
@@ -105,7 +105,7 @@ failure_or<done> sqlite_database::set_up(access mode, bool sync_writes) {
   auto reserved = page_checksum_bytes;
   sqlite3_file_control(database_.get(), "main", SQLITE_FCNTL_RESERVE_BYTES, &reserved);
   sqlite3_busy_timeout(database_.get(), 10'000); // another thread of this process may hold the lock
-  const char* settings[] = {sync_writes ? "PRAGMA synchronous=FULL" : "PRAGMA synchronous=OFF", checkpoint_pages,
+  const char* settings[] = {sync_writes ? "PRAGMA synchronous=FULL" : "PRAGMA synchronous=OFF", autocheckpoint_pragma,
                             "PRAGMA secure_delete=OFF", // overwriting erased records with zeros is expensive
                             "PRAGMA cache_size=-8192", "PRAGMA temp_store=MEMORY"};
   for (const auto* setting : settings)

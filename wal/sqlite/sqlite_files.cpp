@@ -53,8 +53,8 @@ public:
     auto is_wal_header = (magic & ~1U) == 0x377f0682 && page_bytes_ >= 512 && page_bytes_ <= 65536;
     is_big_endian_ = (magic & 1) != 0;
     std::memcpy(salts_.data(), head.data() + 16, salts_.size());
-    stored_ = {word_at(head.data() + 24), word_at(head.data() + 28)};
-    is_valid_ = is_wal_header && advance({0, 0}, is_big_endian_, head.data(), 24) == stored_;
+    stored_checksum_ = {word_at(head.data() + 24), word_at(head.data() + 28)};
+    is_valid_ = is_wal_header && advance({0, 0}, is_big_endian_, head.data(), 24) == stored_checksum_;
     if (is_valid_)
       frame_.resize(frame_header_bytes + page_bytes_);
   }
@@ -81,12 +81,12 @@ public:
   std::optional<frame> next() {
     if (!read(frame_.data(), frame_.size()))
       return std::nullopt;
-    auto sum = advance(stored_, is_big_endian_, frame_.data(), 8);
+    auto sum = advance(stored_checksum_, is_big_endian_, frame_.data(), 8);
     sum = advance(sum, is_big_endian_, frame_.data() + frame_header_bytes, page_bytes_);
-    stored_ = {word_at(frame_.data() + 16), word_at(frame_.data() + 20)};
+    stored_checksum_ = {word_at(frame_.data() + 16), word_at(frame_.data() + 20)};
     auto other_salts =
       std::inner_product(salts_.begin(), salts_.end(), frame_.data() + 8, 0, std::plus<>{}, std::not_equal_to<>{});
-    return frame{other_salts <= 1, other_salts == 0 && sum == stored_, word_at(frame_.data() + 4) != 0};
+    return frame{other_salts <= 1, other_salts == 0 && sum == stored_checksum_, word_at(frame_.data() + 4) != 0};
   }
 
   [[nodiscard]] std::size_t frame_bytes() const noexcept {
@@ -105,7 +105,7 @@ private:
   bool is_big_endian_ = false;
   std::uint32_t page_bytes_ = 0;
   std::array<char, 8> salts_{};
-  checksum stored_;
+  checksum stored_checksum_;
   std::vector<char> frame_;
 };
 

@@ -13,9 +13,9 @@ namespace {
 constexpr std::uint32_t shards_max = 64;
 
 /// Metadata key for the shard number and the shard count, stored as plain text.
-constexpr const char* shard_name = "kommander.shard";
+constexpr const char* shard_metadata_key = "kommander.shard";
 
-std::string file_of(const std::string& path, std::uint32_t number) {
+std::string shard_file_path(const std::string& path, std::uint32_t number) {
   return path + "/shard-" + std::to_string(number) + ".sqlite";
 }
 
@@ -28,13 +28,13 @@ failure_or<done> check_lost_files(const std::string& path, std::uint32_t shards)
   auto has_content = [](const std::string& file) {
     return std::filesystem::is_regular_file(file) && !std::filesystem::is_empty(file);
   };
-  auto was_complete = has_content(path + "/" + end_mark_file) && has_content(file_of(path, 1));
+  auto was_complete = has_content(path + "/" + end_mark_file) && has_content(shard_file_path(path, 1));
   for (std::uint32_t i = 0; i < shards; ++i)
-    if (auto file = file_of(path, i);
+    if (auto file = shard_file_path(path, i);
         !has_content(file)
         && ((was_complete && (i == 0 || std::filesystem::exists(file))) || has_content(file + "-wal")))
       return damaged_log(path, "its file '" + file + "' is missing or empty, but '"
-                                 + (was_complete && i == 0 ? file_of(path, 1)
+                                 + (was_complete && i == 0 ? shard_file_path(path, 1)
                                     : was_complete         ? path + "/" + end_mark_file
                                                            : file + "-wal")
                                  + "' shows that the log was in use");
@@ -74,23 +74,24 @@ failure_or<done> sqlite_log::open_shards(const sqlite_wal_options& options, cons
   std::error_code ignored;
   auto is_new = true;
   auto has_files = !detect_adapter(path_).empty(); // an emptied file looks new, but the end mark shows otherwise
-  if (std::filesystem::exists(file_of(path_, 0), ignored)) {
-    auto first = sqlite_database::open(file_of(path_, 0), sqlite_database::access::write, options.sync_writes, vfs);
+  if (std::filesystem::exists(shard_file_path(path_, 0), ignored)) {
+    auto first =
+      sqlite_database::open(shard_file_path(path_, 0), sqlite_database::access::write, options.sync_writes, vfs);
     if (!first)
       return first.error();
-    auto format = (*first)->get(wal_keys::of_metadata(wal_keys::format_name));
+    auto format = (*first)->get(wal_keys::key_for_metadata(wal_keys::format_version_key));
     if (!format)
       return format.error();
     is_new = !*format;
   }
   for (std::uint32_t i = 0; i < options.shards; ++i) {
     shards_.push_back(std::make_unique<shard>());
-    if (!is_new && !std::filesystem::exists(file_of(path_, i), ignored))
-      return open_failure(path_, "its file '" + file_of(path_, i) + "' is missing");
+    if (!is_new && !std::filesystem::exists(shard_file_path(path_, i), ignored))
+      return open_failure(path_, "its file '" + shard_file_path(path_, i) + "' is missing");
   }
-  if (std::filesystem::exists(file_of(path_, options.shards), ignored) && !is_new)
+  if (std::filesystem::exists(shard_file_path(path_, options.shards), ignored) && !is_new)
     return open_failure(path_, "it has more than " + std::to_string(options.shards) + " shards, see file '"
-                                 + file_of(path_, options.shards) + "'; their number cannot be changed");
+                                 + shard_file_path(path_, options.shards) + "'; their number cannot be changed");
   for (auto i = options.shards; i > 0; --i)
     if (auto opened = open_shard(i - 1, options, is_new, vfs); !opened)
       return opened;
@@ -101,14 +102,14 @@ failure_or<done> sqlite_log::open_shards(const sqlite_wal_options& options, cons
 
 failure_or<done> sqlite_log::open_shard(std::uint32_t number, const sqlite_wal_options& options, bool is_new,
                                         const char* vfs) {
-  auto file = file_of(path_, number);
+  auto file = shard_file_path(path_, number);
   auto writing = sqlite_database::open(file, sqlite_database::access::write, options.sync_writes, vfs);
   if (!writing)
     return writing.error();
   auto name = std::to_string(number) + " of " + std::to_string(options.shards);
   if (auto checked = check_format(**writing, file, name, is_new); !checked)
     return checked;
-  auto stored = (*writing)->get(wal_keys::of_metadata(transactions_name));
+  auto stored = (*writing)->get(wal_keys::key_for_metadata(transaction_count_key));
   if (!stored)
     return stored.error();
   auto digits = *stored ? (*stored)->view() : std::string_view{"0"};
@@ -124,12 +125,12 @@ failure_or<done> sqlite_log::open_shard(std::uint32_t number, const sqlite_wal_o
 
 failure_or<done> sqlite_log::check_format(sqlite_database& database, const std::string& file, const std::string& name,
                                           bool is_new) {
-  auto format_key = wal_keys::of_metadata(wal_keys::format_name);
-  auto shard_key = wal_keys::of_metadata(shard_name);
+  auto format_key = wal_keys::key_for_metadata(wal_keys::format_version_key);
+  auto shard_key = wal_keys::key_for_metadata(shard_metadata_key);
   auto format = database.get(format_key);
   if (!format)
     return format.error();
-  if (*format && (*format)->view() != wal_keys::format_value)
+  if (*format && (*format)->view() != wal_keys::format_version_value)
     return unknown_format(file, (*format)->view());
   auto stored = database.get(shard_key);
   if (!stored)
@@ -153,7 +154,7 @@ failure_or<done> sqlite_log::check_format(sqlite_database& database, const std::
   if (auto begun = database.begin(); !begun)
     return begun;
   database.put(shard_key, name);
-  database.put(format_key, wal_keys::format_value);
+  database.put(format_key, wal_keys::format_version_value);
   return database.commit();
 }
 

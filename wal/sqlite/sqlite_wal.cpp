@@ -63,7 +63,7 @@ failure_or<done> put_snapshot(sqlite_database& into, partition_id partition, con
     return done{};
   std::string record;
   wal_record::encode(record, partition, configuration_entry(snapshot));
-  into.put(wal_keys::of_config(partition, snapshot.configuration_index).view(), record);
+  into.put(wal_keys::key_for_config(partition, snapshot.configuration_index).view(), record);
   return done{};
 }
 
@@ -98,10 +98,10 @@ failure_or<std::map<std::size_t, std::vector<sqlite_log::checked_write>>> sqlite
   std::map<std::size_t, std::vector<checked_write>> checked;
   bounds_map staged_bounds;
   for (const auto& part : writes) {
-    auto bounds = bounds_in(staged_bounds, part.partition);
+    auto bounds = staged_bounds_of(staged_bounds, part.partition);
     if (!bounds)
       return bounds.error();
-    auto after = bounds_after(**bounds, part);
+    auto after = bounds_after_write(**bounds, part);
     if (!after)
       return after.error();
     if (auto fits = check_sizes(part); !fits)
@@ -129,9 +129,9 @@ failure_or<done> sqlite_log::store(sqlite_database& into, const checked_write& c
     into.erase(wal_keys::configs_from(partition, part.truncate_from));
   }
   for (const auto& added : part.entries) {
-    put(wal_keys::of_entry(partition, added.index), added);
+    put(wal_keys::key_for_entry(partition, added.index), added);
     if (added.kind == entry_kind::config)
-      into.put(wal_keys::of_config(partition, added.index).view(), record);
+      into.put(wal_keys::key_for_config(partition, added.index).view(), record);
   }
   if (part.state)
     put({tag::hard_state, partition}, *part.state);
@@ -161,7 +161,7 @@ failure_or<done> sqlite_log::commit(shard& in, const transaction_body& changes, 
     committed = changes(*in.writer);
   auto has_changes = in.writer->changes() != before;
   if (committed && has_changes)
-    in.writer->put(wal_keys::of_metadata(transactions_name), std::to_string(in.transactions + 1));
+    in.writer->put(wal_keys::key_for_metadata(transaction_count_key), std::to_string(in.transactions + 1));
   if (committed)
     committed = in.writer->commit();
   if (!committed) {
@@ -227,7 +227,7 @@ failure_or<done> sqlite_log::set_metadata(const std::string& key, const std::str
     std::string record;
     wal_record::encode_metadata(record, key, value);
     auto put = [&](sqlite_database& into) {
-      into.put(wal_keys::of_metadata(key), record);
+      into.put(wal_keys::key_for_metadata(key), record);
       return done{};
     };
     return commit(*shards_.front(), put, false, true);

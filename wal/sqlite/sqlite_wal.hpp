@@ -58,7 +58,7 @@ private:
                                 bool is_new);
 
   /// Metadata key for `shard::transactions`, stored as plain text.
-  static constexpr const char* transactions_name = "kommander.transactions";
+  static constexpr const char* transaction_count_key = "kommander.transactions";
 
   using transaction_body = std::function<failure_or<done>(sqlite_database&)>;
 
@@ -69,7 +69,7 @@ private:
   static failure_or<done> store(sqlite_database& into, const checked_write& checked);
   failure_or<done> store_boundary(partition_id partition, log_position boundary, bool is_last) override;
 
-  record_access access_to(partition_id partition) override {
+  record_access access_records(partition_id partition) override {
     auto& in = shard_of(partition);
     return {in.reader.get(), std::unique_lock{in.read_mutex}};
   }

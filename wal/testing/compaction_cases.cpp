@@ -139,7 +139,7 @@ void rejects_term_below_boundary(subject& log) {
       log.expect_rejected(log.try_write(older), status::invalid_argument, " after term ");
     log.expect_entries(1, {});
     log.expect_entries(2, {});
-    log.expect_unknown(3);
+    log.expect_unknown_partition(3);
   });
   log.write(append(1, 11, 12, 3), append(2, 6, 6, 4));
   log.expect_rejected(log.try_write(truncation));
@@ -155,7 +155,7 @@ void compact_beyond_end(subject& log) {
   log.expect_rejected(log->compact(partition_id{2}, at(1, 1)));
   log.before_and_after_reopen([&] {
     log.expect_entries(1, make_entries(1, 5, 2));
-    log.expect_unknown(2);
+    log.expect_unknown_partition(2);
   });
 }
 
@@ -232,7 +232,7 @@ void drop_removes_configs(subject& log) {
 
 } // namespace
 
-std::vector<case_row> compaction_cases() {
+std::vector<conformance_case_spec> compaction_cases() {
   return {
     {"compact", "compaction removes the beginning and keeps the rest", removes_prefix},
     {"compact", "compaction can remove all entries", removes_all_entries},

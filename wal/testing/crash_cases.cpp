@@ -59,7 +59,7 @@ void kill_after_a_drop(subject& log) {
   log.drop(1);
   if (!log.kill())
     return;
-  log.expect_unknown(1);
+  log.expect_unknown_partition(1);
   log.expect_entries(2, make_entries(1, 1, 1));
 }
 
@@ -81,7 +81,7 @@ void repeated_kills(subject& log) {
 
 } // namespace
 
-std::vector<case_row> crash_cases() {
+std::vector<conformance_case_spec> crash_cases() {
   return {
     {"killed", "a write survives a process crash", kill_after_a_write},
     {"killed", "a truncation survives a process crash", kill_after_truncation},

@@ -15,16 +15,16 @@ const std::vector<std::uint64_t>& neighbours() {
 }
 
 void an_unknown_partition_is_empty(subject& log) {
-  log.expect_unknown(99);
-  log.expect_unknown(0);
-  log.expect_unknown(largest);
+  log.expect_unknown_partition(99);
+  log.expect_unknown_partition(0);
+  log.expect_unknown_partition(largest);
   log.write(append(1, 1, 3, 1), vote(1, 1, 1));
-  log.before_and_after_reopen([&] { log.expect_unknown(99); });
+  log.before_and_after_reopen([&] { log.expect_unknown_partition(99); });
 }
 
 void a_log_that_was_never_written(subject& log) {
   log.before_and_after_reopen([&] {
-    log.expect_unknown(1);
+    log.expect_unknown_partition(1);
     log.expect(log.get("node").empty(), "a metadata value is set");
   });
 }
@@ -61,7 +61,7 @@ void neighbours_are_not_touched(subject& log) {
     log.drop(p);
     for (std::size_t k = 0; k < neighbours().size(); ++k)
       if (k <= i) {
-        log.expect_unknown(neighbours()[k]);
+        log.expect_unknown_partition(neighbours()[k]);
       } else {
         log.expect_entries(neighbours()[k], make_entries(1, 5 + k, 1));
         log.expect_state(neighbours()[k], 100 + k, k);
@@ -77,7 +77,7 @@ void dropped_partition_is_empty(subject& log) {
   log.compact(1, at(100, 1));
   log.drop(1);
   log.before_and_after_reopen([&] {
-    log.expect_unknown(1);
+    log.expect_unknown_partition(1);
     log.expect_unreadable(1, 150, 150);
     log.expect_entries(2, make_entries(1, 3, 1));
   });
@@ -99,7 +99,7 @@ void drop_unknown_partition(subject& log) {
   log.write(append(1, 1, 1, 1));
   log.drop(77);
   log.before_and_after_reopen([&] {
-    log.expect_unknown(77);
+    log.expect_unknown_partition(77);
     log.expect_entries(1, make_entries(1, 1, 1));
   });
 }
@@ -172,13 +172,13 @@ void metadata_survives_drop(subject& log) {
   log.drop(1);
   log.before_and_after_reopen([&] {
     log.expect(log.get("0") == "zero" && log.get("1") == "one", "a dropped partition has removed a value");
-    log.expect_unknown(0);
+    log.expect_unknown_partition(0);
   });
 }
 
 } // namespace
 
-std::vector<case_row> partition_cases() {
+std::vector<conformance_case_spec> partition_cases() {
   return {
     {"partitions", "an unknown partition is empty and no error", an_unknown_partition_is_empty},
     {"partitions", "a new log is empty", a_log_that_was_never_written},

@@ -32,9 +32,9 @@ struct model_partition {
   }
 };
 
-class random_calls {
+class random_call_driver {
 public:
-  random_calls(subject& log, std::uint64_t seed) : log_{log}, random_{seed} {
+  random_call_driver(subject& log, std::uint64_t seed) : log_{log}, random_{seed} {
     // nop
   }
 
@@ -134,7 +134,7 @@ private:
 
 template <std::uint64_t Seed>
 void random_sequence(subject& log) {
-  random_calls calls{log, Seed};
+  random_call_driver calls{log, Seed};
   for (int step = 0; step < 100; ++step) {
     calls.step();
     calls.check();
@@ -143,7 +143,7 @@ void random_sequence(subject& log) {
 
 } // namespace
 
-std::vector<case_row> random_cases() {
+std::vector<conformance_case_spec> random_cases() {
   return {
     {"random", "random calls match a simple model, first sequence", random_sequence<1>},
     {"random", "random calls match a simple model, second sequence", random_sequence<2>},

@@ -18,19 +18,19 @@ void fill(subject& log) {
 }
 
 /// Returns `all` as entries of one proposal.
-entries proposed_together(entries all, std::uint64_t time) {
+entries as_one_proposal(entries all, std::uint64_t time) {
   for (auto& e : all)
     e.time = {time, 1};
   return all;
 }
 
-void a_range_in_the_middle(subject& log) {
+void read_middle_range(subject& log) {
   fill(log);
   log.before_and_after_reopen(
     [&] { log.expect(log.read(1, 3, 7) == make_entries(3, 7, 1, payload), "wrong entries were read"); });
 }
 
-void both_ends(subject& log) {
+void read_both_ends(subject& log) {
   fill(log);
   log.before_and_after_reopen([&] {
     log.expect(log.read(1, 1, 1) == make_entries(1, 1, 1, payload), "the first entry is wrong");
@@ -55,7 +55,7 @@ void read_returns_first_entry(subject& log) {
 }
 
 void a_proposal_is_read_whole(subject& log) {
-  auto all = make_entries(1, 1, 1, payload) + proposed_together(make_entries(2, 6, 1, payload), 77)
+  auto all = make_entries(1, 1, 1, payload) + as_one_proposal(make_entries(2, 6, 1, payload), 77)
              + make_entries(7, 8, 1, payload);
   log.write(appending(1, all));
   log.before_and_after_reopen([&] {
@@ -67,15 +67,13 @@ void a_proposal_is_read_whole(subject& log) {
 }
 
 void read_ends_between_proposals(subject& log) {
-  auto all =
-    proposed_together(make_entries(1, 2, 1, payload), 5) + proposed_together(make_entries(3, 4, 1, payload), 6);
+  auto all = as_one_proposal(make_entries(1, 2, 1, payload), 5) + as_one_proposal(make_entries(3, 4, 1, payload), 6);
   log.write(appending(1, all));
   log.expect_equal(log.read(1, 1, 4, 0).size(), 2, "the entries read of the first of two proposals");
 }
 
 void one_ticket_in_two_terms_is_two_proposals(subject& log) {
-  auto all =
-    proposed_together(make_entries(1, 2, 1, payload), 5) + proposed_together(make_entries(3, 4, 2, payload), 5);
+  auto all = as_one_proposal(make_entries(1, 2, 1, payload), 5) + as_one_proposal(make_entries(3, 4, 2, payload), 5);
   log.write(appending(1, all));
   log.expect_equal(log.read(1, 1, 4, 0).size(), 2, "the entries read of one term");
 }
@@ -111,7 +109,7 @@ void reading_changes_nothing(subject& log) {
   log.expect_equal(log->sync_count(), syncs, "the number of syncs after reads");
   log.before_and_after_reopen([&] {
     log.expect_entries(1, make_entries(1, 10, 1, payload));
-    log.expect_unknown(9);
+    log.expect_unknown_partition(9);
   });
 }
 
@@ -124,7 +122,7 @@ void read_result_survives_truncation(subject& log) {
 
 /// Runs `work(p)` for the partitions 1 to 4 on separate threads, and expects success.
 template <class F>
-void on_threads(subject& log, F work) {
+void run_on_threads(subject& log, F work) {
   std::vector<std::thread> threads;
   std::vector<char> wrong(5, 0);
   for (std::uint64_t p = 1; p <= 4; ++p)
@@ -137,7 +135,7 @@ void on_threads(subject& log, F work) {
 
 void threads_write_and_read(subject& log) {
   constexpr std::uint64_t rounds = 40;
-  on_threads(log, [&](std::uint64_t p) {
+  run_on_threads(log, [&](std::uint64_t p) {
     for (std::uint64_t i = 0; i < rounds; ++i) {
       if (!log->write(std::vector{append(p, i * 3 + 1, i * 3 + 3, 1)}))
         return false;
@@ -155,7 +153,7 @@ void threads_write_and_read(subject& log) {
 
 void threads_read_one_partition_while_it_grows(subject& log) {
   log.write(append(1, 1, 50, 1));
-  on_threads(log, [&](std::uint64_t p) {
+  run_on_threads(log, [&](std::uint64_t p) {
     for (std::uint64_t i = 0; i < 40; ++i)
       if (p == 1) {
         if (!log->write(std::vector{append(1, 51 + i, 51 + i, 1)}))
@@ -171,10 +169,10 @@ void threads_read_one_partition_while_it_grows(subject& log) {
 
 } // namespace
 
-std::vector<case_row> reading_cases() {
+std::vector<conformance_case_spec> reading_cases() {
   return {
-    {"read", "a read returns exactly the requested range", a_range_in_the_middle},
-    {"read", "the first and the last entry can be read", both_ends},
+    {"read", "a read returns exactly the requested range", read_middle_range},
+    {"read", "the first and the last entry can be read", read_both_ends},
     {"read", "a read returns at most the requested bytes", read_honours_size_limit},
     {"read", "a read returns at least the first entry", read_returns_first_entry},
     {"read", "a read never ends within a proposal", a_proposal_is_read_whole},

@@ -18,8 +18,8 @@ void rejects_the_whole_call(subject& log, const partition_write& bad) {
   others.state = hard_state{raft_term{9}, raft_id{9}};
   log.expect_rejected(log.try_write(others, append(3, 1, 2, 1), bad), status::invalid_argument, "partition 1");
   log.before_and_after_reopen([&] {
-    log.expect_unknown(2);
-    log.expect_unknown(3);
+    log.expect_unknown_partition(2);
+    log.expect_unknown_partition(3);
     log.expect_entries(1, make_entries(3, 5, 3));
   });
   log.write(append(1, 6, 6, 4), append(2, 1, 3, 1));
@@ -80,7 +80,7 @@ void truncation_with_bad_write(subject& log) {
 void an_empty_log_that_does_not_begin_at_one(subject& log) {
   log.expect_rejected(log.try_write(append(1, 2, 3, 1)));
   log.expect_rejected(log.try_write(append(1, 0, 1, 1)));
-  log.before_and_after_reopen([&] { log.expect_unknown(1); });
+  log.before_and_after_reopen([&] { log.expect_unknown_partition(1); });
 }
 
 void writable_after_rejection(subject& log) {
@@ -93,7 +93,7 @@ void writable_after_rejection(subject& log) {
 
 } // namespace
 
-std::vector<case_row> rejection_cases() {
+std::vector<conformance_case_spec> rejection_cases() {
   return {
     {"rejection", "a write that leaves a hole is rejected with its whole call",
      [](subject& log) { rejects_the_whole_call(log, append(1, 7, 8, 4)); }},

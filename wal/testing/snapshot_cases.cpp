@@ -190,7 +190,7 @@ void rejected_write_stores_no_state(subject& log) {
 
 } // namespace
 
-std::vector<case_row> snapshot_cases() {
+std::vector<conformance_case_spec> snapshot_cases() {
   return {
     {"snapshot", "a snapshot boundary below the end replaces the whole log",
      [](subject& log) { check_boundary_at(log, at(5, 1)); }},

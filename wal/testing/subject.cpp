@@ -185,7 +185,7 @@ void subject::expect_state_record(std::uint64_t partition, std::uint64_t index, 
   expect(found->data.view() == data, "the state record has a wrong content");
 }
 
-void subject::expect_unknown(std::uint64_t partition) {
+void subject::expect_unknown_partition(std::uint64_t partition) {
   auto found = recover(partition);
   auto name = "partition " + std::to_string(partition) + ", which should be empty, has ";
   expect(found.state == hard_state{}, name + "a term or vote");

@@ -100,7 +100,7 @@ public:
   /// With `index` 0, expects no state record.
   void expect_state_record(std::uint64_t partition, std::uint64_t index, const std::string& data = {});
   /// Expects no trace of `partition` in the log.
-  void expect_unknown(std::uint64_t partition);
+  void expect_unknown_partition(std::uint64_t partition);
   /// Expects an error with this status, and `part` in its message.
   void expect_unreadable(std::uint64_t partition, std::uint64_t first, std::uint64_t last,
                          status code = status::storage_failed, const std::string& part = {});
@@ -123,20 +123,20 @@ private:
 
 // -- the cases ----------------------------------------------------------------------------------------------------
 
-struct case_row {
+struct conformance_case_spec {
   const char* about;
   const char* name;
   void (*check)(subject&);
 };
 
-std::vector<case_row> writing_cases();
-std::vector<case_row> truncation_cases();
-std::vector<case_row> rejection_cases();
-std::vector<case_row> reading_cases();
-std::vector<case_row> compaction_cases();
-std::vector<case_row> snapshot_cases();
-std::vector<case_row> partition_cases();
-std::vector<case_row> crash_cases();
-std::vector<case_row> random_cases();
+std::vector<conformance_case_spec> writing_cases();
+std::vector<conformance_case_spec> truncation_cases();
+std::vector<conformance_case_spec> rejection_cases();
+std::vector<conformance_case_spec> reading_cases();
+std::vector<conformance_case_spec> compaction_cases();
+std::vector<conformance_case_spec> snapshot_cases();
+std::vector<conformance_case_spec> partition_cases();
+std::vector<conformance_case_spec> crash_cases();
+std::vector<conformance_case_spec> random_cases();
 
 } // namespace kommander::conformance

@@ -127,7 +127,7 @@ void truncate_after_restart(subject& log) {
 
 } // namespace
 
-std::vector<case_row> truncation_cases() {
+std::vector<conformance_case_spec> truncation_cases() {
   return {
     {"truncate", "new entries replace the removed tail", truncate_and_append},
     {"truncate", "a truncation without entries shortens the log", truncate_only},

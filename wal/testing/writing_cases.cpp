@@ -220,7 +220,7 @@ void a_call_of_one_partition_is_one_sync(subject& log) {
 
 } // namespace
 
-std::vector<case_row> writing_cases() {
+std::vector<conformance_case_spec> writing_cases() {
   return {
     {"write", "a written entry can be read", entry_round_trip},
     {"write", "many entries of one call can be read", many_entries_round_trip},

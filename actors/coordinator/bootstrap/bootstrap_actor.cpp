@@ -16,7 +16,7 @@ namespace {
 constexpr std::chrono::milliseconds bootstrap_tick_interval{25};
 
 /// When missing members are first logged, and how often after that.
-constexpr time_span first_report_after = std::chrono::seconds{2};
+constexpr time_span first_report_delay = std::chrono::seconds{2};
 constexpr time_span report_interval = std::chrono::seconds{30};
 
 using bootstrap_promise = caf::typed_response_promise<bootstrap_reply>;
@@ -35,7 +35,7 @@ public:
 
   behavior_type make_behavior() override {
     cafx::use_library_handlers(this);
-    report_at_ = now() + first_report_after;
+    next_report_at_ = now() + first_report_delay;
     send(this, bootstrap_tick{});
     return {
       [this](const bootstrap_call& call) { return on_call(call); },
@@ -48,7 +48,7 @@ public:
           core_.on_peer_connected(id);
         drive();
         report_rejections();
-        report_missing();
+        report_missing_members();
         delayed_send(this, bootstrap_tick_interval, bootstrap_tick{});
       },
     };
@@ -91,7 +91,7 @@ private:
   void persist_decision(const cluster_record& record) {
     if (record.members.empty())
       return finish();
-    store(cluster_key, cluster_text(record.cluster));
+    store(cluster_key, format_cluster_id(record.cluster));
     store(initial_members_key, format_node_list(record.members));
   }
 
@@ -111,9 +111,10 @@ private:
   void finish() {
     const auto& record = *core_.decision();
     if (record.members.empty())
-      log_->info("cluster {} exists already: this node joins it", cluster_text(record.cluster));
+      log_->info("cluster {} exists already: this node joins it", format_cluster_id(record.cluster));
     else
-      log_->info("cluster {} is bootstrapped, with {} members", cluster_text(record.cluster), record.members.size());
+      log_->info("cluster {} is bootstrapped, with {} members", format_cluster_id(record.cluster),
+                 record.members.size());
     for (auto& [promise, reply] : std::exchange(deferred_replies_, {}))
       promise.deliver(std::move(reply));
     notify_observer(cluster_identified{record});
@@ -139,10 +140,10 @@ private:
     notify_observer(std::move(event));
   }
 
-  void report_missing() {
-    if (now() < report_at_)
+  void report_missing_members() {
+    if (now() < next_report_at_)
       return;
-    report_at_ = now() + report_interval;
+    next_report_at_ = now() + report_interval;
     for (auto id : core_.missing_members())
       log_->info("waiting for {}: a new cluster begins when all its initial members run", parts_.links->name_of(id));
   }
@@ -156,7 +157,7 @@ private:
   bootstrap_core core_;
   std::vector<std::pair<bootstrap_promise, bootstrap_reply>> deferred_replies_; ///< Held until the record is durable.
   std::map<raft_id, std::string> reported_rejections_;
-  time_point report_at_{};
+  time_point next_report_at_{};
   bool is_decided_ = false;
 };
 

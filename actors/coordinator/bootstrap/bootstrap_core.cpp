@@ -11,7 +11,7 @@ namespace kommander {
 namespace {
 
 /// A ticket's lower half is its attempt number. The upper half is random.
-constexpr std::uint64_t attempt_of(std::uint64_t ticket) noexcept {
+constexpr std::uint64_t attempt_of_ticket(std::uint64_t ticket) noexcept {
   return ticket & 0xffffffff;
 }
 
@@ -27,7 +27,7 @@ bool host_names_differ(const std::string& one, const std::string& other) {
 bootstrap_core::bootstrap_core(bootstrap_options options)
   : options_{std::move(options)},
     random_{options_.random},
-    attempt_number_{attempt_of(next_random())} {
+    attempt_number_{attempt_of_ticket(next_random())} {
   for (auto name : options_.initial_members)
     if (!is_same_node(name, options_.self))
       peers_.emplace(name, peer{});
@@ -54,7 +54,7 @@ void bootstrap_core::on_response(raft_id name, const bootstrap_reply& reply, tim
     return;
   if (reply.found.cluster != 0)
     return adopt(reply.found);
-  if (reply.code == status::success && attempt_of(reply.ticket) == attempt_number_) {
+  if (reply.code == status::success && attempt_of_ticket(reply.ticket) == attempt_number_) {
     found->second.response = reply;
     found->second.sent_at = sent_at;
     rejections_.erase(found->first);
@@ -71,7 +71,7 @@ void bootstrap_core::adopt(const cluster_record& record) {
   decision_ = is_member ? record : cluster_record{record.cluster, {}};
 }
 
-bool bootstrap_core::has_same_list(raft_id other, const bootstrap_request& request) const {
+bool bootstrap_core::has_same_initial_members(raft_id other, const bootstrap_request& request) const {
   if (request.initial_members != options_.initial_members)
     return false;
   auto count = std::min(request.addresses.size(), options_.addresses.size());
@@ -88,12 +88,12 @@ bootstrap_reply bootstrap_core::on_request(raft_id from, const bootstrap_request
   auto has_record = request.found.cluster != 0;
   if (has_record && ticket != 0 && request.ticket == ticket)
     adopt(request.found);
-  else if (!has_record && attempt_of(request.ticket) != attempt_of(ticket))
-    ticket = next_random() << 32 | attempt_of(request.ticket);
+  else if (!has_record && attempt_of_ticket(request.ticket) != attempt_of_ticket(ticket))
+    ticket = next_random() << 32 | attempt_of_ticket(request.ticket);
   reply.ticket = ticket;
   if (decision_) {
     reply.found = *decision_;
-  } else if (!has_same_list(from, request)) {
+  } else if (!has_same_initial_members(from, request)) {
     reply.code = status::invalid_argument;
     reply.reason = "it was started with other initial members: "
                    + (options_.initial_member_names.empty() ? format_node_list(options_.initial_members)
@@ -146,7 +146,7 @@ void bootstrap_core::try_bootstrap() {
       found->second.next_poll = now_ + options_.poll_interval;
       record_requests_.push_back({name, {options_.initial_members, record, ticket, options_.addresses}});
     }
-  attempt_number_ = attempt_of(next_random());
+  attempt_number_ = attempt_of_ticket(next_random());
 }
 
 } // namespace kommander

@@ -92,7 +92,7 @@ private:
     time_point sent_at{};                    ///< When its request was sent.
   };
 
-  [[nodiscard]] bool has_same_list(raft_id other, const bootstrap_request& request) const;
+  [[nodiscard]] bool has_same_initial_members(raft_id other, const bootstrap_request& request) const;
   std::uint64_t next_random();
   void adopt(const cluster_record& record);
   void try_bootstrap();

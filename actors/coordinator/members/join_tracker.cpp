@@ -31,11 +31,12 @@ bool has_assigned_replicas(const partition_map& map, raft_id node) {
 void join_tracker::set_role(std::optional<member_role> member, bool is_complete) {
   if (member == member_role::leaving) // it will be removed, or become a learner again
     return;
-  auto is_done = member && has_joined(*member) && (is_complete || !joins_ || progress_.phase == join_phase::joined);
+  auto is_done =
+    member && has_joined(*member) && (is_complete || !is_joining_node_ || progress_.phase == join_phase::joined);
   auto phase = !member ? join_phase::requesting : is_done ? join_phase::joined : join_phase::catching_up;
   if (phase == progress_.phase)
     return;
-  joins_ = joins_ || phase != join_phase::joined;
+  is_joining_node_ = is_joining_node_ || phase != join_phase::joined;
   progress_ = {phase, 0, 0, {}};
 }
 
@@ -45,7 +46,7 @@ void join_tracker::set_last_error(const std::string& error) {
 }
 
 void join_tracker::on_response(const progress_report& report) {
-  in_flight_ = false;
+  is_poll_in_flight_ = false;
   if (progress_.phase != join_phase::catching_up)
     return;
   progress_.last_error = report.code != status::success ? report.reason : report.idle >= idle_max ? report.blocker : "";
@@ -56,9 +57,9 @@ void join_tracker::on_response(const progress_report& report) {
 }
 
 bool join_tracker::start_poll(time_point now) {
-  if (!is_busy() || in_flight_ || now < next_poll_)
+  if (!is_busy() || is_poll_in_flight_ || now < next_poll_)
     return false;
-  in_flight_ = true;
+  is_poll_in_flight_ = true;
   next_poll_ = now + poll_interval;
   return true;
 }
@@ -67,11 +68,11 @@ std::optional<join_progress> join_tracker::take_update() {
   auto update = progress_;
   if (!blocker_.empty() && update.phase != join_phase::joined)
     update.last_error = blocker_;
-  if (!joins_ || last_reported_ == update)
+  if (!is_joining_node_ || last_reported_progress_ == update)
     return std::nullopt;
-  last_reported_ = std::move(update);
-  joins_ = joins_ && progress_.phase != join_phase::joined;
-  return last_reported_;
+  last_reported_progress_ = std::move(update);
+  is_joining_node_ = is_joining_node_ && progress_.phase != join_phase::joined;
+  return last_reported_progress_;
 }
 
 } // namespace kommander

@@ -38,7 +38,7 @@ public:
   static constexpr std::chrono::seconds idle_max{10};
 
   /// `joins`: true if the node is not an initial member of the cluster.
-  explicit join_tracker(bool joins) : joins_{joins} {}
+  explicit join_tracker(bool joins) : is_joining_node_{joins} {}
 
   /// Sets the node's role, or none if it is not in the known roster. Do not call this during a requested leave. The
   /// join finishes only with `is_complete`: the node votes in all partitions assigned to it.
@@ -59,7 +59,7 @@ public:
 
   /// True if `start_poll` must be called regularly.
   [[nodiscard]] bool is_busy() const noexcept {
-    return joins_ && progress_.phase == join_phase::catching_up;
+    return is_joining_node_ && progress_.phase == join_phase::catching_up;
   }
 
   [[nodiscard]] const join_progress& progress() const noexcept {
@@ -70,12 +70,12 @@ public:
   std::optional<join_progress> take_update();
 
 private:
-  bool joins_;
-  bool in_flight_ = false; ///< True while a poll is outstanding.
+  bool is_joining_node_;
+  bool is_poll_in_flight_ = false; ///< True while a poll is outstanding.
   time_point next_poll_{};
   join_progress progress_;
   std::string blocker_;
-  std::optional<join_progress> last_reported_;
+  std::optional<join_progress> last_reported_progress_;
 };
 
 } // namespace kommander

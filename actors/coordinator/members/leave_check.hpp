@@ -30,56 +30,58 @@ public:
   static constexpr roster_version unchecked{UINT64_MAX};
 
   /// `timeout`: how long to wait for a missing majority before rejecting the leave.
-  leave_check(raft_id leaving, time_span timeout) : leaving_{leaving}, timeout_{timeout} {}
+  leave_check(raft_id leaving, time_span timeout) : leaving_node_{leaving}, timeout_{timeout} {}
 
   /// Starts a round if one is due. If true, the owner must request a diagnosis and query the `pending_nodes()`.
   [[nodiscard]] bool begin_round(const cluster_roster& roster, time_point now) {
-    if (!next_round_ || now < *next_round_)
+    if (!next_round_at_ || now < *next_round_at_)
       return false;
-    next_round_.reset();
+    next_round_at_.reset();
     ++round_;
-    const auto* member = roster.find(leaving_);
+    const auto* member = roster.find(leaving_node_);
     auto remaining = roster.in_role(member_role::voter);
-    std::erase(remaining, leaving_);
+    std::erase(remaining, leaving_node_);
     auto is_new_leave = member != nullptr && member->role != member_role::leaving;
     version_ = is_new_leave ? roster.version : unchecked;
-    is_safe_ = !is_new_leave || remaining.empty(); // the roster itself stops the last voter from leaving
-    copies_ = last_copy_check{leaving_, is_safe_ ? std::set<raft_id>{} : std::set(remaining.begin(), remaining.end())};
-    return !is_safe_;
+    keeps_majority_ = !is_new_leave || remaining.empty(); // the roster itself stops the last voter from leaving
+    last_copy_check_ = last_copy_check{leaving_node_, keeps_majority_ ? std::set<raft_id>{}
+                                                                      : std::set(remaining.begin(), remaining.end())};
+    return !keeps_majority_;
   }
 
   /// Response handlers. Responses from earlier rounds are ignored.
   void on_verdict(std::uint64_t round, const stop_verdict& verdict, time_point now) {
     if (round != round_)
       return;
-    is_safe_ = verdict.safe;
+    keeps_majority_ = verdict.safe;
     blocker_ = verdict.reason;
-    if (is_safe_)
+    if (keeps_majority_)
       return unsafe_since_.reset();
     unsafe_since_ = unsafe_since_.value_or(now);
     is_rejected_ = now - *unsafe_since_ >= timeout_;
-    next_round_ = now + retry_delay;
+    next_round_at_ = now + retry_delay;
   }
 
   void on_response(std::uint64_t round, raft_id node, system_data data) {
     if (round == round_)
-      copies_.on_response(node, data);
+      last_copy_check_.on_response(node, data);
   }
 
   /// The leave was rejected because the roster has moved past `version`.
   void on_stale_version(roster_version version, time_point now) {
-    if (version != version_ || !is_safe_)
+    if (version != version_ || !keeps_majority_)
       return;
-    is_safe_ = false;
-    next_round_ = now + retry_delay;
+    keeps_majority_ = false;
+    next_round_at_ = now + retry_delay;
   }
 
   [[nodiscard]] leave_decision decision() const noexcept {
     if (is_rejected_)
       return leave_decision::no_majority;
-    if (copies_.may_leave() == false)
+    if (last_copy_check_.may_leave() == false)
       return leave_decision::last_copy;
-    return is_safe_ && copies_.may_leave() == true ? leave_decision::allowed : leave_decision::undecided;
+    return keeps_majority_ && last_copy_check_.may_leave() == true ? leave_decision::allowed
+                                                                   : leave_decision::undecided;
   }
 
   /// Returns why the last verdict was unsafe, or an empty string.
@@ -97,17 +99,17 @@ public:
 
   /// Returns the nodes that have not yet reported on partition 0's data in this round.
   [[nodiscard]] const std::set<raft_id>& pending_nodes() const noexcept {
-    return copies_.pending();
+    return last_copy_check_.pending();
   }
 
 private:
-  raft_id leaving_;
+  raft_id leaving_node_;
   time_span timeout_;
   std::uint64_t round_ = 0;
-  std::optional<time_point> next_round_ = time_point::min(); ///< Unset during a round, or once allowed.
-  roster_version version_;                                   ///< Roster version of the current round.
-  last_copy_check copies_{leaving_, {}};
-  bool is_safe_ = false;
+  std::optional<time_point> next_round_at_ = time_point::min(); ///< Unset during a round, or once allowed.
+  roster_version version_;                                      ///< Roster version of the current round.
+  last_copy_check last_copy_check_{leaving_node_, {}};
+  bool keeps_majority_ = false;
   bool is_rejected_ = false;
   std::optional<time_point> unsafe_since_;
   std::string blocker_;

@@ -60,7 +60,7 @@ public:
 
   /// True if `tick` and `take_request` must be called regularly.
   [[nodiscard]] bool is_busy() const noexcept {
-    return needs_change() || leaderless_since_;
+    return needs_roster_change() || leaderless_since_;
   }
 
   /// True if this node is the only member, and partition 0 has a leader.
@@ -69,7 +69,7 @@ public:
   }
 
   [[nodiscard]] bool has_left() const noexcept {
-    return left_;
+    return has_left_cluster_;
   }
 
   /// True if the last request was a leave with `removes`.
@@ -96,24 +96,24 @@ public:
   }
 
 private:
-  [[nodiscard]] bool needs_change() const noexcept;
-  [[nodiscard]] bool is_absent() const noexcept; ///< True if the known roster lacks this node.
+  [[nodiscard]] bool needs_roster_change() const noexcept;
+  [[nodiscard]] bool is_absent_from_roster() const noexcept; ///< True if the known roster lacks this node.
   [[nodiscard]] bool is_leaderless() const noexcept;
 
   member_options options_;
   cluster_roster roster_;
   bool leaving_ = false;
-  bool removes_ = false; ///< True if any caller of the current leave asked for a removal.
+  bool wants_removal_ = false; ///< True if any caller of the current leave asked for a removal.
   roster_version checked_version_;
-  bool left_ = false;
+  bool has_left_cluster_ = false;
   bool leave_accepted_ = false;
   bool withdrawing_leave_ = false;
-  bool in_flight_ = false;                    ///< True while a request is outstanding.
+  bool is_request_in_flight_ = false;         ///< True while a request is outstanding.
   member_step last_step_ = member_step::join; ///< Kind of the last request.
   bool removal_requested_ = false;
   std::optional<time_point> leaderless_since_;
   time_point now_{};
-  time_point not_before_{};
+  time_point next_request_at_{};
   unsigned failures_ = 0; ///< Consecutive failures.
   std::string last_error_;
 };

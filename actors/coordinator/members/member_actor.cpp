@@ -33,7 +33,7 @@ constexpr time_span contact_timeout = std::chrono::seconds{2};
 constexpr time_span disconnected_timeout = milliseconds{200};
 
 /// Limit on waiting callers. Further requests are rejected.
-constexpr std::size_t member_waiting_max = 256;
+constexpr std::size_t member_waiters_max = 256;
 
 class member_impl final : public member_actor::base {
 public:
@@ -59,7 +59,7 @@ public:
         return wait({wait_kind::voter, parts_.options.self.id, {bounded(x.timeout), now()}});
       },
       [this](const local_voting_state& votes) {
-        votes_ = votes;
+        voting_state_ = votes;
         update_role();
       },
       [this](const map_update& update) { on_map(update); },
@@ -71,9 +71,9 @@ public:
       },
       [this](const join_blocked& report) {
         if (report.blocked)
-          blocked_.insert(report.partition);
+          blocked_partitions_.insert(report.partition);
         else
-          blocked_.erase(report.partition);
+          blocked_partitions_.erase(report.partition);
         join_tracker_.set_blocker(blocker());
         drive();
       },
@@ -83,7 +83,7 @@ public:
       },
       [this](const wal_metadata_set& stored) { on_stored(stored); },
       [this](const member_tick&) {
-        ticking_ = false;
+        is_tick_scheduled_ = false;
         drive();
       },
     };
@@ -145,7 +145,7 @@ private:
                        "this node has left the cluster, and may join again: ask a member to remove it");
     auto leaves = change.what == membership_change::leave || change.what == membership_change::remove;
     waiter caller{node == self && leaves ? wait_kind::left : wait_kind::other, node, {bounded(change.timeout), now()}};
-    caller.change.what = step_of(change.what);
+    caller.change.what = to_member_step(change.what);
     caller.change.node = node;
     caller.change.expected = change.expected;
     caller.change.removes = change.what == membership_change::remove;
@@ -160,7 +160,7 @@ private:
                              + system_failure_);
   }
 
-  static member_step step_of(membership_change change) {
+  static member_step to_member_step(membership_change change) {
     switch (change) {
       case membership_change::stay: return member_step::stay;
       case membership_change::begin_maintenance: return member_step::begin_maintenance;
@@ -171,12 +171,12 @@ private:
   }
 
   caf::result<membership_result> wait(waiter caller) {
-    if (waiters_.size() == member_waiting_max)
+    if (waiters_.size() == member_waiters_max)
       return result_of(status::proposal_queue_full,
-                       std::to_string(member_waiting_max)
+                       std::to_string(member_waiters_max)
                          + " requests wait for changes of members on this node, the maximum; retry the request later");
     auto promise = make_response_promise<member_promise>();
-    caller.number = ++last_number_;
+    caller.number = ++last_waiter_number_;
     caller.promise = promise;
     waiters_.push_back(std::move(caller));
     drive();
@@ -207,17 +207,17 @@ private:
       for (auto id : caller.check->pending_nodes())
         request_for<node_status>(
           caller, node, get_status{{system_partition}, id},
-          [=](waiter& x, const node_status& found) { x.check->on_response(round, id, data_of(found)); });
+          [=](waiter& x, const node_status& found) { x.check->on_response(round, id, system_data_of(found)); });
     }
     auto round = caller.check->round();
     if (caller.what != wait_kind::left || !may_begin(caller) || std::exchange(caller.allowed_round, round) == round)
       return;
     if (!core_.is_leaving())
-      log_->info("this node leaves the cluster");
+      log_->info("this node is leaving the cluster");
     core_.leave(caller.check->version(), caller.change.removes);
   }
 
-  static system_data data_of(const node_status& response) {
+  static system_data system_data_of(const node_status& response) {
     if (response.partitions.empty() || response.partitions.front().code != status::success)
       return system_data::unknown;
     return response.partitions.front().snapshot_required ? system_data::missing : system_data::present;
@@ -249,7 +249,7 @@ private:
     core_.roster(update.map->roster);
     auto after = core_.self() != nullptr ? std::optional{core_.self()->role} : std::nullopt;
     if (after && after != before)
-      log_->info("this node is a {} of the cluster, of {} members", role_text(*after),
+      log_->info("this node is a {} of the cluster (members: {})", role_text(*after),
                  core_.known_roster().members.size());
     else if (before && !after)
       log_->warn("this node is no longer a member of the cluster");
@@ -260,7 +260,7 @@ private:
   void update_role() {
     if (const auto* self = core_.self(); !core_.is_leaving() && core_.known_roster().version)
       join_tracker_.set_role(self != nullptr ? std::optional{self->role} : std::nullopt,
-                             has_replicas_ && votes_.are_complete);
+                             has_replicas_ && voting_state_.are_complete);
     drive();
   }
 
@@ -271,7 +271,8 @@ private:
     if (request_sent_at_ && now() - *request_sent_at_ >= (is_disconnected_ ? disconnected_timeout : contact_timeout)) {
       ++last_request_id_;
       request_sent_at_.reset();
-      auto contact_name = parts_.links->short_name(last_contact_ ? last_contact_ : parts_.options.self.id);
+      auto contact_name =
+        parts_.links->short_name(last_contacted_node_ ? last_contacted_node_ : parts_.options.self.id);
       if (is_disconnected_)
         core_.on_undelivered(contact_name + " does not respond");
       else
@@ -285,9 +286,9 @@ private:
       send(parts_.writer, wal_set_metadata{left_cluster_key, "1", caf::actor_cast<wal_metadata_client>(this)});
     respond_to_waiters();
     report_join_progress();
-    if (ticking_ || (waiters_.empty() && !core_.is_busy() && !join_tracker_.is_busy()))
+    if (is_tick_scheduled_ || (waiters_.empty() && !core_.is_busy() && !join_tracker_.is_busy()))
       return;
-    ticking_ = true;
+    is_tick_scheduled_ = true;
     delayed_send(this, member_tick_interval, member_tick{});
   }
 
@@ -398,15 +399,15 @@ private:
     auto is_eligible = [this](const auto& link) {
       return !core_.is_leaving() || !core_.known_roster().is_read_only(parts_.links->with_disk(link.first));
     };
-    auto next =
-      std::ranges::find_if(*links, [&](const auto& link) { return link.first > last_contact_ && is_eligible(link); });
-    auto is_own_turn = next == links->end() && last_contact_ && core_.known_roster().version;
+    auto next = std::ranges::find_if(
+      *links, [&](const auto& link) { return link.first > last_contacted_node_ && is_eligible(link); });
+    auto is_own_turn = next == links->end() && last_contacted_node_ && core_.known_roster().version;
     if (links->empty() || is_own_turn)
-      return last_contact_ = raft_id{};
+      return last_contacted_node_ = raft_id{};
     if (next == links->end())
       next = std::ranges::find_if(*links, is_eligible);
-    last_contact_ = (next != links->end() ? next : links->begin())->first;
-    return last_contact_;
+    last_contacted_node_ = (next != links->end() ? next : links->begin())->first;
+    return last_contacted_node_;
   }
 
   void on_stored(const wal_metadata_set& stored) {
@@ -442,7 +443,7 @@ private:
   void poll_leader_count(waiter& caller) {
     caller.in_flight = true;
     request_for<load_report>(
-      caller, parts_.caller, load_call{caller.node}, [this](waiter& x, const load_report& report) {
+      caller, parts_.caller, leader_load_call{caller.node}, [this](waiter& x, const load_report& report) {
         x.in_flight = false;
         x.retry_at = now() + member_retry_delay;
         auto is_known = report.code == status::success && report.maintenance; // else it has not seen the change yet
@@ -510,7 +511,7 @@ private:
                        "begun. To join again, start this node with an empty log");
     if (caller.what != wait_kind::voter && !system_failure_.empty())
       return roster_unavailable(status::proposal_timeout); // the change may have been proposed already
-    if (caller.what == wait_kind::voter && !blocked_.empty())
+    if (caller.what == wait_kind::voter && !blocked_partitions_.empty())
       return result_of(status::snapshot_required, blocker());
     if (auto failed_check = may_begin(caller) ? std::nullopt : leave_rejection(caller))
       return failed_check;
@@ -537,7 +538,7 @@ private:
   [[nodiscard]] bool is_fulfilled(const waiter& caller) const {
     const auto* self = core_.self();
     if (caller.what == wait_kind::voter)
-      return self != nullptr ? has_joined(self->role) && (!join_tracker_.is_busy() || votes_.has_failure)
+      return self != nullptr ? has_joined(self->role) && (!join_tracker_.is_busy() || voting_state_.has_failure)
                              : !core_.known_roster().version && !parts_.options.joins;
     if (caller.what == wait_kind::left)
       return left_marker_stored_;
@@ -567,9 +568,9 @@ private:
 
   /// Returns why this node cannot catch up, or an empty string.
   [[nodiscard]] std::string blocker() const {
-    if (blocked_.empty())
+    if (blocked_partitions_.empty())
       return {};
-    return "this node needs a snapshot of partition " + to_string(*blocked_.begin())
+    return "this node needs a snapshot of partition " + to_string(*blocked_partitions_.begin())
            + ", since its leader's log is compacted, and the state machine there exports no state. Run the members "
              "with a full_state_machine, which has export_state and import_state. If they have one, the log of the "
              "leader has its error. The leader retries a failed export after snapshot_step_timeout";
@@ -613,19 +614,19 @@ private:
   std::shared_ptr<spdlog::logger> log_;
   local_membership core_;
   join_tracker join_tracker_;
-  local_voting_state votes_;
+  local_voting_state voting_state_;
   bool has_replicas_ = false; ///< See `has_assigned_replicas`.
   std::vector<waiter> waiters_;
-  std::string system_failure_;     ///< See `system_leader_known::failure`.
-  liveness_view_ptr view_;         ///< Null until the first view arrives.
-  std::set<partition_id> blocked_; ///< Partitions that cannot catch up.
-  std::uint64_t last_number_ = 0;  ///< Number of the last caller.
-  raft_id last_contact_;
+  std::string system_failure_;                ///< See `system_leader_known::failure`.
+  liveness_view_ptr view_;                    ///< Null until the first view arrives.
+  std::set<partition_id> blocked_partitions_; ///< Partitions that cannot catch up.
+  std::uint64_t last_waiter_number_ = 0;      ///< Number of the last caller.
+  raft_id last_contacted_node_;
   std::string logged_rejection_;              ///< Avoids logging the same rejection twice.
   std::uint64_t last_request_id_ = 0;         ///< Latest request about this node's own membership.
   std::optional<time_point> request_sent_at_; ///< Unset once that request has completed.
   bool is_disconnected_ = false;              ///< True if that request's link was disconnected.
-  bool ticking_ = false;
+  bool is_tick_scheduled_ = false;
   bool storing_left_marker_ = false; ///< True once the write of `left_cluster_key` has started.
   bool left_marker_stored_ = false;  ///< True once it has returned. Only then does a leave complete.
 };

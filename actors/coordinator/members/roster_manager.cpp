@@ -43,7 +43,7 @@ void roster_manager::finish(std::uint64_t request_id, status change, status prob
 bool roster_manager::is_busy() const noexcept {
   if (!is_active())
     return false;
-  if (unsettled_ > 0 || !learners_.empty() || !leaving_.empty() || requests_.size() > 0)
+  if (unsettled_group_count_ > 0 || !learners_.empty() || !leaving_nodes_.empty() || requests_.size() > 0)
     return true;
   auto is_suspect = [this](const member_info& member) { return is_suspect_or_dead(*view_, member.id); };
   return view_ && options_.dead_member_eviction_grace > time_span{0}
@@ -62,13 +62,13 @@ std::vector<learner_progress> roster_manager::progress() const {
 void roster_manager::reset_state() {
   target_ = {};
   version_ = {};
-  leaving_.clear();
+  leaving_nodes_.clear();
   groups_.clear();
-  due_.clear();
-  unsettled_ = 0;
-  watched_ = 0;
+  groups_by_due_time_.clear();
+  unsettled_group_count_ = 0;
+  watched_group_count_ = 0;
   others_may_change_ = false;
-  system_is_last_ = false;
+  only_system_group_pending_ = false;
   system_config_.reset();
   learners_.clear();
   change_ = {};
@@ -96,11 +96,11 @@ void roster_manager::sync_partitions() {
     if (!is_new)
       return;
     added->second.is_watched = added->second.is_settled = is_watched;
-    ++(is_watched ? watched_ : unsettled_);
+    ++(is_watched ? watched_group_count_ : unsettled_group_count_);
     set_due(id, added->second, now_);
   };
   add(system_partition, false);
-  auto watches = std::ranges::any_of(map_->roster.members, joins_read_only);
+  auto watches = std::ranges::any_of(map_->roster.members, is_joining_read_only);
   for (auto next = groups_.begin(); next != groups_.end();)
     if (auto id = (next++)->first; map_->was_removed(id)) // the map may have pruned it
       drop_group(id);
@@ -121,13 +121,13 @@ void roster_manager::drop_group(partition_id id) {
   set_settled(dropped, true);
   set_due(id, dropped, std::nullopt);
   requests_.drop(dropped.request_id);
-  watched_ -= dropped.is_watched ? 1 : 0;
+  watched_group_count_ -= dropped.is_watched ? 1 : 0;
   groups_.erase(found);
 }
 
 void roster_manager::sync_roster() {
   const auto& roster = map_->roster;
-  leaving_ = roster.in_role(member_role::leaving);
+  leaving_nodes_ = roster.in_role(member_role::leaving);
   auto is_new = roster.version != version_;
   version_ = roster.version;
   if (is_new) { // the in-flight change has either been applied or will be rejected
@@ -142,7 +142,7 @@ void roster_manager::sync_roster() {
   // A delayed request from an earlier leader could still add a leaving member back to partition 0's group. The group
   // rejects such requests once it has seen the roster version from which that member is removed.
   auto& system = groups_.at(system_partition);
-  if (!is_new || leaving_.empty() || !system.is_settled)
+  if (!is_new || leaving_nodes_.empty() || !system.is_settled)
     return;
   set_settled(system, false);
   if (system.request_id == 0)
@@ -156,7 +156,7 @@ void roster_manager::set_target(target_config target) {
     learners_[id].read_only = map_->roster.is_read_only(id);
   target_ = std::move(target);
   others_may_change_ = false;
-  system_is_last_ = false;
+  only_system_group_pending_ = false;
   system_config_.reset();
   for (auto& [id, each] : groups_) {
     std::erase_if(each.caught_up, [this](const auto& entry) { return !learners_.contains(entry.first); });
@@ -172,15 +172,15 @@ void roster_manager::set_target(target_config target) {
 void roster_manager::pump() {
   if (!is_active() || target_.voters.empty()) // a group without voters could not commit anything
     return;
-  pump_change();
+  drive_roster_change();
   if (!others_may_change_) {
     auto& system = groups_.at(system_partition);
-    if (system.due && *system.due <= now_ && has_capacity())
+    if (system.due && *system.due <= now_ && has_request_capacity())
       send_group_request(system_partition, system);
     return;
   }
-  while (!due_.empty() && due_.begin()->first <= now_ && has_capacity()) {
-    auto id = due_.begin()->second;
+  while (!groups_by_due_time_.empty() && groups_by_due_time_.begin()->first <= now_ && has_request_capacity()) {
+    auto id = groups_by_due_time_.begin()->second;
     send_group_request(id, groups_.at(id));
   }
 }
@@ -189,7 +189,7 @@ void roster_manager::send_group_request(partition_id id, group& state) {
   set_due(id, state, std::nullopt);
   auto what = request_kind::reconfigure;
   group_request request{id, true, target_.voters, target_.learners, version_};
-  if (id == system_partition && !leaving_.empty() && !system_is_last_) {
+  if (id == system_partition && !leaving_nodes_.empty() && !only_system_group_pending_) {
     if (system_config_) {
       auto first = interim_target();
       what = request_kind::interim;
@@ -209,8 +209,8 @@ void roster_manager::send_group_request(partition_id id, group& state) {
 
 /// Returns the target plus the leaving nodes that are still in partition 0's group.
 roster_manager::target_config roster_manager::interim_target() const {
-  return {target_.version, union_of(target_.voters, intersection_of(leaving_, system_config_->voters)),
-          union_of(target_.learners, intersection_of(leaving_, system_config_->learners))};
+  return {target_.version, union_of(target_.voters, intersection_of(leaving_nodes_, system_config_->voters)),
+          union_of(target_.learners, intersection_of(leaving_nodes_, system_config_->learners))};
 }
 
 void roster_manager::on_group_report(const request_context& request, const group_report& report) {
@@ -229,8 +229,8 @@ void roster_manager::on_group_report(const request_context& request, const group
     if (report.code == status::success && request.what == request_kind::reconfigure)
       set_settled(reporter, false);
     // Another leader has already removed the leaving nodes from partition 0's group.
-    system_is_last_ =
-      system_is_last_ || (report.code == status::stale_membership && request.what == request_kind::interim);
+    only_system_group_pending_ =
+      only_system_group_pending_ || (report.code == status::stale_membership && request.what == request_kind::interim);
     clear_caught_up(reporter);
     return set_due(request.partition, reporter,
                    now_ + exponential_backoff(options_.backoff_min, options_.backoff_max, reporter.failures++));
@@ -244,7 +244,7 @@ void roster_manager::on_group_report(const request_context& request, const group
   } else {
     others_may_change_ = true; // partition 0's group always goes first
     if (request.what == request_kind::reconfigure) {
-      if (request.partition != system_partition || leaving_.empty() || request.version == version_)
+      if (request.partition != system_partition || leaving_nodes_.empty() || request.version == version_)
         set_settled(reporter, true);
       else
         set_due(system_partition, reporter, now_); // see `sync_roster`
@@ -254,34 +254,34 @@ void roster_manager::on_group_report(const request_context& request, const group
 }
 
 void roster_manager::set_settled(group& updated, bool is_settled) {
-  unsettled_ += updated.is_settled ? 1 : 0;
-  unsettled_ -= is_settled ? 1 : 0;
+  unsettled_group_count_ += updated.is_settled ? 1 : 0;
+  unsettled_group_count_ -= is_settled ? 1 : 0;
   updated.is_settled = is_settled;
 }
 
 /// Once all other groups have settled, partition 0's group removes the leaving nodes.
 void roster_manager::maybe_finish_system_group() {
   auto& system = groups_.at(system_partition);
-  if (unsettled_ != 1 || system.is_settled || !others_may_change_ || system_is_last_
-      || std::ranges::any_of(leaving_, [this](raft_id id) { return has_replicas(id); }))
+  if (unsettled_group_count_ != 1 || system.is_settled || !others_may_change_ || only_system_group_pending_
+      || std::ranges::any_of(leaving_nodes_, [this](raft_id id) { return has_replicas(id); }))
     return;
-  system_is_last_ = true;
+  only_system_group_pending_ = true;
   if (system.request_id == 0)
     set_due(system_partition, system, now_);
 }
 
 void roster_manager::set_due(partition_id id, group& updated, std::optional<time_point> when) {
   if (updated.due)
-    due_.erase({*updated.due, id});
+    groups_by_due_time_.erase({*updated.due, id});
   updated.due = when;
   if (when)
-    due_.emplace(*when, id);
+    groups_by_due_time_.emplace(*when, id);
 }
 
 // -- learners -------------------------------------------------------------------------------------------------------
 
 std::size_t roster_manager::group_count(const learner& node) const {
-  return groups_.size() - (node.read_only ? 0 : watched_);
+  return groups_.size() - (node.read_only ? 0 : watched_group_count_);
 }
 
 void roster_manager::on_watched_report(partition_id id, group& reporter, const group_report& report) {
@@ -332,7 +332,7 @@ void roster_manager::update_streak(learner& node) {
     node.streak_since.reset();
   } else if (!node.streak_since) {
     node.streak_since = now_;
-    node.streak = ++last_streak_;
+    node.streak = ++last_streak_id_;
     node.confirmed = 0;
   }
 }
@@ -340,12 +340,12 @@ void roster_manager::update_streak(learner& node) {
 // -- the roster -----------------------------------------------------------------------------------------------------
 
 /// Each change is conditional on the current roster version, because its reasons may not hold in a later one.
-void roster_manager::pump_change() {
+void roster_manager::drive_roster_change() {
   if (probe_.request_id != 0 && now_ - probe_.sent_at >= options_.probe_timeout) {
     requests_.drop(probe_.request_id);
     on_probe_result(status::proposal_timeout);
   }
-  if (change_.request_id != 0 || change_.not_before > now_ || !has_capacity())
+  if (change_.request_id != 0 || change_.not_before > now_ || !has_request_capacity())
     return;
   auto change = next_change();
   if (!change)
@@ -366,13 +366,13 @@ void roster_manager::pump_change() {
 }
 
 std::optional<member_change> roster_manager::next_change() const {
-  auto has_left = [this](raft_id id) { return unsettled_ == 0 && !has_replicas(id); };
+  auto has_left = [this](raft_id id) { return unsettled_group_count_ == 0 && !has_replicas(id); };
   auto may_promote = [this](const auto& entry) {
     const auto& [id, node] = entry;
     return node.streak_since && node.confirmed == group_count(node) && !(view_ && is_suspect_or_dead(*view_, id));
   };
   member_change result;
-  if (auto gone = std::ranges::find_if(leaving_, has_left); gone != leaving_.end()) {
+  if (auto gone = std::ranges::find_if(leaving_nodes_, has_left); gone != leaving_nodes_.end()) {
     result.what = member_step::remove;
     result.node = *gone;
   } else if (auto ready = std::ranges::find_if(learners_, may_promote); ready != learners_.end()) {

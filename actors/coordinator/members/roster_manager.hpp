@@ -156,31 +156,31 @@ private:
   void update_streak(learner& node);
 
   // -- the roster --
-  void pump_change();
+  void drive_roster_change();
   [[nodiscard]] std::optional<member_change> next_change() const;
   [[nodiscard]] bool has_replicas(raft_id id) const;
   [[nodiscard]] std::optional<raft_id> next_eviction() const;
   void on_change_result(status code);
   void on_probe_result(status code);
 
-  [[nodiscard]] bool has_capacity() const noexcept {
+  [[nodiscard]] bool has_request_capacity() const noexcept {
     return requests_.size() < options_.requests_max;
   }
 
   membership_options options_;
   target_config target_;
-  roster_version version_;       ///< Roster version from which `target_` was derived.
-  std::vector<raft_id> leaving_; ///< Sorted.
+  roster_version version_;             ///< Roster version from which `target_` was derived.
+  std::vector<raft_id> leaving_nodes_; ///< Sorted.
   std::map<partition_id, group> groups_;
-  std::set<std::pair<time_point, partition_id>> due_; ///< Groups ordered by `due`.
-  std::size_t unsettled_ = 0;                         ///< Number of groups that have not reached the target.
-  std::size_t watched_ = 0;                           ///< Number of watched groups. 0 unless a read-only member joins.
-  bool others_may_change_ = false;                    ///< True if partition 0's group has accepted the joining nodes.
-  bool system_is_last_ = false;                       ///< True if only partition 0's group still has leaving nodes.
-  std::optional<target_config> system_config_;        ///< Partition 0's members before it removes the leaving nodes.
+  std::set<std::pair<time_point, partition_id>> groups_by_due_time_; ///< Groups ordered by `due`.
+  std::size_t unsettled_group_count_ = 0;      ///< Number of groups that have not reached the target.
+  std::size_t watched_group_count_ = 0;        ///< Number of watched groups. 0 unless a read-only member joins.
+  bool others_may_change_ = false;             ///< True if partition 0's group has accepted the joining nodes.
+  bool only_system_group_pending_ = false;     ///< True if only partition 0's group still has leaving nodes.
+  std::optional<target_config> system_config_; ///< Partition 0's members before it removes the leaving nodes.
 
   std::map<raft_id, learner> learners_;
-  std::uint64_t last_streak_ = 0;
+  std::uint64_t last_streak_id_ = 0;
   roster_change change_;
   eviction_probe probe_;
   std::map<raft_id, time_point> last_contact_; ///< When each eviction candidate last responded.

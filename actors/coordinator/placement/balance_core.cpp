@@ -19,12 +19,12 @@ void balance_core::on_response(std::uint64_t number, const control_result& resul
     return;
   if (result.code == status::success) {
     ++counters_.moved;
-    avoided_.erase(move->to);
+    avoided_nodes_.erase(move->to);
   } else {
     ++counters_.rejected;
     // These codes mean that the leader tried and the target failed to take over. Others concern only the group.
     if (result.code == status::proposal_timeout || result.code == status::replication_failed) {
-      auto& target = avoided_[move->to];
+      auto& target = avoided_nodes_[move->to];
       target.until = now_
                      + exponential_backoff(options_.leader_balancer_cooldown, 32 * options_.leader_balancer_cooldown,
                                            target.failures++);
@@ -34,13 +34,13 @@ void balance_core::on_response(std::uint64_t number, const control_result& resul
 }
 
 std::optional<time_point> balance_core::due() const noexcept {
-  return stable_since_ && requests_.size() == 0 ? std::optional{next_round_} : std::nullopt;
+  return stable_since_ && requests_.size() == 0 ? std::optional{next_round_at_} : std::nullopt;
 }
 
 void balance_core::reset_state() {
   stable_since_.reset();
   cooldowns_.clear();
-  avoided_.clear();
+  avoided_nodes_.clear();
   end_round();
   requests_.clear();
 }
@@ -60,10 +60,10 @@ void balance_core::pump() {
     version_ = map_->roster.version;
     stable_since_ = now_;
   }
-  if (now_ < next_round_ || requests_.size() > 0 || !moves_.empty())
+  if (now_ < next_round_at_ || requests_.size() > 0 || !moves_.empty())
     return;
-  next_round_ = now_ + options_.leader_balancer_interval;
-  is_polling_ = true;
+  next_round_at_ = now_ + options_.leader_balancer_interval;
+  is_polling_load_ = true;
   for (const auto& member : map_->roster.members)
     if (!member.maintenance && !member.read_only)
       requests_.send({{}, member.id, {}}, leader_load_request{}, member.id);
@@ -71,16 +71,16 @@ void balance_core::pump() {
 
 /// Transfers already in flight continue.
 void balance_core::end_round() {
-  if (std::exchange(is_polling_, false))
+  if (std::exchange(is_polling_load_, false))
     requests_.clear();
   reports_.clear();
   moves_.clear();
-  next_round_ = now_ + options_.leader_balancer_interval;
+  next_round_at_ = now_ + options_.leader_balancer_interval;
 }
 
 /// Only excludes nodes that must not lead. The leaders themselves check that a successor has caught up.
 void balance_core::plan() {
-  is_polling_ = false;
+  is_polling_load_ = false;
   std::vector<raft_id> nodes, successors;
   for (const auto& [id, report] : reports_) {
     nodes.push_back(id);
@@ -140,12 +140,12 @@ void balance_core::start_transfers() {
     requests_.send(move, leader_transfer_request{move.partition, move.to});
   }
   if (moves_.empty() && requests_.size() == 0)
-    next_round_ = now_ + options_.leader_balancer_interval;
+    next_round_at_ = now_ + options_.leader_balancer_interval;
 }
 
 bool balance_core::is_avoided(raft_id id) const {
-  auto found = avoided_.find(id);
-  return found != avoided_.end() && found->second.until > now_;
+  auto found = avoided_nodes_.find(id);
+  return found != avoided_nodes_.end() && found->second.until > now_;
 }
 
 } // namespace kommander

@@ -69,12 +69,12 @@ private:
   balancer_options options_;
   roster_version version_;                 ///< Version of the stable roster.
   std::optional<time_point> stable_since_; ///< Unset while the cluster is unstable.
-  time_point next_round_{};
-  bool is_polling_ = false; ///< True if the in-flight requests are load polls rather than transfers.
+  time_point next_round_at_{};
+  bool is_polling_load_ = false; ///< True if the in-flight requests are load polls rather than transfers.
   std::map<raft_id, load_report> reports_;
   std::vector<leader_move> moves_;               ///< Planned transfers in reverse order.
   std::map<partition_id, time_point> cooldowns_; ///< When each partition's cooldown ends.
-  std::map<raft_id, avoided_node> avoided_;
+  std::map<raft_id, avoided_node> avoided_nodes_;
   task_requests<leader_move> requests_; ///< A load poll sets only `from`, to the polled node.
   balance_counters counters_;
 };

@@ -20,7 +20,8 @@ public:
     for (const auto& [node, led] : view)
       for (const auto& partition : led)
         if (nodes_.contains(node))
-          put(node, partition, !cooling_down.contains(partition.partition) && partition.led_for >= options.led_for_min);
+          put(node, partition,
+              !cooling_down.contains(partition.partition) && partition.led_for >= options.leader_tenure_min);
   }
 
   std::optional<leader_move> next() {

@@ -27,11 +27,11 @@ struct led_partition {
 using leaders_view = std::map<raft_id, std::vector<led_partition>>;
 
 struct balance_options {
-  std::uint64_t count_deadband = 1;                ///< Tolerated difference in the number of leaders.
-  double load_imbalance_max = 0.25;                ///< Tolerated difference in load, as a fraction of the mean.
-  double load_difference_min = 100;                ///< Tolerated difference in load, in operations per second.
-  time_span led_for_min = std::chrono::seconds{5}; ///< Minimum tenure before a leader is moved again.
-  std::size_t moves_max = 0;                       ///< Maximum number of transfers in one plan.
+  std::uint64_t count_deadband = 1;                      ///< Tolerated difference in the number of leaders.
+  double load_imbalance_max = 0.25;                      ///< Tolerated difference in load, as a fraction of the mean.
+  double load_difference_min = 100;                      ///< Tolerated difference in load, in operations per second.
+  time_span leader_tenure_min = std::chrono::seconds{5}; ///< Minimum tenure before a leader is moved again.
+  std::size_t moves_max = 0;                             ///< Maximum number of transfers in one plan.
 };
 
 struct leader_move {

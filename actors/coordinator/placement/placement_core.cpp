@@ -22,7 +22,7 @@ void placement_core::on_response(std::uint64_t request_id, const control_result&
     if (result.code == status::success) {
       set_due(*id, progress, now_ + options_.backoff_max);
     } else {
-      planned_.erase(*id);
+      proposed_moves_.erase(*id);
       plan_is_stale_ = true;
       schedule_retry(*id, progress);
     }
@@ -40,11 +40,11 @@ std::optional<time_point> placement_core::due() const noexcept {
     return std::nullopt;
   std::optional<time_point> result;
   auto consider = [&](time_point when) { result = std::min(result.value_or(when), when); };
-  if (!due_.empty() && requests_.size() < options_.requests_max)
-    consider(due_.begin()->first);
+  if (!moves_by_due_time_.empty() && requests_.size() < options_.requests_max)
+    consider(moves_by_due_time_.begin()->first);
   if (plan_is_stale_)
     consider(plan_not_before_);
-  if (auto balance = balance_due())
+  if (auto balance = next_rebalance_time())
     consider(std::max(*balance, plan_not_before_));
   return result;
 }
@@ -53,10 +53,10 @@ std::optional<time_point> placement_core::due() const noexcept {
 
 void placement_core::reset_state() {
   moves_.clear();
-  due_.clear();
+  moves_by_due_time_.clear();
   confirmed_.clear();
   requests_.clear();
-  planned_.clear();
+  proposed_moves_.clear();
   stable_since_.reset();
   sizes_ = {};
   plan_is_stale_ = false;
@@ -66,9 +66,9 @@ void placement_core::on_map_changed() {
   if (!is_active())
     return;
   plan_is_stale_ = true;
-  if (std::exchange(roster_, map_->roster.version) != roster_ || sizes_.bytes.empty())
+  if (std::exchange(last_roster_version_, map_->roster.version) != last_roster_version_ || sizes_.bytes.empty())
     stable_since_.reset();
-  std::erase_if(planned_, [this](const auto& entry) {
+  std::erase_if(proposed_moves_, [this](const auto& entry) {
     const auto* partition = map_->find(entry.first);
     return partition == nullptr || partition->placement.version != entry.second;
   });
@@ -85,7 +85,8 @@ void placement_core::on_liveness_changed() {
 
 void placement_core::track_partition(const partition_info& partition) {
   const auto& placement = partition.placement;
-  if (partition.state == partition_state::removed || (!placement.is_placed() && !planned_.contains(partition.id)))
+  if (partition.state == partition_state::removed
+      || (!placement.is_placed() && !proposed_moves_.contains(partition.id)))
     return drop(partition.id);
   if (!placement.is_placed())
     return; // until the planned step is applied
@@ -126,10 +127,10 @@ void placement_core::drop(partition_id id) {
 
 void placement_core::set_due(partition_id id, move_state& progress, std::optional<time_point> when) {
   if (progress.due)
-    due_.erase({*progress.due, id});
+    moves_by_due_time_.erase({*progress.due, id});
   progress.due = when;
   if (when)
-    due_.emplace(*when, id);
+    moves_by_due_time_.emplace(*when, id);
 }
 
 // -- groups ---------------------------------------------------------------------------------------------------------
@@ -138,8 +139,9 @@ void placement_core::pump() {
   if (!is_active())
     return;
   plan();
-  while (!due_.empty() && due_.begin()->first <= now_ && requests_.size() < options_.requests_max) {
-    auto id = due_.begin()->second;
+  while (!moves_by_due_time_.empty() && moves_by_due_time_.begin()->first <= now_
+         && requests_.size() < options_.requests_max) {
+    auto id = moves_by_due_time_.begin()->second;
     drive(id, moves_.at(id));
   }
 }
@@ -147,7 +149,7 @@ void placement_core::pump() {
 void placement_core::drive(partition_id id, move_state& progress) {
   const auto& partition = *map_->find(id);
   if (!partition.placement.is_placed()) { // the planned step had no effect
-    planned_.erase(id);
+    proposed_moves_.erase(id);
     plan_is_stale_ = true;
     return drop(id);
   }
@@ -193,7 +195,7 @@ void placement_core::on_group_report(const partition_info& partition, move_state
 // -- plans ----------------------------------------------------------------------------------------------------------
 
 /// Waits for fresh sizes: a measurement that predates the last move or split would trigger a redundant move.
-std::optional<time_point> placement_core::balance_due() const noexcept {
+std::optional<time_point> placement_core::next_rebalance_time() const noexcept {
   if (!stable_since_ || !moves_.empty() || (!sizes_.bytes.empty() && sizes_.version != map_->version))
     return std::nullopt;
   return std::max(*stable_since_ + options_.replica_balancer_interval, paused_until_);
@@ -207,7 +209,7 @@ void placement_core::plan() {
   } else {
     stable_since_ = stable_since_.value_or(now_);
   }
-  auto should_balance = balance_due().value_or(time_point::max()) <= now_;
+  auto should_balance = next_rebalance_time().value_or(time_point::max()) <= now_;
   if ((!plan_is_stale_ && !should_balance) || now_ < plan_not_before_)
     return;
   plan_is_stale_ = false;
@@ -220,7 +222,7 @@ void placement_core::plan() {
   if (should_balance && (steps.empty() || sizes_.bytes.empty()))
     stable_since_ = now_; // the next interval begins
   for (auto& step : steps) {
-    if (planned_.contains(step.partition))
+    if (proposed_moves_.contains(step.partition))
       continue;
     auto& progress = moves_[step.partition];
     if (progress.request_id != 0) {
@@ -229,14 +231,14 @@ void placement_core::plan() {
     }
     progress.version = step.expected;
     confirmed_.try_emplace(step.partition);
-    planned_.emplace(step.partition, step.expected);
+    proposed_moves_.emplace(step.partition, step.expected);
     propose(progress, std::move(step));
   }
 }
 
 // -- requests -------------------------------------------------------------------------------------------------------
 
-void placement_core::propose(move_state& progress, map_place step) {
+void placement_core::propose(move_state& progress, map_place_replicas step) {
   send(step.partition, progress, control_proposal{system_partition, encode(map_command{std::move(step)})});
 }
 

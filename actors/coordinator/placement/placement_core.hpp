@@ -30,7 +30,7 @@ struct placement_options : coordinator_settings {
   time_span backoff_max = std::chrono::seconds{1};
 };
 
-/// Sends `group_request`, and `control_proposal` with a `map_place`.
+/// Sends `group_request`, and `control_proposal` with a `map_place_replicas`.
 class placement_core : public coordinator_task {
 public:
   explicit placement_core(const placement_options& options) : coordinator_task{options.self}, options_{options} {}
@@ -67,25 +67,25 @@ private:
   void track_partition(const partition_info& partition);
   void drop(partition_id id);
   void set_due(partition_id id, move_state& progress, std::optional<time_point> when);
-  [[nodiscard]] std::optional<time_point> balance_due() const noexcept;
+  [[nodiscard]] std::optional<time_point> next_rebalance_time() const noexcept;
   void plan();
   [[nodiscard]] static group_request target_of(const partition_info& partition);
   void on_group_report(const partition_info& partition, move_state& progress, const group_report& report);
-  void propose(move_state& progress, map_place step);
+  void propose(move_state& progress, map_place_replicas step);
   void send(partition_id id, move_state& progress, node_request what);
   std::optional<partition_id> take(std::uint64_t request_id);
   void schedule_retry(partition_id id, move_state& progress);
 
   placement_options options_;
   std::map<partition_id, move_state> moves_;
-  std::set<std::pair<time_point, partition_id>> due_; ///< Moves ordered by `due`.
+  std::set<std::pair<time_point, partition_id>> moves_by_due_time_; ///< Moves ordered by `due`.
   /// For each placed partition, the last settled placement version that its group has confirmed, or 0.
   std::map<partition_id, map_version> confirmed_;
-  std::map<partition_id, map_version> planned_; ///< Proposed moves that the map does not show yet.
+  std::map<partition_id, map_version> proposed_moves_; ///< Proposed moves that the map does not show yet.
   bool plan_is_stale_ = false;
   time_point plan_not_before_{};
   std::optional<time_point> stable_since_; ///< Unset while something is changing.
-  roster_version roster_;                  ///< Roster version of the last map.
+  roster_version last_roster_version_;     ///< Roster version of the last map.
   replica_sizes sizes_;
   task_requests<partition_id> requests_;
 };

@@ -12,23 +12,24 @@ public:
   planner(const partition_map& map, const std::vector<raft_id>& alive, const placement_limits& limits,
           const replica_sizes& sizes)
     : map_{map},
-      alive_{alive},
+      live_members_{alive},
       limits_{limits},
       sizes_{sizes},
       voters_{map.roster.in_role(member_role::voter)},
-      nodes_{map, intersection_of(alive, voters_), sizes} {
+      replica_selector_{map, intersection_of(alive, voters_), sizes} {
     for (const auto& partition : map_.partitions) {
       auto is_settled = partition.placement.phase == placement_phase::settled;
-      changing_ += partition.state != partition_state::removed && !is_settled && can_commit(partition) ? 1 : 0;
+      moving_partition_count_ +=
+        partition.state != partition_state::removed && !is_settled && can_commit(partition) ? 1 : 0;
     }
   }
 
-  std::vector<map_place> run() {
+  std::vector<map_place_replicas> run() {
     auto is_complete = true;
     for (auto urgent : {true, false})
       for (const auto& partition : map_.partitions)
         is_complete = !repair(partition, urgent) && is_complete;
-    if (is_complete && limits_.balance && changing_ == 0)
+    if (is_complete && limits_.balance && moving_partition_count_ == 0)
       for (const auto* partition : largest_first())
         improve(*partition);
     return std::move(plan_);
@@ -50,7 +51,7 @@ private:
   }
 
   [[nodiscard]] bool have_majority(const std::vector<raft_id>& group) const {
-    return group.empty() || 2 * intersection_of(group, alive_).size() > group.size();
+    return group.empty() || 2 * intersection_of(group, live_members_).size() > group.size();
   }
 
   /// True if the partition's group can commit the next step.
@@ -86,7 +87,7 @@ private:
       return true;
     if (!can_commit(partition))
       return false; // until its nodes return
-    auto next = nodes_.choose(target_count, keep, sizes_.of(partition.id));
+    auto next = replica_selector_.choose(target_count, keep, sizes_.of(partition.id));
     if (next.empty() || next == placement.replicas)
       return false; // there are no other nodes
     move(partition, next);
@@ -97,37 +98,37 @@ private:
     const auto& placement = partition.placement;
     if (!may_move(partition) || !placement.is_placed() || !has_capacity(partition) || !can_commit(partition))
       return;
-    if (auto next = nodes_.improve(placement.replicas, sizes_.of(partition.id)); !next.empty())
+    if (auto next = replica_selector_.improve(placement.replicas, sizes_.of(partition.id)); !next.empty())
       move(partition, next);
   }
 
   [[nodiscard]] bool has_capacity(const partition_info& partition) const {
-    return partition.placement.phase != placement_phase::settled || changing_ < limits_.moves_max;
+    return partition.placement.phase != placement_phase::settled || moving_partition_count_ < limits_.moves_max;
   }
 
   void move(const partition_info& partition, const std::vector<raft_id>& next) {
     if (!has_capacity(partition))
       return;
     const auto& placement = partition.placement;
-    nodes_.place(placement.replicas, next, sizes_.of(partition.id));
-    changing_ += placement.phase == placement_phase::settled ? 1 : 0;
+    replica_selector_.place(placement.replicas, next, sizes_.of(partition.id));
+    moving_partition_count_ += placement.phase == placement_phase::settled ? 1 : 0;
     plan_.push_back({partition.id, placement.version, placement_phase::adding, next});
   }
 
   const partition_map& map_;
-  std::vector<raft_id> alive_;
+  std::vector<raft_id> live_members_;
   placement_limits limits_;
   const replica_sizes& sizes_;
   std::vector<raft_id> voters_;
-  replica_selector nodes_;
-  std::size_t changing_ = 0; ///< Number of partitions whose replicas are moving.
-  std::vector<map_place> plan_;
+  replica_selector replica_selector_;
+  std::size_t moving_partition_count_ = 0; ///< Number of partitions whose replicas are moving.
+  std::vector<map_place_replicas> plan_;
 };
 
 } // namespace
 
-std::vector<map_place> plan_placement(const partition_map& map, const std::vector<raft_id>& alive,
-                                      const placement_limits& limits, const replica_sizes& sizes) {
+std::vector<map_place_replicas> plan_placement(const partition_map& map, const std::vector<raft_id>& alive,
+                                               const placement_limits& limits, const replica_sizes& sizes) {
   return planner{map, alive, limits, sizes}.run();
 }
 

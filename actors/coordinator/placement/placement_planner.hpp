@@ -21,7 +21,7 @@ struct placement_limits {
 
 /// Returns steps into the `adding` phase. `alive` lists the live members, sorted; only its voters receive new replicas.
 /// Partitions with an operation in progress do not move.
-std::vector<map_place> plan_placement(const partition_map& map, const std::vector<raft_id>& alive,
-                                      const placement_limits& limits, const replica_sizes& sizes = {});
+std::vector<map_place_replicas> plan_placement(const partition_map& map, const std::vector<raft_id>& alive,
+                                               const placement_limits& limits, const replica_sizes& sizes = {});
 
 } // namespace kommander

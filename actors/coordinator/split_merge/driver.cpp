@@ -40,7 +40,7 @@ void split_merge_driver::on_response(std::uint64_t number, const control_result&
   if (!request)
     return;
   if (request->what == request_kind::initialize) {
-    schedule_retry(initializing_); // unless the map arrives first
+    schedule_retry(initial_map_request_); // unless the map arrives first
     return pump();
   }
   auto& progress = operations_.at(request->operation);
@@ -58,7 +58,7 @@ void split_merge_driver::on_response(std::uint64_t number, const control_result&
       if (result.code != status::success)
         on_step_failed(progress, result);
       else if (request->what == request_kind::import)
-        on_imported(progress);
+        on_part_imported(progress);
       else {
         progress.control = {};
         ++progress.steps_done;
@@ -74,9 +74,9 @@ void split_merge_driver::on_response(std::uint64_t number, const range_part& par
   if (!request)
     return;
   if (request->what == request_kind::export_part)
-    on_exported(operations_.at(request->operation), part);
+    on_part_exported(operations_.at(request->operation), part);
   else // the response does not belong to a proposal
-    schedule_retry(request->what == request_kind::initialize ? initializing_
+    schedule_retry(request->what == request_kind::initialize ? initial_map_request_
                                                              : operations_.at(request->operation).control);
   pump();
 }
@@ -94,7 +94,7 @@ std::size_t split_merge_driver::buffered_bytes() const noexcept {
 void split_merge_driver::reset_state() {
   operations_.clear();
   requests_.clear();
-  initializing_ = {};
+  initial_map_request_ = {};
 }
 
 void split_merge_driver::on_map_changed() {
@@ -130,8 +130,8 @@ void split_merge_driver::on_map_changed() {
 void split_merge_driver::pump() {
   if (!term_)
     return;
-  if (may_initialize_map() && may_send(initializing_))
-    initializing_.number =
+  if (may_initialize_map() && may_send(initial_map_request_))
+    initial_map_request_.number =
       requests_.send({}, control_proposal{system_partition,
                                           encode(map_initialize{options_.initial_partitions, options_.initial_members,
                                                                 options_.replication_factor, options_.cluster,
@@ -159,7 +159,7 @@ void split_merge_driver::drive(const operation_info& operation, operation_progre
     if (!progress.rollback_reason.empty())
       return advance(operation, progress, operation_phase::rolling_back);
   }
-  auto steps = steps_of(operation);
+  auto steps = current_phase_steps(operation);
   // A partition that was removed by force accepts no entries.
   while (progress.steps_done < steps.size() && is_removed(steps[progress.steps_done].where)) {
     drop_requests(progress);
@@ -173,7 +173,7 @@ void split_merge_driver::drive(const operation_info& operation, operation_progre
         requests_.send({request_kind::step, operation.id},
                        control_proposal{step.where, encode(change_of(step.what, operation, *map_))});
   } else if (has_data_to_copy(progress)) {
-    pump_copy(operation, progress);
+    drive_range_copy(operation, progress);
   } else {
     advance(operation, progress, next_phase(operation));
   }
@@ -189,7 +189,7 @@ bool split_merge_driver::has_data_to_copy(const operation_progress& progress) no
 /// Describes what the operation is waiting for.
 std::string split_merge_driver::blocker_of(const operation_info& operation, const operation_progress& progress) {
   auto error = progress.last_error.empty() ? "" : "; last error: " + progress.last_error;
-  auto steps = steps_of(operation);
+  auto steps = current_phase_steps(operation);
   if (!progress.rollback_reason.empty() || (progress.steps_done >= steps.size() && !has_data_to_copy(progress)))
     return "partition 0 does not commit its next phase" + error;
   if (progress.steps_done < steps.size())
@@ -259,16 +259,16 @@ bool split_merge_driver::acquire_copy_slot(operation_progress& progress) const n
 // -- the copy -------------------------------------------------------------------------------------------------------
 
 /// Imports one part while the next one is exported.
-void split_merge_driver::pump_copy(const operation_info& operation, operation_progress& progress) {
+void split_merge_driver::drive_range_copy(const operation_info& operation, operation_progress& progress) {
   auto& data = progress.data;
   if (data.attempt == 0) {
     // Higher than any earlier attempt id, because earlier leaders had lower terms.
-    if (std::exchange(last_term_, *term_) != *term_)
-      copies_ = 0;
+    if (std::exchange(last_copy_term_, *term_) != *term_)
+      copy_attempts_in_term_ = 0;
     auto attempts = data.attempts + 1;
     data = {};
     data.attempts = attempts;
-    data.attempt = (last_term_.value() << attempt_bits) + ++copies_;
+    data.attempt = (last_copy_term_.value() << attempt_bits) + ++copy_attempts_in_term_;
   }
   if (!data.part && data.next)
     data.part = std::exchange(data.next, std::nullopt);
@@ -296,7 +296,7 @@ void split_merge_driver::import_part(const operation_info& operation, operation_
     requests_.send({request_kind::import, operation.id}, control_proposal{operation.target, encode(change)});
 }
 
-void split_merge_driver::on_exported(operation_progress& progress, const range_part& part) {
+void split_merge_driver::on_part_exported(operation_progress& progress, const range_part& part) {
   if (part.code != status::success) {
     auto reason = step_error_text(part.code, part.reason);
     progress.last_error = reason;
@@ -324,7 +324,7 @@ void split_merge_driver::on_exported(operation_progress& progress, const range_p
   }
 }
 
-void split_merge_driver::on_imported(operation_progress& progress) {
+void split_merge_driver::on_part_imported(operation_progress& progress) {
   auto& data = progress.data;
   progress.control = {};
   data.is_imported = data.part->last;

@@ -113,7 +113,7 @@ private:
   void on_map_changed() override;
   void pump() override;
   void drive(const operation_info& operation, operation_progress& progress);
-  void pump_copy(const operation_info& operation, operation_progress& progress);
+  void drive_range_copy(const operation_info& operation, operation_progress& progress);
   [[nodiscard]] static std::string blocker_of(const operation_info& operation, const operation_progress& progress);
   [[nodiscard]] static bool has_data_to_copy(const operation_progress& progress) noexcept;
   [[nodiscard]] bool is_removed(partition_id id) const noexcept;
@@ -121,8 +121,8 @@ private:
   void advance(const operation_info& operation, operation_progress& progress, operation_phase to);
   void import_part(const operation_info& operation, operation_progress& progress);
 
-  void on_exported(operation_progress& progress, const range_part& part);
-  void on_imported(operation_progress& progress);
+  void on_part_exported(operation_progress& progress, const range_part& part);
+  void on_part_imported(operation_progress& progress);
   void on_step_failed(operation_progress& progress, const control_result& result);
   void on_export_lost(operation_progress& progress, const std::string& reason);
   void start_rollback(operation_progress& progress, std::string reason);
@@ -134,9 +134,9 @@ private:
 
   coordinator_options options_;
   std::uint32_t initial_machine_version_ = 1;
-  raft_term last_term_;      ///< Term of the last copy.
-  std::uint64_t copies_ = 0; ///< Copy attempts in `last_term_`.
-  retry_state initializing_;
+  raft_term last_copy_term_;                ///< Term of the last copy.
+  std::uint64_t copy_attempts_in_term_ = 0; ///< Copy attempts in `last_copy_term_`.
+  retry_state initial_map_request_;
   std::map<operation_id, operation_progress> operations_;
   task_requests<request_context> requests_;
 };

@@ -21,15 +21,16 @@ std::optional<replica_sizes> growth_core::on_diagnosis(std::uint64_t number, con
   auto version = *std::exchange(request_version_, std::nullopt);
   next_measurement_ = time_point::max();
   if (report == nullptr) {
-    schedule_measurement(options_.busy_interval);
+    schedule_measurement(options_.busy_measure_interval);
     return std::nullopt;
   }
   auto sizes = replica_sizes_from(*report, *map_, options_.split_bytes);
   sizes.version = version;
   auto has_changed = std::exchange(sizes_, sizes.bytes) != sizes_;
-  auto longest = has_changed && options_.split_bytes != 0 ? options_.busy_interval : options_.idle_interval;
-  auto next = version == map_->version ? std::min(2 * interval_, longest) : options_.first_interval;
-  schedule_measurement(needs_fresh_sizes() ? next : options_.idle_interval);
+  auto longest =
+    has_changed && options_.split_bytes != 0 ? options_.busy_measure_interval : options_.idle_measure_interval;
+  auto next = version == map_->version ? std::min(2 * measurement_interval_, longest) : options_.first_measure_interval;
+  schedule_measurement(needs_fresh_sizes() ? next : options_.idle_measure_interval);
   if (options_.split_bytes != 0)
     plan(*report);
   if (requests_.size() > 0)
@@ -44,7 +45,7 @@ bool growth_core::needs_fresh_sizes() const noexcept {
 
 /// Never postpones a measurement, or a constantly changing map could starve it.
 void growth_core::schedule_measurement(time_span delay) {
-  interval_ = delay;
+  measurement_interval_ = delay;
   next_measurement_ = std::min(next_measurement_, now_ + delay + std::chrono::milliseconds{map_->partitions.size()});
 }
 
@@ -55,10 +56,10 @@ void growth_core::reset_state() {
   request_version_.reset();
   next_measurement_ = time_point::max();
   sizes_.clear();
-  small_since_.clear();
+  below_merge_size_since_.clear();
   rollbacks_.clear();
-  last_ended_ = {};
-  blocked_.clear();
+  last_ended_operation_ = {};
+  blocked_resizes_.clear();
   requests_.clear();
 }
 
@@ -67,18 +68,18 @@ void growth_core::on_map_changed() {
     return;
   auto is_placed = [](const partition_info& x) { return x.placement.is_placed(); };
   is_enabled_ = options_.split_bytes != 0 || std::ranges::any_of(map_->partitions, is_placed);
-  schedule_measurement(needs_fresh_sizes() ? options_.first_interval : options_.idle_interval);
+  schedule_measurement(needs_fresh_sizes() ? options_.first_measure_interval : options_.idle_measure_interval);
   for (const auto& operation : map_->operations)
-    if (operation.automatic && is_over(operation.phase) && operation.id > last_ended_)
+    if (operation.automatic && is_over(operation.phase) && operation.id > last_ended_operation_)
       record_outcome(operation);
   auto is_gone = [this](const auto& entry) { return map_->was_removed(entry.first); };
   std::erase_if(rollbacks_, is_gone);
-  std::erase_if(small_since_, is_gone);
+  std::erase_if(below_merge_size_since_, is_gone);
 }
 
 /// A new leader finds earlier rollbacks in the map and restarts their latest backoff.
 void growth_core::record_outcome(const operation_info& operation) {
-  last_ended_ = operation.id;
+  last_ended_operation_ = operation.id;
   if (operation.phase == operation_phase::done)
     return void(rollbacks_.erase(operation.source));
   auto& failed = rollbacks_[operation.source];
@@ -91,14 +92,14 @@ void growth_core::record_outcome(const operation_info& operation) {
 void growth_core::plan(const diagnosis& report) {
   growth_history history{now_ < paused_until_};
   for (const auto& [id, size] : sizes_)
-    if (!is_small(size, options_.split_bytes))
-      small_since_.erase(id);
-    else if (now_ - small_since_.try_emplace(id, now_).first->second >= options_.small_for)
+    if (!is_below_merge_size(size, options_.split_bytes))
+      below_merge_size_since_.erase(id);
+    else if (now_ - below_merge_size_since_.try_emplace(id, now_).first->second >= options_.merge_delay)
       history.merge_candidates.insert(id);
   for (const auto& [id, failed] : rollbacks_)
     history.failures.emplace(id, failed_resize{failed.reason, now_ >= failed.until});
   auto planned = plan_growth(*map_, report, options_.split_bytes, history);
-  blocked_ = std::move(planned.blocked);
+  blocked_resizes_ = std::move(planned.blocked);
   if (planned.next && requests_.size() == 0)
     requests_.send(std::move(planned.reason), control_proposal{system_partition, encode(map_command{*planned.next})});
 }

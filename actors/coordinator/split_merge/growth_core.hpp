@@ -1,8 +1,8 @@
 /// Measures partition sizes, and starts the splits and merges that growth_planner.hpp selects. Pure.
 ///
 /// A measurement is a cluster diagnosis, which wakes no partition. One follows right after each map change, so that the
-/// next split is not delayed. The interval then doubles, up to `busy_interval` while sizes are changing and
-/// `idle_interval` otherwise. Nothing is measured unless `split_bytes` is set or a partition is placed.
+/// next split is not delayed. The interval then doubles, up to `busy_measure_interval` while sizes are changing and
+/// `idle_measure_interval` otherwise. Nothing is measured unless `split_bytes` is set or a partition is placed.
 #pragma once
 
 #include "actors/coordinator/coordinator_task.hpp"
@@ -12,15 +12,16 @@
 namespace kommander {
 
 struct growth_options : coordinator_settings {
-  time_span first_interval = std::chrono::milliseconds{100}; ///< Each partition adds a millisecond to all intervals.
-  time_span busy_interval = std::chrono::seconds{1};
-  time_span idle_interval = std::chrono::seconds{10};
-  time_span small_for = std::chrono::minutes{1};    ///< How long a partition must stay small before a merge.
+  time_span first_measure_interval =
+    std::chrono::milliseconds{100}; ///< Each partition adds a millisecond to all intervals.
+  time_span busy_measure_interval = std::chrono::seconds{1};
+  time_span idle_measure_interval = std::chrono::seconds{10};
+  time_span merge_delay = std::chrono::minutes{1};  ///< How long a partition must stay small before a merge.
   time_span backoff_min = std::chrono::seconds{10}; ///< Backoff after a rollback. Doubles with each further one.
   time_span backoff_max = std::chrono::hours{1};
 };
 
-/// Sends `control_proposal` with a `map_begin`.
+/// Sends `control_proposal` with a `map_begin_operation`.
 class growth_core : public coordinator_task {
 public:
   explicit growth_core(const growth_options& options) : options_{options} {}
@@ -48,7 +49,7 @@ public:
 
   /// Empty unless this node leads partition 0.
   [[nodiscard]] const std::vector<blocked_resize>& blocked() const noexcept {
-    return blocked_;
+    return blocked_resizes_;
   }
 
 private:
@@ -70,13 +71,13 @@ private:
   bool is_enabled_ = false;
   std::uint64_t last_request_id_ = 0;
   std::optional<map_version> request_version_; ///< Map version when the in-flight request was sent, if any.
-  time_span interval_{0};                      ///< Current measurement interval.
+  time_span measurement_interval_{0};          ///< Current measurement interval.
   time_point next_measurement_ = time_point::max();
   std::map<partition_id, std::uint64_t> sizes_; ///< From the last measurement.
-  std::map<partition_id, time_point> small_since_;
+  std::map<partition_id, time_point> below_merge_size_since_;
   std::map<partition_id, rollback_history> rollbacks_; ///< Keyed by source partition.
-  operation_id last_ended_;                            ///< Last automatic operation that `rollbacks_` includes.
-  std::vector<blocked_resize> blocked_;
+  operation_id last_ended_operation_;                  ///< Last automatic operation that `rollbacks_` includes.
+  std::vector<blocked_resize> blocked_resizes_;
   std::vector<std::string> log_lines_;
   task_requests<std::string> requests_; ///< The in-flight proposal, with its reason.
 };

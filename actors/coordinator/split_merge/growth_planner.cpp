@@ -60,7 +60,7 @@ public:
       split_bytes_{split_bytes},
       history_{history},
       sizes_{replica_sizes_from(report, map, split_bytes)},
-      nodes_{map, map.roster.in_role(member_role::voter), sizes_},
+      replica_selector_{map, map.roster.in_role(member_role::voter), sizes_},
       cluster_blocker_{find_cluster_blocker()} {
     for (const auto& each : report.partitions)
       if (const auto* info = map.find(each.partition);
@@ -163,7 +163,7 @@ private:
     partition_placement placement;
     placement.factor = source.info->placement.factor;
     auto replica_count = target_replica_count(map_, placement, map_.roster.in_role(member_role::voter).size());
-    return nodes_.choose(replica_count, {}, moving_bytes(source));
+    return replica_selector_.choose(replica_count, {}, moving_bytes(source));
   }
 
   [[nodiscard]] std::optional<growth_blocker> split_blocker(const sized_partition& partition) const {
@@ -203,9 +203,9 @@ private:
     split.routed = true;
     split.boundary = partition.basis.middle.key_hash;
     split.replicas = nodes_for_target(partition);
-    plan_.reason = "partition " + to_string(id) + " is split, because its " + rounded_size(partition.bytes)
-                   + " exceed split_bytes (" + rounded_size(split_bytes_) + "). About "
-                   + rounded_size(moving_bytes(partition)) + " move";
+    plan_.reason = "partition " + to_string(id) + " is split, because its " + format_rounded_size(partition.bytes)
+                   + " exceed split_bytes (" + format_rounded_size(split_bytes_) + "). About "
+                   + format_rounded_size(moving_bytes(partition)) + " move";
   }
 
   // -- merges -----------------------------------------------------------------------------------------------------
@@ -223,7 +223,7 @@ private:
 
   void consider_merge(const sized_partition& lower, const sized_partition& upper) {
     if (!are_mergeable(*lower.info, *upper.info) || !may_merge(lower) || !may_merge(upper)
-        || !is_small(lower.bytes + upper.bytes, split_bytes_))
+        || !is_below_merge_size(lower.bytes + upper.bytes, split_bytes_))
       return;
     const auto& source = lower.bytes < upper.bytes ? lower : upper;
     const auto& survivor = lower.bytes < upper.bytes ? upper : lower;
@@ -232,15 +232,15 @@ private:
       return;
     begin(operation_kind::merge, source.info->id).target = survivor.info->id;
     plan_.reason = "partition " + to_string(source.info->id) + " is merged into partition "
-                   + to_string(survivor.info->id) + ", because their " + rounded_size(lower.bytes + upper.bytes)
-                   + " are below a quarter of split_bytes (" + rounded_size(split_bytes_) + ")";
+                   + to_string(survivor.info->id) + ", because their " + format_rounded_size(lower.bytes + upper.bytes)
+                   + " are below a quarter of split_bytes (" + format_rounded_size(split_bytes_) + ")";
   }
 
-  map_begin& begin(operation_kind kind, partition_id source) {
-    plan_.next = map_begin{};
+  map_begin_operation& begin(operation_kind kind, partition_id source) {
+    plan_.next = map_begin_operation{};
     plan_.next->kind = kind;
     plan_.next->source = source;
-    plan_.next->planned_in = map_.version;
+    plan_.next->planned_map_version = map_.version;
     return *plan_.next;
   }
 
@@ -249,7 +249,7 @@ private:
   std::uint64_t split_bytes_;
   const growth_history& history_;
   replica_sizes sizes_;
-  replica_selector nodes_;
+  replica_selector replica_selector_;
   std::optional<growth_blocker> cluster_blocker_; ///< Blocks all operations, cluster-wide.
   std::vector<sized_partition> partitions_;
   growth_plan plan_;
@@ -260,7 +260,7 @@ private:
 replica_sizes replica_sizes_from(const diagnosis& report, const partition_map& map, std::uint64_t split_bytes) {
   replica_sizes result;
   if (split_bytes != 0)
-    result.full_bytes = std::min(split_bytes, counted_bytes_max);
+    result.full_partition_bytes = std::min(split_bytes, counted_bytes_max);
   for (const auto& each : report.partitions)
     if (each.partition && each.state_bytes != 0)
       result.bytes.emplace_hint(result.bytes.end(), each.partition, std::min(each.state_bytes, counted_bytes_max));

@@ -30,18 +30,19 @@ struct failed_resize {
 
 /// Planner input that is in neither the map nor the diagnosis.
 struct growth_history {
-  bool is_paused = false;                       ///< True during a `pause_resizing`.
-  std::set<partition_id> merge_candidates = {}; ///< Partitions for which `is_small` has held for long enough.
+  bool is_paused = false; ///< True during a `pause_resizing`.
+  std::set<partition_id> merge_candidates =
+    {}; ///< Partitions for which `is_below_merge_size` has held for long enough.
   std::map<partition_id, failed_resize> failures = {};
 };
 
 struct growth_plan {
-  std::optional<map_begin> next;       ///< Unset if no operation may start now.
-  std::string reason;                  ///< Why `next` was chosen, for logging.
-  std::vector<blocked_resize> blocked; ///< Sorted by partition.
+  std::optional<map_begin_operation> next; ///< Unset if no operation may start now.
+  std::string reason;                      ///< Why `next` was chosen, for logging.
+  std::vector<blocked_resize> blocked;     ///< Sorted by partition.
 };
 
-constexpr bool is_small(std::uint64_t size, std::uint64_t split_bytes) noexcept {
+constexpr bool is_below_merge_size(std::uint64_t size, std::uint64_t split_bytes) noexcept {
   return size < split_bytes / 4;
 }
 

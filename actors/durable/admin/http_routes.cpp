@@ -86,7 +86,7 @@ typed_json next_page(const std::string& path, std::map<std::string, std::string>
                   R"({"type":"string","nullable":true,"description":"Path and query of the next page, if any."})");
 }
 
-openapi kind_schema() {
+openapi problem_kind_schema() {
   openapi schema{{"type", "string"}};
   for (auto kind : problem_kinds)
     schema["enum"].push_back(to_string(kind));
@@ -112,7 +112,7 @@ typed_json json_of_id(const durable_id& actor) {
 typed_json json_of_problem(const actor_problem& x) {
   auto content = raw_json(x.content.empty() ? "null" : x.content, R"({"type":"object","nullable":true})");
   return json_object({{"id", json_text(x.id)},
-                      {"kind", {json_string(to_string(x.kind)), kind_schema}},
+                      {"kind", {json_string(to_string(x.kind)), problem_kind_schema}},
                       {"actor", json_of_id(x.actor)},
                       {"receiver", json_of_id(x.receiver)},
                       {"message", json_text(x.message)},
@@ -233,8 +233,8 @@ void serve_any_message(const route_call& route, const std::vector<detail::http_o
 
 // -- OpenAPI ----------------------------------------------------------------------------------------------------------
 
-openapi parameter_in(const char* location, const char* name, const char* description,
-                     const openapi& schema = {{"type", "string"}}) {
+openapi openapi_parameter(const char* location, const char* name, const char* description,
+                          const openapi& schema = {{"type", "string"}}) {
   return {{"name", name}, {"in", location}, {"description", description}, {"schema", schema}};
 }
 
@@ -250,8 +250,8 @@ openapi openapi_operation(const std::string& summary, const typed_json& response
 openapi message_operation(const std::string& summary, const detail::http_offer& offer) {
   auto schema = offer.response_shape != nullptr ? schema_of_shape(offer.response_shape, schema_use::response) : "";
   auto response = schema.empty() ? json_object({}) : json_object({{"response", raw_json({}, schema.c_str())}});
-  auto key =
-    parameter_in("header", "Idempotency-Key", "A retry with this key gets the original response and has no effect.");
+  auto key = openapi_parameter("header", "Idempotency-Key",
+                               "A retry with this key gets the original response and has no effect.");
   auto operation = openapi_operation(summary, response, openapi::array({key}));
   operation["requestBody"]["content"]["application/json"]["schema"] =
     openapi::parse(offer.message_shape != nullptr ? schema_of_shape(offer.message_shape, schema_use::request)
@@ -288,8 +288,8 @@ public:
 
   /// Adds a route that sends the result of `make_request` to an inspector.
   template <class Make>
-  void add_inspector(const char* method, const char* path, access_level permission, const char* summary,
-                     Make make_request, const openapi& parameters = openapi::array()) {
+  void add_inspector_route(const char* method, const char* path, access_level permission, const char* summary,
+                           Make make_request, const openapi& parameters = openapi::array()) {
     using message = std::invoke_result_t<Make, route_call>;
     auto serve = [make_request](const route_call& route) {
       auto request = make_request(route);
@@ -305,37 +305,38 @@ public:
     add(method, path, permission, operation, serve).is_audited = permission == access_level::write;
   }
 
-  void add_inspection() {
+  void add_inspection_routes() {
     auto parameters =
-      openapi::array({parameter_in("query", "after", "Cursor after which the page starts; see `next`."),
-                      parameter_in("query", "limit", "Maximum length of the page. Default: 100.",
-                                   {{"type", "integer"}, {"minimum", 1}, {"maximum", inspection_page_max}})});
-    add_inspector("GET", "/v1/actors", access_level::monitor,
-                  "Counts the durable actors of each type, in the whole cluster",
-                  [](const route_call&) { return count_actors{}; });
-    add_inspector(
+      openapi::array({openapi_parameter("query", "after", "Cursor after which the page starts; see `next`."),
+                      openapi_parameter("query", "limit", "Maximum length of the page. Default: 100.",
+                                        {{"type", "integer"}, {"minimum", 1}, {"maximum", inspection_page_max}})});
+    add_inspector_route("GET", "/v1/actors", access_level::monitor,
+                        "Counts the durable actors of each type, in the whole cluster",
+                        [](const route_call&) { return count_actors{}; });
+    add_inspector_route(
       "GET", "/v1/actors/{type}", access_level::read, "Lists the actors of a type",
       [](const route_call& x) {
         return list_actors{x.request.path[0], x.parameter("after"), x.limit()};
       },
       parameters);
-    add_inspector("GET", "/v1/actors/{type}/{name}", access_level::read,
-                  "Shows the state of an actor, as the release of its leader reads it", [](const route_call& x) {
-                    return show_actor{{x.request.path[0], x.request.path[1]}};
-                  });
-    parameters.push_back(parameter_in("query", "type", "Only problems of actors of this type."));
-    parameters.push_back(parameter_in("query", "kind", "Only problems of this kind.", kind_schema()));
-    add_inspector("GET", "/v1/actor-problems", access_level::read,
-                  "Lists dead letters, failing effects, and waiting messages and timers", problems_request, parameters);
-    add_inspector("POST", "/v1/actor-problems/{id}/retry", access_level::write,
-                  "Retries a message, timer or effect now",
-                  [](const route_call& x) { return retry_problem{x.request.path[0]}; });
-    add_inspector("DELETE", "/v1/actor-problems/{id}", access_level::write,
-                  "Permanently deletes a message, timer or effect",
-                  [](const route_call& x) { return delete_problem{x.request.path[0]}; });
+    add_inspector_route("GET", "/v1/actors/{type}/{name}", access_level::read,
+                        "Shows the state of an actor, as the release of its leader reads it", [](const route_call& x) {
+                          return show_actor{{x.request.path[0], x.request.path[1]}};
+                        });
+    parameters.push_back(openapi_parameter("query", "type", "Only problems of actors of this type."));
+    parameters.push_back(openapi_parameter("query", "kind", "Only problems of this kind.", problem_kind_schema()));
+    add_inspector_route("GET", "/v1/actor-problems", access_level::read,
+                        "Lists dead letters, failing effects, and waiting messages and timers", problems_request,
+                        parameters);
+    add_inspector_route("POST", "/v1/actor-problems/{id}/retry", access_level::write,
+                        "Retries a message, timer or effect now",
+                        [](const route_call& x) { return retry_problem{x.request.path[0]}; });
+    add_inspector_route("DELETE", "/v1/actor-problems/{id}", access_level::write,
+                        "Permanently deletes a message, timer or effect",
+                        [](const route_call& x) { return delete_problem{x.request.path[0]}; });
   }
 
-  void add_offers(std::vector<detail::http_offer> offers) {
+  void add_message_routes(std::vector<detail::http_offer> offers) {
     std::erase_if(offers, [](const auto& x) { return x.message_shape == nullptr; });
     std::set<std::string> paths;
     for (const auto& offer : offers) {
@@ -371,8 +372,8 @@ failure_or<std::vector<http_route>> http_routes(std::shared_ptr<const applicatio
       return invalid_argument(std::string{offer.message_shape != nullptr ? "offer_http" : "offer"} + " names the type "
                               + offer.type + ", but this node does not host it: add it to the types of spawn_durable");
   route_list routes{std::move(target)};
-  routes.add_inspection();
-  routes.add_offers(offers);
+  routes.add_inspection_routes();
+  routes.add_message_routes(offers);
   return std::move(routes.all);
 }
 

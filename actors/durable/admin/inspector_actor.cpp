@@ -14,7 +14,7 @@ constexpr std::size_t concurrent_queries_max = 8;
 template <class T>
 using result_callback = std::function<void(failure_or<T>)>;
 
-std::optional<failure> check_page(const std::string* type, std::size_t limit) {
+std::optional<failure> check_page_request(const std::string* type, std::size_t limit) {
   if (limit == 0 || limit > inspection_page_max)
     return invalid_argument("the limit is " + std::to_string(limit) + ", but a page has 1 to "
                             + std::to_string(inspection_page_max)
@@ -48,10 +48,10 @@ class inspector_impl final : public durable_inspector::base {
 public:
   inspector_impl(caf::actor_config& config, caf::strong_actor_ptr to, millis timeout, caller from)
     : durable_inspector::base{config},
-      to_{std::move(to)},
+      query_target_{std::move(to)},
       timeout_{timeout},
       sender_{std::move(from)} {
-    const auto* local = to_ ? dynamic_cast<const caf::local_actor*>(to_->get()) : nullptr;
+    const auto* local = query_target_ ? dynamic_cast<const caf::local_actor*>(query_target_->get()) : nullptr;
     is_client_ = local != nullptr && std::string_view{local->name()} == "kommander.client";
   }
 
@@ -61,7 +61,7 @@ public:
 
   behavior_type make_behavior() override {
     cafx::use_library_handlers(this);
-    monitor(to_);
+    monitor(query_target_);
     set_down_handler([this](const caf::down_msg&) { cafx::fail_open_requests(*this); });
     return {
       [this](const list_actors& x) { return serve_async(x); },
@@ -74,7 +74,8 @@ public:
   }
 
   void on_exit() override {
-    if (auto source = std::exchange(to_, nullptr)) // otherwise it pins this actor's memory until it terminates
+    if (auto source =
+          std::exchange(query_target_, nullptr)) // otherwise it pins this actor's memory until it terminates
       demonitor(source->address());
   }
 
@@ -104,7 +105,7 @@ private:
   // -- requests -------------------------------------------------------------------------------------------------------
 
   void serve(const list_actors& message, deadline end, result_callback<actor_page> finish) {
-    if (auto error = check_page(&message.type, message.limit))
+    if (auto error = check_page_request(&message.type, message.limit))
       return finish(*error);
     if (auto error = message.after.empty() ? std::nullopt : check_name("the name in `after`", message.after))
       return finish(*error);
@@ -125,7 +126,7 @@ private:
   }
 
   void serve(const list_problems& message, deadline end, result_callback<problem_page> finish) {
-    if (auto error = check_page(message.type.empty() ? nullptr : &message.type, message.limit))
+    if (auto error = check_page_request(message.type.empty() ? nullptr : &message.type, message.limit))
       return finish(*error);
     list_query store_request{.prefixes = {}, .limit = message.limit};
     for (auto kind : {problem_kind::dead_letter, problem_kind::failing_effect, problem_kind::waiting_message,
@@ -268,10 +269,10 @@ private:
       finish(found ? checked(*std::move(found))
                    : failure_of(content != nullptr ? caf::make_error(caf::sec::unexpected_response) : error));
     };
-    detail::send_request(*this, to_, caf::make_message(std::move(message)), on_reply);
+    detail::send_request(*this, query_target_, caf::make_message(std::move(message)), on_reply);
   }
 
-  caf::strong_actor_ptr to_;
+  caf::strong_actor_ptr query_target_;
   millis timeout_;
   caller sender_;
   bool is_client_ = false;

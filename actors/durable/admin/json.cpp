@@ -25,7 +25,7 @@ using json = nlohmann::json;
 class shape_cache {
 public:
   const shape& operator()(shape_source source) {
-    auto [at, is_new] = known_.try_emplace(source);
+    auto [at, is_new] = shapes_by_source_.try_emplace(source);
     if (is_new)
       source(at->second);
     return at->second;
@@ -51,7 +51,7 @@ public:
   }
 
 private:
-  std::map<shape_source, shape> known_;
+  std::map<shape_source, shape> shapes_by_source_;
 };
 
 /// Appends an element to an unfinished JSON array or object.
@@ -155,9 +155,9 @@ std::string excerpt(const std::string& text) {
 class json_validator : public nlohmann::detail::json_sax_acceptor<json> {
 public:
   bool start_array(std::size_t) {
-    if (open_.size() == levels_max)
-      throw invalid_argument("the JSON has more than " + std::to_string(levels_max) + " levels: use a list");
-    open_.emplace_back();
+    if (nesting_stack_.size() == nesting_depth_max)
+      throw invalid_argument("the JSON has more than " + std::to_string(nesting_depth_max) + " levels: use a list");
+    nesting_stack_.emplace_back();
     return true;
   }
 
@@ -166,7 +166,7 @@ public:
   }
 
   bool end_array() {
-    open_.pop_back();
+    nesting_stack_.pop_back();
     return true;
   }
 
@@ -175,15 +175,15 @@ public:
   }
 
   bool key(std::string& name) {
-    if (!open_.back().insert(name).second)
+    if (!nesting_stack_.back().insert(name).second)
       throw invalid_argument("an object has the name \"" + excerpt(name) + "\" twice: remove one");
     return true;
   }
 
 private:
-  static constexpr std::size_t levels_max = 1024;
+  static constexpr std::size_t nesting_depth_max = 1024;
 
-  std::vector<std::set<std::string>> open_; ///< Names so far, for each open array or object.
+  std::vector<std::set<std::string>> nesting_stack_; ///< Names so far, for each open array or object.
 };
 
 template <class Number>
@@ -430,7 +430,7 @@ public:
 
   json make(shape_source source) {
     const auto& type = shapes_(source);
-    auto result = make_plain(type);
+    auto result = make_base_schema(type);
     if (type.denominator != 0)
       result["description"] = "A duration, in units of " + std::to_string(type.numerator)
                               + (type.denominator != 1 ? "/" + std::to_string(type.denominator) : "") + " s.";
@@ -439,9 +439,9 @@ public:
 
 private:
   /// With mutually recursive structs, the number of paths grows exponentially.
-  static constexpr std::size_t structs_max = 500;
+  static constexpr std::size_t expanded_structs_max = 500;
 
-  json make_plain(const shape& type) {
+  json make_base_schema(const shape& type) {
     switch (type.is) {
       case form::flag: return schema_of_type("boolean");
       case form::integer:
@@ -469,10 +469,10 @@ private:
 
   json make_struct(const shape& type) {
     auto result = schema_of_type("object");
-    if (std::ranges::count(open_, &type) == 0 && ++structs_ <= structs_max) {
-      open_.push_back(&type);
+    if (std::ranges::count(nesting_stack_, &type) == 0 && ++expanded_structs_ <= expanded_structs_max) {
+      nesting_stack_.push_back(&type);
       result = make_fields(type, is_response_);
-      open_.pop_back();
+      nesting_stack_.pop_back();
     }
     result["title"] = type.name;
     return result;
@@ -516,8 +516,8 @@ private:
 
   bool is_response_;
   shape_cache shapes_;
-  std::vector<const shape*> open_;
-  std::size_t structs_ = 0;
+  std::vector<const shape*> nesting_stack_;
+  std::size_t expanded_structs_ = 0;
 };
 
 } // namespace

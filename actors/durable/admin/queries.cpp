@@ -20,7 +20,7 @@ namespace kommander::durable {
 namespace {
 
 /// Row kind for each `problem_kind`, ascending.
-constexpr row_kind problem_rows[] = {row_kind::dead_letter, row_kind::effect, row_kind::channel, row_kind::timer};
+constexpr row_kind problem_row_kinds[] = {row_kind::dead_letter, row_kind::effect, row_kind::channel, row_kind::timer};
 
 /// Maximum size of `actor_problem::content`.
 constexpr std::size_t content_bytes_max = std::size_t{64} << 10;
@@ -47,20 +47,20 @@ struct inspection_reader {
   const machine_query& context;
   const partition_rows& rows;
 
-  static failure wrong_key() {
+  static failure wrong_partition_error() {
     return invalid_argument("an inspection query must go to the owner of its key hash");
   }
 
   failure_or<bytes> operator()(const count_query&) const {
     if (!context.keys)
-      return wrong_key();
+      return wrong_partition_error();
     return encode(count_response{context.keys->first, context.keys->last, rows.counts(), type_names(app)});
   }
 
   failure_or<bytes> operator()(const actor_query& request) const {
     const auto& actor = request.actor;
     if (!context.keys || !context.keys->contains(hash_of(actor)))
-      return wrong_key();
+      return wrong_partition_error();
     if (auto error = check_name("the name of an actor", actor.name))
       return *error;
     const auto* type = app.find(actor.type);
@@ -86,7 +86,7 @@ struct inspection_reader {
 
   failure_or<bytes> operator()(const list_query& request) const {
     if (!context.keys || !context.keys->contains(request.first_hash) || request.last_hash < request.first_hash)
-      return wrong_key();
+      return wrong_partition_error();
     if (request.prefixes.size() > listing_prefixes_max * actor_patterns_max)
       return invalid_argument("the inspection query has too many prefixes");
     list_response found{.last_hash = std::min(request.last_hash, context.keys->last), .types = type_names(app)};
@@ -123,11 +123,11 @@ struct inspection_reader {
   /// Adds the size of any other rows it reads to `scanned`.
   std::optional<actor_problem> parse_problem(const row& stored, std::size_t& scanned) const {
     auto name = parse_name(stored.name);
-    const auto* kind = name ? std::ranges::find(problem_rows, name->kind) : std::end(problem_rows);
-    if (kind == std::end(problem_rows))
+    const auto* kind = name ? std::ranges::find(problem_row_kinds, name->kind) : std::end(problem_row_kinds);
+    if (kind == std::end(problem_row_kinds))
       return std::nullopt;
     actor_problem found;
-    found.kind = static_cast<problem_kind>(kind - problem_rows);
+    found.kind = static_cast<problem_kind>(kind - problem_row_kinds);
     found.actor = found.receiver = name->actor;
     auto fingerprinted = stored.value;
     auto read = [&]<class Row>(const bytes& value, std::type_identity<Row>) {
@@ -240,7 +240,7 @@ std::size_t size_in_page(const listed_row& listed) {
 }
 
 row_kind row_kind_of(problem_kind kind) {
-  return problem_rows[static_cast<std::size_t>(kind)];
+  return problem_row_kinds[static_cast<std::size_t>(kind)];
 }
 
 std::string problem_id_of(const std::string& row, std::uint64_t fingerprint) {
@@ -260,7 +260,7 @@ failure_or<resolve_request> parse_problem_id(std::string_view what, std::string_
   auto fingerprint = std::string_view{*content}.substr(resolution.row.size());
   resolution.fingerprint = detail::take_ordered_number(fingerprint);
   auto name = parse_name(resolution.row);
-  if (!name || std::ranges::count(problem_rows, name->kind) == 0)
+  if (!name || std::ranges::count(problem_row_kinds, name->kind) == 0)
     return error;
   return resolution;
 }

@@ -12,29 +12,29 @@ void page_scan::on_response(const scan_query& sent, list_response found) {
   merge(std::get<list_query>(sent.body), found, std::move(found.rows));
 }
 
-count_scan::count_scan(const partition_map& map) : waiting_{detail::partition_ranges(map)} {}
+count_scan::count_scan(const partition_map& map) : unqueried_ranges_{detail::partition_ranges(map)} {}
 
 std::optional<scan_query> count_scan::next() {
-  if (waiting_.empty())
+  if (unqueried_ranges_.empty())
     return std::nullopt;
-  auto keys = waiting_.front();
-  waiting_.pop_front();
+  auto keys = unqueried_ranges_.front();
+  unqueried_ranges_.pop_front();
   return scan_query{keys, count_query{}};
 }
 
 void count_scan::on_response(const scan_query& sent, count_response found) {
   if (found.last_hash < sent.keys.last)
-    waiting_.push_back({found.last_hash + 1, sent.keys.last});
+    unqueried_ranges_.push_back({found.last_hash + 1, sent.keys.last});
   for (auto& type : std::exchange(found.types, {}))
     types_.insert(std::move(type));
-  if (auto& known = parts_[found.first_hash]; found.last_hash >= known.last_hash)
+  if (auto& known = responses_by_hash_[found.first_hash]; found.last_hash >= known.last_hash)
     known = std::move(found);
 }
 
 actor_counts count_scan::counts() const {
   row_counts sum;
   std::optional<std::uint32_t> covered;
-  for (const auto& [first, each] : parts_) {
+  for (const auto& [first, each] : responses_by_hash_) {
     if (covered && each.last_hash <= *covered) // its partition has merged into an earlier one, or has split from it
       continue;
     covered = each.last_hash;

@@ -48,8 +48,8 @@ public:
   [[nodiscard]] actor_counts counts() const;
 
 private:
-  std::deque<hash_range> waiting_;
-  std::map<std::uint32_t, count_response> parts_; ///< The widest response for each first hash.
+  std::deque<hash_range> unqueried_ranges_;
+  std::map<std::uint32_t, count_response> responses_by_hash_; ///< The widest response for each first hash.
   std::set<std::string> types_;
 };
 

@@ -12,7 +12,7 @@ namespace kommander::durable {
 namespace {
 
 failure client_stopped_error() {
-  return {status::stopping, "the node or client of this handle has ended, and the request is not applied: keep the "
+  return {status::stopping, "the node or client of this handle has ended, so the request was not applied: keep the "
                             "result of spawn_durable or connect_durable while its handles are in use"};
 }
 

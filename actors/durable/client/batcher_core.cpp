@@ -37,31 +37,32 @@ std::string describe_cause(const std::optional<failure>& cause) {
 
 batcher_core::batcher_core(batcher_options options)
   : options_{options},
-    grace_{std::min<time_span>(time_span{options.timeout} / 5, millis{250})} {}
+    response_grace_period_{std::min<time_span>(time_span{options.timeout} / 5, millis{250})} {}
 
 bool batcher_core::add(const durable_id& actor, actor_request request, request_callback callback, time_point now) {
   auto size = request_overhead_bytes + request.message.type.size() + request.message.payload.size()
               + (request.key ? request.key->size() : 0);
   auto gate_key = detail::flow_of_key(hash_of(actor));
-  if (gate_.rejects(now, gate_key) && options_.timeout < detail::shedding_exempt_timeout) {
-    callback(failure{status::proposal_queue_full, gate_.explain("the cluster"), gate_.retry_after()});
+  if (overload_gate_.rejects(now, gate_key) && options_.timeout < detail::shedding_exempt_timeout) {
+    callback(failure{status::proposal_queue_full, overload_gate_.explain("the cluster"), overload_gate_.retry_after()});
     return false;
   }
-  if (requests_ >= options_.requests_max || bytes_ + size > options_.bytes_max) {
-    gate_.overflowed(now);
+  if (pending_request_count_ >= options_.requests_max || pending_request_bytes_ + size > options_.bytes_max) {
+    overload_gate_.overflowed(now);
     callback(failure{status::proposal_queue_full,
-                     "this durable_client has " + std::to_string(requests_) + " pending requests with "
-                       + std::to_string(bytes_) + " bytes, but the limits are " + std::to_string(options_.requests_max)
-                       + " and " + std::to_string(options_.bytes_max) + ": wait for responses",
-                     gate_.retry_after()});
+                     "this durable_client has " + std::to_string(pending_request_count_) + " pending requests with "
+                       + std::to_string(pending_request_bytes_) + " bytes, but the limits are "
+                       + std::to_string(options_.requests_max) + " and " + std::to_string(options_.bytes_max)
+                       + ": wait for responses",
+                     overload_gate_.retry_after()});
     return false;
   }
-  gate_.entered(now, gate_key);
-  requests_ += 1;
-  bytes_ += size;
+  overload_gate_.entered(now, gate_key);
+  pending_request_count_ += 1;
+  pending_request_bytes_ += size;
   auto [it, is_new] = queues_.try_emplace(actor);
   it->second.requests.push_back(
-    {std::move(request), std::move(callback), now + options_.timeout - grace_, size, gate_key});
+    {std::move(request), std::move(callback), now + options_.timeout - response_grace_period_, size, gate_key});
   if (is_new) {
     it->second.retry_at = now;
     schedule(it);
@@ -71,8 +72,8 @@ bool batcher_core::add(const durable_id& actor, actor_request request, request_c
 
 std::vector<batch_attempt> batcher_core::take_attempts(time_point now) {
   std::vector<batch_attempt> attempts;
-  while (!due_.empty() && due_.begin()->first <= now) {
-    auto it = queues_.find(due_.begin()->second);
+  while (!queues_by_due_time_.empty() && queues_by_due_time_.begin()->first <= now) {
+    auto it = queues_.find(queues_by_due_time_.begin()->second);
     auto& queue = it->second;
     expire(queue, now);
     if (!queue.requests.empty() && queue.attempt == 0 && queue.retry_at <= now)
@@ -83,25 +84,25 @@ std::vector<batch_attempt> batcher_core::take_attempts(time_point now) {
 }
 
 std::optional<time_point> batcher_core::next_due() const {
-  return due_.empty() ? std::nullopt : std::optional{due_.begin()->first};
+  return queues_by_due_time_.empty() ? std::nullopt : std::optional{queues_by_due_time_.begin()->first};
 }
 
 void batcher_core::schedule(queue_map::iterator it) {
   auto& [actor, queue] = *it;
-  due_.erase({queue.due, actor});
+  queues_by_due_time_.erase({queue.due, actor});
   if (queue.requests.empty()) {
     queues_.erase(it);
     return;
   }
   auto expires = queue.requests.front().expires;
-  queue.due = queue.attempt != 0 ? expires + grace_ : std::min(queue.retry_at, expires);
-  due_.emplace(queue.due, actor);
+  queue.due = queue.attempt != 0 ? expires + response_grace_period_ : std::min(queue.retry_at, expires);
+  queues_by_due_time_.emplace(queue.due, actor);
 }
 
 // -- attempts ---------------------------------------------------------------------------------------------------------
 
 void batcher_core::seal(const durable_id& actor, actor_queue& queue, time_point now) {
-  request_batch next{actor, options_.id, ++last_batch_, {}, unknown_until_};
+  request_batch next{actor, options_.id, ++last_batch_number_, {}, unknown_until_};
   std::size_t size = 0;
   auto expires = now;
   for (const auto& each : queue.requests) {
@@ -124,7 +125,8 @@ batch_attempt batcher_core::begin_attempt(const durable_id& actor, actor_queue& 
   auto timeout = std::chrono::ceil<millis>(attempt_timeout_for(base, queue.sealed->payload.size()));
   if (!queue.sealed->tracker
          .may_be_applied()) // a failure must arrive while the first request can still be "not applied"
-    timeout = std::min(timeout, std::chrono::ceil<millis>(queue.requests.front().expires + grace_ / 2 - now));
+    timeout =
+      std::min(timeout, std::chrono::ceil<millis>(queue.requests.front().expires + response_grace_period_ / 2 - now));
   queue.sealed->tracker.begin_attempt(idempotence::deduplicated);
   queue.attempt = ++last_attempt_;
   return {actor, queue.attempt, queue.sealed->payload, timeout};
@@ -144,7 +146,7 @@ void batcher_core::on_response(const durable_id& actor, std::uint64_t attempt, c
     if (auto count = std::exchange(queue.sealed, std::nullopt)->pending; count > 1)
       queue.unbatched = count;
     else
-      complete_first(queue, reply.error());
+      complete_first_request(queue, reply.error());
   } else if (!reply) {
     queue.timeouts += reply.error().code == status::proposal_timeout ? 1 : 0;
     on_failure(queue, reply.error(), how == retry::never, now);
@@ -164,7 +166,7 @@ void batcher_core::on_result(actor_queue& queue, request_batch_result& result, t
     options_.clock_offset = replaces ? offset : std::max<time_span>(options_.clock_offset, offset);
   }
   if (result.code == request_batch_status::handled)
-    return on_handled(queue, result.responses, now);
+    return on_batch_handled(queue, result.responses, now);
   if (result.code == request_batch_status::bad_deadline) {
     auto is_uncertain = queue.sealed->tracker.may_be_applied();
     on_failure(queue, {status::errored, "the request deadline is out of range for the leader's clock"}, is_uncertain,
@@ -176,13 +178,13 @@ void batcher_core::on_result(actor_queue& queue, request_batch_result& result, t
   on_failure(queue, {code, std::string{result.error.payload.view()}}, false, now);
 }
 
-void batcher_core::on_handled(actor_queue& queue, std::vector<actor_response>& responses, time_point now) {
+void batcher_core::on_batch_handled(actor_queue& queue, std::vector<actor_response>& responses, time_point now) {
   auto handled = *std::exchange(queue.sealed, std::nullopt);
   for (auto i = handled.expired; i < std::min(responses.size(), handled.expired + handled.pending); ++i)
     if (responses[i].code == status::success)
-      complete_first(queue, std::move(responses[i].payload), now);
+      complete_first_request(queue, std::move(responses[i].payload), now);
     else
-      complete_first(queue, failure{responses[i].code, std::string{responses[i].payload.view()}}, now);
+      complete_first_request(queue, failure{responses[i].code, std::string{responses[i].payload.view()}}, now);
   if (responses.empty())
     return on_failure(queue, {status::errored, "the leader has handled no request"}, false, now);
   queue.failures = queue.timeouts = 0;
@@ -200,10 +202,10 @@ void batcher_core::on_failure(actor_queue& queue, failure error, bool is_final, 
   if (queue.sealed->tracker.may_be_applied()) {
     failure unknown{status::replication_failed, "the request may have taken effect" + describe_cause(queue.cause)};
     while (queue.sealed)
-      abandon_first(queue, unknown);
+      abandon_first_request(queue, unknown);
   } else {
     for (auto left = std::exchange(queue.sealed, std::nullopt)->pending; left > 0; --left)
-      complete_first(queue, *queue.cause);
+      complete_first_request(queue, *queue.cause);
   }
 }
 
@@ -211,25 +213,26 @@ void batcher_core::on_failure(actor_queue& queue, failure error, bool is_final, 
 
 void batcher_core::expire(actor_queue& queue, time_point now) {
   while (!queue.requests.empty()
-         && queue.requests.front().expires + (queue.attempt != 0 ? grace_ : time_span{0}) <= now) {
+         && queue.requests.front().expires + (queue.attempt != 0 ? response_grace_period_ : time_span{0}) <= now) {
     auto prefix = "the request has had no response within " + std::to_string(options_.timeout.count()) + " ms, and ";
     if (queue.sealed && queue.sealed->tracker.may_be_applied()) {
-      abandon_first(queue, {status::proposal_timeout, prefix + "its outcome is unknown" + describe_cause(queue.cause)});
+      abandon_first_request(
+        queue, {status::proposal_timeout, prefix + "its outcome is unknown" + describe_cause(queue.cause)});
       continue;
     }
     queue.sealed.reset(); // a retry would apply this request
     if (queue.cause && outcome(queue.cause->code) == proposal_outcome::not_applied)
-      complete_first(queue, failure{queue.cause->code, prefix + "is not applied: " + queue.cause->message,
-                                    queue.cause->retry_after});
+      complete_first_request(queue, failure{queue.cause->code, prefix + "is not applied: " + queue.cause->message,
+                                            queue.cause->retry_after});
     else
-      complete_first(queue, failure{status::proposal_queue_full,
-                                    prefix + "is not applied: it has waited for earlier requests to the actor"
-                                      + describe_cause(queue.cause)});
+      complete_first_request(queue, failure{status::proposal_queue_full,
+                                            prefix + "is not applied: it has waited for earlier requests to the actor"
+                                              + describe_cause(queue.cause)});
   }
 }
 
-void batcher_core::abandon_first(actor_queue& queue, const failure& error) {
-  complete_first(queue, error);
+void batcher_core::abandon_first_request(actor_queue& queue, const failure& error) {
+  complete_first_request(queue, error);
   queue.sealed->expired += 1;
   if (--queue.sealed->pending > 0)
     return;
@@ -238,28 +241,33 @@ void batcher_core::abandon_first(actor_queue& queue, const failure& error) {
   queue.attempt = 0;
 }
 
-void batcher_core::complete_first(actor_queue& queue, failure_or<bytes> outcome, std::optional<time_point> served_at) {
+void batcher_core::complete_first_request(actor_queue& queue, failure_or<bytes> outcome,
+                                          std::optional<time_point> served_at) {
   auto first = std::move(queue.requests.front());
   queue.requests.pop_front();
   queue.unbatched -= queue.unbatched > 0 ? 1 : 0;
-  requests_ -= 1;
-  bytes_ -= first.size;
-  auto added = first.expires + grace_ - options_.timeout;
-  served_at ? gate_.served(*served_at, *served_at - added, first.gate_key) : gate_.dropped(first.gate_key);
+  pending_request_count_ -= 1;
+  pending_request_bytes_ -= first.size;
+  auto added = first.expires + response_grace_period_ - options_.timeout;
+  served_at ? overload_gate_.served(*served_at, *served_at - added, first.gate_key)
+            : overload_gate_.dropped(first.gate_key);
   if (!outcome && outcome.error().code == status::proposal_queue_full && outcome.error().retry_after.count() == 0)
-    outcome = failure{status::proposal_queue_full, outcome.error().message, gate_.retry_after()}; // a host sends none
+    outcome =
+      failure{status::proposal_queue_full, outcome.error().message, overload_gate_.retry_after()}; // a host sends none
   first.callback(std::move(outcome));
 }
 
 void batcher_core::stop() {
   for (auto& [actor, queue] : queues_) {
     while (queue.sealed && queue.sealed->tracker.may_be_applied())
-      abandon_first(queue, {status::replication_failed, "the node or client has ended, and the outcome is unknown"});
+      abandon_first_request(queue,
+                            {status::replication_failed, "the node or client has ended, so the outcome is unknown"});
     while (!queue.requests.empty())
-      complete_first(queue, failure{status::stopping, "the node or client has ended, and the request is not applied"});
+      complete_first_request(queue,
+                             failure{status::stopping, "the node or client has ended, so the request was not applied"});
   }
   queues_.clear();
-  due_.clear();
+  queues_by_due_time_.clear();
 }
 
 } // namespace kommander::durable

@@ -62,7 +62,7 @@ private:
   struct pending_request {
     actor_request request;
     request_callback callback;
-    time_point expires; ///< No attempt starts later. One in flight gets `grace_` more to respond.
+    time_point expires; ///< No attempt starts later. One in flight gets `response_grace_period_` more to respond.
     std::size_t size = 0;
     std::uint64_t gate_key = 0; ///< Identifies its flow in the overload gate.
   };
@@ -85,7 +85,7 @@ private:
     std::size_t unbatched = 0; ///< This many leading requests must each be sent alone.
     std::optional<failure> cause;
     time_point retry_at{};
-    time_point due{}; ///< Key in `due_`.
+    time_point due{}; ///< Key in `queues_by_due_time_`.
   };
 
   using queue_map = std::map<durable_id, actor_queue>;
@@ -93,25 +93,25 @@ private:
   void seal(const durable_id& actor, actor_queue& queue, time_point now);
   batch_attempt begin_attempt(const durable_id& actor, actor_queue& queue, time_point now);
   void on_result(actor_queue& queue, request_batch_result& result, time_point now);
-  void on_handled(actor_queue& queue, std::vector<actor_response>& responses, time_point now);
+  void on_batch_handled(actor_queue& queue, std::vector<actor_response>& responses, time_point now);
   void on_failure(actor_queue& queue, failure error, bool is_final, time_point now);
   void expire(actor_queue& queue, time_point now);
   /// Fails the batch's first request with an unknown outcome.
-  void abandon_first(actor_queue& queue, const failure& error);
+  void abandon_first_request(actor_queue& queue, const failure& error);
   /// `served_at` is when the actor responded, if it did.
-  void complete_first(actor_queue& queue, failure_or<bytes> outcome, std::optional<time_point> served_at = {});
+  void complete_first_request(actor_queue& queue, failure_or<bytes> outcome, std::optional<time_point> served_at = {});
   /// Must follow every change to a queue. Removes the queue if it is empty.
   void schedule(queue_map::iterator it);
 
   batcher_options options_;
-  time_span grace_;
+  time_span response_grace_period_;
   queue_map queues_;
-  std::set<std::pair<time_point, durable_id>> due_;
-  std::size_t requests_ = 0, bytes_ = 0;
-  std::uint64_t last_batch_ = 0, last_attempt_ = 0;
+  std::set<std::pair<time_point, durable_id>> queues_by_due_time_;
+  std::size_t pending_request_count_ = 0, pending_request_bytes_ = 0;
+  std::uint64_t last_batch_number_ = 0, last_attempt_ = 0;
   millis unknown_until_{0};
   bool has_clock_sample_ = false; ///< True once a host has reported its time.
-  detail::overload_gate gate_;
+  detail::overload_gate overload_gate_;
 };
 
 } // namespace kommander::durable

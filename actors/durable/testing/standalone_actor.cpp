@@ -110,7 +110,7 @@ public:
   }
 
   std::uint64_t new_table() override {
-    return ++last_table_;
+    return ++last_table_id_;
   }
 
   void drop_table(std::uint64_t table) override {
@@ -219,7 +219,7 @@ private:
   durable_id self_;
   std::optional<durable_id> sender_;
   std::map<std::uint64_t, std::map<std::string, bytes, std::less<>>> tables_;
-  std::uint64_t last_table_ = 0;
+  std::uint64_t last_table_id_ = 0;
   handler_run run_;
 };
 

@@ -28,11 +28,11 @@ public:
   /// Resumes from the output of `encode(index)`. Without that, only entries after `index` are known.
   explicit applied_record(log_index index, const bytes& stored = {}) {
     byte_reader in{stored};
-    in(forgotten_);
+    in(forgotten_up_to_);
     in.list(blocks_);
     if (in.complete())
       return;
-    forgotten_ = index;
+    forgotten_up_to_ = index;
     blocks_.clear();
   }
 
@@ -58,13 +58,13 @@ public:
 
   /// Forgets the entries up to `index`.
   void forget(log_index index) {
-    forgotten_ = std::max(forgotten_, index);
-    blocks_.erase(blocks_.begin(), blocks_.lower_bound((forgotten_.value() + 1) / block_size));
+    forgotten_up_to_ = std::max(forgotten_up_to_, index);
+    blocks_.erase(blocks_.begin(), blocks_.lower_bound((forgotten_up_to_.value() + 1) / block_size));
   }
 
   /// Nothing is known about the entries up to this index.
   [[nodiscard]] log_index forgotten() const noexcept {
-    return forgotten_;
+    return forgotten_up_to_;
   }
 
   [[nodiscard]] std::size_t blocks() const noexcept {
@@ -81,7 +81,7 @@ public:
     }
     std::string result;
     byte_writer out{result};
-    out(forgotten_);
+    out(forgotten_up_to_);
     out.list(prefix);
     return bytes{std::move(result)};
   }
@@ -105,7 +105,7 @@ private:
   }
 
   std::map<std::uint64_t, bitmaps> blocks_;
-  log_index forgotten_;
+  log_index forgotten_up_to_;
 };
 
 } // namespace kommander

@@ -24,13 +24,13 @@ public:
   delivery_batcher(std::size_t apply_bytes_max, std::size_t cache_bytes_max) noexcept
     : bytes_max_{std::min(apply_bytes_max, cache_bytes_max / 2)} {}
 
-  /// `since_delivery`: time since the last batch went to the state machine.
-  void on_leader_message(const raft_message& message, time_span since_delivery) noexcept {
+  /// `time_since_delivery`: time since the last batch went to the state machine.
+  void on_leader_message(const raft_message& message, time_span time_since_delivery) noexcept {
     const auto* append = std::get_if<append_request>(&message.body);
-    lingering_ = append != nullptr && !append->entries.empty() && (timer_armed_ || since_delivery < linger_time);
+    lingering_ = append != nullptr && !append->entries.empty() && (timer_armed_ || time_since_delivery < linger_time);
     if (lingering_)
       for (const auto& next : append->entries)
-        bytes_ += next.weight();
+        held_bytes_ += next.weight();
   }
 
   /// Call while entries are waiting. True if the owner must call `on_timer` within `linger_time`.
@@ -40,24 +40,24 @@ public:
 
   /// Releases the entries even if the leader has gone silent.
   void on_timer(log_index commit) noexcept {
-    released_ = commit;
+    released_index_ = commit;
     lingering_ = timer_armed_ = false;
   }
 
   /// True while the entries after `applied` should wait. `is_awaited`: a caller needs them. A released entry never
   /// waits again, even if it does not fit into the next batch.
   [[nodiscard]] bool should_wait(log_index applied, log_index commit, bool is_awaited) noexcept {
-    if (!lingering_ || is_awaited || commit >= applied + entries_max || bytes_ >= bytes_max_) {
-      released_ = commit;
-      bytes_ = 0;
+    if (!lingering_ || is_awaited || commit >= applied + entries_max || held_bytes_ >= bytes_max_) {
+      released_index_ = commit;
+      held_bytes_ = 0;
     }
-    return released_ <= applied && applied < commit;
+    return released_index_ <= applied && applied < commit;
   }
 
 private:
   std::size_t bytes_max_;
-  std::size_t bytes_ = 0; ///< Weight of the entries that have arrived since the last release.
-  log_index released_;    ///< Commit index at the last release.
+  std::size_t held_bytes_ = 0; ///< Weight of the entries that have arrived since the last release.
+  log_index released_index_;   ///< Commit index at the last release.
   bool lingering_ = false;
   bool timer_armed_ = false;
 };

@@ -9,7 +9,7 @@ namespace kommander {
 namespace {
 
 /// Limit on entries delivered one at a time, because a state machine may sync after every batch.
-constexpr std::uint64_t single_entries_max = 256;
+constexpr std::uint64_t single_delivery_entries_max = 256;
 
 entry placeholder_entry(log_index index) {
   return {index, {}, {}, entry_kind::noop, {}, {}};
@@ -31,17 +31,17 @@ payload_result skipped_result(log_index index) {
 delivery_core::delivery_core(replicated_state state, log_index restore_until, log_index last,
                              std::uint32_t machine_version)
   : state_{std::move(state)},
-    handled_{state_.index()},
-    outstanding_{handled_},
+    handled_index_{state_.index()},
+    outstanding_index_{handled_index_},
     restore_until_{restore_until},
-    started_after_{handled_},
-    single_until_{std::min(last, std::max(handled_, restore_until) + single_entries_max)},
+    delivery_base_index_{handled_index_},
+    single_delivery_until_{std::min(last, std::max(handled_index_, restore_until) + single_delivery_entries_max)},
     machine_version_{machine_version} {}
 
 void delivery_core::push(std::vector<entry> committed) {
   for (auto& next : committed) {
     auto index = next.index;
-    if (state_.commit_if_plain(next))
+    if (state_.try_commit_sessionless(next))
       continue;
     auto may_deliver = next.kind == entry_kind::command || next.kind == entry_kind::decision;
     auto effect = state_.commit(std::move(next));
@@ -56,18 +56,19 @@ void delivery_core::push(std::vector<entry> committed) {
     if (effect.outcome)
       outcomes_.emplace(index, std::move(*effect.outcome));
   }
-  if (gave_up_)
+  if (delivery_abandoned_)
     return;
   if (waiting_.empty())
     waiting_ = std::move(committed);
   else
     std::ranges::move(committed, std::back_inserter(waiting_));
-  if (outstanding_ == handled_)
+  if (outstanding_index_ == handled_index_)
     advance_past_noops();
 }
 
 std::optional<delivery_batch> delivery_core::next() {
-  if (outstanding_ != handled_ || waiting_.empty() || skipped_.contains(queued().front().index) || is_too_old())
+  if (outstanding_index_ != handled_index_ || waiting_.empty() || skipped_.contains(queued().front().index)
+      || is_too_old())
     return std::nullopt;
   delivery_batch batch;
   batch.restore = queued().front().index <= restore_until_;
@@ -76,21 +77,21 @@ std::optional<delivery_batch> delivery_core::next() {
   std::size_t count = 0;
   for (const auto& next : queued()) { // after `advance_past_noops`, the first one needs delivery
     auto is_control = next.kind == entry_kind::control;
-    auto is_alone = needs_delivery(next) && (is_control || (!batch.restore && next.index <= single_until_));
+    auto is_alone = needs_delivery(next) && (is_control || (!batch.restore && next.index <= single_delivery_until_));
     if ((next.index <= restore_until_) != batch.restore || (is_alone && count > 0) || skipped_.contains(next.index))
       break;
     if (next_raise != versions_.end() && next.index == next_raise->first)
       break;
-    outstanding_ = next.index;
+    outstanding_index_ = next.index;
     ++count;
     if (is_alone)
       break;
   }
   batch.entries = take_waiting(count);
   std::erase_if(batch.entries, [this](const entry& each) { return !needs_delivery(each); });
-  sent_.clear();
+  last_batch_entries_.clear();
   for (const auto& each : batch.entries)
-    sent_.push_back({each.index, each.time});
+    last_batch_entries_.push_back({each.index, each.time});
   sent_control_ = batch.entries.front().kind == entry_kind::control;
   single_entry_ = batch.entries.size() == 1 ? batch.entries.front().index : log_index{};
   return batch;
@@ -99,13 +100,13 @@ std::optional<delivery_batch> delivery_core::next() {
 std::vector<entry> delivery_core::take_waiting(std::size_t count) {
   if (count == waiting_.size())
     return std::exchange(waiting_, {});
-  auto first = waiting_.begin() + static_cast<std::ptrdiff_t>(taken_);
+  auto first = waiting_.begin() + static_cast<std::ptrdiff_t>(consumed_entries_);
   auto end = first + static_cast<std::ptrdiff_t>(count);
   std::vector<entry> taken{std::move_iterator{first}, std::move_iterator{end}};
-  taken_ += count;
-  if (2 * taken_ >= waiting_.size()) { // amortized, because many small batches may follow
+  consumed_entries_ += count;
+  if (2 * consumed_entries_ >= waiting_.size()) { // amortized, because many small batches may follow
     waiting_ = std::vector<entry>{std::move_iterator{end}, std::move_iterator{waiting_.end()}};
-    taken_ = 0;
+    consumed_entries_ = 0;
   }
   return taken;
 }
@@ -113,8 +114,8 @@ std::vector<entry> delivery_core::take_waiting(std::size_t count) {
 // -- results --------------------------------------------------------------------------------------------------------
 
 void delivery_core::on_applied(std::span<const entry_result> results) {
-  record_batch_results(outstanding_ + 1, results);
-  handled_ = outstanding_;
+  record_batch_results(outstanding_index_ + 1, results);
+  handled_index_ = outstanding_index_;
   advance_past_noops();
 }
 
@@ -131,8 +132,8 @@ void delivery_core::record_batch_results(log_index before, std::span<const entry
     std::ranges::stable_sort(sorted, {}, &entry_result::index);
     results = sorted;
   }
-  for (auto each : sent_)
-    if (!sent_control_ && each.index > handled_ && each.index < before) { // a snapshot may have intervened
+  for (auto each : last_batch_entries_)
+    if (!sent_control_ && each.index > handled_index_ && each.index < before) { // a snapshot may have intervened
       auto result = result_at(each.index, results);
       record_result(each, &result);
     }
@@ -143,8 +144,8 @@ void delivery_core::record_undelivered(sent_entry command) {
   std::optional<payload_result> result;
   if (is_skipped(command.index))
     result = skipped_result(command.index);
-  else if (stored_ && command.index > stored_->after && !skipped_.contains(command.index))
-    result = result_at(command.index, stored_->results);
+  else if (stored_results_ && command.index > stored_results_->after && !skipped_.contains(command.index))
+    result = result_at(command.index, stored_results_->results);
   record_result(command, result ? &*result : nullptr);
 }
 
@@ -152,20 +153,20 @@ void delivery_core::record_result(sent_entry command, const payload_result* resu
   state_.record_result(command.ticket, result);
   if (result == nullptr || result->rejected)
     record_.set_status(command.index, result == nullptr ? apply_status::unknown : apply_status::not_applied);
-  if (command.ticket != latest_.ticket || command.ticket.time == 0) {
-    if (latest_.last && !latest_.record.is_plain())
-      responses_.emplace_hint(responses_.end(), latest_.last, std::move(latest_));
-    latest_ = {command.ticket, {}};
+  if (command.ticket != latest_results_.ticket || command.ticket.time == 0) {
+    if (latest_results_.last && !latest_results_.record.is_plain())
+      responses_.emplace_hint(responses_.end(), latest_results_.last, std::move(latest_results_));
+    latest_results_ = {command.ticket, {}};
   }
-  latest_.last = command.index;
-  ++latest_.record.entries;
-  latest_.record.add(result);
+  latest_results_.last = command.index;
+  ++latest_results_.record.entries;
+  latest_results_.record.add(result);
 }
 
 void delivery_core::explain(log_index index, const std::optional<entry_origin>& result_of,
                             propose_result& result) const {
   auto earlier = responses_.find(index);
-  const auto& found = earlier != responses_.end() ? earlier->second : latest_;
+  const auto& found = earlier != responses_.end() ? earlier->second : latest_results_;
   if (found.last == index && found.ticket == result.ticket)
     found.record.explain(result);
   else if (result_of)
@@ -176,13 +177,13 @@ void delivery_core::explain(log_index index, const std::optional<entry_origin>& 
 
 void delivery_core::stopped(std::vector<entry> rest, std::span<const entry_result> results) {
   record_batch_results(rest.front().index, results);
-  sent_ = {{rest.front().index, rest.front().time}};
-  if (outstanding_ > rest.back().index)
-    rest.push_back(placeholder_entry(outstanding_));
-  if (!gave_up_)
-    waiting_.insert(waiting_.begin() + static_cast<std::ptrdiff_t>(taken_), rest.begin() + 1, rest.end());
-  outstanding_ = single_entry_ = rest.front().index;
-  handled_ = single_entry_ - 1;
+  last_batch_entries_ = {{rest.front().index, rest.front().time}};
+  if (outstanding_index_ > rest.back().index)
+    rest.push_back(placeholder_entry(outstanding_index_));
+  if (!delivery_abandoned_)
+    waiting_.insert(waiting_.begin() + static_cast<std::ptrdiff_t>(consumed_entries_), rest.begin() + 1, rest.end());
+  outstanding_index_ = single_entry_ = rest.front().index;
+  handled_index_ = single_entry_ - 1;
 }
 
 log_index delivery_core::set_skipped(const std::vector<skipped_entry>& all, log_index commit) {
@@ -191,21 +192,21 @@ log_index delivery_core::set_skipped(const std::vector<skipped_entry>& all, log_
   skipped_.clear();
   for (const auto& skipped : all)
     skipped_[skipped.index] = skipped_[skipped.index] || skipped.decided_at <= commit;
-  if (outstanding_ == handled_)
+  if (outstanding_index_ == handled_index_)
     advance_past_noops();
   for (const auto& [index, is_decided] : skipped_)
-    if (is_decided && index > started_after_ && index <= handled_ && !never_applied_.contains(index))
+    if (is_decided && index > delivery_base_index_ && index <= handled_index_ && !never_applied_.contains(index))
       return index;
   return {};
 }
 
 void delivery_core::skip_until(log_index index, std::optional<stored_results> stored) {
   skip_until_ = index;
-  started_after_ = std::max(started_after_, index);
-  stored_ = std::move(stored);
-  if (stored_)
-    std::ranges::stable_sort(stored_->results, {}, &entry_result::index);
-  if (outstanding_ == handled_)
+  delivery_base_index_ = std::max(delivery_base_index_, index);
+  stored_results_ = std::move(stored);
+  if (stored_results_)
+    std::ranges::stable_sort(stored_results_->results, {}, &entry_result::index);
+  if (outstanding_index_ == handled_index_)
     advance_past_noops();
 }
 
@@ -214,9 +215,9 @@ void delivery_core::installed(replicated_state state) {
   state_.take_record(); // discard it: it describes another replica
   record_ = applied_record{state_.index()};
   versions_ = {{log_index{}, state_.machine_version()}};
-  handled_ = outstanding_ = skip_until_ = snapshot_index_ = started_after_ = state_.index();
+  handled_index_ = outstanding_index_ = skip_until_ = snapshot_index_ = delivery_base_index_ = state_.index();
   take_waiting(queued().size());
-  gave_up_ = false;
+  delivery_abandoned_ = false;
 }
 
 /// Marks leading entries that need no delivery as handled.
@@ -225,16 +226,16 @@ void delivery_core::advance_past_noops() {
   for (const auto& next : queued()) {
     if (needs_delivery(next) && !is_skipped(next.index))
       break;
-    handled_ = outstanding_ = next.index;
+    handled_index_ = outstanding_index_ = next.index;
     if (needs_delivery(next))
-      never_applied_.insert(handled_);
+      never_applied_.insert(handled_index_);
     if (next.kind == entry_kind::command)
       record_undelivered({next.index, next.time});
     ++count;
   }
   take_waiting(count);
   if (!is_ahead())
-    stored_.reset();
+    stored_results_.reset();
 }
 
 } // namespace kommander

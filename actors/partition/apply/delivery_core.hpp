@@ -52,7 +52,7 @@ public:
 
   /// The entries of the most recent batch.
   [[nodiscard]] std::span<const sent_entry> sent() const noexcept {
-    return sent_;
+    return last_batch_entries_;
   }
 
   /// True if the most recent batch was a `control` entry.
@@ -73,19 +73,19 @@ public:
 
   /// True if the outstanding batch is a single entry that is now skipped. `skip_outstanding` then completes it.
   [[nodiscard]] bool can_skip() const {
-    return outstanding_ != handled_ && is_skipped(single_entry_);
+    return outstanding_index_ != handled_index_ && is_skipped(single_entry_);
   }
 
   void skip_outstanding();
 
   /// Stops delivery and drops the waiting entries.
   void give_up() {
-    gave_up_ = true;
+    delivery_abandoned_ = true;
     take_waiting(queued().size());
   }
 
   [[nodiscard]] bool has_given_up() const noexcept {
-    return gave_up_;
+    return delivery_abandoned_;
   }
 
   /// Returns the result for the proposer of the entry at `index`, if it differs from success.
@@ -118,7 +118,7 @@ public:
 
   /// True if the state machine holds entries above `handled`.
   [[nodiscard]] bool is_ahead() const noexcept {
-    return skip_until_ > handled_;
+    return skip_until_ > handled_index_;
   }
 
   /// True if no entry waits, and the state machine holds exactly the entries up to `handled`.
@@ -128,7 +128,7 @@ public:
 
   /// Every entry up to this index has been applied or needed no delivery.
   [[nodiscard]] log_index handled() const noexcept {
-    return handled_;
+    return handled_index_;
   }
 
   /// Replicated state as of the last pushed entry.
@@ -144,7 +144,7 @@ public:
   /// The version for a query sent after the last batch. Unset if it is not known yet: the state machine is ahead of the
   /// pushed entries, and one of those still to come may raise the version.
   [[nodiscard]] std::optional<std::uint32_t> current_version() const {
-    auto version = version_at(std::max(outstanding_, skip_until_));
+    auto version = version_at(std::max(outstanding_index_, skip_until_));
     return skip_until_ > state_.index() && version < machine_version_ ? std::nullopt : std::optional{version};
   }
 
@@ -165,22 +165,22 @@ public:
 
   /// Adds to a state captured at `index` the results and apply statuses that became known after the capture.
   [[nodiscard]] bytes complete(const bytes& captured, log_index index) const {
-    return replicated_state::with_record(state_.with_results(captured),
-                                         index <= handled_ ? record_.encode(index) : bytes{});
+    return replicated_state::with_applied_record(state_.with_results(captured),
+                                                 index <= handled_index_ ? record_.encode(index) : bytes{});
   }
 
   /// True if the restore is complete.
   [[nodiscard]] bool restored() const noexcept {
-    return handled_ >= restore_until_;
+    return handled_index_ >= restore_until_;
   }
 
   [[nodiscard]] bool is_outstanding() const noexcept {
-    return outstanding_ != handled_;
+    return outstanding_index_ != handled_index_;
   }
 
   /// Number of waiting entries, including the outstanding batch.
   [[nodiscard]] std::size_t waiting() const noexcept {
-    return queued().size() + distance(handled_, outstanding_);
+    return queued().size() + distance(handled_index_, outstanding_index_);
   }
 
   /// True if an entry after the outstanding batch matches.
@@ -206,7 +206,7 @@ private:
   void record_undelivered(sent_entry command);
 
   [[nodiscard]] std::span<const entry> queued() const noexcept {
-    return std::span{waiting_}.subspan(taken_);
+    return std::span{waiting_}.subspan(consumed_entries_);
   }
 
   /// Removes the first `count` waiting entries, and returns them.
@@ -221,24 +221,24 @@ private:
   applied_record record_{state_.index(), state_.take_record()};
   /// Entries that need no delivery are replaced by `noop`s. Usually the pushed vector itself becomes the next batch.
   std::vector<entry> waiting_;
-  std::size_t taken_ = 0; ///< Length of the consumed prefix of `waiting_`.
+  std::size_t consumed_entries_ = 0; ///< Length of the consumed prefix of `waiting_`.
   std::map<log_index, entry_outcome> outcomes_;
-  std::vector<sent_entry> sent_;
+  std::vector<sent_entry> last_batch_entries_;
   bool sent_control_ = false;                       ///< The last batch was a `control` entry.
-  proposal_results latest_;                         ///< Proposal of the latest result; more of its entries may follow.
+  proposal_results latest_results_;                 ///< Proposal of the latest result; more of its entries may follow.
   std::map<log_index, proposal_results> responses_; ///< Earlier proposals with non-plain results, by last index.
-  std::optional<stored_results> stored_;            ///< Results of the entries up to `skip_until_`.
-  log_index handled_;
-  log_index outstanding_;  ///< Last index of the outstanding batch; equals `handled_` if there is none.
-  log_index single_entry_; ///< Index of the outstanding entry, if the batch has only one.
+  std::optional<stored_results> stored_results_;    ///< Results of the entries up to `skip_until_`.
+  log_index handled_index_;
+  log_index outstanding_index_; ///< Last index of the outstanding batch; equals `handled_index_` if there is none.
+  log_index single_entry_;      ///< Index of the outstanding entry, if the batch has only one.
   log_index restore_until_;
   log_index skip_until_;
   log_index snapshot_index_;
-  log_index started_after_;           ///< Delivery to the state machine started after this index.
-  log_index single_until_;            ///< Up to this index, entries are delivered one at a time.
+  log_index delivery_base_index_;     ///< Delivery to the state machine started after this index.
+  log_index single_delivery_until_;   ///< Up to this index, entries are delivered one at a time.
   std::map<log_index, bool> skipped_; ///< Skipped entries. True if the decision is committed.
   std::set<log_index> never_applied_; ///< Skipped entries that the state machine has not applied.
-  bool gave_up_ = false;
+  bool delivery_abandoned_ = false;
   std::uint32_t machine_version_;
   std::map<log_index, std::uint32_t> versions_{{log_index{}, state_.machine_version()}}; ///< By their first entry.
 };

@@ -41,13 +41,13 @@ machine_driver::machine_driver(local_replica& replica, replica_owner& owner, con
     replica_{replica},
     owner_{owner},
     apply_times_{parts.counters->applies},
-    watch_{parts.machine_stall_timeout, replica.now()},
-    reopen_{replica.id, parts.cluster, parts.disk->reserve_bytes} {
+    stall_detector_{parts.machine_stall_timeout, replica.now()},
+    reopen_request_{replica.id, parts.cluster, parts.disk->reserve_bytes} {
   if (handles.store) {
     store_epoch_ = handles.store->epoch();
     handles.store->set_complete(replica_.id, store_epoch_, false);
   }
-  observe_state();
+  sync_clocks_from_state();
 }
 
 void machine_driver::send_to_machine(const caf::strong_actor_ptr& machine, caf::message request,
@@ -84,8 +84,8 @@ std::string machine_driver::text_of(const caf::error& reason) const {
 void machine_driver::on_committed(const std::vector<entry>& committed, std::uint64_t weight) {
   if (halt_ && !replica_.core().is_leader() && std::ranges::count(committed, entry_kind::command, &entry::kind) > 0)
     reset_transfer_backoff();
-  ahead_bytes_ = delivery.waiting() > 0 ? ahead_bytes_ + weight : weight;
-  if (halt_ && ahead_bytes_ > halted_backlog_bytes_max)
+  unapplied_bytes_ = delivery.waiting() > 0 ? unapplied_bytes_ + weight : weight;
+  if (halt_ && unapplied_bytes_ > halted_backlog_bytes_max)
     delivery.give_up(); // the entries remain in the log
 }
 
@@ -113,7 +113,7 @@ void machine_driver::on_applied(const applied& reply) {
   }
   if (!replica_.is_running())
     return;
-  apply_times_.record(since_delivery());
+  apply_times_.record(time_since_delivery());
   if (reply.state_bytes != 0 || delivery.sent_control()) // after a control entry, the old size covers different keys
     update_size(reply);
   report_rejections(reply);
@@ -166,7 +166,7 @@ void machine_driver::report_rejections(const applied& reply) {
 }
 
 log_index machine_driver::settled() const noexcept {
-  auto goes_ahead = halt_ || (!replica_.id && ahead_bytes_ <= ahead_bytes_max);
+  auto goes_ahead = halt_ || (!replica_.id && unapplied_bytes_ <= ahead_bytes_max);
   return goes_ahead ? std::max(state().index(), delivery.handled()) : delivery.handled();
 }
 
@@ -182,7 +182,7 @@ std::optional<operation_result> machine_driver::check_leading() const {
   if (core.is_leader() && !core.is_transferring_leadership())
     return std::nullopt;
   auto code = core.is_leader() ? status::transfer_in_progress : status::node_is_not_leader;
-  return operation_result{code, replica_.explain(code) + replica_.hint_for(code)};
+  return operation_result{code, replica_.explain(code) + replica_.error_hint_for(code)};
 }
 
 bool machine_driver::check_version(std::uint32_t version) {
@@ -194,7 +194,7 @@ bool machine_driver::check_version(std::uint32_t version) {
 
 std::optional<std::uint32_t> machine_driver::version_for_query() const {
   auto version = delivery.current_version();
-  return imported_version > version ? std::nullopt : version;
+  return importing_machine_version > version ? std::nullopt : version;
 }
 
 void machine_driver::publish_map() {
@@ -205,7 +205,7 @@ void machine_driver::publish_map() {
   replica_.notify_node(map_update{std::make_shared<const partition_map>(map)});
 }
 
-void machine_driver::observe_state() const {
+void machine_driver::sync_clocks_from_state() const {
   replica_.steady.set(state().steady_time(), replica_.now());
   observe_tickets();
 }
@@ -223,7 +223,7 @@ void machine_driver::check_store() {
   auto is_stopped = store->is_stopped();
   auto epoch = store->epoch();
   auto is_replaced = std::exchange(store_epoch_, epoch) != epoch;
-  if ((is_stopped || is_replaced) && stored_ != stored_state::failed)
+  if ((is_stopped || is_replaced) && store_state_ != stored_state::failed)
     lose_state(stored_state::failed,
                "the store of this node has failed" + (is_stopped ? ": " + store->describe().failure : ""));
   if (!is_replaced)
@@ -231,7 +231,7 @@ void machine_driver::check_store() {
   auto opened = [this, epoch](const durable_state&) {
     if (!replica_.is_running() || handles.store->is_stopped() || epoch != store_epoch_)
       return;
-    stored_ = stored_state::missing;
+    store_state_ = stored_state::missing;
     replica_.wake();
     if (!state().missing_up_to() && (state().last_delivered() || delivery.is_ahead() || delivery.has_given_up()))
       return;
@@ -239,14 +239,14 @@ void machine_driver::check_store() {
     state().missing_up_to() ? halt_for_missing_entries() : owner_.after_delivery();
   };
   // An error means that the store has failed again.
-  ask<durable_state>(handles.full, reopen_, opened, [](const caf::error&) {});
+  ask<durable_state>(handles.full, reopen_request_, opened, [](const caf::error&) {});
 }
 
 /// The replica keeps voting, so a single healthy replica can still lead and send its state.
 void machine_driver::lose_state(stored_state next, const std::string& cause) {
-  stored_ = next;
-  is_distrusted = true;
-  replica_.step(machine_input{true});
+  store_state_ = next;
+  is_state_untrusted = true;
+  replica_.step(apply_stall_input{true});
   halt(halt_cause::store_failed, replica_.name() + ": " + cause);
 }
 
@@ -256,20 +256,20 @@ void machine_driver::begin_rebuild() {
 }
 
 void machine_driver::end_rebuild() {
-  is_distrusted = stored_ == stored_state::failed;
+  is_state_untrusted = store_state_ == stored_state::failed;
   if (!needs_reseed())
     return;
-  stored_ = stored_state::restoring;
+  store_state_ = stored_state::restoring;
   exports_under_writes = true; // true for every store, but this one may have failed before reporting it
   resume();
   begin_delivery();
-  replica_.step(machine_input{watch_.stalled()});
+  replica_.step(apply_stall_input{stall_detector_.stalled()});
 }
 
-void machine_driver::report_complete() {
-  if (!handles.store || stored_ != stored_state::restoring || !(restored() || state().missing_up_to()))
+void machine_driver::report_store_readable() {
+  if (!handles.store || store_state_ != stored_state::restoring || !(restored() || state().missing_up_to()))
     return;
-  stored_ = stored_state::complete;
+  store_state_ = stored_state::complete;
   handles.store->set_complete(replica_.id, store_epoch_, true);
 }
 
@@ -339,7 +339,7 @@ void machine_driver::on_thrown(const std::string& thrown) {
   halt(halt_cause::thrown, std::move(reason), is_known ? first : log_index{});
 }
 
-void machine_driver::check_skips() {
+void machine_driver::resume_if_entry_skipped() {
   auto was_applied = delivery.set_skipped(replica_.core().configurations().skipped(), replica_.core().commit_index());
   if (was_applied && (replica_.id || !halt_))
     return halt_or_fail(halt_cause::untrusted,
@@ -356,7 +356,7 @@ void machine_driver::check_skips() {
     return;
   }
   replica_.log.warn("{}: {} is removed; the state machine continues with the next entry", replica_.name(), entry_text);
-  last_skip_ = {halt_->entry, halt_->ticket};
+  last_skipped_entry_ = {halt_->entry, halt_->ticket};
   resume();
   delivery.skip_outstanding();
 }
@@ -374,15 +374,16 @@ void machine_driver::watch(const std::function<proposal_id()>& new_id) {
     halt_->next_transfer = replica_.now() + halt_->transfer_backoff;
     halt_->transfer_backoff = std::min(2 * halt_->transfer_backoff, transfer_backoff_max);
     halt_->transfer = new_id();
-    replica_.step(transfer_input{halt_->transfer, {}});
+    replica_.step(leader_transfer_input{halt_->transfer, {}});
   }
   auto has_no_work =
     core.wants_snapshot() && (halt_ || !delivering_ || delivery.waiting() == 0); // a reseed holds it back
   auto due = has_no_work ? core.applied_index() : core.commit_index();
-  if (!watch_.update(core.applied_index(), due, replica_.running_time()))
+  if (!stall_detector_.update(core.applied_index(), due, replica_.running_time()))
     return;
-  if (watch_.stalled()) {
-    auto waits = std::chrono::duration_cast<std::chrono::milliseconds>(watch_.stalled_for(replica_.running_time()));
+  if (stall_detector_.stalled()) {
+    auto waits =
+      std::chrono::duration_cast<std::chrono::milliseconds>(stall_detector_.stalled_for(replica_.running_time()));
     auto reason = "the state machine has not responded for " + std::to_string(waits.count())
                   + " ms; this node does not lead while another node's state machine responds";
     replica_.log.warn("{}: {}", replica_.name(), reason);
@@ -390,7 +391,7 @@ void machine_driver::watch(const std::function<proposal_id()>& new_id) {
   } else {
     replica_.log.info("{}: the state machine responds again", replica_.name());
   }
-  replica_.step(machine_input{watch_.stalled() || has_lost_state()});
+  replica_.step(apply_stall_input{stall_detector_.stalled() || has_lost_state()});
 }
 
 bool machine_driver::seeks_successor() const {

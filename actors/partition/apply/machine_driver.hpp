@@ -106,7 +106,7 @@ public:
   }
 
   /// Time since the last batch was sent.
-  [[nodiscard]] time_span since_delivery() const {
+  [[nodiscard]] time_span time_since_delivery() const {
     return replica_.now() - delivered_at_;
   }
 
@@ -138,7 +138,7 @@ public:
   void publish_map();
 
   /// Resumes the steady time and the ticket clock from a state loaded from disk or from a snapshot.
-  void observe_state() const;
+  void sync_clocks_from_state() const;
 
   /// Advances the ticket clock past all entries in the state.
   void observe_tickets() const;
@@ -151,7 +151,7 @@ public:
 
   /// True if a snapshot would contain only the replicated state, without state machine data.
   [[nodiscard]] bool exports_metadata_only() const noexcept {
-    return !replica_.id && (halt_ || is_distrusted || !handles.full || !state().last_delivered());
+    return !replica_.id && (halt_ || is_state_untrusted || !handles.full || !state().last_delivered());
   }
 
   // -- halts ------------------------------------------------------------------------------------------------------
@@ -184,18 +184,18 @@ public:
   void on_ended(const std::string& cause);
 
   /// Resumes the state machine if the entry that halted it is now skipped.
-  void check_skips();
+  void resume_if_entry_skipped();
 
   /// Returns the index of the entry most recently skipped since startup if it has this ticket, otherwise 0.
   [[nodiscard]] log_index skipped(const hlc_timestamp& ticket) const noexcept {
-    return ticket.time != 0 && ticket == last_skip_.ticket ? last_skip_.index : log_index{};
+    return ticket.time != 0 && ticket == last_skipped_entry_.ticket ? last_skipped_entry_.index : log_index{};
   }
 
   /// Reports an unresponsive or hung state machine, and transfers leadership after a halt. Call on every tick.
   void watch(const std::function<proposal_id()>& new_id);
 
   [[nodiscard]] bool hangs() const noexcept {
-    return watch_.stalled();
+    return stall_detector_.stalled();
   }
 
   /// True if a reseed would wait forever, because the state machine is stuck on earlier messages.
@@ -230,15 +230,15 @@ public:
   void end_rebuild();
 
   /// Notifies the store, once, that its rows may be read.
-  void report_complete();
+  void report_store_readable();
 
   /// True from a store failure until this replica's state has been rebuilt.
   [[nodiscard]] bool has_lost_state() const noexcept {
-    return stored_ == stored_state::failed || needs_reseed();
+    return store_state_ == stored_state::failed || needs_reseed();
   }
 
   [[nodiscard]] bool needs_reseed() const noexcept {
-    return stored_ == stored_state::missing;
+    return store_state_ == stored_state::missing;
   }
 
   /// The status for a request that failed in the state machine. Callers retry elsewhere if the store is at fault.
@@ -246,12 +246,12 @@ public:
 
   const machine_handle& handles;
   delivery_core delivery;
-  std::uint64_t state_bytes = 0;      ///< Last reported size. 0: no report since the last control entry or snapshot.
-  state_midpoint middle;              ///< Reported together with `state_bytes`.
-  bool is_distrusted = false;         ///< Set from a reseed request until the import. No peer gets this state.
-  std::uint32_t imported_version = 0; ///< Version of the snapshot whose last part is being imported. 0: none.
-  log_index results_kept;             ///< Index of the state record on disk. 0: no update.
-  bool exports_under_writes = false;  ///< Whether the state machine can export a range before the fence.
+  std::uint64_t state_bytes = 0;   ///< Last reported size. 0: no report since the last control entry or snapshot.
+  state_midpoint middle;           ///< Reported together with `state_bytes`.
+  bool is_state_untrusted = false; ///< Set from a reseed request until the import. No peer gets this state.
+  std::uint32_t importing_machine_version = 0; ///< Version of the snapshot whose last part is being imported. 0: none.
+  log_index results_kept;                      ///< Index of the state record on disk. 0: no update.
+  bool exports_under_writes = false;           ///< Whether the state machine can export a range before the fence.
 
 private:
   enum class stored_state : std::uint8_t { restoring, complete, failed, missing };
@@ -266,19 +266,19 @@ private:
   local_replica& replica_;
   replica_owner& owner_;
   time_histogram& apply_times_;
-  apply_stall_detector watch_;
+  apply_stall_detector stall_detector_;
   std::size_t pending_requests_ = 0;
   time_point last_response_at_{}; ///< Also reset by the first request after an idle period.
   bool delivering_ = false;
   bool is_abandoned_ = false;
-  std::uint64_t ahead_bytes_ = 0; ///< Upper bound on the size of the unapplied entries.
-  std::string outstanding_type_;  ///< Type of the first entry in the last batch …
-  time_point delivered_at_{};     ///< … and when that batch was sent.
+  std::uint64_t unapplied_bytes_ = 0; ///< Upper bound on the size of the unapplied entries.
+  std::string outstanding_type_;      ///< Type of the first entry in the last batch …
+  time_point delivered_at_{};         ///< … and when that batch was sent.
   std::optional<machine_halt> halt_;
-  sent_entry last_skip_;
+  sent_entry last_skipped_entry_;
   map_version published_map_;
-  get_durable_index reopen_;
-  stored_state stored_ = stored_state::restoring;
+  get_durable_index reopen_request_;
+  stored_state store_state_ = stored_state::restoring;
   std::uint64_t store_epoch_ = 0;
 };
 

@@ -21,35 +21,35 @@ compaction_core::compaction_core(const compaction_settings& options, const start
     boundary_{from.boundary},
     record_index_{from.record_index},
     checkpoint_{from.checkpoint},
-    handled_{from.record_index},
-    durable_{from.durable},
+    handled_index_{from.record_index},
+    durable_index_{from.durable},
     sizes_{std::max(from.record_index, from.boundary)} {}
 
 void compaction_core::committed(std::uint64_t entries, std::uint64_t bytes) {
-  entries_ += entries;
-  bytes_ += bytes;
-  capture_entries_ += entries;
-  capture_bytes_ += bytes;
+  entries_since_pass_ += entries;
+  bytes_since_pass_ += bytes;
+  entries_since_capture_ += entries;
+  bytes_since_capture_ += bytes;
   sizes_.add(entries, bytes);
 }
 
 void compaction_core::handled(log_index index, log_index durable) {
-  handled_ = std::max(handled_, index);
-  for (; !checkpoints_.empty() && checkpoints_.front() <= handled_; checkpoints_.pop_front())
+  handled_index_ = std::max(handled_index_, index);
+  for (; !checkpoints_.empty() && checkpoints_.front() <= handled_index_; checkpoints_.pop_front())
     checkpoint_ = checkpoints_.front();
   if (durable)
-    durable_ = std::max(durable_.value_or(log_index{}), std::min(durable, handled_));
+    durable_index_ = std::max(durable_index_.value_or(log_index{}), std::min(durable, handled_index_));
 }
 
 void compaction_core::installed(log_index index, log_index checkpoint) {
-  boundary_ = record_index_ = handled_ = index;
+  boundary_ = record_index_ = handled_index_ = index;
   checkpoint_ = checkpoint;
-  if (durable_)
-    durable_ = index;
+  if (durable_index_)
+    durable_index_ = index;
   checkpoints_.clear();
   captures_.clear();
-  capture_entries_ = capture_bytes_ = 0;
-  unwritten_.reset();
+  entries_since_capture_ = bytes_since_capture_ = 0;
+  unwritten_record_.reset();
   has_failed_ = false; // a retry would move the boundary before the new state record is written
   retry_at_.reset();
   sizes_ = log_sizes{index};
@@ -61,38 +61,39 @@ void compaction_core::capture(state_snapshot state) {
   if (captures_.size() == captures_max)
     captures_.pop_back();
   captures_.push_back(std::move(state));
-  capture_entries_ = capture_bytes_ = 0;
+  entries_since_capture_ = bytes_since_capture_ = 0;
 }
 
 std::optional<compaction_core::step> compaction_core::next() {
-  if (busy_ || retry_at_)
+  if (step_running_ || retry_at_)
     return std::nullopt;
-  if (auto floor = machine_floor())
+  if (auto floor = machine_persisted_index())
     for (; !captures_.empty() && captures_.front().index <= *floor; captures_.pop_front())
-      unwritten_ = std::move(captures_.front());
-  step result{unwritten_, {}, has_failed_};
+      unwritten_record_ = std::move(captures_.front());
+  step result{unwritten_record_, {}, has_failed_};
   if (result.record)
     record_index_ = result.record->index;
-  if (step_entries_ == 0 && (exceeds(entries_, bytes_) || (held_back_ && is_worth_resuming())))
+  if (step_entries_max_ == 0
+      && (exceeds(entries_since_pass_, bytes_since_pass_) || (held_back_ && is_worth_resuming())))
     begin_pass();
-  if (step_entries_ > 0 && target() > boundary_)
-    result.up_to = distance(boundary_, target()) > step_entries_ ? boundary_ + step_entries_ : target();
+  if (step_entries_max_ > 0 && target() > boundary_)
+    result.up_to = distance(boundary_, target()) > step_entries_max_ ? boundary_ + step_entries_max_ : target();
   if (!result.record && !result.up_to && !result.is_retry)
     return std::nullopt;
-  busy_ = true;
+  step_running_ = true;
   return result;
 }
 
 void compaction_core::begin_pass() noexcept {
-  step_entries_ = std::max<std::uint64_t>(options_.max_entries_per_compaction, 1);
-  history_ = options_.history_bytes_max > 0 ? std::optional{before_history()} : std::nullopt;
-  if (history_ && *history_ <= boundary_)
+  step_entries_max_ = std::max<std::uint64_t>(options_.max_entries_per_compaction, 1);
+  history_boundary_ = options_.history_bytes_max > 0 ? std::optional{last_index_before_history()} : std::nullopt;
+  if (history_boundary_ && *history_boundary_ <= boundary_)
     end_pass();
 }
 
-log_index compaction_core::before_history() const noexcept {
+log_index compaction_core::last_index_before_history() const noexcept {
   auto low = boundary_;
-  for (auto high = handled_; low < high;)
+  for (auto high = handled_index_; low < high;)
     if (auto middle = low + distance(low, high) / 2; sizes_.after(middle) <= options_.history_bytes_max)
       high = middle;
     else
@@ -103,26 +104,26 @@ log_index compaction_core::before_history() const noexcept {
 void compaction_core::keep_history(std::uint64_t bytes) noexcept {
   if (std::exchange(options_.history_bytes_max, bytes) == 0 || bytes > 0)
     return;
-  history_.reset();
+  history_boundary_.reset();
   held_back_ = boundary_ < record_index_;
 }
 
 void compaction_core::complete_step(log_index boundary) {
-  busy_ = has_failed_ = false;
-  unwritten_.reset();
+  step_running_ = has_failed_ = false;
+  unwritten_record_.reset();
   auto advanced = boundary > boundary_;
   boundary_ = std::max(boundary_, boundary);
   sizes_.forget(boundary_);
-  if (step_entries_ == 0)
+  if (step_entries_max_ == 0)
     return;
-  if (boundary_ >= target() || (!advanced && distance(boundary_, target()) <= step_entries_))
+  if (boundary_ >= target() || (!advanced && distance(boundary_, target()) <= step_entries_max_))
     end_pass(); // the pass is complete, or the raft core still needs the rest
   else if (!advanced)
-    step_entries_ *= 2; // the boundary cannot split a proposal, and this one is longer than a step
+    step_entries_max_ *= 2; // the boundary cannot split a proposal, and this one is longer than a step
 }
 
 void compaction_core::failed(time_point now) {
-  busy_ = false;
+  step_running_ = false;
   has_failed_ = true;
   retry_at_ = now + std::clamp<time_span>(stalled_for(now), compaction_backoff_min, compaction_backoff_max);
 }
@@ -136,16 +137,16 @@ void compaction_core::update(time_point now) {
 compaction_limit compaction_core::limit() const noexcept {
   if (has_failed_)
     return compaction_limit::failed_write;
-  if (!is_due() || target() > boundary_ || (history_ && *history_ <= boundary_))
+  if (!is_due() || target() > boundary_ || (history_boundary_ && *history_boundary_ <= boundary_))
     return compaction_limit::none;
   if (record_index_ > boundary_) {
     auto holds_next = [this](const auto& each) { return each.second <= boundary_ + 1; };
     return std::ranges::any_of(holds_, holds_next) ? compaction_limit::hold : compaction_limit::tail;
   }
-  if (!internal_prefix_ && !durable_.value_or(log_index{}))
+  if (!internal_prefix_ && !durable_index_.value_or(log_index{}))
     return compaction_limit::no_durable_index;
   // A state machine that saves periodically always lags a little, even once the partition is idle.
-  return exceeds(entries_ / 2, bytes_ / 2) ? compaction_limit::machine : compaction_limit::none;
+  return exceeds(entries_since_pass_ / 2, bytes_since_pass_ / 2) ? compaction_limit::machine : compaction_limit::none;
 }
 
 /// Writing each time a follower or hold advances slightly would be too expensive.
@@ -156,15 +157,15 @@ bool compaction_core::is_worth_resuming() const noexcept {
 }
 
 /// Returns the last index that the state machine does not need after a restart.
-std::optional<log_index> compaction_core::machine_floor() const noexcept {
+std::optional<log_index> compaction_core::machine_persisted_index() const noexcept {
   if (internal_prefix_)
     return internal_prefix_;
-  return durable_ || !checkpoint_ ? durable_ : checkpoint_;
+  return durable_index_ || !checkpoint_ ? durable_index_ : checkpoint_;
 }
 
 /// Returns the last index that may be removed, which never exceeds the state record's index.
 log_index compaction_core::target() const noexcept {
-  auto result = std::min(removable(), tail_.value_or(record_index_));
+  auto result = std::min(removable(), tail_boundary_.value_or(record_index_));
   for (const auto& [owner, index] : holds_)
     result = std::min(result, index ? index - 1 : index);
   return result;

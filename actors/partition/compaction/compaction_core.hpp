@@ -49,7 +49,7 @@ public:
 
   /// Results count towards the next capture, because the state machine must store them until the next state record.
   void add_result_bytes(std::uint64_t bytes) noexcept {
-    capture_bytes_ += bytes;
+    bytes_since_capture_ += bytes;
   }
 
   /// The checkpoint takes effect once the state machine has handled everything before it.
@@ -67,7 +67,7 @@ public:
 
   /// Sets the durable index reported at startup, which may exceed the handled index.
   void set_durable_index(log_index durable) {
-    durable_ = durable;
+    durable_index_ = durable;
   }
 
   /// A snapshot as of `index` was installed, and the log begins after it.
@@ -75,7 +75,7 @@ public:
 
   /// True if the state should be captured now, without a checkpoint.
   [[nodiscard]] bool wants_capture() const noexcept {
-    return (durable_ || internal_prefix_) && exceeds(capture_entries_, capture_bytes_);
+    return (durable_index_ || internal_prefix_) && exceeds(entries_since_capture_, bytes_since_capture_);
   }
 
   /// Adds a captured state. Its index must be above that of the last capture.
@@ -107,7 +107,7 @@ public:
 
   /// Keeps the entries after `index` for followers. Unset: none.
   void keep_tail(std::optional<log_index> index) noexcept {
-    tail_ = index;
+    tail_boundary_ = index;
   }
 
   /// Later passes retain this many bytes of the newest entries. 0 releases the current history immediately.
@@ -115,7 +115,7 @@ public:
 
   /// True if a pass is running or due, or has left entries behind for a hold or a follower.
   [[nodiscard]] bool is_due() const noexcept {
-    return step_entries_ > 0 || held_back_ || exceeds(entries_, bytes_);
+    return step_entries_max_ > 0 || held_back_ || exceeds(entries_since_pass_, bytes_since_pass_);
   }
 
   [[nodiscard]] compaction_limit limit() const noexcept;
@@ -143,9 +143,9 @@ public:
   }
 
   /// Returns the bytes that stay in the log only because of a hold at `index`.
-  [[nodiscard]] std::uint64_t retained_from(log_index index) const noexcept {
+  [[nodiscard]] std::uint64_t bytes_retained_from(log_index index) const noexcept {
     auto held = sizes_.after(index - 1);
-    return held - std::min(held, sizes_.after(std::min(removable(), tail_.value_or(record_index_))));
+    return held - std::min(held, sizes_.after(std::min(removable(), tail_boundary_.value_or(record_index_))));
   }
 
   [[nodiscard]] log_index record_index() const noexcept {
@@ -165,14 +165,14 @@ public:
   }
 
 private:
-  [[nodiscard]] std::optional<log_index> machine_floor() const noexcept;
+  [[nodiscard]] std::optional<log_index> machine_persisted_index() const noexcept;
   [[nodiscard]] log_index target() const noexcept;
-  [[nodiscard]] log_index before_history() const noexcept;
+  [[nodiscard]] log_index last_index_before_history() const noexcept;
   void begin_pass() noexcept;
 
   /// The last entry that could be removed if there were no holds or lagging followers.
   [[nodiscard]] log_index removable() const noexcept {
-    return std::min(record_index_, history_.value_or(record_index_));
+    return std::min(record_index_, history_boundary_.value_or(record_index_));
   }
 
   [[nodiscard]] bool is_worth_resuming() const noexcept;
@@ -183,32 +183,32 @@ private:
   }
 
   void end_pass() noexcept {
-    step_entries_ = 0;
-    entries_ = bytes_ = 0;
+    step_entries_max_ = 0;
+    entries_since_pass_ = bytes_since_pass_ = 0;
     held_back_ = target() < removable();
   }
 
   static constexpr std::uint64_t urgent_pass_bytes = std::uint64_t{1} << 20;
 
   compaction_settings options_;
-  log_index boundary_, record_index_, checkpoint_, handled_;
+  log_index boundary_, record_index_, checkpoint_, handled_index_;
   log_index internal_prefix_; ///< All entries up to this index are internal to the library.
-  std::optional<log_index> durable_;
+  std::optional<log_index> durable_index_;
   std::list<log_index> checkpoints_;   ///< Checkpoints above the handled index.
   std::list<state_snapshot> captures_; ///< Above `record_index_`, ascending.
   std::map<hold_id, log_index> holds_;
-  std::uint64_t entries_ = 0, bytes_ = 0;                 ///< Since the last pass.
-  std::uint64_t capture_entries_ = 0, capture_bytes_ = 0; ///< Since the last capture.
-  std::uint64_t step_entries_ = 0;                        ///< Entry limit per step in this pass; 0: no pass is running.
-  bool busy_ = false;
+  std::uint64_t entries_since_pass_ = 0, bytes_since_pass_ = 0;       ///< Since the last pass.
+  std::uint64_t entries_since_capture_ = 0, bytes_since_capture_ = 0; ///< Since the last capture.
+  std::uint64_t step_entries_max_ = 0; ///< Entry limit per step in this pass; 0: no pass is running.
+  bool step_running_ = false;
   bool held_back_ = false; ///< The last pass left removable entries behind.
   bool urgent_ = false;
-  bool has_failed_ = false;                 ///< True from a failed write until a successful one.
-  std::optional<time_point> retry_at_;      ///< End of the backoff after a failed write.
-  std::optional<state_snapshot> unwritten_; ///< State record that may not be on disk yet.
-  std::optional<log_index> tail_;
+  bool has_failed_ = false;                        ///< True from a failed write until a successful one.
+  std::optional<time_point> retry_at_;             ///< End of the backoff after a failed write.
+  std::optional<state_snapshot> unwritten_record_; ///< State record that may not be on disk yet.
+  std::optional<log_index> tail_boundary_;
   std::optional<log_index>
-    history_; ///< Last entry before the history. Fixed per pass, or a pass would never finish under load.
+    history_boundary_; ///< Last entry before the history. Fixed per pass, or a pass would never finish under load.
   log_sizes sizes_;
   stall_timer stall_;
 };

@@ -15,9 +15,10 @@ void log_compactor::compact() {
   if (replica_.is_running() && plan.is_due())
     choose_tail();
   while (auto next = replica_.is_running() ? plan.next() : std::nullopt) {
-    state_ = std::move(next->record);
-    if (state_) // results have arrived since the capture
-      state_->data = machine_.delivery.complete(state_->data, state_->index);
+    pending_state_record_ = std::move(next->record);
+    if (pending_state_record_) // results have arrived since the capture
+      pending_state_record_->data =
+        machine_.delivery.complete(pending_state_record_->data, pending_state_record_->index);
     auto before = replica_.core().log().boundary();
     if (next->up_to)
       replica_.step(compact_input{next->up_to});
@@ -25,7 +26,7 @@ void log_compactor::compact() {
       return; // the core's output has the new boundary
     if (next->is_retry)
       return write(before);
-    if (state_)
+    if (pending_state_record_)
       return write({});
     plan.complete_step(before.index);
   }
@@ -49,14 +50,14 @@ void log_compactor::choose_tail() {
   const auto& core = replica_.core();
   monitor_.update(core, std::min(core.applied_index(), machine_.delivery.handled()), exports_, replica_.now());
   auto is_low = disk_.is_low();
-  const auto& needs = monitor_.needs(core, exports_, grace_, replica_.now(), replica_.links.map().get());
+  const auto& needs = monitor_.needs(core, exports_, follower_grace_, replica_.now(), replica_.links.map().get());
   auto chosen = tail_.choose(needs, plan.sizes(), plan.record_index(), is_low);
   plan.set_urgent(is_low);
   choose_history();
   plan.keep_tail(chosen ? std::optional{chosen->after} : std::nullopt);
   charge_client_holds();
   if (core.is_leader())
-    monitor_.set_unneeded(chosen ? chosen->after : core.commit_index());
+    monitor_.set_compactable_index(chosen ? chosen->after : core.commit_index());
   for (const auto& need : needs) {
     auto session = need.receiver ? core.snapshots_sent().session_of(need.receiver) : 0;
     if (session == 0 || need.after >= plan.record_index() || (chosen && chosen->after <= need.after))
@@ -77,8 +78,8 @@ void log_compactor::choose_history() {
 }
 
 void log_compactor::install(replicated_state state) {
-  state_.reset(); // its index is below the new boundary
-  writes_.install_with({state.index(), state.encode()});
+  pending_state_record_.reset(); // its index is below the new boundary
+  storage_.set_snapshot_state_record({state.index(), state.encode()});
   plan.installed(state.index(), state.checkpoint());
   machine_.delivery.installed(std::move(state));
 }
@@ -97,7 +98,7 @@ void log_compactor::describe(partition_status& result) {
     case compaction_limit::failed_write: result.compaction = compaction_blocker::write_failed; break;
     case compaction_limit::tail:
       const auto& core = replica_.core();
-      auto is_sending = core.snapshots_sent().lowest_position(core.log().last()) < core.log().first();
+      auto is_sending = core.snapshots_sent().lowest_snapshot_index(core.log().last()) < core.log().first();
       result.compaction = is_sending ? compaction_blocker::snapshot : compaction_blocker::follower;
       break;
   }
@@ -131,7 +132,7 @@ void log_compactor::end_hold(hold_id id) {
 void log_compactor::charge_client_holds() {
   for (auto next = client_holds_.begin(); next != client_holds_.end();) {
     auto& [id, hold] = *next++;
-    auto retained = plan.retained_from(hold.index);
+    auto retained = plan.bytes_retained_from(hold.index);
     hold.bytes.resize(retained);
     if (retained == 0)
       continue;
@@ -164,9 +165,9 @@ void log_compactor::handle(const retain& request, const responder<operation_resu
   if (request.index && request.index < first)
     return reply_to({status::snapshot_required, explain_compacted(replica_, request.index)});
   auto [owner, is_new] =
-    hold_owners_.try_emplace(caf::actor_cast<caf::actor_addr>(request.owner.pointer), last_hold_ + 1);
+    hold_owners_.try_emplace(caf::actor_cast<caf::actor_addr>(request.owner.pointer), last_hold_id_ + 1);
   if (is_new) {
-    ++last_hold_;
+    ++last_hold_id_;
     replica_.actor.monitor(request.owner.pointer); // if the owner is already dead, its down message arrives at once
   }
   plan.hold(owner->second, request.index ? request.index : first);

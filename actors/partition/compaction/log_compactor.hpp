@@ -19,13 +19,13 @@ public:
            {parts.recovered.boundary.index, state_record_index(parts.recovered), machine.state().checkpoint(), {}}},
       replica_{replica},
       machine_{machine},
-      writes_{writes},
+      storage_{writes},
       monitor_{watch},
       exports_{exports},
       disk_{*parts.disk},
       tail_{parts, parts.tails},
       history_{parts, parts.history},
-      grace_{parts.log_tail_grace},
+      follower_grace_{parts.log_tail_grace},
       admission_{parts.admission} {}
 
   void handle(const retain& request, const responder<operation_result>& reply_to);
@@ -47,7 +47,7 @@ public:
 
   /// Writes the current step. Index 0 leaves the boundary unchanged.
   void write(log_position boundary) {
-    writes_.compact(std::exchange(state_, std::nullopt), boundary);
+    storage_.compact(std::exchange(pending_state_record_, std::nullopt), boundary);
   }
 
   void on_compacted(const wal_compacted& result);
@@ -95,17 +95,17 @@ private:
 
   local_replica& replica_;
   machine_driver& machine_;
-  raft_storage& writes_;
+  raft_storage& storage_;
   replica_monitor& monitor_;
   const snapshot_export& exports_;
   const disk_state& disk_;
   log_tail tail_;
   log_history history_;
-  std::uint64_t history_bytes_ = 0;     ///< Last choice of `history_`.
-  time_span grace_;                     ///< No entries are retained for a follower that is silent this long.
-  std::optional<state_snapshot> state_; ///< State record that the current step writes.
+  std::uint64_t history_bytes_ = 0; ///< Last choice of `history_`.
+  time_span follower_grace_;        ///< No entries are retained for a follower that is silent this long.
+  std::optional<state_snapshot> pending_state_record_; ///< State record that the current step writes.
   std::map<caf::actor_addr, hold_id> hold_owners_;
-  hold_id last_hold_ = 0;
+  hold_id last_hold_id_ = 0;
   admission_ptr admission_;
   std::map<hold_id, client_hold> client_holds_;
 };

@@ -17,31 +17,31 @@ class log_history {
 public:
   /// In `budget`, the entry count is the number of partitions, and the bytes are their usage above the even share.
   log_history(const compaction_settings& options, std::shared_ptr<node_budget> budget)
-    : partition_max_{options.history_bytes_max},
-      half_{options.node_history_bytes_max / 2},
+    : partition_bytes_max_{options.history_bytes_max},
+      half_node_budget_{options.node_history_bytes_max / 2},
       share_{std::move(budget)} {
     share_.hold({1, 0});
   }
 
   /// Returns how many bytes may be retained. `log_bytes`: the current log size.
   std::uint64_t choose(std::uint64_t log_bytes, bool disk_is_low) {
-    if (partition_max_ == 0)
+    if (partition_bytes_max_ == 0)
       return 0;
     auto all = share_.budget().used();
-    auto even = half_ / all.entries;
-    auto available = half_ - std::min(half_, all.bytes - charged_);
-    auto allowed = disk_is_low ? 0 : std::min(partition_max_, even + available);
+    auto even = half_node_budget_ / all.entries;
+    auto available = half_node_budget_ - std::min(half_node_budget_, all.bytes - charged_bytes_);
+    auto allowed = disk_is_low ? 0 : std::min(partition_bytes_max_, even + available);
     auto retained = std::min(allowed, log_bytes);
-    charged_ = retained - std::min(retained, even);
-    share_.hold({1, charged_});
+    charged_bytes_ = retained - std::min(retained, even);
+    share_.hold({1, charged_bytes_});
     return allowed;
   }
 
 private:
-  std::uint64_t partition_max_;
-  std::uint64_t half_;
+  std::uint64_t partition_bytes_max_;
+  std::uint64_t half_node_budget_;
   budget_share share_;
-  std::uint64_t charged_ = 0;
+  std::uint64_t charged_bytes_ = 0;
 };
 
 } // namespace kommander

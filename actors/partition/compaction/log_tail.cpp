@@ -21,13 +21,13 @@ std::optional<tail_requirement> log_tail::choose(std::span<const tail_requiremen
     charge = ordinary;
   }
   retains_entries_ = chosen && chosen->after < removable;
-  charged_ = retains_entries_ ? charge : 0;
-  share_.hold({0, charged_});
+  charged_bytes_ = retains_entries_ ? charge : 0;
+  share_.hold({0, charged_bytes_});
   return chosen;
 }
 
 std::uint64_t log_tail::capacity_for(const tail_requirement& need) const noexcept {
-  auto others = share_.budget().used().bytes - charged_;
+  auto others = share_.budget().used().bytes - charged_bytes_;
   auto limit = need.is_unresponsive ? options_.node_tail_bytes_max / 2 : options_.node_tail_bytes_max;
   return std::min(options_.log_tail_bytes_max, limit - std::min(limit, others));
 }

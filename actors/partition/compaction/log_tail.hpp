@@ -49,7 +49,7 @@ private:
 
   compaction_settings options_;
   budget_share share_;
-  std::uint64_t charged_ = 0;
+  std::uint64_t charged_bytes_ = 0;
   bool retains_entries_ = false;
 };
 

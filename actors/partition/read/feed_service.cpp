@@ -25,7 +25,7 @@ void feed_service::handle(const read_applied& request, responder<applied_page> r
     return replica_.reject(reply_to, std::move(*stopped));
   if (!request.from.next && (machine_.halted() || !replica_.core().is_ready())) // only the leader knows "now"
     return replica_.reject(reply_to, {status::node_is_not_leader, replica_.name() + " has no leader that is ready"});
-  if (open_.size() >= reads_max && !evict_idle_read())
+  if (open_reads_.size() >= reads_max && !evict_idle_read())
     return replica_.reject(reply_to, {status::proposal_queue_full, replica_.name() + " has " + std::to_string(reads_max)
                                                                      + " waiting feeds on this node, the maximum"});
   hold(request.from.next ? request.from.next : view().last + 1);
@@ -33,7 +33,7 @@ void feed_service::handle(const read_applied& request, responder<applied_page> r
   if (advance(open))
     return arm_timer();
   auto wants_entries = static_cast<bool>(open.reader.next_to_read(view()));
-  open_.push_back(std::move(open));
+  open_reads_.push_back(std::move(open));
   if (wants_entries)
     read_log();
   arm_timer();
@@ -46,8 +46,8 @@ void feed_service::handle(const drain_feeds&, responder<operation_result> reply_
   removed_at_ = replica_.now();
   compactor_.choose_history();
   if (compactor_.keeps_history())
-    needed_at_ = removed_at_;
-  open_.remove_if([this](open_read& open) { return advance(open); });
+    reconnect_grace_start_ = removed_at_;
+  open_reads_.remove_if([this](open_read& open) { return advance(open); });
   if (drain_deadline() <= replica_.now())
     std::exchange(on_drained_, {})({status::success, {}});
   arm_timer();
@@ -57,36 +57,37 @@ void feed_service::handle(const drain_feeds&, responder<operation_result> reply_
 void feed_service::hold(log_index next) {
   if (!compactor_.may_hold_for_feed(next))
     return;
-  held_next_ = held_next_ ? std::min(held_next_, next) : next;
-  if (!held_)
-    renew_at_ = replica_.now() + hold_time;
-  if (!held_ || next < held_)
-    compactor_.hold_for_feeds(held_ = next);
+  next_hold_index_ = next_hold_index_ ? std::min(next_hold_index_, next) : next;
+  if (!hold_index_)
+    renew_hold_at_ = replica_.now() + hold_time;
+  if (!hold_index_ || next < hold_index_)
+    compactor_.hold_for_feeds(hold_index_ = next);
 }
 
 void feed_service::renew_hold() {
-  if (!held_ || replica_.now() < renew_at_)
+  if (!hold_index_ || replica_.now() < renew_hold_at_)
     return;
-  renew_at_ = replica_.now() + hold_time;
-  compactor_.hold_for_feeds(held_ = std::exchange(held_next_, {}));
+  renew_hold_at_ = replica_.now() + hold_time;
+  compactor_.hold_for_feeds(hold_index_ = std::exchange(next_hold_index_, {}));
   compactor_.compact();
 }
 
 time_point feed_service::drain_deadline() const {
-  auto factor = compactor_.keeps_history() ? history_factor : 1;
+  auto factor = compactor_.keeps_history() ? history_timeout_factor : 1;
   auto latest = removed_at_ + factor * drain_timeout;
-  return open_.empty() ? std::min<time_point>(needed_at_ ? *needed_at_ + factor * reconnect_grace : removed_at_, latest)
-                       : latest;
+  return open_reads_.empty() ? std::min<time_point>(
+           reconnect_grace_start_ ? *reconnect_grace_start_ + factor * reconnect_grace : removed_at_, latest)
+                             : latest;
 }
 
 /// Returns false if every pending read is waiting for a log read.
 bool feed_service::evict_idle_read() {
   auto idle =
-    std::ranges::find_if(open_, [now = view()](const open_read& open) { return !open.reader.next_to_read(now); });
-  if (idle == open_.end())
+    std::ranges::find_if(open_reads_, [now = view()](const open_read& open) { return !open.reader.next_to_read(now); });
+  if (idle == open_reads_.end())
     return false;
   respond(*idle, empty_page(idle->reader));
-  open_.erase(idle);
+  open_reads_.erase(idle);
   return true;
 }
 
@@ -106,7 +107,7 @@ bool feed_service::advance(open_read& open, std::optional<applied_page> page) {
 
 void feed_service::respond(const open_read& open, applied_page page) {
   if (page.code == status::success && (!on_drained_ || page.next != std::vector{open.reader.request().from}))
-    needed_at_ = replica_.now();
+    reconnect_grace_start_ = replica_.now();
   page.leader = replica_.known_leader();
   open.reply_to(std::move(page));
 }
@@ -135,15 +136,15 @@ applied_page feed_service::empty_page(const page_reader& reader) const {
 }
 
 void feed_service::serve() {
-  if (open_.empty())
+  if (open_reads_.empty())
     return;
   const auto& fence = machine_.state().owner().fence();
   auto fenced_by = fence ? fence->operation : operation_id{};
-  if (view().last == served_ && fenced_by == fenced_by_)
+  if (view().last == last_served_index_ && fenced_by == fenced_by_)
     return;
-  served_ = view().last;
+  last_served_index_ = view().last;
   fenced_by_ = fenced_by;
-  open_.remove_if([this](open_read& open) { return advance(open); });
+  open_reads_.remove_if([this](open_read& open) { return advance(open); });
   read_log();
 }
 
@@ -151,13 +152,13 @@ void feed_service::read_log() {
   if (reading_log_)
     return;
   auto now = view();
-  auto next = std::ranges::find_if(open_, [&](const open_read& open) { return !!open.reader.next_to_read(now); });
-  if (next == open_.end())
+  auto next = std::ranges::find_if(open_reads_, [&](const open_read& open) { return !!open.reader.next_to_read(now); });
+  if (next == open_reads_.end())
     return;
   reading_log_ = true;
   caf::anon_send(reader_, wal_read{replica_.id, feed_reader, next->reader.next_to_read(now), now.last, feed_page_bytes,
                                    caf::actor_cast<wal_read_client>(&replica_.actor)});
-  open_.splice(open_.end(), open_, next); // a long search for rare keys does not starve the others
+  open_reads_.splice(open_reads_.end(), open_reads_, next); // a long search for rare keys does not starve the others
 }
 
 bool feed_service::on_read_done(const wal_read_done& found) {
@@ -165,7 +166,7 @@ bool feed_service::on_read_done(const wal_read_done& found) {
     return false;
   reading_log_ = false;
   page_encoder encoder;
-  open_.remove_if([&](open_read& open) {
+  open_reads_.remove_if([&](open_read& open) {
     auto page = open.reader.try_complete(view());
     if (!page && encoder.size() < pass_bytes_max)
       page = open.reader.consume(found.entries, view(), encoder);
@@ -181,12 +182,12 @@ bool feed_service::on_read_done(const wal_read_done& found) {
 }
 
 void feed_service::arm_timer() {
-  if (timer_armed_ || (open_.empty() && !on_drained_ && !held_))
+  if (timer_armed_ || (open_reads_.empty() && !on_drained_ && !hold_index_))
     return;
   timer_armed_ = true;
   auto first = replica_.now() + feed_poll_timeout;
-  if (!open_.empty())
-    first = std::ranges::min_element(open_, {}, &open_read::deadline)->deadline;
+  if (!open_reads_.empty())
+    first = std::ranges::min_element(open_reads_, {}, &open_read::deadline)->deadline;
   else if (on_drained_)
     first = std::min(first, drain_deadline());
   set_timer_(std::max<time_span>(first - replica_.now(), feed_timer_min));
@@ -195,10 +196,10 @@ void feed_service::arm_timer() {
 /// An isolated node soon suspects some member, but in a large cluster it may take minutes to suspect this group's
 /// members. So after any new suspicion, a quiesced replica with readers checks that it can still reach its group.
 void feed_service::check_isolation() {
-  auto map = replica_.is_running() && !open_.empty() ? replica_.links.map() : nullptr;
+  auto map = replica_.is_running() && !open_reads_.empty() ? replica_.links.map() : nullptr;
   auto is_suspected = [this](const auto& member) { return liveness_.suspects(member.id); };
   auto count = map ? std::ranges::count_if(map->roster.members, is_suspected) : 0;
-  if (count > std::exchange(suspected_, count) && replica_.core().is_quiesced())
+  if (count > std::exchange(suspected_member_count_, count) && replica_.core().is_quiesced())
     for (auto peer : replica_.watched_peers())
       replica_.step(peer_suspected_input{peer});
 }
@@ -207,7 +208,7 @@ void feed_service::on_timer() {
   check_isolation();
   timer_armed_ = false;
   renew_hold();
-  open_.remove_if([this, now = replica_.now()](const open_read& open) {
+  open_reads_.remove_if([this, now = replica_.now()](const open_read& open) {
     if (open.deadline <= now)
       respond(open, empty_page(open.reader));
     return open.deadline <= now;
@@ -221,7 +222,7 @@ void feed_service::fail_all(status code, const std::string& reason) {
   if (on_drained_)
     std::exchange(on_drained_, {})({code, reason});
   auto message = replica_.failure().empty() ? replica_.name() + " has ended on this node" : reason;
-  for (const auto& open : std::exchange(open_, {})) // a merge source has no later chance to report its progress
+  for (const auto& open : std::exchange(open_reads_, {})) // a merge source has no later chance to report its progress
     open.reply_to(open.reader.has_advanced() ? open.reader.progress() : applied_page{code, {}, message});
 }
 

@@ -22,7 +22,7 @@ public:
   static constexpr std::chrono::seconds reconnect_grace{5}, drain_timeout{60};
 
   /// With history enabled, both timeouts grow by this factor, and the merge itself also starts the grace period.
-  static constexpr int history_factor = 12;
+  static constexpr int history_timeout_factor = 12;
 
   /// The log retains a feed's entries for one to two of these periods after its last read.
   static constexpr std::chrono::seconds hold_time{5};
@@ -45,7 +45,7 @@ public:
 
   /// True if a feed is reading here, or did so recently enough to still have a hold.
   [[nodiscard]] bool has_readers() const noexcept {
-    return held_ || !open_.empty();
+    return hold_index_ || !open_reads_.empty();
   }
 
   /// Returns true if the read belonged to the feeds.
@@ -82,16 +82,17 @@ private:
   const wal_reader& reader_;
   const active_partitions& liveness_;
   std::function<void(time_span)> set_timer_;
-  std::list<open_read> open_;              ///< In the order in which they get to read the log.
-  log_index served_;                       ///< Last handled entry at the last `serve`.
-  operation_id fenced_by_;                 ///< Fence at that time. 0: none.
-  std::optional<time_point> needed_at_;    ///< Start of the `reconnect_grace`. Unset: no feed has needed the log.
+  std::list<open_read> open_reads_; ///< In the order in which they get to read the log.
+  log_index last_served_index_;     ///< Last handled entry at the last `serve`.
+  operation_id fenced_by_;          ///< Fence at that time. 0: none.
+  std::optional<time_point>
+    reconnect_grace_start_;                ///< Start of the `reconnect_grace`. Unset: no feed has needed the log.
   responder<operation_result> on_drained_; ///< Empty unless a merge has removed the partition.
   time_point removed_at_{};
-  log_index held_;      ///< First entry that the log keeps for feeds. 0: none.
-  log_index held_next_; ///< First entry needed by the reads since the last renewal.
-  time_point renew_at_{};
-  std::ptrdiff_t suspected_ = 0; ///< Suspected members when the timer last fired with reads pending.
+  log_index hold_index_;      ///< First entry that the log keeps for feeds. 0: none.
+  log_index next_hold_index_; ///< First entry needed by the reads since the last renewal.
+  time_point renew_hold_at_{};
+  std::ptrdiff_t suspected_member_count_ = 0; ///< Suspected members when the timer last fired with reads pending.
   bool reading_log_ = false;
   bool timer_armed_ = false;
 };

@@ -33,7 +33,7 @@ std::string entry_name(log_index index, partition_id partition) {
 
 hash_range owned_at(log_index index, const replicated_state& state) {
   const auto* later = state.moves().from(index);
-  return later != nullptr ? later->owned_before : state.owner().owns();
+  return later != nullptr ? later->previous_range : state.owner().owns();
 }
 
 hash_range common_keys(hash_range x, hash_range y) {
@@ -69,86 +69,88 @@ bytes page_encoder::encode(const std::vector<entry>& entries) {
 }
 
 std::optional<applied_page> page_reader::try_complete(const feed_view& view) {
-  if (!at_.keys.is_valid() || at_.stage > cursor_stage::arriving || (at_.stage >= cursor_stage::reading && !at_.next))
+  if (!cursor_.keys.is_valid() || cursor_.stage > cursor_stage::arriving
+      || (cursor_.stage >= cursor_stage::reading && !cursor_.next))
     return applied_page{status::invalid_argument, {}, "the position is invalid; use one that a feed has given"};
-  if (at_.stage == cursor_stage::arriving)
+  if (cursor_.stage == cursor_stage::arriving)
     return arrive(view);
-  if (at_.stage != cursor_stage::reading)
+  if (cursor_.stage != cursor_stage::reading)
     return start(view);
   const auto& state = view.delivery.state();
-  if (at_.next > state.last_change()) { // later entries are irrelevant to feeds and may have been compacted
-    at_.next = std::max(at_.next, std::min(view.last + 1, request_.until));
+  if (cursor_.next > state.last_change()) { // later entries are irrelevant to feeds and may have been compacted
+    cursor_.next = std::max(cursor_.next, std::min(view.last + 1, request_.until));
     if (const auto& fence = state.owner().fence(); fence && fence->all)
-      at_.operation = std::max(at_.operation, fence->operation);
-    auto has_update = at_.operation != request_.from.operation || at_.next >= request_.until;
+      cursor_.operation = std::max(cursor_.operation, fence->operation);
+    auto has_update = cursor_.operation != request_.from.operation || cursor_.next >= request_.until;
     return has_update ? std::optional{progress()} : std::nullopt;
   }
   auto first = std::max({view.first, view.delivery.record().forgotten() + 1, state.moves().forgotten() + 1});
-  if (at_.next < first)
-    return lost_page(entry_name(at_.next, view.id) + " is compacted away, and a feed can begin at " + to_string(first)
-                       + ". Keep entries with history_bytes_max or `retain`",
-                     at_, std::min(first, state.last_change() + 1));
-  return at_.next >= request_.until ? std::optional{progress()} : std::nullopt;
+  if (cursor_.next < first)
+    return lost_page(entry_name(cursor_.next, view.id) + " is compacted away, and a feed can begin at "
+                       + to_string(first) + ". Keep entries with history_bytes_max or `retain`",
+                     cursor_, std::min(first, state.last_change() + 1));
+  return cursor_.next >= request_.until ? std::optional{progress()} : std::nullopt;
 }
 
 /// Narrows the keys to those that the partition owns at the first entry.
 std::optional<applied_page> page_reader::start(const feed_view& view) {
   const auto& state = view.delivery.state();
-  auto next = at_.next ? at_.next : view.delivery.handled() + 1;
+  auto next = cursor_.next ? cursor_.next : view.delivery.handled() + 1;
   if (next - 1 > view.delivery.handled())
     return std::nullopt;
   if (next <= state.moves().forgotten())
     return lost_page("the keys of " + entry_name(next, view.id) + " are no longer known");
-  if (at_.stage == cursor_stage::seeking && !state.owner().served() && !state.owner().fence())
+  if (cursor_.stage == cursor_stage::seeking && !state.owner().served() && !state.owner().fence())
     return std::nullopt; // the keys of a split have not arrived, so their era is unknown
-  auto found = at_;
+  auto found = cursor_;
   found.era = era_at(next, view);
   found.stage = cursor_stage::reading;
   found.next = next;
   found.routed = state.owner().is_routed();
-  auto owned = found.routed ? owned_at(next, state) : at_.keys;
-  auto seeks = at_.stage == cursor_stage::seeking;
-  if (seeks ? !owned.contains(at_.keys.first) : !owned.overlaps(at_.keys))
+  auto owned = found.routed ? owned_at(next, state) : cursor_.keys;
+  auto seeks = cursor_.stage == cursor_stage::seeking;
+  if (seeks ? !owned.contains(cursor_.keys.first) : !owned.overlaps(cursor_.keys))
     return applied_page{seeks ? status::partition_moved : status::invalid_argument,
                         {},
                         "at " + entry_name(next, view.id) + ", it owns the key hashes " + to_string(owned) + ", not "
-                          + to_string(at_.keys)};
-  found.keys = common_keys(owned, at_.keys);
+                          + to_string(cursor_.keys)};
+  found.keys = common_keys(owned, cursor_.keys);
   applied_page page{status::success, {}, {}, {found}};
-  if (seeks && found.keys.last < at_.keys.last)
-    page.next.emplace_back(at_).keys.first = found.keys.last + 1;
+  if (seeks && found.keys.last < cursor_.keys.last)
+    page.next.emplace_back(cursor_).keys.first = found.keys.last + 1;
   return page;
 }
 
 std::optional<applied_page> page_reader::arrive(const feed_view& view) {
   const auto& state = view.delivery.state();
-  const auto* move = state.moves().find(at_.operation);
-  if (move == nullptr && state.owner().has_ended(at_.operation))
+  const auto* move = state.moves().find(cursor_.operation);
+  if (move == nullptr && state.owner().has_ended(cursor_.operation))
     return lost_page("partition " + to_string(view.id) + " no longer knows where the keys of operation "
-                     + to_string(at_.operation) + " have arrived");
+                     + to_string(cursor_.operation) + " have arrived");
   if (move == nullptr || move->index > view.delivery.handled())
     return std::nullopt;
-  if (at_.next != end_of_log && (!move->source_end || at_.next <= move->source_end))
+  if (cursor_.next != end_of_log && (!move->source_last_index || cursor_.next <= move->source_last_index))
     return lost_page("the merge into partition " + to_string(view.id) + " has deleted the log of partition "
-                       + to_string(at_.source) + " before the feed has read it from entry " + to_string(at_.next),
-                     at_, move->source_end ? move->source_end + 1 : at_.next + 1);
-  at_.era = at_.operation;
-  at_.stage = cursor_stage::reading;
-  at_.next = move->index + 1;
-  at_.operation = {};
-  at_.source = {};
+                       + to_string(cursor_.source) + " before the feed has read it from entry "
+                       + to_string(cursor_.next),
+                     cursor_, move->source_last_index ? move->source_last_index + 1 : cursor_.next + 1);
+  cursor_.era = cursor_.operation;
+  cursor_.stage = cursor_stage::reading;
+  cursor_.next = move->index + 1;
+  cursor_.operation = {};
+  cursor_.source = {};
   return progress();
 }
 
 bool page_reader::selects(const entry& next, const replicated_state& state) const {
   if (next.key_hash != any_key)
-    return at_.keys.contains(next.key_hash);
-  return at_.keyless && (!at_.routed || at_.keys.contains(owned_at(next.index, state).first));
+    return cursor_.keys.contains(next.key_hash);
+  return cursor_.keyless && (!cursor_.routed || cursor_.keys.contains(owned_at(next.index, state).first));
 }
 
 /// Returns the cursors after a split.
 std::vector<log_cursor> page_reader::split_cursor(const moving_state& leaving) const {
-  auto moved = at_;
+  auto moved = cursor_;
   moved.stage = cursor_stage::arriving;
   moved.partition = leaving.target;
   moved.next = end_of_log;
@@ -156,25 +158,26 @@ std::vector<log_cursor> page_reader::split_cursor(const moving_state& leaving) c
   moved.operation = leaving.operation;
   moved.source = leaving.source;
   if (!leaving.routed)
-    return {at_, moved};
-  moved.keys = common_keys(at_.keys, leaving.range);
+    return {cursor_, moved};
+  moved.keys = common_keys(cursor_.keys, leaving.range);
   std::vector<log_cursor> all{moved};
-  if (at_.keys.first < moved.keys.first)
-    all.emplace_back(at_).keys.last = moved.keys.first - 1;
-  if (at_.keys.last > moved.keys.last)
-    all.emplace_back(at_).keys.first = moved.keys.last + 1;
+  if (cursor_.keys.first < moved.keys.first)
+    all.emplace_back(cursor_).keys.last = moved.keys.first - 1;
+  if (cursor_.keys.last > moved.keys.last)
+    all.emplace_back(cursor_).keys.first = moved.keys.last + 1;
   return all;
 }
 
 std::optional<applied_page> page_reader::consume(std::span<const entry> entries, const feed_view& view,
                                                  page_encoder& encoder) {
-  if (!next_to_read(view) || entries.empty() || at_.next < entries.front().index || at_.next > entries.back().index)
+  if (!next_to_read(view) || entries.empty() || cursor_.next < entries.front().index
+      || cursor_.next > entries.back().index)
     return std::nullopt;
   const auto& state = view.delivery.state();
   std::vector<entry> content;
   std::uint64_t weight = 0;
   applied_page page{status::success};
-  for (const auto& logged : entries.subspan(distance(entries.front().index, at_.next))) {
+  for (const auto& logged : entries.subspan(distance(entries.front().index, cursor_.next))) {
     if (logged.index >= std::min(request_.until, view.last + 1)
         || (!content.empty() && weight + logged.weight() > std::min(request_.bytes_max, feed_page_bytes)))
       break;
@@ -190,13 +193,13 @@ std::optional<applied_page> page_reader::consume(std::span<const entry> entries,
       else
         break;
     }
-    at_.next = logged.index + 1;
+    cursor_.next = logged.index + 1;
     const auto* move = logged.kind == entry_kind::control ? state.moves().from(logged.index) : nullptr;
     if (move == nullptr || move->index != logged.index)
       continue;
-    if (move->what.source == view.id && (!move->what.routed || move->what.range.overlaps(at_.keys)))
+    if (move->what.source == view.id && (!move->what.routed || move->what.range.overlaps(cursor_.keys)))
       page.next = split_cursor(move->what);
-    else if (!at_.routed && move->what.all)
+    else if (!cursor_.routed && move->what.all)
       page.merged = move->what.source;
     if (!page.next.empty() || page.merged)
       break;
@@ -204,7 +207,7 @@ std::optional<applied_page> page_reader::consume(std::span<const entry> entries,
   if (page.next.empty() && content.empty() && !page.merged)
     return try_complete(view);
   if (page.next.empty())
-    page.next = {at_};
+    page.next = {cursor_};
   page.entries = encoder.encode(content);
   return page;
 }

@@ -37,14 +37,14 @@ private:
 
 class page_reader {
 public:
-  explicit page_reader(const read_applied& request) : request_{request}, at_{request.from} {}
+  explicit page_reader(const read_applied& request) : request_{request}, cursor_{request.from} {}
 
   /// Returns the response if it needs no log entries. Call before `consume`, with the same view.
   std::optional<applied_page> try_complete(const feed_view& view);
 
   /// The index from which to read the log. 0: the replica has nothing for this read yet.
   [[nodiscard]] log_index next_to_read(const feed_view& view) const noexcept {
-    return at_.stage == cursor_stage::reading && at_.next <= view.last ? at_.next : log_index{};
+    return cursor_.stage == cursor_stage::reading && cursor_.next <= view.last ? cursor_.next : log_index{};
   }
 
   /// Processes consecutive log entries. Returns the response once it is complete.
@@ -52,17 +52,17 @@ public:
 
   /// True if the cursor has moved past entries for other keys.
   [[nodiscard]] bool has_advanced() const noexcept {
-    return at_ != request_.from;
+    return cursor_ != request_.from;
   }
 
   /// True if the replica has handled exactly the entries before the cursor.
   [[nodiscard]] bool is_at_end(const feed_view& view) const noexcept {
-    return at_.stage == cursor_stage::reading && at_.next == view.last + 1;
+    return cursor_.stage == cursor_stage::reading && cursor_.next == view.last + 1;
   }
 
   /// Returns a page without entries.
   [[nodiscard]] applied_page progress() const {
-    return {status::success, {}, {}, {at_}};
+    return {status::success, {}, {}, {cursor_}};
   }
 
   [[nodiscard]] const read_applied& request() const noexcept {
@@ -76,7 +76,7 @@ private:
   [[nodiscard]] std::vector<log_cursor> split_cursor(const moving_state& leaving) const;
 
   read_applied request_;
-  log_cursor at_;
+  log_cursor cursor_;
 };
 
 /// The response for a partition that `map` has removed. After a merge, its keys continue in the surviving partition.

@@ -101,7 +101,7 @@ private:
     const auto& core = replica_.core();
     auto is_ahead =
       machine_.delivery.is_ahead() && (!machine_.restored() || core.restrictions().machine_index() > core.log().last());
-    if (is_ahead || machine_.imported_version != 0 || !machine_.is_delivering())
+    if (is_ahead || machine_.importing_machine_version != 0 || !machine_.is_delivering())
       return {{status::restore_in_progress,
                replica_.name() + " does not know yet which keys its state machine has; retry the query"}};
     if (!has_keys)
@@ -113,7 +113,7 @@ private:
   /// How stale this replica may be. Even a leader may have been replaced if it has lost contact with a majority.
   std::chrono::milliseconds contact_age() {
     const auto& core = replica_.core();
-    auto last = freshness_.complete_at(machine_.delivery.handled(), core.log());
+    auto last = freshness_.last_caught_up_at(machine_.delivery.handled(), core.log());
     if (const auto* self = std::get_if<leader>(&core.role()); self != nullptr && core.is_ready()) {
       const auto& group = core.configurations().current();
       std::vector<time_point> contact_times;

@@ -12,22 +12,22 @@ class replica_freshness {
 public:
   /// An ordinary heartbeat proves nothing, because its commit index is capped at this replica's log.
   void on_leader_message(const raft_message& message, time_point now, log_index applied, const raft_log& log) {
-    complete_at(applied, log);
+    last_caught_up_at(applied, log);
     const auto* append = std::get_if<append_request>(&message.body);
     const auto* beat = std::get_if<heartbeat>(&message.body);
-    if (!awaited_ && (append != nullptr || (beat != nullptr && beat->sleep)))
-      awaited_ = known_commit{append != nullptr ? append->commit : beat->commit.index, message.term, now};
+    if (!awaited_commit_ && (append != nullptr || (beat != nullptr && beat->sleep)))
+      awaited_commit_ = known_commit{append != nullptr ? append->commit : beat->commit.index, message.term, now};
   }
 
   /// The last time at which nothing after `applied` is known to have been committed. 0: not since startup.
-  time_point complete_at(log_index applied, const raft_log& log) {
-    if (awaited_ && awaited_->index <= applied) {
+  time_point last_caught_up_at(log_index applied, const raft_log& log) {
+    if (awaited_commit_ && awaited_commit_->index <= applied) {
       // A leader knows all committed entries only when one of its own term is among them (Raft paper, section 8).
-      if (log.term_at(awaited_->index) == awaited_->term)
-        complete_at_ = awaited_->time;
-      awaited_.reset();
+      if (log.term_at(awaited_commit_->index) == awaited_commit_->term)
+        caught_up_at_ = awaited_commit_->time;
+      awaited_commit_.reset();
     }
-    return complete_at_;
+    return caught_up_at_;
   }
 
 private:
@@ -37,8 +37,8 @@ private:
     time_point time;
   };
 
-  std::optional<known_commit> awaited_;
-  time_point complete_at_{};
+  std::optional<known_commit> awaited_commit_;
+  time_point caught_up_at_{};
 };
 
 } // namespace kommander

@@ -9,7 +9,7 @@ namespace kommander {
 namespace {
 
 /// Keeps copy session ids distinct from those of snapshots and range exports.
-constexpr snapshot_session copy_sessions = snapshot_session{1} << 62;
+constexpr snapshot_session copy_session_base = snapshot_session{1} << 62;
 
 /// Pseudo peer that tags the log reads of copies. No node has this id.
 constexpr raft_id copy_reader{~std::uint64_t{0}};
@@ -31,7 +31,7 @@ void copy_service::handle(const copy_state& request, responder<state_part> reply
   auto& copy = copies_[request.copy];
   copy.reply_to = std::move(reply_to);
   if (request.offset == 0) {
-    copy.session = copy_sessions | ++last_copy_;
+    copy.session = copy_session_base | ++last_copy_;
     copy.at = request.at;
     copy.bytes_max = part_bytes_of(request.bytes_max);
   }
@@ -59,11 +59,11 @@ std::optional<state_part> copy_service::check_request(const copy_state& request)
     return state_part{status::proposal_queue_full,
                       replica_.name() + " has " + std::to_string(copies_max) + " open copies: retry the request later"};
   if (request.offset == 0 && request.at && request.at < state.index())
-    return already_past(request.at, state.index());
+    return index_passed_error(request.at, state.index());
   return std::nullopt;
 }
 
-state_part copy_service::already_past(log_index requested, log_index current) const {
+state_part copy_service::index_passed_error(log_index requested, log_index current) const {
   return {status::errored, replica_.name() + " has passed entry " + to_string(requested) + ", and is at "
                              + to_string(current) + ": name a later one"};
 }
@@ -73,7 +73,7 @@ void copy_service::fail_before(log_index index) {
     const auto& copy = each.second;
     auto is_past = copy.waits && copy.at < index;
     if (is_past && copy.reply_to)
-      copy.reply_to(already_past(copy.at, index));
+      copy.reply_to(index_passed_error(copy.at, index));
     return is_past;
   });
 }
@@ -94,7 +94,7 @@ void copy_service::on_state_captured(std::uint64_t milliseconds) {
   for (auto& [number, copy] : copies_)
     if (!copy.waits && copy.library == 0) {
       copy.milliseconds = milliseconds;
-      copy.library = hash64(machine_.state().encode_common().view());
+      copy.library = hash64(machine_.state().encode_without_results().view());
     }
 }
 
@@ -135,21 +135,21 @@ void copy_service::fail_state_copies(const operation_result& error) {
 void copy_service::handle(const end_copy& request) {
   if (auto found = copies_.extract(request.copy); !found.empty() && exports_.close(raft_id{}, found.mapped().session))
     machine_.tell(end_export{replica_.id, found.mapped().session});
-  log_waits_.erase(request.copy);
+  pending_log_copies_.erase(request.copy);
   replica_.schedule_flush(); // entries may have waited for the copy
 }
 
 // -- the log ----------------------------------------------------------------------------------------------------------
 
 void copy_service::handle(const copy_log& request, responder<log_part> reply_to) {
-  if (auto previous = log_waits_.extract(request.copy); !previous.empty())
+  if (auto previous = pending_log_copies_.extract(request.copy); !previous.empty())
     previous.mapped().reply_to({status::success});
   if (auto stopped = replica_.check_running())
     return reply_to({stopped->code, std::move(stopped->reason)});
-  if (log_waits_.size() >= copies_max)
+  if (pending_log_copies_.size() >= copies_max)
     return reply_to({status::proposal_queue_full, replica_.name() + " has " + std::to_string(copies_max)
                                                     + " readers of its log: retry the request later"});
-  log_waits_.emplace(request.copy, log_wait{std::move(reply_to), request});
+  pending_log_copies_.emplace(request.copy, pending_log_copy{std::move(reply_to), request});
   serve_log();
 }
 
@@ -157,7 +157,7 @@ void copy_service::serve_log() {
   const auto& core = replica_.core();
   auto first = core.log().first();
   auto last = std::min(core.commit_index(), core.durable_index());
-  std::erase_if(log_waits_, [&](const auto& each) {
+  std::erase_if(pending_log_copies_, [&](const auto& each) {
     const auto& [reply_to, request] = each.second;
     if (request.first < first) {
       reply_to({status::snapshot_required, explain_compacted(replica_, request.first), first});
@@ -189,7 +189,7 @@ void copy_service::fail_all(status code, const std::string& reason) {
   for (const auto& [number, copy] : std::exchange(copies_, {}))
     if (copy.reply_to)
       copy.reply_to({code, reason});
-  for (const auto& [number, wait] : std::exchange(log_waits_, {}))
+  for (const auto& [number, wait] : std::exchange(pending_log_copies_, {}))
     wait.reply_to({code, reason});
   for (const auto& reply_to : std::exchange(log_reads_, {}))
     reply_to({code, reason});

@@ -68,13 +68,13 @@ private:
     std::uint64_t records = 0;      ///< Sum of the chunk digests so far.
   };
 
-  struct log_wait {
+  struct pending_log_copy {
     responder<log_part> reply_to;
     copy_log request;
   };
 
   [[nodiscard]] std::optional<state_part> check_request(const copy_state& request) const;
-  [[nodiscard]] state_part already_past(log_index requested, log_index current) const;
+  [[nodiscard]] state_part index_passed_error(log_index requested, log_index current) const;
 
   local_replica& replica_;
   const machine_driver& machine_;
@@ -82,8 +82,8 @@ private:
   const wal_reader& reader_;
   std::map<copy_number, running_copy> copies_;
   std::uint64_t last_copy_ = 0;
-  std::map<copy_number, log_wait> log_waits_; ///< Log copies waiting for entries.
-  std::list<responder<log_part>> log_reads_;  ///< Log copies with a read in flight, in order.
+  std::map<copy_number, pending_log_copy> pending_log_copies_; ///< Log copies waiting for entries.
+  std::list<responder<log_part>> log_reads_;                   ///< Log copies with a read in flight, in order.
 };
 
 } // namespace kommander

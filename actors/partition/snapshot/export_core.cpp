@@ -14,8 +14,8 @@ export_core::export_core(const range_export& first, raft_term term, std::uint64_
     term_{term},
     session_{session},
     bytes_left_{5 * state_bytes + 64 * first.bytes_max},
-    strict_bytes_{bytes_left_ / 2},
-    allowed_bytes_{2 * first.bytes_max} {}
+    strict_throttle_bytes_{bytes_left_ / 2},
+    write_lead_bytes_max_{2 * first.bytes_max} {}
 
 // -- requests -------------------------------------------------------------------------------------------------------
 
@@ -23,7 +23,7 @@ export_core::action export_core::classify(const range_export& request) const noe
   if (request.what != move_ || request.attempt != attempt_)
     return action::lost;
   if (request.cursor == request_cursor_)
-    return parts_ == 0 ? action::next : part_ ? action::again : action::wait;
+    return parts_started_ == 0 ? action::next : part_ ? action::again : action::wait;
   return part_ && !request.cursor.empty() && request.cursor == part_->cursor ? action::next : action::lost;
 }
 
@@ -35,10 +35,10 @@ bool export_core::is_superseded_by(const range_export& request) const noexcept {
 const bytes& export_core::begin_part(bool fenced, time_point now) {
   if (auto before = std::exchange(part_, std::nullopt))
     request_cursor_ = std::move(before->cursor);
-  ++parts_;
+  ++parts_started_;
   is_fenced_ = fenced;
   requested_at_ = now;
-  idle_bytes_ = 0;
+  bytes_since_request_ = 0;
   return machine_cursor_;
 }
 
@@ -51,14 +51,14 @@ range_part& export_core::complete_part(bytes data, bytes cursor, bool last) {
     return part;
   }
   bytes_left_ -= std::min<std::uint64_t>(bytes_left_, data.size());
-  std::uint64_t quarters = bytes_left_ < strict_bytes_ ? 1 : 3;
-  ahead_bytes_ = last ? 0 : ahead_bytes_ - std::min(ahead_bytes_, data.size() * quarters / 4);
+  std::uint64_t quarters = bytes_left_ < strict_throttle_bytes_ ? 1 : 3;
+  write_lead_bytes_ = last ? 0 : write_lead_bytes_ - std::min(write_lead_bytes_, data.size() * quarters / 4);
   machine_cursor_ = std::move(cursor);
   part.code = status::success;
   part.data = std::move(data);
   part.wants_fence = !is_fenced_ && (last || bytes_left_ == 0);
   if (!part.last)
-    part.cursor = bytes{to_string(term_) + "." + std::to_string(session_) + "." + std::to_string(parts_)};
+    part.cursor = bytes{to_string(term_) + "." + std::to_string(session_) + "." + std::to_string(parts_started_)};
   return part;
 }
 
@@ -72,20 +72,20 @@ void export_core::failed(range_part rejection) {
 void export_core::on_committed(const entry& next) noexcept {
   if (move_.routed && next.key_hash != any_key && !move_.range.contains(next.key_hash))
     return;
-  ahead_bytes_ = std::min<std::uint64_t>(ahead_bytes_ + next.payload.size(), 4 * allowed_bytes_);
-  idle_bytes_ += next.weight();
+  write_lead_bytes_ = std::min<std::uint64_t>(write_lead_bytes_ + next.payload.size(), 4 * write_lead_bytes_max_);
+  bytes_since_request_ += next.weight();
 }
 
 bool export_core::should_wait(time_point now) noexcept {
-  auto since = held_since_.value_or(now);
-  auto waits = ahead_bytes_ > allowed_bytes_ && now - requested_at_ < idle_max && now - since < hold_max;
-  held_since_ = waits ? std::optional{since} : std::nullopt;
+  auto since = throttled_since_.value_or(now);
+  auto waits = write_lead_bytes_ > write_lead_bytes_max_ && now - requested_at_ < idle_max && now - since < hold_max;
+  throttled_since_ = waits ? std::optional{since} : std::nullopt;
   return waits;
 }
 
 /// In another term, a snapshot may have replaced the data without the export seeing any change.
 bool export_core::is_valid_in(raft_term term, const ownership& owner) const noexcept {
-  return term == term_ && !owner.has_ended(move_.operation) && idle_bytes_ <= idle_bytes_max;
+  return term == term_ && !owner.has_ended(move_.operation) && bytes_since_request_ <= idle_bytes_max;
 }
 
 } // namespace kommander

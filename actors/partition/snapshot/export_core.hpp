@@ -77,18 +77,18 @@ private:
   std::uint64_t attempt_;
   raft_term term_;
   std::uint64_t session_;
-  std::uint64_t parts_ = 0;        ///< Parts started so far.
-  bytes request_cursor_;           ///< Cursor that requested the current part.
-  bytes machine_cursor_;           ///< Position of the state machine's next part.
-  std::optional<range_part> part_; ///< Current part. Unset until the state machine responds.
-  bool is_fenced_ = false;         ///< True if that part follows the fence.
-  std::uint64_t bytes_left_;       ///< Export budget. Once it is spent, the fence is requested regardless.
-  std::uint64_t strict_bytes_;     ///< Value of `bytes_left_` below which writes get a smaller share.
-  std::uint64_t allowed_bytes_;    ///< Throttling starts when `ahead_bytes_` exceeds this.
-  std::uint64_t ahead_bytes_ = 0;  ///< How far writes have outrun the copy.
-  std::uint64_t idle_bytes_ = 0;   ///< Entry bytes since the last request.
+  std::uint64_t parts_started_ = 0;       ///< Parts started so far.
+  bytes request_cursor_;                  ///< Cursor that requested the current part.
+  bytes machine_cursor_;                  ///< Position of the state machine's next part.
+  std::optional<range_part> part_;        ///< Current part. Unset until the state machine responds.
+  bool is_fenced_ = false;                ///< True if that part follows the fence.
+  std::uint64_t bytes_left_;              ///< Export budget. Once it is spent, the fence is requested regardless.
+  std::uint64_t strict_throttle_bytes_;   ///< Value of `bytes_left_` below which writes get a smaller share.
+  std::uint64_t write_lead_bytes_max_;    ///< Throttling starts when `write_lead_bytes_` exceeds this.
+  std::uint64_t write_lead_bytes_ = 0;    ///< How far writes have outrun the copy.
+  std::uint64_t bytes_since_request_ = 0; ///< Entry bytes since the last request.
   time_point requested_at_{};
-  std::optional<time_point> held_since_;
+  std::optional<time_point> throttled_since_;
 };
 
 } // namespace kommander

@@ -7,28 +7,29 @@ namespace kommander {
 namespace {
 
 /// Keeps range export session ids distinct from those of snapshots.
-constexpr std::uint64_t range_sessions = std::uint64_t{1} << 63;
+constexpr std::uint64_t range_session_base = std::uint64_t{1} << 63;
 
 /// Upper bound on what an entry adds to the part that it carries.
 constexpr std::size_t part_overhead_bytes = 256;
 
-constexpr const char* not_divisible = "it is not a divisible_state_machine";
+constexpr const char* not_divisible_reason = "it is not a divisible_state_machine";
 
 } // namespace
 
 const ownership& range_mover::owner() const noexcept {
-  auto has_pending = pending_ && replica_.core().is_leader() && replica_.core().current_term() == pending_->term;
-  return has_pending ? pending_->after : machine_.state().owner();
+  auto has_pending =
+    pending_ownership_ && replica_.core().is_leader() && replica_.core().current_term() == pending_ownership_->term;
+  return has_pending ? pending_ownership_->after : machine_.state().owner();
 }
 
 void range_mover::resolve_pending() {
-  if (pending_ && owner() == machine_.state().owner())
-    pending_.reset();
+  if (pending_ownership_ && owner() == machine_.state().owner())
+    pending_ownership_.reset();
 }
 
 void range_mover::on_core_reply(const core_reply& reply) noexcept {
-  if (pending_ && pending_->id == reply.id && reply.code != status::proposal_timeout)
-    pending_.reset(); // the change has taken effect or definitely failed
+  if (pending_ownership_ && pending_ownership_->id == reply.id && reply.code != status::proposal_timeout)
+    pending_ownership_.reset(); // the change has taken effect or definitely failed
 }
 
 // -- proposals ------------------------------------------------------------------------------------------------------
@@ -37,7 +38,7 @@ void range_mover::handle(const control_proposal& request, responder<control_resu
   resolve_pending();
   auto change = replica_.id ? decode_ownership_change(request.payload) : std::nullopt;
   auto is_rejected = change && machine_.halted_by(halt_cause::rejected_import)
-                     && change->what.operation == rejected_.operation && replica_.core().is_ready();
+                     && change->what.operation == rejected_import_.operation && replica_.core().is_ready();
   if (is_rejected && change->step == ownership_step::import)
     return reply_to(import_rejection());
   // Map commands need no state machine, and neither does the rollback that resumes a halted one.
@@ -63,7 +64,7 @@ void range_mover::handle(const control_proposal& request, responder<control_resu
     machine_.observe_tickets(); // orders writes to the new keys after their former owner's entries
   proposed_entry step{replica_.ticket_clock.issue(replica_.now()), entry_kind::control, {}, request.payload};
   if (replica_.propose({id, {std::move(step)}}) && after)
-    pending_ = pending_ownership{id, term, std::move(*after)};
+    pending_ownership_ = pending_ownership{id, term, std::move(*after)};
 }
 
 std::optional<operation_result> range_mover::check_step(const bytes& payload,
@@ -80,7 +81,7 @@ std::optional<operation_result> range_mover::check_step(const bytes& payload,
   if (change && change->step == ownership_step::import && !machine_.handles.divisible)
     return {{status::snapshot_required,
              machine_.name() + " does not import data of other partitions; use a divisible_state_machine"}};
-  if (pending_)
+  if (pending_ownership_)
     return {{status::active_proposal, "another step is under way in " + replica_.name()}};
   return std::nullopt;
 }
@@ -112,7 +113,7 @@ void range_mover::deliver(const entry& step) {
   auto change = *decode_ownership_change(step.payload); // the replicated state has already decoded it
   if (change.step != ownership_step::import) {
     if (!machine)
-      return machine_.on_apply_error(error_of({status::errored, not_divisible}));
+      return machine_.on_apply_error(error_of({status::errored, not_divisible_reason}));
     return machine_.ask<applied>(
       machine, drop_range{change.what, replica_.id, step.index},
       [this](const applied& reply) { machine_.on_applied(reply); },
@@ -122,7 +123,7 @@ void range_mover::deliver(const entry& step) {
     on_import_rejected({operation, at, std::move(cause)});
   };
   if (!machine)
-    return reject(not_divisible);
+    return reject(not_divisible_reason);
   machine_.ask<import_result>(
     machine,
     import_range{change.what, step.index, change.offset, std::move(change.data), change.last,
@@ -146,21 +147,21 @@ void range_mover::on_import_rejected(rejected_part part) {
                 + " is rolled back, it receives no further entries of this partition on this node; then remove the "
                   "cause, and restart the node";
   replica_.notify_node(replication_error{replica_.id, part.index, reason});
-  rejected_ = std::move(part);
+  rejected_import_ = std::move(part);
   machine_.halt(halt_cause::rejected_import, std::move(reason));
 }
 
 /// An error that carries an index makes the coordinator roll the operation back.
 control_result range_mover::import_rejection() const {
-  return {status::errored, rejected_.index, replica_.known_leader(),
-          machine_name() + " has rejected import_range: " + rejected_.reason};
+  return {status::errored, rejected_import_.index, replica_.known_leader(),
+          machine_name() + " has rejected import_range: " + rejected_import_.reason};
 }
 
 void range_mover::check_rejected_import() {
-  auto operation = rejected_.operation;
+  auto operation = rejected_import_.operation;
   if (!machine_.halted_by(halt_cause::rejected_import) || !operation || !machine_.state().owner().has_ended(operation))
     return;
-  rejected_.operation = {}; // the outcome is final
+  rejected_import_.operation = {}; // the outcome is final
   auto discards = [operation](const entry& waiting) {
     auto change = waiting.kind == entry_kind::control ? decode_ownership_change(waiting.payload) : std::nullopt;
     return change && change->step == ownership_step::discard && change->what.operation == operation;
@@ -179,7 +180,7 @@ void range_mover::check_rejected_import() {
 void range_mover::handle(const range_export& request, responder<range_part> reply_to) {
   auto is_fenced = machine_.state().owner().fence() == request.what;
   auto index = is_fenced || request.cursor.empty() ? machine_.state().index() : log_index{};
-  waiting_.push_back({std::move(reply_to), request, index, is_fenced});
+  waiting_exports_.push_back({std::move(reply_to), request, index, is_fenced});
   continue_exports();
 }
 
@@ -189,7 +190,7 @@ void range_mover::continue_exports() {
       && !(replica_.is_running() && core.is_leader()
            && export_->is_valid_in(core.current_term(), machine_.state().owner())))
     end_export();
-  std::erase_if(waiting_, [this](const waiting_export& next) { return serve(next); });
+  std::erase_if(waiting_exports_, [this](const waiting_export& next) { return serve(next); });
 }
 
 /// Returns true if the request was completed.
@@ -203,7 +204,7 @@ bool range_mover::serve(const waiting_export& next) {
     return false;
   if (!error && (export_ ? export_->is_superseded_by(next.request) : next.request.cursor.empty())) {
     end_export();
-    open_session_ = range_sessions | ++last_session_;
+    open_session_ = range_session_base | ++last_session_;
     export_.emplace(next.request, replica_.core().current_term(), last_session_, machine_.state_bytes);
   }
   switch (export_ && !error ? export_->classify(next.request) : export_core::action::lost) {
@@ -265,7 +266,7 @@ void range_mover::on_exported(const moving_state& what, const state_chunk& chunk
   part.leader = replica_.known_leader();
   part.machine_version = machine_.state().machine_version();
   if (part.last) {
-    part.library = machine_.state().encode_moving(what);
+    part.library = machine_.state().encode_for_key_move(what);
     close_session();
   }
   if (auto error = check_part_size(part))
@@ -317,7 +318,7 @@ void range_mover::close_session() {
 }
 
 void range_mover::fail_all(status code, const std::string& reason) {
-  for (const auto& next : std::exchange(waiting_, {}))
+  for (const auto& next : std::exchange(waiting_exports_, {}))
     next.reply_to({code, {}, reason, {}, {}, {}});
 }
 

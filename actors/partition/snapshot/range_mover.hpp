@@ -25,7 +25,7 @@ public:
 
   /// True while a step or export is in progress, or keys are fenced.
   [[nodiscard]] bool is_moving() const noexcept {
-    return pending_ || export_ || machine_.state().owner().fence();
+    return pending_ownership_ || export_ || machine_.state().owner().fence();
   }
 
   /// Clears a pending step that has taken effect or belongs to an earlier term.
@@ -93,9 +93,9 @@ private:
   local_replica& replica_;
   machine_driver& machine_;
   pending_replies& replies_;
-  std::optional<pending_ownership> pending_;
-  rejected_part rejected_; ///< Valid while the state machine is halted on it.
-  std::vector<waiting_export> waiting_;
+  std::optional<pending_ownership> pending_ownership_;
+  rejected_part rejected_import_; ///< Valid while the state machine is halted on it.
+  std::vector<waiting_export> waiting_exports_;
   std::optional<export_core> export_;
   std::uint64_t last_session_ = 0;
   std::uint64_t open_session_ = 0; ///< Export session that is open in the state machine. 0: none.

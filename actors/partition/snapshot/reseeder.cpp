@@ -32,13 +32,13 @@ void reseeder::handle(const reseed& request, responder<operation_result> reply_t
     return reply_to({status::proposal_queue_full, std::to_string(callers_max) + " requests wait for the reseed of "
                                                     + replica_.name() + " already: retry the request later"});
   callers_.push_back({std::move(reply_to), replica_.now() + std::min(request.timeout, wait_time_max)});
-  if (auto error = check_possible())
+  if (auto error = check_reseed_possible())
     return give_up(error->code, error->reason);
   if (stage_ == stage::none)
     replica_.core().is_leader() ? begin_transfer() : request_snapshot();
 }
 
-std::optional<operation_result> reseeder::check_possible() const {
+std::optional<operation_result> reseeder::check_reseed_possible() const {
   const auto& core = replica_.core();
   if (!machine_.handles.full)
     return {
@@ -62,7 +62,7 @@ std::optional<operation_result> reseeder::check_possible() const {
 /// The core only picks a successor whose state machine is healthy.
 void reseeder::begin_transfer() {
   stage_ = stage::transferring;
-  machine_.is_distrusted = true;
+  machine_.is_state_untrusted = true;
   auto on_reply = [this](const core_reply& reply) {
     if (stage_ != stage::transferring)
       return;
@@ -75,15 +75,15 @@ void reseeder::begin_transfer() {
       give_up(reply.code, "this node leads it, and cannot transfer leadership now. Retry the request");
   };
   auto on_failure = [this](const operation_result& cause) { respond_to_all(cause.code, cause.reason); };
-  replica_.step(transfer_input{replies_.add(pending_replies::requester{on_reply, on_failure}), {}});
+  replica_.step(leader_transfer_input{replies_.add(pending_replies::requester{on_reply, on_failure}), {}});
 }
 
 void reseeder::request_snapshot() {
   replica_.log.warn("{}: reseed; this replica applies no entries until it has the leader's state", replica_.name());
   stage_ = stage::receiving;
-  machine_.is_distrusted = true;
-  led_at_ = requested_at_ = replica_.now();
-  session_ = sessions_ = 0;
+  machine_.is_state_untrusted = true;
+  leader_seen_at_ = requested_at_ = replica_.now();
+  session_ = snapshots_started_ = 0;
   replica_.step(reseed_input{});
 }
 
@@ -92,7 +92,7 @@ void reseeder::on_output(write_sequence write, const std::string& rejection) {
     return;
   if (!replica_.core().wants_snapshot() && write) {
     stage_ = stage::writing;
-    awaited_ = write;
+    awaited_write_ = write;
     previous_failure_.clear();
   } else if (!rejection.empty()) {
     give_up(status::snapshot_required,
@@ -101,7 +101,7 @@ void reseeder::on_output(write_sequence write, const std::string& rejection) {
 }
 
 void reseeder::on_written(const wal_written& written) {
-  if (stage_ != stage::writing || !written.failure.empty() || written.sequence < awaited_)
+  if (stage_ != stage::writing || !written.failure.empty() || written.sequence < awaited_write_)
     return;
   replica_.log.info("{}: the reseed is complete", replica_.name());
   respond_to_all(status::success, {});
@@ -118,7 +118,8 @@ void reseeder::on_chunk(const snapshot_chunk& chunk) {
   const auto& core = replica_.core();
   if (stage_ != stage::receiving || chunk.offset != 0 || std::exchange(session_, chunk.session) == chunk.session)
     return;
-  if (++sessions_ <= reseed_sessions_max || replica_.now() - requested_at_ < core.options().snapshot_step_timeout)
+  if (++snapshots_started_ <= reseed_sessions_max
+      || replica_.now() - requested_at_ < core.options().snapshot_step_timeout)
     return;
   if (auto machine_index = core.restrictions().machine_index(); machine_index > chunk.position.index)
     return give_up(
@@ -126,7 +127,7 @@ void reseeder::on_chunk(const snapshot_chunk& chunk) {
       "its state machine holds entries up to " + to_string(machine_index)
         + ", which the leader lacks. "
           "Stop the node, delete the state machine's data of this partition, start it, and retry the request");
-  give_up(status::snapshot_required, std::to_string(sessions_ - 1)
+  give_up(status::snapshot_required, std::to_string(snapshots_started_ - 1)
                                        + " snapshots have ended early. See the leader's log. If the log "
                                          "grows faster than the transfer, raise snapshot_bytes_per_second or "
                                          "log_tail_bytes_max, and retry the request");
@@ -136,11 +137,12 @@ void reseeder::tick() {
   const auto& core = replica_.core();
   auto now = replica_.now();
   if (core.leader_id() && !core.is_leader()) {
-    led_at_ = now;
+    leader_seen_at_ = now;
     if (stage_ == stage::none && machine_.needs_reseed() && now >= retry_at_)
       request_snapshot();
   }
-  if (stage_ == stage::receiving && now - led_at_ >= leaderless_timeouts_max * core.options().end_election_timeout)
+  if (stage_ == stage::receiving
+      && now - leader_seen_at_ >= leaderless_timeouts_max * core.options().end_election_timeout)
     give_up(status::insufficient_voters, "no other replica leads it" + replica_.links.unresponsive_suffix()
                                            + ". Start the other nodes, and retry the request");
   if (stage_ == stage::receiving && machine_.blocks_import())

@@ -48,7 +48,7 @@ private:
     time_point deadline;
   };
 
-  [[nodiscard]] std::optional<operation_result> check_possible() const;
+  [[nodiscard]] std::optional<operation_result> check_reseed_possible() const;
   void begin_transfer();
   void request_snapshot();
   void give_up(status code, const std::string& cause);
@@ -59,12 +59,12 @@ private:
   std::string previous_failure_; ///< Empty: the old state is usable.
   stage stage_ = stage::none;
   std::vector<caller> callers_;
-  time_point led_at_{}; ///< When another node was last seen leading.
+  time_point leader_seen_at_{}; ///< When another node was last seen leading.
   time_point requested_at_{};
   time_point retry_at_{};
-  snapshot_session session_ = 0; ///< Latest snapshot that started arriving.
-  std::size_t sessions_ = 0;     ///< Snapshots started during this reseed.
-  write_sequence awaited_;       ///< The write that carries the new state record.
+  snapshot_session session_ = 0;      ///< Latest snapshot that started arriving.
+  std::size_t snapshots_started_ = 0; ///< Snapshots started during this reseed.
+  write_sequence awaited_write_;      ///< The write that carries the new state record.
 };
 
 } // namespace kommander

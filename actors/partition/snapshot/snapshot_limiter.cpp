@@ -17,7 +17,7 @@ constexpr time_span part_lead_max = std::chrono::milliseconds{10};
 
 snapshot_limiter::ticket snapshot_limiter::enter(std::function<void()> wake, bool is_read_only) {
   std::lock_guard guard{mutex_};
-  auto number = 2 * ++last_ + (is_read_only ? 1 : 0);
+  auto number = 2 * ++last_ticket_ + (is_read_only ? 1 : 0);
   auto& [running, waiting] = pools_[number % 2];
   if (running.size() < transfers_max_)
     running.insert(number);
@@ -48,8 +48,8 @@ time_point snapshot_limiter::reserve(std::size_t size, time_point now) {
     return now;
   std::chrono::duration<double> cost{static_cast<double>(size) / static_cast<double>(bytes_per_second_)};
   std::lock_guard guard{mutex_};
-  auto begin = std::max(free_at_, now);
-  free_at_ = begin + std::chrono::ceil<time_span>(cost);
+  auto begin = std::max(bandwidth_free_at_, now);
+  bandwidth_free_at_ = begin + std::chrono::ceil<time_span>(cost);
   return begin - now <= part_lead_max ? now : begin;
 }
 
@@ -61,7 +61,7 @@ std::size_t snapshot_limiter::part_bytes_max() const noexcept {
 // -- one partition ----------------------------------------------------------------------------------------------------
 
 void snapshot_scheduler::enqueue(snapshot_read read, bool is_read_only) {
-  read.bytes_max = std::min(read.bytes_max, gate_->part_bytes_max());
+  read.bytes_max = std::min(read.bytes_max, limiter_->part_bytes_max());
   auto& state = transfers_[read.peer];
   state.session = read.session;
   state.responsive = true;
@@ -75,8 +75,8 @@ std::vector<snapshot_read> snapshot_scheduler::take_reads() {
     if (!state.read || !state.responsive)
       continue;
     if (!is_urgent_ && state.slot == 0)
-      state.slot = gate_->enter(wake_, state.is_read_only);
-    if (is_urgent_ || gate_->has_slot(state.slot))
+      state.slot = limiter_->enter(wake_, state.is_read_only);
+    if (is_urgent_ || limiter_->has_slot(state.slot))
       result.push_back(*std::exchange(state.read, std::nullopt));
   }
   return result;
@@ -86,7 +86,7 @@ time_span snapshot_scheduler::offer(snapshot_chunk_input part, time_point now) {
   auto found = transfers_.find(part.peer);
   if (found == transfers_.end() || found->second.session != part.session)
     return time_span{0};
-  found->second.due = gate_->reserve(part.data.size(), now);
+  found->second.due = limiter_->reserve(part.data.size(), now);
   found->second.part = std::move(part);
   return found->second.due - now;
 }
@@ -128,7 +128,7 @@ bool snapshot_scheduler::waits(raft_id peer) const {
 
 void snapshot_scheduler::leave(transfer& state) {
   if (state.slot != 0)
-    gate_->leave(std::exchange(state.slot, 0));
+    limiter_->leave(std::exchange(state.slot, 0));
 }
 
 } // namespace kommander

@@ -49,9 +49,9 @@ private:
   const std::size_t transfers_max_;
   const std::uint64_t bytes_per_second_;
   mutable std::mutex mutex_; ///< Guards the following fields.
-  ticket last_ = 0;
+  ticket last_ticket_ = 0;
   std::array<slot_pool, 2> pools_; ///< Even tickets use the first pool; odd ones are for read-only members.
-  time_point free_at_{};           ///< When all reserved bandwidth has been used up.
+  time_point bandwidth_free_at_{}; ///< When all reserved bandwidth has been used up.
 };
 
 /// Schedules one partition's transfers: the core's reads wait here for a slot, and parts wait for bandwidth.
@@ -59,7 +59,7 @@ class snapshot_scheduler {
 public:
   /// `is_urgent`: transfers need no slot. After `wake`, the owner must call `take_reads`.
   snapshot_scheduler(std::shared_ptr<snapshot_limiter> gate, bool is_urgent, std::function<void()> wake)
-    : gate_{std::move(gate)},
+    : limiter_{std::move(gate)},
       wake_{std::move(wake)},
       is_urgent_{is_urgent} {}
 
@@ -102,7 +102,7 @@ private:
 
   void leave(transfer& state);
 
-  std::shared_ptr<snapshot_limiter> gate_;
+  std::shared_ptr<snapshot_limiter> limiter_;
   std::function<void()> wake_;
   bool is_urgent_;
   std::map<raft_id, transfer> transfers_;

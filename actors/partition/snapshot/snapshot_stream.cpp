@@ -31,7 +31,7 @@ void snapshot_export::read(const snapshot_read& request) {
     serve(id, stream);
 }
 
-bool snapshot_export::wants_begin() const noexcept {
+bool snapshot_export::has_unstarted_export() const noexcept {
   return std::ranges::any_of(sessions_, [](const auto& x) { return !x.second.begun; });
 }
 
@@ -130,10 +130,10 @@ snapshot_import::decision snapshot_import::take(const snapshot_write& received) 
   }
   if (received.session != session_)
     return {};
-  auto rest = fill(head_, head_bytes, received.data.view());
-  if (head_.size() == head_bytes)
-    rest = fill(state_, read_little_endian(head_), rest);
-  auto is_complete = head_.size() == head_bytes && state_.size() == read_little_endian(head_);
+  auto rest = fill(length_prefix_, head_bytes, received.data.view());
+  if (length_prefix_.size() == head_bytes)
+    rest = fill(state_, read_little_endian(length_prefix_), rest);
+  auto is_complete = length_prefix_.size() == head_bytes && state_.size() == read_little_endian(length_prefix_);
   if (!is_complete)
     return {received.last ? outcome::rejected : outcome::stored, {}};
   if (rest.empty() && !received.last)

@@ -39,7 +39,7 @@ public:
   void read(const snapshot_read& request);
 
   /// True if an export waits for `begin`.
-  [[nodiscard]] bool wants_begin() const noexcept;
+  [[nodiscard]] bool has_unstarted_export() const noexcept;
 
   /// Starts all waiting exports. `state` is the replicated state as of `index`, and everything up to it is handled.
   void begin(log_index index, const bytes& state);
@@ -149,7 +149,7 @@ public:
 private:
   snapshot_session session_ = 0;
   log_index index_;
-  std::string head_;
+  std::string length_prefix_;
   std::string state_;
   std::uint64_t offset_ = 0;
   bool reached_machine_ = false;

@@ -7,7 +7,7 @@ namespace {
 /// Session id for the import from a restored log.
 constexpr std::uint64_t restored_session = (std::uint64_t{1} << 62) - 1;
 
-constexpr auto distrust_text =
+constexpr auto untrusted_state_reason =
   "the leader's own reseed has not ended, so it sends its state to no replica. Transfer the "
   "leadership, and retry that reseed. If its state is correct, restart the leader's node";
 
@@ -38,9 +38,9 @@ void snapshot_transfer::serve(raft_output& out) {
   for (const auto& read : out.snapshot_reads) {
     if (read.session != replica_.core().snapshots_sent().session_of(read.peer))
       continue; // the session has since been closed
-    if (replica_.id && machine_.is_distrusted) {
+    if (replica_.id && machine_.is_state_untrusted) {
       replica_.log.warn("{}: {} needs a snapshot, but {}", replica_.name(), replica_.links.short_name(read.peer),
-                        distrust_text);
+                        untrusted_state_reason);
       replica_.step(snapshot_unavailable_input{read.peer, read.session});
       continue;
     }
@@ -56,16 +56,16 @@ void snapshot_transfer::serve(raft_output& out) {
   }
   for (auto& received : out.snapshot_writes) {
     if (received.offset == 0)
-      end_import();                                              // a new session replaces the previous one
-    if (received.session == replica_.core().snapshot_received()) // otherwise it has since been closed
-      received_.push_back(std::move(received));
+      end_import();                                                      // a new session replaces the previous one
+    if (received.session == replica_.core().incoming_snapshot_session()) // otherwise it has since been closed
+      received_parts_.push_back(std::move(received));
   }
   continue_exports();
 }
 
 void snapshot_transfer::close(raft_id peer, snapshot_session session) {
   if (!peer) {
-    if (session == import_.session() || (!received_.empty() && session == received_.front().session))
+    if (session == import_.session() || (!received_parts_.empty() && session == received_parts_.front().session))
       end_import();
     return;
   }
@@ -73,7 +73,7 @@ void snapshot_transfer::close(raft_id peer, snapshot_session session) {
   if (has_begun)
     machine_.tell(end_export{replica_.id, session});
   if (has_begun && replica_.core().needs_snapshot(peer))
-    monitor_.snapshot_lost(peer);
+    monitor_.on_snapshot_aborted(peer);
   scheduler_.close(peer, session); // last, so that the next export starts after this one has ended
 }
 
@@ -91,7 +91,7 @@ void snapshot_transfer::continue_exports() {
     if (read.offset == 0) {
       counters_.snapshots_sent.add();
       export_failed_ = false;
-      monitor_.snapshot_begun(read.peer);
+      monitor_.on_snapshot_started(read.peer);
     }
     exports_.read(read);
   }
@@ -100,7 +100,7 @@ void snapshot_transfer::continue_exports() {
   auto is_idle = machine_.exports_metadata_only() || (machine_.is_delivering() && machine_.delivery.is_idle());
   if (is_idle)
     copies_.begin(at);
-  if (exports_.wants_begin() && is_idle && !replica_.core().log().splits_proposal(at)) {
+  if (exports_.has_unstarted_export() && is_idle && !replica_.core().log().splits_proposal(at)) {
     auto state = machine_.state();
     state.set_missing_up_to(machine_.exports_metadata_only() && state.last_delivered() ? at : log_index{});
     exports_.begin(at, state.encode());
@@ -163,7 +163,7 @@ void snapshot_transfer::watch_peers() {
 }
 
 bool snapshot_transfer::cannot_export() const {
-  return !machine_.exports() || export_failed_ || (replica_.id && machine_.is_distrusted)
+  return !machine_.exports() || export_failed_ || (replica_.id && machine_.is_state_untrusted)
          || (replica_.id && machine_.halted_by(halt_cause::thrown) && !machine_.seeks_successor());
 }
 
@@ -176,8 +176,8 @@ void snapshot_transfer::describe(raft_id peer, peer_status& result) const {
       || (core.snapshots_sent().session_of(peer) == 0 && core.snapshots_sent().size() >= sessions_max))
     result.problem = "its snapshot waits for others: the leader's node sends at most snapshot_sessions_max ("
                      + std::to_string(sessions_max) + ") at a time";
-  else if (replica_.id && machine_.is_distrusted)
-    result.problem = distrust_text;
+  else if (replica_.id && machine_.is_state_untrusted)
+    result.problem = untrusted_state_reason;
   else if (!machine_.exports())
     result.problem = "it needs compacted entries, but the leader's state machine does not export its state";
   auto sent = exports_.sent_to(peer);
@@ -193,10 +193,10 @@ void snapshot_transfer::describe(raft_id peer, peer_status& result) const {
 void snapshot_transfer::continue_import(bool entries_wait) {
   // The last part waits until all committed entries are applied. No entries follow until the import has ended.
   auto waits = !machine_.halted() && (!machine_.is_delivering() || machine_.delivery.waiting() > 0);
-  if (received_.empty() || inflight_ || (received_.front().last && (waits || entries_wait)))
+  if (received_parts_.empty() || inflight_ || (received_parts_.front().last && (waits || entries_wait)))
     return;
-  auto received = received_.front();
-  received_.pop_front();
+  auto received = received_parts_.front();
+  received_parts_.pop_front();
   if (!machine_.exports())
     return reject_import(received.session, "the state machine does not import");
   auto decision = import_.take(received);
@@ -226,7 +226,7 @@ void snapshot_transfer::import_part(snapshot_import::part part, std::uint64_t en
   if (state && !machine_.check_version(state->machine_version()))
     return;
   inflight_ = inflight_part{session, end, part.last};
-  machine_.imported_version = part.last ? state->machine_version() : 0;
+  machine_.importing_machine_version = part.last ? state->machine_version() : 0;
   auto is_gone = machine_.halted_by(halt_cause::ended) || machine_.halted_by(halt_cause::silent);
   auto takes_part = machine && !is_gone && state && state->last_delivered() && !state->missing_up_to();
   metadata_only_ = !replica_.id && (metadata_only_ || !takes_part);
@@ -244,8 +244,8 @@ void snapshot_transfer::import_part(snapshot_import::part part, std::uint64_t en
 }
 
 void snapshot_transfer::watch_import() {
-  if (replica_.core().wants_snapshot() && !received_.empty() && !inflight_ && machine_.blocks_import())
-    reject_import(received_.front().session, "the state machine does not respond");
+  if (replica_.core().wants_snapshot() && !received_parts_.empty() && !inflight_ && machine_.blocks_import())
+    reject_import(received_parts_.front().session, "the state machine does not respond");
 }
 
 void snapshot_transfer::on_halt() {
@@ -255,7 +255,7 @@ void snapshot_transfer::on_halt() {
 
 void snapshot_transfer::on_import_result(const import_result& reply) {
   auto part = *std::exchange(inflight_, std::nullopt);
-  machine_.imported_version = 0;
+  machine_.importing_machine_version = 0;
   if (!replica_.is_running() || import_.session() != part.session)
     return;
   if (reply.ok && part.last)
@@ -283,7 +283,7 @@ void snapshot_transfer::finish_import() {
   compactor_.install(std::move(state));
   copies_.fail_before(at);
   machine_.publish_map();
-  machine_.observe_state();
+  machine_.sync_clocks_from_state();
   replica_.log.info("{}: installed the leader's snapshot as of index {}", replica_.name(), at.value());
   replica_.step(snapshot_imported_input{session, true});
   machine_.end_rebuild();
@@ -305,9 +305,9 @@ void snapshot_transfer::end_import() {
   if (import_.reached_machine())
     machine_.tell(abort_import{replica_.id, import_.session()});
   import_.close();
-  received_ = {};
+  received_parts_ = {};
   inflight_.reset();
-  machine_.imported_version = 0;
+  machine_.importing_machine_version = 0;
   metadata_only_ = false;
 }
 
@@ -318,7 +318,8 @@ void snapshot_transfer::deliver_restored(restored_part part) {
                                                            + " does not import the state of the backup: " + cause
                                                            + ". Start the node with a state machine that imports it");
   };
-  auto is_replaced = !received_.empty() || import_.session() != 0; // the leader's snapshot replaces the whole state
+  auto is_replaced =
+    !received_parts_.empty() || import_.session() != 0; // the leader's snapshot replaces the whole state
   if (is_replaced || part.offset == 0)
     restored_bytes_ = 0;
   if (is_replaced)

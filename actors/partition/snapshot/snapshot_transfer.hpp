@@ -79,7 +79,7 @@ private:
   bool export_failed_ = false; ///< True if the state machine has rejected the last export for a peer.
   snapshot_import import_;
   ring_queue<snapshot_write>
-    received_; ///< One session's parts queued for the state machine, bounded by the leader's window.
+    received_parts_; ///< One session's parts queued for the state machine, bounded by the leader's window.
   std::optional<inflight_part> inflight_;
   std::string rejection_;
   bool metadata_only_ = false;       ///< Only the replicated state is being imported.

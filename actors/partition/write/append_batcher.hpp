@@ -30,29 +30,29 @@ public:
   explicit append_batcher(std::size_t bytes_max) noexcept : bytes_max_{bytes_max} {}
 
   void on_proposal(std::size_t bytes) noexcept {
-    bytes_ += bytes;
+    batch_bytes_ += bytes;
     ++proposals_;
-    expected_ -= std::min<std::size_t>(expected_, 1);
+    expected_proposals_ -= std::min<std::size_t>(expected_proposals_, 1);
   }
 
   /// Starts a new batch.
   void on_write(time_point now) noexcept {
-    bytes_ = 0;
+    batch_bytes_ = 0;
     proposals_ = 0;
-    expected_ = 0;
+    expected_proposals_ = 0;
     written_at_ = now;
   }
 
   /// Call just before responding to `proposals` callers, who are likely to propose again.
   void expect_proposals(std::size_t proposals) noexcept {
-    expected_ = proposals;
+    expected_proposals_ = proposals;
     yields_left_ = yields_max;
   }
 
   /// True if the batch is waiting for callers. The owner must then bounce a message off the node's mailbox and call
   /// `on_yield_done` when it comes back.
   bool request_yield() noexcept {
-    if (bytes_ == 0 || expected_ == 0 || yields_left_ == 0 || yield_pending_)
+    if (batch_bytes_ == 0 || expected_proposals_ == 0 || yields_left_ == 0 || yield_pending_)
       return false;
     --yields_left_;
     yield_pending_ = true;
@@ -62,15 +62,15 @@ public:
   void on_yield_done() noexcept {
     yield_pending_ = false;
     if (yields_left_ == 0)
-      expected_ = 0;
+      expected_proposals_ = 0;
   }
 
   /// True while new entries should be held back. `writing`: a write is in flight. `has_pending`: written proposals
   /// still await their responses. `linger_time`: the maximum wait since the last write.
   [[nodiscard]] bool should_wait(time_point now, bool writing, bool has_pending,
                                  time_span linger_time = linger_max) const noexcept {
-    auto waits = has_pending || expected_ > 0;
-    auto is_full = bytes_ >= bytes_max_ || proposals_ >= proposals_max;
+    auto waits = has_pending || expected_proposals_ > 0;
+    auto is_full = batch_bytes_ >= bytes_max_ || proposals_ >= proposals_max;
     return writing || (waits && !is_full && now - written_at_ < linger_time);
   }
 
@@ -81,9 +81,9 @@ public:
 
 private:
   std::size_t bytes_max_;
-  std::size_t bytes_ = 0;     ///< Proposed since the last write.
-  std::size_t proposals_ = 0; ///< Proposals since the last write.
-  std::size_t expected_ = 0;  ///< Callers that got a response and have not proposed again yet.
+  std::size_t batch_bytes_ = 0;        ///< Proposed since the last write.
+  std::size_t proposals_ = 0;          ///< Proposals since the last write.
+  std::size_t expected_proposals_ = 0; ///< Callers that got a response and have not proposed again yet.
   unsigned yields_left_ = 0;
   bool yield_pending_ = false;
   time_point written_at_{};

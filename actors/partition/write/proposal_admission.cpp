@@ -61,7 +61,7 @@ void limit_responses(propose_batch_result& batch) {
 
 queue_cost cost_of(const propose& request) noexcept {
   if (closes_session(request))
-    return small_request;
+    return small_request_cost;
   queue_cost cost{request.payloads.size(), 0};
   for (const auto& payload : request.payloads)
     cost.bytes += weight_of(request.type, payload);
@@ -162,7 +162,7 @@ void proposal_admission::handle(const rollback_proposal& request, responder<prop
     return decide(
       {.ticket = ticket, .key = request.key, .expected_term = request.expected_term, .owner = request.owner},
       verdict::rollback, std::move(reply_to));
-  budget_.release(small_request);
+  budget_.release(small_request_cost);
   if (request.owner != 0)
     return reply_to(rejection(
       status::unauthorized,
@@ -178,13 +178,13 @@ void proposal_admission::handle(const rollback_proposal& request, responder<prop
   if (machine_.seeks_successor()) // skipping would halt every replica that has applied the entry
     return reply_to(rejection(status::transfer_in_progress, replica_.explain(status::transfer_in_progress)));
   replica_.log.warn("{}: removing entry {}", replica_.name(), at.value());
-  replica_.step(skip_input{replies_.add(pending_replies::request_of(std::move(reply_to), result_of)), at});
+  replica_.step(skip_entry_input{replies_.add(pending_replies::request_of(std::move(reply_to), result_of)), at});
 }
 
 void proposal_admission::decide(const commit_proposal& request, verdict decision, responder<propose_result> reply_to) {
   const auto& ticket = request.ticket;
   if (auto early = early_result(request, decision)) {
-    decline(small_request);
+    decline(small_request_cost);
     return reply_to(std::move(*early));
   }
   // The local state may be stale. The decision is checked again when it is applied.
@@ -200,7 +200,7 @@ void proposal_admission::decide(const commit_proposal& request, verdict decision
       content = {ticket, decision, i, parts, true, part->type, part->payload, part->origin, open->key_hash};
     entries.push_back({time, entry_kind::decision, {}, encode(content)});
   }
-  append(std::move(entries), pending_replies::proposer{std::move(reply_to)}, small_request);
+  append(std::move(entries), pending_replies::proposer{std::move(reply_to)}, small_request_cost);
 }
 
 void proposal_admission::handle(const checkpoint&, responder<propose_result> reply_to) {
@@ -211,8 +211,8 @@ void proposal_admission::handle(const checkpoint&, responder<propose_result> rep
                                + " are not committed yet, but a checkpoint covers them; retry later"};
   if (!error)
     return append({{issue_ticket(), entry_kind::checkpoint, {}, {}}}, pending_replies::proposer{std::move(reply_to)},
-                  small_request);
-  decline(small_request);
+                  small_request_cost);
+  decline(small_request_cost);
   replica_.reject(reply_to, std::move(*error));
 }
 
@@ -281,7 +281,7 @@ void proposal_admission::fail_deferred(status code, const std::string& reason) {
 // -- undecided proposals --------------------------------------------------------------------------------------------
 
 void proposal_admission::expire_tickets() {
-  if (!replica_.core().is_ready() || expiring_)
+  if (!replica_.core().is_ready() || expiring_tickets_)
     return;
   std::vector<hlc_timestamp> tickets;
   for (const auto& [ticket, open] : machine_.state().tickets().open())
@@ -307,8 +307,8 @@ void proposal_admission::roll_back_overdue(const std::vector<hlc_timestamp>& tic
     entries.push_back({time, entry_kind::decision, {}, encode(ticket_decision{ticket, verdict::rollback})});
   replica_.log.info("{}: {} manual proposals were not decided in time and are rolled back", replica_.name(),
                     entries.size());
-  expiring_ = true;
-  auto on_done = [this](const auto&) { expiring_ = false; };
+  expiring_tickets_ = true;
+  auto on_done = [this](const auto&) { expiring_tickets_ = false; };
   append(std::move(entries), pending_replies::requester{on_done, on_done}, {});
 }
 
@@ -318,9 +318,9 @@ std::optional<std::chrono::milliseconds> proposal_admission::next_expiry() const
     for (const auto& [ticket, open] : machine_.state().tickets().open())
       if (open.decide_before != 0 && (first == 0 || open.decide_before < first))
         first = open.decide_before;
-  if (first == 0 && !expiring_)
+  if (first == 0 && !expiring_tickets_)
     return std::nullopt;
-  return expiring_ ? std::chrono::milliseconds{0} : time_left(first);
+  return expiring_tickets_ ? std::chrono::milliseconds{0} : time_left(first);
 }
 
 pending_tickets proposal_admission::list_tickets() const {
@@ -345,7 +345,7 @@ pending_tickets proposal_admission::list_tickets() const {
 
 // -- versions of the state machine ------------------------------------------------------------------------------------
 
-std::uint32_t proposal_admission::due_version() const {
+std::uint32_t proposal_admission::pending_machine_version() const {
   auto local = machine_.handles.version;
   auto map = replica_.core().is_leader() && machine_.state().can_raise_version(local) ? replica_.links.map() : nullptr;
   return map && map->machine_version <= local && machine_.state().can_raise_version(map->machine_version)
@@ -354,11 +354,12 @@ std::uint32_t proposal_admission::due_version() const {
 }
 
 void proposal_admission::raise_version() {
-  auto version = replica_.is_running() && !raising_ && replica_.core().is_ready() ? due_version() : 0;
+  auto version =
+    replica_.is_running() && !raising_version_ && replica_.core().is_ready() ? pending_machine_version() : 0;
   if (version == 0)
     return;
-  raising_ = true;
-  auto on_done = [this](const auto&) { raising_ = false; };
+  raising_version_ = true;
+  auto on_done = [this](const auto&) { raising_version_ = false; };
   append({{issue_ticket(), entry_kind::control, {}, encode(version_raise{version})}},
          pending_replies::requester{on_done, on_done}, {});
 }
@@ -504,7 +505,7 @@ std::optional<propose_result> proposal_admission::validate_payloads(const propos
 std::optional<failure> proposal_admission::check_not_before(const hlc_timestamp& time) const {
   if (wait_for(time) <= not_before_wait_max)
     return std::nullopt;
-  return replica_.ticket_clock.too_far_ahead(
+  return replica_.ticket_clock.too_far_ahead_error(
     time, replica_.now(), "and a proposal waits at most " + std::to_string(not_before_wait_max.count()) + " ms");
 }
 
@@ -575,7 +576,7 @@ void proposal_admission::transfer_if_disk_full() {
     return;
   if (auto successor = evaluate_disks().successor) {
     next_disk_transfer_ = last_tick_ + disk_transfer_interval * core.options().end_election_timeout;
-    replica_.step(transfer_input{replies_.new_id(), successor});
+    replica_.step(leader_transfer_input{replies_.new_id(), successor});
   }
 }
 

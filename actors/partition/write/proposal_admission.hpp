@@ -55,7 +55,7 @@ public:
   void raise_version();
 
   /// Returns the version to which this leader must raise its partition. 0: none.
-  [[nodiscard]] std::uint32_t due_version() const;
+  [[nodiscard]] std::uint32_t pending_machine_version() const;
 
   /// Transfers leadership to a voter with free space. Call on every tick.
   void transfer_if_disk_full();
@@ -101,8 +101,8 @@ private:
   const disk_state& disk_;
   std::function<void(std::chrono::milliseconds)> set_timer_;
   std::multimap<hlc_timestamp, deferred_proposal> deferred_; ///< By `not_before`.
-  bool expiring_ = false;                                    ///< True while a proposal rolls back expired tickets.
-  bool raising_ = false;                                     ///< True while a proposal raises the version.
+  bool expiring_tickets_ = false;                            ///< True while a proposal rolls back expired tickets.
+  bool raising_version_ = false;                             ///< True while a proposal raises the version.
   time_point last_tick_{};
   time_point next_disk_transfer_{}; ///< Earliest time for a leadership transfer due to a full disk.
 };

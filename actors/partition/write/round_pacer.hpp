@@ -35,7 +35,7 @@ public:
     if (round <= round_)
       return false;
     round_ = round;
-    began_at_ = now;
+    round_started_at_ = now;
     if (sampled_round_ == 0) {
       sampled_round_ = round;
       sampled_at_ = now;
@@ -51,37 +51,37 @@ public:
   /// The sampled round has been acknowledged.
   void on_response(time_point now) noexcept {
     if (now >= period_end_) {
-      previous_ = current_;
-      current_ = time_span::max();
+      previous_min_round_trip_ = min_round_trip_;
+      min_round_trip_ = time_span::max();
       period_end_ = now + period;
     }
-    current_ = std::min(current_, now - sampled_at_);
+    min_round_trip_ = std::min(min_round_trip_, now - sampled_at_);
     auto is_slow = 2 * (now - sampled_at_) > 3 * shortest();
-    slow_trips_ = std::clamp(slow_trips_ + (is_slow ? 1 : -1), 0, 2 * slow_trips_max);
+    slow_round_trips_ = std::clamp(slow_round_trips_ + (is_slow ? 1 : -1), 0, 2 * slow_round_trips_max);
     sampled_round_ = 0;
   }
 
   /// How long after a round's start the next one stops waiting. Unset: the nodes are nearby or busy.
   [[nodiscard]] std::optional<time_span> linger_time() const noexcept {
     auto trip = shortest();
-    if (trip < wan_round_trip_min || trip == time_span::max() || slow_trips_ > slow_trips_max)
+    if (trip < wan_round_trip_min || trip == time_span::max() || slow_round_trips_ > slow_round_trips_max)
       return std::nullopt;
     return std::min(trip / rounds_per_trip, append_batcher::linger_max);
   }
 
   /// Records the duration of a local write.
   void on_write(time_span took) noexcept {
-    write_time_ += (took - write_time_) / 8;
+    mean_write_latency_ += (took - mean_write_latency_) / 8;
   }
 
   /// `linger_time()` for entries. Also unset if the bottleneck is the disk or CPU rather than the distance.
   [[nodiscard]] std::optional<time_span> entry_linger() const noexcept {
-    return shortest() > 2 * write_time_ ? linger_time() : std::nullopt;
+    return shortest() > 2 * mean_write_latency_ ? linger_time() : std::nullopt;
   }
 
   /// Returns the start of the last round.
   [[nodiscard]] time_point began_at() const noexcept {
-    return began_at_;
+    return round_started_at_;
   }
 
   /// Call while a round waits until `end`. True if the owner must set a timer for it; only one runs at a time.
@@ -93,22 +93,22 @@ public:
   }
 
 private:
-  static constexpr int slow_trips_max = 4;
+  static constexpr int slow_round_trips_max = 4;
 
   [[nodiscard]] time_span shortest() const noexcept {
-    return std::min(previous_, current_);
+    return std::min(previous_min_round_trip_, min_round_trip_);
   }
 
   std::uint64_t round_ = 0;
-  time_point began_at_{};
+  time_point round_started_at_{};
   std::uint64_t sampled_round_ = 0;
   time_point sampled_at_{};
-  time_span current_ = time_span::max();  ///< Shortest round trip in this period.
-  time_span previous_ = time_span::max(); ///< Shortest round trip in the previous period.
+  time_span min_round_trip_ = time_span::max();          ///< Shortest round trip in this period.
+  time_span previous_min_round_trip_ = time_span::max(); ///< Shortest round trip in the previous period.
   time_point period_end_{};
   time_point timer_end_{};
-  time_span write_time_{0}; ///< Moving average.
-  int slow_trips_ = 0;      ///< Recent round trips above 1.5 times the minimum, minus those below.
+  time_span mean_write_latency_{0}; ///< Moving average.
+  int slow_round_trips_ = 0;        ///< Recent round trips above 1.5 times the minimum, minus those below.
 };
 
 } // namespace kommander

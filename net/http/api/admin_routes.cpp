@@ -69,18 +69,18 @@ api_response merge(const http_services& services, const api_request& request) {
   return change(services, request, message);
 }
 
-std::uint32_t parse_factor(const api_request& request) {
+std::uint32_t parse_replication_factor(const api_request& request) {
   if (!request.body.has("factor"))
     throw bad_input("\"factor\" is missing: the number of replicas, or 0");
   return static_cast<std::uint32_t>(request.body.number("factor", members_max));
 }
 
 api_response set_partition_replication(const http_services& services, const api_request& request) {
-  return change(services, request, set_replication_factor(parse_factor(request), request.partition()));
+  return change(services, request, set_replication_factor(parse_replication_factor(request), request.partition()));
 }
 
 api_response set_default_replication(const http_services& services, const api_request& request) {
-  return change(services, request, set_replication_factor(parse_factor(request)));
+  return change(services, request, set_replication_factor(parse_replication_factor(request)));
 }
 
 /// Clears the preference if neither a node nor a zone is given.
@@ -163,12 +163,12 @@ raft_id find_current_or_former_member(const http_services& services, const std::
   return former != nullptr ? former->id : member_names{map.roster}.find(name);
 }
 
-api_response remove_named(const http_services& services, const api_request& request) {
+api_response remove_member_by_name(const http_services& services, const api_request& request) {
   auto node = find_current_or_former_member(services, request.path.at(0));
   return change_members(services, remove_member(node, request.body.timeout(60s)));
 }
 
-api_response admit_named(const http_services& services, const api_request& request) {
+api_response admit_member_by_name(const http_services& services, const api_request& request) {
   auto node = find_current_or_former_member(services, request.path.at(0));
   return change_members(services, admit_member(node, request.body.timeout(60s)));
 }
@@ -219,9 +219,10 @@ constexpr builtin_route admin_table[] = {
   admin_route("/v1/replication-factor", set_default_replication, factor_fields, "Change",
               "Sets the default replication factor"),
   admin_route("/v1/operations/{id}/cancel", cancel, timeout_field, "Change", "Cancels a split or a merge"),
-  admin_route("/v1/members/{name}/remove", remove_named, timeout_field, "Done",
+  admin_route("/v1/members/{name}/remove", remove_member_by_name, timeout_field, "Done",
               "Removes a member, and rejects its return"),
-  admin_route("/v1/members/{name}/admit", admit_named, timeout_field, "Done", "Lets a removed node join again"),
+  admin_route("/v1/members/{name}/admit", admit_member_by_name, timeout_field, "Done",
+              "Lets a removed node join again"),
   admin_route("/v1/members/{name}/drain", drain, timeout_field, "Done", "Transfers all leaderships of a member"),
   admin_route("/v1/members/{name}/maintenance", set_maintenance, "on:flag timeout_ms:number", "Done",
               "Begins or ends the maintenance of a member"),

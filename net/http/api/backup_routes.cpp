@@ -22,7 +22,7 @@ using namespace std::chrono_literals;
 constexpr std::size_t copy_chunk_bytes = std::size_t{256} << 10;
 
 /// Timeout for reading part of the log, and for a partition to reach a requested index.
-constexpr auto part_timeout = 30s;
+constexpr auto copy_read_timeout = 30s;
 
 /// An unbounded stream ends after this time, and the client resumes after its last entry. A bounded stream fails after
 /// this long without an entry.
@@ -52,7 +52,7 @@ caf::actor spawn_holder(const raft_actor& node) {
   return caf::actor_cast<caf::strong_actor_ptr>(node)->home_system->spawn(hold_entries, node);
 }
 
-copy_number next_copy() {
+copy_number next_copy_number() {
   static std::atomic<copy_number> last{0};
   return ++last;
 }
@@ -90,7 +90,7 @@ partition_copy::partition_copy(const node_access& node, copy_registry& registry,
     client_{std::move(client)},
     slot_{registry.admission, client_resource::copies, client_},
     partition_{partition},
-    number_{next_copy()} {
+    number_{next_copy_number()} {
   auto handle = node_.handle();
   acquire_slot(slot_);
   holder_ = spawn_holder(handle);
@@ -124,7 +124,8 @@ state_part partition_copy::read_state(std::uint64_t offset, std::chrono::millise
 std::vector<entry> partition_copy::read_log(log_index first, std::chrono::milliseconds timeout) {
   try {
     auto waits = timeout > 0ms;
-    return node_.copy(copy_log{partition_, number_, first, copy_chunk_bytes, waits}, waits ? timeout : part_timeout)
+    return node_
+      .copy(copy_log{partition_, number_, first, copy_chunk_bytes, waits}, waits ? timeout : copy_read_timeout)
       .entries;
   } catch (const problem& cause) {
     if (cause.code != status::proposal_timeout)
@@ -133,19 +134,19 @@ std::vector<entry> partition_copy::read_log(log_index first, std::chrono::millis
   }
 }
 
-std::optional<log_index> partition_copy::last_until(std::uint64_t milliseconds) {
+std::optional<log_index> partition_copy::last_index_at_time(std::uint64_t milliseconds) {
   get_status message;
   message.partitions = {partition_};
   message.node = node_.ask(get_leader{partition_}).leader.id;
   auto leader = node_.ask(std::move(message));
   if (leader.clock.milliseconds() <= milliseconds || leader.partitions.empty()
-      || leader.partitions.front().role != raft_role::leader || !is_confirmed(leader.partitions.front()))
+      || leader.partitions.front().role != raft_role::leader || !is_leadership_confirmed(leader.partitions.front()))
     return std::nullopt;
   return leader.partitions.front().last; // read after the clock
 }
 
 /// A deposed leader does not know the entries that its successor has acknowledged (Raft paper, section 8).
-bool partition_copy::is_confirmed(const partition_status& leader) const {
+bool partition_copy::is_leadership_confirmed(const partition_status& leader) const {
   auto barrier = call(node_.handle(),
                       read_barrier{.partition = partition_,
                                    .policy = read_policy::follower,
@@ -265,8 +266,9 @@ public:
   digest_stream(const http_services& services, const api_request& request)
     : copy_{services.node, services.copies, request.partition(), copy_consumer(request)},
       timeout_{services.config.snapshot_step_timeout},
-      part_{copy_.read_state(0, part_timeout, log_index{numeric_parameter(request, "at", 0, number_max)})},
-      data_begin_{head_bytes + read_little_endian(part_.data.view().substr(0, head_bytes))} {}
+      part_{copy_.read_state(0, copy_read_timeout, log_index{numeric_parameter(request, "at", 0, number_max)})},
+      data_begin_{state_length_prefix_bytes
+                  + read_little_endian(part_.data.view().substr(0, state_length_prefix_bytes))} {}
 
   std::optional<std::string> read() {
     if (ended_)
@@ -288,7 +290,7 @@ public:
 
 private:
   /// Size of the length prefix of the replicated state, at the start of a snapshot.
-  static constexpr std::size_t head_bytes = 4;
+  static constexpr std::size_t state_length_prefix_bytes = 4;
 
   /// Skips the replicated state, because its stored results may differ between healthy replicas.
   void add_part() {
@@ -319,33 +321,35 @@ class log_stream {
 public:
   log_stream(std::shared_ptr<partition_copy> copy, log_index first, std::optional<std::uint64_t> until, bool follows)
     : copy_{std::move(copy)},
-      next_{first},
-      until_{until},
-      follows_{follows} {
+      next_index_{first},
+      end_time_ms_{until},
+      follows_tail_{follows} {
     copy_->hold(first);
   }
 
   /// Returns the next lines, or nothing at the end of the stream.
   std::optional<std::string> read() {
-    auto is_endless = follows_ && !until_;
+    auto is_endless = follows_tail_ && !end_time_ms_;
     auto timed_out = std::chrono::steady_clock::now() >= deadline_;
     if (ended_ || (is_endless && timed_out))
       return std::nullopt;
     if (timed_out) // the client notices the truncated response
       throw problem{504, status::proposal_timeout, "the partition has had no further entry for an hour"};
-    auto timeout = until_ ? clock_poll_interval : follows_ ? std::chrono::milliseconds{idle_stream_interval} : 0ms;
-    auto entries = copy_->read_log(next_, timeout);
+    auto timeout = end_time_ms_    ? clock_poll_interval
+                   : follows_tail_ ? std::chrono::milliseconds{idle_stream_interval}
+                                   : 0ms;
+    auto entries = copy_->read_log(next_index_, timeout);
     if (entries.empty())
       return on_no_entries();
     std::string lines;
     for (const auto& found : entries) {
-      ended_ = until_ && found.time.milliseconds() > *until_;
+      ended_ = end_time_ms_ && found.time.milliseconds() > *end_time_ms_;
       if (ended_)
         return lines;
       lines += to_line(found);
-      next_ = found.index + 1;
+      next_index_ = found.index + 1;
     }
-    copy_->hold(next_);
+    copy_->hold(next_index_);
     if (!is_endless)
       deadline_ = std::chrono::steady_clock::now() + stream_duration_max;
     return lines;
@@ -353,17 +357,17 @@ public:
 
 private:
   std::optional<std::string> on_no_entries() {
-    if (until_) {
-      auto last = copy_->last_until(*until_);
-      return last && next_ > *last ? std::nullopt : std::optional{std::string{"\n"}};
+    if (end_time_ms_) {
+      auto last = copy_->last_index_at_time(*end_time_ms_);
+      return last && next_index_ > *last ? std::nullopt : std::optional{std::string{"\n"}};
     }
-    return follows_ ? std::optional{std::string{"\n"}} : std::nullopt;
+    return follows_tail_ ? std::optional{std::string{"\n"}} : std::nullopt;
   }
 
   const std::shared_ptr<partition_copy> copy_;
-  log_index next_;
-  const std::optional<std::uint64_t> until_; ///< Latest entry timestamp to send, in milliseconds since 1970.
-  const bool follows_;
+  log_index next_index_;
+  const std::optional<std::uint64_t> end_time_ms_; ///< Latest entry timestamp to send, in milliseconds since 1970.
+  const bool follows_tail_;
   bool ended_ = false;
   std::chrono::steady_clock::time_point deadline_ = std::chrono::steady_clock::now() + stream_duration_max;
 };

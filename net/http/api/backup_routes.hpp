@@ -40,10 +40,10 @@ public:
 
   /// Returns the last index whose timestamp can be at most `milliseconds`, or nothing while that is uncertain: the
   /// leader's clock must have passed that time, and a majority must have confirmed the leader since.
-  std::optional<log_index> last_until(std::uint64_t milliseconds);
+  std::optional<log_index> last_index_at_time(std::uint64_t milliseconds);
 
 private:
-  [[nodiscard]] bool is_confirmed(const partition_status& leader) const;
+  [[nodiscard]] bool is_leadership_confirmed(const partition_status& leader) const;
 
   const node_access& node_;
   const consumer client_;

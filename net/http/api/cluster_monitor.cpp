@@ -16,16 +16,16 @@ namespace {
 using namespace std::chrono_literals;
 
 /// Up to this many partitions, members are polled more often and report all their replicas.
-constexpr std::size_t small_cluster_max = 256;
+constexpr std::size_t small_cluster_partitions_max = 256;
 
 /// Maximum number of events per partition.
 constexpr std::size_t partition_events_max = 8;
 
-constexpr auto interval_small = 500ms;
-constexpr auto interval_watched = 2s;
-constexpr auto interval_unsettled = 5s;
-constexpr auto interval_unwatched = 30s;
-constexpr auto interval_after_error = 300ms;
+constexpr auto small_cluster_poll_interval = 500ms;
+constexpr auto console_poll_interval = 2s;
+constexpr auto unsettled_poll_interval = 5s;
+constexpr auto background_poll_interval = 30s;
+constexpr auto poll_retry_interval = 300ms;
 
 /// The console counts as closed after this long without a request.
 constexpr auto console_idle_timeout = 20s;
@@ -77,12 +77,13 @@ void describe_disk(json_object& out, const node_status& x) {
 }
 
 /// A member's share of the cluster's work.
-struct member_share {
+struct member_workload {
   std::size_t leads = 0, replicas = 0;
   double rate = 0;
 };
 
-void describe_node(json_object& out, const cluster_snapshot& snapshot, const member_info& member, member_share share) {
+void describe_node(json_object& out, const cluster_snapshot& snapshot, const member_info& member,
+                   member_workload share) {
   auto diagnosed = std::ranges::find(snapshot.diagnosed.members, member.id, &member_diagnosis::node);
   auto health = diagnosed != snapshot.diagnosed.members.end() ? diagnosed->health : member_health::silent;
   auto worst = std::ranges::find(snapshot.diagnosed.findings, member.id, &finding::node);
@@ -113,7 +114,7 @@ void describe_summary(json_object& out, const cluster_snapshot& snapshot) {
 }
 
 /// Describes a partition's health. Every change of this string is an event.
-std::string state_text(const partition_info* info, const partition_diagnosis& partition) {
+std::string partition_health_text(const partition_info* info, const partition_diagnosis& partition) {
   std::string text;
   if (partition.health == partition_health::stalled)
     text += " The partition takes no writes.";
@@ -128,14 +129,15 @@ std::string state_text(const partition_info* info, const partition_diagnosis& pa
   return text;
 }
 
-std::chrono::milliseconds interval_for(const cluster_snapshot& snapshot) {
-  return snapshot.map.partitions.size() > small_cluster_max ? interval_watched : interval_small;
+std::chrono::milliseconds poll_interval_for(const cluster_snapshot& snapshot) {
+  return snapshot.map.partitions.size() > small_cluster_partitions_max ? console_poll_interval
+                                                                       : small_cluster_poll_interval;
 }
 
 /// The response to `GET /v1/cluster`. `snapshot` must already have been added to `event_log`.
 void describe_cluster(json_object& out, const cluster_snapshot& snapshot, const timeline& event_log) {
   auto stats = partition_stats_of(snapshot);
-  std::map<raft_id, member_share> shares;
+  std::map<raft_id, member_workload> shares;
   for (const auto& each : stats) {
     ++shares[each.diagnosed->leader].leads;
     shares[each.diagnosed->leader].rate += each.rate.value_or(0);
@@ -162,7 +164,7 @@ void describe_cluster(json_object& out, const cluster_snapshot& snapshot, const 
     to.add_if(true, "since_ms", event_log.since(x).value_or(snapshot.time)); // `/v1/diagnosis` lacks it
   });
   KOMMANDER_JSON(out, "Cluster", name, named("node", snapshot.members.self), named("time_ms", snapshot.time),
-                 named("interval", interval_for(snapshot)), snapshot.map.replication_factor, versions, summary,
+                 named("interval", poll_interval_for(snapshot)), snapshot.map.replication_factor, versions, summary,
                  findings, members, health_names, partitions, snapshot.map.operations, named("metrics", tables));
 }
 
@@ -255,14 +257,15 @@ void cluster_monitor::run() noexcept {
       history_.add({wall_milliseconds()});
     changed_.notify_all();
     auto is_due = [&] {
-      std::chrono::milliseconds interval = clock::now() < unsettled_until ? interval_unsettled : interval_unwatched;
-      if (clock::now() - watched_at_ < console_idle_timeout)
-        interval = last_error_.empty() ? interval_ : interval_after_error;
+      std::chrono::milliseconds interval =
+        clock::now() < unsettled_until ? unsettled_poll_interval : background_poll_interval;
+      if (clock::now() - last_console_request_at_ < console_idle_timeout)
+        interval = last_error_.empty() ? poll_interval_ : poll_retry_interval;
       return stopping_ || clock::now() - polled_at_ >= interval;
     };
     while (!is_due()) {
-      changed_.wait_for(lock, interval_after_error);
-      if (stopping_ || clock::now() - checked_at < interval_watched)
+      changed_.wait_for(lock, poll_retry_interval);
+      if (stopping_ || clock::now() - checked_at < console_poll_interval)
         continue;
       checked_at = clock::now();
       lock.unlock();
@@ -291,26 +294,26 @@ void cluster_monitor::stop() noexcept {
 
 std::shared_ptr<const std::string> cluster_monitor::latest() {
   std::unique_lock lock{mutex_};
-  watched_at_ = clock::now();
+  last_console_request_at_ = clock::now();
   changed_.notify_all();
   auto is_fresh = [this] {
-    return stopping_ || (last_error_.empty() && clock::now() - polled_at_ < 2 * interval_watched);
+    return stopping_ || (last_error_.empty() && clock::now() - polled_at_ < 2 * console_poll_interval);
   };
-  changed_.wait_for(lock, 2 * interval_watched, is_fresh);
-  if (!latest_ || !last_error_.empty())
+  changed_.wait_for(lock, 2 * console_poll_interval, is_fresh);
+  if (!latest_json_ || !last_error_.empty())
     throw problem{503, status::restore_in_progress, last_error_};
-  return latest_;
+  return latest_json_;
 }
 
 json cluster_monitor::history(std::uint64_t after) {
   std::lock_guard guard{mutex_};
-  watched_at_ = clock::now();
+  last_console_request_at_ = clock::now();
   return json_of([&](json_object& out) { describe_history(out, history_, after); });
 }
 
 json cluster_monitor::events(std::uint64_t after) {
   std::lock_guard guard{mutex_};
-  watched_at_ = clock::now();
+  last_console_request_at_ = clock::now();
   return json_of([&](json_object& out) { describe_timeline(out, timeline_, after); });
 }
 
@@ -321,7 +324,7 @@ json cluster_monitor::events_of(partition_id id) {
 
 cluster_snapshot cluster_monitor::take_snapshot() const {
   cluster_snapshot result;
-  result.diagnosed = node_.ask(get_diagnosis{.age_max = interval_small});
+  result.diagnosed = node_.ask(get_diagnosis{.age_max = small_cluster_poll_interval});
   result.map = node_.ask(get_partition_map{}, 5s);
   result.members = node_.ask(get_membership{}, 5s);
   result.time = wall_milliseconds();
@@ -330,7 +333,8 @@ cluster_snapshot cluster_monitor::take_snapshot() const {
   for (const auto& member : result.diagnosed.members)
     if (member.health == member_health::up && member.node != result.members.self.id)
       targets.push_back(member.node);
-  result.statuses = node_.ask_all(targets, {.brief = result.map.partitions.size() > small_cluster_max}, member_timeout);
+  result.statuses =
+    node_.ask_all(targets, {.brief = result.map.partitions.size() > small_cluster_partitions_max}, member_timeout);
   if (!result.statuses.contains(result.members.self.id)) // the cluster name must not vanish under load
     result.statuses.emplace(result.members.self.id, node_.ask(get_status{.brief = true}));
   return result;
@@ -346,7 +350,7 @@ void cluster_monitor::record_partition_events(const cluster_snapshot& snapshot) 
                         each.leader_status != nullptr && each.leader_status->role == raft_role::leader
                           ? each.leader_status->term
                           : raft_term{},
-                        state_text(snapshot.map.find(id), *each.diagnosed),
+                        partition_health_text(snapshot.map.find(id), *each.diagnosed),
                         {}};
     if (!events.empty() && events.front().leader == now.leader && events.front().state == now.state
         && (!now.term || !events.front().term || now.term == events.front().term))
@@ -364,7 +368,7 @@ void cluster_monitor::record_partition_events(const cluster_snapshot& snapshot) 
 void cluster_monitor::poll() {
   auto snapshot = take_snapshot();
   auto sample = sample_of(snapshot);
-  interval_ = interval_for(snapshot);
+  poll_interval_ = poll_interval_for(snapshot);
   {
     std::lock_guard guard{mutex_};
     history_.add(sample);
@@ -374,7 +378,7 @@ void cluster_monitor::poll() {
   auto cluster = [&](json_object& out) { describe_cluster(out, snapshot, timeline_); };
   auto text = std::make_shared<const std::string>(text_of(json_of(cluster, member_names{snapshot.members.roster})));
   std::lock_guard guard{mutex_};
-  latest_ = std::move(text);
+  latest_json_ = std::move(text);
 }
 
 } // namespace kommander::net

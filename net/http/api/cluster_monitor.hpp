@@ -68,17 +68,17 @@ private:
 
   const node_access node_;
   const std::function<void()> housekeeping_;
-  std::chrono::milliseconds interval_{0}; ///< Poll interval while a console is open. Used only by `run`.
-  membership members_;                    ///< Last result of `poll_membership`. Used only by `run`.
-  std::mutex mutex_;                      ///< Protects the fields below. Only `run` changes `timeline_`.
+  std::chrono::milliseconds poll_interval_{0}; ///< Poll interval while a console is open. Used only by `run`.
+  membership members_;                         ///< Last result of `poll_membership`. Used only by `run`.
+  std::mutex mutex_;                           ///< Protects the fields below. Only `run` changes `timeline_`.
   std::condition_variable changed_;
-  std::shared_ptr<const std::string> latest_;
+  std::shared_ptr<const std::string> latest_json_;
   sample_history history_;
   timeline timeline_;
   std::map<partition_id, std::vector<partition_event>> partition_events_; ///< Newest first.
   std::string last_error_ = "the state of the cluster is not known yet";
   clock::time_point polled_at_{};
-  clock::time_point watched_at_{};
+  clock::time_point last_console_request_at_{};
   bool stopping_ = false;
 };
 

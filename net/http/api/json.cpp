@@ -11,8 +11,8 @@ namespace kommander::net {
 namespace {
 
 /// Maximum depth and number of values in a body. A few bytes of JSON can take a hundred times their size in memory.
-constexpr int depth_max = 2;
-constexpr std::size_t values_max = 10'000;
+constexpr int request_json_depth_max = 2;
+constexpr std::size_t json_values_max = 10'000;
 
 constexpr std::chrono::milliseconds timeout_max{60'000};
 
@@ -30,8 +30,8 @@ bytes decoded(const std::string& name, const std::string& text) {
 nlohmann::json parsed(std::string_view text) {
   std::size_t count = 0;
   auto limit = [&count](int depth, nlohmann::json::parse_event_t, nlohmann::json&) {
-    if (depth > depth_max || ++count > values_max)
-      throw bad_input("the body must be an object with at most " + std::to_string(values_max)
+    if (depth > request_json_depth_max || ++count > json_values_max)
+      throw bad_input("the body must be an object with at most " + std::to_string(json_values_max)
                       + " values, and lists only of strings");
     return true;
   };

@@ -18,7 +18,7 @@ public:
     : action_{action},
       diagnosis_{diagnosed},
       map_{map},
-      name_{member_text(map.roster, action.member)} {}
+      member_name_{member_text(map.roster, action.member)} {}
 
   action_risk assess() {
     if (diagnosis_.partitions.empty()) {
@@ -27,7 +27,7 @@ public:
     }
     const auto* member = map_.roster.find(action_.member);
     if (action_.kind <= action_kind::remove_member && member == nullptr) {
-      reject(name_ + " is not a member.");
+      reject(member_name_ + " is not a member.");
       return std::move(result_);
     }
     switch (action_.kind) {
@@ -98,66 +98,67 @@ private:
   // -- members ----------------------------------------------------------------------------------------------------------
 
   /// `verdict` applies if some partition cannot do without the member.
-  void assess_absence(risk_verdict verdict) {
+  void assess_member_outage(risk_verdict verdict) {
     if (!diagnosis_.without.safe)
-      return add(verdict, "Do not stop " + name_ + " now. Without it, " + diagnosis_.without.reason + ".");
+      return add(verdict, "Do not stop " + member_name_ + " now. Without it, " + diagnosis_.without.reason + ".");
     auto last = partitions_with([&](const auto& x) { return x.tolerates <= 1 && is_healthy_voter(x, action_.member); });
     if (!last.empty())
-      add(safe, "While " + name_ + " is stopped, the next failure stops " + partitions_text(last) + ".");
+      add(safe, "While " + member_name_ + " is stopped, the next failure stops " + partitions_text(last) + ".");
   }
 
   void stop() {
-    result_.subject = name_;
-    result_.effect = "The partitions that " + name_ + " leads elect other leaders.";
-    assess_absence(dangerous);
+    result_.subject = member_name_;
+    result_.effect = "The partitions that " + member_name_ + " leads elect other leaders.";
+    assess_member_outage(dangerous);
   }
 
   void drain() {
     auto led = partitions_with([&](const auto& x) { return x.leader == action_.member; });
-    result_.effect =
-      led.empty() ? name_ + " leads no partition, so nothing changes."
-                  : name_ + " transfers the leadership of " + partitions_text(led) + ". It may get new leaders later.";
+    result_.effect = led.empty() ? member_name_ + " leads no partition, so nothing changes."
+                                 : member_name_ + " transfers the leadership of " + partitions_text(led)
+                                     + ". It may get new leaders later.";
     if (!is_up(action_.member))
-      reject(name_ + " does not respond.");
+      reject(member_name_ + " does not respond.");
     auto stuck =
       partitions_with([&](const auto& x) { return x.leader == action_.member && !has_successor(x, x.leader); });
     if (!stuck.empty())
       reject("No other voter can lead " + partitions_text(stuck) + " now.");
-    assess_absence(risky);
+    assess_member_outage(risky);
   }
 
   void begin_maintenance(const member_info& member) {
     result_.effect =
-      name_ + " transfers its leaderships, and takes no leaders until the maintenance ends. It still votes.";
+      member_name_ + " transfers its leaderships, and takes no leaders until the maintenance ends. It still votes.";
     require_system_partition();
     if (member.maintenance)
-      reject(name_ + " is in maintenance already.");
+      reject(member_name_ + " is in maintenance already.");
     auto stuck =
       partitions_with([&](const auto& x) { return is_healthy_voter(x, member.id) && !has_successor(x, member.id); });
     if (!stuck.empty())
       reject("No other voter can lead " + partitions_text(stuck) + " now.");
-    assess_absence(risky);
+    assess_member_outage(risky);
   }
 
   void end_maintenance(const member_info& member) {
-    result_.effect = name_ + " takes leaders again.";
+    result_.effect = member_name_ + " takes leaders again.";
     require_system_partition();
     if (!member.maintenance)
-      reject(name_ + " is not in maintenance.");
+      reject(member_name_ + " is not in maintenance.");
     if (!is_up(member.id))
-      add(risky, name_ + " does not respond. Outside maintenance, the cluster may remove a dead member.");
+      add(risky, member_name_ + " does not respond. Outside maintenance, the cluster may remove a dead member.");
   }
 
   void remove_member(const member_info& member) {
-    result_.subject = name_;
-    result_.effect = name_ + " leaves the cluster. Its replicas move to other members first, if these lack them.";
+    result_.subject = member_name_;
+    result_.effect =
+      member_name_ + " leaves the cluster. Its replicas move to other members first, if these lack them.";
     require_system_partition();
     if (!diagnosis_.without.safe)
-      reject("Without " + name_ + ", " + diagnosis_.without.reason + ".");
+      reject("Without " + member_name_ + ", " + diagnosis_.without.reason + ".");
     add(dangerous,
-        "The removal is permanent: " + name_
+        "The removal is permanent: " + member_name_
           + " cannot return with its present disk, and with an empty one only after: kommanderctl member admit "
-          + name_);
+          + member_name_);
     auto remaining = map_.roster.in_role(member_role::voter).size() - (member.role == member_role::voter ? 1 : 0);
     if (member.role == member_role::voter && remaining <= 2)
       add(risky, fmt::format("Only {} would remain, so the next failure stops all writes.",
@@ -165,7 +166,7 @@ private:
     else if (member.role == member_role::voter && remaining < map_.replication_factor)
       add(risky, fmt::format("Only {} voters would remain, fewer than the replication factor.", remaining));
     if (member.id == diagnosis_.node)
-      add(risky, name_ + " serves this console. Continue at another node afterwards.");
+      add(risky, member_name_ + " serves this console. Continue at another node afterwards.");
   }
 
   // -- partitions -------------------------------------------------------------------------------------------------------
@@ -211,7 +212,7 @@ private:
   }
 
   void transfer() {
-    result_.effect = (action_.member ? name_ : "Another voter") + " takes over partition "
+    result_.effect = (action_.member ? member_name_ : "Another voter") + " takes over partition "
                      + to_string(action_.partition) + ". Its writes pause for a moment.";
     const auto* partition = require_leader(action_.partition);
     if (partition == nullptr)
@@ -219,12 +220,12 @@ private:
     if (!action_.member && !has_successor(*partition, partition->leader))
       reject("No other voter can lead the partition now.");
     else if (action_.member == partition->leader)
-      reject(name_ + " leads the partition already.");
+      reject(member_name_ + " leads the partition already.");
     else if (action_.member && !is_among(partition->voters, action_.member))
-      reject(name_ + " is no voter of the partition.");
+      reject(member_name_ + " is no voter of the partition.");
     else if (action_.member && !may_lead(*partition, action_.member))
       reject(
-        name_
+        member_name_
         + (is_healthy_voter(*partition, action_.member) ? " is in maintenance." : " is down, or has not caught up."));
     const auto* info = map_.find(action_.partition);
     const auto& preferred = info != nullptr ? map_.preference_of(*info) : map_.preferred;
@@ -342,7 +343,7 @@ private:
   const planned_action& action_;
   const diagnosis& diagnosis_;
   const partition_map& map_;
-  const std::string name_; ///< Name of the action's member.
+  const std::string member_name_; ///< Name of the action's member.
   action_risk result_;
 };
 

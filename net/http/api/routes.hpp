@@ -36,9 +36,9 @@ private:
     clock::time_point next_refresh{};
   };
 
-  cached_diagnosis plain_, with_stop_;
+  cached_diagnosis readiness_cache_, can_stop_cache_;
   std::string log_failure_;
-  clock::time_point next_liveness_{};
+  clock::time_point next_liveness_check_at_{};
 };
 
 /// Thread pools for blocking handlers, keyed by client. A connection has at most one live job, which bounds the queues.

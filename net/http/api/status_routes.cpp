@@ -34,7 +34,7 @@ api_response json_response(const json& content, int status = 200) {
   return {status, text_of(content)};
 }
 
-member_names names_of(const http_services& services) {
+member_names fetch_member_names(const http_services& services) {
   return member_names{services.node.ask(get_membership{}).roster};
 }
 
@@ -103,7 +103,7 @@ api_response show_routes(const http_services& services, const api_request&) {
 // -- state ------------------------------------------------------------------------------------------------------------
 
 api_response show_status(const http_services& services, const api_request& request) {
-  auto names = names_of(services);
+  auto names = fetch_member_names(services);
   get_status message;
   if (request.query.contains("node"))
     message.node = names.find(request.query.at("node"));
@@ -182,7 +182,7 @@ api_response show_settings(const http_services& services, const api_request&) {
 }
 
 api_response show_diagnosis(const http_services& services, const api_request& request) {
-  auto names = names_of(services);
+  auto names = fetch_member_names(services);
   get_diagnosis message;
   std::istringstream without{request.query.contains("without") ? request.query.at("without") : ""};
   for (std::string name; message.without.size() <= members_max && std::getline(without, name, ',');)
@@ -237,7 +237,7 @@ api_response show_risk(const http_services& services, const api_request& request
                         number_in_query(request, "factor"),
                         operation_id{number_in_query(request, "operation")}};
   if (request.query.contains("member"))
-    action.member = names_of(services).find(request.query.at("member"));
+    action.member = fetch_member_names(services).find(request.query.at("member"));
   auto diagnosed = services.node.ask(diagnosis_request_for(action), 2 * node_call_timeout);
   return json_response(json_of(assess_risk(action, diagnosed, services.node.ask(get_partition_map{}))));
 }
@@ -295,7 +295,7 @@ diagnosis diagnose_for_probe(const node_access& node, bool checks_stop) {
 } // namespace
 
 std::shared_ptr<const diagnosis> probe_cache::recent_diagnosis(const node_access& node, bool checks_stop) {
-  auto& cached = checks_stop ? with_stop_ : plain_;
+  auto& cached = checks_stop ? can_stop_cache_ : readiness_cache_;
   if (clock::now() >= cached.next_refresh) {
     try {
       cached = {std::make_shared<const diagnosis>(diagnose_for_probe(node, checks_stop)), std::nullopt};
@@ -310,11 +310,11 @@ std::shared_ptr<const diagnosis> probe_cache::recent_diagnosis(const node_access
 }
 
 std::string probe_cache::log_failure(const node_access& node) {
-  if (clock::now() < next_liveness_ || !log_failure_.empty())
+  if (clock::now() < next_liveness_check_at_ || !log_failure_.empty())
     return log_failure_;
   if (auto status = call(node.handle(), get_status{{system_partition}}, probe_timeout))
     log_failure_ = status->log_failure;
-  next_liveness_ = clock::now() + probe_interval;
+  next_liveness_check_at_ = clock::now() + probe_interval;
   return log_failure_;
 }
 

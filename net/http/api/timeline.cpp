@@ -14,7 +14,7 @@ bool has_health(const diagnosis& diagnosed, raft_id node, member_health at_worst
   return found != diagnosed.members.end() && found->node == node && found->health <= at_worst;
 }
 
-void raise_to(std::optional<std::uint64_t>& highest, std::uint64_t value) {
+void update_maximum(std::optional<std::uint64_t>& highest, std::uint64_t value) {
   highest = std::max(highest.value_or(0), value);
 }
 
@@ -30,7 +30,7 @@ std::string operation_subject(const operation_info& x) {
   }
 }
 
-std::optional<partition_id> only_one(const std::vector<partition_id>& ids) {
+std::optional<partition_id> sole_partition(const std::vector<partition_id>& ids) {
   return ids.size() == 1 ? std::optional{ids.front()} : std::nullopt;
 }
 
@@ -56,7 +56,7 @@ std::vector<partition_stats> partition_stats_of(const cluster_snapshot& snapshot
     if (active != nullptr)
       for (const auto& peer : active->peers)
         if (has_health(snapshot.diagnosed, peer.peer, member_health::silent))
-          raise_to(at->lag, peer.lag);
+          update_maximum(at->lag, peer.lag);
   };
   for (const auto& [node, status] : snapshot.statuses) {
     for (const auto& replica : status.partitions)
@@ -84,12 +84,12 @@ cluster_sample sample_of(const cluster_snapshot& snapshot) {
   std::optional<std::uint64_t> any_p50;
   for (const auto& each : stats) {
     result.rate = static_cast<std::uint64_t>(std::llround(rate));
-    raise_to(result.lag, *each.lag);
+    update_maximum(result.lag, *each.lag);
     if (*each.rate <= 0)
       continue;
     auto p50 = static_cast<std::uint64_t>(each.leader_status->load.commit_wait_p50.count());
-    raise_to(result.commit_p99, static_cast<std::uint64_t>(each.leader_status->load.commit_wait_p99.count()));
-    raise_to(*each.rate * 10 >= rate ? result.commit_p50 : any_p50, p50);
+    update_maximum(result.commit_p99, static_cast<std::uint64_t>(each.leader_status->load.commit_wait_p99.count()));
+    update_maximum(*each.rate * 10 >= rate ? result.commit_p50 : any_p50, p50);
   }
   if (!result.commit_p50)
     result.commit_p50 = any_p50;
@@ -116,7 +116,7 @@ void timeline::add(const cluster_snapshot& snapshot) {
     record_members(snapshot);
     record_operations(snapshot);
     record_leaders(snapshot);
-    is_first_ = false;
+    is_first_snapshot_ = false;
   }
   record_findings(snapshot);
 }
@@ -132,7 +132,7 @@ void timeline::record(event_kind kind, event_severity severity, std::string text
                       std::optional<partition_id> partition) {
   if (std::ranges::count(events_, kind, &cluster_event::kind) >= std::ptrdiff_t{events_max})
     events_.erase(std::ranges::find(events_, kind, &cluster_event::kind));
-  events_.push_back({++last_number_, now_, kind, severity, std::move(node), partition, std::move(text)});
+  events_.push_back({++last_event_number_, now_, kind, severity, std::move(node), partition, std::move(text)});
 }
 
 void timeline::record_member(const known_member& before, const known_member& now, bool has_restarted) {
@@ -164,9 +164,9 @@ void timeline::record_members(const cluster_snapshot& snapshot) {
       now.is_down = diagnosed->health != member_health::up;
     if (auto status = snapshot.statuses.find(member.id); status != snapshot.statuses.end())
       now.uptime = status->second.uptime;
-    if (is_first_ && member.id == snapshot.members.self.id)
+    if (is_first_snapshot_ && member.id == snapshot.members.self.id)
       record(event_kind::member, event_severity::notice, name + " has started. This list begins here.", name);
-    else if (!is_first_ && known == members_.end())
+    else if (!is_first_snapshot_ && known == members_.end())
       record(event_kind::member, event_severity::notice, name + " has joined the cluster.", name);
     record_member(before, now, before.uptime && now.uptime < before.uptime);
     current.emplace(member.id, std::move(now));
@@ -204,7 +204,7 @@ void timeline::record_leaders(const cluster_snapshot& snapshot) {
   }
   if (const auto& name = counts.begin()->first; counts.size() == 1)
     return record(event_kind::leader, event_severity::notice, name + " now leads " + partitions_text(ids) + ".", name,
-                  only_one(ids));
+                  sole_partition(ids));
   std::string text;
   for (const auto& [name, count] : counts)
     text += (text.empty() ? "" : ", ") + std::to_string(count) + " on " + name;
@@ -215,12 +215,13 @@ void timeline::record_leaders(const cluster_snapshot& snapshot) {
 void timeline::record_operations(const cluster_snapshot& snapshot) {
   std::map<operation_id, bool> current;
   for (const auto& each : snapshot.map.operations) {
-    auto known = is_over_.find(each.id);
+    auto known = operation_finished_.find(each.id);
     current.emplace(each.id, is_over(each.phase));
     auto emit = [&](event_severity severity, const std::string& text) {
       record(event_kind::operation, severity, operation_subject(each) + text, {}, each.source);
     };
-    if (known != is_over_.end() ? known->second == is_over(each.phase) : is_first_ && is_over(each.phase))
+    if (known != operation_finished_.end() ? known->second == is_over(each.phase)
+                                           : is_first_snapshot_ && is_over(each.phase))
       continue;
     if (each.phase == operation_phase::done)
       emit(event_severity::good, " is done.");
@@ -231,7 +232,7 @@ void timeline::record_operations(const cluster_snapshot& snapshot) {
     else
       emit(event_severity::notice, " has begun, as operation " + to_string(each.id) + ".");
   }
-  is_over_ = std::move(current);
+  operation_finished_ = std::move(current);
 }
 
 void timeline::record_findings(const cluster_snapshot& snapshot) {
@@ -239,7 +240,7 @@ void timeline::record_findings(const cluster_snapshot& snapshot) {
   auto emit = [&](const finding& x, event_severity severity, const std::string& prefix) {
     if (x.code != finding_code::member_down && x.code != finding_code::member_in_maintenance) // see member events
       record(event_kind::finding, severity, prefix + x.text, x.node ? member_text(snapshot.map.roster, x.node) : "",
-             only_one(x.partitions));
+             sole_partition(x.partitions));
   };
   for (const auto& each : changes.ended)
     emit(each, event_severity::good, "Ended: ");

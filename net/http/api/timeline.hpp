@@ -123,14 +123,14 @@ private:
   void record_findings(const cluster_snapshot& snapshot);
 
   std::deque<cluster_event> events_;
-  std::uint64_t last_number_ = 0;
+  std::uint64_t last_event_number_ = 0;
   std::uint64_t now_ = 0;
-  bool is_first_ = true; ///< True until a snapshot includes the roster.
+  bool is_first_snapshot_ = true; ///< True until a snapshot includes the roster.
   std::map<raft_id, known_member> members_;
   std::map<partition_id, raft_id> leaders_;     ///< Last known leader of each partition.
   std::map<partition_id, raft_id> new_leaders_; ///< The changes in the newest leader event.
   std::uint64_t new_leaders_since_ = 0;         ///< Time of its first change.
-  std::map<operation_id, bool> is_over_;
+  std::map<operation_id, bool> operation_finished_;
   finding_log findings_;
 };
 

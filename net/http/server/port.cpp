@@ -38,7 +38,7 @@ using namespace std::chrono_literals;
 constexpr std::size_t reserved_descriptors = 128;
 
 /// Bytes that a connection reads or writes in one turn.
-constexpr std::size_t slice_bytes = std::size_t{64} << 10;
+constexpr std::size_t io_slice_bytes = std::size_t{64} << 10;
 
 /// Bodies below this size never wait for memory.
 constexpr std::size_t small_body_bytes = std::size_t{16} << 10;
@@ -56,7 +56,7 @@ constexpr std::size_t retry_request_bytes_max = 256;
 /// How long to discard a rejected client's input before closing. Otherwise the kernel would drop the response.
 constexpr auto linger_timeout = 2s;
 
-constexpr std::size_t turns_per_round = 16;
+constexpr std::size_t connections_per_batch = 16;
 
 constexpr auto tick_interval = 100ms;
 
@@ -142,7 +142,7 @@ public:
     wire.erase(wire.begin(), wire.begin() + static_cast<std::ptrdiff_t>(count));
     if (wire.empty()) {
       wire = channel_bytes{};
-      sent = std::exchange(on_wire_, {});
+      sent = std::exchange(sent_callbacks_, {});
     }
     return !error || error == asio::error::would_block;
   }
@@ -161,16 +161,16 @@ public:
 private:
   bool fill(channel* tls) {
     channel_bytes plain;
-    while (!pieces_.empty() && plain.size() < slice_bytes) {
+    while (!pieces_.empty() && plain.size() < io_slice_bytes) {
       auto& next = pieces_.front();
-      auto part = std::string_view{next.text}.substr(offset_, slice_bytes - plain.size());
+      auto part = std::string_view{next.text}.substr(offset_, io_slice_bytes - plain.size());
       plain.insert(plain.end(), part.begin(), part.end());
       offset_ += part.size();
       if (offset_ < next.text.size())
         break;
       bytes_ -= std::exchange(offset_, 0);
       if (next.sent)
-        on_wire_.push_back(std::move(next.sent));
+        sent_callbacks_.push_back(std::move(next.sent));
       pieces_.pop_front();
     }
     if (tls != nullptr)
@@ -182,7 +182,7 @@ private:
   std::list<piece> pieces_;
   std::size_t offset_ = 0; ///< Bytes of the first piece that are on the wire.
   std::size_t bytes_ = 0;
-  std::vector<callback> on_wire_;
+  std::vector<callback> sent_callbacks_;
 };
 
 /// I/O thread only. Callers must hold a reference, because any member function may close the connection.
@@ -201,8 +201,8 @@ public:
     std::optional<admission_control::claim> stream;
     std::size_t head_bytes = 0;
     std::size_t body_bytes = 0;
-    clock::time_point rate_met_at{}; ///< When the upload last met the minimum rate.
-    bool has_events = false;         ///< True if the response is an event stream.
+    clock::time_point min_rate_met_at{}; ///< When the upload last met the minimum rate.
+    bool is_event_stream = false;        ///< True if the response is an event stream.
   };
 
   connection(asio_port& port, tcp::socket socket, const sockaddr_storage& peer);
@@ -272,10 +272,11 @@ private:
   channel_ptr tls_;
   std::size_t tls_bytes_ = 0;                 ///< Memory used by the handshake.
   clock::time_point auth_checked_at_ = since; ///< Time of the last credential check.
-  std::string in_;
+  std::string input_;
   std::unique_ptr<request_state> request_; ///< Null until the first byte of a request.
   bool sent_server_hello_ = false;         ///< True once the port has responded to the first TLS message.
-  bool is_handshake_offloaded_ = false; ///< True while the handshake pool owns `tls_`. `in_` then holds raw TLS bytes.
+  bool is_handshake_offloaded_ =
+    false; ///< True while the handshake pool owns `tls_`. `input_` then holds raw TLS bytes.
   turn turn_ = turn::granted;
   bool awaits_readable_ = false;
   bool awaits_writable_ = false;
@@ -319,8 +320,8 @@ public:
   /// True if a large body must wait. The port then resumes the connection later.
   bool pause_if_full(connection& conn);
 
-  [[nodiscard]] bool has_paused() const noexcept {
-    return !paused_.empty();
+  [[nodiscard]] bool has_paused_uploads() const noexcept {
+    return !paused_uploads_.empty();
   }
 
   /// Logs at most one warning every five seconds.
@@ -328,7 +329,7 @@ public:
 
   const port_parts parts;
   const std::shared_ptr<mailbox> io_mailbox = std::make_shared<mailbox>();
-  std::array<char, slice_bytes> buffer{};
+  std::array<char, io_slice_bytes> buffer{};
   blocking_pool handlers;
   blocking_pool handshakes;
 
@@ -341,7 +342,7 @@ private:
   void limit_unauthenticated();
   void evict_unauthenticated();
   bool close_slowest_reader(const connection& newest);
-  void resume_body();
+  void resume_next_upload();
   void close_all();
   [[nodiscard]] std::vector<connection_ptr> all() const;
 
@@ -350,13 +351,13 @@ private:
   asio::steady_timer tick_{io_};
   std::map<std::string, connection_list> unauthenticated_; ///< By address, in LRU order. No list is empty.
   connection_list authenticated_;                          ///< In LRU order.
-  std::size_t count_ = 0;
+  std::size_t connection_count_ = 0;
   std::size_t unauthenticated_max_ = 0;
-  usage total_;
-  std::deque<std::weak_ptr<connection>> turns_;
-  std::deque<std::weak_ptr<connection>> paused_;
+  usage total_memory_;
+  std::deque<std::weak_ptr<connection>> ready_connections_;
+  std::deque<std::weak_ptr<connection>> paused_uploads_;
   const connection* over_limit_upload_ = nullptr; ///< May exceed the memory limit, or partial uploads would deadlock.
-  clock::time_point next_warning_{};
+  clock::time_point next_warning_at_{};
   bool is_accepting_ = false; ///< True while a wait for new connections is pending.
   bool is_ticking_ = false;
   bool has_stopped_ = false;
@@ -489,7 +490,7 @@ void connection::step() {
     close();
   if (state == phase::closed)
     return;
-  if (state == phase::head && turn_ == turn::needed && (has_eof_ || !in_.empty())) {
+  if (state == phase::head && turn_ == turn::needed && (has_eof_ || !input_.empty())) {
     turn_ = turn::queued;
     port_.schedule_turn(*this);
   }
@@ -508,7 +509,7 @@ void connection::await_socket() {
       self->awaits_writable_ = false;
       self->step();
     });
-  if (!has_eof_ && !is_paused && in_.size() < head_bytes_max && !std::exchange(awaits_readable_, true))
+  if (!has_eof_ && !is_paused && input_.size() < head_bytes_max && !std::exchange(awaits_readable_, true))
     socket_.async_wait(tcp::socket::wait_read, [self = shared_from_this()](const error_code&) {
       self->awaits_readable_ = false;
       if (self->state != phase::closed)
@@ -523,7 +524,7 @@ void connection::read_socket() {
   if (is_paused)
     return;
   error_code error;
-  auto capacity = is_large || state == phase::lingering ? slice_bytes : small_body_bytes;
+  auto capacity = is_large || state == phase::lingering ? io_slice_bytes : small_body_bytes;
   std::span<const char> wire{port_.buffer.data(),
                              socket_.read_some(asio::buffer(port_.buffer.data(), capacity), error)};
   has_eof_ = error == asio::error::eof;
@@ -537,16 +538,16 @@ void connection::read_socket() {
 
 void connection::receive(std::span<const char> wire) {
   if (!port_.parts.tls || is_handshake_offloaded_)
-    return void(in_.append(wire.data(), wire.size()));
+    return void(input_.append(wire.data(), wire.size()));
   if (!sent_server_hello_)
     return run_handshake(wire);
   channel_bytes plain;
   if (out.is_empty())
     out.progress = clock::now();
-  if (!tls_->receive(wire, plain, out.wire) || out.wire.size() > 2 * slice_bytes) // TLS itself may respond
+  if (!tls_->receive(wire, plain, out.wire) || out.wire.size() > 2 * io_slice_bytes) // TLS itself may respond
     return start_lingering_close();
   tls_bytes_ = tls_->is_open() ? 0 : unfinished_message_bytes;
-  in_.append(plain.begin(), plain.end());
+  input_.append(plain.begin(), plain.end());
 }
 
 /// The first TLS response needs a signature and may load a new certificate, so it runs on a separate thread. The
@@ -570,7 +571,7 @@ void connection::run_handshake(std::span<const char> wire) {
     self->out.progress = clock::now();
     if (!work->succeeded)
       self->start_lingering_close();
-    if (auto buffered = std::exchange(self->in_, {}); !buffered.empty())
+    if (auto buffered = std::exchange(self->input_, {}); !buffered.empty())
       self->receive(buffered);
     self->step();
   };
@@ -598,7 +599,7 @@ void connection::write_socket() {
 
 void connection::resume() {
   is_paused = false;
-  request_->rate_met_at = clock::now();
+  request_->min_rate_met_at = clock::now();
   await_socket();
 }
 
@@ -622,8 +623,9 @@ void connection::check_timeouts(clock::time_point now) {
   auto age = now - since;
   error_code ignored;
   auto is_handshaking = state == phase::head && port_.parts.tls && !(tls_ && tls_->is_open());
-  auto is_slow = state == phase::body && port_.has_paused() && !is_paused && request_->body_bytes >= small_body_bytes
-                 && now - request_->rate_met_at > 1s && socket_.available(ignored) == 0;
+  auto is_slow = state == phase::body && port_.has_paused_uploads() && !is_paused
+                 && request_->body_bytes >= small_body_bytes && now - request_->min_rate_met_at > 1s
+                 && socket_.available(ignored) == 0;
   if ((!out.is_empty() && now - out.progress > limits.response) || (is_handshaking && age > limits.handshake)
       || (state == phase::head && !request_ && age > limits.idle) || (state == phase::lingering && age > linger_timeout)
       || (state == phase::handler && has_eof_ && age > limits.response))
@@ -641,7 +643,7 @@ void connection::check_timeouts(clock::time_point now) {
     reject({503, status::proposal_queue_full, "this node receives too many large bodies: retry the request later"});
   else if (is_slow || (state == phase::body && age > limits.body))
     reject(bad_input("the body of the request did not arrive in time", 408));
-  else if (state == phase::stream && request_->has_events && out.is_empty() && now - out.progress > limits.silence)
+  else if (state == phase::stream && request_->is_event_stream && out.is_empty() && now - out.progress > limits.silence)
     out.add({request_->head.framing.supports_chunked ? encode_chunk(": still here\n\n") : ": still here\n\n"});
   else
     return;
@@ -652,7 +654,7 @@ usage connection::memory() const {
   if (state == phase::closed)
     return {};
   auto body = request_ ? request_->body_bytes : 0;
-  auto head = in_.size() + (request_ ? request_->head_bytes : 0);
+  auto head = input_.size() + (request_ ? request_->head_bytes : 0);
   if (is_unauthenticated)
     return {.unauthenticated = tls_bytes_ + head + body + out.bytes()};
   return {0, state == phase::body ? body : 0, state == phase::handler ? body : 0,
@@ -663,12 +665,12 @@ usage connection::memory() const {
 
 void connection::read_request() try {
   if (state == phase::body || read_head()) {
-    auto is_complete = request_->reader->read_body(in_, request_->admitted.route->body_bytes_max);
+    auto is_complete = request_->reader->read_body(input_, request_->admitted.route->body_bytes_max);
     auto bytes = request_->reader->body().size();
     if (std::exchange(request_->body_bytes, bytes) / body_rate_min != bytes / body_rate_min)
-      request_->rate_met_at = clock::now();
-    if (in_.size() < small_body_bytes && in_.capacity() > small_body_bytes)
-      in_.shrink_to_fit();
+      request_->min_rate_met_at = clock::now();
+    if (input_.size() < small_body_bytes && input_.capacity() > small_body_bytes)
+      input_.shrink_to_fit();
     if (is_complete)
       return dispatch();
   }
@@ -683,19 +685,19 @@ void connection::read_request() try {
 /// Returns true if the request is admitted. Throws `problem`.
 bool connection::read_head() {
   if (!request_)
-    in_.erase(0, in_.find_first_not_of("\r\n")); // RFC 9112, section 2.2
-  if (in_.empty())
+    input_.erase(0, input_.find_first_not_of("\r\n")); // RFC 9112, section 2.2
+  if (input_.empty())
     return false;
   if (!request_) {
     request_ = std::make_unique<request_state>();
     request_->reader.emplace();
     enter(phase::head);
   }
-  auto before = in_.size();
-  auto head = request_->reader->read_head(in_);
+  auto before = input_.size();
+  auto head = request_->reader->read_head(input_);
   if (!head)
     return false;
-  request_->head_bytes = before - in_.size();
+  request_->head_bytes = before - input_.size();
   request_->head = std::move(*head);
   request_->admitted = port_.parts.admit(request_->head, {host, tls_ ? tls_->peer() : channel_peer{}});
   auto needed = request_->admitted.route->permission;
@@ -709,7 +711,7 @@ bool connection::read_head() {
   if (request_->head.expects_continue)
     out.add({"HTTP/1.1 100 Continue\r\n\r\n"});
   enter(phase::body);
-  request_->rate_met_at = since;
+  request_->min_rate_met_at = since;
   return true;
 }
 
@@ -816,7 +818,7 @@ void connection::begin_stream(http_response head) {
   if (error_code ignored; !framing.supports_chunked) // only a TCP reset can then signal truncation
     socket_.set_option(tcp::socket::linger{true, 0}, ignored);
   enter(phase::stream);
-  request_->has_events = head.type.starts_with("text/event-stream");
+  request_->is_event_stream = head.type.starts_with("text/event-stream");
   request_->head_bytes = request_->body_bytes = 0;
   request_->head.target = std::string{};
   request_->open->unsent += head.body.size();
@@ -866,7 +868,7 @@ void connection::start_lingering_close() {
   error_code ignored;
   socket_.set_option(tcp::socket::linger{false, 0}, ignored);
   socket_.shutdown(tcp::socket::shutdown_send, ignored);
-  in_ = std::string{};
+  input_ = std::string{};
   tls_ = nullptr;
   tls_bytes_ = 0;
   out = {};
@@ -875,12 +877,12 @@ void connection::start_lingering_close() {
 
 void connection::after_response() {
   auto keep_alive = std::exchange(request_, nullptr)->head.framing.keep_alive;
-  if (!keep_alive || (has_eof_ && in_.empty()))
+  if (!keep_alive || (has_eof_ && input_.empty()))
     return start_lingering_close();
   enter(phase::head);
-  in_.shrink_to_fit();
+  input_.shrink_to_fit();
   port_.touch(*this);
-  turn_ = is_unauthenticated || !in_.empty() ? turn::needed : turn::granted;
+  turn_ = is_unauthenticated || !input_.empty() ? turn::needed : turn::granted;
 }
 
 // -- the port: lifecycle ----------------------------------------------------------------------------------------------
@@ -934,29 +936,29 @@ void asio_port::run_callback(callback function) {
 }
 
 void asio_port::warn_throttled(const std::string& text) {
-  if (clock::now() < next_warning_)
+  if (clock::now() < next_warning_at_)
     return;
-  next_warning_ = clock::now() + 5s;
+  next_warning_at_ = clock::now() + 5s;
   parts.warn(text);
 }
 
 void asio_port::schedule_turn(connection& conn) {
-  turns_.push_back(conn.weak_from_this());
-  if (turns_.size() == 1)
+  ready_connections_.push_back(conn.weak_from_this());
+  if (ready_connections_.size() == 1)
     asio::post(io_, [this] { run_turns(); });
 }
 
 /// Socket I/O runs between rounds. An entry is popped only after its turn, so at most one round is scheduled.
 void asio_port::run_turns() {
-  for (std::size_t served = 0; served < turns_per_round; turns_.pop_front()) {
-    if (turns_.empty())
+  for (std::size_t served = 0; served < connections_per_batch; ready_connections_.pop_front()) {
+    if (ready_connections_.empty())
       return;
-    if (auto next = turns_.front().lock()) {
+    if (auto next = ready_connections_.front().lock()) {
       guarded([&] { next->take_turn(); });
       ++served;
     }
   }
-  if (!turns_.empty())
+  if (!ready_connections_.empty())
     asio::post(io_, [this] { run_turns(); });
 }
 
@@ -968,9 +970,9 @@ void asio_port::await_tick() {
   tick_.async_wait([this](const error_code&) {
     is_ticking_ = false;
     await_connections();
-    if (count_ > 0)
+    if (connection_count_ > 0)
       await_tick();
-    std::erase_if(paused_, [](const auto& each) { return each.expired() || !each.lock()->is_paused; });
+    std::erase_if(paused_uploads_, [](const auto& each) { return each.expired() || !each.lock()->is_paused; });
     auto now = clock::now();
     parts.resources->tick(now);
     limit_unauthenticated();
@@ -1016,7 +1018,7 @@ bool asio_port::accept_one() {
   accepted = move_to_high_descriptor(accepted);
   if (is_near_descriptor_limit(accepted, reserved_descriptors)) {
     warn_throttled("connections without credentials are closed: the limit of open files is " + std::to_string(limit));
-    if (unauthenticated_.empty() && count_ >= limit / 64) {
+    if (unauthenticated_.empty() && connection_count_ >= limit / 64) {
       ::close(accepted);
       return true;
     }
@@ -1038,16 +1040,16 @@ bool asio_port::accept_one() {
   auto next = std::make_shared<connection>(*this, std::move(socket), peer);
   auto& list = unauthenticated_[next->address];
   next->position = list.insert(list.end(), next);
-  ++count_;
+  ++connection_count_;
   next->step();
   limit_unauthenticated();
   return true;
 }
 
 void asio_port::limit_unauthenticated() {
-  unauthenticated_max_ = parts.resources->unadmitted_max(this, count_ - authenticated_.size());
-  while (count_ - authenticated_.size() > unauthenticated_max_) {
-    warn_throttled("connections without credentials are closed: the port has " + std::to_string(count_)
+  unauthenticated_max_ = parts.resources->update_unadmitted_quota(this, connection_count_ - authenticated_.size());
+  while (connection_count_ - authenticated_.size() > unauthenticated_max_) {
+    warn_throttled("connections without credentials are closed: the port has " + std::to_string(connection_count_)
                    + " connections");
     evict_unauthenticated();
   }
@@ -1100,7 +1102,7 @@ void asio_port::forget(connection& conn) {
   list.erase(conn.position);
   if (conn.is_unauthenticated && list.empty())
     unauthenticated_.erase(conn.address);
-  --count_;
+  --connection_count_;
   count(conn);
 }
 
@@ -1116,18 +1118,18 @@ std::vector<connection_ptr> asio_port::all() const {
 void asio_port::count(connection& conn) {
   auto before = std::exchange(conn.accounted, conn.memory());
   for (auto part : {&usage::unauthenticated, &usage::arriving, &usage::handled})
-    total_.*part += conn.accounted.*part - before.*part;
+    total_memory_.*part += conn.accounted.*part - before.*part;
   if (conn.quota)
     conn.quota->responses.resize(conn.accounted.unsent);
   if (over_limit_upload_ == &conn && conn.state != connection::phase::body)
     over_limit_upload_ = nullptr;
-  resume_body();
+  resume_next_upload();
 }
 
 void asio_port::account(connection& conn) {
   auto unsent = conn.accounted.unsent;
   count(conn);
-  while (total_.unauthenticated > parts.limits.unauthenticated_bytes) {
+  while (total_memory_.unauthenticated > parts.limits.unauthenticated_bytes) {
     warn_throttled("connections without credentials are closed: they need too much memory");
     evict_unauthenticated();
   }
@@ -1149,19 +1151,19 @@ bool asio_port::close_slowest_reader(const connection& newest) {
 }
 
 bool asio_port::pause_if_full(connection& conn) {
-  if (over_limit_upload_ == &conn || total_.arriving + total_.handled < parts.limits.body_bytes)
+  if (over_limit_upload_ == &conn || total_memory_.arriving + total_memory_.handled < parts.limits.body_bytes)
     return false;
-  paused_.push_back(conn.weak_from_this());
+  paused_uploads_.push_back(conn.weak_from_this());
   return true;
 }
 
 /// Resumes one upload at a time; its next step calls this function again.
-void asio_port::resume_body() {
-  auto has_capacity = total_.arriving + total_.handled < parts.limits.body_bytes;
-  while (!paused_.empty()
-         && (has_capacity || (over_limit_upload_ == nullptr && total_.handled < parts.limits.body_bytes))) {
-    auto next = paused_.front().lock();
-    paused_.pop_front();
+void asio_port::resume_next_upload() {
+  auto has_capacity = total_memory_.arriving + total_memory_.handled < parts.limits.body_bytes;
+  while (!paused_uploads_.empty()
+         && (has_capacity || (over_limit_upload_ == nullptr && total_memory_.handled < parts.limits.body_bytes))) {
+    auto next = paused_uploads_.front().lock();
+    paused_uploads_.pop_front();
     if (!next || !next->is_paused)
       continue;
     if (!has_capacity)

@@ -13,20 +13,20 @@ namespace {
 using description = nlohmann::ordered_json;
 using string_list = std::vector<std::string>;
 
-constexpr std::string_view one_part = "{}";
+constexpr std::string_view segment_wildcard = "{}";
 constexpr std::string_view rest_of_path = "{...}";
 
 /// Upper bound for `http_route::body_bytes_max`. A single body may exceed the memory limit for all bodies.
 constexpr std::size_t route_body_bytes_max = std::size_t{128} << 20;
 
 /// Limit on path segments or query parameters, since each costs time on the I/O thread.
-constexpr std::size_t parts_max = 2048;
+constexpr std::size_t url_parts_max = 2048;
 
 string_list split_at(char separator, std::string_view text) {
   string_list result;
   for (std::size_t begin = 0; begin <= text.size();) {
-    if (result.size() == parts_max)
-      throw bad_input("the path or the query has more than " + std::to_string(parts_max) + " parts", 414);
+    if (result.size() == url_parts_max)
+      throw bad_input("the path or the query has more than " + std::to_string(url_parts_max) + " parts", 414);
     auto end = std::min(text.find(separator, begin), text.size());
     result.emplace_back(text.substr(begin, end - begin));
     begin = end + 1;
@@ -62,14 +62,15 @@ std::optional<string_list> match(const string_list& pattern, const string_list& 
   for (std::size_t i = 0; i < path.size(); ++i)
     if (i >= pattern.size())
       values.back() += "/" + path[i];
-    else if (pattern[i] == rest_of_path || (pattern[i] == one_part && !path[i].empty()))
+    else if (pattern[i] == rest_of_path || (pattern[i] == segment_wildcard && !path[i].empty()))
       values.push_back(path[i]);
     else if (pattern[i] != path[i])
       return std::nullopt;
   return values;
 }
 
-std::map<std::string, std::string> query_of(std::string_view target, const std::map<std::string, bool>& known) {
+std::map<std::string, std::string> parse_query_string(std::string_view target,
+                                                      const std::map<std::string, bool>& known) {
   std::map<std::string, std::string> result;
   auto mark = target.find('?');
   for (std::string_view each : split_at('&', mark != std::string_view::npos ? target.substr(mark + 1) : "")) {
@@ -103,7 +104,7 @@ struct parsed_path {
 
 /// Throws `std::invalid_argument`, like the functions below.
 parsed_path parse_path(const std::string& path) {
-  if (!path.starts_with('/') || path.size() >= parts_max)
+  if (!path.starts_with('/') || path.size() >= url_parts_max)
     throw std::invalid_argument{"its path must begin with /, and be shorter than 2048 bytes"};
   auto is_plain = [](const std::string& text) {
     return std::ranges::all_of(text, [](char c) { return c > ' ' && c < '\x7f'; })
@@ -120,7 +121,7 @@ parsed_path parse_path(const std::string& path) {
                                   + "\", but a part is plain text, or {name} with a new name, or at the end {name...}"};
     if (is_placeholder)
       result.names.push_back(name);
-    result.parts.emplace_back(is_rest ? rest_of_path : is_placeholder ? one_part : std::string_view{name});
+    result.parts.emplace_back(is_rest ? rest_of_path : is_placeholder ? segment_wildcard : std::string_view{name});
     result.openapi_path += is_placeholder ? "/{" + name + "}" : "/" + name;
     result.shape += is_placeholder ? "/{}" : "/" + name;
   }
@@ -234,7 +235,7 @@ failure_or<route_table> route_table::make(std::vector<served_route> routes, cons
       return invalid_argument("raft_parts.http_routes has the route \"" + served.route.method + " " + served.route.path
                               + "\", but " + e.what());
     }
-  auto rank = [](const std::string& part) { return part == rest_of_path ? 2 : part == one_part ? 1 : 0; };
+  auto rank = [](const std::string& part) { return part == rest_of_path ? 2 : part == segment_wildcard ? 1 : 0; };
   std::ranges::stable_sort(table.rows_, [&](const row& x, const row& y) {
     return std::ranges::lexicographical_compare(x.parts, y.parts, {}, rank, rank);
   });
@@ -270,7 +271,7 @@ admission route_table::admit(request_head& head, const access_rules& rules, pres
   check_body_size(head.body_bytes, served.route.body_bytes_max);
   if (served.needs_json && !header_of(head.request, "content-type").starts_with("application/json"))
     throw bad_input("the body must be JSON: send Content-Type: application/json", 415);
-  head.request.query = query_of(head.target, found.parameters);
+  head.request.query = parse_query_string(head.target, found.parameters);
   return {&served.route, served.pool ? served.pool(head.request) : nullptr,
           std::make_shared<admitted_request>(rules.control, std::move(proof), head, needs_audit(served.route),
                                              served.needs_json)};

@@ -49,8 +49,8 @@ struct growing_body {
 using beast_parser = http::request_parser<growing_body>;
 
 /// Headers that affect framing or authorization, and therefore must not appear twice.
-constexpr std::string_view single_headers[] = {"host",         "origin",         "authorization",
-                                               "content-type", "sec-fetch-site", "content-length"};
+constexpr std::string_view non_repeatable_headers[] = {"host",         "origin",         "authorization",
+                                                       "content-type", "sec-fetch-site", "content-length"};
 
 std::string to_lower_case(beast::string_view text) {
   std::string result{text.data(), text.size()};
@@ -88,7 +88,7 @@ void read_request_line(const beast_parser::value_type& from, request_head& to) {
 void read_headers(const beast_parser::value_type& from, request_head& to) {
   for (const auto& field : from) {
     auto [at, is_new] = to.request.headers.try_emplace(to_lower_case(field.name_string()));
-    if (!is_new && std::ranges::count(single_headers, at->first) > 0)
+    if (!is_new && std::ranges::count(non_repeatable_headers, at->first) > 0)
       throw bad_input("the header " + at->first + " appears twice");
     at->second.append(is_new ? "" : ", ").append(field.value().data(), field.value().size());
   }

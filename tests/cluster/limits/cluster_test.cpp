@@ -30,7 +30,7 @@ struct plain_map {
   }
 
   map_outcome remove(partition_id id) {
-    map_begin removal;
+    map_begin_operation removal;
     removal.kind = operation_kind::remove;
     removal.source = id;
     removal.force = true;
@@ -76,7 +76,7 @@ CAF_TEST(the map forgets removed partitions but not that their ids are used) {
 CAF_TEST(after 10000 removals with chosen ids the cluster selects the ids) {
   plain_map x;
   constexpr partition_id lowest{3};
-  for (std::uint64_t i = 0; i < map_state::removed_max; ++i)
+  for (std::uint64_t i = 0; i < map_state::tombstones_max; ++i)
     CAF_REQUIRE(x.remove(x.create(lowest + i).partition).changed);
   constexpr partition_id chosen{1'000'000};
   CAF_CHECK(says(x.create(chosen), status::errored, "the maximum is 10000: omit the id"));
@@ -177,9 +177,9 @@ CAF_TEST(a node forgets the leaders of other partitions when their table is full
   auto deny = [&](std::uint64_t id) { leaders.record_response(partition_id{id}, other, status::not_hosted, {}); };
   for (std::uint64_t id = 1; id <= leader_cache::known_max; ++id)
     deny(id);
-  CAF_CHECK(leaders.has_denied(p, other));
+  CAF_CHECK(leaders.has_denied_leadership(p, other));
   deny(leader_cache::known_max + 1);
-  CAF_CHECK(!leaders.has_denied(p, other));
+  CAF_CHECK(!leaders.has_denied_leadership(p, other));
   deny(p.value());
-  CAF_CHECK(leaders.has_denied(p, other));
+  CAF_CHECK(leaders.has_denied_leadership(p, other));
 }

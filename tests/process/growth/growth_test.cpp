@@ -13,7 +13,7 @@ namespace {
 constexpr std::uint64_t mebibyte = 1 << 20;
 
 template <class Run>
-std::map<std::string, growth::step> steps_of(Run run, growth::plan plan) {
+std::map<std::string, growth::step> current_phase_steps(Run run, growth::plan plan) {
   process_test::temporary_directory scratch;
   plan.directory = scratch / "growth";
   plan.timeout = 3 * process_test::timeout;
@@ -33,12 +33,12 @@ std::map<std::string, growth::step> steps_of(Run run, growth::plan plan) {
 } // namespace
 
 CAF_TEST(a store splits by itself and keeps its data through two joins and a new disk and a restore) {
-  auto steps =
-    steps_of(growth::grow, {.bytes = 24 * mebibyte,
-                            .value_bytes = 8192,
-                            .split_bytes = 2 * mebibyte,
-                            .replication_factor = 3,
-                            .arguments = {"--compact-every-bytes=262144", "--replica-balancer-interval=1000"}});
+  auto steps = current_phase_steps(growth::grow,
+                                   {.bytes = 24 * mebibyte,
+                                    .value_bytes = 8192,
+                                    .split_bytes = 2 * mebibyte,
+                                    .replication_factor = 3,
+                                    .arguments = {"--compact-every-bytes=262144", "--replica-balancer-interval=1000"}});
   CAF_CHECK(steps["restore"].partitions >= 12);
   CAF_CHECK_EQUAL(steps["fill"].last_failure + steps["last splits"].last_failure, "");
   CAF_CHECK(steps["replaced disk"].writes > 0);
@@ -46,7 +46,7 @@ CAF_TEST(a store splits by itself and keeps its data through two joins and a new
 }
 
 CAF_TEST(no write fails while a partition of the store is split and merged) {
-  auto steps = steps_of(growth::move, {.bytes = 48 * mebibyte});
+  auto steps = current_phase_steps(growth::move, {.bytes = 48 * mebibyte});
   CAF_CHECK(steps["split"].writes + steps["merge"].writes > 0);
   CAF_CHECK_EQUAL(steps["split"].last_failure + steps["merge"].last_failure, "");
 }

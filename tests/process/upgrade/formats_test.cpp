@@ -91,8 +91,8 @@ replicated_state system_state() {
   second.id = raft_id{(9ull << 32) + 2};
   second.name = "n2";
   add(map_initialize{3, {first, second}, 2, 77});
-  add(map_begin{operation_kind::split, partition_id{1}, {}, true, any_key, false, false});
-  add(map_prefer{partition_id{2}, {{}, "rack-1"}});
+  add(map_begin_operation{operation_kind::split, partition_id{1}, {}, true, any_key, false, false});
+  add(map_prefer_leader{partition_id{2}, {{}, "rack-1"}});
   return state;
 }
 
@@ -165,9 +165,9 @@ named_samples samples(caf::actor_system& system) {
   joins.address = {"10.0.0.3", 4000};
   joins.name = "n3";
   all["map_command_join"] = sample_of(map_command{joins}, decode_map_command);
-  all["map_command_begin"] =
-    sample_of(map_command{map_begin{operation_kind::remove, partition_id{1}, {}, false, any_key, false, true, true}},
-              decode_map_command);
+  all["map_command_begin"] = sample_of(
+    map_command{map_begin_operation{operation_kind::remove, partition_id{1}, {}, false, any_key, false, true, true}},
+    decode_map_command);
   all["map_command_restore"] = sample_of(
     map_command{map_restore{{raft_id{3}, {"host", 1}, "zone", member_role::learner, {}, false, "n3", {}}, 77}},
     decode_map_command);

@@ -82,25 +82,25 @@ std::vector<node_reply> replies() {
 
 std::vector<map_command> commands() {
   const member_info member{three, {"host", 1}, "zone", member_role::voter, {}, false, "n3", {"client", 2}};
-  return {
-    map_initialize{4, {member}, 3, 77, 2},
-    map_create{partition_id{7}, true, {5, 9}, 3},
-    map_begin{operation_kind::split, partition_id{1}, {}, true, 9, false, false, false, map_version{7}, {one, two}},
-    map_advance{operation_id{12}, operation_phase::fencing, operation_phase::rolling_back, "why"},
-    map_cancel{operation_id{13}},
-    member_change{.what = member_step::leave,
-                  .node = three,
-                  .address = {},
-                  .zone = {},
-                  .evicted = true,
-                  .expected = roster_version{6},
-                  .removes = true},
-    map_replication{partition_id{8}, 5},
-    map_place{partition_id{3}, map_version{9}, placement_phase::adding, {one, two}},
-    map_rename{78},
-    map_prefer{partition_id{2}, {three, {}}},
-    map_restore{{three, {"host", 1}, "zone", member_role::learner, {}, false, "n3", {"client", 2}}, 79},
-    map_pause{}};
+  return {map_initialize{4, {member}, 3, 77, 2},
+          map_create{partition_id{7}, true, {5, 9}, 3},
+          map_begin_operation{
+            operation_kind::split, partition_id{1}, {}, true, 9, false, false, false, map_version{7}, {one, two}},
+          map_advance{operation_id{12}, operation_phase::fencing, operation_phase::rolling_back, "why"},
+          map_cancel{operation_id{13}},
+          member_change{.what = member_step::leave,
+                        .node = three,
+                        .address = {},
+                        .zone = {},
+                        .evicted = true,
+                        .expected = roster_version{6},
+                        .removes = true},
+          map_replication{partition_id{8}, 5},
+          map_place_replicas{partition_id{3}, map_version{9}, placement_phase::adding, {one, two}},
+          map_set_cluster_id{78},
+          map_prefer_leader{partition_id{2}, {three, {}}},
+          map_restore{{three, {"host", 1}, "zone", member_role::learner, {}, false, "n3", {"client", 2}}, 79},
+          map_pause{}};
 }
 
 template <class T>

@@ -37,7 +37,7 @@ void change_release(cluster& servers, client& user, std::size_t node, const std:
   servers.program(node) = program;
   auto trial = servers.command_line(node);
   trial.emplace_back("--check");
-  CAF_CHECK(run_program(servers.scratch(), trial).says("This release reads all 4 partitions"));
+  CAF_CHECK(run_program(servers.scratch(), trial).says("can read the log (partitions: 4)"));
   servers.start(node);
   user.await_ready(node);
 }

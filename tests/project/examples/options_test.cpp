@@ -50,7 +50,7 @@ void check_names_in(const std::string& text, const std::vector<std::string>& arg
   static const std::regex option{"(--[a-z][a-z-]*)"}, word{R"(((?:security\.)?[a-z]+(?:_[a-z]+)+|security\.[a-z]+))"};
   for (const auto& name : matches(text, option))
     if (!options.contains(name) && std::ranges::none_of(arguments, [&](const auto& x) { return x.starts_with(name); }))
-      CAF_ERROR("\"" << text << "\" names " << name << ", which is no option");
+      CAF_ERROR("\"" << text << "\" names " << name << ", which is not an option");
   for (const auto& name : matches(text, word))
     if (name.starts_with("security.") || find_setting(name) != nullptr)
       CAF_ERROR("\"" << text << "\" names the member " << name);
@@ -438,14 +438,14 @@ CAF_TEST(each error of the library names options) {
 }
 
 CAF_TEST(a mistyped option gets a suggestion) {
-  rejected({"--http-prot", "1"}, {"--http-prot is no option; a similar one is --http-port"});
-  rejected({"--raft-prot", "1"}, {"a similar one is --port"});
-  rejected({"--credentials=f"}, {"a similar one is --credentials-file"});
-  rejected({"--confg", "f"}, {"a similar one is --config"});
-  rejected({"start"}, {"\"start\" belongs to no option"});
+  rejected({"--http-prot", "1"}, {"--http-prot is not an option; the closest match is --http-port"});
+  rejected({"--raft-prot", "1"}, {"the closest match is --port"});
+  rejected({"--credentials=f"}, {"the closest match is --credentials-file"});
+  rejected({"--confg", "f"}, {"the closest match is --config"});
+  rejected({"start"}, {"\"start\" does not belong to any option"});
   rejected({"--read-only", "false"}, {"--NAME=false"});
   options_file file{"\nclientport = 1\n"};
-  rejected({"--config", file.path()}, {":2: clientport is no option; a similar one is client-port"});
+  rejected({"--config", file.path()}, {":2: clientport is not an option; the closest match is client-port"});
 }
 
 CAF_TEST(an option with two values is rejected and a list grows) {
@@ -555,7 +555,7 @@ CAF_TEST(names in the configuration file may have underscores) {
 
 CAF_TEST(unknown names and empty values in the configuration file are rejected) {
   options_file misspelt{"wal-adapter = sqlite\nraft-nodenam = n1\n"};
-  rejected({"--config", misspelt.path()}, {misspelt.path() + ":2: raft-nodenam is no option"});
+  rejected({"--config", misspelt.path()}, {misspelt.path() + ":2: raft-nodenam is not an option"});
   options_file too_short{"wal-adapter = sqlite\n#\n \nxy\n"};
   rejected({"--config", too_short.path()}, {":4: xy"});
   options_file empty{"wal-adapter = sqlite\nraft-port = 1\njoin =\n"};

@@ -184,9 +184,9 @@ CAF_TEST(the counterpart of a setting is a setting unless it names its type) {
 }
 
 CAF_TEST(the server knows each option of the original) {
-  CAF_CHECK(test::contains(response_to("--raft-prot=1"), "is no option"));
+  CAF_CHECK(test::contains(response_to("--raft-prot=1"), "is not an option"));
   for (const auto& row : mappings_in(section(page(first_page), "Options of the server")))
     for (const auto& option : row.theirs)
-      if (test::contains(response_to(option + "=1"), "is no option"))
+      if (test::contains(response_to(option + "=1"), "is not an option"))
         CAF_ERROR("the server does not know " << option);
 }

@@ -71,6 +71,12 @@ CAF_TEST(the exit status distinguishes invalid options from a failed start) {
     CAF_CHECK(installation(name, "authorities = a.pem").exits("--check", 2, "use ca-file"));
     installation x{name};
     CAF_CHECK(x.exits("--komander.auth-mode=mutual-tls", 2, "komander.auth-mode"));
+    CAF_CHECK(x.exits("--komander.node-name=a", 2, "--node-name"));
+    CAF_CHECK(x.exits("--security.ca-file=a", 2, "--ca-file"));
+    CAF_CHECK(x.exits("--security.authorities_file=a", 2, "use --ca-file"));
+    CAF_CHECK(x.exits("--check --log-file /no/such/file", 1, "/no/such/file"));
+    CAF_CHECK(x.exits("--data-dir /dev/null/data --log-file '" + x.dir / "node.log'", 1, "/dev/null/data"));
+    CAF_CHECK(x.writes("node.log", "/dev/null/data"));
     CAF_CHECK(x.exits("--wal-adapter memory", 2, "loses the log"));
     CAF_CHECK(
       x.exits("--auth-mode mutual-tls --certificate /no/pem --private-key /no/key --ca-file /no/ca", 1, "/no/"));
@@ -119,7 +125,7 @@ CAF_TEST(signals rotate the JSON log and do not kill the process) {
     for (std::string line; std::getline(lines, line);) {
       auto object = nlohmann::json::parse(line);
       CAF_CHECK(object.at("time").get<std::string>().size() == 24 && object.contains("level")
-                && object.contains("logger") && object.contains("message"));
+                && object.at("logger") != "" && object.contains("message"));
     }
   }
 }
@@ -138,7 +144,8 @@ CAF_TEST(a start and a check reject a data directory that is locked or incomplet
       CAF_CHECK(is_rejected(error));
       fs::rename(x.dir / "aside", x.dir / part);
     }
-    CAF_CHECK(x.exits("--check", 0, "This release reads all"));
+    CAF_CHECK(x.exits("--check --node-name n2", 1, "log belongs to"));
+    CAF_CHECK(x.exits("--check", 0, "This release can read the log"));
   }
 }
 

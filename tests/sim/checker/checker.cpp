@@ -355,16 +355,16 @@ void checker::check_leader(view& x, raft_id node, partition_id partition, const 
       return "leader completeness: the new leader of term " + to_string(core.current_term()) + " lacks committed entry "
              + to_string(last);
     });
-    require(core.log().matches({self.first_of_term, core.current_term()})
-              || self.first_of_term <= core.log().boundary().index,
+    require(core.log().matches({self.term_start_index, core.current_term()})
+              || self.term_start_index <= core.log().boundary().index,
             "a leader begins without an entry of its term");
   }
   if (core.is_ready())
-    require(core.commit_index() >= self.first_of_term && x.applied >= self.first_of_term,
+    require(core.commit_index() >= self.term_start_index && x.applied >= self.term_start_index,
             "is ready before its first entry is committed and applied");
   // A leader uses a configuration when it has committed it after an entry of its own term.
   const auto& group = x.acting.back();
-  if (group.group_index && group.group_index <= core.commit_index() && core.commit_index() >= self.first_of_term) {
+  if (group.group_index && group.group_index <= core.commit_index() && core.commit_index() >= self.term_start_index) {
     require(group.group->old_voters.empty(), "does not leave a joint configuration that is committed");
     require(group.group->is_voter(node), "leads on although its removal is committed");
   }

@@ -50,7 +50,7 @@ void checker::check_change(const view& x, partition_id partition, const raft_cor
 /// Checks that a quorum of the configuration in the log of a new leader has voted for it.
 void checker::check_votes(const view& x, raft_id node, partition_id partition, const leader& self,
                           raft_term term) const {
-  auto before = x.group_at(std::min(self.first_of_term - 1, x.last()));
+  auto before = x.group_at(std::min(self.term_start_index - 1, x.last()));
   const auto& history = histories_[partition.value()];
   require(is_quorum(*before.group,
                     [&](raft_id voter) {

@@ -32,7 +32,7 @@ void elastic_facts::check_equal(std::vector<std::uint64_t>& known, partition_id 
 }
 
 void elastic_facts::committed(partition_id partition, const entry& x, const replicated_state& after) {
-  check_equal(states_[partition.value()], partition, x.index, std::string{after.encode_common().view()},
+  check_equal(states_[partition.value()], partition, x.index, std::string{after.encode_without_results().view()},
               partition ? "the library's state" : "the partition map");
   auto& seen = seen_[partition.value()];
   if (x.index != seen + 1)
@@ -53,7 +53,7 @@ void elastic_facts::committed(partition_id partition, const entry& x, const repl
 }
 
 void elastic_facts::installed(partition_id partition, const replicated_state& state) {
-  check_equal(states_[partition.value()], partition, state.index(), std::string{state.encode_common().view()},
+  check_equal(states_[partition.value()], partition, state.index(), std::string{state.encode_without_results().view()},
               "what a snapshot has brought");
 }
 

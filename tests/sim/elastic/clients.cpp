@@ -316,7 +316,7 @@ std::optional<map_command> elastic_clients::draw_begin(const partition_map& map)
   if (kept.empty())
     return std::nullopt;
   const auto& source = *kept[random_.below(kept.size())];
-  map_begin x;
+  map_begin_operation x;
   x.source = source.id;
   if (random_.chance(0.05)) {
     x.kind = operation_kind::remove;

@@ -32,7 +32,7 @@ std::vector<partition_id> elastic_host::start(std::uint64_t life) {
   calls.timeout = plan.call_timeout;
   calls.base = life << 32;
   calls.open_max = 32;
-  calls.served_max = 16;
+  calls.calls_per_peer_max = 16;
   calls.dedup_window = 64;
   table_.emplace(calls);
   published_map_ = {};
@@ -169,7 +169,7 @@ void elastic_host::do_hosting() {
   for (auto id : orders.load_votes)
     chores_.push_back({owner_.disk_due(), [this, id] {
                          auto log = owner_.recovered(id);
-                         hosting_->votes_loaded(id, log.state, placement_of(log, self_));
+                         hosting_->votes_loaded(id, log.state, member_placement_version(log, self_));
                          do_hosting();
                        }});
   for (auto id : orders.drop)
@@ -229,7 +229,7 @@ void elastic_host::ask(node_request what, reply_callback done, raft_id to) {
   if (to)
     return to == self_ ? serve_locally(id, what) : send_to(to, id, what);
   auto is_in_map = hosting_->map() && hosting_->map()->find(partition) != nullptr;
-  auto is_unknown = !leader || (leader != self_ && elsewhere_.has_denied(partition, leader));
+  auto is_unknown = !leader || (leader != self_ && elsewhere_.has_denied_leadership(partition, leader));
   if (context_.settings.rosters && is_unknown && (core == nullptr || is_in_map))
     return send_to_replica(id, open_.at(id), partition);
   if (!leader) {

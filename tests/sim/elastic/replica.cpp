@@ -365,7 +365,7 @@ std::optional<control_result> elastic_replica::reject_control(const bytes& paylo
     auto command = decode_map_command(payload);
     if (!command)
       return rejected(status::invalid_argument, "no command");
-    const auto* begin = std::get_if<map_begin>(&*command);
+    const auto* begin = std::get_if<map_begin_operation>(&*command);
     auto names =
       std::holds_alternative<map_create>(*command) || (begin != nullptr && begin->kind == operation_kind::split);
     if (names && state().map().map().next_id.value() + names_spared > partitions_max_)
@@ -456,7 +456,7 @@ std::optional<range_part> elastic_replica::begin_export(const waiting_export& x)
     made.leader = part.leader;
     made.machine_version = state().machine_version();
     if (made.last)
-      made.library = state().encode_moving(asked.what);
+      made.library = state().encode_for_key_move(asked.what);
   }
   return export_->core.part();
 }

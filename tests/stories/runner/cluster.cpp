@@ -331,7 +331,7 @@ bool cluster::complete_one(member& m, work what) {
     check(checker_.wrote(m.disk));
     auto number = m.writes.front().number;
     m.writes.pop_front();
-    m.core->step(durable_input{number});
+    m.core->step(write_durable_input{number});
   } else if (what == work::applies) {
     if (m.applies.empty())
       return false;
@@ -382,7 +382,7 @@ void cluster::transfer(raft_id node, raft_id target) {
   auto& core = core_at(node);
   proposal_id id{next_id_++};
   checker_.asked(id);
-  core.step(transfer_input{id, target});
+  core.step(leader_transfer_input{id, target});
   pump(node);
 }
 
@@ -416,12 +416,12 @@ void cluster::suspect(raft_id node, raft_id peer) {
 }
 
 void cluster::set_stalled(raft_id node, bool stalled) {
-  core_at(node).step(disk_input{stalled});
+  core_at(node).step(disk_stall_input{stalled});
   pump(node);
 }
 
 void cluster::set_hanging(raft_id node, bool hangs) {
-  core_at(node).step(machine_input{hangs});
+  core_at(node).step(apply_stall_input{hangs});
   pump(node);
 }
 

@@ -82,11 +82,11 @@ CAF_TEST(both ports together leave file descriptors for the node) {
     control->set_descriptor_limit(descriptors);
     auto admitted = take_all(connections, {"a", true});
     admitted += take_all(connections, {"b", true});
-    CAF_CHECK_EQUAL(admitted + 2 * control->unadmitted_max(this, 0), sockets);
+    CAF_CHECK_EQUAL(admitted + 2 * control->update_unadmitted_quota(this, 0), sockets);
     claims.clear();
   }
-  CAF_CHECK_EQUAL(control->unadmitted_max(&now, 5000), 8192u);
-  CAF_CHECK_EQUAL(control->unadmitted_max(&woken, 0), 3192u);
+  CAF_CHECK_EQUAL(control->update_unadmitted_quota(&now, 5000), 8192u);
+  CAF_CHECK_EQUAL(control->update_unadmitted_quota(&woken, 0), 3192u);
 }
 
 CAF_TEST(a burst of large reads runs a few at a time even after many small ones) {

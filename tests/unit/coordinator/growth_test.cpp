@@ -123,7 +123,7 @@ struct world : map_story {
       for (const auto& step : steps) {
         CAF_REQUIRE(++moves < 1000 && commit(step).changed);
         for (auto to : {placement_phase::switching, placement_phase::settled})
-          commit(map_place{step.partition, map().find(step.partition)->placement.version, to, {}});
+          commit(map_place_replicas{step.partition, map().find(step.partition)->placement.version, to, {}});
       }
     }
   }
@@ -305,7 +305,7 @@ CAF_TEST(a move of replicas holds back only the split of its own partition) {
   world x{2, 4, 3};
   x.fill(x.partition(1).range, 500 * mib);
   x.fill(x.partition(2).range, 300 * mib);
-  x.commit(map_place{
+  x.commit(map_place_replicas{
     partition_id{1}, x.partition(1).placement.version, placement_phase::adding, {raft_id{2}, raft_id{3}, raft_id{4}}});
   x.findings = {found(finding_code::replica_behind, 4, {partition_id{1}})};
   CAF_CHECK_EQUAL(x.resize(), "s");
@@ -361,9 +361,9 @@ CAF_TEST(neighbours with another factor or preferred leader stay apart) {
   x.fill({}, 65 * mib);
   CAF_CHECK(!x.plan().next); // above a quarter
   x.fill({}, 63 * mib);
-  x.commit(map_prefer{partition_id{2}, {raft_id{1}, {}}});
+  x.commit(map_prefer_leader{partition_id{2}, {raft_id{1}, {}}});
   CAF_CHECK(!x.plan().next);
-  x.commit(map_prefer{partition_id{2}, {}});
+  x.commit(map_prefer_leader{partition_id{2}, {}});
   x.commit(map_replication{partition_id{1}, 2});
   CAF_CHECK(!x.plan().next);
   x.commit(map_replication{partition_id{1}, 0});

@@ -370,7 +370,7 @@ std::optional<map_command> model_cluster::draw_begin(const partition_map& map) {
   if (kept.empty())
     return std::nullopt;
   const auto& source = *kept[random_.below(kept.size())];
-  map_begin x;
+  map_begin_operation x;
   x.source = source.id;
   x.application_moves_data = random_.chance(0.1);
   if (random_.chance(0.05)) {

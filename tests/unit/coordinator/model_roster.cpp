@@ -260,7 +260,7 @@ void model_roster::arrive(const caller& from, const node_request& request) {
   }
   auto command = decode_map_command(std::get<control_proposal>(request).payload);
   const auto* step = command ? std::get_if<member_change>(&*command) : nullptr;
-  const auto* move = command ? std::get_if<map_place>(&*command) : nullptr;
+  const auto* move = command ? std::get_if<map_place_replicas>(&*command) : nullptr;
   if ((from.places ? static_cast<const void*>(move) : step) == nullptr) {
     fail("the proposal is neither a step of a member nor of replicas");
     return;
@@ -330,7 +330,7 @@ void model_roster::applied(const member_change& change) {
   }
 }
 
-void model_roster::applied(const map_place& move) {
+void model_roster::applied(const map_place_replicas& move) {
   ++report_.counts[std::string{to_string(move.to)}];
   const auto& where = state_.map().find(move.partition)->placement;
   const auto& y = groups_.at(move.partition);
@@ -462,7 +462,7 @@ void model_roster::step_users() {
   } else if (groups_.size() <= groups_wanted) {
     apply(map_create{});
   } else {
-    map_begin x;
+    map_begin_operation x;
     x.kind = operation_kind::remove;
     x.source = std::next(groups_.begin(), static_cast<std::ptrdiff_t>(random_.between(1, groups_.size() - 1)))->first;
     x.allow_unowned_range = true;

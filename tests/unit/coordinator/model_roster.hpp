@@ -97,7 +97,7 @@ private:
   // -- logs --
   map_outcome apply(const map_command& command);
   void applied(const member_change& change);
-  void applied(const map_place& move);
+  void applied(const map_place_replicas& move);
   void ask(const caller& from, const group_request& request);
   void step_group(partition_id id, model_group& group);
   void step_lags(model_group& group);

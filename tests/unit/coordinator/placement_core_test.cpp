@@ -18,7 +18,7 @@ std::string describe_step(const node_request& request) {
   if (proposal == nullptr)
     return describe_request(request);
   auto command = decode_map_command(proposal->payload);
-  const auto& step = std::get<map_place>(*command);
+  const auto& step = std::get<map_place_replicas>(*command);
   return to_string(step.partition) + " " + std::string{to_string(step.to)}
          + (step.replicas.empty() ? "" : " " + text_of(step.replicas));
 }
@@ -119,7 +119,7 @@ private:
   }
 };
 
-map_place moving(const stage& cluster, std::uint64_t partition, std::vector<raft_id> replicas) {
+map_place_replicas moving(const stage& cluster, std::uint64_t partition, std::vector<raft_id> replicas) {
   return {partition_id{partition}, cluster.story.partition(partition).placement.version, placement_phase::adding,
           std::move(replicas)};
 }
@@ -194,9 +194,10 @@ CAF_TEST(a new leader continues each phase) {
     x.story.commit(moving(x, 1, ids({2, 4})));
     if (steps > 0)
       x.story.commit(
-        map_place{partition_id{1}, x.story.partition(1).placement.version, placement_phase::switching, {}});
+        map_place_replicas{partition_id{1}, x.story.partition(1).placement.version, placement_phase::switching, {}});
     if (steps > 1)
-      x.story.commit(map_place{partition_id{1}, x.story.partition(1).placement.version, placement_phase::settled, {}});
+      x.story.commit(
+        map_place_replicas{partition_id{1}, x.story.partition(1).placement.version, placement_phase::settled, {}});
     x.lead();
     CAF_CHECK_EQUAL(x.asked(), steps == 0 ? "1: 1 2 + 4" : "1: 2 4");
   }
@@ -302,7 +303,7 @@ CAF_TEST(replicas move for an even distribution only in a stable cluster) {
   stage x{3, 3, 1, {{.replica_balancer_interval = seconds{30}}}};
   x.story.commit(moving(x, 2, ids({1})));
   for (auto to : {placement_phase::switching, placement_phase::settled})
-    x.story.commit(map_place{partition_id{2}, x.story.partition(2).placement.version, to, {}});
+    x.story.commit(map_place_replicas{partition_id{2}, x.story.partition(2).placement.version, to, {}});
   x.lead();
   x.asked();
   x.reached("1: 1");

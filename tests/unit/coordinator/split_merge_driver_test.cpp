@@ -199,7 +199,7 @@ CAF_TEST(an operation goes on without a partition that was removed by force) {
   x.fencing(x.story.merge(1, 2));
   x.lead();
   CAF_CHECK_EQUAL(x.asked(), "fence 1 g2");
-  map_begin removal{operation_kind::remove, partition_id{1}, {}, false, any_key, false, true, true};
+  map_begin_operation removal{operation_kind::remove, partition_id{1}, {}, false, any_key, false, true, true};
   x.story.commit(removal);
   x.show();
   CAF_CHECK_EQUAL(x.asked(), "discard 2 g1"); // without `unfence 1`
@@ -211,7 +211,7 @@ CAF_TEST(an operation goes on without a partition that was removed by force) {
 
 CAF_TEST(the library copies nothing if the application moves its data) {
   stage x{1};
-  map_begin split{operation_kind::split, partition_id{1}, {}, true, 1000, true, false};
+  map_begin_operation split{operation_kind::split, partition_id{1}, {}, true, 1000, true, false};
   x.story.commit(split);
   x.lead();
   CAF_CHECK_EQUAL(x.asked(), "advance 2 copying > fencing");
@@ -438,10 +438,10 @@ CAF_TEST(a copy that begins five times without an end is rolled back) {
 CAF_TEST(an automatic split that loses its copy under the fence is rolled back) {
   for (auto has_new_leader : {false, true}) {
     stage x{1};
-    map_begin split;
+    map_begin_operation split;
     split.source = partition_id{1};
     split.routed = true;
-    split.planned_in = x.story.state.map().version;
+    split.planned_map_version = x.story.state.map().version;
     x.story.commit(split);
     x.lead();
     x.asked();

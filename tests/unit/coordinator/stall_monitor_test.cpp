@@ -109,7 +109,8 @@ CAF_TEST(a leave names the partition that does not release the member) {
 CAF_TEST(a move of a replica names its new node and ends when it has settled) {
   watched x;
   auto step = [&](placement_phase to, std::vector<raft_id> replicas = {}) {
-    x.commit(map_place{partition_id{1}, x.story.state.map().find(partition_id{1})->placement.version, to, replicas});
+    x.commit(
+      map_place_replicas{partition_id{1}, x.story.state.map().find(partition_id{1})->placement.version, to, replicas});
   };
   step(placement_phase::adding, ids({1}));
   step(placement_phase::settled);

@@ -169,7 +169,7 @@ struct partition_by_hand {
   store_rules rules = make_rules(code);
   rows_in_memory rows;
   partition_id partition{1};
-  std::uint32_t version = guard_version;
+  std::uint32_t version = expiry_guard_version;
   millis now = 1000h;
   millis steady = 1h;
   millis uncertainty = {};
@@ -403,7 +403,7 @@ CAF_TEST(rows keep their first format during an upgrade and get their guard afte
   run(batch_of(bob, remind{}));
   for (const auto& [name, each] : rows.all)
     CAF_CHECK(!unpack_guarded(each.value).guard);
-  version = guard_version;
+  version = expiry_guard_version;
   jump(48h);
   jump(48h);
   CAF_CHECK_EQUAL(add_once(), 1);

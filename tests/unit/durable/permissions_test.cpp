@@ -90,7 +90,7 @@ struct guarded_vaults {
     config.data_dir = disk / "data";
     config.security.credentials_file = test::write_credentials(disk / "credentials", lines);
     bank = spawn_durable<vault>(system, config, durable_options{}.offer<vault, add, peek>()).value();
-    audit = audit_of(&system, bank->node().id());
+    audit = audit_trail_of(&system, bank->node().id());
     CAF_REQUIRE(call(bank->actor<vault>("ann"), add{}).ok());
   }
 

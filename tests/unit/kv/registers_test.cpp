@@ -82,7 +82,7 @@ private:
     store.get(keys[random_() % keys.size()], [=, this](const failure_or<kv::item>& found) {
       --open;
       if (found || rejection_in(found) == kv::rejection_code::missing)
-        has_read(what, found ? *found : kv::item{});
+        needs_read_barrier(what, found ? *found : kv::item{});
     });
   }
 
@@ -95,7 +95,7 @@ private:
       if (!items.empty()
           && (items.size() != keys_of(what.key).size() || items[0].mod_revision != items.back().mod_revision))
         wrong = "a list shows a part of a transaction";
-      has_read(what, items.empty() ? kv::item{} : items[0]);
+      needs_read_barrier(what, items.empty() ? kv::item{} : items[0]);
     });
   }
 
@@ -145,7 +145,7 @@ private:
     });
   }
 
-  void has_read(lin::operation what, const kv::item& found) {
+  void needs_read_barrier(lin::operation what, const kv::item& found) {
     what.value = number_in(found);
     known_[what.key] = found;
     end(what);

@@ -253,7 +253,7 @@ struct port_with_permissions : fixture {
 
   temporary_directory directory;
   std::string file = directory.path() + "/credentials";
-  std::shared_ptr<audit_trail> audit = audit_of(&server, node.id());
+  std::shared_ptr<audit_trail> audit = audit_trail_of(&server, node.id());
   endpoint guarded;
 };
 

@@ -26,18 +26,18 @@ CAF_TEST(a node shows a renewal of its start only when it is stored) {
   x.serve([&](const wal_metadata_set& response) { stored.push_back(response); });
   x.run([&] {
     record.start();
-    record.renew_start();
+    record.renew_start_record();
   });
   CAF_CHECK(stored.empty());
   for (auto i = 0; i < 2; ++i) { // the second renewal waits for the first
     x.pass(x.node.config.start_record_interval);
-    x.run([&] { record.renew_start(); });
+    x.run([&] { record.renew_start_record(); });
   }
   CAF_REQUIRE(stored.size() == 1);
   CAF_CHECK(x.node.identity->identity().renewals.front() == 0);
   record.on_stored(stored.front());
   CAF_CHECK(x.node.identity->identity().renewals.front() == 1);
-  x.run([&] { record.renew_start(); });
+  x.run([&] { record.renew_start_record(); });
   record.on_stored({starts_key, "the disk has failed"});
   CAF_CHECK(x.node.identity->identity().renewals.front() == 1);
 }

@@ -83,7 +83,7 @@ CAF_TEST(a start that was rejected leaves no name in an unused log) {
   CAF_REQUIRE(reset_unused_log(*log, n2, "shop"));
   CAF_CHECK(is_same_node(bound(*log, n2), n2));
   CAF_CHECK(*log->get_metadata(initial_members_key) == "");
-  CAF_REQUIRE(log->set_metadata(initial_members_key, std::string{joined_later})); // it was about to join
+  CAF_REQUIRE(log->set_metadata(initial_members_key, std::string{not_initial_member})); // it was about to join
   CAF_REQUIRE(reset_unused_log(*log, n1, "shop"));
   CAF_CHECK(is_same_node(bound(*log, n1), n1));
 }

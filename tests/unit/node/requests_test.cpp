@@ -21,7 +21,7 @@ struct routed : stage {
     running[p].proposals = std::make_shared<budget_share>(std::make_shared<node_budget>(queue_cost{2, 1000}));
     node.links->set_map(two_partitions());
     set_leader(p, n1);
-    serve([this](const checkpoint& x) { return router.append(x, small_request); },
+    serve([this](const checkpoint& x) { return router.append(x, small_request_cost); },
           [this](const read_barrier& x) { return router.on_read(x); },
           [this](const transfer_leadership& x) { return router.on_transfer(x); },
           [this](const change_partitions& x) { return router.on_change(x); });

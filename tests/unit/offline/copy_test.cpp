@@ -62,8 +62,8 @@ void fill(wal& log) {
   for (const auto& [key, value] : std::map<std::string, std::string>{{"cluster_id", "orders"},
                                                                      {"starts", "binary"},
                                                                      {recoveries_key, "2"},
-                                                                     {audit_key(1), "first"},
-                                                                     {audit_key(2), "second"},
+                                                                     {recovery_report_key(1), "first"},
+                                                                     {recovery_report_key(2), "second"},
                                                                      {hosted_record::name, encode(hosted)},
                                                                      {node_id_key, to_string(owner)}})
     CAF_REQUIRE(log.set_metadata(key, value));

@@ -143,7 +143,7 @@ struct stored_node {
     auto entries = open()->read(partition_id{0}, last, last, SIZE_MAX);
     CAF_REQUIRE(entries && entries->size() == 1);
     auto command = decode_map_command(entries->front().payload);
-    const auto* rename = command ? std::get_if<map_rename>(&*command) : nullptr;
+    const auto* rename = command ? std::get_if<map_set_cluster_id>(&*command) : nullptr;
     return rename != nullptr ? rename->cluster : 0;
   }
 
@@ -186,7 +186,7 @@ CAF_TEST(the survivor is the only voter of all its partitions in a new cluster o
     if (!report)
       CAF_FAIL(report.error().message);
     CAF_CHECK(node.cluster() != 0 && node.cluster() != old_cluster);
-    CAF_CHECK_EQUAL(report->cluster, cluster_text(node.cluster()));
+    CAF_CHECK_EQUAL(report->cluster, format_cluster_id(node.cluster()));
     CAF_CHECK_EQUAL(node.cluster_in_map(), node.cluster());
     CAF_CHECK(*read_former_clusters(*node.open()) == std::vector{old_cluster}); // state machines have stored it
     for (auto [partition, last] : std::map<std::uint64_t, std::uint64_t>{{0, 2}, {1, 1}, {2, 3}, {4, 2}}) {
@@ -219,7 +219,7 @@ CAF_TEST(the survivor is the only voter of all its partitions in a new cluster o
     // A second recovery has nothing to do.
     auto again = recover_offline(factory, request_with(gone, gone));
     CAF_CHECK(!again && contains(again.error().message, "only voter"));
-    CAF_CHECK_EQUAL(cluster_text(node.cluster()), report->cluster);
+    CAF_CHECK_EQUAL(format_cluster_id(node.cluster()), report->cluster);
   }
 }
 
@@ -353,7 +353,7 @@ CAF_TEST(a recovery that loses partitions on other nodes must be forced) {
   const std::pair<std::uint64_t, map_command> said[] = {
     {3, map_initialize{2, members, 3}},
     {4, map_create{partition_id{5}, false, {}, 1}},
-    {5, map_place{partition_id{5}, map_version{2}, placement_phase::adding, {d2}}},
+    {5, map_place_replicas{partition_id{5}, map_version{2}, placement_phase::adding, {d2}}},
   };
   partition_write more;
   more.partition = partition_id{};

@@ -26,7 +26,7 @@ public:
     auto output = core_.take_output();
     partition_write work{partition, output.state, {}, std::move(output.append), {}, {}, {}};
     auto written = (*log_)->write({&work, 1});
-    core_.step(durable_input{output.write});
+    core_.step(write_durable_input{output.write});
     delivery_.push(std::move(output.apply));
     while (auto batch = delivery_.next()) {
       delivered += batch->entries.size();

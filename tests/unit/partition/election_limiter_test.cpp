@@ -18,8 +18,8 @@ time_point at(time_span time) {
   return time_point{1h + time};
 }
 
-partition_pacer pace_of(std::uint64_t id, const std::shared_ptr<election_limiter>& node) {
-  partition_pacer result{partition_id{id}, node, 100ms, 600ms};
+election_pacer pace_of(std::uint64_t id, const std::shared_ptr<election_limiter>& node) {
+  election_pacer result{partition_id{id}, node, 100ms, 600ms};
   result.wake(at(0s));
   return result;
 }
@@ -79,11 +79,11 @@ public:
   }
 
 private:
-  using mailbox_item = std::variant<std::monostate, raft_message, durable_input>; ///< The first one is a tick.
+  using mailbox_item = std::variant<std::monostate, raft_message, write_durable_input>; ///< The first one is a tick.
 
   struct replica {
     raft_core core;
-    partition_pacer pace;
+    election_pacer pace;
     disk_stall_detector disk{1s};
     std::vector<mailbox_item> mailbox = {};
     bool has_tick = false;
@@ -111,7 +111,7 @@ private:
 
   static void sync(host& node) {
     for (auto left = 64; left > 0 && !node.writes.empty(); --left, node.writes.pop_front())
-      post(node, *node.writes.front().first, durable_input{node.writes.front().second});
+      post(node, *node.writes.front().first, write_durable_input{node.writes.front().second});
   }
 
   void work(host& node) {
@@ -138,14 +138,14 @@ private:
   void take(replica& self, const mailbox_item& what) {
     if (const auto* message = std::get_if<raft_message>(&what))
       return self.core.step(*message);
-    if (const auto* written = std::get_if<durable_input>(&what)) {
+    if (const auto* written = std::get_if<write_durable_input>(&what)) {
       self.disk.on_write_durable(written->write, disk_time(self));
       return self.core.step(*written);
     }
     self.has_tick = false;
     self.core.tick(now_, is_paced_ ? self.pace.tick(now_) : time_span{0});
     if (self.disk.update(disk_time(self)))
-      self.core.step(disk_input{self.disk.stalled()});
+      self.core.step(disk_stall_input{self.disk.stalled()});
     if (self.disk.try_start_probe())
       self.core.step(disk_probe_input{});
   }
@@ -162,7 +162,7 @@ private:
     }
     if (!out.apply.empty())
       self.core.step(applied_input{out.apply.back().index});
-    auto orders = self.pace.update(stage_of(self.core), now_);
+    auto orders = self.pace.update(election_stage_of(self.core), now_);
     if (orders.elect)
       self.core.step(election_permit_input{});
     if (orders.next)
@@ -204,8 +204,8 @@ CAF_TEST(nodes that are far behind elect each leader about once and settle) {
 
 CAF_TEST(elections beyond the limit wait in order and each finished one passes its slot on) {
   auto node = std::make_shared<election_limiter>();
-  constexpr auto places = election_limiter::elections_max;
-  std::vector<partition_pacer> all;
+  constexpr auto places = election_limiter::concurrent_elections_max;
+  std::vector<election_pacer> all;
   for (std::size_t i = 0; i < places + 3; ++i)
     CAF_CHECK_EQUAL(all.emplace_back(pace_of(i, node)).update(election_stage::requested, at(0s)).elect, i < places);
   CAF_CHECK(!all[0].update(election_stage::running, at(0s)).next);

@@ -152,7 +152,7 @@ public:
   /// Makes a write durable at once.
   virtual void store(raft_output& out) {
     if (out.needs_write())
-      replica.step(durable_input{out.write});
+      replica.step(write_durable_input{out.write});
   }
 
   virtual void commit(std::vector<entry> committed) {
@@ -176,7 +176,7 @@ public:
   }
 
   void after_delivery() override {
-    machine.check_skips();
+    machine.resume_if_entry_skipped();
     on_delivery();
     if (machine.settled() > core.applied_index())
       replica.step(applied_input{machine.settled()});

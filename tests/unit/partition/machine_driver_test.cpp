@@ -41,7 +41,7 @@ CAF_TEST(an exception halts the state machine until its entry is skipped) {
   CAF_CHECK(x.script->heard == test::script_lines{"apply poison"});
   CAF_CHECK(x.machine.settled() == next && x.machine.check_leading()->code == status::errored);
   auto ticket = x.machine.halted()->ticket;
-  x.run([&] { x.replica.step(skip_input{proposal_id{1}, poison}); });
+  x.run([&] { x.replica.step(skip_entry_input{proposal_id{1}, poison}); });
   CAF_CHECK(!x.machine.halted() && x.machine.skipped(ticket) == poison);
   CAF_CHECK(x.script->heard.back() == "apply b");
 }

@@ -68,14 +68,14 @@ CAF_TEST(the stored commit index covers only delivered entries) {
   x.lead();
   x.script->holds = true;
   auto delivered = x.core.log().last();
-  for (std::uint64_t i = 0; i < raft_storage::commit_hint_step + 2; ++i) {
+  for (std::uint64_t i = 0; i < raft_storage::commit_hint_interval + 2; ++i) {
     x.write("a");
     CAF_CHECK(!x.writes.back().work.commit);
     x.end_write();
   }
-  CAF_REQUIRE(x.core.commit_index() > delivered + raft_storage::commit_hint_step);
-  x.run([&] { CAF_CHECK(x.part.store_progress(x.machine.delivery.handled())); });
+  CAF_REQUIRE(x.core.commit_index() > delivered + raft_storage::commit_hint_interval);
+  x.run([&] { CAF_CHECK(x.part.persist_delivered_index(x.machine.delivery.handled())); });
   CAF_CHECK(x.writes.back().work.commit == delivered);
   x.end_write();
-  CAF_CHECK(!x.part.store_progress(delivered));
+  CAF_CHECK(!x.part.persist_delivered_index(delivered));
 }

@@ -17,7 +17,7 @@ CAF_TEST(the node learns each change once) {
   for (auto i = 0; i < 2; ++i)
     x.run([&] { part.report(); });
   CAF_REQUIRE_EQUAL(x.leaderships.size(), 1u);
-  CAF_CHECK(x.leaderships[0].leader == x.n1 && x.leaderships[0].ready && part.has_led());
+  CAF_CHECK(x.leaderships[0].leader == x.n1 && x.leaderships[0].ready && part.was_reported_leader());
 }
 
 CAF_TEST(a leader with a halted state machine is not ready and names the reason) {

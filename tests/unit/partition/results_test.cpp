@@ -66,7 +66,7 @@ struct echo_replica {
     step.step = ownership_step::import;
     step.attempt = 1;
     step.last = true;
-    step.library = source.core.state().encode_moving(step.what);
+    step.library = source.core.state().encode_for_key_move(step.what);
     CAF_REQUIRE(ask({}, {std::string{encode(step).view()}}, entry_kind::control).code == status::success);
     ownership_change activation;
     activation.what = step.what;
@@ -198,7 +198,7 @@ CAF_TEST(the oldest responses are evicted and their requests are not applied aga
   }
   CAF_CHECK(x.ask(request(1)).code == status::result_lost && says(x.ask(request(75)), large));
   CAF_CHECK(x.stored.results.size() == 100);
-  CAF_CHECK(x.core.state().encode_moving({}).size() <= result_table::moved_bytes_max + 10'000);
+  CAF_CHECK(x.core.state().encode_for_key_move({}).size() <= result_table::moved_result_bytes_max + 10'000);
 }
 
 CAF_TEST(a busy session does not displace the response of an idle one) {
@@ -229,10 +229,10 @@ CAF_TEST(a skipped entry of a restored log is not a success) {
 
 CAF_TEST(full sessions with responses fit into the first part of a move) {
   echo_replica x;
-  for (std::uint64_t client = 1; client <= session_table::moved_with_results_max; ++client) {
+  for (std::uint64_t client = 1; client <= session_table::moved_result_sessions_max; ++client) {
     for (std::uint64_t i = 1; i <= session_table::results_max; ++i)
       x.commit(request(~client, time_based_sequence_min + i), {std::string(100, 'x')});
     x.apply();
   }
-  CAF_CHECK(x.core.state().encode_moving({}).size() <= std::size_t{3} << 20);
+  CAF_CHECK(x.core.state().encode_for_key_move({}).size() <= std::size_t{3} << 20);
 }

@@ -36,7 +36,7 @@ sent send_all(snapshot_export& from, exporting_machine& machine, const bytes& st
   sent result;
   while (result.chunks.empty() || !result.chunks.back().last) {
     from.read({peer, session, result.data.size(), bytes_max});
-    if (from.wants_begin())
+    if (from.has_unstarted_export())
       from.begin(log_index{20}, state);
     for (;;) {
       auto queries = from.take_requests();
@@ -112,10 +112,10 @@ CAF_TEST(both states arrive unchanged for all sizes) {
 CAF_TEST(the first request is sent when the replicated state is captured) {
   snapshot_export from;
   from.read({peer, 1, 0, 10});
-  CAF_CHECK(from.wants_begin());
+  CAF_CHECK(from.has_unstarted_export());
   CAF_CHECK(from.take_requests().empty());
   from.begin(log_index{20}, bytes{std::string(1000, 's')}); // enough for a hundred parts without the state machine
-  CAF_CHECK(!from.wants_begin());
+  CAF_CHECK(!from.has_unstarted_export());
   auto queries = from.take_requests();
   CAF_REQUIRE_EQUAL(queries.size(), 1u);
   CAF_CHECK(queries[0].cursor.empty());
@@ -131,7 +131,7 @@ CAF_TEST(a large state is not held as a whole) {
   std::size_t most = 0;
   for (std::uint64_t offset = 0;;) {
     from.read({peer, 1, offset, 1000});
-    if (from.wants_begin())
+    if (from.has_unstarted_export())
       from.begin(log_index{20}, bytes{"state"});
     for (auto& x : from.take_requests())
       from.on_response(peer, 1, machine(x));

@@ -24,7 +24,7 @@ std::string compare(const raft_log& whole, const raft_log& compacted) {
     if (compacted.term_at(i) != whole.term_at(i))
       return "the term at " + to_string(i);
     if (i > compacted.boundary().index
-        && compacted.first_of_term_at(i) != std::max(whole.first_of_term_at(i), compacted.first()))
+        && compacted.term_start_index_at(i) != std::max(whole.term_start_index_at(i), compacted.first()))
       return "the beginning of the term at " + to_string(i);
     if (i > compacted.boundary().index && (compacted.find(i) == nullptr) != (whole.find(i) == nullptr))
       return "what is in memory at " + to_string(i);

@@ -60,7 +60,7 @@ CAF_TEST(the first step of a change is direct for one voter and joint for more) 
     {group({1, 2}, {}, {3, 4}), {1, 2}, {}, status::concurrent_membership_change, group({1, 2}, {}, {3, 4})},
   };
   for (const auto& x : table) {
-    auto step = first_step(x.now, list(x.voters), list(x.learners));
+    auto step = first_configuration_step(x.now, list(x.voters), list(x.learners));
     CAF_CHECK_EQUAL(step.code, x.code);
     CAF_CHECK(step.next == x.next);
   }
@@ -70,10 +70,10 @@ CAF_TEST(a list of more nodes than the limit is rejected) {
   ids many;
   for (std::uint64_t i = 1; i <= configuration_nodes_max; ++i)
     many.push_back(i);
-  CAF_CHECK_EQUAL(first_step(group({1}), list(many), {}).code, status::success);
+  CAF_CHECK_EQUAL(first_configuration_step(group({1}), list(many), {}).code, status::success);
   many.push_back(many.size() + 1);
-  CAF_CHECK_EQUAL(first_step(group({1}), list(many), {}).code, status::invalid_argument);
-  CAF_CHECK_EQUAL(first_step(group({1}), list({100}), list(many)).code, status::invalid_argument);
+  CAF_CHECK_EQUAL(first_configuration_step(group({1}), list(many), {}).code, status::invalid_argument);
+  CAF_CHECK_EQUAL(first_configuration_step(group({1}), list({100}), list(many)).code, status::invalid_argument);
 }
 
 CAF_TEST(majorities before and after each step have a voter in common) {
@@ -92,7 +92,7 @@ CAF_TEST(majorities before and after each step have a voter in common) {
   for (unsigned from = 1; from < 32; ++from)
     for (unsigned to = 1; to < 32; ++to) {
       group_configuration now{voters_of(from), {}, {}};
-      auto next = first_step(now, voters_of(to), {}).next;
+      auto next = first_configuration_step(now, voters_of(to), {}).next;
       for (unsigned bits = 0; bits < 32; ++bits) {
         found_apart += wins(now, bits) && wins(next, ~bits & 31u) ? 1 : 0;
         if (next.is_joint())

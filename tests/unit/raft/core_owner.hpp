@@ -74,7 +74,7 @@ struct owner {
       std::move(output.messages.begin(), output.messages.end(), std::back_inserter(messages));
       std::move(output.replies.begin(), output.replies.end(), std::back_inserter(replies));
       if (output.needs_write())
-        core.step(durable_input{output.write});
+        core.step(write_durable_input{output.write});
       if (!output.apply.empty()) {
         core.step(applied_input{output.apply.back().index});
         std::move(output.apply.begin(), output.apply.end(), std::back_inserter(applied));

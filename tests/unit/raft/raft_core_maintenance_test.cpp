@@ -130,7 +130,7 @@ CAF_TEST(a quiescent leader wakes up for its maintenance) {
 CAF_TEST(a leader does not transfer to a named node in maintenance) {
   auto x = leader_of_three();
   x.core.step(maintenance_of({2}));
-  x.core.step(transfer_input{proposal_id{9}, raft_id{2}});
+  x.core.step(leader_transfer_input{proposal_id{9}, raft_id{2}});
   x.carry_out();
   CAF_REQUIRE(!x.replies.empty());
   CAF_CHECK_EQUAL(x.replies.back().code, status::errored);

@@ -40,7 +40,7 @@ CAF_TEST(entries that are replaced before their write are not written) {
   auto output = x.core.take_output();
   CAF_CHECK_EQUAL(output.truncate_from.value(), 3u);
   CAF_CHECK((output.append == std::vector<entry>{entry_of(3, 2), entry_of(4, 3)}));
-  x.core.step(durable_input{output.write});
+  x.core.step(write_durable_input{output.write});
   CAF_CHECK_EQUAL(x.core.durable_index().value(), 4u);
 }
 
@@ -65,7 +65,7 @@ CAF_TEST(a durable write covers all earlier ones) {
   x.receive(2, 1, append_request{{log_index{1}, raft_term{1}}, log_index{}, {second}});
   auto output = x.core.take_output();
   CAF_CHECK(x.core.durable_index() == log_index{});
-  x.core.step(durable_input{output.write});
+  x.core.step(write_durable_input{output.write});
   CAF_CHECK(x.core.durable_index() == log_index{2});
 }
 
@@ -75,7 +75,7 @@ CAF_TEST(each output contains the commit index) {
   x.core.step(proposal(1, {"a"}));
   auto output = x.core.take_output();
   CAF_CHECK_EQUAL(output.commit.value(), 1u);
-  x.core.step(durable_input{output.write});
+  x.core.step(write_durable_input{output.write});
   CAF_CHECK_EQUAL(x.core.take_output().commit.value(), 2u);
 }
 
@@ -93,7 +93,7 @@ CAF_TEST(held entries are combined into one write and one message) {
   CAF_CHECK(!held.needs_write() && held.messages.empty());
   CAF_CHECK(x.core.has_output());
   x.core.step(proposal(4, {"d"}));
-  x.core.step(durable_input{first.write});
+  x.core.step(write_durable_input{first.write});
   auto second = x.core.take_output();
   CAF_CHECK_EQUAL(second.append.size(), 3u);
   CAF_CHECK_EQUAL(second.write.value(), first.write.value() + 1);
@@ -108,7 +108,7 @@ CAF_TEST(heartbeats and responses and commits are not held) {
   x.lead();
   x.core.step(proposal(1, {"a"}));
   auto first = x.core.take_output();
-  x.core.step(durable_input{first.write});
+  x.core.step(write_durable_input{first.write});
   x.core.step(proposal(2, {"b"}));
   x.receive(2, x.core.current_term().value(), append_reply{false, log_index{2}, {}, {}});
   x.core.step(propose_input{proposal_id{3}, {}});
@@ -126,7 +126,7 @@ CAF_TEST(a new term is written at once together with the held entries) {
   owner x{options_for({1, 2, 3})};
   entry first{log_index{1}, raft_term{1}, {}, entry_kind::command, {}, {}};
   x.receive(2, 1, append_request{{}, {}, {first}});
-  x.core.step(durable_input{x.core.take_output().write});
+  x.core.step(write_durable_input{x.core.take_output().write});
   x.receive(2, 1, append_request{{log_index{1}, raft_term{1}}, {}, {{log_index{2}, raft_term{1}, {}, {}, {}, {}}}});
   CAF_CHECK(!x.core.take_output(true).needs_write());
   x.receive(3, 2, vote_request{false, true, {log_index{9}, raft_term{1}}});
@@ -152,14 +152,14 @@ CAF_TEST(held entries that are replaced are never written) {
     return entry{log_index{index}, raft_term{term}, {}, entry_kind::command, {}, {}};
   };
   x.receive(2, 2, append_request{{log_index{2}, raft_term{1}}, {}, {entry_of(3, 2)}});
-  x.core.step(durable_input{x.core.take_output().write});
+  x.core.step(write_durable_input{x.core.take_output().write});
   x.receive(2, 2, append_request{{log_index{3}, raft_term{2}}, {}, {entry_of(4, 2), entry_of(5, 2)}});
   CAF_CHECK(!x.core.take_output(true).needs_write());
   x.receive(3, 3, append_request{{log_index{4}, raft_term{2}}, {}, {entry_of(5, 3)}});
   auto output = x.core.take_output(true);
   CAF_CHECK(!output.truncate_from); // entries 4 and 5 of term 2 never reached the disk
   CAF_CHECK((output.append == std::vector<entry>{entry_of(4, 2), entry_of(5, 3)}));
-  x.core.step(durable_input{output.write});
+  x.core.step(write_durable_input{output.write});
   CAF_CHECK_EQUAL(x.core.durable_index().value(), 5u);
   x.receive(2, 4, append_request{{log_index{2}, raft_term{1}}, {}, {entry_of(3, 4)}});
   CAF_CHECK_EQUAL(x.core.take_output(true).truncate_from.value(), 3u);
@@ -168,7 +168,7 @@ CAF_TEST(held entries that are replaced are never written) {
 CAF_TEST(a removal of entries is written at once together with the held entries) {
   owner x{options_for({1, 2, 3}), recovered_log(3)};
   x.receive(2, 2, heartbeat{});
-  x.core.step(durable_input{x.core.take_output().write});
+  x.core.step(write_durable_input{x.core.take_output().write});
   x.receive(2, 2, append_request{{log_index{1}, raft_term{1}}, {}, {{log_index{2}, raft_term{2}, {}, {}, {}, {}}}});
   auto output = x.core.take_output(true);
   CAF_CHECK_EQUAL(output.truncate_from.value(), 2u);
@@ -178,7 +178,7 @@ CAF_TEST(a removal of entries is written at once together with the held entries)
 
 CAF_TEST(a write that was never issued cannot become durable) {
   owner x{options_for({1, 2, 3})};
-  x.core.step(durable_input{write_sequence{1}});
+  x.core.step(write_durable_input{write_sequence{1}});
   CAF_REQUIRE(x.core.has_failed());
   CAF_CHECK(!std::get<failed>(x.core.role()).reason.empty());
 }
@@ -205,7 +205,7 @@ CAF_TEST(the output reports changes of role and leader and readiness) {
   x.receive(2, 1, heartbeat{});
   auto output = x.core.take_output();
   CAF_CHECK(output.leader_changed);
-  x.core.step(durable_input{output.write});
+  x.core.step(write_durable_input{output.write});
   x.receive(2, 1, heartbeat{});
   output = x.core.take_output();
   CAF_CHECK(!output.leader_changed && !output.role_changed);
@@ -214,11 +214,11 @@ CAF_TEST(the output reports changes of role and leader and readiness) {
   alone.advance(milliseconds{2000});
   output = alone.core.take_output();
   CAF_CHECK(output.role_changed);
-  alone.core.step(durable_input{output.write}); // the vote
+  alone.core.step(write_durable_input{output.write}); // the vote
   output = alone.core.take_output();
   CAF_CHECK(alone.core.is_leader() && !alone.core.is_ready());
   CAF_CHECK(output.role_changed && output.leader_changed);
-  alone.core.step(durable_input{output.write}); // the no-op
+  alone.core.step(write_durable_input{output.write}); // the no-op
   output = alone.core.take_output();
   CAF_CHECK(!output.role_changed && !output.leader_changed);
   CAF_REQUIRE_EQUAL(output.apply.size(), 1u);
@@ -238,7 +238,7 @@ CAF_TEST(entries are delivered in parts after each response) {
   for (std::uint64_t id = 1; id <= 3; ++id)
     x.core.step(proposal(id, {"a"}));
   auto output = x.core.take_output();
-  x.core.step(durable_input{output.write});
+  x.core.step(write_durable_input{output.write});
   output = x.core.take_output();
   CAF_REQUIRE_EQUAL(output.apply.size(), 2u);
   CAF_CHECK_EQUAL(output.apply.front().index.value(), 2u);
@@ -290,7 +290,7 @@ CAF_TEST(a follower commits a skipped entry only together with the decision) {
   x.receive(2, 1, append_reply{false, log_index{3}, {}, {}});
   x.carry_out();
   CAF_REQUIRE_EQUAL(x.core.commit_index(), log_index{3});
-  x.core.step(skip_input{proposal_id{3}, log_index{2}});
+  x.core.step(skip_entry_input{proposal_id{3}, log_index{2}});
   x.carry_out();
   x.receive(2, 1, append_reply{false, log_index{4}, {}, {}});
   x.carry_out();

@@ -39,7 +39,7 @@ CAF_TEST(a replica that may lack entries votes only when it has those of its lea
     CAF_REQUIRE(first.state.has_value());
     CAF_CHECK(first.state->incomplete);
     CAF_CHECK_EQUAL(first.truncate_from, cause.recovered.damaged_at);
-    x.core.step(durable_input{first.write});
+    x.core.step(write_durable_input{first.write});
     x.advance(3 * x.core.options().end_election_timeout);
     CAF_CHECK(std::holds_alternative<follower>(x.core.role()));
     CAF_CHECK(!votes(x));
@@ -111,7 +111,7 @@ CAF_TEST(a transfer prefers a voter that may campaign) {
   for (std::uint64_t quarantined : {2, 3}) {
     owner x{options_for({1, 2, 3})};
     x.lead();
-    x.core.step(transfer_input{proposal_id{8}, {}});
+    x.core.step(leader_transfer_input{proposal_id{8}, {}});
     for (const auto& message : x.carry_out())
       if (const auto* y = std::get_if<heartbeat>(&message.body))
         x.receive(message.to.value(), x.core.current_term().value(),
@@ -154,7 +154,7 @@ CAF_TEST(a replica votes only after the response of its state machine or when th
     x.advance(3 * x.core.options().end_election_timeout);
     CAF_CHECK(std::holds_alternative<follower>(x.core.role()));
     CAF_CHECK(!votes(x));
-    hangs ? x.core.step(machine_input{true}) : x.core.step(machine_index_input{log_index{1}});
+    hangs ? x.core.step(apply_stall_input{true}) : x.core.step(machine_index_input{log_index{1}});
     CAF_CHECK(votes(x));
   }
 }

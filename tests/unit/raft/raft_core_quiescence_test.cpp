@@ -178,7 +178,7 @@ CAF_TEST(entries that are not applied keep a leader active) {
     while (x.core.has_output()) {
       auto output = x.core.take_output();
       if (output.needs_write())
-        x.core.step(durable_input{output.write});
+        x.core.step(write_durable_input{output.write});
       if (!output.apply.empty())
         handed_out = output.apply.back().index;
       respond_to_all(x, output.messages, {2, 3});
@@ -194,7 +194,7 @@ CAF_TEST(entries that are not applied keep a leader active) {
 CAF_TEST(requests and messages of active nodes wake a quiescent leader) {
   auto causes = clients_and({
     [](owner& x) {
-      x.core.step(transfer_input{proposal_id{1}, raft_id{2}});
+      x.core.step(leader_transfer_input{proposal_id{1}, raft_id{2}});
     },
     [](owner& x) { x.core.step(step_down_input{proposal_id{1}}); },
     [](owner& x) {

@@ -60,7 +60,7 @@ CAF_TEST(a burst of large entries waits in memory for a state machine that works
   few.carry_out();
   commit(many, 33, 400);
   commit(hanging, 16, 1000);
-  hanging.core.step(machine_input{true});
+  hanging.core.step(apply_stall_input{true});
   hanging.core.take_output();
   for (const auto* each : {&few, &many, &hanging})
     CAF_CHECK(each->core.log().memory_bytes() <= options.log_cache_bytes_max);
@@ -80,7 +80,7 @@ CAF_TEST(entries leave the memory of a leader when all peers have them) {
   CAF_CHECK_EQUAL(x.core.log().first_in_memory(), log_index{101});
   x.receive(3, 1, append_reply{false, x.core.log().last(), {}, {}});
   x.core.take_output();
-  CAF_CHECK(x.core.log().memory_bytes() > 0 && x.core.log().memory_bytes() <= raft_log::spare_bytes_max);
+  CAF_CHECK(x.core.log().memory_bytes() > 0 && x.core.log().memory_bytes() <= raft_log::spare_cache_bytes_max);
 }
 
 CAF_TEST(held entries of a follower stay in memory and go to the state machine at once) {
@@ -90,7 +90,7 @@ CAF_TEST(held entries of a follower stay in memory and go to the state machine a
     x.core.step(from_leader(append_request{previous, log_index{i}, {entry_at(i, 1000)}}));
     auto output = x.core.take_output(false, true);
     CAF_CHECK(output.apply.empty());
-    x.core.step(durable_input{output.write});
+    x.core.step(write_durable_input{output.write});
   }
   CAF_CHECK_EQUAL(x.core.take_output().apply.size(), 100u);
 }
@@ -101,12 +101,12 @@ CAF_TEST(entries leave the memory of a follower when it has applied them) {
   for (std::uint64_t i = 1; i <= 100; ++i)
     request.entries.push_back(entry_at(i, 1000));
   x.core.step(from_leader(request));
-  x.core.step(durable_input{x.core.take_output().write});
+  x.core.step(write_durable_input{x.core.take_output().write});
   x.core.take_output();
   CAF_CHECK_EQUAL(x.core.log().first_in_memory(), log_index{1});
   x.core.step(applied_input{log_index{100}});
   x.core.take_output();
-  CAF_CHECK(x.core.log().memory_bytes() <= raft_log::spare_bytes_max);
+  CAF_CHECK(x.core.log().memory_bytes() <= raft_log::spare_cache_bytes_max);
 }
 
 CAF_TEST(the write queue of a follower exceeds its limit by at most one append) {
@@ -159,10 +159,10 @@ CAF_TEST(a follower reports a full write queue until half of it is free) {
   x.core.step(from_leader(append_request{{log_index{4}, raft_term{1}}, {}, {entry_at(5, 10)}}));
   CAF_CHECK_EQUAL(x.core.log().last(), log_index{4});
   CAF_CHECK(says_saturated());
-  x.core.step(durable_input{writes.at(0)});
-  x.core.step(durable_input{writes.at(1)});
+  x.core.step(write_durable_input{writes.at(0)});
+  x.core.step(write_durable_input{writes.at(1)});
   CAF_CHECK(says_saturated());
-  x.core.step(durable_input{writes.at(2)});
+  x.core.step(write_durable_input{writes.at(2)});
   CAF_CHECK(!says_saturated());
 }
 
@@ -195,7 +195,7 @@ CAF_TEST(a saturated peer gets no entries and its rejection commits nothing) {
 CAF_TEST(a node with a stalled disk votes but campaigns only after several timeouts without a leader) {
   auto options = options_for({1, 2, 3});
   owner x{options};
-  x.core.step(disk_input{true});
+  x.core.step(disk_stall_input{true});
   x.advance(4 * options.end_election_timeout - milliseconds{50});
   CAF_CHECK(x.carry_out().empty());
   x.receive(2, 1, vote_request{false, false, {}});
@@ -216,7 +216,7 @@ CAF_TEST(a candidacy from before the stall does not win) {
         x.receive(m.to.value(), m.term.value(), vote_reply{true, true});
   }
   x.carry_out();
-  x.core.step(disk_input{true});
+  x.core.step(disk_stall_input{true});
   x.receive(2, x.core.current_term().value(), vote_reply{false, true});
   CAF_CHECK(!x.core.is_leader());
 }

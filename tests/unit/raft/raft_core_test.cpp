@@ -174,7 +174,7 @@ CAF_TEST(the deadline of a leader is its next heartbeat or an earlier proposal o
   options.heartbeat_interval = milliseconds{5000};
   owner y{options};
   y.lead();
-  y.core.step(transfer_input{proposal_id{1}, raft_id{2}});
+  y.core.step(leader_transfer_input{proposal_id{1}, raft_id{2}});
   CAF_CHECK(y.core.next_deadline() == y.now + milliseconds{2000});
 }
 
@@ -299,7 +299,7 @@ CAF_TEST(a change that cannot be committed gets a response in time) {
 CAF_TEST(a change is rejected while leadership is being transferred) {
   owner x{options_for({1, 2, 3})};
   x.lead();
-  x.core.step(transfer_input{proposal_id{8}, raft_id{2}});
+  x.core.step(leader_transfer_input{proposal_id{8}, raft_id{2}});
   x.core.step(change_configuration_input{proposal_id{9}, {raft_id{1}, raft_id{2}}, {}});
   auto replies = x.core.take_output().replies;
   CAF_REQUIRE_EQUAL(replies.size(), 1u);
@@ -336,7 +336,7 @@ CAF_TEST(proposals wait until they are applied) {
   x.core.step(proposal(2, {"b", "c"}));
   CAF_CHECK_EQUAL(x.core.waiting_proposals(), 2u);
   auto output = x.core.take_output();
-  x.core.step(durable_input{output.write});
+  x.core.step(write_durable_input{output.write});
   output = x.core.take_output();
   CAF_CHECK(output.replies.empty());
   x.core.step(applied_input{log_index{2}});
@@ -369,7 +369,7 @@ CAF_TEST(a committed proposal counts against the limit until it is applied) {
   x.lead();
   for (std::uint64_t id = 1; id <= 2; ++id) {
     x.core.step(proposal(id, {"a"}));
-    x.core.step(durable_input{x.core.take_output().write});
+    x.core.step(write_durable_input{x.core.take_output().write});
   }
   CAF_CHECK_EQUAL(x.core.commit_index().value(), 3u);
   x.core.step(proposal(3, {"a"}));
@@ -442,7 +442,7 @@ CAF_TEST(committed entries stay in memory until the own disk has them) {
   x.core.take_output();
   CAF_CHECK_EQUAL(x.core.commit_index().value(), 2u);
   CAF_CHECK(x.core.log().find(log_index{2}) != nullptr);
-  x.core.step(durable_input{output.write});
+  x.core.step(write_durable_input{output.write});
   x.core.take_output();
   CAF_CHECK(x.core.log().find(log_index{2}) == nullptr);
 }

@@ -116,7 +116,7 @@ CAF_TEST(the first entry of a term is found from each of its entries) {
     std::uint64_t index, expected;
   };
   for (auto [index, expected] : {row{11, 11}, {12, 11}, {13, 13}, {14, 14}, {15, 14}})
-    CAF_CHECK_EQUAL(log.first_of_term_at(log_index{index}).value(), expected);
+    CAF_CHECK_EQUAL(log.term_start_index_at(log_index{index}).value(), expected);
 }
 
 CAF_TEST(the last entry of a term not above another is found at or below an index) {
@@ -301,7 +301,7 @@ struct model_log {
     return index ? entries[index.value() - 1].term : raft_term{};
   }
 
-  [[nodiscard]] log_index first_of_term_at(log_index index) const {
+  [[nodiscard]] log_index term_start_index_at(log_index index) const {
     auto term = term_at(index);
     while (index.value() > 1 && term_at(index - 1) == term)
       index = index - 1;
@@ -356,7 +356,7 @@ std::string compare(const raft_log& log, const model_log& model, std::mt19937_64
     if ((found != nullptr) != (i >= log.first_in_memory()) || (found != nullptr && *found != x))
       return "find " + to_string(i);
     weight += found != nullptr ? x.weight() : 0;
-    if (log.term_at(i) != x.term || log.first_of_term_at(i) != model.first_of_term_at(i))
+    if (log.term_at(i) != x.term || log.term_start_index_at(i) != model.term_start_index_at(i))
       return "terms at " + to_string(i);
     raft_term term{random() % (x.term.value() + 2)};
     if (log.last_not_above(i, term) != model.last_not_above(i, term))

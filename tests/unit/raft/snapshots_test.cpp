@@ -247,12 +247,12 @@ CAF_TEST(a session that failed is not retried at once) {
 
 CAF_TEST(the lowest position of a snapshot limits compaction) {
   auto first = *sender.open(peer, now);
-  CAF_CHECK_EQUAL(sender.lowest_position(log_index{20}), log_index{20}); // the position is still unknown
+  CAF_CHECK_EQUAL(sender.lowest_snapshot_index(log_index{20}), log_index{20}); // the position is still unknown
   sender.on_chunk(part(first, "abcd"), head, now);
-  CAF_CHECK_EQUAL(sender.lowest_position(log_index{20}), log_index{9});
-  CAF_CHECK_EQUAL(sender.lowest_position(log_index{5}), log_index{5});
+  CAF_CHECK_EQUAL(sender.lowest_snapshot_index(log_index{20}), log_index{9});
+  CAF_CHECK_EQUAL(sender.lowest_snapshot_index(log_index{5}), log_index{5});
   sender.close(peer);
-  CAF_CHECK_EQUAL(sender.lowest_position(log_index{20}), log_index{20});
+  CAF_CHECK_EQUAL(sender.lowest_snapshot_index(log_index{20}), log_index{20});
 }
 
 CAF_TEST(the last chunk is sent when all others are stored) {
@@ -481,7 +481,7 @@ CAF_TEST(the boundary after an import is written before the leader gets a respon
   CAF_CHECK_EQUAL(x.core.applied_index().value(), 9u);
   x.receive(2, 3, chunk); // a duplicate
   CAF_CHECK(x.core.take_output().messages.empty());
-  x.core.step(durable_input{out.write});
+  x.core.step(write_durable_input{out.write});
   auto said = x.core.take_output().messages;
   auto told = std::count_if(said.begin(), said.end(), [](const raft_message& m) {
     return m.body == raft_message_body{snapshot_reply{7, snapshot_response::installed, 0, log_index{9}}};

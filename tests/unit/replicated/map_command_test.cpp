@@ -19,11 +19,11 @@ std::vector<map_command> commands() {
     map_create{},
     map_create{partition_id{77}, true, {5, key_hash_max}},
     map_create{partition_id{78}, false, {}, 64},
-    map_begin{operation_kind::split, partition_id{1}, {}, true, 1u << 20, false, false},
-    map_begin{operation_kind::split, partition_id{1}, partition_id{1'000'000}, false, any_key, true, false},
-    map_begin{operation_kind::merge, partition_id{1}, partition_id{2}, false, any_key, false, false},
-    map_begin{operation_kind::remove, partition_id{1}, {}, false, any_key, false, true},
-    map_begin{operation_kind::remove, partition_id{1}, {}, false, any_key, false, true, true},
+    map_begin_operation{operation_kind::split, partition_id{1}, {}, true, 1u << 20, false, false},
+    map_begin_operation{operation_kind::split, partition_id{1}, partition_id{1'000'000}, false, any_key, true, false},
+    map_begin_operation{operation_kind::merge, partition_id{1}, partition_id{2}, false, any_key, false, false},
+    map_begin_operation{operation_kind::remove, partition_id{1}, {}, false, any_key, false, true},
+    map_begin_operation{operation_kind::remove, partition_id{1}, {}, false, any_key, false, true, true},
     map_advance{operation_id{12}, phase::copying, phase::fencing, {}},
     map_advance{operation_id{12}, phase::fencing, phase::rolling_back, "the disk is full"},
     map_cancel{operation_id{1'000'000'000'000}},
@@ -38,18 +38,18 @@ std::vector<map_command> commands() {
                   std::string(255, 'n'),
                   {std::string(255, 'c'), 65'535}},
     returning(7, 7),
-    map_rename{77},
+    map_set_cluster_id{77},
     map_pause{},
-    map_begin{operation_kind::split,
-              partition_id{1},
-              {},
-              true,
-              9,
-              false,
-              false,
-              false,
-              map_version{7},
-              {raft_id{2}, raft_id{5}}},
+    map_begin_operation{operation_kind::split,
+                        partition_id{1},
+                        {},
+                        true,
+                        9,
+                        false,
+                        false,
+                        false,
+                        map_version{7},
+                        {raft_id{2}, raft_id{5}}},
     map_restore{{raft_id{3}, {"host", 1}, "zone", member_role::learner, {}, false, "n3", {"client", 2}}, 77},
     step_of(member_step::promote, 2),
     step_of(member_step::leave, 3),
@@ -58,13 +58,13 @@ std::vector<map_command> commands() {
     step_of(member_step::remove, 64),
     step_of(member_step::begin_maintenance, 3),
     step_of(member_step::end_maintenance, 3),
-    map_prefer{partition_id{}, {raft_id{3}, {}}},
-    map_prefer{partition_id{300}, {{}, std::string(64, 'z')}},
+    map_prefer_leader{partition_id{}, {raft_id{3}, {}}},
+    map_prefer_leader{partition_id{300}, {{}, std::string(64, 'z')}},
     map_replication{partition_id{}, 3},
     map_replication{partition_id{300}, 0},
-    map_place{partition_id{300}, map_version{9000}, placement_phase::adding, ids({1, 2, 300})},
-    map_place{partition_id{1}, map_version{9}, placement_phase::switching, {}},
-    map_place{partition_id{1}, map_version{9}, placement_phase::settled, {}},
+    map_place_replicas{partition_id{300}, map_version{9000}, placement_phase::adding, ids({1, 2, 300})},
+    map_place_replicas{partition_id{1}, map_version{9}, placement_phase::switching, {}},
+    map_place_replicas{partition_id{1}, map_version{9}, placement_phase::settled, {}},
   };
 }
 
@@ -99,12 +99,12 @@ CAF_TEST(a command with invalid fields is rejected) {
   CAF_CHECK(!spoilt(map_create{}, 1, 8));                               // another command
   CAF_CHECK(!spoilt(map_create{}, 3, 2));                               // another flag
   CAF_CHECK(!decode_map_command(encode(map_create{{}, true, {9, 8}}))); // invalid range
-  CAF_CHECK(!spoilt(map_begin{}, 2, 0));                                // a creation
-  CAF_CHECK(!spoilt(map_begin{}, 2, 4));                                // another operation
-  CAF_CHECK(!spoilt(map_begin{}, 5, 16));                               // another flag
+  CAF_CHECK(!spoilt(map_begin_operation{}, 2, 0));                      // a creation
+  CAF_CHECK(!spoilt(map_begin_operation{}, 2, 4));                      // another operation
+  CAF_CHECK(!spoilt(map_begin_operation{}, 5, 16));                     // another flag
   CAF_CHECK(!spoilt(map_advance{}, 3, 7));                              // another phase
   CAF_CHECK(!spoilt(map_advance{}, 4, 7));
-  map_begin beyond;
+  map_begin_operation beyond;
   beyond.boundary = key_hash_max + 1;
   CAF_CHECK(!decode_map_command(encode(beyond)));
 }
@@ -123,9 +123,9 @@ CAF_TEST(a command with an invalid member is rejected) {
   CAF_CHECK(!is_read(map_initialize{1, first_members(3), 65}));
   CAF_CHECK(!is_read(map_create{{}, false, {}, 65}));
   CAF_CHECK(!is_read(map_replication{partition_id{1}, 65}));
-  CAF_CHECK(!is_read(map_prefer{partition_id{1}, {{}, std::string(65, 'z')}}));
-  CAF_CHECK(!is_read(map_place{partition_id{1}, {}, static_cast<placement_phase>(3), {}}));
-  CAF_CHECK(!is_read(map_place{partition_id{1}, {}, placement_phase::adding, ids({2, 1})}));
+  CAF_CHECK(!is_read(map_prefer_leader{partition_id{1}, {{}, std::string(65, 'z')}}));
+  CAF_CHECK(!is_read(map_place_replicas{partition_id{1}, {}, static_cast<placement_phase>(3), {}}));
+  CAF_CHECK(!is_read(map_place_replicas{partition_id{1}, {}, placement_phase::adding, ids({2, 1})}));
   CAF_CHECK(!is_read(member_change{static_cast<member_step>(9), raft_id{1}, {}, {}, false, {}}));
   auto text = text_of(step_of(member_step::leave, 3, true));
   text.back() = 4; // another flag
@@ -199,7 +199,7 @@ CAF_TEST(each phase has its steps) {
     x.source = partition_id{1};
     x.target = partition_id{2};
     std::string found;
-    for (const auto& step : steps_of(x))
+    for (const auto& step : current_phase_steps(x))
       found +=
         (found.empty() ? "" : ", ") + std::string{names[static_cast<int>(step.what)]} + " " + to_string(step.where);
     CAF_CHECK_EQUAL(found, expected);
@@ -241,7 +241,7 @@ CAF_TEST(the steps of a merge contain the ranges and generations of the map) {
 
 CAF_TEST(the target is activated without data if the application moves them) {
   map_story log{1};
-  map_begin x{operation_kind::split, partition_id{1}, {}, true, any_key, true, false};
+  map_begin_operation x{operation_kind::split, partition_id{1}, {}, true, any_key, true, false};
   auto id = log.commit(x).operation;
   CAF_CHECK(!copies_state(log.operation(id)));
   log.commit_operation(id);

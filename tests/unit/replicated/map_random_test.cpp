@@ -33,7 +33,7 @@ public:
       case 14:
       case 15:
       case 16: return place(map);
-      case 17: return map_prefer{partition(map), {raft_id{random_.below(8)}, random_.chance(0.2) ? "z" : ""}};
+      case 17: return map_prefer_leader{partition(map), {raft_id{random_.below(8)}, random_.chance(0.2) ? "z" : ""}};
       case 10:
       case 11:
       case 12: return member(map.roster);
@@ -104,8 +104,8 @@ private:
   }
 
   /// Returns the next step in most cases.
-  map_place place(const partition_map& map) {
-    map_place x;
+  map_place_replicas place(const partition_map& map) {
+    map_place_replicas x;
     x.partition = partition(map);
     const auto* known = map.find(x.partition);
     if (known == nullptr)
@@ -122,8 +122,8 @@ private:
     return x;
   }
 
-  map_begin begin(const partition_map& map) {
-    map_begin x;
+  map_begin_operation begin(const partition_map& map) {
+    map_begin_operation x;
     x.kind = static_cast<operation_kind>(random_.below(5));
     x.source = partition(map);
     x.target = random_.chance(0.3) ? partition_id{} : partition(map);

@@ -14,8 +14,8 @@ partition_id id(std::uint64_t x) {
   return partition_id{x};
 }
 
-map_begin split_of(std::uint64_t source, std::uint32_t boundary = any_key, std::uint64_t target = 0) {
-  map_begin x;
+map_begin_operation split_of(std::uint64_t source, std::uint32_t boundary = any_key, std::uint64_t target = 0) {
+  map_begin_operation x;
   x.source = id(source);
   x.target = id(target);
   x.routed = true;
@@ -23,23 +23,23 @@ map_begin split_of(std::uint64_t source, std::uint32_t boundary = any_key, std::
   return x;
 }
 
-map_begin merge_of(std::uint64_t source, std::uint64_t survivor) {
-  map_begin x;
+map_begin_operation merge_of(std::uint64_t source, std::uint64_t survivor) {
+  map_begin_operation x;
   x.kind = operation_kind::merge;
   x.source = id(source);
   x.target = id(survivor);
   return x;
 }
 
-map_begin removal_of(std::uint64_t source, bool allow_unowned_range) {
-  map_begin x;
+map_begin_operation removal_of(std::uint64_t source, bool allow_unowned_range) {
+  map_begin_operation x;
   x.kind = operation_kind::remove;
   x.source = id(source);
   x.allow_unowned_range = allow_unowned_range;
   return x;
 }
 
-map_begin forced_removal_of(std::uint64_t source) {
+map_begin_operation forced_removal_of(std::uint64_t source) {
   auto x = removal_of(source, true);
   x.force = true;
   return x;

@@ -48,7 +48,7 @@ public:
   }
 
   operation_id split(std::uint64_t source, std::uint32_t boundary = any_key, std::uint64_t target = 0) {
-    map_begin x;
+    map_begin_operation x;
     x.source = partition_id{source};
     x.target = partition_id{target};
     x.routed = true;
@@ -57,7 +57,7 @@ public:
   }
 
   operation_id merge(std::uint64_t source, std::uint64_t survivor) {
-    map_begin x;
+    map_begin_operation x;
     x.kind = operation_kind::merge;
     x.source = partition_id{source};
     x.target = partition_id{survivor};
@@ -65,7 +65,7 @@ public:
   }
 
   operation_id remove(std::uint64_t id, bool allow_unowned_range = true) {
-    map_begin x;
+    map_begin_operation x;
     x.kind = operation_kind::remove;
     x.source = partition_id{id};
     x.allow_unowned_range = allow_unowned_range;
@@ -74,7 +74,7 @@ public:
 
   /// Creates and removes partitions, until the map has forgotten those that were removed before.
   void forget_removed() {
-    map_begin x;
+    map_begin_operation x;
     x.kind = operation_kind::remove;
     x.force = true;
     for (std::size_t i = 0; i < map_state::ended_operations_max / 2; ++i) {

@@ -33,7 +33,7 @@ public:
   }
 
   std::string place(std::uint64_t partition, placement_phase to, std::vector<std::uint64_t> replicas = {}) {
-    return story.word(map_place{partition_id{partition}, where(partition).version, to, nodes(replicas)});
+    return story.word(map_place_replicas{partition_id{partition}, where(partition).version, to, nodes(replicas)});
   }
 
   const partition_placement& where(std::uint64_t partition) const {
@@ -44,8 +44,8 @@ public:
     story.commit(member_change{member_step::leave, raft_id{node}, {}, {}, evicted, {}});
   }
 
-  std::vector<map_place> plan(const std::vector<std::uint64_t>& alive, std::size_t moves_max = 100,
-                              bool balance = false) {
+  std::vector<map_place_replicas> plan(const std::vector<std::uint64_t>& alive, std::size_t moves_max = 100,
+                                       bool balance = false) {
     return plan_placement(story.state.map(), nodes(alive), {moves_max, balance});
   }
 
@@ -117,7 +117,7 @@ CAF_TEST(a partition may have its own replication factor and a split copies it) 
   stage x{5, 1, 3};
   x.story.commit(map_create{partition_id{7}, false, {}, 1});
   CAF_CHECK_EQUAL(x.where(7).replicas.size(), 1u);
-  map_begin split;
+  map_begin_operation split;
   split.source = partition_id{7};
   x.story.commit(split);
   CAF_CHECK_EQUAL(x.where(x.story.last.partition.value()).factor, 1u);
@@ -152,7 +152,7 @@ CAF_TEST(new partitions avoid nodes in maintenance) {
 CAF_TEST(a preferred leader is a member or a zone of members) {
   stage x{3, 2, 0, {"a", "a", "b"}};
   auto prefer = [&](std::uint64_t partition, leader_preference preferred) {
-    return x.story.word(map_prefer{partition_id{partition}, std::move(preferred)});
+    return x.story.word(map_prefer_leader{partition_id{partition}, std::move(preferred)});
   };
   CAF_CHECK_EQUAL(prefer(1, {raft_id{with_new_disk(3)}, {}}), "changed");
   CAF_CHECK(x.story.partition(1).preferred == (leader_preference{raft_id{3}, {}})); // with each disk
@@ -231,9 +231,10 @@ CAF_TEST(a step for another version is rejected) {
   stage x{3, 1, 2};
   const auto old = x.where(1).version;
   CAF_CHECK_EQUAL(x.place(1, placement_phase::adding, {1, 3}), "changed");
-  CAF_CHECK_EQUAL(x.story.word(map_place{partition_id{1}, old, placement_phase::adding, ids({2, 3})}),
+  CAF_CHECK_EQUAL(x.story.word(map_place_replicas{partition_id{1}, old, placement_phase::adding, ids({2, 3})}),
                   "stale_membership");
-  CAF_CHECK_EQUAL(x.story.word(map_place{partition_id{1}, old, placement_phase::switching, {}}), "stale_membership");
+  CAF_CHECK_EQUAL(x.story.word(map_place_replicas{partition_id{1}, old, placement_phase::switching, {}}),
+                  "stale_membership");
 }
 
 CAF_TEST(each member may have been a voter of a partition that followed the roster) {
@@ -254,7 +255,7 @@ CAF_TEST(only voters get replicas) {
     CAF_CHECK_EQUAL(x.place(1, placement_phase::adding, wrong), "invalid_argument");
   x.leave(3);
   CAF_CHECK_EQUAL(x.place(1, placement_phase::adding, {1, 3}), "invalid_argument");
-  CAF_CHECK_EQUAL(x.story.word(map_place{partition_id{5}, map_version{1}, placement_phase::adding, ids({1})}),
+  CAF_CHECK_EQUAL(x.story.word(map_place_replicas{partition_id{5}, map_version{1}, placement_phase::adding, ids({1})}),
                   "unknown_partition");
 }
 
@@ -354,9 +355,9 @@ CAF_TEST(a partition that has lost its majority does not move and does not stop 
   to.insert(to.begin(), raft_id{1});
   if (to == x.where(*lost.begin()).replicas)
     to = {raft_id{2}, raft_id{3}, raft_id{5}};
-  CAF_REQUIRE_EQUAL(
-    x.story.word(map_place{partition_id{*lost.begin()}, x.where(*lost.begin()).version, placement_phase::adding, to}),
-    "changed");
+  CAF_REQUIRE_EQUAL(x.story.word(map_place_replicas{partition_id{*lost.begin()}, x.where(*lost.begin()).version,
+                                                    placement_phase::adding, to}),
+                    "changed");
   x.leave(2, true);
   x.leave(3, true);
   auto moved = [&](std::size_t at_a_time) {
@@ -435,14 +436,14 @@ CAF_TEST(a partition that follows the roster may be on every member) {
 CAF_TEST(a node that has denied its leadership is not asked as the leader) {
   leader_cache x;
   const partition_id p{1};
-  CAF_CHECK(!x.has_denied(p, raft_id{2}));
+  CAF_CHECK(!x.has_denied_leadership(p, raft_id{2}));
   x.record_response(p, raft_id{2}, status::node_is_not_leader, raft_id{3});
-  CAF_CHECK(x.has_denied(p, raft_id{2}));
-  CAF_CHECK(!x.has_denied(p, raft_id{3}));
+  CAF_CHECK(x.has_denied_leadership(p, raft_id{2}));
+  CAF_CHECK(!x.has_denied_leadership(p, raft_id{3}));
   x.record_response(p, raft_id{3}, status::success, raft_id{3});
-  CAF_CHECK(x.has_denied(p, raft_id{2}));
+  CAF_CHECK(x.has_denied_leadership(p, raft_id{2}));
   x.record_response(p, raft_id{2}, status::success, raft_id{2});
-  CAF_CHECK(!x.has_denied(p, raft_id{2}));
+  CAF_CHECK(!x.has_denied_leadership(p, raft_id{2}));
 }
 
 CAF_TEST(without a known leader the replicas are asked in turn) {

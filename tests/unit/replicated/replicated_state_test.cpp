@@ -271,7 +271,7 @@ CAF_TEST(decided tickets are remembered up to a bound) {
   story log;
   auto first = log.prepare_many({"a"});
   log.decide(first, verdict::rollback);
-  for (std::size_t i = 0; i < ticket_table::decided_max; ++i)
+  for (std::size_t i = 0; i < ticket_table::decision_history_max; ++i)
     log.decide(log.prepare_many({"b"}), verdict::rollback);
   CAF_CHECK(log.decide(first, verdict::rollback).code == status::proposal_not_found);
   auto next = log.prepare_many({"c"});
@@ -413,7 +413,7 @@ struct two_partitions {
     auto x = change_of(ownership_step::import);
     x.attempt = attempt;
     x.number = number;
-    x.library = last ? source.state.encode_moving(move_of()) : bytes{};
+    x.library = last ? source.state.encode_for_key_move(move_of()) : bytes{};
     x.data = text(data);
     x.last = last;
     return target.commit({control(x)});

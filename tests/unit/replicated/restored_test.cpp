@@ -36,7 +36,7 @@ CAF_TEST(a part of an exported state survives its encoding and is no other step)
   CAF_CHECK(is_restored_part(encode(part)));
   CAF_CHECK(!decode_map_command(encode(part)));
   CAF_CHECK(!decode_ownership_change(encode(part)));
-  CAF_CHECK(!is_restored_part(encode(map_command{map_rename{7}})));
+  CAF_CHECK(!is_restored_part(encode(map_command{map_set_cluster_id{7}})));
   CAF_CHECK(!is_restored_part(encode(ownership_change{})));
   auto text = encode(part);
   CAF_CHECK(!decode_restored_part(text.slice(0, text.size() - 1)));
@@ -102,7 +102,7 @@ CAF_TEST(a restored map has one member with all partitions) {
 
 CAF_TEST(a map with an operation in progress is not restored) {
   auto map = three_members(0);
-  CAF_REQUIRE(map.apply(log_index{2}, map_begin{operation_kind::split, partition_id{1}, {}, true}).code
+  CAF_REQUIRE(map.apply(log_index{2}, map_begin_operation{operation_kind::split, partition_id{1}, {}, true}).code
               == status::success);
   auto before = map;
   CAF_CHECK(map.apply(log_index{}, map_restore{member(9), 5}).code == status::active_proposal);

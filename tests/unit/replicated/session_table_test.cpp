@@ -134,7 +134,7 @@ CAF_TEST(a merge rejects a request that only the other partition has applied and
     one.now += 1000; // the old copy of the session is not the oldest one
     one.commit(7, today * 1000);
     auto& survivor = has_removed_survives ? other : one;
-    survivor.table.add((has_removed_survives ? one : other).table.for_move());
+    survivor.table.add((has_removed_survives ? one : other).table.copy_for_key_move());
     CAF_CHECK(survivor.commit(7, today * 1000 + 1) == request_state::expired);
   }
 }
@@ -176,7 +176,7 @@ CAF_TEST(no request is applied twice in any order of closings and restarts and s
         case 0: x.table.close(client_id{client}); break;
         case 1: x.restart(); break;
         case 2:
-          x.table.add(tables[1 - side].table.for_move());
+          x.table.add(tables[1 - side].table.copy_for_key_move());
           applied[side].insert(applied[1 - side].begin(), applied[1 - side].end());
           break;
         default: break;

@@ -26,7 +26,7 @@ CAF_TEST(requests wait for the map and then go to the owners of their keys) {
   client x;
   auto low = x.write(5);
   auto high = x.write(500);
-  CAF_CHECK(!x.core.take_refresh()); // there is no node
+  CAF_CHECK(!x.core.take_map_refresh_target()); // there is no node
   x.core.on_connected(a, false);
   CAF_CHECK(x.sends().empty());
   x.refresh(two_partitions());
@@ -45,9 +45,9 @@ CAF_TEST(the client looks for new nodes after an unknown leader or a lost connec
   x.write(5);
   x.respond(x.next(), status::node_is_not_leader, raft_id{4});
   x.refresh(two_partitions(2));
-  CAF_CHECK(!x.core.take_refresh());
+  CAF_CHECK(!x.core.take_map_refresh_target());
   x.core.on_disconnected(c);
-  CAF_CHECK(x.core.take_refresh());
+  CAF_CHECK(x.core.take_map_refresh_target());
 }
 
 CAF_TEST(a read that times out names the silent node instead of an earlier rejection) {
@@ -66,27 +66,27 @@ CAF_TEST(one node at a time is asked for the map) {
   std::set<raft_id> asked;
   for (auto i = 0; i < 3; ++i) {
     x.pass(1s);
-    auto node = x.core.take_refresh();
+    auto node = x.core.take_map_refresh_target();
     CAF_REQUIRE(node);
-    CAF_CHECK(!x.core.take_refresh());
+    CAF_CHECK(!x.core.take_map_refresh_target());
     asked.insert(*node);
     x.core.on_map_response(*node, std::make_shared<const partition_map>()); // it does not know the map yet
-    CAF_CHECK(!x.core.take_refresh());
+    CAF_CHECK(!x.core.take_map_refresh_target());
   }
   CAF_CHECK_EQUAL(asked.size(), 3u);
   x.pass(1s);
   x.refresh(two_partitions());
   x.pass(1min);
-  CAF_CHECK(!x.core.take_refresh());
+  CAF_CHECK(!x.core.take_map_refresh_target());
 }
 
 CAF_TEST(a node that does not respond with the map is replaced by the next one) {
   client x;
   x.core.on_connected(a, false);
   x.core.on_connected(b, false);
-  auto first = x.core.take_refresh();
+  auto first = x.core.take_map_refresh_target();
   x.pass(6s);
-  auto second = x.core.take_refresh();
+  auto second = x.core.take_map_refresh_target();
   CAF_REQUIRE(first && second);
   CAF_CHECK(*first != *second);
   x.core.on_map_response(*first, two_partitions(7)); // too late
@@ -99,12 +99,12 @@ CAF_TEST(a rejected credential ends the waiting requests and only a further requ
   client x;
   x.core.on_connected(a, false);
   x.write(5);
-  x.core.on_map_response(x.core.take_refresh().value(), nullptr);
+  x.core.on_map_response(x.core.take_map_refresh_target().value(), nullptr);
   x.core.on_unauthorized("the token is wrong");
   auto end = x.end();
   CAF_CHECK(end.code == status::unauthorized && end.reason == "the token is wrong");
   x.pass(1min);
-  CAF_CHECK(!x.core.take_refresh());
+  CAF_CHECK(!x.core.take_map_refresh_target());
   x.write(5);
   x.refresh(two_partitions());
   x.next();
@@ -178,7 +178,7 @@ CAF_TEST(a write to a moving key is retried with backoff) {
       x.respond(sent, status::partition_moved);
       ++rejections;
     }
-    if (auto asked = x.core.take_refresh())
+    if (auto asked = x.core.take_map_refresh_target())
       x.core.on_map_response(*asked, two_partitions(1));
     x.pass(20ms);
   }
@@ -199,7 +199,7 @@ CAF_TEST(a key without an owner is rejected) {
   x.refresh(map);
   CAF_CHECK(x.end().code == status::unknown_partition);
   x.pass(1s);
-  CAF_CHECK(!x.core.take_refresh());
+  CAF_CHECK(!x.core.take_map_refresh_target());
 }
 
 CAF_TEST(waiting requests follow their keys to another partition) {
@@ -521,8 +521,8 @@ CAF_TEST(the window grows with quick responses and shrinks with slow ones) {
       sent = round_trip(x, sent, 100ms);
     }
     CAF_CHECK_EQUAL(round_trip(x, sent, 300ms).size(), 64u);
-    auto close_requests = x.core.close_requests().size();
-    CAF_CHECK(is_write ? close_requests >= 16 && close_requests <= 17 : close_requests == 1);
+    auto session_close_requests = x.core.session_close_requests().size();
+    CAF_CHECK(is_write ? session_close_requests >= 16 && session_close_requests <= 17 : session_close_requests == 1);
   }
 }
 
@@ -562,7 +562,7 @@ CAF_TEST(a slow write blocks only its own session) {
     CAF_REQUIRE(sent.session.client != slow.session.client || sent.session.sequence < slow.session.sequence + 64);
     x.respond(sent, status::success);
   }
-  CAF_CHECK_EQUAL(x.core.close_requests().size(), 2u);
+  CAF_CHECK_EQUAL(x.core.session_close_requests().size(), 2u);
 }
 
 CAF_TEST(large writes wait in the client) {

@@ -51,7 +51,7 @@ CAF_TEST(further sessions begin only when all windows are full and each one is c
   CAF_REQUIRE_EQUAL(open.size(), 12u);
   for (std::size_t i = 0; i < open.size(); ++i)
     CAF_CHECK(open[i] == (session_number{open[i / 4 * 4].client, start + i % 4}));
-  CAF_CHECK_EQUAL(x.closing_numbers().size(), 3u);
+  CAF_CHECK_EQUAL(x.closing_sequence_numbers().size(), 3u);
   for (const auto& each : open)
     CAF_CHECK(x.release(each) == p);
   auto next = x.assign(p, start);
@@ -69,7 +69,7 @@ CAF_TEST(an idle session continues with the time but never goes back) {
   CAF_CHECK(second == (session_number{first.client, start + 1000}));
   x.release(second);
   CAF_CHECK_EQUAL(x.assign(p, 0).sequence, start + 1001);
-  CAF_CHECK(x.closing_numbers().at(0).second == (session_number{first.client, start + 1002}));
+  CAF_CHECK(x.closing_sequence_numbers().at(0).second == (session_number{first.client, start + 1002}));
 }
 
 CAF_TEST(an expired session is replaced but pending requests keep their numbers) {
@@ -98,7 +98,7 @@ CAF_TEST(the session of a removed partition ends) {
   auto open = x.assign(p, start);
   x.forget(p);
   CAF_CHECK_EQUAL(x.size(), 1u); // it has a pending request
-  CAF_CHECK(x.closing_numbers().empty());
+  CAF_CHECK(x.closing_sequence_numbers().empty());
   x.release(open);
   CAF_CHECK_EQUAL(x.size(), 0u);
 }

@@ -80,7 +80,7 @@ public:
   void step() {
     now_ += 1ms;
     core_.tick(now_);
-    if (auto node = core_.take_refresh())
+    if (auto node = core_.take_map_refresh_target())
       core_.on_map_response(*node, happens(700) ? map() : calm_ ? map() : old_map_);
     for (auto& x : core_.take_sends())
       messages_.push_back({now_ + delay(), x, std::nullopt});

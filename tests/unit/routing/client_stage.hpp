@@ -51,7 +51,7 @@ struct client {
   }
 
   void refresh(const map_ptr& map) {
-    auto asked = core.take_refresh();
+    auto asked = core.take_map_refresh_target();
     CAF_REQUIRE(asked);
     core.on_map_response(*asked, map);
   }

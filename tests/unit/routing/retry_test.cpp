@@ -38,7 +38,7 @@ CAF_TEST(the client keeps an unknown outcome for every pair of attempts) {
       x.core.add({.key_hash = 5, .is_write = is_write, .is_for_worker = !is_write}, x.now + 1min);
       std::size_t attempts = 0;
       for (; !x.core.is_idle(); x.core.tick(x.now += 6s)) {
-        if (auto node = x.core.take_refresh())
+        if (auto node = x.core.take_map_refresh_target())
           x.core.on_map_response(*node, two_partitions());
         for (const auto& sent : x.sends())
           if (auto code = script[std::min(attempts++, script.size() - 1)])

@@ -15,7 +15,7 @@ constexpr raft_id other{3};
 constexpr time_point start{};
 
 call_table small() {
-  return call_table{{.timeout = 10s, .base = 1000, .open_max = 3, .served_max = 2, .dedup_window = 4}};
+  return call_table{{.timeout = 10s, .base = 1000, .open_max = 3, .calls_per_peer_max = 2, .dedup_window = 4}};
 }
 
 } // namespace

@@ -292,7 +292,7 @@ CAF_TEST(a rejection has the type of the expected reply) {
   CAF_CHECK(partition_of(member_request{text("joins")}) == partition_id{0});
   CAF_CHECK(partition_of(requests()[1]) == partition_id{65'000});
   CAF_CHECK(partition_of(leader_transfer_request{partition_id{7}, raft_id{2}}) == partition_id{7});
-  CAF_CHECK(is_for_node(leader_load_request{}) && is_for_node(progress_request{raft_id{1}}));
-  CAF_CHECK(is_for_node(bootstrap_request{}));
-  CAF_CHECK(!is_for_node(leader_transfer_request{}) && !is_for_node(member_request{}));
+  CAF_CHECK(is_node_level_request(leader_load_request{}) && is_node_level_request(progress_request{raft_id{1}}));
+  CAF_CHECK(is_node_level_request(bootstrap_request{}));
+  CAF_CHECK(!is_node_level_request(leader_transfer_request{}) && !is_node_level_request(member_request{}));
 }

@@ -48,7 +48,7 @@ struct list_of {
 
   member_list list{a};
   seeded_random random{1};
-  suspicion_times times{seconds{5}, seconds{30}, 2};
+  suspicion_timeouts times{seconds{5}, seconds{30}, 2};
   swim_time now{start + seconds{1}, start + seconds{1}};
 };
 
@@ -294,7 +294,7 @@ CAF_TEST(a round reaches each member once except the spared one) {
   for (int round = 0; round < 20; ++round) {
     std::vector<raft_id> order;
     for (int i = 0; i < 7; ++i)
-      order.push_back(all.list.next_in_round(spared, all.random));
+      order.push_back(all.list.next_probe_target(spared, all.random));
     CAF_CHECK_EQUAL((std::set<raft_id>{order.begin(), order.end()}.size()), 7u);
     CAF_CHECK(std::ranges::find(order, spared) == order.end());
     orders.insert(order);
@@ -307,15 +307,15 @@ CAF_TEST(a new member is pinged in the present round or the next one) {
     list_of all{{a, b, c, d}};
     all.random = seeded_random{seed};
     for (auto n = all.random.below(5); n > 0; --n)
-      all.list.next_in_round({}, all.random);
+      all.list.next_probe_target({}, all.random);
     all.list.set({a, b, c, d, e}, start, all.random);
     std::vector<raft_id> pinged;
     for (int i = 0; i < 8; ++i)
-      pinged.push_back(all.list.next_in_round({}, all.random));
+      pinged.push_back(all.list.next_probe_target({}, all.random));
     CAF_CHECK(std::ranges::count(pinged, e) >= 1);
     all.list.set({a, b, d}, start, all.random);
     for (int i = 0; i < 4; ++i) {
-      auto x = all.list.next_in_round({}, all.random);
+      auto x = all.list.next_probe_target({}, all.random);
       CAF_CHECK(x == b || x == d);
     }
   }
@@ -323,12 +323,12 @@ CAF_TEST(a new member is pinged in the present round or the next one) {
 
 CAF_TEST(a round ends with no or one other member) {
   list_of none{{a}};
-  CAF_CHECK(!none.list.next_in_round({}, none.random));
+  CAF_CHECK(!none.list.next_probe_target({}, none.random));
   CAF_CHECK(!none.list.watched());
   list_of one{{a, b}};
   CAF_CHECK_EQUAL(one.list.watched(), b);
-  CAF_CHECK(!one.list.next_in_round(b, one.random));
-  CAF_CHECK_EQUAL(one.list.next_in_round({}, one.random), b);
+  CAF_CHECK(!one.list.next_probe_target(b, one.random));
+  CAF_CHECK_EQUAL(one.list.next_probe_target({}, one.random), b);
 }
 
 CAF_TEST(one member watches each alive member and none watches the others) {
@@ -359,7 +359,7 @@ CAF_TEST(suspicions last longer in larger clusters and shorter when they are con
   for (auto [members, shortest, confirmations] :
        {row{2, seconds{5}, 0}, row{3, seconds{5}, 0}, row{4, seconds{5}, 2}, row{10, seconds{5}, 2},
         row{100, seconds{10}, 2}, row{1000, seconds{15}, 2}}) {
-    auto x = suspicion_times_for(seconds{5}, members);
+    auto x = suspicion_timeouts_for(seconds{5}, members);
     CAF_CHECK_EQUAL(std::chrono::round<milliseconds>(x.shortest).count(), shortest.count());
     CAF_CHECK_EQUAL(x.confirmations, confirmations);
     CAF_CHECK(x.longest == (confirmations == 0 ? x.shortest : 6 * x.shortest));

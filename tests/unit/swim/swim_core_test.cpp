@@ -401,7 +401,7 @@ CAF_TEST(packets and queues stay within their limits) {
   std::vector<raft_id> members;
   for (std::uint64_t i = 1; i <= 500; ++i)
     members.emplace_back(i);
-  stage at{members, [](auto& x) { x.state_bytes_max = 4096; }};
+  stage at{members, [](auto& x) { x.sync_bytes_max = 4096; }};
   swim_message all;
   all.kind = swim_kind::sync;
   for (std::uint64_t i = 3; i <= 500; ++i)
@@ -413,7 +413,7 @@ CAF_TEST(packets and queues stay within their limits) {
     for (const auto& x : at->take_output().packets) {
       auto kind = decode_swim_message(x.body)->kind;
       auto is_state = kind == swim_kind::sync || kind == swim_kind::sync_reply;
-      CAF_CHECK_LESS_OR_EQUAL(x.body.size(), at.options.packet_bytes_max + (is_state ? at.options.state_bytes_max : 0));
+      CAF_CHECK_LESS_OR_EQUAL(x.body.size(), at.options.packet_bytes_max + (is_state ? at.options.sync_bytes_max : 0));
     }
   }
   CAF_CHECK(at->pending_updates() <= 499);
@@ -423,7 +423,7 @@ CAF_TEST(a large state is sent in parts) {
   std::vector<raft_id> members;
   for (std::uint64_t i = 1; i <= 100; ++i)
     members.emplace_back(i);
-  stage at{members, [](auto& x) { x.state_bytes_max = 1000; }};
+  stage at{members, [](auto& x) { x.sync_bytes_max = 1000; }};
   std::set<raft_id> told;
   for (int i = 0; i < 8; ++i)
     for (const auto& x : of_kind(at.hear(b, message(swim_kind::sync)), swim_kind::sync_reply))

@@ -103,7 +103,7 @@ CAF_TEST(a dead node is suspected within two intervals and a timeout and then de
     CAF_CHECK_LESS_OR_EQUAL(worst.first, time_span{milliseconds{2500}});
     CAF_CHECK_LESS_OR_EQUAL(worst.all, time_span{seconds{3}});
     // With quick confirmations, the time is only a little above the minimum.
-    CAF_CHECK_LESS_OR_EQUAL(worst.dead, suspicion_times_for(seconds{5}, n).shortest + time_span{seconds{9}});
+    CAF_CHECK_LESS_OR_EQUAL(worst.dead, suspicion_timeouts_for(seconds{5}, n).shortest + time_span{seconds{9}});
   }
 }
 

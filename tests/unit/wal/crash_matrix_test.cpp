@@ -203,12 +203,12 @@ CAF_TEST(a flipped bit in any byte of any record is reported) {
   CAF_REQUIRE_EQUAL(before.last_error, "");
   std::mt19937_64 random{41};
   auto key_of = [&](tag what) { return rocksdb::Slice{wal_keys::key{what, p}}.ToString(); };
-  std::vector<std::string> keys{rocksdb::Slice{wal_keys::of_entry(p, log_index{2})}.ToString(),
+  std::vector<std::string> keys{rocksdb::Slice{wal_keys::key_for_entry(p, log_index{2})}.ToString(),
                                 key_of(tag::hard_state),
                                 key_of(tag::commit),
                                 key_of(tag::boundary),
                                 key_of(tag::kept),
-                                wal_keys::of_metadata("scripted")};
+                                wal_keys::key_for_metadata("scripted")};
   for (const auto& key : keys) {
     std::string value;
     auto store = [&](const std::string& changed) {

@@ -55,7 +55,7 @@ private:
 };
 
 wal_keys::key entry_key(std::uint64_t index) {
-  return wal_keys::of_entry(partition_id{1}, log_index{index});
+  return wal_keys::key_for_entry(partition_id{1}, log_index{index});
 }
 
 /// Checks that partition 1 is reported as damaged at `index` for the reason `why`, and partition 2 is not.
@@ -119,7 +119,7 @@ CAF_TEST(an intact entry of another index is named) {
 CAF_TEST(an intact entry of another partition is named) {
   tampered_log x;
   x.tamper([](rocksdb::DB& db) {
-    auto other = tampered_log::get(db, wal_keys::of_entry(partition_id{2}, log_index{5}));
+    auto other = tampered_log::get(db, wal_keys::key_for_entry(partition_id{2}, log_index{5}));
     CAF_REQUIRE(db.Put({}, entry_key(5), other).ok());
   });
   check_damage(x, 5, "belongs to another key");
@@ -233,7 +233,7 @@ CAF_TEST(without its commit index a log may have lost entries and can be truncat
 
 CAF_TEST(node metadata with a changed bit cause an error that names the key) {
   tampered_log x;
-  x.tamper([](rocksdb::DB& db) { tampered_log::change_bit(db, wal_keys::of_metadata("node")); });
+  x.tamper([](rocksdb::DB& db) { tampered_log::change_bit(db, wal_keys::key_for_metadata("node")); });
   auto found = open(rocksdb_wal(x.path()))->get_metadata("node");
   CAF_REQUIRE(!found);
   CAF_CHECK(contains(found.error().message, "the value 'node'"));

@@ -160,11 +160,11 @@ CAF_TEST(a database of another program is rejected and not changed) {
 CAF_TEST(another format version is rejected and both versions are named) {
   temporary_directory parent;
   write(*open(rocksdb_wal(parent / "log")), append(1, 1, 3, 1));
-  CAF_REQUIRE(open_plainly(parent / "log")->Put({}, wal_keys::of_metadata("kommander.format"), "2").ok());
+  CAF_REQUIRE(open_plainly(parent / "log")->Put({}, wal_keys::key_for_metadata("kommander.format"), "2").ok());
   auto message = rejection_to_open(parent / "log");
   CAF_CHECK(contains(message, "format version '2'"));
   CAF_CHECK(contains(message, "reads version '1'"));
-  CAF_REQUIRE(open_plainly(parent / "log")->Put({}, wal_keys::of_metadata("kommander.format"), "1").ok());
+  CAF_REQUIRE(open_plainly(parent / "log")->Put({}, wal_keys::key_for_metadata("kommander.format"), "1").ok());
   CAF_CHECK(holds(*open(rocksdb_wal(parent / "log")), 1, make_entries(1, 3, 1)));
 }
 

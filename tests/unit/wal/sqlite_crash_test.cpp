@@ -286,8 +286,8 @@ CAF_TEST(a flipped bit in a record with a valid page is reported) {
   auto before = content_of(*open(sqlite_wal(path)));
   CAF_REQUIRE_EQUAL(before.last_error, "");
   using wal_record::tag;
-  std::vector<std::string> keys{wal_keys::of_metadata("scripted"),
-                                std::string{wal_keys::of_entry(p, log_index{2}).view()}};
+  std::vector<std::string> keys{wal_keys::key_for_metadata("scripted"),
+                                std::string{wal_keys::key_for_entry(p, log_index{2}).view()}};
   for (auto what : {tag::hard_state, tag::commit, tag::boundary})
     keys.emplace_back(wal_keys::key{what, p}.view());
   for (const auto& key : keys) {

@@ -91,7 +91,7 @@ CAF_TEST(another format version is rejected) {
     auto database =
       value_of(sqlite_database::open(path + "/shard-0.sqlite", sqlite_database::access::write, true, nullptr));
     value_of(database->begin());
-    database->put(wal_keys::of_metadata(wal_keys::format_name), "2");
+    database->put(wal_keys::key_for_metadata(wal_keys::format_version_key), "2");
     value_of(database->commit());
   }
   auto why = rejection_to_open(path);

@@ -102,13 +102,13 @@ CAF_TEST(a disk is low below twice the reserve and full below the reserve) {
 CAF_TEST(the disk of a state machine and a quota count as well) {
   wal_space store[] = {{"/store", 10'000 * mib, 50 * mib, 50 * mib}};
   auto facts = evaluate_disks(with_free_space(5000 * mib), false, store, 100 * mib, disk_level::ample);
-  CAF_CHECK(facts.level == disk_level::full && facts.machine_is_full);
+  CAF_CHECK(facts.level == disk_level::full && facts.machine_disk_full);
   CAF_CHECK_EQUAL(
     facts.shortage,
     "the disk of the state machine in '/store' has space for 50 MiB, but needs 125 MiB (disk_reserve_bytes)");
   CAF_CHECK_EQUAL(facts.free_bytes, 5000 * mib);
   facts = evaluate_disks(with_free_space(5000 * mib), true, {}, 0, disk_level::ample);
-  CAF_CHECK(facts.level == disk_level::full && !facts.machine_is_full);
+  CAF_CHECK(facts.level == disk_level::full && !facts.machine_disk_full);
   CAF_CHECK(contains(facts.shortage, "quota"));
 }
 
@@ -225,7 +225,7 @@ CAF_TEST(entries of another term or a missing truncation show that a write is no
   recovered_partition found;
   found.last = log_index{10};
   found.terms = {{log_index{1}, raft_term{1}}};
-  auto has = [&](std::vector<partition_write> writes) { return has_log_after(found, partition_id{1}, writes); };
+  auto has = [&](std::vector<partition_write> writes) { return log_reflects_writes(found, partition_id{1}, writes); };
   CAF_CHECK(has({append(1, 9, 10, 1), append(2, 1, 1, 1)}));
   CAF_CHECK(!has({replace(1, 9, 10, 2)}));
   CAF_CHECK(!has({append(1, 11, 11, 1)}));

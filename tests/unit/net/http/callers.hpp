@@ -48,7 +48,7 @@ inline web_response ask_as(const web_caller& sender, std::uint16_t port, const s
 }
 
 inline std::shared_ptr<audit_trail> audit_at(const raft_actor& node) {
-  return audit_of(caf::actor_cast<caf::strong_actor_ptr>(node)->home_system, node.id());
+  return audit_trail_of(caf::actor_cast<caf::strong_actor_ptr>(node)->home_system, node.id());
 }
 
 /// Returns the results in the lines of one credential, for requests with this beginning. Rejections are left out. So is "running"

@@ -59,7 +59,7 @@ std::string world::start(raft_id number, const endpoint& address, const std::str
   self.identity = std::make_unique<node_identity>(
     peer_identity{*id, *cluster, starts->number, starts->values, starts->renewals}, std::move(*known));
   self.identity->set_recorder([&self](std::string value) { self.to_record.push_back(std::move(value)); });
-  self.joins = self.store->metadata[initial_members_key] == joined_later;
+  self.joins = self.store->metadata[initial_members_key] == not_initial_member;
   if (!self.store->metadata[initial_members_key].empty()) {
     start_core(self);
   } else {
@@ -305,8 +305,8 @@ void world::conclude(process& self) {
   if (self.joins && self.environment != "production")
     return; // the roster has its name at another address
   require(self.environment == "production", "a staging server got into a cluster");
-  auto members = self.joins ? std::string{joined_later} : format_node_list(record.members);
-  if (!self.log->set_metadata(cluster_key, cluster_text(record.cluster))
+  auto members = self.joins ? std::string{not_initial_member} : format_node_list(record.members);
+  if (!self.log->set_metadata(cluster_key, format_cluster_id(record.cluster))
       || !self.log->set_metadata(initial_members_key, members))
     return;
   self.identity->set_cluster(record.cluster);
@@ -358,7 +358,7 @@ void world::carry_out(std::size_t which, raft_output out) {
     partition_write change{{}, out.state, out.truncate_from, out.append, out.commit};
     if (!self.log->write({&change, 1}))
       return core.step(storage_failed_input{"the disk is gone"});
-    core.step(durable_input{out.write});
+    core.step(write_durable_input{out.write});
   }
   for (const auto& wanted : out.reads) {
     auto found = self.log->read({}, wanted.first, wanted.last, wanted.bytes_max);
