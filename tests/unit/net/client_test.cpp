@@ -151,7 +151,7 @@ raft_actor::behavior_type respond(raft_actor::pointer self) {
 }
 
 struct fixture {
-  fixture() : node{server.spawn(response)} {
+  fixture() : node{server.spawn(respond)} {
     // CAF runs the functions at an actor's end in reverse order. So this one follows the port's, and monitors come first.
     caf::actor_cast<caf::abstract_actor*>(node)->attach_functor([this] { node_ended.set_value(); });
     auto x = publish_client_port(server, node, {"127.0.0.1", 0}, limits());

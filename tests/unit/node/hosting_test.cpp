@@ -70,7 +70,7 @@ public:
   }
 
   /// Returns false if the node has crashed before the last step.
-  bool apply_roster(const std::shared_ptr<const partition_map>& map, std::size_t steps_max = 1000) {
+  bool apply_map(const std::shared_ptr<const partition_map>& map, std::size_t steps_max = 1000) {
     core_.apply_map(map);
     return work(steps_max);
   }
@@ -260,11 +260,11 @@ CAF_TEST(a partition that the map has forgotten is dropped with its record) {
   for (auto is_forgotten : {false, true}) {
     node x;
     x.start();
-    x.follow(make_map(1, {active(p1), placed(p2, here), active(p3)}));
-    x.follow(make_map(2, {active(p1), placed(p2, elsewhere, 2), active(p3)}));
+    x.apply_map(make_map(1, {active(p1), placed(p2, here), active(p3)}));
+    x.apply_map(make_map(2, {active(p1), placed(p2, elsewhere, 2), active(p3)}));
     auto later = std::make_shared<partition_map>(*make_map(99, {active(p3)}));
     later->next_id = is_forgotten ? p3 + 1 : p1; // a map that does not know the ids removes nothing
-    x.follow(later);
+    x.apply_map(later);
     CAF_CHECK_EQUAL(x.runs.contains(p1), !is_forgotten);
     CAF_CHECK_EQUAL(x.logs.contains(p1), !is_forgotten);
     CAF_CHECK_EQUAL(x.disk.partitions.size(), is_forgotten ? 1u : 3u);
@@ -294,19 +294,19 @@ CAF_TEST(the next start repairs a crash between any two steps) {
     for (std::size_t again = 0; again < 12; ++again) {
       node x;
       x.start();
-      auto all = x.follow(first, crash) && x.follow(second, again);
+      auto all = x.apply_map(first, crash) && x.apply_map(second, again);
       for (auto restart = 0; restart < 2 && !all; ++restart) {
         x.start();
-        x.follow(first); // from the log of partition 0
-        all = x.follow(second, restart == 0 ? again : 1000);
+        x.apply_map(first); // from the log of partition 0
+        all = x.apply_map(second, restart == 0 ? again : 1000);
       }
       CAF_CHECK(x.runs == (std::set{p2, p3}));
       CAF_CHECK(x.logs == (std::set{p2, p3}));
       CAF_CHECK(x.forgetful.empty());
       CAF_CHECK_EQUAL(x.disk.partitions.size(), 2u);
       x.start();
-      x.follow(first);
-      x.follow(second);
+      x.apply_map(first);
+      x.apply_map(second);
       CAF_CHECK(x.runs == (std::set{p2, p3}));
       CAF_CHECK(x.forgetful.empty());
     }
@@ -329,15 +329,15 @@ CAF_TEST(a partition on other nodes does not run) {
 CAF_TEST(the votes are stored before the log is dropped) {
   node x;
   x.start();
-  CAF_CHECK(x.follow(make_map(1, {placed(p1, here)})));
+  CAF_CHECK(x.apply_map(make_map(1, {placed(p1, here)})));
   x.promised[p1] = {raft_term{7}, raft_id{2}};
-  CAF_CHECK(x.follow(make_map(2, {placed(p1, elsewhere, 2)})));
+  CAF_CHECK(x.apply_map(make_map(2, {placed(p1, elsewhere, 2)})));
   CAF_CHECK(x.runs.empty() && x.logs.empty());
   const auto& record = x.disk.partitions.at(p1);
   CAF_CHECK(record.moved_away && !record.dropping);
   CAF_CHECK(record.saved_vote == (hard_state{raft_term{7}, raft_id{2}}));
   CAF_CHECK(x.core().find(p1) == nullptr);
-  CAF_CHECK(x.follow(make_map(3, {placed(p1, here, 3)})));
+  CAF_CHECK(x.apply_map(make_map(3, {placed(p1, here, 3)})));
   CAF_CHECK(x.runs == std::set{p1});
   CAF_CHECK(x.promised.at(p1).current_term == raft_term{7});
 }
@@ -408,10 +408,10 @@ CAF_TEST(a log that follows a newer placement than the map is kept) {
 CAF_TEST(a removed partition that was away leaves the record) {
   node x;
   x.start();
-  x.follow(make_map(1, {placed(p1, here)}));
-  x.follow(make_map(2, {placed(p1, elsewhere, 2)}));
+  x.apply_map(make_map(1, {placed(p1, here)}));
+  x.apply_map(make_map(2, {placed(p1, elsewhere, 2)}));
   CAF_CHECK_EQUAL(x.disk.partitions.size(), 1u);
-  x.follow(make_map(3, {removed(p1)}));
+  x.apply_map(make_map(3, {removed(p1)}));
   CAF_CHECK(x.disk.partitions.empty());
 }
 
@@ -423,14 +423,14 @@ CAF_TEST(a partition leaves and returns in spite of a crash between any two step
     for (std::size_t again = 0; again < 12; ++again) {
       node x;
       x.start();
-      x.follow(first);
+      x.apply_map(first);
       x.promised[p1] = {raft_term{5}, raft_id{2}};
-      auto all = x.follow(second, crash) && x.follow(third, again);
+      auto all = x.apply_map(second, crash) && x.apply_map(third, again);
       for (auto restart = 0; restart < 2 && !all; ++restart) {
         x.start();
-        x.follow(first); // from the log of partition 0
-        x.follow(second);
-        all = x.follow(third, restart == 0 ? again : 1000);
+        x.apply_map(first); // from the log of partition 0
+        x.apply_map(second);
+        all = x.apply_map(third, restart == 0 ? again : 1000);
       }
       CAF_CHECK(x.runs == (std::set{p1, p2}));
       CAF_CHECK(x.forgetful.empty());

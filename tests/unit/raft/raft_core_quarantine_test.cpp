@@ -93,7 +93,7 @@ CAF_TEST(a leader does not count on a quarantined voter) {
         x.receive(2, x.core.current_term().value(), heartbeat_reply{y->round, false, false, quarantined});
     x.carry_out();
   };
-  auto hears = [&] {
+  auto is_healthy = [&] {
     const auto& self = std::get<leader>(x.core.role());
     return self.is_healthy(self.peers.at(raft_id{2}));
   };

@@ -68,7 +68,7 @@ struct stage {
       core->tick(now);
       for (auto& x : look()) {
         if (response)
-          respond(*this, x);
+          response(*this, x);
         all.push_back(x);
       }
     }
