@@ -318,7 +318,7 @@ CAF_TEST(the routes of a follower keep the same rules) {
     auto own = "/v1/leases/" + web("shop", "PUT /v1/kv/carts/1?ttl=3600", 200).value("lease", "");
     web("reader", "GET " + own, 404);
     web("reader", "PUT /v1/kv/shop/1", 403);
-    CAF_CHECK(web("shop", "GET /v1/kv?shallow", 200).dump() == R"({"prefixes":["carts/"],"items":[]})");
+    CAF_CHECK(web("shop", "GET /v1/kv?shallow", 200).dump() == R"({"items":[],"prefixes":["carts/"]})");
     CAF_CHECK(web("reader", "GET /v1/kv", 200).at("items").empty());
     for (std::string method : {"GET ", "PUT ", "DELETE "})
       web("shop", method + own, 200);

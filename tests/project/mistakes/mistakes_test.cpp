@@ -43,10 +43,10 @@ CAF_TEST(each wrong request or event gives one readable error) {
         "is a struct with KOMMANDER_FIELDS", "this is a failure_or", "takes a const reference"}) {
     auto mistakes = lines_with(test::read_file(path), " // ", words);
     CAF_CHECK(mistakes > 0);
-    CAF_CHECK(lines_with(said, "error:", words) == mistakes);
+    CAF_CHECK(lines_with(said, " error: ", words) == mistakes);
     all += mistakes;
   }
   // The compiler has its own words for a member that KOMMANDER_FIELDS lacks.
   CAF_CHECK(lines_with(said, "point", "decomposes into 2 elements") > 0);
-  CAF_CHECK(lines_with(said, "error:", "") == all + 1);
+  CAF_CHECK(lines_with(said, " error: ", "") == all + 1);
 }
