@@ -24,7 +24,7 @@
     1 commits 2
     1->2 append term=1 prev=2/1 commit=2 [3/1 b, 4/1 c, 5/1 d, 6/1 e]
     1 applies [2/1 a]
-    1 answers p1: success index=2
+    1 responds to p1: success index=2
   1->2 append
     2 commits 2
     2 writes #4: [3/1 b, 4/1 c, 5/1 d, 6/1 e]
@@ -34,10 +34,10 @@
     1 commits 6
     1->2 append term=1 prev=6/1 commit=6 [7/1 f]
     1 applies [3/1 b, 4/1 c, 5/1 d, 6/1 e]
-    1 answers p2: success index=3
-    1 answers p3: success index=4
-    1 answers p4: success index=5
-    1 answers p5: success index=6
+    1 responds to p2: success index=3
+    1 responds to p3: success index=4
+    1 responds to p4: success index=5
+    1 responds to p5: success index=6
   1->2 append
     2 commits 6
     2 writes #5: [7/1 f]
@@ -47,7 +47,7 @@
     1 commits 7
     1->2 append term=1 prev=7/1 commit=7 [8/1 g(500 B)]
     1 applies [7/1 f]
-    1 answers p6: success index=7
+    1 responds to p6: success index=7
   1->2 append
     2 commits 7
     2 writes #6: [8/1 g(500 B)]
@@ -57,7 +57,7 @@
     1 commits 8
     1->2 append term=1 prev=8/1 commit=8 [9/1 h]
     1 applies [8/1 g(500 B)]
-    1 answers p7: success index=8
+    1 responds to p7: success index=8
   1->2 append
     2 commits 8
     2 writes #7: [9/1 h]
@@ -66,4 +66,4 @@
   2->1 append_reply
     1 commits 9
     1 applies [9/1 h]
-    1 answers p8: success index=9
+    1 responds to p8: success index=9

@@ -11,9 +11,9 @@
 > state 1
   1 is leader term=1 vote=1 last=1/1 durable=1 commit=0 applied=0
 > change 1 1,2
-  1 answers p1: node_is_not_leader
+  1 responds to p1: node_is_not_leader
 > change 2 1,2
-  2 answers p2: node_is_not_leader
+  2 responds to p2: node_is_not_leader
 > quietly settle
     2 is follower term=1 vote=1 leader=1
     3 is follower term=1 vote=1 leader=1

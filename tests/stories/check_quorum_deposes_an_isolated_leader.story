@@ -17,7 +17,7 @@
 > quietly advance 1 1s
 > quietly advance 1 1s
   1 is follower term=1 vote=1
-  1 answers p2: replication_failed index=3
-  1 answers p1: replication_failed index=2
+  1 responds to p2: replication_failed index=3
+  1 responds to p1: replication_failed index=2
 > propose 1 c
-  1 answers p3: node_is_not_leader
+  1 responds to p3: node_is_not_leader

@@ -14,7 +14,7 @@
     3 is follower term=1 vote=1 leader=1
     1 commits 2
     1 applies [2/1 a]
-    1 answers p1: success index=2
+    1 responds to p1: success index=2
 > quietly run 1500
     2 commits 2
     2 applies [2/1 a]

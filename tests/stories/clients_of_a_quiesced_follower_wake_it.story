@@ -8,7 +8,7 @@
 > propose 2 a
   2 is follower term=1 vote=1 leader=1
   2->1 heartbeat_reply term=1 round=0
-  2 answers p1: node_is_not_leader
+  2 responds to p1: node_is_not_leader
 > quietly run 4s
   2 is pre_candidate term=1 vote=1
     3 is follower term=1 vote=1 leader=1

@@ -17,9 +17,9 @@
   1->3 append term=1 prev=2/1 commit=2 [3/1 b]
 > step_down 1
   1 is follower term=1 vote=1
-  1 answers p2: replication_failed index=3
-  1 answers p3: success
+  1 responds to p2: replication_failed index=3
+  1 responds to p3: success
 > applied 1
-  1 answers p1: success index=2
+  1 responds to p1: success index=2
 > state 1
   1 is follower term=1 vote=1 last=3/1 durable=3 commit=2 applied=2

@@ -31,7 +31,7 @@
   2->1 append_reply
     1 commits 6
     1 applies [6/1 ij]
-    1 answers p3: success index=6
+    1 responds to p3: success index=6
 > compact 1 6
   1 compacts up to 5/1
 > log 1

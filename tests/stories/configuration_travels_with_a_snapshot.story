@@ -28,7 +28,7 @@
     3 is follower term=1 leader=1
     1 commits 4
     1 applies [4/1 config{1+2+3}]
-    1 answers p3: success
+    1 responds to p3: success
     2 commits 4
     2 applies [4/1 config{1+2+3}]
     3 commits 4

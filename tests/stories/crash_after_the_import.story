@@ -68,7 +68,7 @@
 > quietly run 200
     1 commits 5
     1 applies [5/1 gh]
-    1 answers p4: success index=5
+    1 responds to p4: success index=5
     2 commits 5
     2 applies [5/1 gh]
     3 commits 5

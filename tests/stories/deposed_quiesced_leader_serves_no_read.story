@@ -13,7 +13,7 @@
 > quietly run 500
     3 commits 3
     3 applies [3/3 x]
-    3 answers p2: success index=3
+    3 responds to p2: success index=3
     2 commits 3
     2 applies [3/3 x]
 > state all
@@ -24,5 +24,5 @@
   1 is leader term=1 vote=1 ready
 > quietly run 3s
   1 is follower term=1 vote=1
-  1 answers p3: node_is_not_leader
+  1 responds to p3: node_is_not_leader
   1 is pre_candidate term=1 vote=1

@@ -10,16 +10,16 @@
   1->2 timeout_now term=1
 > silently settle
 > propose 1 rejected
-  1 answers p1: transfer_in_progress
+  1 responds to p1: transfer_in_progress
 > disk 1 well
 > propose 1 too_early
-  1 answers p2: transfer_in_progress
+  1 responds to p2: transfer_in_progress
 > silently run 5000
 > quietly propose 1 a
 > quietly run 500
     1 commits 2
     1 applies [2/1 a]
-    1 answers p3: success index=2
+    1 responds to p3: success index=2
     2 commits 2
     2 applies [2/1 a]
     3 commits 2

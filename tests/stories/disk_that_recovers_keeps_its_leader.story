@@ -9,15 +9,15 @@
 > silently settle
 > disk 1 stalled
 > propose 1 rejected
-  1 answers p2: transfer_in_progress
+  1 responds to p2: transfer_in_progress
 > disk 1 well
 > silently heal
 > quietly propose 1 b
 > quietly run 500
     1 commits 3
     1 applies [2/1 a, 3/1 b]
-    1 answers p1: success index=2
-    1 answers p3: success index=3
+    1 responds to p1: success index=2
+    1 responds to p3: success index=3
     2 commits 3
     2 applies [2/1 a, 3/1 b]
     3 commits 3

@@ -36,15 +36,15 @@
 > quietly settle
     1 commits 2
     1 applies [2/1 a]
-    1 answers p1: success index=2
+    1 responds to p1: success index=2
     1 commits 3
     1 applies [3/1 b]
-    1 answers p2: success index=3
+    1 responds to p2: success index=3
     2 commits 2
     2 applies [2/1 a]
     1 commits 4
     1 applies [4/1 c]
-    1 answers p3: success index=4
+    1 responds to p3: success index=4
 > log 2
   2 has 1/1 noop, 2/1 a, 3/1 b, 4/1 c
 > state 1

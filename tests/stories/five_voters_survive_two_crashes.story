@@ -7,7 +7,7 @@
 > quietly settle
     1 commits 2
     1 applies [2/1 a]
-    1 answers p1: success index=2
+    1 responds to p1: success index=2
 > crash 1
 > crash 5
 > silently advance 3 1s
@@ -32,7 +32,7 @@
     4 applies [2/1 a, 3/2 noop]
     2 commits 4
     2 applies [4/2 b]
-    2 answers p2: success index=4
+    2 responds to p2: success index=4
 > restart 1
   1 is follower term=1 vote=1
   1 reads 1..1 for itself

@@ -22,7 +22,7 @@
     1 commits 2
     1->3 heartbeat term=1 commit=1/1 round=3
     1 applies [2/1 config{1+2}]
-    1 answers p1: success
+    1 responds to p1: success
   3->1 append_reply
     1->3 heartbeat term=1 commit=2/1 round=3
   1->3 heartbeat
@@ -48,7 +48,7 @@
     2 applies [2/1 config{1+2}]
     1 commits 3
     1 applies [3/1 a]
-    1 answers p2: success index=3
+    1 responds to p2: success index=3
 > state all
   1 is leader term=1 vote=1 ready last=3/1 durable=3 commit=3 applied=3
   2 is follower term=1 vote=1 leader=1 last=3/1 durable=3 commit=2 applied=2

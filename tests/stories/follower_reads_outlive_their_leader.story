@@ -24,13 +24,13 @@
     2 commits 2
     2 applies [1/1 noop, 2/2 noop]
     2 is leader term=2 vote=2 ready
-    2 answers p2: success index=2
+    2 responds to p2: success index=2
     3 commits 2
     3 applies [1/1 noop, 2/2 noop]
-    3 answers p1: success index=2
+    3 responds to p1: success index=2
 > ask 3 follower
   3->2 read_index term=2 request=13
 > send 1->3 read_index_reply term=1 request=99 index=1
   1->3 read_index_reply
 > quietly settle
-    3 answers p3: success index=2
+    3 responds to p3: success index=2

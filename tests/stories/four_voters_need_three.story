@@ -15,4 +15,4 @@
 > quietly deliver 3->1
     1 commits 2
     1 applies [2/1 a]
-    1 answers p1: success index=2
+    1 responds to p1: success index=2

@@ -24,10 +24,10 @@
 > quietly settle
     1 commits 2
     1 applies [2/1 a]
-    1 answers p1: success index=2
+    1 responds to p1: success index=2
     1 commits 3
     1 applies [3/1 b]
-    1 answers p2: success index=3
+    1 responds to p2: success index=3
 > quietly run 200
     3 commits 3
     3 applies [2/1 a, 3/1 b]

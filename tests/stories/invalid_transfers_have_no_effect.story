@@ -4,15 +4,15 @@
 > silently time_out 1
 > silently run 200
 > transfer 1 9
-  1 answers p1: member_not_found
+  1 responds to p1: member_not_found
 > transfer 1 1
-  1 answers p2: success
+  1 responds to p2: success
 > transfer 2 3
-  2 answers p3: node_is_not_leader
+  2 responds to p3: node_is_not_leader
 > lose 1->3
 > transfer 1 3
   1->3 timeout_now term=1
 > transfer 1 2
-  1 answers p5: active_proposal
+  1 responds to p5: active_proposal
 > quietly propose 1 a
-  1 answers p6: transfer_in_progress
+  1 responds to p6: transfer_in_progress

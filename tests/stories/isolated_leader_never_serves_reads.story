@@ -35,16 +35,16 @@
     3 applies [2/2 noop]
     2 commits 3
     2 applies [3/2 b]
-    2 answers p2: success index=3
+    2 responds to p2: success index=3
 > quietly advance 1 3s
-  1 answers p1: proposal_timeout
+  1 responds to p1: proposal_timeout
 > send 3->1 heartbeat_reply term=1 round=99
   3->1 heartbeat_reply
 > ask 1
   1->2 heartbeat term=1 commit=1/1 round=35
   1->3 heartbeat term=1 commit=1/1 round=35
 > quietly advance 1 3s
-  1 answers p3: proposal_timeout
+  1 responds to p3: proposal_timeout
 > heal
 > quietly settle
     1 is follower term=2 vote=2

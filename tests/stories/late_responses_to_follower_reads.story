@@ -46,7 +46,7 @@
     1->3 read_index_reply term=1 request=1001 index=2
   3->1 heartbeat_reply
   1->3 read_index_reply
-    3 answers p3: success index=2
+    3 responds to p3: success index=2
   1->2 heartbeat term=1 commit=2/1 round=5
   1->3 heartbeat term=1 commit=2/1 round=5
   1->2 heartbeat

@@ -48,7 +48,7 @@
   2->1 heartbeat
     1 is follower term=2 vote=2 leader=2
     1->2 heartbeat_reply term=2 round=1
-    1 answers p4: success
+    1 responds to p4: success
   2->3 heartbeat
     3 is follower term=2 vote=2 leader=2
     3->2 heartbeat_reply term=2 round=1

@@ -20,7 +20,7 @@
     2 commits 3
     2 applies [2/1 a, 3/2 noop]
 > propose 2 b
-  2 answers p2: node_is_not_leader
+  2 responds to p2: node_is_not_leader
 
 # The inherited entry is applied first, then the no-op.
 > applied 2

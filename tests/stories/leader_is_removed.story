@@ -27,7 +27,7 @@
     1->3 heartbeat term=1 commit=2/1 round=3
     1->2 timeout_now term=1
     1 applies [2/1 config{2+3}]
-    1 answers p1: success
+    1 responds to p1: success
   1->2 heartbeat
     2 commits 2
     2->1 heartbeat_reply term=1 round=3

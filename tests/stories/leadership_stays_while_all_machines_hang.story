@@ -18,7 +18,7 @@
     2 applies [2/1 a]
     3 commits 2
     3 applies [2/1 a]
-  1 answers p1: proposal_timeout index=2
+  1 responds to p1: proposal_timeout index=2
 > state all
   1 is leader term=1 vote=1 ready last=2/1 durable=2 commit=2 applied=1
   2 is follower term=1 vote=1 leader=1 last=2/1 durable=2 commit=2 applied=1
@@ -26,7 +26,7 @@
 
 # One state machine responds before the others. The leadership moves to its node.
 > silently release applies 3
-> machine 3 answers
+> machine 3 responds
 > quietly run 500
     3 is candidate term=2 vote=3
     1 is follower term=2 vote=3

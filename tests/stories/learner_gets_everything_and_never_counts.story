@@ -24,7 +24,7 @@
   2->1 append_reply
     1 commits 2
     1 applies [2/1 config{1+2+3 learners 4}]
-    1 answers p1: success
+    1 responds to p1: success
   3->1 append_reply
   4->1 append_reply
     1->4 append term=1 prev=0/0 commit=2 [1/1 noop, 2/1 config{1+2+3 learners 4}]

@@ -22,7 +22,7 @@
   4->1 append_reply
     1 commits 2
     1 applies [2/1 config{1+2+3+4}]
-    1 answers p1: success
+    1 responds to p1: success
 > members 4
   4 knows 1+2+3+4, not committed
 > silently isolate 4
@@ -44,7 +44,7 @@
     3 applies [2/1 config{1+2+3+4}]
     1 commits 3
     1 applies [3/1 a]
-    1 answers p2: success index=3
+    1 responds to p2: success index=3
     2 commits 3
     2 applies [3/1 a]
     3 commits 3

@@ -32,8 +32,8 @@
   2->1 append_reply
     1 commits 3
     1 applies [2/1 a, 3/1 b]
-    1 answers p1: success index=2
-    1 answers p2: success index=3
+    1 responds to p1: success index=2
+    1 responds to p2: success index=3
 > log 2
   2 has 1/1 noop, 2/1 a, 3/1 b
 > peers 1

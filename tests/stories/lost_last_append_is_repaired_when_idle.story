@@ -13,7 +13,7 @@
 > quietly deliver 3->1
     1 commits 2
     1 applies [2/1 a]
-    1 answers p1: success index=2
+    1 responds to p1: success index=2
 > advance 1 100
   1->3 heartbeat term=1 commit=2/1 round=3
   1->2 heartbeat term=1 commit=1/1 round=4

@@ -56,9 +56,9 @@
     1->3 read_index_reply term=1 request=3 index=1
   3->1 heartbeat_reply
   1->3 read_index_reply
-    3 answers p1: success index=1
+    3 responds to p1: success index=1
 > ask 3 follower
   3->1 read_index term=1 request=4
 > lose 3->1
 > quietly run 2s
-  3 answers p2: proposal_timeout
+  3 responds to p2: proposal_timeout

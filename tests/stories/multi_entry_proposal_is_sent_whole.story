@@ -25,8 +25,8 @@
   2->1 append_reply
     1 commits 5
     1 applies [2/1 a, 3/1 b, 4/1 c, 5/1 d]
-    1 answers p1: success index=5
+    1 responds to p1: success index=5
   2->1 append_reply
     1 commits 6
     1 applies [6/1 e]
-    1 answers p2: success index=6
+    1 responds to p2: success index=6

@@ -15,7 +15,7 @@
     4 is follower term=1 leader=1
     1 commits 2
     1 applies [2/1 config{1+2+3 learners 4}]
-    1 answers p1: success
+    1 responds to p1: success
     4 commits 1
     4 applies [1/1 noop]
     4 commits 2

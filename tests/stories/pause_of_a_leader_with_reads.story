@@ -13,7 +13,7 @@
 > silently deliver 1->2
 > jump 1 10s
   1 is follower term=1 vote=1
-  1 answers p1: node_is_not_leader
+  1 responds to p1: node_is_not_leader
 > deliver 2->1
   2->1 heartbeat_reply
 > state 1

@@ -12,7 +12,7 @@
     3 is follower term=1 vote=1 leader=1
     1 commits 2
     1 applies [2/1 a]
-    1 answers p1: success index=2
+    1 responds to p1: success index=2
 > state all
   1 is leader term=1 vote=1 ready last=2/1 durable=2 commit=2 applied=2
   2 is follower term=1 vote=1 leader=1 last=2/1 durable=2 commit=1 applied=1

@@ -9,10 +9,10 @@
 > silently advance 1 2s
 > silently propose 1 b
 > quietly advance 1 1s
-  1 answers p1: proposal_timeout index=2
+  1 responds to p1: proposal_timeout index=2
 > quietly advance 1 1900
 > quietly advance 1 100
-  1 answers p2: proposal_timeout index=3
+  1 responds to p2: proposal_timeout index=3
 > heal
 > quietly run 300
     1 commits 2

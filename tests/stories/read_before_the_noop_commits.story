@@ -94,7 +94,7 @@
     1 applies [2/1 e2]
     1 applies [3/2 noop]
     1 is leader term=2 vote=1 ready
-    1 answers p1: success index=3
+    1 responds to p1: success index=3
   3->1 append_reply
   3->1 append_reply
   2->1 append_reply

@@ -19,4 +19,4 @@
     2 applies [2/1 a]
 > deliver 2->1
   2->1 heartbeat_reply
-    1 answers p2: success index=2
+    1 responds to p2: success index=2

@@ -26,12 +26,12 @@
     3 applies [1/1 noop, 2/2 noop]
     2 commits 3
     2 applies [3/2 b]
-    2 answers p2: success index=3
+    2 responds to p2: success index=3
 > heal
 > quietly run 100
     3 commits 3
     3 applies [3/2 b]
     1 is follower term=2 leader=2
-    1 answers p1: node_is_not_leader
+    1 responds to p1: node_is_not_leader
     1 commits 3
     1 applies [2/2 noop, 3/2 b]

@@ -19,7 +19,7 @@
   2->1 append_reply
     1 commits 2
     1 applies [2/1 a]
-    1 answers p1: success index=2
+    1 responds to p1: success index=2
 > ask 3 follower
   3->1 read_index term=1 request=1
 > ask 3 follower
@@ -66,9 +66,9 @@
     3 writes #3: [2/1 a]
     3 applies [2/1 a]
     3->1 append_reply term=1 accepted=2
-    3 answers p2: success index=2
+    3 responds to p2: success index=2
   1->3 read_index_reply
-    3 answers p3: success index=2
+    3 responds to p3: success index=2
   1->3 append
     3->1 append_reply term=1 accepted=2
   3->1 append_reply
@@ -83,4 +83,4 @@
   2->1 heartbeat_reply
   3->1 heartbeat_reply
 > ask 2
-  2 answers p4: node_is_not_leader
+  2 responds to p4: node_is_not_leader

@@ -12,10 +12,10 @@
   1 commits 1
   1 applies [1/1 noop]
   1 is leader term=1 vote=1 ready
-  1 answers p1: success index=1
+  1 responds to p1: success index=1
 > release writes 1
 > ask 1
-  1 answers p2: success index=1
+  1 responds to p2: success index=1
 > jump 1 60s
 > ask 1
-  1 answers p3: success index=1
+  1 responds to p3: success index=1

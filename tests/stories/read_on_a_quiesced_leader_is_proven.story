@@ -15,7 +15,7 @@
     3 is follower term=1 vote=1 leader=1
     3->1 heartbeat_reply term=1 round=8
   2->1 heartbeat_reply
-    1 answers p1: success index=1
+    1 responds to p1: success index=1
   3->1 heartbeat_reply
 > quietly run 2s
     2 is follower term=1 vote=1 leader=1 quiesced
@@ -52,4 +52,4 @@
     1->2 read_index_reply term=1 request=1 index=1
   3->1 heartbeat_reply
   1->2 read_index_reply
-    2 answers p2: success index=1
+    2 responds to p2: success index=1

@@ -25,5 +25,5 @@
   2->1 heartbeat_reply
   3->1 heartbeat_reply
 > applied 1
-  1 answers p1: success index=2
-  1 answers p2: success index=2
+  1 responds to p1: success index=2
+  1 responds to p2: success index=2

@@ -9,7 +9,7 @@
   1 is leader term=1 vote=1 last=1/1 durable=1 commit=1 applied=0
 > step_down 1
   1 is follower term=1 vote=1
-  1 answers p1: success
+  1 responds to p1: success
 > silently advance 2 1s
 > silently advance 3 1s
 > silently time_out 1
@@ -30,7 +30,7 @@
 > applied 1
   1 applies [2/2 noop]
 > propose 1 a
-  1 answers p2: node_is_not_leader
+  1 responds to p2: node_is_not_leader
 
 # The no-op of the current term:
 > applied 1

@@ -12,7 +12,7 @@
   1->3 heartbeat term=1 commit=1/1 round=2
 > ask 1
 > ask 1
-  1 answers p3: proposal_queue_full
+  1 responds to p3: proposal_queue_full
 > advance 1 900
   1->2 heartbeat term=1 commit=1/1 round=3
   1->3 heartbeat term=1 commit=1/1 round=3
@@ -35,12 +35,12 @@
 > heal
 > silently settle
 > ask 2
-  2 answers p4: node_is_not_leader
+  2 responds to p4: node_is_not_leader
 > ask 2 follower
   2->1 read_index term=1 request=1
 > ask 2 follower
 > ask 2 follower
-  2 answers p7: proposal_queue_full
+  2 responds to p7: proposal_queue_full
 > settle
   2->1 read_index
     1->2 heartbeat term=1 commit=1/1 round=12
@@ -54,7 +54,7 @@
   3->1 heartbeat_reply
   1->2 read_index_reply
     2->1 read_index term=1 request=2
-    2 answers p5: success index=1
+    2 responds to p5: success index=1
   2->1 read_index
     1->2 heartbeat term=1 commit=1/1 round=13
     1->3 heartbeat term=1 commit=1/1 round=13
@@ -66,4 +66,4 @@
     1->2 read_index_reply term=1 request=2 index=1
   3->1 heartbeat_reply
   1->2 read_index_reply
-    2 answers p6: success index=1
+    2 responds to p6: success index=1

@@ -10,7 +10,7 @@
 > transfer 1 2
   1->2 timeout_now term=1
 > ask 1
-  1 answers p3: transfer_in_progress
+  1 responds to p3: transfer_in_progress
 > settle
   1->2 heartbeat
     2 commits 1
@@ -21,7 +21,7 @@
     3->1 heartbeat_reply term=1 round=2
     3 applies [1/1 noop]
   2->1 heartbeat_reply
-    1 answers p1: success index=1
+    1 responds to p1: success index=1
   3->1 heartbeat_reply
 > heal
 > quietly settle
@@ -30,7 +30,7 @@
     3 is follower term=2 vote=2
     2 is leader term=2 vote=2
     1 is follower term=2 vote=2 leader=2
-    1 answers p2: success
+    1 responds to p2: success
     3 is follower term=2 vote=2 leader=2
     2 commits 2
     2 applies [2/2 noop]

@@ -25,7 +25,7 @@
   2->1 heartbeat_reply
     1->2 heartbeat term=1 commit=1/1 round=3
     1->3 heartbeat term=1 commit=1/1 round=3
-    1 answers p1: success index=1
+    1 responds to p1: success index=1
 > deliver 3->1
   3->1 heartbeat_reply
 > settle
@@ -34,6 +34,6 @@
   1->3 heartbeat
     3->1 heartbeat_reply term=1 round=3
   2->1 heartbeat_reply
-    1 answers p2: success index=1
-    1 answers p3: success index=1
+    1 responds to p2: success index=1
+    1 responds to p3: success index=1
   3->1 heartbeat_reply

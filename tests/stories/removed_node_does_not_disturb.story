@@ -9,14 +9,14 @@
 > quietly run 200
     1 commits 2
     1 applies [2/1 config{1+2}]
-    1 answers p1: success
+    1 responds to p1: success
     2 commits 2
     2 applies [2/1 config{1+2}]
 > quietly propose 1 a
 > quietly run 200
     1 commits 3
     1 applies [3/1 a]
-    1 answers p2: success index=3
+    1 responds to p2: success index=3
     2 commits 3
     2 applies [3/1 a]
 > silently heal

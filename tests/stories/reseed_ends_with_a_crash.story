@@ -25,7 +25,7 @@
     3 commits 2
     1 commits 3
     1 applies [3/1 cd]
-    1 answers p2: success index=3
+    1 responds to p2: success index=3
     2 commits 3
     2 applies [3/1 cd]
     3 commits 3

@@ -29,7 +29,7 @@
 > quietly settle
     1 commits 3
     1 applies [3/1 cd]
-    1 answers p2: success index=3
+    1 responds to p2: success index=3
 > quietly run 100
     3 commits 3
 > state 3

@@ -32,7 +32,7 @@
   3->1 snapshot_reply
     1 ends the snapshot for 3
 > quietly release applies 1
-  1 answers p2: success index=3
+  1 responds to p2: success index=3
 > quietly run 300
     3 imports 3/1: "ab,cd"
 > state 3

@@ -27,5 +27,5 @@
   1->3 heartbeat
     3->1 heartbeat_reply term=1 round=3
   2->1 heartbeat_reply
-    1 answers p1: success index=1
+    1 responds to p1: success index=1
   3->1 heartbeat_reply

@@ -24,7 +24,7 @@
     3 applies [2/2 noop]
     2 commits 3
     2 applies [3/2 kept]
-    2 answers p2: success index=3
+    2 responds to p2: success index=3
     3 commits 3
     3 applies [3/2 kept]
     1 is follower term=2 leader=2

@@ -18,7 +18,7 @@
   3->1 append_reply
     1 commits 2
     1 applies [2/1 a]
-    1 answers p1: success index=2
+    1 responds to p1: success index=2
 > propose 1 b
   1 writes #4: [3/1 b]
   1->2 append term=1 prev=2/1 commit=2 [3/1 b]
@@ -36,7 +36,7 @@
   3->1 append_reply
     1 commits 3
     1 applies [3/1 b]
-    1 answers p2: success index=3
+    1 responds to p2: success index=3
 > propose 1 c
   1 writes #5: [4/1 c]
   1->2 append term=1 prev=3/1 commit=3 [4/1 c]
@@ -53,7 +53,7 @@
   3->1 append_reply
     1 commits 4
     1 applies [4/1 c]
-    1 answers p3: success index=4
+    1 responds to p3: success index=4
 > propose 1 d
   1 writes #6: [5/1 d]
   1->3 append term=1 prev=4/1 commit=4 [5/1 d]
@@ -66,7 +66,7 @@
   3->1 append_reply
     1 commits 5
     1 applies [5/1 d]
-    1 answers p4: success index=5
+    1 responds to p4: success index=5
 > peers 1
   1 sees 2: probe match=1 next=2 inflight=0 paused
   1 sees 3: replicate match=5 next=6 inflight=0

@@ -30,4 +30,4 @@
 > silently jump 1 900
 > deliver 2->1 heartbeat_reply
   2->1 heartbeat_reply
-    1 answers p1: success index=1
+    1 responds to p1: success index=1

@@ -22,7 +22,7 @@
   3->1 append_reply
     1 commits 2
     1 applies [2/1 a]
-    1 answers p1: success index=2
+    1 responds to p1: success index=2
 > state 1
   1 is leader term=1 vote=1 ready last=2/1 durable=1 commit=2 applied=2
 > crash 1

@@ -23,7 +23,7 @@
   3->1 append_reply
     1 commits 2
     1 applies [2/1 a]
-    1 answers p1: success index=2
+    1 responds to p1: success index=2
 > written 1
   1 writes #4: [3/1 b, 4/1 c]
   1->2 append term=1 prev=2/1 commit=2 [3/1 b, 4/1 c]
@@ -44,9 +44,9 @@
     3 applies [2/1 a]
     1 commits 4
     1 applies [3/1 b, 4/1 c]
-    1 answers p2: success index=3
-    1 answers p3: success index=4
+    1 responds to p2: success index=3
+    1 responds to p3: success index=4
     1 commits 6
     1 applies [5/1 d, 6/1 e]
-    1 answers p4: success index=5
-    1 answers p5: success index=6
+    1 responds to p4: success index=5
+    1 responds to p5: success index=6

@@ -32,7 +32,7 @@
 > quietly run 1000
     1 commits 4
     1 applies [4/1 e]
-    1 answers p3: success index=4
+    1 responds to p3: success index=4
     2 commits 4
     2 applies [4/1 e]
     3 commits 4

@@ -30,7 +30,7 @@
     3 applies [2/2 noop]
     2 commits 3
     2 applies [3/2 b]
-    2 answers p2: success index=3
+    2 responds to p2: success index=3
 > state all
   1 is leader term=1 vote=1 ready last=2/1 durable=2 commit=1 applied=1
   2 is leader term=2 vote=2 ready last=3/2 durable=3 commit=3 applied=3
@@ -47,7 +47,7 @@
   2->1 heartbeat_reply
     1 is follower term=2
     1 writes #4: term=2 vote=0
-    1 answers p1: replication_failed index=2
+    1 responds to p1: replication_failed index=2
   3->1 heartbeat_reply
 > quietly run 300
     3 commits 3

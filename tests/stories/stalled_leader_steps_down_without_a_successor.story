@@ -14,9 +14,9 @@
 > quietly settle
     1 commits 2
     1 applies [2/1 a]
-    1 answers p1: success index=2
+    1 responds to p1: success index=2
 > quietly propose 1 b
-  1 answers p2: transfer_in_progress
+  1 responds to p2: transfer_in_progress
 > quietly run 2s
     2 commits 2
     2 applies [2/1 a]
@@ -48,7 +48,7 @@
     3 commits 3
     3 applies [3/2 noop]
 > quietly propose 1 c
-  1 answers p3: node_is_not_leader
+  1 responds to p3: node_is_not_leader
 > state all
   1 is follower term=2 vote=2 leader=2 last=3/2 durable=3 commit=3 applied=3
   2 is leader term=2 vote=2 ready last=3/2 durable=3 commit=3 applied=3

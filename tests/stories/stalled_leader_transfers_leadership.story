@@ -9,7 +9,7 @@
 > quietly settle
     1 commits 2
     1 applies [2/1 a]
-    1 answers p1: success index=2
+    1 responds to p1: success index=2
 > disk 1 stalled
   1->2 timeout_now term=1
 > quietly settle

@@ -40,11 +40,11 @@
 # Node 1 does not campaign while its state machine hangs, not even as the target of a transfer.
 > quietly transfer 2 1
 > quietly run 2500
-  2 answers p2: proposal_timeout
+  2 responds to p2: proposal_timeout
 
 # Its state machine responds again, so it may lead.
 > silently release applies 1
-> machine 1 answers
+> machine 1 responds
 > silently run 200
 > quietly transfer 2 1
 > quietly run 300
@@ -53,7 +53,7 @@
     3 is follower term=3 vote=1
     1 is leader term=3 vote=1
     2 is follower term=3 vote=1 leader=1
-    2 answers p3: success
+    2 responds to p3: success
     3 is follower term=3 vote=1 leader=1
     1 commits 4
     1 applies [4/3 noop]

@@ -5,7 +5,7 @@
 > silently run 2s
 > quietly step_down 1
   1 is follower term=1 vote=1
-  1 answers p1: success
+  1 responds to p1: success
 > silently crash 1
 > quietly settle
     2 is follower term=1 vote=1 leader=1

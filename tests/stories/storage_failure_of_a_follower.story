@@ -15,6 +15,6 @@
   3->1 append_reply
     1 commits 2
     1 applies [2/1 a]
-    1 answers p1: success index=2
+    1 responds to p1: success index=2
 > state 2
   2 is failed: the log could not be written: the disk is gone last=2/1 durable=1 commit=1 applied=1

@@ -8,13 +8,13 @@
 > silently propose 1 a
 > fail_storage 1
   1 is failed: the log could not be written: the disk is gone
-  1 answers p1: storage_failed index=2
+  1 responds to p1: storage_failed index=2
 > propose 1 b
-  1 answers p2: errored
+  1 responds to p2: errored
 > transfer 1
-  1 answers p3: node_is_not_leader
+  1 responds to p3: node_is_not_leader
 > step_down 1
-  1 answers p4: node_is_not_leader
+  1 responds to p4: node_is_not_leader
 > send 2->1 append term=9 prev=0/0 commit=0 []
   2->1 append
 > advance 1 5s

@@ -30,13 +30,13 @@
     3 applies [2/2 noop]
     2 commits 3
     2 applies [3/2 kept]
-    2 answers p2: success index=3
+    2 responds to p2: success index=3
 > heal
 > quietly run 500
     3 commits 3
     3 applies [3/2 kept]
     1 is follower term=2 leader=2
-    1 answers p1: replication_failed index=2
+    1 responds to p1: replication_failed index=2
     1 commits 3
     1 applies [2/2 noop, 3/2 kept]
 > log all

@@ -34,7 +34,7 @@
 > silently run 1000
 > disk 3 well
 > quietly run 2s
-  2 answers p1: proposal_timeout
+  2 responds to p1: proposal_timeout
 
 # New entries cancel the request as well: the leader has ended the transfer.
 > disk 3 stalled

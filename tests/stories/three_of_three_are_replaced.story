@@ -40,7 +40,7 @@
     1 is follower term=1 vote=1
     1 commits 3
     1 applies [3/1 config{4+5+6}]
-    1 answers p1: success
+    1 responds to p1: success
     2 commits 3
     2 applies [3/1 config{4+5+6}]
     3 commits 3
@@ -81,13 +81,13 @@
   6 is follower term=2 vote=4 leader=4 last=4/2 durable=4 commit=4 applied=4
 > quietly propose 4 x
 > quietly propose 5 x
-  5 answers p3: node_is_not_leader
+  5 responds to p3: node_is_not_leader
 > quietly propose 6 x
-  6 answers p4: node_is_not_leader
+  6 responds to p4: node_is_not_leader
 > quietly run 200
     4 commits 5
     4 applies [5/2 x]
-    4 answers p2: success index=5
+    4 responds to p2: success index=5
     5 commits 5
     5 applies [5/2 x]
     6 commits 5

@@ -11,8 +11,8 @@
 > quietly drop
 > jump 1 60s
   1 is follower term=1 vote=1
-  1 answers p1: replication_failed index=2
+  1 responds to p1: replication_failed index=2
 > propose 1 b
-  1 answers p2: node_is_not_leader
+  1 responds to p2: node_is_not_leader
 > state 1
   1 is follower term=1 vote=1 last=2/1 durable=2 commit=1 applied=1

@@ -12,19 +12,19 @@
   1 sees 3: replicate match=1 next=3 inflight=1
   1 sees 4: replicate match=2 next=3 inflight=0
 > transfer 1 4
-  1 answers p2: member_not_found
+  1 responds to p2: member_not_found
 > quietly transfer 1
 > silently heal
 > quietly run 300
     1 commits 2
     1 applies [2/1 a]
-    1 answers p1: success index=2
+    1 responds to p1: success index=2
     2 is candidate term=2 vote=2
     1 is follower term=2 vote=2
     3 is follower term=2 vote=2
     2 is leader term=2 vote=2
     1 is follower term=2 vote=2 leader=2
-    1 answers p3: success
+    1 responds to p3: success
     3 is follower term=2 vote=2 leader=2
     4 is follower term=2 leader=2
     2 commits 3

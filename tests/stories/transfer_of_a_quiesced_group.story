@@ -22,7 +22,7 @@
     3 is follower term=2 vote=2
     2 is leader term=2 vote=2
     1 is follower term=2 vote=2 leader=2
-    1 answers p1: success
+    1 responds to p1: success
     3 is follower term=2 vote=2 leader=2
     2 commits 2
     2 applies [2/2 noop]

@@ -26,7 +26,7 @@
     1 commits 2
     1->3 timeout_now term=1
     1 applies [2/1 a]
-    1 answers p2: success index=2
+    1 responds to p2: success index=2
   1->3 append
     3->1 append_reply term=1 accepted=2
   1->3 timeout_now
@@ -50,7 +50,7 @@
   3->1 heartbeat
     1 is follower term=2 vote=3 leader=3
     1->3 heartbeat_reply term=2 round=1
-    1 answers p1: success
+    1 responds to p1: success
   3->2 heartbeat is lost
   3->1 append
     1 writes #5: [3/2 noop]

@@ -9,12 +9,12 @@
 > transfer 1 3
   1->3 timeout_now term=1
 > propose 1 a
-  1 answers p2: transfer_in_progress
+  1 responds to p2: transfer_in_progress
 > quietly run 1900
 > propose 1 b
-  1 answers p3: transfer_in_progress
+  1 responds to p3: transfer_in_progress
 > quietly run 150
-  1 answers p1: proposal_timeout
+  1 responds to p1: proposal_timeout
 > propose 1 c
   1 writes #3: [2/1 c]
   1->2 append term=1 prev=1/1 commit=1 [2/1 c]
@@ -22,4 +22,4 @@
 > quietly settle
     1 commits 2
     1 applies [2/1 c]
-    1 answers p4: success index=2
+    1 responds to p4: success index=2

@@ -10,7 +10,7 @@
 
 # The leader rejects proposals during the transfer.
 > propose 1 a
-  1 answers p2: transfer_in_progress
+  1 responds to p2: transfer_in_progress
 > deliver timeout_now
   1->3 timeout_now
     3 is candidate term=2 vote=3
@@ -37,7 +37,7 @@
   3->1 heartbeat
     1 is follower term=2 vote=3 leader=3
     1->3 heartbeat_reply term=2 round=1
-    1 answers p1: success
+    1 responds to p1: success
   3->2 heartbeat
     2 is follower term=2 vote=3 leader=3
     2->3 heartbeat_reply term=2 round=1

@@ -9,7 +9,7 @@
 > quietly settle
     1 commits 2
     1 applies [2/1 a]
-    1 answers p1: success index=2
+    1 responds to p1: success index=2
 > heal
 > transfer 1 2
 > quietly advance 1 100
@@ -61,7 +61,7 @@
   2->1 heartbeat
     1 is follower term=2 vote=2 leader=2
     1->2 heartbeat_reply term=2 round=1
-    1 answers p2: success
+    1 responds to p2: success
   2->3 heartbeat
     3 is follower term=2 vote=2 leader=2
     3->2 heartbeat_reply term=2 round=1

@@ -25,7 +25,7 @@
     2 is follower term=2 vote=3
     3 is leader term=2 vote=3
     1 is follower term=2 vote=3 leader=3
-    1 answers p4: success
+    1 responds to p4: success
     2 is follower term=2 vote=3 leader=3
     3 commits 5
     3 applies [5/2 noop]

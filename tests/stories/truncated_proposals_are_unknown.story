@@ -24,8 +24,8 @@
   2->1 heartbeat
     1 is follower term=2 leader=2
     1 writes #5: term=2 vote=0
-    1 answers p2: replication_failed index=4
-    1 answers p1: replication_failed index=3
+    1 responds to p2: replication_failed index=4
+    1 responds to p1: replication_failed index=3
     1->2 heartbeat_reply term=2 round=2
     1->2 append_reply term=2 accepted=1
   2->3 heartbeat

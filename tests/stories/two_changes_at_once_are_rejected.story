@@ -8,13 +8,13 @@
 > silently delay *->*
 > silently change 1 1,2,3,4
 > change 1 1,2,3,5
-  1 answers p2: concurrent_membership_change
+  1 responds to p2: concurrent_membership_change
 > silently heal
 > quietly settle
     4 is follower term=1 leader=1
     1 commits 2
     1 applies [2/1 config{1+2+3+4}]
-    1 answers p1: success
+    1 responds to p1: success
     4 commits 2
     4 applies [1/1 noop, 2/1 config{1+2+3+4}]
 > silently lose 1->5
@@ -28,7 +28,7 @@
 > members 1
   1 knows 4+5+6 from 1+2+3+4, not committed
 > change 1 1,2,3
-  1 answers p4: concurrent_membership_change
+  1 responds to p4: concurrent_membership_change
 > quietly heal
 > quietly run 200
     5 is follower term=1 leader=1
@@ -52,7 +52,7 @@
     1 is follower term=1 vote=1
     1 commits 4
     1 applies [4/1 config{4+5+6}]
-    1 answers p3: success
+    1 responds to p3: success
     2 commits 4
     2 applies [4/1 config{4+5+6}]
     3 commits 4

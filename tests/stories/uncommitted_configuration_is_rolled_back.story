@@ -25,7 +25,7 @@
     2 commits 2
     2 applies [2/2 noop]
   1 is follower term=1 vote=1
-  1 answers p1: replication_failed
+  1 responds to p1: replication_failed
 > state all
   1 is follower term=1 vote=1 last=2/1 durable=2 commit=1 applied=1
   2 is follower term=2 vote=3 leader=3 last=2/2 durable=2 commit=2 applied=2

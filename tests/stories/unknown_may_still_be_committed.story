@@ -15,7 +15,7 @@
 > isolate 1
 > quietly advance 1 2s
   1 is follower term=1 vote=1
-  1 answers p1: replication_failed index=2
+  1 responds to p1: replication_failed index=2
 > silently advance 3 1s
 > quietly time_out 2
   2 is pre_candidate term=1 vote=1

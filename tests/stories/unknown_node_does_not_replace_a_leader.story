@@ -32,7 +32,7 @@
 > quietly run 200
     1 commits 2
     1 applies [2/1 a]
-    1 answers p1: success index=2
+    1 responds to p1: success index=2
     2 commits 2
     2 applies [2/1 a]
     3 commits 2

@@ -25,7 +25,7 @@
     1 commits 2
     1->2 append term=1 prev=2/1 commit=2 [3/1 b(200 B), 4/1 c(200 B), 5/1 d(200 B)]
     1 applies [2/1 a(1000 B)]
-    1 answers p1: success index=2
+    1 responds to p1: success index=2
 > deliver 1->2
   1->2 append
     2 commits 2
@@ -36,8 +36,8 @@
   2->1 append_reply
     1 commits 5
     1 applies [3/1 b(200 B), 4/1 c(200 B), 5/1 d(200 B)]
-    1 answers p2: success index=3
-    1 answers p3: success index=4
-    1 answers p4: success index=5
+    1 responds to p2: success index=3
+    1 responds to p3: success index=4
+    1 responds to p4: success index=5
 > settle
   1->3 append is lost

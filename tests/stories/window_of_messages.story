@@ -33,14 +33,14 @@
     1 commits 2
     1->2 append term=1 prev=3/1 commit=2 [4/1 c, 5/1 d]
     1 applies [2/1 a]
-    1 answers p1: success index=2
+    1 responds to p1: success index=2
 > settle
   1->3 append is lost
   1->3 append is lost
   2->1 append_reply
     1 commits 3
     1 applies [3/1 b]
-    1 answers p2: success index=3
+    1 responds to p2: success index=3
   1->2 append
     2 commits 2
     2 writes #5: [4/1 c, 5/1 d]
@@ -49,8 +49,8 @@
   2->1 append_reply
     1 commits 5
     1 applies [4/1 c, 5/1 d]
-    1 answers p3: success index=4
-    1 answers p4: success index=5
+    1 responds to p3: success index=4
+    1 responds to p4: success index=5
 > peers 1
   1 sees 2: replicate match=5 next=6 inflight=0
   1 sees 3: replicate match=1 next=4 inflight=2

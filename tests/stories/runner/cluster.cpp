@@ -486,7 +486,7 @@ void cluster::carry_out(raft_id node, member& m, raft_output output) {
   }
   carry_out_snapshots(node, m, output);
   for (const auto& x : output.replies) {
-    say(to_string(node) + " answers p" + to_string(x.id) + ": " + std::string{kommander::to_string(x.code)}
+    say(to_string(node) + " responds to p" + to_string(x.id) + ": " + std::string{kommander::to_string(x.code)}
         + (x.index ? " index=" + to_string(x.index) : ""));
     check(checker_.responses(x, *m.core));
   }

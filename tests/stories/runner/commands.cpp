@@ -369,8 +369,8 @@ const std::map<std::string, command_handler, std::less<>>& commands() {
      [](cluster& c, arguments& a) {
        auto node = a.next_node();
        c.set_hanging(node, a.take_flag("hangs"));
-       if (!a.empty() && a.next("hangs or answers") != "answers")
-         throw story_error("a state machine hangs or answers");
+       if (!a.empty() && a.next("hangs or responds") != "responds")
+         throw story_error("a state machine hangs or responds");
      }},
     {"node",
      [](cluster& c, arguments& a) {
