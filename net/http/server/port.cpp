@@ -229,7 +229,7 @@ public:
   const std::string address;          ///< Source key from `address_of`: an IPv4 address or IPv6 network.
   const std::string host;             ///< The full address, as a string.
   connection_list::iterator position; ///< In the unauthenticated list for its address, or in the authenticated list.
-  phase state = phase::head;
+  phase stage = phase::head;
   clock::time_point since = clock::now(); ///< Start of the current phase.
   bool is_unauthenticated = true;
   bool is_paused = false; ///< True if its body waits for memory.
@@ -377,7 +377,7 @@ public:
   ~port_reply() override {
     if (!has_ended_)
       post_to_connection([](connection& to) {
-        if (to.state == connection::phase::stream)
+        if (to.stage == connection::phase::stream)
           return to.end_stream();
         to.respond(handler_error("has given no response"));
       });
@@ -472,25 +472,25 @@ connection::connection(asio_port& port, tcp::socket socket, const sockaddr_stora
 }
 
 void connection::enter(phase next) {
-  state = next;
+  stage = next;
   since = clock::now();
   is_paused = false;
 }
 
 void connection::step() {
-  if ((state == phase::head && !is_handshake_offloaded_ && turn_ == turn::granted) || state == phase::body)
+  if ((stage == phase::head && !is_handshake_offloaded_ && turn_ == turn::granted) || stage == phase::body)
     read_request();
-  if (state == phase::stream && has_eof_)
+  if (stage == phase::stream && has_eof_)
     close();
-  if (state != phase::closed && !awaits_writable_ && !out.is_empty())
+  if (stage != phase::closed && !awaits_writable_ && !out.is_empty())
     write_socket();
-  if (state == phase::flushing && out.is_empty())
+  if (stage == phase::flushing && out.is_empty())
     after_response();
-  if (state == phase::lingering && has_eof_)
+  if (stage == phase::lingering && has_eof_)
     close();
-  if (state == phase::closed)
+  if (stage == phase::closed)
     return;
-  if (state == phase::head && turn_ == turn::needed && (has_eof_ || !input_.empty())) {
+  if (stage == phase::head && turn_ == turn::needed && (has_eof_ || !input_.empty())) {
     turn_ = turn::queued;
     port_.schedule_turn(*this);
   }
@@ -512,19 +512,19 @@ void connection::await_socket() {
   if (!has_eof_ && !is_paused && input_.size() < head_bytes_max && !std::exchange(awaits_readable_, true))
     socket_.async_wait(tcp::socket::wait_read, [self = shared_from_this()](const error_code&) {
       self->awaits_readable_ = false;
-      if (self->state != phase::closed)
+      if (self->stage != phase::closed)
         self->read_socket();
       self->step();
     });
 }
 
 void connection::read_socket() {
-  auto is_large = state == phase::body && request_->body_bytes >= small_body_bytes;
+  auto is_large = stage == phase::body && request_->body_bytes >= small_body_bytes;
   is_paused = is_large && !is_unauthenticated && port_.pause_if_full(*this);
   if (is_paused)
     return;
   error_code error;
-  auto capacity = is_large || state == phase::lingering ? io_slice_bytes : small_body_bytes;
+  auto capacity = is_large || stage == phase::lingering ? io_slice_bytes : small_body_bytes;
   std::span<const char> wire{port_.buffer.data(),
                              socket_.read_some(asio::buffer(port_.buffer.data(), capacity), error)};
   has_eof_ = error == asio::error::eof;
@@ -532,7 +532,7 @@ void connection::read_socket() {
     since = clock::now();
   if ((error && !has_eof_ && error != asio::error::would_block) || (has_eof_ && is_handshake_offloaded_))
     return close();
-  if (!error && state != phase::lingering)
+  if (!error && stage != phase::lingering)
     receive(wire);
 }
 
@@ -561,7 +561,7 @@ void connection::run_handshake(std::span<const char> wire) {
   auto work = std::make_shared<handshake_step>(handshake_step{std::move(tls_), {wire.begin(), wire.end()}, {}, {}});
   auto finish = [work, weak = weak_from_this()] {
     auto self = weak.lock();
-    if (!self || self->state != phase::head)
+    if (!self || self->stage != phase::head)
       return;
     self->is_handshake_offloaded_ = false;
     self->tls_ = std::move(work->tls);
@@ -604,7 +604,7 @@ void connection::resume() {
 }
 
 void connection::close() {
-  if (state == phase::closed)
+  if (stage == phase::closed)
     return;
   end_exchange();
   enter(phase::closed);
@@ -622,28 +622,28 @@ void connection::check_timeouts(clock::time_point now) {
   const auto& limits = port_.parts.limits;
   auto age = now - since;
   error_code ignored;
-  auto is_handshaking = state == phase::head && port_.parts.tls && !(tls_ && tls_->is_open());
-  auto is_slow = state == phase::body && port_.has_paused_uploads() && !is_paused
+  auto is_handshaking = stage == phase::head && port_.parts.tls && !(tls_ && tls_->is_open());
+  auto is_slow = stage == phase::body && port_.has_paused_uploads() && !is_paused
                  && request_->body_bytes >= small_body_bytes && now - request_->min_rate_met_at > 1s
                  && socket_.available(ignored) == 0;
   if ((!out.is_empty() && now - out.progress > limits.response) || (is_handshaking && age > limits.handshake)
-      || (state == phase::head && !request_ && age > limits.idle) || (state == phase::lingering && age > linger_timeout)
-      || (state == phase::handler && has_eof_ && age > limits.response))
+      || (stage == phase::head && !request_ && age > limits.idle) || (stage == phase::lingering && age > linger_timeout)
+      || (stage == phase::handler && has_eof_ && age > limits.response))
     return close();
   if (quota && !out.is_empty() && now - out.progress > admission_control::stall_timeout
       && (quota->responses.delays_reads() || quota->responses.exceeds_share())) {
     port_.warn_throttled("slow readers are closed: " + quota->responses.reject().message);
     return close();
   }
-  if (state == phase::handler && request_->handler && age > limits.body)
+  if (stage == phase::handler && request_->handler && age > limits.body)
     reject(problem_of(quota->responses.reject()));
-  else if (state == phase::head && request_ && age > limits.head)
+  else if (stage == phase::head && request_ && age > limits.head)
     reject(bad_input("the head of the request did not arrive in time", 408));
   else if (is_paused && age > limits.body)
     reject({503, status::proposal_queue_full, "this node receives too many large bodies: retry the request later"});
-  else if (is_slow || (state == phase::body && age > limits.body))
+  else if (is_slow || (stage == phase::body && age > limits.body))
     reject(bad_input("the body of the request did not arrive in time", 408));
-  else if (state == phase::stream && request_->is_event_stream && out.is_empty() && now - out.progress > limits.silence)
+  else if (stage == phase::stream && request_->is_event_stream && out.is_empty() && now - out.progress > limits.silence)
     out.add({request_->head.framing.supports_chunked ? encode_chunk(": still here\n\n") : ": still here\n\n"});
   else
     return;
@@ -651,20 +651,20 @@ void connection::check_timeouts(clock::time_point now) {
 }
 
 usage connection::memory() const {
-  if (state == phase::closed)
+  if (stage == phase::closed)
     return {};
   auto body = request_ ? request_->body_bytes : 0;
   auto head = input_.size() + (request_ ? request_->head_bytes : 0);
   if (is_unauthenticated)
     return {.unauthenticated = tls_bytes_ + head + body + out.bytes()};
-  return {0, state == phase::body ? body : 0, state == phase::handler ? body : 0,
+  return {0, stage == phase::body ? body : 0, stage == phase::handler ? body : 0,
           out.bytes() + head - std::min(head, small_body_bytes)};
 }
 
 // -- a connection: requests -------------------------------------------------------------------------------------------
 
 void connection::read_request() try {
-  if (state == phase::body || read_head()) {
+  if (stage == phase::body || read_head()) {
     auto is_complete = request_->reader->read_body(input_, request_->admitted.route->body_bytes_max);
     auto bytes = request_->reader->body().size();
     if (std::exchange(request_->body_bytes, bytes) / body_rate_min != bytes / body_rate_min)
@@ -758,7 +758,7 @@ bool connection::is_still_authorized(clock::time_point now) {
   if (now - auth_checked_at_ < port_.parts.limits.auth_recheck)
     return true;
   auth_checked_at_ = now;
-  auto is_open = state == phase::body || state == phase::handler || state == phase::stream;
+  auto is_open = stage == phase::body || stage == phase::handler || stage == phase::stream;
   if (is_open && now - since >= 1s)
     request_->admitted.context->record_running();
   return (!is_open || request_->admitted.context->is_still_authorized())
@@ -779,9 +779,9 @@ void connection::reject(const problem& cause) {
 // -- a connection: responses ------------------------------------------------------------------------------------------
 
 void connection::respond(http_response response) {
-  if (state == phase::stream && !request_->head.framing.supports_chunked)
+  if (stage == phase::stream && !request_->head.framing.supports_chunked)
     return close();
-  if (state == phase::stream) { // the client notices the missing last chunk
+  if (stage == phase::stream) { // the client notices the missing last chunk
     request_->head.framing.keep_alive = false;
   } else {
     if (auto fault = validate_response(response); !fault.empty())
@@ -798,7 +798,7 @@ void connection::respond(http_response response) {
 }
 
 void connection::begin_stream(http_response head) {
-  if (state != phase::handler)
+  if (stage != phase::handler)
     return;
   if (!validate_response(head).empty())
     return respond(std::move(head));
@@ -826,7 +826,7 @@ void connection::begin_stream(http_response head) {
 }
 
 void connection::write(std::string piece, callback sent) {
-  if (state != phase::stream)
+  if (stage != phase::stream)
     return respond(handler_error("has written a piece before it has begun a stream"));
   auto after = [&port = port_, open = request_->open, bytes = piece.size(), sent = std::move(sent)]() mutable {
     open->unsent -= bytes;
@@ -838,7 +838,7 @@ void connection::write(std::string piece, callback sent) {
 }
 
 void connection::end_stream() {
-  if (state != phase::stream)
+  if (stage != phase::stream)
     return respond(handler_error("has ended a stream before it has begun one"));
   if (request_->head.framing.supports_chunked)
     out.add({encode_chunk({})});
@@ -850,7 +850,7 @@ void connection::end_stream() {
 void connection::end_exchange() {
   if (!request_ || !request_->open)
     return;
-  if (state == phase::stream)
+  if (stage == phase::stream)
     request_->admitted.context->record_result("closed before its end");
   request_->admitted.context->record_running(); // no result yet: the client is gone, but the handler still runs
   request_->stream.reset();
@@ -977,7 +977,7 @@ void asio_port::await_tick() {
     parts.resources->tick(now);
     limit_unauthenticated();
     for (const auto& each : all())
-      if (each->state != connection::phase::closed)
+      if (each->stage != connection::phase::closed)
         each->check_timeouts(now);
   });
 }
@@ -1063,7 +1063,7 @@ void asio_port::evict_unauthenticated() {
   if (most == unauthenticated_.end())
     return;
   auto idle =
-    std::ranges::find_if(most->second, [](const auto& each) { return each->state != connection::phase::handler; });
+    std::ranges::find_if(most->second, [](const auto& each) { return each->stage != connection::phase::handler; });
   connection_ptr {
     idle != most->second.end() ? *idle : most->second.front()
     } -> close();
@@ -1121,7 +1121,7 @@ void asio_port::count(connection& conn) {
     total_memory_.*part += conn.accounted.*part - before.*part;
   if (conn.quota)
     conn.quota->responses.resize(conn.accounted.unsent);
-  if (over_limit_upload_ == &conn && conn.state != connection::phase::body)
+  if (over_limit_upload_ == &conn && conn.stage != connection::phase::body)
     over_limit_upload_ = nullptr;
   resume_next_upload();
 }
