@@ -74,8 +74,8 @@ CAF_TEST(all rejections are counted and their lines are limited in rate) {
   for (auto i = 0; i < 200; ++i)
     trail.reject(access_port::http, {"*no credential", "10.0.0.66"}, false, "GET /metrics", "wrong", now);
   CAF_CHECK(trail.recent().size() == audit_trail::rejection_burst);
-  trail.reject(access_port::client, ada, true, "query", "strangers do not hide this line", now);
-  CAF_CHECK(lines.has("strangers do not hide this line\" rejections_without_a_line=190"));
+  trail.reject(access_port::client, ada, true, "query", "floods do not hide this line", now);
+  CAF_CHECK(lines.has("floods do not hide this line\" rejections_without_a_line=190"));
   for (auto i = 0; i < 5; ++i)
     trail.reject(access_port::http, ada, false, "GET /metrics", "wrong", now + 1s);
   CAF_CHECK(trail.recent().size() == audit_trail::rejection_burst + 2);

@@ -135,9 +135,9 @@ private:
   void inject_faults() {
     if (crowded_ && happens(300)) {
       auto& sessions = any_partition().sessions;
-      entry stranger;
-      stranger.origin = {client_id{random_() | 1}, sessions.first_sequence(log_time())};
-      CAF_REQUIRE(sessions.commit(stranger, log_time()).what == session_table::request_state::fresh);
+      entry other_client;
+      other_client.origin = {client_id{random_() | 1}, sessions.first_sequence(log_time())};
+      CAF_REQUIRE(sessions.commit(other_client, log_time()).what == session_table::request_state::fresh);
     }
     if (happens(3))
       any_partition().leader = raft_id{1 + random_() % nodes_max};
