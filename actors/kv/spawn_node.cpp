@@ -1,7 +1,7 @@
 // Assembles a node that serves the store: the rows, the raft actor, lease expiry and the HTTP routes.
 #include <filesystem>
-#include <mutex>
 
+#include "actors/common/shared_value.hpp"
 #include "actors/kv/http.hpp"
 
 namespace kommander::kv {
@@ -13,22 +13,7 @@ namespace {
 constexpr std::size_t http_requests_max = 6144;
 
 /// The client behind the HTTP routes. The port opens before it exists, and the port's threads may outlive it.
-class client_slot {
-public:
-  [[nodiscard]] std::shared_ptr<const store> get() const {
-    std::lock_guard guard{mutex_};
-    return client_;
-  }
-
-  void set(std::shared_ptr<const store> client) {
-    std::lock_guard guard{mutex_};
-    client_.swap(client);
-  }
-
-private:
-  mutable std::mutex mutex_;
-  std::shared_ptr<const store> client_;
-};
+using client_slot = shared_value<store>;
 
 } // namespace
 
@@ -46,7 +31,7 @@ failure_or<raft_actor> spawn_node(caf::actor_system& system, const raft_config& 
   parts.confine = confinement();
   auto slot = std::make_shared<client_slot>();
   if (config.http_port != 0)
-    std::ranges::move(http_routes([slot] { return slot->get(); }), std::back_inserter(parts.http_routes));
+    std::ranges::move(http_routes([slot] { return slot->load(); }), std::back_inserter(parts.http_routes));
   auto node = spawn_raft(system, config, std::move(parts), machine_handle(*rows));
   if (!node)
     return node;
@@ -64,9 +49,9 @@ failure_or<raft_actor> spawn_node(caf::actor_system& system, const raft_config& 
   auto client = spawn_client(system, std::move(local));
   if (!client)
     return stop_after(client.error());
-  slot->set(std::make_shared<const store>(system, *client, config.proposal_timeout));
+  slot->store(std::make_shared<const store>(system, *client, config.proposal_timeout));
   caf::actor_cast<caf::strong_actor_ptr>(*node)->get()->attach_functor([slot, owned = *client] {
-    slot->set(nullptr);
+    slot->store(nullptr);
     caf::anon_send_exit(owned, caf::exit_reason::user_shutdown); // also ends the open watches
   });
   return node;
