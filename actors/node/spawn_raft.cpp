@@ -296,6 +296,8 @@ failure_or<done> start_network(caf::actor_system& system, node_parts& node) {
   context.security = node.config.security;
   context.deliver = [&system, identity = node.identity, routes = node.routes,
                      links = node.links](raft_id from, std::vector<raft_message>&& messages) {
+    if (messages.empty())
+      return routes->report_disconnect(from);
     if (!identity->accepts_messages_from(from)) {
       // Raft retransmits its messages, but calls between nodes and their responses are sent only once.
       std::erase_if(

@@ -57,7 +57,7 @@ public:
       [this](const wal_written& x) { on_written(x); },
       [this](const batch_tick&) { on_batch_tick(); },
       [this](const partition_tick&) { on_tick(); },
-      [this](const peer_suspected& x) { step_if_running(peer_suspected_input{x.peer}); },
+      [this](const peer_suspected& x) { on_suspected(x); },
       [this](const disk_degraded&) { on_disk_degraded(); },
       [this](const machine_version_raised&) { proposals_.raise_version(); },
       [this](const maintenance_changed& x) { step_if_running(maintenance_input{*x.nodes}); },
@@ -132,6 +132,17 @@ private:
   void step_if_running(Input input) {
     if (replica_.is_running())
       replica_.step(std::move(input));
+  }
+
+  void on_suspected(const peer_suspected& suspicion) {
+    if (!suspicion.disconnected)
+      return step_if_running(peer_suspected_input{suspicion.peer});
+    auto leader = core_.leader_id();
+    if (!replica_.is_running() || !is_same_node(leader, suspicion.peer))
+      return;
+    replica_.wake();
+    replica_.tick();
+    replica_.step(peer_disconnected_input{leader});
   }
 
   void on_messages(const peer_messages& received) {

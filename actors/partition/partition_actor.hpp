@@ -72,6 +72,7 @@ struct partition_tick {};
 /// This quiesced partition relies on `peer`, which the node suspects or which has restarted.
 struct peer_suspected {
   raft_id peer;
+  bool disconnected = false; ///< See `peer_disconnected_input`. Sent to all partitions, maybe without the disk number.
 };
 
 /// A local disk has become low on space or full, or the store has failed or been replaced.

@@ -50,4 +50,12 @@ void partition_routes::deliver(std::vector<raft_message>&& messages) const {
   }
 }
 
+void partition_routes::report_disconnect(raft_id peer) const {
+  if (auto receiver = calls_receiver_.load(); receiver && *receiver)
+    caf::anon_send(*receiver, node_calls{peer, {}});
+  auto table = get();
+  for (const auto& [id, partition] : *table)
+    caf::anon_send<caf::message_priority::high>(partition, peer_suspected{peer, true});
+}
+
 } // namespace kommander

@@ -44,6 +44,10 @@ public:
   /// dropped.
   void deliver(std::vector<raft_message>&& messages) const;
 
+  /// Tells all partitions and the receiver of calls that the process of `peer` has probably ended. It takes the path of
+  /// the peer's messages, so it arrives after those of that process, and before those of the next.
+  void report_disconnect(raft_id peer) const;
+
 private:
   void dispatch_gossip(std::vector<raft_message>& messages) const;
   void dispatch_calls(std::vector<raft_message>& messages) const;

@@ -120,6 +120,13 @@ struct peer_suspected_input {
   raft_id peer;
 };
 
+/// The process of `peer` has probably ended: its connection was closed, and it has not reconnected. If a majority
+/// reports this about the leader, the election starts without a timeout. False positives are allowed. The owner must
+/// call `tick` first.
+struct peer_disconnected_input {
+  raft_id peer;
+};
+
 /// Transfers leadership to `target` or, if that is 0, to the most up-to-date voter that responds to the next heartbeat.
 /// The leader keeps accepting requests until that voter is chosen.
 struct leader_transfer_input {
@@ -249,6 +256,7 @@ public:
   void step(const read_input& input);
   void step(const overlap_reads_input& input);
   void step(const peer_suspected_input& input);
+  void step(const peer_disconnected_input& input);
   void step(const election_permit_input& input);
   void step(const disk_stall_input& input);
   void step(const disk_probe_input& input);
@@ -430,6 +438,7 @@ private:
   [[nodiscard]] time_span initial_election_timeout();
   [[nodiscard]] bool is_new_group() const noexcept;
   bool wait_for_campaign_turn();
+  void yield_early_campaign(raft_id rival, log_position rival_last);
   void maybe_resend_vote_request(const raft_message& message);
   void heartbeat_new_replica(const raft_message& message);
   [[nodiscard]] time_point role_deadline() const noexcept;

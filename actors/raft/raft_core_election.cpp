@@ -19,6 +19,20 @@ constexpr unsigned duplicate_votes_max = 8;
 /// The group's first candidate uses only the first eighth of the election timeout range.
 constexpr int first_candidate_divisor = 8;
 
+/// After a disconnect from the leader, this many followers get their turn within one heartbeat interval.
+constexpr int early_turns_per_heartbeat = 10;
+
+/// Returns how many followers campaign before `self` when `leader` fails. The order depends on the partition id, which
+/// spreads out a failed leader's partitions.
+std::size_t succession_rank(const std::vector<raft_id>& voters, raft_id leader, raft_id self, partition_id partition) {
+  auto position = [&](raft_id id) { return static_cast<std::size_t>(std::ranges::find(voters, id) - voters.begin()); };
+  auto count = voters.size();
+  if (count < 2 || position(leader) == count || position(self) == count)
+    return position(self) + 1;
+  auto after_leader = (position(self) + count - position(leader) - 1) % count;
+  return (after_leader + count - 1 - partition.value() % (count - 1)) % (count - 1);
+}
+
 bool contains_vote(const std::vector<raft_id>& votes, raft_id voter) {
   return std::find(votes.begin(), votes.end(), voter) != votes.end();
 }
@@ -77,7 +91,8 @@ bool raft_core::has_active_leader(bool pre_vote) const noexcept {
   if (is_leader())
     return options_.enable_check_quorum;
   const auto* self = std::get_if<follower>(&role_);
-  return self != nullptr && self->leader && now_ - self->last_contact < options_.start_election_timeout;
+  return self != nullptr && self->leader && !self->disconnected
+         && now_ - self->last_contact < options_.start_election_timeout;
 }
 
 // -- roles --------------------------------------------------------------------------------------------------------
@@ -93,17 +108,13 @@ time_span raft_core::follower_timeout() {
   return group().is_only_voter(options_.self) ? time_span{0} : timeout;
 }
 
-/// One follower campaigns early, so that failover takes little more than the minimum timeout. Which one depends on the
-/// partition id, which spreads out a failed leader's partitions. Other followers and later campaigns use the full
-/// range.
+/// The first follower in turn replaces a silent leader after little more than the minimum timeout. Other followers and
+/// later campaigns use the full range.
 time_span raft_core::effective_election_timeout(const follower& self) const noexcept {
-  const auto& voters = group().voters;
-  auto leader_position = static_cast<std::size_t>(std::ranges::find(voters, self.leader) - voters.begin());
   auto extra = self.election_timeout - options_.start_election_timeout;
-  if (leader_position == voters.size() || voters.size() < 2 || extra < time_span{0})
+  if (extra < time_span{0} || succession_rank(group().voters, self.leader, options_.self, options_.partition) > 0)
     return self.election_timeout;
-  auto first = (leader_position + 1 + options_.partition.value() % (voters.size() - 1)) % voters.size();
-  return options_.start_election_timeout + (voters[first] == options_.self ? extra / first_candidate_divisor : extra);
+  return options_.start_election_timeout + extra / first_candidate_divisor;
 }
 
 void raft_core::become_follower(raft_term term, raft_id leader_of_term) {
@@ -144,6 +155,7 @@ void raft_core::record_leader_contact(raft_id from) {
   self->leader = from;
   self->last_contact = now_;
   self->quiesced = false;
+  self->disconnected = false;
   if (self->election_timeout == time_span{0}) // the group is not new, or has voters that this log does not contain
     self->election_timeout = randomized_timeout();
   maybe_finish_transfer();
@@ -229,6 +241,42 @@ std::vector<raft_id> raft_core::pending_voters() const {
   return result;
 }
 
+// -- the election after a disconnect ------------------------------------------------------------------------------
+
+// When a process dies, its kernel closes its connections, so its followers need not wait for a timeout. But a firewall
+// or a proxy closes connections too. A disconnect therefore does only what this follower's timeout would do later: it
+// grants pre-votes and asks for them. A leader that a majority hears keeps its term (thesis, section 9.6).
+
+void raft_core::step(const peer_disconnected_input& input) {
+  auto* self = std::get_if<follower>(&role_);
+  if (self == nullptr || !self->leader || self->leader != input.peer || self->disconnected)
+    return;
+  wake();
+  // One broken link would raise the term without pre-vote, and win the leader's own pre-vote without check-quorum.
+  if (!options_.enable_pre_vote || !options_.enable_check_quorum || !group().is_voter(options_.self))
+    return;
+  auto rank = succession_rank(group().voters, self->leader, options_.self, options_.partition);
+  auto turn = time_span{options_.heartbeat_interval} / early_turns_per_heartbeat;
+  self->disconnected = true;
+  self->early_campaign_at = now_ + turn * static_cast<time_span::rep>(rank);
+  for (auto voter : group().voters) // this node has ignored those that noticed first; a ping makes them ask again
+    if (voter != options_.self && voter != input.peer)
+      send(voter, heartbeat_reply{});
+  if (may_campaign() && now_ >= role_deadline())
+    campaign();
+}
+
+/// Called after granting a pre-vote. All followers notice a disconnect at the same time, and a split vote would cost a
+/// whole timeout. Of two pre-candidates, the one with the better log continues, or else the one with the lower id.
+void raft_core::yield_early_campaign(raft_id rival, log_position rival_last) {
+  const auto* campaigning = std::get_if<pre_candidate>(&role_);
+  if (auto* self = std::get_if<follower>(&role_))
+    self->early_campaign_at = time_point::max();
+  else if (campaigning != nullptr && campaigning->is_early
+           && (rival_last != log_.last_position() || rival < options_.self))
+    become_follower(state_.current_term, raft_id{});
+}
+
 // -- campaigns ----------------------------------------------------------------------------------------------------
 
 void raft_core::campaign() {
@@ -248,6 +296,10 @@ bool raft_core::retry_vote_requests() {
     return false;
   votes->started = now_;
   votes->election_timeout = randomized_timeout();
+  // Voters that have not noticed the disconnect respond only after their own timeout.
+  if (const auto* self = std::get_if<pre_candidate>(&role_);
+      self != nullptr && self->is_early && now_ - health_.last_leader_contact < options_.end_election_timeout)
+    votes->election_timeout = options_.heartbeat_interval;
   for (auto voter : group().members())
     if (!contains_vote(votes->granted, voter))
       request_vote(voter);
@@ -268,9 +320,12 @@ void raft_core::request_vote(raft_id voter) {
 /// The first retransmission therefore comes early.
 void raft_core::start_pre_vote() {
   auto has_lost_leader = static_cast<bool>(leader_id());
+  const auto* before = std::get_if<follower>(&role_);
+  auto is_early = before != nullptr && before->disconnected;
   become_follower(state_.current_term, raft_id{});
   role_ =
     pre_candidate{{{options_.self}, {}, now_, has_lost_leader ? options_.heartbeat_interval : randomized_timeout()}};
+  std::get<pre_candidate>(role_).is_early = is_early;
   for (auto voter : group().members())
     request_vote(voter);
   count_votes();
@@ -316,7 +371,9 @@ void raft_core::on(const raft_message& message, const vote_request& request) {
     auto grants = !is_quarantined() && message.term > state_.current_term && log_.is_up_to_date(request.last);
     grants = grants && restrictions_.may_vote_for(request.last);
     send(message.from, grants ? message.term : state_.current_term, vote_reply{true, grants});
-    // The early candidate may lack the failed leader's last entries. If so, this follower takes its place.
+    if (grants)
+      yield_early_campaign(message.from, request.last);
+    // The first candidate may lack the failed leader's last entries. If so, this follower takes its place.
     auto* self = std::get_if<follower>(&role_);
     if (self != nullptr && self->leader && message.term > state_.current_term && !log_.is_up_to_date(request.last))
       self->election_timeout = std::min<time_span>(self->election_timeout, options_.start_election_timeout);
@@ -445,6 +502,8 @@ time_point raft_core::role_deadline() const noexcept {
     if (!may_campaign() && !should_seek_leader())
       return fallback_campaign_deadline();
     auto next = self->last_contact + effective_election_timeout(*self);
+    if (self->disconnected && may_campaign())
+      next = std::min(next, self->early_campaign_at);
     auto timeout = grace_timeouts * options_.end_election_timeout;
     return avoids_leadership() ? std::max(next, health_.last_leader_contact + timeout) : next;
   }

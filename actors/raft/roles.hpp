@@ -22,6 +22,8 @@ struct follower {
   unsigned duplicate_votes = 0; ///< Retransmitted vote requests granted since the last leader.
   /// Until when a `timeout_now` may wait for a stalled disk to recover. 0: none is pending.
   time_point timeout_now_deadline{};
+  bool disconnected = false; ///< True from a `peer_disconnected_input` about the leader until its next message.
+  time_point early_campaign_at = time_point::max(); ///< This follower's turn to campaign, while `disconnected`.
 };
 
 /// The votes received in a campaign.
@@ -33,7 +35,8 @@ struct ballot {
 
 /// Checks whether it would win an election, without incrementing the term (thesis, section 9.6).
 struct pre_candidate : ballot {
-  bool has_won = false; ///< True if the pre-vote is won, and the election is waiting for its permit.
+  bool has_won = false;  ///< True if the pre-vote is won, and the election is waiting for its permit.
+  bool is_early = false; ///< True if it began after a disconnect from the leader.
 };
 
 /// Requests votes in its own new term.

@@ -392,9 +392,20 @@ private:
     finish(id, std::move(*reply));
   }
 
+  /// The responses will hardly arrive, and waiting for them would take longer than the election.
+  void on_disconnect(raft_id peer) {
+    for (auto next = open_.begin(); next != open_.end();)
+      if (auto id = (next++)->first; table_.expects(id, peer))
+        reject(id, status::proposal_timeout,
+               "the connection to " + parts_.links->short_name(peer)
+                 + " was lost; the outcome of the request is unknown");
+  }
+
   // -- incoming calls -------------------------------------------------------------------------------------------------
 
   void on_calls(const node_calls& calls) {
+    if (calls.messages.empty())
+      return on_disconnect(calls.from);
     for (const auto& each : calls.messages)
       if (const auto* call = std::get_if<node_call>(&each.body))
         on_call(calls.from, each.partition, *call);

@@ -89,7 +89,7 @@ inline bool is_transient_failure(status code) noexcept {
 ///  - `node_is_not_leader`: no leader is known, or there is no connection to it.
 ///  - `unknown_partition`: the partition does not run on the node that should lead it.
 ///  - `proposal_queue_full`: too many requests are open on this node, or from this node on the other one.
-///  - `proposal_timeout`: no response in time, or soon after a leader change. The effect is unknown.
+///  - `proposal_timeout`: no response in time, soon after a leader change, or before a disconnect. The effect is unknown.
 ///  - `restore_in_progress`: this node is not in the other node's roster, which may be stale.
 ///  - `stopping`: this node is stopping.
 ///  - `replication_failed`: this node or the partition is stopping. The effect is unknown.

@@ -10,7 +10,7 @@
 namespace kommander {
 
 /// One peer's calls and responses, in order. Each satisfies `raft_message::is_between_nodes`. The transport has
-/// verified the sender.
+/// verified the sender. No messages: the peer has disconnected.
 struct node_calls {
   raft_id from;
   std::vector<raft_message> messages;

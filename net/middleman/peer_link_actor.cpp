@@ -26,6 +26,8 @@ peer_link_impl::behavior_type peer_link_impl::make_behavior() {
     if (remote_gateway_ && message.source == caf::actor_cast<caf::actor_addr>(remote_gateway_)) {
       // CAF never revives this handle. The next connection provides a new one.
       remote_gateway_ = nullptr;
+      if (phase_ == phase::up)
+        delayed_send(this, reconnect_grace, reconnect_overdue{counters_.connects});
       mark_down("the connection was lost");
     }
   });
@@ -46,6 +48,10 @@ peer_link_impl::behavior_type peer_link_impl::make_behavior() {
     [this](frame_arriving) { last_received_ = now(); },
     [this](tick_link) { on_tick(); },
     [this](redial_link) { dial(); },
+    [this](const reconnect_overdue& closed) {
+      if (closed.connects == counters_.connects)
+        report_disconnect();
+    },
   };
 }
 
@@ -107,6 +113,9 @@ void peer_link_impl::on_connected(const caf::strong_actor_ptr& remote, const std
 }
 
 void peer_link_impl::mark_up() {
+  if (remote_gateway_->node() != peer_process_)
+    report_disconnect(); // a supervisor may restart the peer within `reconnect_grace`
+  peer_process_ = remote_gateway_->node();
   phase_ = phase::up;
   window_ = {};
   window_.on_sent(session_.unacked(), local_time(last_sent_)); // the hello measures a round trip
@@ -135,6 +144,11 @@ void peer_link_impl::mark_down(const std::string& reason, bool is_logged) {
   phase_ = phase::down;
   if (settings_.dials)
     schedule_redial();
+}
+
+void peer_link_impl::report_disconnect() {
+  if (std::exchange(peer_process_, caf::node_id{}))
+    settings_.context.deliver(settings_.peer.id, {});
 }
 
 /// Rejections need an operator's attention, but recur on every connection attempt, up to several times per second.

@@ -15,6 +15,11 @@ struct tick_link {};
 /// Sent by the link to itself when the reconnect backoff expires.
 struct redial_link {};
 
+/// Sent by the link to itself, `reconnect_grace` after its connection was closed.
+struct reconnect_overdue {
+  std::uint64_t connects = 0; ///< `link_status::connects` when it was closed.
+};
+
 /// Sent by the link to itself on a frame's first message. Messages that arrive in the meantime join the same frame.
 struct flush_link {};
 
@@ -22,8 +27,8 @@ struct flush_link {};
 struct frame_arriving {};
 
 /// A `peer_link` that also accepts messages from its gateway and from itself.
-using peer_link_actor =
-  cafx::extended<peer_link, void(frame), void(tick_link), void(redial_link), void(flush_link), void(frame_arriving)>;
+using peer_link_actor = cafx::extended<peer_link, void(frame), void(tick_link), void(redial_link), void(flush_link),
+                                       void(frame_arriving), void(reconnect_overdue)>;
 
 struct link_settings {
   transport_context context;
@@ -50,6 +55,11 @@ transport_ptr make_middleman_transport(resolver look_up);
 inline constexpr std::chrono::milliseconds link_timeout{5000};
 inline constexpr std::chrono::milliseconds keepalive_interval{1000};
 inline constexpr std::chrono::milliseconds link_tick{250};
+
+/// How long a closed connection may stay down before the link reports a disconnect. It covers three attempts to
+/// reconnect. Counting refused attempts would not do: only one side dials, a proxy accepts for a dead process, and the
+/// address of a dead container may not respond at all.
+inline constexpr std::chrono::milliseconds reconnect_grace{200};
 
 /// How long a peer must be silent before another process with its name may replace it.
 inline constexpr std::chrono::milliseconds takeover_timeout{3000};
@@ -85,3 +95,4 @@ KOMMANDER_LOCAL_MESSAGE(20'510, kommander::net::tick_link)
 KOMMANDER_LOCAL_MESSAGE(20'511, kommander::net::redial_link)
 KOMMANDER_LOCAL_MESSAGE(20'512, kommander::net::flush_link)
 KOMMANDER_LOCAL_MESSAGE(20'513, kommander::net::frame_arriving)
+KOMMANDER_LOCAL_MESSAGE(20'516, kommander::net::reconnect_overdue)

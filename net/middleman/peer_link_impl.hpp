@@ -45,6 +45,7 @@ private:
   void on_connected(const caf::strong_actor_ptr& remote, const std::set<std::string>& interface);
   void mark_up();
   void mark_down(const std::string& reason, bool is_logged = false);
+  void report_disconnect();
   void report_rejection(const std::string& reason);
   void on_rejection(const std::string& reason);
   void schedule_redial();
@@ -79,6 +80,7 @@ private:
   send_window window_;
   phase phase_ = phase::down;
   caf::strong_actor_ptr remote_gateway_; ///< The peer's gateway, while a connection to it is open.
+  caf::node_id peer_process_;            ///< The process that was last connected, until its disconnect is reported.
   connected_peer peer_;
   frame hello_;
   scribe_handle connection_;                    ///< Set on the dialing side only.

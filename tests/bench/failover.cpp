@@ -3,7 +3,9 @@
 #include <array>
 #include <caf/io/all.hpp>
 #include <chrono>
+#include <csignal>
 #include <cstdio>
+#include <future>
 #include <thread>
 
 #include "kommander/kommander.hpp"
@@ -25,6 +27,15 @@ struct client_system_config : caf::actor_system_config {
   }
 };
 
+struct leader_fault {
+  const char* name;
+  int signal;
+  std::chrono::milliseconds idle; ///< Time without writes before the signal.
+};
+
+constexpr std::array leader_faults{leader_fault{"killed", SIGKILL, 0ms}, leader_fault{"killed_quiesced", SIGKILL, 3s},
+                                   leader_fault{"silent", SIGSTOP, 0ms}};
+
 /// Three processes with a connection to each.
 class cluster {
 public:
@@ -45,6 +56,18 @@ public:
   void kill(std::uint32_t node) {
     processes_[node - 1].kill();
     handles_[node - 1] = raft_actor{};
+  }
+
+  void signal(std::uint32_t node, int number) const {
+    processes_[node - 1].signal(number);
+  }
+
+  [[nodiscard]] client_config client_settings() const {
+    client_config result;
+    for (std::uint32_t node = 1; node <= 3; ++node)
+      result.nodes.push_back(
+        {.name = "node" + std::to_string(node), .address = {"127.0.0.1", client_ports_[node - 1]}});
+    return result;
   }
 
   /// Proposes to any node until a write is committed. Returns the leader's number. 0: none after a minute.
@@ -71,7 +94,6 @@ public:
     return true;
   }
 
-private:
   bool propose_at(std::uint32_t node, bool forwards) {
     if (processes_[node - 1].pid() == 0)
       return false;
@@ -85,12 +107,13 @@ private:
     auto committed = false;
     propose request{partition_id{1}, "bench", bytes{"failover"}};
     request.forward = forwards;
-    self_->request(handle, 1s, std::move(request))
+    self_->request(handle, forwards ? 15s : 1s, std::move(request))
       .receive([&](const propose_result& x) { committed = x.code == status::success; },
                [&](const caf::error&) { handle = raft_actor{}; });
     return committed;
   }
 
+private:
   caf::scoped_actor self_;
   bench_options options_;
   std::array<child, 3> processes_;
@@ -98,38 +121,70 @@ private:
   std::array<std::uint16_t, 3> client_ports_{};
 };
 
+bool write_through(caf::actor_system& system, const client_actor& client) {
+  caf::scoped_actor self{system};
+  auto committed = false;
+  self->request(client, 15s, client_write{"key", "bench", {bytes{"failover"}}})
+    .receive([&](const client_write_result& x) { committed = x.result.code == status::success; },
+             [](const caf::error&) {});
+  return committed;
+}
+
+void print_failovers(const leader_fault& fault, const char* through, std::vector<double> milliseconds) {
+  json_line{}
+    .add("bench", "failover")
+    .add("fault", fault.name)
+    .add("through", through)
+    .add("trials", static_cast<double>(milliseconds.size()))
+    .add("median_milliseconds", quantile(milliseconds, 0.5))
+    .add("max_milliseconds", quantile(milliseconds, 1))
+    .print();
+}
+
+/// Each caller sends a single write, so the times include the library's retries and backoffs.
+bool measure_fault(caf::actor_system& system, cluster& nodes, const leader_fault& fault, std::uint32_t trials) {
+  std::vector<double> through_node, through_client;
+  for (std::uint32_t trial = 0; trial < trials; ++trial) {
+    auto is_ready = nodes.await_all();
+    auto client = spawn_client(system, nodes.client_settings());
+    if (!is_ready || !client || !write_through(system, *client))
+      return false;
+    std::this_thread::sleep_for(1s + 500ms * trial / trials); // the restarted node settles; varies the heartbeat phase
+    auto leader = write_through(system, *client) ? nodes.commit_one() : 0;
+    if (leader == 0)
+      return false;
+    std::this_thread::sleep_for(fault.idle);
+    auto record = [begun = clock::now()](std::vector<double>& times, bool committed) {
+      times.push_back(std::chrono::duration<double, std::milli>(clock::now() - begun).count());
+      return committed;
+    };
+    nodes.signal(leader, fault.signal);
+    auto other = std::async(std::launch::async, [&] { return record(through_client, write_through(system, *client)); });
+    auto committed = record(through_node, nodes.propose_at((leader + trial % 2) % 3 + 1, true));
+    committed = other.get() && committed;
+    caf::anon_send_exit(*client, caf::exit_reason::user_shutdown);
+    if (!committed)
+      return false;
+    nodes.kill(leader);
+    nodes.start(leader);
+  }
+  print_failovers(fault, "node", through_node);
+  print_failovers(fault, "client", through_client);
+  return true;
+}
+
 } // namespace
 
 int run_failover(bench_options options) {
   client_system_config config;
   caf::actor_system system{config};
-  options.elects_quickly = true;
   options.ports = {free_port(), free_port(), free_port()};
   cluster nodes{system, options};
-  std::vector<double> milliseconds;
-  for (std::uint32_t trial = 1; trial <= options.trials; ++trial) {
-    auto leader = nodes.await_all() ? nodes.commit_one() : 0;
-    if (leader == 0) {
-      std::fprintf(stderr, "no write committed within a minute\n");
+  for (const auto& fault : leader_faults)
+    if (!measure_fault(system, nodes, fault, options.trials)) {
+      std::fprintf(stderr, "a write has failed with the fault \"%s\"\n", fault.name);
       return 1;
     }
-    auto begun = clock::now();
-    nodes.kill(leader);
-    if (nodes.commit_one() == 0) {
-      std::fprintf(stderr, "no write committed within a minute after the leader's death\n");
-      return 1;
-    }
-    milliseconds.push_back(std::chrono::duration<double, std::milli>(clock::now() - begun).count());
-    json_line{}.add("bench", "failover").add("trial", trial).add("milliseconds", milliseconds.back()).print();
-    nodes.start(leader);
-  }
-  auto median = quantile(milliseconds, 0.5);
-  json_line{}
-    .add("bench", "failover")
-    .add("trials", static_cast<double>(milliseconds.size()))
-    .add("median_milliseconds", median)
-    .add("max_milliseconds", quantile(milliseconds, 1))
-    .print();
   return 0;
 }
 

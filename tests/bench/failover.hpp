@@ -5,9 +5,8 @@
 
 namespace kommander::bench {
 
-/// Runs three processes with heartbeats of 100 ms and election timeouts of 400 to 800 ms. Kills the leader with
-/// SIGKILL, and measures the time until the next committed write, `options.trials` times. Prints a line per trial and a
-/// summary.
+/// Runs three processes with default settings. Kills the leader with SIGKILL or freezes it with SIGSTOP, and measures
+/// the time until a write succeeds, `options.trials` times. Prints a line for each fault and each way to the cluster.
 int run_failover(bench_options options);
 
 } // namespace kommander::bench

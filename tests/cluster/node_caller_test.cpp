@@ -613,6 +613,19 @@ CAF_TEST(gossip goes neither to partitions nor to the receiver of calls) {
   all.at(2).routes->set_gossip_receiver({});
 }
 
+CAF_TEST(a disconnect ends the requests to that node with an unknown outcome) {
+  three_nodes all;
+  all.lead(2);
+  all.at(2).partition->silent = true;
+  all.at(1).routes->set({});
+  auto response = all.propose(1);
+  all.at(1).routes->report_disconnect(raft_id{3});
+  all.scheduler.run_for(1s);
+  CAF_CHECK(!response->has_value());
+  all.at(1).routes->report_disconnect(raft_id{2});
+  CAF_CHECK(all.await(response, 100ms).code == status::proposal_timeout);
+}
+
 CAF_TEST(an idle caller has no timer) {
   three_nodes all;
   all.lead(2);

@@ -101,7 +101,7 @@ private:
     client_config settings{.nodes = {}, .security = {{}, servers.options().cluster_id, {}}};
     for (std::size_t i = 0; i < servers.size(); ++i)
       settings.nodes.push_back({.address = servers.client_address(i)});
-    return connect_durable(system_, settings, 500ms).value(); // shorter than a failover, so outcomes are unknown
+    return connect_durable(system_, settings, 500ms).value(); // outcomes are unknown while a leader is silent
   }
 
   void run(std::size_t number) {

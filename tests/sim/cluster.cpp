@@ -154,6 +154,7 @@ void sim_cluster::look_around() {
     sleep_.check_nobody_oversleeps([this](raft_id x) { return survives(x); });
   else {
     sleep_.suspect_wrongly();
+    sleep_.report_disconnects();
     sleep_.ask_rivals();
   }
 }

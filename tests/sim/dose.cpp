@@ -46,6 +46,7 @@ constexpr std::array counters{
   named_count{"lost groups", &dose::lost_groups},
   named_count{"suspicions", &dose::suspicions},
   named_count{"false suspicions", &dose::false_suspicions},
+  named_count{"disconnects from leaders", &dose::leader_disconnects},
   named_count{"compactions", &dose::compactions},
   named_count{"chunks", &dose::chunks},
   named_count{"chunks ahead", &dose::chunks_ahead},

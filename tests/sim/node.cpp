@@ -177,6 +177,7 @@ void sim_node::turn(std::uint64_t tick) {
 void sim_node::run(std::uint64_t tick) {
   end_writes(tick);
   take_messages(tick);
+  take_disconnects(tick);
   take_requests(tick);
   if (elastic_)
     take_elastic(tick);
@@ -284,6 +285,20 @@ void sim_node::take_messages(std::uint64_t tick) {
     x.core->step(message);
     touched(x, tick);
   }
+}
+
+void sim_node::take_disconnects(std::uint64_t tick) {
+  for (auto peer : std::exchange(disconnected_, {}))
+    for (auto& x : replicas_) {
+      if (!x.core)
+        continue;
+      if (context_.trace.on())
+        context_.trace.line(id_, x.partition, "is disconnected from n" + to_string(peer));
+      unquiesce(x);
+      context_.counts.leader_disconnects += x.core->leader_id() == peer ? 1 : 0;
+      x.core->step(peer_disconnected_input{peer});
+      touched(x, tick);
+    }
 }
 
 void sim_node::take_requests(std::uint64_t tick) {

@@ -77,6 +77,15 @@ public:
     suspected_.push_back(peer);
   }
 
+  /// Reports a disconnect in the next turn.
+  void disconnect(raft_id peer) {
+    disconnected_.push_back(peer);
+  }
+
+  [[nodiscard]] bool is_up() const noexcept {
+    return up_;
+  }
+
   /// Returns the number of starts.
   [[nodiscard]] std::uint64_t life() const noexcept {
     return life_;
@@ -196,6 +205,7 @@ private:
   void end_applies(replica& x, std::uint64_t tick);
   void apply(replica& x, const entry& each);
   void take_messages(std::uint64_t tick);
+  void take_disconnects(std::uint64_t tick);
   void take_requests(std::uint64_t tick);
   void unquiesce(replica& x);
   void tell_suspicions(replica& x, std::uint64_t tick);
@@ -256,7 +266,8 @@ private:
   std::vector<replica> replicas_;
   std::vector<raft_message> inbox_;
   std::vector<arriving_request> requests_;
-  std::vector<raft_id> suspected_;   ///< Suspected nodes of this tick.
+  std::vector<raft_id> suspected_; ///< Suspected nodes of this tick.
+  std::vector<raft_id> disconnected_;
   std::vector<raft_id> maintenance_; ///< Members in maintenance, as this node knows.
   bool up_ = false;
   bool repaired_ = false;

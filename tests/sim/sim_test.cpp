@@ -69,6 +69,7 @@ CAF_TEST(all invariants hold for a fixed series of seeds and every fault occurs)
   CAF_CHECK(counts.acknowledged > 0 && counts.unknown > 0 && counts.rejected > 0);
   CAF_CHECK(counts.lost_writes > 0 && counts.damage_found > 0 && counts.reads > 0);
   CAF_CHECK(counts.sleeps > 100 && counts.wakes > 100 && counts.suspicions > 0 && counts.false_suspicions > 0);
+  CAF_CHECK(counts.leader_disconnects > 0);
   CAF_CHECK(counts.compactions > 0 && counts.chunks > counts.imports && counts.imports > 0);
   CAF_CHECK(counts.installs > counts.kept_tails);
   CAF_CHECK(counts.chunks_ahead > 0 && counts.overlaps > 0);

@@ -69,6 +69,17 @@ void sleep_watch::suspect_wrongly() {
   nodes_[random_.below(nodes_.size())]->suspect(raft_id{random_.between(1, plan.nodes)});
 }
 
+void sleep_watch::report_disconnects() {
+  if (context_.settings.seed % 5 != 1 || context_.settings.faults.none()) // no older seed in seeds.txt has disconnects
+    return;
+  for (const auto& peer : nodes_) {
+    auto seems_dead = !peer->is_up() || random_.chance(0.003);
+    for (const auto& node : nodes_)
+      if (node != peer && node->is_up() && random_.chance(seems_dead ? 0.7 : 0.003))
+        node->disconnect(peer->id());
+  }
+}
+
 void sleep_watch::ask_rivals() {
   const auto& plan = context_.settings;
   if (!plan.core.enable_quiescence || !random_.chance(plan.rivals))

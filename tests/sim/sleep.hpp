@@ -41,6 +41,9 @@ public:
   /// Lets a node suspect a healthy one.
   void suspect_wrongly();
 
+  /// Reports crashed nodes as disconnected, and sometimes healthy ones.
+  void report_disconnects();
+
   /// If several nodes consider themselves leaders, clients send a request to each of them.
   void ask_rivals();
 

@@ -415,6 +415,11 @@ void cluster::suspect(raft_id node, raft_id peer) {
   pump(node);
 }
 
+void cluster::disconnect(raft_id node, raft_id peer) {
+  core_at(node).step(peer_disconnected_input{peer});
+  pump(node);
+}
+
 void cluster::set_stalled(raft_id node, bool stalled) {
   core_at(node).step(disk_stall_input{stalled});
   pump(node);

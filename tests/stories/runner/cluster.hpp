@@ -132,6 +132,7 @@ public:
   void change(raft_id node, std::vector<raft_id> voters, std::vector<raft_id> learners);
   void ask(raft_id node, read_policy policy);
   void suspect(raft_id node, raft_id peer);
+  void disconnect(raft_id node, raft_id peer);
 
   /// Reports the state of the node's disk.
   void set_stalled(raft_id node, bool stalled);

@@ -263,6 +263,11 @@ void suspect(cluster& target, arguments& args) {
   target.suspect(node, args.next_node());
 }
 
+void disconnect(cluster& target, arguments& args) {
+  auto node = args.next_node();
+  target.disconnect(node, args.next_node());
+}
+
 void restart(cluster& target, arguments& args) {
   auto node = args.next_node();
   target.restart(node, log_index{args.empty() ? 0 : args.next_number("what is applied")});
@@ -395,6 +400,7 @@ const std::map<std::string, command_handler, std::less<>>& commands() {
     {"fail_storage", [](cluster& c, arguments& a) { c.fail_storage(a.next_node(), "the disk is gone"); }},
     {"propose", propose},
     {"suspect", suspect},
+    {"disconnect", disconnect},
     {"transfer", transfer},
     {"step_down", [](cluster& c, arguments& a) { c.step_down(a.next_node()); }},
     {"reseed",

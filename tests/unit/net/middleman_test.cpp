@@ -154,6 +154,26 @@ CAF_TEST(a peer that restarts on its port is found again whichever side dials) {
   }
 }
 
+CAF_TEST(the end of a peer is reported once even if it restarts at once) {
+  for (auto [stays_id, ends_id] : {std::pair{node_1, node_2}, std::pair{node_2, node_1}}) {
+    std::atomic<int> reports{0};
+    test_node stays{stays_id, 0, "test", [&](transport_context& x) {
+                      x.deliver = [&](raft_id, std::vector<raft_message>&& messages) { reports += messages.empty(); };
+                    }};
+    std::optional<test_node> ends{std::in_place, ends_id};
+    CAF_REQUIRE(join_nodes(stays, *ends));
+    CAF_CHECK_EQUAL(reports.load(), 0);
+    auto connects = stays.status(ends_id).connects;
+    auto port = ends->self().address.port;
+    ends.emplace(ends_id, port);
+    ends->open_link(stays.self());
+    CAF_REQUIRE(stays.await(ends_id, [=](const link_status& x) { return x.connected && x.connects > connects; }));
+    CAF_CHECK_EQUAL(reports.load(), 1);
+    ends.reset();
+    CAF_CHECK(eventually([&] { return reports == 2; }));
+  }
+}
+
 CAF_TEST(both links come up again if CAF ends the handle of the peer) {
   test_node one{node_1};
   test_node two{node_2};
