@@ -72,20 +72,39 @@ if [ "${1:-durable}" = durable ]; then
   check "three batches, one fault" durable -DREQUESTS -DCOUNT=3 -DFAULTS=1
   check "two batches, two faults" durable -DREQUESTS
   check "two batches, one fault, another client" durable -DREQUESTS -DFAULTS=1 -DOTHER_GATEWAY
-  check "two messages, a former host of the receiver" durable -DMESSAGES -DFAULTS=1
-  check "two messages, a former host of the sender" durable -DMESSAGES -DFAULTS=1 -DSURVIVOR=sender
-  check "three messages, two faults" durable -DMESSAGES -DCOUNT=3 -DSURVIVOR=neither
+  check "two batches, one fault, no state" durable -DREQUESTS -DFAULTS=1 -DSTATELESS
   check "three timers, two faults" durable -DTIMER -DCOUNT=3
-  compiler_options="-O0 -DNOREDUCE"
+  compiler_options="-O0 -DNOREDUCE -DNOBOUNDCHECK" # the searches above have checked the indexes
   for bug in NO_VERSION_CHECK RESPONSE_BEFORE_COMMIT RECEIPT_DROPPED_EARLY HOST_OUTLIVES_GENERATION NO_BARRIER NO_SECOND_LOOK \
-    UNKNOWN_ENDS_BY_CLOCK STEP_OUTLIVES_BATCH; do
+    UNKNOWN_ENDS_BY_CLOCK STEP_OUTLIVES_BATCH NO_DIGEST; do
     check_fails "durable requests, seeded bug $bug" durable -DREQUESTS -DFAULTS=1 -DOTHER_GATEWAY -D$bug
   done
-  for bug in RECEIPT_DROPPED_EARLY RECORD_GOES_EARLY MARK_WITHOUT_ID PULL_FOR_ANY_RECEIPT; do
-    check_fails "durable messages, seeded bug $bug" durable -DMESSAGES -DFAULTS=1 -DSURVIVOR=neither -D$bug
+  check_fails "durable records, seeded bug RECORD_GOES_EARLY" durable -DREQUESTS -DSTATELESS -DFAULTS=1 -DRECORD_GOES_EARLY
+  for bug in STEP_ERASES_RECORD REJECTION_IS_CERTAIN; do
+    check_fails "durable records, seeded bug $bug" durable -DREQUESTS -DSTATELESS -DFAULTS=0 -D$bug
   done
-  check_fails "durable messages, seeded bug STALE_PULL" durable -DMESSAGES -DFAULTS=1 -DSURVIVOR=sender -DSTALE_PULL
   for bug in TIMER_NOT_MOVED ANY_DEADLINE; do
     check_fails "durable timers, seeded bug $bug" durable -DTIMER -DFAULTS=1 -D$bug
+  done
+  compiler_options="-O1 -DNOREDUCE"
+  check "two messages, two faults" channel -DFAULTS=2
+  compiler_options="-O0 -DNOREDUCE"
+  check "two messages, a backup" channel -DBACKUP -DFAULTS=0
+  check "two messages, data of 0.9.0" channel -DOLD_DATA -DFAULTS=0
+  check "a stuck receiver" bundle
+  compiler_options="-O0 -DNOREDUCE -DNOBOUNDCHECK"
+  for bug in NUMBERS_RESTART AS_OF_WITHOUT_ENTRY AS_OF_AFTER_READ TORN_SCAN SENDER_LOSES_TIME RECEIVER_LOSES_TIME \
+    NO_FIRST_HORIZON HORIZON_NOT_RAISED NO_VERSION_CHECK ACKNOWLEDGES_ALL STALE_QUERY REMOVAL_OUT_OF_ORDER QUEUED_PUSH_IGNORED \
+    NO_DIGEST QUERY_TIME_IGNORED NO_EMPTY_ENTRY; do
+    check_fails "channel, seeded bug $bug" channel -DBUG=$bug
+  done
+  for bug in PUSH_TIME_IGNORED RESPONSE_TIME_IGNORED; do
+    check_fails "backup, seeded bug $bug" channel -DBACKUP -DFAULTS=0 -DBUG=$bug
+  done
+  for bug in OLD_RECEIPT_TRUSTED OLD_RECEIPT_WITHOUT_ID DEFERRAL_ACKNOWLEDGES; do
+    check_fails "data of 0.9.0, seeded bug $bug" channel -DOLD_DATA -DFAULTS=0 -DBUG=$bug
+  done
+  for bug in BUNDLE_WAITS_FOR_ALL RETRY_IS_QUEUED ERROR_FAILS_BUNDLE; do
+    check_fails "bundle, seeded bug $bug" bundle -DBUG=$bug
   done
 fi
