@@ -1,22 +1,33 @@
 #!/usr/bin/env python3
-"""Draws the output of kommander-bench as one SVG. Of several lines for one bar, the last one counts.
+"""Regenerates results.svg and the tables of durable.md from results.jsonl.
 
-    python3 tests/bench/chart.py tests/bench/results.jsonl >tests/bench/results.svg
+    kommander-bench --mode durable | python3 tests/bench/chart.py -
+
+The lines of the named files, or with - of the standard input, first replace those of the same rows in results.jsonl.
 """
+import fileinput
 import json
+import re
 import sys
 from html import escape
+from pathlib import Path
 
-STORE = {"put-64": "put, 64 in flight", "put-256": "put, 256 in flight", "get-64": "linearizable get, 64 in flight",
-         "http-put-256": "put over HTTP, 256 connections", "https-put-64": "put over HTTPS, 64 connections",
-         "far-256": "put, 20 ms between the nodes"}
-DURABLE = {"single": "one message at a time", "spread": "10,000 actors, 256 in flight",
-           "http": "the same over HTTP", "hot": "one actor, 256 in flight", "transfers": "transfers between partitions"}
+HERE = Path(__file__).parent
+
+DURABLE = {"spread": "updates, 10,000 actors", "wide": "updates, 2,000,000 actors", "keys": "updates with idempotency keys",
+           "hot": "updates, one actor", "transfers": "transfers, until credited", "reads": "reads",
+           "single": "one update at a time", "single-transfer": "one transfer at a time",
+           "slow": "handlers of 20 ms, 200 in flight"}
+STORE = {"put-1": "one put at a time", "put-256": "put, 256 in flight", "get-64": "linearizable get, 64 in flight",
+         "http-put-256": "put over HTTP, 256 connections", "far-16": "put, 20 ms round trip, 16 in flight",
+         "far-256": "the same, 256 in flight", "partitions-1000": "put, 1,000 partitions, 256 in flight"}
 LOG = {"single": "one entry at a time", "busy": "64 in flight", "saturated": "256 in flight",
        "large": "256 in flight, 1 KiB", "partitions": "64 partitions, 256 in flight"}
+FAILOVER = {"killed": "the leader's process dies", "killed_quiesced": "the same, in an idle partition",
+            "silent": "the leader stops responding"}
 
 OWN = "Kommander"
-WIDTH, MARGIN, BARS_LEFT, BAR_WIDTH_MAX, BAR_STEP = 800, 20, 250, 375, 17
+WIDTH, MARGIN, BARS_LEFT, BAR_WIDTH_MAX, BAR_STEP = 800, 20, 270, 345, 17
 
 # The picture has its own background, because the theme of a page may differ from that of the browser.
 STYLE = """
@@ -30,27 +41,42 @@ text { font: 13px system-ui, -apple-system, "Segoe UI", Helvetica, Arial, sans-s
 """
 
 
-def read_rates(path):
-    """Returns {(panel, row): {system: rate}}."""
-    rates = {}
-    with open(path, encoding="utf-8") as file:
-        for line in map(json.loads, filter(str.strip, file)):
-            panel = "cases" if line["bench"] == "peer" else line["bench"]
-            bars = rates.setdefault((panel, line.get("row", line.get("case"))), {})
-            for field, system in (("per_second", OWN), ("etcd_per_second", "etcd"),
-                                  ("committed_per_second", line.get("peer", OWN))):
-                if field in line:
-                    bars[system] = line[field]
-    return rates
+def row_of(line):
+    return "cases" if line["bench"] == "peer" else line["bench"], line.get("row") or line.get("case") or line.get("fault")
 
 
-def draw_panel(out, y, title, note, groups):
+def key_of(line):
+    return row_of(line), line.get("peer"), line.get("through")
+
+
+def parse(lines):
+    return [json.loads(line) for line in lines if line.startswith("{")]
+
+
+def rounded(number):
+    return f"{number:.2g}" if number < 10 else f'{float(f"{number:.3g}"):,.0f}'
+
+
+def bars_of(results):
+    """Returns {(panel, row): {system: value}}. Of several lines for one bar, the last one counts."""
+    rows = {}
+    for line in results:
+        for field, system in (("per_second", OWN), ("etcd_per_second", "etcd 3.4"), ("postgres_per_second", "PostgreSQL"),
+                              ("committed_per_second", line.get("peer", OWN)), ("median_milliseconds", OWN)):
+            if field in line and line.get("through") != "node":
+                rows.setdefault(row_of(line), {})[system] = line[field]
+    return rows
+
+
+def draw_panel(out, y, title, note, unit, groups, scales_each_row):
     """Appends the elements of a panel that begins at `y`, and returns its end."""
     out.append(f'<text x="{MARGIN}" y="{y + 15}"><tspan class="title">{title}</tspan>'
                f'<tspan class="note" dx="10">{note}</tspan></text>')
     y += 30
     top = max(max(bars.values()) for _, bars in groups) or 1
     for label, bars in groups:
+        if scales_each_row:  # else the fastest row would shrink the weak ones to a few pixels
+            top = max(bars.values()) or 1
         middle = y + len(bars) * BAR_STEP // 2 + 3
         out.append(f'<text x="{BARS_LEFT - 10}" y="{middle}" text-anchor="end">{label}</text>')
         for system in sorted(bars, key=lambda name: (name != OWN, name)):
@@ -59,27 +85,66 @@ def draw_panel(out, y, title, note, groups):
             out.append(f'<rect class="{"own" if system == OWN else "other"}" x="{BARS_LEFT}" y="{y}" '
                        f'width="{width}" height="{BAR_STEP - 3}" rx="2"/>')
             out.append(f'<text x="{BARS_LEFT + width + 6}" y="{y + 12}">'
-                       f'{float(f"{bars[system]:.3g}"):,.0f}/s{name}</text>')
+                       f'{rounded(bars[system])}{unit}{name}</text>')
             y += BAR_STEP
         y += 7
     return y + 12
 
 
+def draw(results):
+    bars, out, y = bars_of(results), [], MARGIN - 4
+    for panel, title, note, unit, rows in (
+            ("durable", "Durable actors", "sustained rates, 256 in flight unless stated; each row has its own scale", "/s", DURABLE),
+            ("store", "The key-value store", "operations per second, values of 128 B", "/s", STORE),
+            ("cases", "The log", "commits per second, entries of 128 B", "/s", LOG),
+            ("failover", "Failover", "median wait of a client's write with default settings; shorter is better", " ms", FAILOVER)):
+        for row in rows:
+            if (panel, row) not in bars:
+                print(f"the chart lacks the row {row}; add the output of kommander-bench --mode {panel}", file=sys.stderr)
+        if groups := [(label, bars[panel, row]) for row, label in rows.items() if (panel, row) in bars]:
+            y = draw_panel(out, y, title, note, unit, groups, panel == "durable")
+    return "\n".join([
+        f'<svg xmlns="http://www.w3.org/2000/svg" width="{WIDTH}" height="{y}" viewBox="0 0 {WIDTH} {y}" role="img">',
+        "<title>Rates of durable actors, of the store and of the log, and failover times</title>", f"<style>{STYLE}</style>",
+        f'<rect class="card" x="0.5" y="0.5" width="{WIDTH - 1}" height="{y - 1}" rx="6"/>', *out, "</svg>\n"])
+
+
+def cell(*fields, unit="", scale=1):
+    return lambda line: " / ".join(rounded(line[x] * scale) for x in fields) + unit if fields[0] in line else ""
+
+
+LATENCY = cell("p50_microseconds", "p99_microseconds", scale=0.001)
+LATENESS = cell(*(f"timer_late_{x}_milliseconds" for x in ("p50", "p99", "max")))
+RATES = {"row": lambda line: f"`{line['row']}`", "Kommander": cell("per_second", unit="/s"),
+         "PostgreSQL": cell("postgres_per_second", unit="/s"), "ratio": cell("ratio"), "goal": cell("goal_ratio"),
+         "latency, ms": LATENCY, "timer lateness, ms": LATENESS, "backlog": cell("backlog_max"),
+         "CPU, µs": cell("cpu_microseconds_each")}
+OVERLOAD = {"until": cell("until_second", unit=" s"), "accepted": cell("accepted_per_second", unit="/s"), "latency, ms": LATENCY,
+            "rejected": cell("rejected_per_second", unit="/s"),
+            "after, ms": cell("rejected_p50_microseconds", "rejected_p99_microseconds", scale=0.001),
+            "unknown": cell("unknown_outcomes"), "timer lateness, ms": LATENESS, "backlog": cell("backlog_max"),
+            "MiB": cell("largest_resident_mebibytes"), "partitions": cell("partitions")}
+
+
+def with_table(page, name, columns, lines):
+    rows = [columns, ["---"] * len(columns), *([show(line) for show in columns.values()] for line in lines)]
+    table = "".join(f"| {' | '.join(row)} |\n" for row in rows) if lines else "No run is recorded.\n"
+    return re.sub(f"(<!-- chart.py: {name} -->).*?(<!-- end -->)", rf"\1\n\n{table}\n\2", page, flags=re.S)
+
+
 def main():
-    if len(sys.argv) != 2:
+    if any(x.startswith("--") for x in sys.argv):
         sys.exit(__doc__)
-    rates, out, y = read_rates(sys.argv[1]), [], MARGIN - 4
-    for panel, title, note, rows in (
-            ("store", "The key-value store", "operations per second, values of 128 B", STORE),
-            ("durable", "Durable actors", "messages or transfers per second, from a client process", DURABLE),
-            ("cases", "The log", "commits per second, entries of 128 B", LOG)):
-        groups = [(label, rates[panel, row]) for row, label in rows.items() if rates.get((panel, row))]
-        if not groups:
-            sys.exit(f"{sys.argv[1]} has no rate of the mode {panel}; append the output of kommander-bench --mode {panel}")
-        y = draw_panel(out, y, title, note, groups)
-    print(f'<svg xmlns="http://www.w3.org/2000/svg" width="{WIDTH}" height="{y}" viewBox="0 0 {WIDTH} {y}" role="img">',
-          "<title>Rates of the store, of durable actors and of the log</title>", f"<style>{STYLE}</style>",
-          f'<rect class="card" x="0.5" y="0.5" width="{WIDTH - 1}" height="{y - 1}" rx="6"/>', *out, "</svg>", sep="\n")
+    fresh = parse(fileinput.input()) if sys.argv[1:] else []
+    replaced = set(map(key_of, fresh))
+    results = [x for x in parse((HERE / "results.jsonl").read_text("utf-8").splitlines()) if key_of(x) not in replaced] + fresh
+    (HERE / "results.jsonl").write_text("".join(json.dumps(x, separators=(",", ":")) + "\n" for x in results), "utf-8")
+    (HERE / "results.svg").write_text(draw(results), "utf-8")
+    durable = {x["row"]: x for x in results if x["bench"] == "durable"}
+    page = (HERE / "durable.md").read_text("utf-8")
+    page = with_table(page, "rates", RATES, [durable[row] for row in [*DURABLE, "hop", "http"] if row in durable])
+    page = with_table(page, "overload", OVERLOAD, [x for x in results if x.get("row") == "overload-interval"])
+    (HERE / "durable.md").write_text(page, "utf-8")
 
 
 main()

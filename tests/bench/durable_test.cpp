@@ -5,13 +5,18 @@
 
 using namespace kommander;
 
-CAF_TEST(each row prints its results next to its target) {
-  auto run = test::run_bench(
-    {"--mode", "durable", "--actors", "50", "--trials", "1", "--row", "single", "transfers", "http", "idle", "many"});
+// If PostgreSQL is installed, it runs beside the first row.
+CAF_TEST(each kind of row prints its results and passes its audit) {
+  auto run = test::run_bench({"--mode", "durable", "--actors", "50", "--trials", "1", "--row", "single-transfer", "hop",
+                              "http", "overload", "idle", "many"});
   auto& rows = run.rows;
   CAF_REQUIRE(run.end == test::ending{});
-  CAF_CHECK(rows["single"].contains("time_ratio") && rows["transfers"].contains("rate_ratio"));
+  for (const auto* name : {"single-transfer", "hop", "http", "overload", "overload-interval"})
+    for (const auto* field : {"per_second", "timer_late_p99_milliseconds", "backlog", "cpu_microseconds_each"})
+      CAF_CHECK(rows[name].contains(field));
+  CAF_CHECK(rows["hop"].at("round_trips").get<double>() >= 1); // the nodes cannot bypass the relay
   CAF_CHECK(rows["http"].at("per_second").get<double>() > 0);
+  CAF_CHECK(rows["overload"].at("partitions").get<int>() >= 2);
   CAF_CHECK(rows["idle"].at("timers").get<int>() == 50);
   CAF_CHECK(rows["many"].at("peak_resident_mebibytes").get<double>() > 0);
 }

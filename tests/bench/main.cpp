@@ -7,7 +7,7 @@
 #include "tests/bench/cases.hpp"
 #include "tests/bench/cluster.hpp"
 #include "tests/bench/disk.hpp"
-#include "tests/bench/durable.hpp"
+#include "tests/bench/durable/rows.hpp"
 #include "tests/bench/failover.hpp"
 #include "tests/bench/idle.hpp"
 #include "tests/bench/load.hpp"
@@ -136,10 +136,13 @@ void declare(CLI::App& app, bench_options& options) {
   app.add_option("--entries", options.entries, "of the log that is restored")->check(CLI::PositiveNumber);
   app.add_option("--megabytes", options.megabytes, "with growth and move: size of all values")
     ->check(CLI::PositiveNumber);
-  app.add_option("--row", options.rows, "with store and durable: only these; by default all but many");
+  app.add_option("--row", options.rows, "with store and durable: only these");
   app.add_option("--server", options.server, "with store: another kommander-server")->check(CLI::ExistingFile);
   app.add_flag("!--no-etcd", options.with_etcd, "with store: leave etcd out");
-  app.add_option("--actors", options.actors, "with durable: actors of the row many")->check(CLI::PositiveNumber);
+  app.add_option("--postgres", options.postgres, "with durable: whether PostgreSQL runs too")
+    ->check(CLI::IsMember({"beside", "skip", "only"}))
+    ->capture_default_str();
+  app.add_option("--actors", options.actors, "with durable: at most this many actors")->check(CLI::PositiveNumber);
   app.add_option("--replication-factor", options.replication_factor, "with growth: replicas of each partition");
   app.add_option("--threads", options.threads, "scheduler threads of each node; by default those of setup")
     ->check(CLI::PositiveNumber);
@@ -153,6 +156,7 @@ void declare(CLI::App& app, bench_options& options) {
   app.add_flag("!--no-disk", options.with_disk_baseline, "leave the plain append and fdatasync out");
   app.add_option("--node", options.node)->group("");
   app.add_flag("--elects-quickly", options.elects_quickly)->group("");
+  app.add_flag("--relayed", options.relayed)->group("");
   app.add_option("--certificates", options.certificates)->group("");
   app.add_option("--ports", options.ports)->group("");
   app.add_option("--client-port", options.client_port)->group("");
@@ -178,11 +182,14 @@ void check_mode(const CLI::App& app, bench_options& options) {
   if (grows_or_moves(options) && app.count("--payload") == 0)
     options.payloads = {growth::plan{}.value_bytes};
   if (options.mode == "durable" && app.count("--partitions") == 0)
-    options.partitions = {4};
-  if (options.mode == "store" && app.count("--seconds") == 0)
+    options.partitions.clear(); // each row has its own
+  if (options.mode == "durable" && app.count("--warm-up") == 0)
+    options.warm_up_seconds = -1;
+  if ((options.mode == "store" || options.mode == "durable") && app.count("--seconds") == 0)
     options.seconds = 0;
-  if (app.count("--actors") > 0 && options.mode != "durable")
-    throw CLI::ValidationError{"--actors", "only durable actors use it; add --mode durable"};
+  for (const auto* name : {"--actors", "--postgres"})
+    if (app.count(name) > 0 && options.mode != "durable")
+      throw CLI::ValidationError{name, "only durable actors use it; add --mode durable"};
   for (const auto* name : {"--server", "--no-etcd"})
     if (app.count(name) > 0 && options.mode != "store")
       throw CLI::ValidationError{name, "only the rows of the store use it; add --mode store"};

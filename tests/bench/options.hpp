@@ -19,8 +19,8 @@ struct bench_options {
   std::vector<std::size_t> batches{1};
   std::vector<std::size_t> in_flight{1, 16, 64, 256};
   std::vector<std::uint32_t> partitions{1, 8, 64};
-  double seconds = 3; ///< Counted time. 0, with `store`: that of each row.
-  double warm_up_seconds = 1;
+  double seconds = 3;         ///< Counted time. 0, with `store` and `durable`: that of each row.
+  double warm_up_seconds = 1; ///< Negative, with `durable`: that of each row.
   std::uint32_t runs = 1;
   std::uint32_t trials = 10;
   std::uint64_t entries = 1'000'000;    ///< Number of entries in a restored log.
@@ -35,10 +35,11 @@ struct bench_options {
   bool tls = false; ///< True if the nodes use TLS, with certificates on both sides unless they have a secret as well.
   bool forwards = false; ///< True if the second node leads, and the loaded node forwards the proposals to it.
   bool compacts = false; ///< True if state machines report their entries as durable, so that logs are compacted.
-  std::vector<std::string> rows;    ///< Rows to measure, with `store` and `durable`. Empty: all but `many`.
+  std::vector<std::string> rows;    ///< Rows to measure, with `store` and `durable`. Empty: the usual ones.
   std::uint64_t actors = 5'000'000; ///< Number of durable actors in the row `many`, and the maximum in the others.
   std::string server;               ///< Path of kommander-server, with `store`. Empty: that of this build.
   bool with_etcd = true;            ///< True if `store` also measures etcd, where it is installed.
+  std::string postgres = "beside";  ///< With `durable`: beside (where it is installed), skip or only.
 
   // Internal options, for nodes that the benchmark starts.
   std::uint32_t node = 0;
@@ -48,6 +49,7 @@ struct bench_options {
   std::uint16_t client_port = 0;
   std::uint16_t http_port = 0;
   bool may_lead = true;
+  bool relayed = false; ///< True if durable nodes reach each other through a relay that adds latency.
 };
 
 } // namespace kommander::bench

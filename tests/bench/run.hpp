@@ -5,6 +5,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include <filesystem>
 #include <fstream>
 #include <map>
 
@@ -21,6 +22,9 @@ struct bench_run {
 
 inline bench_run run_bench(std::vector<std::string> arguments) {
   temporary_directory directory{true};
+  // Under root, PostgreSQL runs as another user.
+  std::filesystem::permissions(directory / ".", std::filesystem::perms::others_exec,
+                               std::filesystem::perm_options::add);
   arguments.insert(arguments.begin(),
                    {KOMMANDER_BENCH, "--directory", directory / "nodes", "--seconds", "0.1", "--warm-up", "0"});
   child bench{{.arguments = std::move(arguments), .output = directory / "output"}};

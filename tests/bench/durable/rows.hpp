@@ -1,4 +1,4 @@
-/// Durable actors on three processes, compared with plain proposals and the performance targets.
+/// Durable actors on three processes, beside PostgreSQL; see tests/bench/durable.md.
 #pragma once
 
 #include <string>

@@ -1,0 +1,155 @@
+/// The benchmark's durable actors: accounts take the load, and probes time their own timers and messages.
+#pragma once
+
+#include <algorithm>
+#include <thread>
+
+#include "kommander/durable.hpp"
+
+namespace kommander::bench::bank {
+
+using namespace std::chrono_literals;
+using std::chrono::steady_clock;
+
+/// Returns the monotonic clock, which all processes of a machine share. The log clock could hide a delay.
+inline std::int64_t now_microseconds() {
+  return steady_clock::now().time_since_epoch() / 1us;
+}
+
+// -- accounts ---------------------------------------------------------------------------------------------------------
+
+struct deposit {
+  std::int64_t cents = 0;
+};
+KOMMANDER_FIELDS(deposit, cents)
+
+struct slow_deposit {};
+KOMMANDER_FIELDS(slow_deposit)
+
+struct transfer {
+  std::string to;
+};
+KOMMANDER_FIELDS(transfer, to)
+
+struct credit {};
+KOMMANDER_FIELDS(credit)
+
+struct remind {};
+KOMMANDER_FIELDS(remind)
+
+struct get_statement {};
+KOMMANDER_FIELDS(get_statement)
+
+struct statement {
+  std::int64_t deposited = 0, sent = 0, received = 0;
+};
+KOMMANDER_FIELDS(statement, deposited, sent, received)
+
+struct account {
+  std::int64_t deposited = 0, sent = 0, received = 0;
+
+  std::int64_t on(const deposit& order) {
+    return deposited += order.cents;
+  }
+
+  std::int64_t on(const slow_deposit&) {
+    std::this_thread::sleep_for(20ms);
+    return ++deposited;
+  }
+
+  std::int64_t on(const transfer& order, context& here) {
+    here.send<account>(order.to, credit{});
+    return ++sent;
+  }
+
+  std::int64_t on(const credit&) {
+    return ++received;
+  }
+
+  std::int64_t on(const remind&, context& here) {
+    here.send_after("tomorrow", 24h, deposit{1});
+    return deposited;
+  }
+
+  statement on(const get_statement&) const {
+    return {deposited, sent, received};
+  }
+};
+KOMMANDER_FIELDS(account, deposited, sent, received)
+KOMMANDER_DURABLE(account, deposit, slow_deposit, transfer, credit, remind, get_statement)
+
+inline std::string account_name(std::uint64_t number) {
+  return "account" + std::to_string(number);
+}
+
+// -- probes -----------------------------------------------------------------------------------------------------------
+
+inline constexpr std::int64_t tick_microseconds = 1'000'000;
+
+struct start_ticks {
+  std::int64_t after_microseconds = 0;
+};
+KOMMANDER_FIELDS(start_ticks, after_microseconds)
+
+struct timer_tick {};
+KOMMANDER_FIELDS(timer_tick)
+
+/// Circles forever among the probes of `ring`.
+struct baton {
+  std::vector<std::string> ring; ///< Starts with the receiver.
+  std::int64_t sent_at = 0;      ///< 0 from the client.
+};
+KOMMANDER_FIELDS(baton, ring, sent_at)
+
+/// Selects the timers and batons that were overdue or under way at some time within [from, to).
+struct get_delays {
+  std::int64_t from = 0, to = 0;
+};
+KOMMANDER_FIELDS(get_delays, from, to)
+
+struct delays {
+  std::vector<std::int64_t> microseconds;
+};
+KOMMANDER_FIELDS(delays, microseconds)
+
+/// Ticks have a fixed schedule, and a late timer counts for each tick that it has missed. Otherwise the worst periods
+/// would yield the fewest samples.
+struct probe {
+  std::int64_t due = 0;                      ///< Time of the next tick, or 0 without a timer.
+  table<std::int64_t, std::int64_t> samples; ///< Delays by their end.
+
+  void on(const start_ticks& order, context& here) {
+    due = now_microseconds() + order.after_microseconds;
+    here.send_after("tick", order.after_microseconds * 1us, timer_tick{});
+  }
+
+  void on(const timer_tick&, context& here) {
+    const auto now = now_microseconds();
+    for (auto fired = std::max(now, due); due <= fired; due += tick_microseconds, ++fired) // keys must differ
+      samples.put(fired, fired - due);
+    here.send_after("tick", (due - now) * 1us, timer_tick{});
+  }
+
+  void on(const baton& received, context& here) {
+    baton next{received.ring, now_microseconds()};
+    if (received.sent_at != 0)
+      samples.put(next.sent_at, next.sent_at - received.sent_at);
+    std::ranges::rotate(next.ring, next.ring.begin() + 1);
+    here.send<probe>(next.ring.front(), next);
+  }
+
+  /// A tick that is still overdue counts with its age.
+  delays on(const get_delays& period) const {
+    delays found;
+    for (const auto& [end, delay] : samples.list(50'000, period.from))
+      if (end - delay < period.to)
+        found.microseconds.push_back(delay);
+    for (auto missed = due; missed != 0 && missed < period.to; missed += tick_microseconds)
+      found.microseconds.push_back(now_microseconds() - missed);
+    return found;
+  }
+};
+KOMMANDER_FIELDS(probe, due, samples)
+KOMMANDER_DURABLE(probe, start_ticks, timer_tick, baton, get_delays)
+
+} // namespace kommander::bench::bank
