@@ -75,7 +75,7 @@ constexpr setting_info cluster[] = {
    "Replicas per partition in a new cluster; 0 puts one on every member. The first leader's value applies."},
   {MEMBER(split_bytes), any,
    "Size above which a partition splits automatically: at least 64KiB, or 0 to disable. Neighbours below a quarter "
-   "of it are merged. The value on partition 0's leader applies."},
+   "of it are merged. Unless it is 0, busy partitions split too. The value on partition 0's leader applies."},
   {MEMBER(dead_member_eviction_grace),
    {0, timespan.high},
    "Time before a dead member is evicted, provided that a majority of the others is alive. It rejoins when it "
@@ -159,7 +159,7 @@ constexpr setting_info members[] = {
 };
 
 constexpr setting_info balance[] = {
-  {MEMBER(enable_leader_balancer), any, "Spread leaders over the voters."},
+  {MEMBER(enable_leader_balancer), any, "Spread leaders over the voters. Splits by load need it."},
   {MEMBER(leader_balancer_interval), timespan, "Time without changes before a balancing round, and between rounds."},
   {MEMBER(leader_balancer_moves_max), {1, 1024}, "Maximum leadership transfers per round. Two run at a time."},
   {MEMBER(leader_balancer_cooldown), timespan, "Time before a moved leader may be moved again."},

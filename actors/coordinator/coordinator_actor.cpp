@@ -477,6 +477,8 @@ private:
   }
 
   void drive() {
+    if (auto loads = balancer_.take_loads())
+      growth_.on_loads(*loads);
     send_requests(operations_, "operations");
     send_requests(growth_, "growth");
     send_requests(members_, "members");

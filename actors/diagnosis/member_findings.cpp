@@ -234,11 +234,12 @@ void check_clock_skew(const cluster_view& view, finding_list& out) {
 void check_roster_limits(const cluster_view& view, finding_list& out) {
   const auto& map = view.facts.map;
   auto voters = map.roster.in_role(member_role::voter).size();
-  if (voters == 2 || voters < map.replication_factor)
+  // A single node is deliberate, and has a replication factor only for when it grows.
+  if (voters == 2 || (voters > 2 && voters < map.replication_factor))
     out.add(
       few_voters, {},
-      fmt::format("The cluster has only {} voter{}{}", voters, voters == 1 ? "" : "s",
-                  voters <= 2 ? ", so the next failure stops all writes." : ", fewer than its replication factor."),
+      fmt::format("The cluster has only {} voters{}", voters,
+                  voters == 2 ? ", so the next failure stops all writes." : ", fewer than its replication factor."),
       "Add a node. If the cluster has removed a dead member, start that one again.");
   if (is_near_limit(map.roster.members.size(), members_max))
     out.add(cluster_near_limit, {},

@@ -31,9 +31,9 @@ struct running_replica {
   std::shared_ptr<budget_share> proposals;   ///< Share of the node's budget.
   bool divisible = false;                    ///< True if the state machine can move parts of its state.
   full_state_machine droppable_machine = {}; ///< Set if the state machine deletes the data of dropped partitions.
-  std::uint64_t proposed = 0;                ///< Entry count, kept here so as not to disturb quiesced partitions.
-  std::uint64_t proposed_at_last_sample = 0; ///< Value at the last measurement of `load_meter`.
-  std::uint64_t rate = 0;                    ///< Entries per second at that measurement.
+  std::uint64_t operations = 0; ///< Entries, reads and worker requests. Kept here, so polls wake no replica.
+  std::uint64_t operations_at_last_sample = 0;      ///< Value at the last measurement of `load_meter`.
+  std::uint64_t rate = 0;                           ///< Operations per second at that measurement.
   std::shared_ptr<detail::store_health> store = {}; ///< Null unless the state machine is a `row_store`.
 };
 

@@ -1,4 +1,4 @@
-/// Measures the load on the partitions that this node leads, for the leader balancer. The caller supplies the time.
+/// Measures the load on the partitions that this node leads, for balancing and splits. The caller supplies the time.
 #pragma once
 
 #include "actors/node/hosted_replicas.hpp"
@@ -34,9 +34,9 @@ private:
     if (measured_at_ && passed < std::chrono::seconds{1})
       return;
     for (auto& [id, partition] : running) {
-      auto entries = partition.proposed - std::exchange(partition.proposed_at_last_sample, partition.proposed);
+      auto count = partition.operations - std::exchange(partition.operations_at_last_sample, partition.operations);
       auto milliseconds = std::chrono::duration_cast<std::chrono::milliseconds>(passed).count();
-      partition.rate = measured_at_ ? entries * 1000 / static_cast<std::uint64_t>(milliseconds) : 0;
+      partition.rate = measured_at_ ? count * 1000 / static_cast<std::uint64_t>(milliseconds) : 0;
     }
     measured_at_ = now;
   }

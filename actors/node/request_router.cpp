@@ -27,7 +27,7 @@ std::optional<propose_result> request_router::charge(partition_id partition, que
     return propose_result{rejection->code, {}, {}, locator_.host_of(partition), std::move(rejection->reason)};
   auto& target = partitions_.at(partition);
   if (target.proposals->try_acquire(cost)) {
-    target.proposed += cost.entries;
+    target.operations += cost.entries;
     return std::nullopt;
   }
   auto reason = "the proposal queue of this node is full; retry the request later (node_queue_entries_max is "
@@ -69,7 +69,9 @@ caf::result<read_result> request_router::on_read(read_barrier read) {
     return with_timeout(read, "the read barrier of partition " + to_string(*read.partition));
   if (read.forward && read.policy == read_policy::leader)
     read.policy = read_policy::follower; // the leader confirms it as well
-  return node_.actor->delegate(partitions_.at(*read.partition).actor, read);
+  auto& replica = partitions_.at(*read.partition);
+  ++replica.operations;
+  return node_.actor->delegate(replica.actor, read);
 }
 
 /// All queries go through the forwarder, which applies a timeout: the state machine may never respond.
@@ -78,7 +80,10 @@ caf::result<query_result> request_router::on_query(query& request) {
     return rejection_of(request, error->code, {}, std::move(error->message));
   if (!node_.is_running())
     return stopping<query_result>();
-  if (auto target = target_of(request); !request.forward && target != no_partition)
+  auto target = target_of(request);
+  if (auto replica = partitions_.find(target); replica != partitions_.end())
+    ++replica->second.operations;
+  if (!request.forward && target != no_partition)
     request.partition = target;
   if (auto rejection = request.partition ? check_local(*request.partition) : std::nullopt;
       rejection && (!request.forward || rejection->code == status::unknown_partition))
@@ -110,8 +115,11 @@ caf::result<worker_result> request_router::on_worker_request(worker_request& req
   auto target = target_of(request);
   if (request.timeout.count() < 0)
     return rejection_of(request, status::invalid_argument, {}, negative_timeout(request.timeout).message);
-  if (leads(target) && partitions_.contains(target) && leadership_.failure(target).empty())
+  if (leads(target) && partitions_.contains(target) && leadership_.failure(target).empty()) {
+    // One request may bundle many calls, as those of durable actors do, and only its size shows that.
+    partitions_.at(target).operations += std::min<std::size_t>(1 + request.payload.size() / 256, 64);
     return node_.actor->delegate(helpers_.supervisor, local_worker_request{target, std::move(request)});
+  }
   auto is_unknown =
     request.partition && check_local(target).value_or(operation_result{}).code == status::unknown_partition;
   if (!is_unknown && (request.forward || (!request.partition && target == no_partition)))

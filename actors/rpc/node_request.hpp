@@ -131,7 +131,7 @@ struct leader_load_request {
 struct leader_load_entry {
   partition_id partition;
   std::uint64_t led_for_seconds = 0;
-  std::uint64_t operations_per_second = 0; ///< Proposed entries per second.
+  std::uint64_t operations_per_second = 0; ///< Proposed entries, reads and worker requests.
 
   friend bool operator==(const leader_load_entry&, const leader_load_entry&) = default;
 };

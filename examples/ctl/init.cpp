@@ -69,7 +69,7 @@ bool is_service(const cluster_directory& directory, const planned_node& node) {
   return !kommander::is_loopback(node.host) && std::ranges::count(directory.nodes, node.host, &planned_node::host) == 1;
 }
 
-/// `membership` is the `initial-members` or `join` line.
+/// `membership` has the settings that create the cluster, or the `join` line.
 void write_node(cluster_directory& directory, const planned_node& node, const std::string& membership) {
   // A machine often resolves its own name to a loopback address.
   auto host_settings = kommander::is_numeric_address(node.host) || kommander::is_loopback(node.host)
@@ -151,9 +151,14 @@ std::string create_cluster(cluster_directory& directory, const directory_options
   directory.issue_token(directory.add("prometheus", "monitor"));
   directory.write("clients/prometheus/prometheus.yml", scrape_configuration(directory));
   for (const auto& node : nodes)
-    write_node(directory, node, setting_line("initial-members", members_text(nodes)));
+    write_node(directory, node, setting_line("initial-members", members_text(nodes)) + "replication-factor = 3\n");
+  // Five nodes are often chosen in order to survive two failures.
+  const auto* tolerance = nodes.size() < 5
+                            ? ""
+                            : "\nEach partition has 3 replicas, so the cluster tolerates one failed node at a time.\n"
+                              "To tolerate two, run this once it is up: kommanderctl partition replication 5\n";
   return args.path + " has the files of the cluster " + directory.cluster + ", with " + pluralize(nodes.size(), "node")
-         + ".\nKeep this directory, and keep it off the nodes: authority.key makes valid certificates.\n"
+         + ".\nKeep this directory, and keep it off the nodes: authority.key makes valid certificates.\n" + tolerance
          + start_steps(directory, nodes) + "\nUse the cluster from this machine:\n  export KOMMANDER_CONFIG="
          + std::filesystem::absolute(directory.path_of("clients/admin/kommanderctl.conf")).string()
          + "\n  kommanderctl status\n\nConsole:      https://" + address_at(nodes[0], nodes[0].http_port)

@@ -64,6 +64,7 @@ struct sized_disks {
   std::map<std::size_t, std::map<partition_id, sized_data>> of;
   bool reports_steps = true; ///< False: the response to `drop_range` has no size.
   bool exports_ranges = true;
+  bool balances_leaders = true; ///< Applies from a node's next start.
 };
 
 divisible_state_machine::behavior_type sized_machine(divisible_state_machine::pointer self,
@@ -125,7 +126,7 @@ public:
                       [=](raft_config& x) {
                         x.split_bytes = split_bytes;
                         x.replication_factor = factor;
-                        x.enable_leader_balancer = true;
+                        x.enable_leader_balancer = shared->balances_leaders;
                         x.compact_every_operations = 8;
                       }}},
       disks{shared} {
@@ -236,6 +237,12 @@ CAF_TEST(a cluster splits while it grows under faults and merges when it shrinks
     x.check_replicas();
     CAF_CHECK(x.partitions() >= 9 && x.partitions() <= 20);
     x.put_keys(0, 60, 1000);
+    x.pass(90s);
+    CAF_CHECK(x.partitions() >= 6 && x.partitions() <= 12); // enough to spread load over three nodes
+    x.disks->balances_leaders = false;
+    for (auto number : x.up())
+      x.stop(number);
+    x.start_all();
     x.await_that([&] { return x.partitions() == 1; }, "the small partitions are merged");
     x.await_settled();
     x.check_replicas();

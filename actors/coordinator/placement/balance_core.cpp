@@ -88,9 +88,11 @@ void balance_core::plan() {
       successors.push_back(id);
   }
   leaders_view view;
+  loads_.emplace();
   for (const auto& [id, report] : reports_) {
     auto& led = view[id];
     for (const auto& load : report.led) {
+      loads_->push_back(load);
       auto led_for = static_cast<std::int64_t>(std::min<std::uint64_t>(load.led_for_seconds, 86'400));
       led.push_back(
         {load.partition, static_cast<double>(load.operations_per_second), std::chrono::seconds{led_for}, successors});

@@ -44,6 +44,11 @@ public:
     return requests_.take_unsent();
   }
 
+  /// Returns the loads of all partitions, once after each complete poll.
+  std::optional<std::vector<leader_load_entry>> take_loads() {
+    return std::exchange(loads_, std::nullopt);
+  }
+
   /// Returns when `tick` is next needed. Unset if nothing is due until further input.
   [[nodiscard]] std::optional<time_point> due() const noexcept;
 
@@ -72,6 +77,7 @@ private:
   time_point next_round_at_{};
   bool is_polling_load_ = false; ///< True if the in-flight requests are load polls rather than transfers.
   std::map<raft_id, load_report> reports_;
+  std::optional<std::vector<leader_load_entry>> loads_;
   std::vector<leader_move> moves_;               ///< Planned transfers in reverse order.
   std::map<partition_id, time_point> cooldowns_; ///< When each partition's cooldown ends.
   std::map<raft_id, avoided_node> avoided_nodes_;

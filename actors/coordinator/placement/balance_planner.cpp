@@ -107,7 +107,9 @@ private:
       std::max(options_.load_imbalance_max * sum / static_cast<double>(nodes_.size()), options_.load_difference_min);
     return best([allowed](const node_load& from, const node_load& to, double load) {
       auto before = from.load - to.load;
-      return to.count > from.count || before <= allowed ? 0 : before - std::abs(before - 2 * load);
+      // A transfer that about reverses the gap gains nothing, and noise in the rates would repeat it every round.
+      return to.count > from.count || before <= std::max(allowed, 1.5 * load) ? 0
+                                                                              : before - std::abs(before - 2 * load);
     });
   }
 

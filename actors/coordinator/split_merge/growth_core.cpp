@@ -38,6 +38,13 @@ std::optional<replica_sizes> growth_core::on_diagnosis(std::uint64_t number, con
   return sizes;
 }
 
+void growth_core::on_loads(const std::vector<leader_load_entry>& loads) {
+  auto before = std::exchange(busy_rounds_, {});
+  for (const auto& load : loads)
+    if (load.operations_per_second >= busy_rate_min)
+      busy_rounds_[load.partition] = before[load.partition] + 1;
+}
+
 /// False if no decision depends on a measurement, so that it only checks whether any size is reported yet.
 bool growth_core::needs_fresh_sizes() const noexcept {
   return options_.split_bytes != 0 || !sizes_.empty();
@@ -57,6 +64,7 @@ void growth_core::reset_state() {
   next_measurement_ = time_point::max();
   sizes_.clear();
   below_merge_size_since_.clear();
+  busy_rounds_.clear();
   rollbacks_.clear();
   last_ended_operation_ = {};
   blocked_resizes_.clear();
@@ -80,8 +88,10 @@ void growth_core::on_map_changed() {
 /// A new leader finds earlier rollbacks in the map and restarts their latest backoff.
 void growth_core::record_outcome(const operation_info& operation) {
   last_ended_operation_ = operation.id;
-  if (operation.phase == operation_phase::done)
+  if (operation.phase == operation_phase::done) {
+    busy_rounds_.erase(operation.source); // measured with other keys
     return void(rollbacks_.erase(operation.source));
+  }
   auto& failed = rollbacks_[operation.source];
   failed.until = now_ + exponential_backoff(options_.backoff_min, options_.backoff_max, failed.count++);
   failed.reason = operation.reason;
@@ -91,6 +101,10 @@ void growth_core::record_outcome(const operation_info& operation) {
 
 void growth_core::plan(const diagnosis& report) {
   growth_history history{now_ < paused_until_};
+  history.splits_by_load = options_.enable_leader_balancer;
+  for (const auto& [id, rounds] : busy_rounds_)
+    if (rounds >= 2) // one round may be a burst, or have begun before the last split
+      history.busy.insert(id);
   for (const auto& [id, size] : sizes_)
     if (!is_below_merge_size(size, options_.split_bytes))
       below_merge_size_since_.erase(id);

@@ -61,6 +61,7 @@ public:
       history_{history},
       sizes_{replica_sizes_from(report, map, split_bytes)},
       replica_selector_{map, map.roster.in_role(member_role::voter), sizes_},
+      voter_count_{map.roster.in_role(member_role::voter).size()},
       cluster_blocker_{find_cluster_blocker()} {
     for (const auto& each : report.partitions)
       if (const auto* info = map.find(each.partition);
@@ -72,7 +73,9 @@ public:
     std::ranges::stable_sort(partitions_, std::ranges::greater{}, &sized_partition::bytes);
     for (const auto& partition : partitions_)
       if (partition.bytes > split_bytes_)
-        consider_split(partition);
+        consider_size_split(partition);
+      else if (history_.busy.contains(partition.info->id) && is_wide(partition.info->range))
+        consider_load_split(partition);
     std::ranges::sort(partitions_, {}, [](const sized_partition& x) { return x.info->range; });
     for (std::size_t i = 1; i < partitions_.size(); ++i)
       consider_merge(partitions_[i - 1], partitions_[i]);
@@ -122,6 +125,10 @@ private:
     return {};
   }
 
+  [[nodiscard]] bool is_wide(hash_range range) const {
+    return history_.splits_by_load && voter_count_ > 1 && range.last - range.first > key_hash_max / (2 * voter_count_);
+  }
+
   static bool is_current(const sized_partition& partition) {
     return partition.basis.current == partition.info->current;
   }
@@ -162,7 +169,7 @@ private:
   [[nodiscard]] std::vector<raft_id> nodes_for_target(const sized_partition& source) const {
     partition_placement placement;
     placement.factor = source.info->placement.factor;
-    auto replica_count = target_replica_count(map_, placement, map_.roster.in_role(member_role::voter).size());
+    auto replica_count = target_replica_count(map_, placement, voter_count_);
     return replica_selector_.choose(replica_count, {}, moving_bytes(source));
   }
 
@@ -174,7 +181,7 @@ private:
     if (!partition.basis.divisible)
       return {{"the state machine is not a divisible_state_machine",
                "Use a state machine that exports and imports ranges of keys, or set split_bytes to 0.", false}};
-    if (!has_split_point(partition))
+    if (partition.bytes > split_bytes_ && !has_split_point(partition))
       return {{"one key hash has nearly all the data",
                "Keys with the same part before their last / stay together. Spread the data over several such "
                "key groups, delete some, or raise split_bytes."}};
@@ -190,21 +197,34 @@ private:
     return cluster_blocker_;
   }
 
-  void consider_split(const sized_partition& partition) {
+  void consider_size_split(const sized_partition& partition) {
     auto id = partition.info->id;
     if (auto found = split_blocker(partition)) {
       if (found->is_persistent || partition.bytes / 2 > split_bytes_)
         block(id, "{is|are} larger than split_bytes, and not split: " + found->cause, found->remedy);
       return;
     }
+    begin_split(partition, "its " + format_rounded_size(partition.bytes) + " exceed split_bytes ("
+                             + format_rounded_size(split_bytes_) + ")");
+  }
+
+  void consider_load_split(sized_partition partition) {
+    partition.basis.middle = {}; // halves the key hashes instead of the data
+    if (auto found = split_blocker(partition); !found)
+      begin_split(partition, "it serves " + std::to_string(busy_rate_min) + " or more operations per second");
+    else if (found->is_persistent)
+      block(partition.info->id, "{is|are} busy, and not split: " + found->cause, found->remedy);
+  }
+
+  void begin_split(const sized_partition& partition, const std::string& cause) {
+    auto id = partition.info->id;
     if (check_backoff(id, "split") || !may_begin())
       return;
     auto& split = begin(operation_kind::split, id);
     split.routed = true;
     split.boundary = partition.basis.middle.key_hash;
     split.replicas = nodes_for_target(partition);
-    plan_.reason = "partition " + to_string(id) + " is split, because its " + format_rounded_size(partition.bytes)
-                   + " exceed split_bytes (" + format_rounded_size(split_bytes_) + "). About "
+    plan_.reason = "partition " + to_string(id) + " is split, because " + cause + ". About "
                    + format_rounded_size(moving_bytes(partition)) + " move";
   }
 
@@ -212,6 +232,7 @@ private:
 
   [[nodiscard]] bool may_merge(const sized_partition& partition) const {
     return is_current(partition) && partition.basis.divisible && history_.merge_candidates.contains(partition.info->id)
+           && !history_.busy.contains(partition.info->id)
            && partition.info->placement.phase == placement_phase::settled;
   }
 
@@ -223,7 +244,8 @@ private:
 
   void consider_merge(const sized_partition& lower, const sized_partition& upper) {
     if (!are_mergeable(*lower.info, *upper.info) || !may_merge(lower) || !may_merge(upper)
-        || !is_below_merge_size(lower.bytes + upper.bytes, split_bytes_))
+        || !is_below_merge_size(lower.bytes + upper.bytes, split_bytes_)
+        || is_wide({lower.info->range.first, upper.info->range.last}))
       return;
     const auto& source = lower.bytes < upper.bytes ? lower : upper;
     const auto& survivor = lower.bytes < upper.bytes ? upper : lower;
@@ -250,6 +272,7 @@ private:
   const growth_history& history_;
   replica_sizes sizes_;
   replica_selector replica_selector_;
+  std::uint64_t voter_count_;
   std::optional<growth_blocker> cluster_blocker_; ///< Blocks all operations, cluster-wide.
   std::vector<sized_partition> partitions_;
   growth_plan plan_;

@@ -2,6 +2,10 @@
 ///
 /// Partitions split above `split_bytes` and merge below a quarter of it. This hysteresis keeps a merged partition far
 /// from splitting, and the halves of a split far from merging.
+///
+/// A busy partition is halved while it is *wide*: while it owns more than half of a voter's share of the key hashes.
+/// Hashing spreads the load of many keys evenly, so narrower partitions would only shrink batches, and a hot key stops
+/// causing splits there. No merge creates a wide partition, so load that comes and goes cannot cause flapping.
 #pragma once
 
 #include <map>
@@ -19,6 +23,10 @@ namespace kommander {
 /// Automatic splits stop at this many partitions.
 inline constexpr std::size_t automatic_partitions_max = 10'000;
 
+/// Operations per second that make a partition busy. Well below what saturates a slow machine, so that the copy has
+/// capacity left. On a fast machine the splits come early, but there are no more of them.
+inline constexpr std::uint64_t busy_rate_min = 1000;
+
 /// Maximum length of `growth_plan::blocked`.
 inline constexpr std::size_t blocked_resizes_max = 64;
 
@@ -34,6 +42,8 @@ struct growth_history {
   std::set<partition_id> merge_candidates =
     {}; ///< Partitions for which `is_below_merge_size` has held for long enough.
   std::map<partition_id, failed_resize> failures = {};
+  bool splits_by_load = false;      ///< True if the leader balancer runs, which measures the load.
+  std::set<partition_id> busy = {}; ///< Partitions that have stayed at `busy_rate_min` or above.
 };
 
 struct growth_plan {

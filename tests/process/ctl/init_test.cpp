@@ -214,6 +214,11 @@ CAF_TEST(credentials are added and rotated and revoked while the servers run) {
   CAF_CHECK(contains(tool({"credential", "add", directory, "shop", "--permission=write"}, 1), "would work again"));
 }
 
+CAF_TEST(a new cluster keeps three replicas and five nodes learn what that tolerates) {
+  CAF_CHECK(contains(tool({"init", directory, "n1@a", "n2@b", "n3@c", "n4@d", "n5@e"}), "tolerates one failed node"));
+  CAF_CHECK(contains(file("nodes/n5/server.conf"), "\nreplication-factor = 3\n"));
+}
+
 CAF_TEST(a node is added and the CA is replaced while the servers run) {
   found();
   tool({"init", directory, "--add", "n4@" + host});

@@ -139,3 +139,11 @@ CAF_TEST(planning converges under any load) {
     CAF_CHECK(passes < 60);
   }
 }
+
+CAF_TEST(noise does not pass the odd leader around) {
+  leaders_view view;
+  lead(view, 1, 100, 3, 1050);
+  lead(view, 2, 200, 3, 1000);
+  lead(view, 3, 300, 2, 950);
+  CAF_CHECK(plan_balance(three, view, {}, four_moves).empty());
+}

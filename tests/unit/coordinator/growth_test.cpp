@@ -3,6 +3,7 @@
 #include <caf/test/unit_test.hpp>
 
 #include <algorithm>
+#include <functional>
 
 #include "actors/common/seeded_random.hpp"
 #include "actors/coordinator/placement/placement_planner.hpp"
@@ -84,6 +85,10 @@ struct world : map_story {
     growth_history history;
     for (const auto* each : living())
       history.merge_candidates.insert(each->id);
+    history.splits_by_load = static_cast<bool>(is_busy);
+    for (const auto* each : living())
+      if (is_busy && is_busy(each->range))
+        history.busy.insert(each->id);
     return plan_growth(map(), from, limit, history);
   }
 
@@ -142,6 +147,7 @@ struct world : map_story {
   std::map<std::uint32_t, std::uint64_t> data;
   std::map<std::uint64_t, std::uint64_t> disks; ///< Space of some nodes without any replica.
   std::vector<finding> findings;
+  std::function<bool(hash_range)> is_busy; ///< Unset: the leader balancer is off.
   bool divisible = true;
   bool tells_middle = true;
 };
@@ -152,15 +158,17 @@ finding found(finding_code code, std::uint64_t node = 0, std::vector<partition_i
 
 /// A world with the core of its leader.
 struct led_world : world {
-  explicit led_world(std::uint64_t split_bytes = limit) : core{options_with(split_bytes)} {
+  explicit led_world(std::uint64_t split_bytes = limit, bool balances = false)
+    : core{options_with(split_bytes, balances)} {
     core.tick(now);
     show();
     core.set_leader_term(raft_term{1});
   }
 
-  static growth_options options_with(std::uint64_t split_bytes) {
+  static growth_options options_with(std::uint64_t split_bytes, bool balances) {
     growth_options options;
     options.split_bytes = split_bytes;
+    options.enable_leader_balancer = balances;
     return options;
   }
 
@@ -521,4 +529,58 @@ CAF_TEST(a pause lasts while it is renewed and then expires) {
   CAF_CHECK(x.core.blocked().empty());
   x.end(x.run(12s));
   CAF_CHECK(!x.map().paused);
+}
+
+// -- load -------------------------------------------------------------------------------------------------------------
+
+CAF_TEST(load splits end at two to four partitions per voter and spread the replicas) {
+  for (auto [nodes, partitions] : std::map<std::uint64_t, std::size_t>{{1, 1}, {3, 8}, {6, 16}, {12, 32}, {64, 128}}) {
+    world x{1, nodes, 3};
+    x.is_busy = [](hash_range) { return true; };
+    CAF_CHECK_EQUAL(x.resize(), std::string(partitions - 1, 's'));
+    CAF_CHECK_EQUAL(x.balance(), 0u);
+    x.is_busy = [](hash_range) { return false; };
+    CAF_CHECK_EQUAL(x.resize(), "");
+  }
+}
+
+CAF_TEST(a hot key causes few splits and none if it is huge) {
+  world x;
+  x.is_busy = [](hash_range range) { return range.contains(123'456'789); };
+  x.data[123'456'789] = 1000 * mib;
+  CAF_CHECK_EQUAL(x.resize(), "");
+  x.data[123'456'789] = 10 * mib;
+  x.disks[2] = 11 * mib;
+  CAF_CHECK(x.is_blocked_by("busy, and not split: the disk of node 2"));
+  x.disks.clear();
+  x.findings = {found(finding_code::upgrade_in_progress)}; // release 0.9.0 would merge the halves again
+  CAF_CHECK_EQUAL(x.resize(), "");
+  x.findings = {found(finding_code::overloaded, 1)};
+  CAF_CHECK_EQUAL(x.resize(), "sss");
+}
+
+CAF_TEST(merges spare busy partitions and create none that load would split) {
+  world x;
+  x.fill({}, 6400 * mib);
+  x.resize();
+  x.data.clear();
+  x.is_busy = [](hash_range) { return true; };
+  CAF_CHECK_EQUAL(x.resize(), "");
+  x.is_busy = [](hash_range) { return false; };
+  x.resize();
+  CAF_CHECK_LESS_OR_EQUAL(x.living().size(), 12u);
+  x.is_busy = [](hash_range) { return true; };
+  CAF_CHECK_EQUAL(x.resize(), "");
+}
+
+CAF_TEST(each load split needs two busy rounds in a row) {
+  led_world x{limit, true};
+  auto round = [&](std::uint64_t rate) {
+    x.core.on_loads({{partition_id{1}, 60, rate}});
+    return x.run(11s);
+  };
+  for (auto i = 0; i < 2; ++i) {
+    CAF_CHECK(!round(busy_rate_min) && !round(busy_rate_min - 1) && !round(busy_rate_min));
+    x.end(round(busy_rate_min));
+  }
 }

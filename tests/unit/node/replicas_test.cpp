@@ -93,7 +93,7 @@ CAF_TEST(the load is measured once per second and a stall counts for a minute) {
   auto report = [&](time_span later) { return meter.report(x.running, x.leaders, x.node.now() + later); };
   meter.on_disk_stalled(x.node.now());
   CAF_CHECK(report(0s).leaders == 2);
-  x.running[p].proposed = 100;
+  x.running[p].operations = 100;
   CAF_CHECK((report(999ms).led == std::vector<leader_load_entry>{{p, 0, 0}}));
   CAF_CHECK((report(2s).led == std::vector<leader_load_entry>{{p, 2, 50}}));
   CAF_CHECK(report(59s).reluctant);

@@ -56,7 +56,7 @@ CAF_TEST(a proposal above the budget of the node does not reach its replica) {
   x.append(p, false);
   x.append(p, false);
   CAF_CHECK(x.append(p, false).code == status::proposal_queue_full);
-  CAF_CHECK(x.running[p].proposed == 2);
+  CAF_CHECK(x.running[p].operations == 2);
 }
 
 CAF_TEST(a read ends with its own timeout if the replica is silent) {
