@@ -90,7 +90,8 @@ kommander_module(kv_node USES common COLD
 kommander_module(durable USES common
   ACTORS durable/rows.cpp durable/rules.cpp durable/table.cpp durable/actor_rows.cpp durable/handler_invoker.cpp
          durable/actor_batch.cpp durable/requests.cpp durable/outbox.cpp durable/inbox_dedup.cpp durable/timers.cpp
-         durable/effects.cpp durable/dead_letters.cpp
+         durable/effects.cpp durable/dead_letters.cpp durable/backlog.cpp durable/cleanup.cpp durable/due_scanner.cpp
+         durable/host_context.cpp durable/inbox.cpp durable/pending_tasks.cpp durable/job_runner.cpp
          durable/host_state.cpp durable/host_actor.cpp durable/runtime.cpp)
 kommander_module(durable_http USES common COLD
   ACTORS durable/admin/http_routes.cpp durable/admin/json.cpp)

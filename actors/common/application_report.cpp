@@ -129,8 +129,10 @@ void merge_metrics(std::vector<metric_table>& sum, const std::vector<metric_tabl
       auto same = std::ranges::lower_bound(to->rows, row.key, {}, &metric_row::key);
       if (same == to->rows.end() || same->key != row.key)
         same = to->rows.insert(same, {row.key, std::vector<double>(to->columns.size())});
-      for (std::size_t i = 0; i < std::min(positions.size(), row.values.size()); ++i)
-        same->values[positions[i]] += row.values[i];
+      for (std::size_t i = 0; i < std::min(positions.size(), row.values.size()); ++i) {
+        auto& total = same->values[positions[i]];
+        total = table.columns[i].name.starts_with("oldest_") ? std::max(total, row.values[i]) : total + row.values[i];
+      }
     }
   }
 }

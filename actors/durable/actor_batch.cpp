@@ -17,9 +17,10 @@ constexpr millis batch_time_max = std::chrono::seconds{1};
 
 } // namespace
 
-actor_batch::actor_batch(host_context& context, const key_rows& stored, const durable_id& actor)
+actor_batch::actor_batch(const host_context& context, actor_rows& rows, const batch_job& job)
   : context_{context},
-    rows_{stored, actor},
+    job_{job},
+    rows_{rows},
     writes_{.record = rows_.name(row_kind::record), .deadline = started_at_ + write_set_ttl},
     // A write set that expects no record may be built until this one's deadline, and then has its own TTL.
     record_{
@@ -28,20 +29,22 @@ actor_batch::actor_batch(host_context& context, const key_rows& stored, const du
   writes_.before = outcome_.version = record_.version;
 }
 
-batch_outcome actor_batch::run(std::deque<actor_input>& inputs) {
+batch_outcome actor_batch::run() {
   auto state_before = record_.state;
-  while (outcome_.inputs_handled < inputs.size() && !is_full())
-    std::visit([this](auto& input) { handle(input); }, inputs[outcome_.inputs_handled++]);
-  if (rows_.size() != 0 || is_record_due_) {
+  for (auto next = job_.inputs.begin(); next != job_.inputs.end() && !is_full(); ++next)
+    outcome_.results.push_back(std::visit([this](const auto& input) { return handle(input); }, **next));
+  if (rows_.size() != 0) {
     write_record();
     if (writes_.before != 0) // versions never recur, so even a very slow handler can still commit
       writes_.deadline = now() + write_set_ttl;
     writes_.deadline = std::min(writes_.deadline, request_deadline_);
     outcome_.is_removal = is_removal(state_before);
     writes_.changes = rows_.take_changes();
-    context_.counters->record_errors(writes_);
     outcome_.payload = encode(writes_);
-    outcome_.time = now();
+    for (const auto& each : writes_.changes) {
+      outcome_.deadlines.add(each);
+      context_.counters->record_error(each);
+    }
   }
   return std::move(outcome_);
 }
@@ -54,16 +57,17 @@ bool actor_batch::is_full(std::size_t more) const noexcept {
   return is_time_budget_spent_ || rows_.size() + more >= write_set_bytes_target;
 }
 
-/// Returns the end of a backoff that starts at `first` and has doubled `times` times, up to `limit`.
-millis actor_batch::backoff_deadline(millis first, std::uint64_t times, millis limit) const {
-  return now() + std::min(first * (millis::rep{1} << std::min<std::uint64_t>(times, 20)), limit);
-}
-
 actor_response actor_batch::run_handler(const packed& message, std::optional<durable_id> sender,
-                                        const std::optional<std::string>& rejection) {
-  auto result = handlers_.run(message, std::move(sender), rejection);
+                                        const std::optional<std::string>& rejection, const backlog* admission) {
+  auto result = handlers_.run(message, std::move(sender), rejection, admission);
   is_time_budget_spent_ = now() > started_at_ + batch_time_max;
   return result;
+}
+
+/// Keeps a deadline that is still some way off, so that the deadline index rarely changes for a busy actor.
+void actor_batch::put_receipt(std::string name, bytes value, const std::optional<row_change>& stored, millis deadline) {
+  auto keeps_deadline = stored && stored->deadline > started_at_ + (deadline - started_at_) / 4;
+  rows_.put(std::move(name), std::move(value), keeps_deadline ? std::min(*stored->deadline, deadline) : deadline);
 }
 
 /// `destroy` always counts, because later write sets remove most of its rows.
@@ -74,26 +78,15 @@ bool actor_batch::is_removal(const std::optional<bytes>& state_before) const {
 }
 
 void actor_batch::write_record() {
-  auto is_needed = record_.state || rows_.has_non_record_rows();
-  if (!is_needed && now() > record_.keep_until)
-    return rows_.erase(writes_.record);
   writes_.after = record_.version = context_.random() | 1;
-  if (is_needed)
-    rows_.change({writes_.record, encode(record_), record_.state.has_value()});
+  if (record_.state)
+    rows_.change({writes_.record, encode(record_), true});
   else
-    rows_.put(writes_.record, encode(record_), record_.keep_until);
+    rows_.put(writes_.record, encode(record_), std::max(record_.keep_until, now()));
 }
 
-batch_outcome run_batch(host_context& context, const durable_id& actor, std::deque<actor_input>& inputs) {
-  batch_outcome outcome;
-  context.read(hash_of(actor), [&](const key_rows& stored) {
-    outcome = actor_batch{context, stored, actor}.run(inputs);
-  });
-  return outcome;
-}
-
-std::uint64_t read_version(host_context& context, const durable_id& actor) {
-  return read_row<actor_record>(context, actor, row_kind::record).value_or(actor_record{}).version;
+batch_outcome run_batch(const host_context& context, const batch_job& job) {
+  return context.with_rows(job.actor, [&](actor_rows& rows) { return actor_batch{context, rows, job}.run(); });
 }
 
 } // namespace kommander::durable

@@ -75,20 +75,13 @@ void actor_rows::scan_outbox(const durable_id& receiver, std::uint64_t first, co
 
 bool actor_rows::has_envelope(const durable_id& receiver, const message_position& position) const {
   auto found = load<envelope>(envelope_row_name(receiver, position.number));
-  return found && found->position == position;
+  return found && (position.id == 0 || found->position == position);
 }
 
-bool actor_rows::has_non_record_rows() const {
-  auto found = std::ranges::any_of(changes_, [](const auto& each) { return each.second.value.has_value(); });
-  // Outbox rows imply a channel row, and leftover table and timer rows imply a garbage row.
-  for (auto kind : {row_kind::receipt, row_kind::key, row_kind::inbox, row_kind::channel, row_kind::effect,
-                    row_kind::dead_letter, row_kind::garbage}) {
-    auto first = name(kind), end = first;
-    end.back() = '\1';
-    if (!found)
-      scan(first, end, [&](const auto&, const auto&) { return !(found = true); });
-  }
-  return found;
+void actor_rows::scan(row_kind kind, const visitor& visit) const {
+  auto first = name(kind), end = first;
+  end.back() = '\1';
+  scan(first, end, visit);
 }
 
 void actor_rows::change(row_change next) {

@@ -66,8 +66,7 @@ public:
 
   [[nodiscard]] bool has_envelope(const durable_id& receiver, const message_position& position) const;
 
-  /// True if the actor has a row besides its record.
-  [[nodiscard]] bool has_non_record_rows() const;
+  void scan(row_kind kind, const visitor& visit) const;
 
   void change(row_change next);
 

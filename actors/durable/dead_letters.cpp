@@ -12,19 +12,25 @@ void actor_batch::add_dead_letter(const durable_id& receiver, packed message, st
                 encode(dead_letter{receiver, std::move(message), std::move(reason), time}), true});
 }
 
-void actor_batch::handle(resolve_problem_input& input) {
-  const auto& [name, discard, fingerprint] = input.content;
+input_result actor_batch::handle(const resolve_request& input) {
+  const auto& [name, discard, fingerprint] = input;
   auto parts = *parse_name(name);
   auto stored = rows_.get(name);
+  auto subject = stored; // for a channel, its oldest message
+  if (stored && parts.kind == row_kind::channel)
+    rows_.scan_outbox(parts.peer(), decode_row<channel_row>(name, *stored->value).first,
+                      [&](const std::string& oldest, const bytes& value) {
+                        return subject = row_change{oldest, value}, false;
+                      });
   outcome_.needs_read_barrier = true;
-  input.result = {};
   if (!stored || !stored->listed || parts.kind == row_kind::record
-      || problem_fingerprint(parts, *stored) != fingerprint) {
-    input.result = {status::not_found, bytes{describe_actor(rows_.actor())
-                                             + " does not have this problem any longer; list the problems again"}};
-  } else if (parts.kind == row_kind::channel && discard) {
-    auto rest = std::string_view{parts.suffix};
-    trim_outbox(consume_id(rest).value(), {decode_row<channel_row>(name, *stored->value).first}, UINT64_MAX, 1);
+      || fingerprint_of(parts.kind, *subject->value) != fingerprint)
+    return actor_response{
+      status::not_found,
+      bytes{describe_actor(rows_.actor()) + " does not have this problem any longer; list the problems again"}};
+  if (parts.kind == row_kind::channel && discard) {
+    rows_.erase(subject->name);
+    rows_.put(name, encode(channel_row{}), now());
   } else if (discard) {
     outcome_.post_commit.effects.erase(name);
     rows_.erase(name);
@@ -35,14 +41,7 @@ void actor_batch::handle(resolve_problem_input& input) {
   } else {
     rows_.put(name, *stored->value, now(), true);
   }
-}
-
-std::uint64_t actor_batch::problem_fingerprint(const row_name& parts, const row_change& stored) const {
-  auto value = *stored.value;
-  if (auto rest = std::string_view{parts.suffix}; parts.kind == row_kind::channel)
-    rows_.scan_outbox(consume_id(rest).value(), decode_row<channel_row>(stored.name, value).first,
-                      [&](const std::string&, const bytes& oldest) { return value = oldest, false; });
-  return fingerprint_of(parts.kind, value);
+  return actor_response{};
 }
 
 } // namespace kommander::durable

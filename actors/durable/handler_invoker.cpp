@@ -57,7 +57,7 @@ std::optional<failure> check_field_order(const std::vector<std::string>& fields,
   return std::nullopt;
 }
 
-std::string effect_id(std::mt19937_64& random) {
+std::string effect_id(const std::function<std::uint64_t()>& random) {
   auto high = random();
   return fmt::format("{:016x}{:016x}", high, random());
 }
@@ -69,18 +69,10 @@ std::string truncate_reason(std::string reason) {
   return reason;
 }
 
-bytes host_context::with_expiry_guard(bytes content, millis length, std::optional<millis> date) const {
-  auto [steady, version] = time();
-  if (version < expiry_guard_version)
-    return content;
-  return pack_guarded(
-    {std::move(content), steady_guard{partition, std::chrono::floor<millis>(steady) + length, length, date}});
-}
-
 // -- running a handler ------------------------------------------------------------------------------------------------
 
 actor_response handler_invoker::run(const packed& message, std::optional<durable_id> from,
-                                    const std::optional<std::string>& rejection) {
+                                    const std::optional<std::string>& rejection, const backlog* admission) {
   constexpr auto remedy = "; list it, or upgrade the nodes to a release that has it";
   const auto* type = context_.app->find(self().type);
   if (type == nullptr)
@@ -92,6 +84,8 @@ actor_response handler_invoker::run(const packed& message, std::optional<durable
                                                       + self().type + " on the leader" + remedy);
   sender_ = std::move(from);
   decode_error_.reset();
+  admission_ = admission;
+  congestion_.reset();
   is_destroyed_ = has_thrown_ = false;
   auto before = record_;
   rows_.set_savepoint();
@@ -102,9 +96,11 @@ actor_response handler_invoker::run(const packed& message, std::optional<durable
   if (decode_error_)
     result = failure_response(decode_error_->code, "the leader's release cannot read the data for " + message.type
                                                      + " at " + describe_actor(self()) + ": " + decode_error_->message);
+  else if (congestion_ && result.code == status::success)
+    result = failure_response(status::proposal_queue_full, *congestion_);
   auto staged = std::exchange(staged_post_commit_, {});
   if (result.code == status::success) {
-    post_commit_.hints.merge(staged.hints);
+    post_commit_.receivers.merge(staged.receivers);
     post_commit_.effects.merge(staged.effects);
   } else {
     rows_.rollback();
@@ -186,6 +182,12 @@ void handler_invoker::require_capacity(std::size_t extra_bytes) const {
                             rows_.size_since_savepoint() + extra_bytes, durable_outcome_bytes_max));
 }
 
+/// Does not throw, because the handler could catch that and carry on without its message.
+void handler_invoker::check_backlog(due_queue queue, const durable_id& target) {
+  if (admission_ != nullptr && !congestion_)
+    congestion_ = admission_->congestion(queue, target);
+}
+
 void handler_invoker::record_decode_error(const failure& error) {
   if (!decode_error_ || error.code == status::unknown_fields)
     decode_error_ = error;
@@ -198,13 +200,11 @@ millis handler_invoker::now() {
 }
 
 void handler_invoker::post(const durable_id& to, packed message, std::optional<std::string> rejection) {
-  auto number = ++record_.last_number;
+  auto number = context_.now().time; // unlike a counter, it also rises across the removal of the record
   auto value = encode(envelope{{number, context_.random()}, std::move(message), std::move(rejection)});
   ++record_.outbox_messages;
   record_.outbox_bytes += value.size();
-  rows_.change({rows_.envelope_row_name(to, number), std::move(value)});
-  if (auto channel = rows_.channel_row_name(to); !rows_.get(channel))
-    rows_.put(std::move(channel), encode(channel_row{number}), now() + hint_retry_delay);
+  rows_.put(rows_.envelope_row_name(to, number), std::move(value), now() + push_retry_delay);
 }
 
 void handler_invoker::send(durable_id to, packed message) {
@@ -218,7 +218,8 @@ void handler_invoker::send(durable_id to, packed message) {
   require_message_size("the message ", message);
   require_capacity(message.payload.size());
   post(to, std::move(message));
-  staged_post_commit_.hints.insert(std::move(to));
+  check_backlog(due_queue::messages, to);
+  staged_post_commit_.receivers.insert(std::move(to));
 }
 
 void handler_invoker::reply(packed message) {
@@ -242,6 +243,7 @@ void handler_invoker::set_timer(std::string_view name, millis delay, packed mess
       invalid_argument("the actor does not take " + message.type + " of its timer; add it to its KOMMANDER_DURABLE"));
   require_message_size("the message ", message);
   require_capacity(message.payload.size());
+  check_backlog(due_queue::timers, self());
   // A log clock that is behind will jump when it is corrected, and that jump must not count as elapsed time.
   auto lag = context_.uncertainty();
   auto due = now() + delay;
@@ -261,6 +263,7 @@ void handler_invoker::emit(packed effect) {
       invalid_argument("the effect " + effect.type + " has no handler; set one with durable_options::on_effect"));
   require_message_size("the effect ", effect);
   require_capacity(effect.payload.size());
+  check_backlog(due_queue::effects, {effect.type, {}});
   auto name = rows_.name(row_kind::effect, encode_number(++record_.last_number));
   effect_row pending{std::move(effect), effect_id(context_.random), now()};
   rows_.put(name, encode(pending), pending.time + effect_retry_delay);

@@ -1,45 +1,18 @@
 /// Runs one actor's handlers. Each run is atomic: it makes all of its row and record changes, or none.
 #pragma once
 
-#include <random>
 #include <set>
 
-#include "actors/durable/actor_rows.hpp"
-#include "actors/durable/runtime.hpp"
+#include "actors/durable/host_context.hpp"
 
 namespace kommander::durable {
-
-/// Delay from a write set to the first retry of its hint.
-inline constexpr millis hint_retry_delay = std::chrono::seconds{1};
 
 /// Delay from a write set until its effects are retried, in case their host has stopped.
 inline constexpr millis effect_retry_delay = std::chrono::seconds{2};
 
-/// What a host needs from its node and its partition.
-struct host_context {
-  partition_id partition;
-  std::shared_ptr<const application> app;
-  std::shared_ptr<host_metrics> counters;
-  /// Reads the partition's rows through `row_store::read`.
-  std::function<void(std::uint32_t key_hash, const std::function<void(const key_rows&)>& reader)> read;
-  std::function<hlc_timestamp()> now;                            ///< Reads the node's `hybrid_clock`.
-  std::function<failure_or<done>(const hlc_timestamp&)> advance; ///< Advances it to a peer's timestamp.
-  std::mt19937_64 random = {};
-  millis committed_time = {}; ///< The partition has a committed entry at or after this time.
-  /// A slower handler fails. Otherwise its write set would miss its deadline, and its message would be stuck forever.
-  millis handler_time_max = std::chrono::seconds{20};
-  std::function<partition_time()> time = {}; ///< Never ahead of the partition's stopwatch.
-  std::function<millis()> uncertainty = {};  ///< How far `now` may be behind the real time.
-
-  /// Wraps a row value in a guard that expires after `length` of steady time, or at `date`. Before `expiry_guard_version`,
-  /// returns the bare content.
-  [[nodiscard]] bytes with_expiry_guard(bytes content, millis length, std::optional<millis> date = {}) const;
-};
-
 /// Work that the host starts once a batch's write set is committed. A row deadline retries each item.
 struct post_commit_actions {
-  std::set<durable_id> hints = {};                ///< Receivers with messages waiting.
-  std::set<durable_id> receipt_checks = {};       ///< Senders whose inbox receipt is due.
+  std::set<durable_id> receivers = {};            ///< Actors with messages waiting.
   std::map<std::string, effect_row> effects = {}; ///< By row name.
 };
 
@@ -48,7 +21,7 @@ std::string truncate_reason(std::string reason);
 
 class handler_invoker final : private detail::invocation {
 public:
-  handler_invoker(host_context& context, actor_rows& rows, actor_record& record, post_commit_actions& post_commit)
+  handler_invoker(const host_context& context, actor_rows& rows, actor_record& record, post_commit_actions& post_commit)
     : context_{context},
       rows_{rows},
       record_{record},
@@ -56,8 +29,9 @@ public:
 
   /// Runs the handler for `message`; `rejection` is set if the message has bounced (see `envelope`). Returns
   /// `unknown_fields` if this release does not know the type, the message or part of the data. Throws on a disk error.
-  actor_response run(const packed& message, std::optional<durable_id> from = {},
-                     const std::optional<std::string>& rejection = {});
+  /// A handler that adds to a congested part of `admission` is rolled back, with `proposal_queue_full`.
+  actor_response run(const packed& message, std::optional<durable_id> from, const std::optional<std::string>& rejection,
+                     const backlog* admission);
 
   /// True if the last handler threw anything other than a `rejection`.
   [[nodiscard]] bool has_thrown() const noexcept {
@@ -92,6 +66,7 @@ private:
 
   actor_response invoke_handler(const detail::durable_type& type, const detail::durable_handler& handler,
                                 const bytes& payload, const std::string& reason);
+  void check_backlog(due_queue queue, const durable_id& target);
   void load_object(const detail::durable_type& type);
   void save_object();
   void erase_lazily(const std::string& first, const std::string& end);
@@ -99,7 +74,7 @@ private:
   [[nodiscard]] std::string table_row_name(std::uint64_t table, std::string_view key = {}) const;
   [[nodiscard]] std::string timer_row_name(std::string_view name) const;
 
-  host_context& context_;
+  const host_context& context_;
   actor_rows& rows_;
   actor_record& record_;
   post_commit_actions& post_commit_;
@@ -108,6 +83,8 @@ private:
   // State of the current run:
   std::optional<durable_id> sender_;
   std::optional<failure> decode_error_;
+  const backlog* admission_ = nullptr;
+  std::optional<std::string> congestion_;
   post_commit_actions staged_post_commit_;
   bool is_destroyed_ = false;
   bool has_thrown_ = false;

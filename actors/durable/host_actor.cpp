@@ -1,15 +1,23 @@
 // The host: the worker on a partition's leader. `host_state` makes the decisions, and its blocking work runs on a pool.
 #include <atomic>
+#include <random>
 
 #include "actors/caf/blocking_pool.hpp"
 #include "actors/durable/host_state.hpp"
+#include "actors/durable/job_runner.hpp"
+#include "kommander/retry.hpp"
 
 namespace kommander::durable {
 
 struct retry_time_query {};
 
-struct host_event {
-  host_input input;
+struct effect_lost {
+  std::string id;
+};
+
+/// From a host to itself, after a delay or behind a burst of messages.
+struct host_wakeup {
+  std::optional<millis> at; ///< Local time of a delayed wakeup.
 };
 
 /// An effect's result, to be routed to its actor's current host.
@@ -23,14 +31,15 @@ struct effect_report {
 } // namespace kommander::durable
 
 KOMMANDER_LOCAL_MESSAGE(20'883, kommander::durable::effect_report)
-KOMMANDER_LOCAL_MESSAGE(20'882, kommander::durable::host_event)
+KOMMANDER_LOCAL_MESSAGE(20'882, kommander::durable::effect_lost)
+KOMMANDER_LOCAL_MESSAGE(20'887, kommander::durable::host_wakeup)
 KOMMANDER_LOCAL_MESSAGE(20'884, kommander::durable::retry_time_query)
 
 namespace kommander::durable {
 
 namespace {
 
-using host_actor = cafx::extended<worker_actor, void(host_event), void(retry_time_query)>;
+using host_actor = cafx::extended<worker_actor, void(effect_lost), void(host_wakeup), void(retry_time_query)>;
 
 using effect_reporter = cafx::typed<void(effect_report)>;
 
@@ -41,8 +50,8 @@ constexpr millis report_retry_delay{100};
 /// Per-host limits on effect reports. The in-flight limit leaves the host capacity for other tasks.
 constexpr std::size_t inflight_reports_max = 128, queued_reports_max = 65'536;
 
-// Threads per node: one pool for all handlers, and one for each effect type.
-constexpr std::size_t handler_threads_max = 16, effect_threads_max = 8;
+// Threads per node: one pool for all handlers, one for the hosts' own reads, and one for each effect type.
+constexpr std::size_t handler_threads_max = 64, internal_threads_max = 16, effect_threads_max = 8;
 
 /// Memory limit for queued effects of one type. Each counts as its payload plus the overhead.
 constexpr std::size_t waiting_effect_bytes_max = std::size_t{16} << 20, effect_overhead_bytes = 1024;
@@ -50,13 +59,10 @@ constexpr std::size_t waiting_effect_bytes_max = std::size_t{16} << 20, effect_o
 /// Limits for one `propose_batch`. A single write set may exceed the byte limit.
 constexpr std::size_t proposed_write_sets_max = 256, proposed_bytes_max = std::size_t{1} << 20;
 
-/// Delay before a write set is proposed again.
-constexpr millis proposal_backoff{20};
-
 constexpr millis time_query_backoff{100};
 
-/// Shorter than the timeout of the hint that is waiting for this pull.
-constexpr millis pull_timeout{5000};
+/// Timeout of a call to another host, which responds within a second even if its actors are slow.
+constexpr millis call_timeout{3000};
 
 /// What the hosts of a node share.
 struct host_resources {
@@ -64,7 +70,8 @@ struct host_resources {
   std::shared_ptr<const application> app;
   std::shared_ptr<host_metrics> counters;
   effect_reporter reporter;
-  blocking_pool handlers; ///< Holds at most one job per host.
+  blocking_pool handlers;
+  blocking_pool internal;
   std::map<std::string, blocking_pool, std::less<>> effects = {};
 };
 
@@ -112,7 +119,7 @@ void send_report(effect_reporter::pointer self, const caf::actor_addr& node,
       self->delayed_send(self, report_retry_delay, std::move(copy));
       return;
     }
-    notify_host(copy.origin, host_event{effect_lost{copy.content.id}});
+    notify_host(copy.origin, effect_lost{copy.content.id});
     send_next();
   };
   if (auto alive = caf::actor_cast<raft_actor>(node))
@@ -133,7 +140,7 @@ effect_reporter::behavior_type report_effects(effect_reporter::pointer self, con
     } else if (queue.waiting.size() < queued_reports_max) {
       queue.waiting.push_back(report);
     } else {
-      notify_host(report.origin, host_event{effect_lost{report.content.id}});
+      notify_host(report.origin, effect_lost{report.content.id});
     }
   }};
 }
@@ -165,16 +172,20 @@ public:
     return {
       [this](worker_task& task) {
         auto promise = make_response_promise<worker_response>();
-        query_partition_time();
         tasks_.emplace(++last_task_, promise);
-        on_input(task_arrived{last_task_, task.key.hash(), std::move(task.payload)});
+        arrived_.emplace_back(last_task_, std::move(task.payload));
+        schedule_flush();
         return promise;
       },
-      [this](host_event& event) { on_input(std::move(event.input)); },
-      [this](retry_time_query) {
-        is_time_query_pending_ = false;
-        query_partition_time();
+      [this](const effect_lost& lost) { core_->on_effect_lost(lost.id); },
+      [this](const host_wakeup& wakeup) {
+        if (wakeup.at)
+          wakeups_.erase(*wakeup.at);
+        else
+          is_flush_pending_ = false;
+        flush();
       },
+      [this](retry_time_query) { query_partition_time(); },
     };
   }
 
@@ -183,6 +194,7 @@ public:
     *stopped_ = true;
     if (auto resources = std::exchange(resources_, nullptr))
       resources->counters->add_host(worker_.partition, -1);
+    jobs_.cancel();
     core_.reset();
     tasks_.clear();
     worker_.log = nullptr;
@@ -191,22 +203,22 @@ public:
 private:
   /// One stopwatch reading is enough, because it never stops on a leader. The rules version may still rise, though.
   void query_partition_time() {
-    if (!log_clock_ || *rules_version_ >= expiry_guard_version || std::exchange(is_time_query_pending_, true))
-      return;
     ask(
       this, worker_.log, query{.payload = bytes::copy(time_query), .policy = read_policy::local, .forward = false},
       [this](const query_result& found) {
         auto time = decode<partition_time>(found.response).value();
-        is_time_query_pending_ = false;
-        *rules_version_ = time.version;
         if (!core_)
           start_core(*log_clock_, time.steady);
+        core_->set_rules_version(time.version);
+        if (time.version < rules_version)
+          delayed_send(this, time_query_backoff, retry_time_query{});
+        flush();
       },
       [this](const caf::error&) { delayed_send(this, time_query_backoff, retry_time_query{}); });
   }
 
   void start_core(const hybrid_clock& clock, time_span steady) {
-    host_context context{worker_.partition, resources_->app, resources_->counters, {}, {}, {}};
+    host_context context{worker_.partition, worker_.keys.value_or(hash_range{}), resources_->app, resources_->counters};
     context.read = [store = resources_->store, partition = worker_.partition](std::uint32_t key_hash,
                                                                               const auto& reader) {
       store.read(partition, request_key::of_hash(key_hash), reader);
@@ -214,42 +226,35 @@ private:
     context.now = [clock] { return clock.now(); };
     context.advance = [clock](const hlc_timestamp& seen) { return detail::follow_peer_clock(clock, seen); };
     context.uncertainty = [clock] { return clock.uncertainty(); };
-    context.time = [local = &system().clock(), origin = system().clock().now() - steady, version = rules_version_] {
-      return partition_time{std::chrono::floor<time_span>(local->now() - origin), *version};
+    context.steady = [local = &system().clock(), origin = system().clock().now() - steady] {
+      return std::chrono::floor<millis>(local->now() - origin);
     };
-    auto unique = clock.now();
-    std::seed_seq seeds{seed_, seed_ >> 32, unique.time, unique.time >> 32, unique.node, unique.node >> 32};
-    context.random.seed(seeds);
-    core_ = std::make_shared<host_state>(std::move(context));
-    advance();
+    context.random = [unique = std::string{encode(std::pair{seed_, clock.now()}).view()},
+                      counter = std::make_shared<std::atomic<std::uint64_t>>(0)] {
+      return hash64(unique + encode_number(++*counter));
+    };
+    core_ = std::make_unique<host_state>(std::move(context));
   }
 
-  void on_input(host_input input) {
-    inputs_.push_back(std::move(input));
-    advance();
+  /// A burst of messages shares its jobs, proposals and bundles.
+  void schedule_flush() {
+    if (cafx::mailbox_is_empty(this))
+      flush();
+    else if (!std::exchange(is_flush_pending_, true))
+      send(this, host_wakeup{});
   }
 
-  void advance() {
-    if (!core_ || is_core_busy_)
+  void flush() {
+    if (!core_)
       return;
-    for (auto& each : std::exchange(inputs_, {}))
-      core_->on_input(std::move(each));
+    auto now = std::chrono::floor<millis>(clock().now().time_since_epoch());
+    for (const auto& [task, payload] : std::exchange(arrived_, {}))
+      core_->on_task(task, payload);
+    jobs_.split_slow_groups(now);
     auto output = core_->take_output();
-    is_core_busy_ = core_->has_work();
-    if (is_core_busy_) // keyed by host, not by partition: a blocked handler must not hold up this host's successor
-      resources_->handlers.request(
-        *this, std::to_string(id()), [core = core_] { core->work(); },
-        [this](const caf::error& error) {
-          if (error)
-            return quit(error);
-          is_core_busy_ = false;
-          advance();
-        });
-    execute(output);
-  }
-
-  void execute(host_output& output) {
-    propose_write_sets(output.write_sets, output.removals);
+    propose_all(output.proposals);
+    for (auto& [kind, jobs] : output.jobs)
+      jobs_.start(kind, std::move(jobs), now);
     for (auto& [task, response] : output.responses) {
       auto pending = tasks_.extract(task);
       if (response)
@@ -259,86 +264,87 @@ private:
     }
     if (!output.readers.empty())
       await_barrier(std::move(output.readers));
-    for (const auto& each : output.pulls)
-      send_pull(each);
-    for (const auto& each : output.hints)
-      send_hint(each);
+    for (auto& each : output.calls)
+      send_call(std::move(each));
     for (auto& each : output.effects)
       start_effect(std::move(each));
-    if (output.needs_backoff)
-      delayed_send(this, proposal_backoff, host_event{backoff_elapsed{}});
+    // CAF cannot cancel timers, so a wakeup is set only if no pending one comes in time.
+    auto delay = std::clamp(std::min(output.wakeup - time_of(log_clock_->now()), jobs_.check_interval()), millis{1},
+                            millis{60'000});
+    if (wakeups_.empty() || now + delay + millis{1} < *wakeups_.begin())
+      delayed_send(this, delay, host_wakeup{*wakeups_.insert(now + delay).first});
   }
 
-  void propose_write_sets(std::vector<std::pair<durable_id, bytes>>& write_sets, const std::set<durable_id>& removals) {
-    for (auto next = write_sets.begin(); next != write_sets.end();) {
+  /// The pool takes its keys in turn, so accepted work does not queue behind requests, nor one partition behind another.
+  void run_on_pool(job_kind kind, std::function<void()> work, std::function<void()> on_done) {
+    auto& pool = kind == job_kind::internal ? resources_->internal : resources_->handlers;
+    pool.request(*this, static_cast<char>(kind) + to_string(worker_.partition), std::move(work),
+                 [this, on_done = std::move(on_done)](const caf::error& error) {
+                   if (error)
+                     return quit(error);
+                   on_done();
+                   schedule_flush();
+                 });
+  }
+
+  void propose_all(std::vector<host_proposal>& all) {
+    for (auto next = all.begin(); next != all.end();) {
       propose_batch proposal{.entries = {}, .forward = false};
-      std::vector<durable_id> actors;
-      for (std::size_t size = 0; next != write_sets.end() && actors.size() < proposed_write_sets_max; ++next) {
-        if (size += next->second.size(); size > proposed_bytes_max && !actors.empty())
+      std::vector<std::function<void(const failure&)>> callbacks;
+      for (std::size_t size = 0; next != all.end() && callbacks.size() < proposed_write_sets_max; ++next) {
+        if (size += next->payload.size(); size > proposed_bytes_max && !callbacks.empty())
           break;
-        proposal.entries.push_back({removals.contains(next->first) ? removal_type : write_set_type,
-                                    std::move(next->second),
-                                    true,
-                                    {},
-                                    request_key::of_hash(hash_of(next->first))});
-        actors.push_back(std::move(next->first));
+        proposal.entries.push_back(
+          {next->type, std::move(next->payload), true, {}, request_key::of_hash(next->key_hash)});
+        callbacks.push_back(std::move(next->on_done));
       }
       detail::send_request(
         *this, caf::actor_cast<caf::strong_actor_ptr>(worker_.log), caf::make_message(std::move(proposal)),
-        [this, actors = std::move(actors)](cafx::message_content* content, const caf::error& error) {
-          on_proposal_results(actors, content ? cafx::take<propose_batch_result>(*content) : std::nullopt, error);
+        [this, callbacks = std::move(callbacks)](cafx::message_content* content, const caf::error& error) {
+          auto reply = content ? cafx::take<propose_batch_result>(*content) : std::nullopt;
+          auto is_complete = reply && reply->results.size() == callbacks.size();
+          for (std::size_t i = 0; i < callbacks.size(); ++i)
+            callbacks[i](is_complete ? failure_of(reply->results[i])
+                                     : failure{status::replication_failed, failure_of(error).message});
+          schedule_flush();
         });
     }
   }
 
-  void on_proposal_results(const std::vector<durable_id>& actors, const std::optional<propose_batch_result>& reply,
-                           const caf::error& error) {
-    auto is_complete = reply && reply->results.size() == actors.size();
-    for (std::size_t i = 0; i < actors.size(); ++i)
-      inputs_.emplace_back(
-        write_set_done{actors[i], is_complete ? failure_of(reply->results[i])
-                                              : failure{status::replication_failed, failure_of(error).message}});
-    advance();
-  }
-
-  void await_barrier(std::vector<durable_id> readers) {
-    auto end = [this, actors = std::make_shared<std::vector<durable_id>>(std::move(readers))](failure error) {
-      on_input(barrier_done{std::move(*actors), std::move(error)});
+  /// Calls `on_done` with the response or the error.
+  template <class Handle, class Request, class Done>
+  void send_request(const Handle& receiver, Request request, Done on_done) {
+    auto shared = [this, callback =
+                           std::make_shared<Done>(std::move(on_done))](const failure_or<response_of<Request>>& result) {
+      (*callback)(result);
+      schedule_flush();
     };
     ask(
-      this, worker_.log, read_barrier{.forward = false},
-      [end](const read_result&) {
-        end({status::success, {}});
-      },
-      [end](const caf::error& error) { end(failure_of(error)); });
+      this, receiver, std::move(request), [shared](const response_of<Request>& result) { shared(result); },
+      [shared](const caf::error& error) { shared(failure_of(error)); });
   }
 
-  void send_pull(const pull_request& pull) {
-    ask(
-      this, worker_.node(),
-      query{.payload = encode(store_query{pull}),
-            .key = request_key::of_hash(hash_of(pull.sender)),
-            .timeout = pull_timeout},
-      [this, pull](const query_result& found) {
-        on_input(pull_done{pull, found.response, found.time});
-      },
-      [this, pull](const caf::error& error) {
-        on_input(pull_done{pull, failure_of(error)});
-      });
+  void await_barrier(decltype(host_output::readers) waiting) {
+    send_request(worker_.log, read_barrier{.forward = false}, [readers = std::move(waiting)](const auto& result) {
+      for (const auto& each : readers)
+        each(result ? failure{status::success, {}} : result.error());
+    });
   }
 
-  void send_hint(const hint& message) {
-    ask(
-      this, worker_.node(),
-      worker_request{.name = host_name,
-                     .payload = encode(host_task{message}),
-                     .key = request_key::of_hash(hash_of(message.receiver))},
-      [this, message](const worker_result& result) {
-        on_input(hint_done{message, result.response});
-      },
-      [this, message](const caf::error& error) {
-        on_input(hint_done{message, failure_of(error)});
-      });
+  void send_call(host_call next) {
+    auto key = request_key::of_hash(next.key_hash);
+    auto timeout = std::chrono::ceil<millis>(attempt_timeout_for(call_timeout, next.payload.size()));
+    if (next.is_query)
+      send_request(worker_.node(), query{.payload = next.payload, .key = key, .timeout = timeout},
+                   [on_done = std::move(next.on_done)](const auto& result) {
+                     result ? on_done(result->response, result->time) : on_done(result.error(), {});
+                   });
+    else
+      send_request(worker_.node(),
+                   worker_request{.name = host_name, .payload = next.payload, .key = key, .timeout = timeout},
+                   [on_done = std::move(next.on_done)](const auto& result) {
+                     result ? on_done(result->response, {}) : on_done(result.error(), {});
+                   });
   }
 
   void start_effect(effect_job job) {
@@ -357,18 +363,18 @@ private:
       caf::anon_send(to, std::move(report));
     };
     if (!threads->second.submit({.key = {}, .run = std::move(work), .weight = weight}))
-      send(this, host_event{effect_lost{report.content.id}});
+      send(this, effect_lost{report.content.id});
   }
 
   worker_context worker_;
   std::shared_ptr<host_resources> resources_;
   std::uint64_t seed_;
   std::optional<hybrid_clock> log_clock_;
-  std::shared_ptr<std::atomic<std::uint32_t>> rules_version_ = std::make_shared<std::atomic<std::uint32_t>>(0);
-  bool is_time_query_pending_ = false; ///< True during a `time_query` and its backoff.
-  std::shared_ptr<host_state> core_;   ///< Null until both clocks have arrived.
-  bool is_core_busy_ = false;          ///< True while a job owns the core.
-  std::vector<host_input> inputs_;     ///< Buffered until the core is free.
+  std::unique_ptr<host_state> core_; ///< Null until both clocks have arrived.
+  job_runner jobs_{std::bind_front(&host_impl::run_on_pool, this)};
+  std::vector<std::pair<task_id, bytes>> arrived_;
+  std::set<millis> wakeups_;
+  bool is_flush_pending_ = false;
   std::map<task_id, caf::typed_response_promise<worker_response>> tasks_;
   task_id last_task_ = 0;
   std::shared_ptr<std::atomic<bool>> stopped_ = std::make_shared<std::atomic<bool>>(false);
@@ -379,16 +385,18 @@ private:
 failure_or<done> start_hosts(const raft_actor& node, const row_store& store, std::shared_ptr<const application> app,
                              std::shared_ptr<host_metrics> counters, const detail::durable_setup& setup) {
   auto& home = *caf::actor_cast<caf::strong_actor_ptr>(node)->home_system;
-  auto resources = std::make_shared<host_resources>(host_resources{
-    store, std::move(app), std::move(counters), home.spawn(report_effects, node.address()),
-    blocking_pool{
-      {.threads_max = handler_threads_max, .system = &home, .dedicated_threads = setup.dedicated_threads}}});
+  auto pool_of = [&](std::size_t threads, std::size_t weight = SIZE_MAX) {
+    return blocking_pool{{.threads_max = threads,
+                          .queued_weight_max = weight,
+                          .serial_by_key = false,
+                          .system = &home,
+                          .dedicated_threads = setup.dedicated_threads}};
+  };
+  auto resources = std::make_shared<host_resources>(
+    host_resources{store, std::move(app), std::move(counters), home.spawn(report_effects, node.address()),
+                   pool_of(handler_threads_max), pool_of(internal_threads_max)});
   for (const auto& each : resources->app->effects)
-    resources->effects.try_emplace(each.first, pool_options{.threads_max = effect_threads_max,
-                                                            .queued_weight_max = waiting_effect_bytes_max,
-                                                            .serial_by_key = false,
-                                                            .system = &home,
-                                                            .dedicated_threads = setup.dedicated_threads});
+    resources->effects.try_emplace(each.first, pool_of(effect_threads_max, waiting_effect_bytes_max));
   auto seed = setup.seed;
   if (std::random_device source; seed == 0)
     seed = std::uint64_t{source()} << 32 | source();
@@ -396,8 +404,6 @@ failure_or<done> start_hosts(const raft_actor& node, const row_store& store, std
     return system.spawn<host_impl>(worker, resources, seed);
   };
   auto started = spawn_on_leader(node, all_partitions, factory, host_name);
-  if (started)
-    started = store.serve_deadlines(node);
   return started ? failure_or<done>{done{}} : started.error();
 }
 

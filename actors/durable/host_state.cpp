@@ -6,25 +6,26 @@ namespace kommander::durable {
 
 namespace {
 
-/// Limits for one `work` call, because results and new tasks wait until it returns.
-constexpr std::size_t work_batches_max = 128;
-constexpr millis work_time_max{50};
+/// Batches in flight. Accepted work comes first: requests get what it leaves of their window, but never starve.
+constexpr std::size_t accepted_window = 1024, request_window = 512, request_window_min = 16;
+
+/// Batches of one kind on the pool. It bounds the write sets that can appear beyond `pending_write_bytes_max`.
+constexpr std::size_t running_batches_max = 128;
+
+constexpr std::size_t batch_inputs_max = 1024;
 
 /// New batches wait while the pending write sets reach this size.
 constexpr std::size_t pending_write_bytes_max = std::size_t{16} << 20;
 
-/// Limits on outstanding hints and receipt checks. Any excess is retried at its row's deadline.
-constexpr std::size_t outgoing_hints_max = 1024, receipt_checks_max = 256;
+/// Limits on queued tasks. Half of the partition's is reserved for idle actors, so that slow ones cannot close it.
+constexpr std::size_t actor_input_bytes_max = std::size_t{4} << 20, input_bytes_max = std::size_t{64} << 20;
+constexpr std::size_t input_overhead_bytes = 1024, waiting_requests_max = 2048;
 
-/// Limit on pending outbox hints. It is below the worker's queue limit, so hints cannot starve requests and timers.
-constexpr std::size_t incoming_hints_max = 768;
+/// Limits on due rows in memory. The others wait in the store.
+constexpr std::size_t actor_due_rows_max = 256, queued_due_rows_max = 16'384, receipt_checks_max = 4096;
+constexpr std::size_t queued_expiry_bytes_max = std::size_t{512} << 10;
 
 constexpr int batch_retries_max = 3;
-
-/// Index into `unreachable_ranges_`. A partition owns a contiguous hash range, so its actors get adjacent indexes.
-std::size_t hash_range_index(const durable_id& actor) {
-  return hash_of(actor) / (key_hash_max / 256 + 1);
-}
 
 std::optional<failure> check_id(const durable_id& actor) {
   auto error = check_name("the name of the type", actor.type);
@@ -42,44 +43,46 @@ std::optional<failure> check_requests(const std::vector<actor_request>& requests
 }
 
 /// Validates a task and returns its actor. Any client can send a task, so nothing in it is trusted.
-failure_or<durable_id> actor_of(const host_task& task) {
+failure_or<durable_id> parse_task(host_task& task, bool is_bundled, actor_input& input) {
   auto owner = [](const std::string& name) { return parse_name(name).value_or(row_name{}).actor; };
   durable_id actor;
   std::optional<failure> error;
-  if (const auto* batch = std::get_if<request_batch>(&task)) {
+  if (auto* batch = std::get_if<request_batch>(&task)) {
     actor = batch->actor;
     error = check_requests(batch->requests);
-  } else if (const auto* incoming = std::get_if<hint>(&task)) {
+    input = std::move(*batch);
+  } else if (auto* incoming = std::get_if<push>(&task); incoming != nullptr && !incoming->envelopes.empty()) {
     actor = incoming->receiver;
     error = check_id(incoming->sender);
-  } else if (const auto* resolution = std::get_if<resolve_request>(&task)) {
+    input = inbox_input{std::move(*incoming)};
+  } else if (auto* resolution = std::get_if<resolve_request>(&task);
+             resolution != nullptr && !is_bundled) { // the audit log must see it
     actor = owner(resolution->row);
-  } else if (const auto* effect = std::get_if<effect_result>(&task)) {
+    input = std::move(*resolution);
+  } else if (auto* effect = std::get_if<effect_result>(&task)) {
     actor = owner(effect->row);
-  } else if (const auto& due = std::get<due_rows>(task).rows; !due.empty()) {
-    actor = owner(due.front());
-    if (!std::ranges::all_of(due, [&](const auto& each) { return owner(each) == actor; }))
-      error = invalid_argument("the due rows belong to several actors");
+    input = std::move(*effect);
+  } else {
+    error = invalid_argument("the task is malformed; send messages through a handle");
   }
   if (error = error ? error : check_id(actor); error)
     return *error;
   return actor;
 }
 
-/// Runs a function that reads the store. An exception fails only one actor's inputs, and their senders retry.
-template <class Reader>
-std::optional<failure> try_store_read(Reader reader) {
-  try {
-    reader();
-    return std::nullopt;
-  } catch (const std::exception& error) {
-    return failure{status::errored, std::string{"the leader's store cannot be read: "} + error.what()};
-  }
+/// True if the result of `original` also serves as that of `next`.
+bool is_retry_of(const actor_input& original, const actor_input& next) {
+  if (auto* a = std::get_if<request_batch>(&original), *b = std::get_if<request_batch>(&next);
+      a != nullptr && b != nullptr)
+    return a->number == b->number && a->client_id == b->client_id;
+  auto *a = std::get_if<inbox_input>(&original), *b = std::get_if<inbox_input>(&next);
+  return a != nullptr && b != nullptr && a->content.envelopes.front().position == b->content.envelopes.front().position
+         && a->content.sender == b->content.sender;
 }
 
 } // namespace
 
-host_state::host_state(host_context context) : context_{std::move(context)} {}
+host_state::host_state(host_context context) : io_{std::make_shared<host_context>(std::move(context))} {}
 
 host_state::~host_state() {
   for (const auto& each : actors_)
@@ -87,254 +90,312 @@ host_state::~host_state() {
 }
 
 void host_state::adjust_active_count(const durable_id& actor, int delta) {
-  if (context_.app->find(actor.type) != nullptr)
-    context_.counters->add_active(actor.type, delta);
+  if (io_.context->app->find(actor.type) != nullptr)
+    io_.context->counters->add_active(actor.type, delta);
 }
 
-// -- inputs -----------------------------------------------------------------------------------------------------------
-
-void host_state::on_input(host_input input) {
-  std::visit([this](auto& each) { on(each); }, input);
+void host_state::set_rules_version(std::uint32_t version) {
+  is_enabled_ = version >= rules_version;
+  auto latest = std::make_shared<backlog>();
+  latest->awaits_upgrade = !is_enabled_;
+  io_.context->counters->set_backlog(io_.context->partition, std::move(latest));
 }
 
-void host_state::enqueue(const durable_id& actor, actor_input input) {
-  auto [it, is_new] = actors_.try_emplace(actor);
-  it->second.inputs.push_back(std::move(input));
-  if (is_new) {
-    adjust_active_count(actor, 1);
-    runnable_actors_.push_back(it);
+host_output host_state::take_output() {
+  for (; !awaiting_retry_.empty() && io_.is_due(awaiting_retry_.front().first); awaiting_retry_.pop_front())
+    propose_write_set(awaiting_retry_.front().second);
+  auto start = [this](run_queue& queue, std::size_t window) {
+    while (!queue.waiting.empty() && queue.in_flight < window && queue.running < running_batches_max
+           && pending_bytes_ < pending_write_bytes_max)
+      start_batch(queue.waiting.front());
+  };
+  start(requests_, request_window_min);
+  start(accepted_, accepted_window);
+  start(requests_, request_window - std::min(request_window, accepted_.in_flight + accepted_.waiting.size()));
+  if (is_enabled_)
+    poll_due_rows();
+  outbox_.flush();
+  inbox_.flush();
+  cleanup_.flush();
+  tasks_.flush();
+  return std::exchange(io_.output, {});
+}
+
+// -- tasks ------------------------------------------------------------------------------------------------------------
+
+void host_state::on_task(task_id task, const bytes& payload) {
+  auto content = decode<host_task>(payload);
+  const auto* all = content ? std::get_if<bundle>(&*content) : nullptr;
+  if (all == nullptr || all->items.empty() || all->items.size() > bundle_items_max) {
+    tasks_.open(task, std::nullopt);
+    return on_item({task}, std::move(content), payload.size(), false);
   }
+  tasks_.open(task, all->items.size());
+  for (std::size_t i = 0; i < all->items.size(); ++i) // a slow actor's item must not pin its whole bundle
+    on_item({task, i}, decode<host_task>(all->items[i].compacted()), all->items[i].size(), true);
 }
 
-void host_state::on(task_arrived& input) {
-  auto task = decode<host_task>(input.payload);
-  auto actor = task ? actor_of(*task) : failure_or<durable_id>{task.error()};
-  if (actor && hash_of(*actor) != input.key_hash)
-    actor = invalid_argument("the request key does not match " + describe_actor(*actor));
+void host_state::on_item(task_slot slot, failure_or<host_task> task, std::size_t size, bool is_bundled) {
+  auto content = std::make_shared<actor_input>();
+  auto actor = task ? parse_task(*task, is_bundled, *content) : task.error();
   if (!actor)
-    output_.responses.emplace_back(input.task, failure{status::rejected, actor.error().message});
-  else if (auto* batch = std::get_if<request_batch>(&*task))
-    enqueue(*actor, request_input{input.task, std::move(*batch)});
-  else if (auto* incoming = std::get_if<hint>(&*task))
-    on_hint(input.task, *incoming);
-  else if (auto* due = std::get_if<due_rows>(&*task))
-    enqueue(*actor, due_rows_input{input.task, std::move(*due)});
-  else if (auto* effect = std::get_if<effect_result>(&*task))
-    enqueue(*actor, effect_input{input.task, std::move(*effect)});
-  else
-    enqueue(*actor, resolve_problem_input{input.task, std::get<resolve_request>(std::move(*task))});
+    return tasks_.complete(slot, {status::invalid_argument, bytes{actor.error().message}});
+  if (!io_.context->keys.contains(hash_of(*actor)))
+    return tasks_.complete(slot, {status::partition_moved, bytes{"another partition serves the actor"}});
+  queued_input input{content, slot, size + input_overhead_bytes};
+  if (auto* incoming = std::get_if<inbox_input>(content.get())) {
+    incoming->is_fresh = inbox_.is_fresh(incoming->content);
+    // The receiver's write set must be later than the sender's, so that no backup has a message without its cause.
+    if (auto advanced = io_.context->advance(incoming->content.time); !advanced)
+      return reject(input, advanced.error());
+  }
+  auto known = actors_.find(*actor);
+  if (known != actors_.end())
+    for (auto& each : known->second.inputs)
+      if (is_retry_of(*each.content, *content))
+        return tasks_.complete(std::exchange(each.slot, slot), {status::pending});
+  if (auto error = check_capacity(known != actors_.end() ? &*known : nullptr, input))
+    return reject(input, *error);
+  enqueue(*actor, std::move(input));
 }
 
-void host_state::on_hint(task_id task, const hint& incoming) {
-  if (incoming_hints_ == incoming_hints_max) {
-    output_.responses.emplace_back(task, failure{status::rejected, "too many hints are pending; retry later"});
-    return;
+/// `actor` is null if it is idle.
+std::optional<failure> host_state::check_capacity(actor_ptr actor, const queued_input& input) const {
+  if (!is_enabled_)
+    return upgrade_error();
+  auto is_request = std::holds_alternative<request_batch>(*input.content);
+  // Requests may use only a part of an actor's queue, so that they cannot lock out its messages.
+  if (actor != nullptr
+      && (actor->second.input_bytes >= actor_input_bytes_max / 4 * (is_request ? 3 : 4)
+          || input_bytes_ >= input_bytes_max / 2))
+    return failure{status::proposal_queue_full,
+                   describe_actor(actor->first) + " has " + std::to_string(actor->second.inputs.size())
+                     + " batches waiting, and its queue is full; retry later, or spread its work over more actors"};
+  if (input_bytes_ >= input_bytes_max || (is_request && requests_.waiting.size() >= waiting_requests_max))
+    return failure{status::proposal_queue_full, "partition " + to_string(io_.context->partition) + " has "
+                                                  + std::to_string(actors_.size())
+                                                  + " actors with work waiting, and its queue is full; retry later"};
+  return std::nullopt;
+}
+
+bool host_state::has_push(const channel_id& channel) const {
+  auto receiver = actors_.find(channel.second);
+  return receiver != actors_.end() && std::ranges::any_of(receiver->second.inputs, [&](const queued_input& each) {
+           const auto* incoming = std::get_if<inbox_input>(each.content.get());
+           return incoming != nullptr && incoming->content.sender == channel.first;
+         });
+}
+
+void host_state::on_effect_lost(const std::string& id) {
+  running_effect_ids_.erase(id);
+}
+
+void host_state::respond(const queued_input& input, input_result& result) {
+  if (auto* pushed = std::get_if<push_result>(&result))
+    pushed->time = io_.context->now();
+  tasks_.complete(input.slot, {status::success, std::visit([](const auto& each) { return encode(each); }, result)});
+}
+
+void host_state::reject(const queued_input& input, const failure& error) {
+  actor_response response{error.code, bytes{error.message}};
+  if (std::holds_alternative<request_batch>(*input.content))
+    response = {status::success, encode(request_batch_result{request_batch_status::failed, io_.now(), {}, response})};
+  else if (std::holds_alternative<resolve_request>(*input.content))
+    response = {status::success, encode(response)};
+  tasks_.complete(input.slot, std::move(response));
+}
+
+// -- due rows ---------------------------------------------------------------------------------------------------------
+
+void host_state::poll_due_rows() {
+  std::erase_if(skipped_, [this](const auto& each) {
+    auto actor = actors_.find(each.first.first);
+    return (actor == actors_.end() || actor->second.due_rows.empty())
+           && scanner_.try_rewind(each.first.second, each.second);
+  });
+  auto expiry_load = cleanup_.size_bytes() / queued_expiry_bytes_max,
+       check_load = inbox_.pending_checks() / receipt_checks_max;
+  if (due_row_count_ < queued_due_rows_max && expiry_load + check_load < 64) // version 1 put all rows in this queue
+    scanner_.poll(due_queue::timers);
+  if (due_row_count_ < queued_due_rows_max / 2)
+    scanner_.poll(due_queue::effects);
+  if (outbox_.accepts_retries() && expiry_load < 64)
+    scanner_.poll(due_queue::messages);
+  if (expiry_load + check_load == 0)
+    scanner_.poll(due_queue::inbox);
+  if (expiry_load == 0)
+    scanner_.poll(due_queue::expiry);
+  scanner_.poll_audit();
+}
+
+void host_state::on_due(due_queue queue, due_work& work) {
+  for (auto& [name, deadline] : work.for_actors) {
+    auto actor = parse_name(name)->actor;
+    auto known = actors_.find(actor);
+    if (known != actors_.end() && known->second.due_rows.contains(name))
+      continue;
+    if (skipped_.contains({actor, queue})
+        || (known != actors_.end() && known->second.due_rows.size() >= actor_due_rows_max)) {
+      skipped_.try_emplace({actor, queue}, deadline);
+      continue;
+    }
+    ++due_row_count_;
+    enqueue(actor, {std::make_shared<actor_input>(due_row{name})}).due_rows.insert(name);
   }
-  ++incoming_hints_;
-  ensure_pull({incoming.sender, incoming.receiver}).hints.push_back(task);
+  for (const auto& each : work.channels)
+    outbox_.wake(each);
+  for (const auto& each : work.inbox_receipts)
+    inbox_.check(each);
+  for (auto& each : work.expiries)
+    cleanup_.add(std::move(each), expiry_delay);
+}
+
+// -- batches ----------------------------------------------------------------------------------------------------------
+
+host_state::run_queue& host_state::queue_for(job_kind kind) {
+  return kind == job_kind::request ? requests_ : accepted_;
+}
+
+host_state::activation& host_state::enqueue(const durable_id& actor, queued_input input) {
+  auto [it, is_new] = actors_.try_emplace(actor);
+  auto& state = it->second;
+  auto is_promoted =
+    state.position && state.kind == job_kind::request && !std::holds_alternative<request_batch>(*input.content);
+  state.input_bytes += input.size;
+  input_bytes_ += input.size;
+  state.inputs.push_back(std::move(input));
+  if (is_new)
+    adjust_active_count(actor, 1);
+  if (is_promoted)
+    requests_.waiting.erase(*state.position);
+  if (is_new || is_promoted)
+    make_runnable(&*it);
+  return state;
+}
+
+void host_state::make_runnable(actor_ptr it) {
+  auto& state = it->second;
+  auto is_request = [](const queued_input& each) { return std::holds_alternative<request_batch>(*each.content); };
+  state.kind = std::ranges::all_of(state.inputs, is_request) ? job_kind::request : job_kind::accepted;
+  auto& waiting = queue_for(state.kind).waiting;
+  state.position = waiting.insert(waiting.end(), it);
+}
+
+void host_state::start_batch(actor_ptr it) {
+  auto& state = it->second;
+  auto& queue = queue_for(state.kind);
+  queue.waiting.erase(*std::exchange(state.position, std::nullopt));
+  ++queue.running;
+  ++queue.in_flight;
+  state.is_uncertain = false;
+  batch_job job{it->first, {}, time_of(io_.committed_time), scanner_.latest_backlog()};
+  for (auto next = state.inputs.begin(); next != state.inputs.end() && job.inputs.size() < batch_inputs_max; ++next)
+    job.inputs.push_back(next->content);
+  auto run = [job = std::move(job)](const host_context& context) { return run_batch(context, job); };
+  io_.submit(state.kind, std::move(run), [this, it, &queue](failure_or<batch_outcome>& result) {
+    --queue.running;
+    auto& pending = it->second.pending;
+    if (!result) {
+      pending.results.resize(it->second.inputs.size());
+      return finish_batch(it, result.error());
+    }
+    pending = *std::move(result);
+    pending_bytes_ += pending.payload.size();
+    if (!pending.payload.empty())
+      propose_write_set(it);
+    else if (pending.needs_read_barrier)
+      io_.output.readers.emplace_back([this, it](const failure& barrier) { confirm_read(it, barrier); });
+    else
+      finish_batch(it, std::nullopt);
+  });
+}
+
+void host_state::propose_write_set(actor_ptr it) {
+  const auto& pending = it->second.pending;
+  io_.propose({pending.is_removal ? removal_type : write_set_type, hash_of(it->first), pending.payload,
+               [this, it](const failure& result) { on_write_set_result(it, result); }});
 }
 
 /// A write set with an unknown outcome is retried unchanged, so an actor never has two different ones in flight.
-void host_state::on(write_set_done& input) {
-  auto it = actors_.find(input.actor);
-  auto code = input.error.code;
+void host_state::on_write_set_result(actor_ptr it, const failure& result) {
+  auto code = result.code;
   if (code == status::success)
     return finish_batch(it, std::nullopt);
   if (code == status::rejected)
-    return retry_batch(it, input.error);
+    return retry_batch(it, result);
   it->second.is_uncertain |= outcome(code) != proposal_outcome::not_applied;
   if (!it->second.is_uncertain && code != status::proposal_queue_full && code != status::transfer_in_progress)
-    return finish_batch(it, input.error);
-  output_.needs_backoff |= awaiting_retry_.empty();
-  awaiting_retry_.push_back(it);
-}
-
-void host_state::on(backoff_elapsed&) {
-  for (auto it : std::exchange(awaiting_retry_, {}))
-    propose_write_set(it);
-}
-
-void host_state::on(barrier_done& input) {
-  for (const auto& actor : input.actors) {
-    if (input.error.code == status::success)
-      confirmed_readers_.push_back(actors_.find(actor));
-    else
-      finish_batch(actors_.find(actor), input.error);
-  }
-}
-
-/// Advances the clock, so the receiver's write set is later than the sender's: no backup has a message without its
-/// cause.
-void host_state::on(pull_done& input) {
-  const auto& [sender, receiver, handled] = input.request;
-  auto found =
-    input.response ? decode<pull_response>(*input.response) : failure_or<pull_response>{input.response.error()};
-  if (auto advanced = found ? context_.advance(input.time) : done{}; !advanced)
-    found = advanced.error();
-  enqueue(receiver, inbox_input{sender, handled, std::move(found), pulls_.at({sender, receiver}).is_receipt_check});
-}
-
-void host_state::on(hint_done& input) {
-  const auto& [sender, receiver] = input.sent;
-  auto ack =
-    input.response ? decode<acknowledgement>(*input.response) : failure_or<acknowledgement>{input.response.error()};
-  unreachable_ranges_[hash_range_index(receiver)] = !ack;
-  if (ack && context_.advance(ack->time))
-    enqueue(sender, acknowledgement_input{receiver, *std::move(ack)});
-  else
-    outgoing_hints_.erase({sender, receiver});
-}
-
-void host_state::on(effect_lost& input) {
-  running_effect_ids_.erase(input.id);
-}
-
-host_state::pending_pull& host_state::ensure_pull(const actor_pair& channel) {
-  auto [it, is_new] = pulls_.try_emplace(channel);
-  if (is_new)
-    unsent_pulls_.push_back(channel);
-  return it->second;
-}
-
-// -- work -------------------------------------------------------------------------------------------------------------
-
-bool host_state::has_work() const noexcept {
-  return !confirmed_readers_.empty() || !unsent_pulls_.empty()
-         || (!runnable_actors_.empty() && pending_bytes_ < pending_write_bytes_max);
-}
-
-void host_state::work() {
-  for (auto it : std::exchange(confirmed_readers_, {}))
-    confirm_read(it);
-  auto end = time_of(context_.now()) + work_time_max;
-  for (auto batches = std::min(runnable_actors_.size(), work_batches_max);
-       batches > 0 && pending_bytes_ < pending_write_bytes_max; --batches) {
-    auto it = runnable_actors_.front();
-    runnable_actors_.pop_front();
-    start_batch(it);
-    if (time_of(context_.now()) > end)
-      break;
-  }
-  for (const auto& channel : std::exchange(unsent_pulls_, {}))
-    start_pull(channel);
-}
-
-void host_state::start_pull(const actor_pair& channel) {
-  pull_request request{channel.first, channel.second};
-  if (auto failed = try_store_read([&] { request.handled = read_receipt(context_, request.receiver, request.sender); }))
-    finish_pull(channel, *failed);
-  else
-    output_.pulls.push_back(std::move(request));
-}
-
-void host_state::start_batch(actor_iterator it) {
-  auto& [actor, state] = *it;
-  auto& pending = state.pending.emplace(batch_outcome{state.inputs.size()});
-  state.is_uncertain = false;
-  if (auto failed = try_store_read([&] { pending = run_batch(context_, it->first, it->second.inputs); }))
-    return finish_batch(it, failed);
-  pending_bytes_ += pending.payload.size();
-  if (!pending.payload.empty())
-    propose_write_set(it);
-  else if (pending.needs_read_barrier)
-    output_.readers.push_back(actor);
-  else
-    finish_batch(it, std::nullopt);
-}
-
-void host_state::propose_write_set(actor_iterator it) {
-  output_.write_sets.emplace_back(it->first, it->second.pending->payload);
-  if (it->second.pending->is_removal)
-    output_.removals.insert(it->first);
+    return finish_batch(it, result);
+  awaiting_retry_.emplace_back(io_.now() + proposal_backoff, it);
 }
 
 /// A host that crashed in this term may have left a write set in flight, which changes the actor behind our back.
-void host_state::confirm_read(actor_iterator it) {
-  std::uint64_t version = 0;
-  if (auto failed = try_store_read([&] { version = read_version(context_, it->first); }))
-    finish_batch(it, failed);
-  else if (version != it->second.pending->version)
-    retry_batch(it, {status::errored, "another write set has changed the actor"});
-  else
-    finish_batch(it, std::nullopt);
+void host_state::confirm_read(actor_ptr it, const failure& barrier) {
+  if (barrier.code != status::success)
+    return finish_batch(it, barrier);
+  auto read_version = [actor = it->first](const host_context& context) {
+    return context.with_rows(actor, [](const actor_rows& rows) {
+      return rows.load<actor_record>(rows.name(row_kind::record)).value_or(actor_record{}).version;
+    });
+  };
+  io_.submit(job_kind::internal, std::move(read_version), [this, it](const failure_or<std::uint64_t>& version) {
+    if (!version)
+      finish_batch(it, version.error());
+    else if (*version != it->second.pending.version)
+      retry_batch(it, {status::errored, "another write set has changed the actor"});
+    else
+      finish_batch(it, std::nullopt);
+  });
 }
 
-// -- finishing a batch -----------------------------------------------------------------------------------------------
+batch_outcome host_state::release_batch(actor_ptr it) {
+  --queue_for(it->second.kind).in_flight;
+  pending_bytes_ -= it->second.pending.payload.size();
+  return std::exchange(it->second.pending, {});
+}
 
-void host_state::retry_batch(actor_iterator it, const failure& error) {
+void host_state::retry_batch(actor_ptr it, const failure& error) {
   auto& state = it->second;
+  // An earlier proposal may have been applied before a cleanup removed the record, so nobody may be told "not applied".
+  for (auto next = state.inputs.begin(); state.is_uncertain && next != state.inputs.end(); ++next)
+    tasks_.complete(std::exchange(next->slot, {}), {status::pending});
   if (++state.rejections > batch_retries_max)
     return finish_batch(it, failure{status::errored, error.message});
-  pending_bytes_ -= std::exchange(state.pending, std::nullopt)->payload.size();
-  runnable_actors_.push_back(it);
+  scanner_.on_commit(release_batch(it).deadlines); // a crashed host may have committed the same changes
+  make_runnable(it);
 }
 
 /// If `error` is set, the batch has had no effect and never will.
-void host_state::finish_batch(actor_iterator it, const std::optional<failure>& error) {
+void host_state::finish_batch(actor_ptr it, const std::optional<failure>& error) {
   auto& [actor, state] = *it;
-  auto finished = *std::exchange(state.pending, std::nullopt);
-  pending_bytes_ -= finished.payload.size();
+  auto finished = release_batch(it);
   state.rejections = 0;
-  for (; finished.inputs_handled > 0; --finished.inputs_handled) {
-    finish_input(actor, state.inputs.front(), error);
+  for (auto& result : finished.results) {
+    const auto& input = state.inputs.front();
+    error ? reject(input, *error) : respond(input, result);
+    if (const auto* effect = std::get_if<effect_result>(input.content.get()))
+      running_effect_ids_.erase(effect->id);
+    if (const auto* due = std::get_if<due_row>(input.content.get()))
+      due_row_count_ -= state.due_rows.erase(due->name);
+    state.input_bytes -= input.size;
+    input_bytes_ -= input.size;
     state.inputs.pop_front();
   }
-  if (!error) {
-    context_.committed_time = std::max(context_.committed_time, finished.time);
-    run_post_commit(actor, finished.post_commit);
+  if (error) { // leave its due rows to the next audit, rather than retrying them at once
+    for (auto queue : due_queues)
+      skipped_.erase({actor, queue});
+  } else {
+    scanner_.on_commit(finished.deadlines);
+    for (const auto& receiver : finished.post_commit.receivers)
+      outbox_.wake({actor, receiver});
+    for (auto& [name, effect] : finished.post_commit.effects)
+      if (running_effect_ids_.insert(effect.id).second)
+        io_.output.effects.push_back({actor, name, std::move(effect)});
   }
   if (!state.inputs.empty())
-    return runnable_actors_.push_back(it);
+    return make_runnable(it);
   adjust_active_count(actor, -1);
-  actors_.erase(it);
-}
-
-void host_state::finish_input(const durable_id& actor, actor_input& input, const std::optional<failure>& error) {
-  auto empty_response = [&] { return error ? failure_or<bytes>{failure{status::rejected, error->message}} : bytes{}; };
-  auto rejection = [&] { return actor_response{error->code, bytes{error->message}}; };
-  if (auto* batch = std::get_if<request_input>(&input)) {
-    if (error)
-      batch->result = {request_batch_status::failed, time_of(context_.now()), {}, rejection()};
-    output_.responses.emplace_back(batch->task, encode(batch->result));
-  } else if (auto* inbox = std::get_if<inbox_input>(&input)) {
-    inbox->result.time = context_.now();
-    auto failed = error || inbox->found ? error : inbox->found.error();
-    finish_pull({inbox->sender, actor}, failed ? failure_or<bytes>{*failed} : encode(inbox->result));
-  } else if (auto* ack = std::get_if<acknowledgement_input>(&input)) {
-    outgoing_hints_.erase({actor, ack->receiver});
-  } else if (auto* due = std::get_if<due_rows_input>(&input)) {
-    output_.responses.emplace_back(due->task, empty_response());
-  } else if (auto* effect = std::get_if<effect_input>(&input)) {
-    running_effect_ids_.erase(effect->content.id);
-    output_.responses.emplace_back(effect->task, empty_response());
-  } else {
-    const auto& resolution = std::get<resolve_problem_input>(input);
-    output_.responses.emplace_back(resolution.task, encode(error ? rejection() : resolution.result));
-  }
-}
-
-void host_state::finish_pull(const actor_pair& channel, const failure_or<bytes>& response) {
-  auto finished = pulls_.extract(channel);
-  pending_receipt_checks_ -= finished.mapped().is_receipt_check ? 1 : 0;
-  incoming_hints_ -= finished.mapped().hints.size();
-  for (auto task : finished.mapped().hints)
-    output_.responses.emplace_back(task, response ? response : failure{status::rejected, response.error().message});
-}
-
-void host_state::run_post_commit(const durable_id& actor, post_commit_actions& post_commit) {
-  for (const auto& receiver : post_commit.hints) {
-    // Hints to a partition that is down stay pending until they time out. They must not crowd out other partitions.
-    auto limit = unreachable_ranges_[hash_range_index(receiver)] ? outgoing_hints_max / 2 : outgoing_hints_max;
-    if (outgoing_hints_.size() < limit && outgoing_hints_.emplace(actor, receiver).second)
-      output_.hints.push_back({actor, receiver});
-  }
-  for (const auto& sender : post_commit.receipt_checks)
-    if (pending_receipt_checks_ < receipt_checks_max
-        && !std::exchange(ensure_pull({sender, actor}).is_receipt_check, true))
-      ++pending_receipt_checks_;
-  for (auto& [name, effect] : post_commit.effects)
-    if (running_effect_ids_.insert(effect.id).second)
-      output_.effects.push_back({actor, name, std::move(effect)});
+  actors_.erase(actors_.find(actor));
 }
 
 } // namespace kommander::durable

@@ -1,72 +1,14 @@
-/// Core of a host: schedules each actor's batches and acts on their results. Uses no CAF, threads or timers.
-///
-/// `on_input` never blocks. `work` reads the store and runs handlers. Calls must not overlap.
+/// Core of a host: schedules each actor's batches and acts on their results. It never blocks, and uses no CAF or threads.
 #pragma once
 
-#include <bitset>
+#include <list>
 
 #include "actors/durable/actor_batch.hpp"
+#include "actors/durable/inbox.hpp"
+#include "actors/durable/outbox.hpp"
+#include "actors/durable/pending_tasks.hpp"
 
 namespace kommander::durable {
-
-struct task_arrived {
-  task_id task = 0;
-  std::uint32_t key_hash = any_key;
-  bytes payload = {};
-};
-
-/// Result of proposing a write set.
-struct write_set_done {
-  durable_id actor;
-  failure error; ///< May be `success`.
-};
-
-/// Result of the read barrier for `host_output::readers`.
-struct barrier_done {
-  std::vector<durable_id> actors;
-  failure error;
-};
-
-struct pull_done {
-  pull_request request;
-  failure_or<bytes> response = failure{};
-  hlc_timestamp time = {}; ///< Copied from `query_result::time`.
-};
-
-struct hint_done {
-  hint sent;
-  failure_or<bytes> response = failure{};
-};
-
-/// An effect did not run, or its result did not reach a host. It is retried at its deadline.
-struct effect_lost {
-  std::string id;
-};
-
-/// Completes `host_output::needs_backoff`.
-struct backoff_elapsed {};
-
-using host_input =
-  std::variant<task_arrived, write_set_done, barrier_done, pull_done, hint_done, effect_lost, backoff_elapsed>;
-
-struct effect_job {
-  durable_id actor;
-  std::string row;
-  effect_row content;
-};
-
-/// The caller must report each write set, barrier, pull and hint with its `…_done` input, and each effect with an
-/// `effect_result` task or `effect_lost`.
-struct host_output {
-  std::vector<std::pair<task_id, failure_or<bytes>>> responses;
-  std::vector<std::pair<durable_id, bytes>> write_sets;
-  std::set<durable_id> removals;   ///< Actors whose write set may use the disk reserve.
-  std::vector<durable_id> readers; ///< Actors waiting for a read barrier, which must start now.
-  std::vector<pull_request> pulls;
-  std::vector<hint> hints;
-  std::vector<effect_job> effects;
-  bool needs_backoff = false;
-};
 
 class host_state {
 public:
@@ -76,71 +18,79 @@ public:
   host_state(const host_state&) = delete;
   host_state& operator=(const host_state&) = delete;
 
-  void on_input(host_input input);
+  /// The host rejects all tasks until the partition has `rules_version`.
+  void set_rules_version(std::uint32_t version);
 
-  [[nodiscard]] bool has_work() const noexcept;
+  void on_task(task_id task, const bytes& payload);
 
-  /// Does a bounded amount of work.
-  void work();
+  /// An effect did not run, or its result did not reach a host. It is retried at its deadline.
+  void on_effect_lost(const std::string& id);
 
-  host_output take_output() {
-    return std::exchange(output_, {});
-  }
+  /// Starts all work that is ready. Call it after any task or completion, and at `host_output::wakeup`.
+  host_output take_output();
 
 private:
+  struct queued_input {
+    std::shared_ptr<const actor_input> content;
+    task_slot slot = {};
+    std::size_t size = 0;
+  };
+
+  struct activation;
+  using actor_ptr = std::pair<const durable_id, activation>*;
+
   /// An actor with queued inputs. Its state is not cached: each batch reads the store.
   struct activation {
-    std::deque<actor_input> inputs;
-    std::optional<batch_outcome> pending; ///< Batch waiting for its commit or read barrier.
-    bool is_uncertain = false;            ///< A proposal of the pending write set had an unknown outcome.
-    int rejections = 0;                   ///< Consecutive batches that were stale and had to run again.
+    std::list<queued_input> inputs;
+    std::size_t input_bytes = 0;
+    std::set<std::string> due_rows;                         ///< Names of the `due_row` inputs.
+    job_kind kind = job_kind::request;                      ///< `accepted` if an input is not a request from outside.
+    std::optional<std::list<actor_ptr>::iterator> position; ///< In its run queue. Unset during a batch.
+    batch_outcome pending;                                  ///< Batch waiting for its commit or read barrier.
+    bool is_uncertain = false; ///< A proposal of the pending write set had an unknown outcome.
+    int rejections = 0;        ///< Consecutive batches that were stale and had to run again.
   };
 
-  struct pending_pull {
-    std::vector<task_id> hints = {};
-    bool is_receipt_check = false;
+  struct run_queue {
+    std::list<actor_ptr> waiting;
+    std::size_t running = 0;   ///< Batches on the pool.
+    std::size_t in_flight = 0; ///< Those, and the ones that wait for the log.
   };
 
-  using actor_iterator = std::map<durable_id, activation>::iterator;
-  using actor_pair = std::pair<durable_id, durable_id>; ///< Sender and receiver.
-
-  void on(task_arrived& input);
-  void on(write_set_done& input);
-  void on(barrier_done& input);
-  void on(pull_done& input);
-  void on(hint_done& input);
-  void on(effect_lost& input);
-  void on(backoff_elapsed& input);
-
-  void enqueue(const durable_id& actor, actor_input input);
-  void on_hint(task_id task, const hint& incoming);
-  pending_pull& ensure_pull(const actor_pair& channel);
-  void start_pull(const actor_pair& channel);
-  void propose_write_set(actor_iterator it);
-  void start_batch(actor_iterator it);
-  void confirm_read(actor_iterator it);
-  void retry_batch(actor_iterator it, const failure& error);
-  void finish_batch(actor_iterator it, const std::optional<failure>& error);
-  void finish_input(const durable_id& actor, actor_input& input, const std::optional<failure>& error);
-  void finish_pull(const actor_pair& channel, const failure_or<bytes>& response);
-  void run_post_commit(const durable_id& actor, post_commit_actions& post_commit);
+  run_queue& queue_for(job_kind kind);
+  void on_item(task_slot slot, failure_or<host_task> task, std::size_t size, bool is_bundled);
+  [[nodiscard]] std::optional<failure> check_capacity(actor_ptr actor, const queued_input& input) const;
+  [[nodiscard]] bool has_push(const channel_id& channel) const;
+  void on_due(due_queue queue, due_work& work);
+  void poll_due_rows();
+  activation& enqueue(const durable_id& actor, queued_input input);
+  void make_runnable(actor_ptr it);
+  void start_batch(actor_ptr it);
+  void propose_write_set(actor_ptr it);
+  void on_write_set_result(actor_ptr it, const failure& result);
+  void confirm_read(actor_ptr it, const failure& barrier);
+  batch_outcome release_batch(actor_ptr it);
+  void retry_batch(actor_ptr it, const failure& error);
+  void finish_batch(actor_ptr it, const std::optional<failure>& error);
+  void respond(const queued_input& input, input_result& result);
+  void reject(const queued_input& input, const failure& error);
   void adjust_active_count(const durable_id& actor, int delta);
 
-  host_context context_;
+  host_io io_;
+  pending_tasks tasks_{io_};
+  due_scanner scanner_{io_, [this](due_queue queue, due_work& work) { on_due(queue, work); }};
+  cleanup_queue cleanup_{io_, scanner_};
+  outbox outbox_{io_, cleanup_};
+  inbox inbox_{io_, cleanup_, [this](const channel_id& channel) { return has_push(channel); }};
+  bool is_enabled_ = false;
   std::map<durable_id, activation> actors_;
-  std::deque<actor_iterator> runnable_actors_;    ///< Actors with inputs and no pending batch.
-  std::vector<actor_iterator> confirmed_readers_; ///< Actors whose read barrier has passed.
-  std::vector<actor_iterator> awaiting_retry_;    ///< Actors whose write set must be proposed again.
-  std::size_t pending_bytes_ = 0;                 ///< Total size of pending write sets.
-  /// Entries in these three stay until the batch that handles their result has finished.
-  std::map<actor_pair, pending_pull> pulls_;
-  std::set<actor_pair> outgoing_hints_;
-  std::set<std::string> running_effect_ids_; ///< Effect ids.
-  std::vector<actor_pair> unsent_pulls_;
-  std::size_t pending_receipt_checks_ = 0; ///< Number of `pulls_` with `is_receipt_check`.
-  host_output output_;
-  std::size_t incoming_hints_ = 0;      ///< Hint tasks waiting in `pulls_`.
-  std::bitset<256> unreachable_ranges_; ///< One bit per equal hash range: set if its last hint failed.
+  run_queue requests_, accepted_;
+  std::deque<std::pair<millis, actor_ptr>> awaiting_retry_; ///< Write sets to propose again, and when.
+  std::size_t input_bytes_ = 0, due_row_count_ = 0;
+  std::size_t pending_bytes_ = 0; ///< Total size of pending write sets.
+  /// Deadline of the first due row that did not fit into its actor's queue. Later ones are skipped too, to keep their order.
+  std::map<std::pair<durable_id, due_queue>, millis> skipped_;
+  std::set<std::string> running_effect_ids_; ///< An id stays until the batch that handles its result has finished.
 };
 
 } // namespace kommander::durable

@@ -1,42 +1,35 @@
 // Delivers messages between actors exactly once. The inbox receipt names the last message handled from each sender.
-// A pull returns only later ones, and its result is dropped if the receipt has moved in the meantime.
+// Every push starts at the oldest unacknowledged message, so skipping the handled ones leaves no gap.
 #include <algorithm>
 
 #include "actors/durable/actor_batch.hpp"
 
 namespace kommander::durable {
 
-namespace {
-
-/// Delay from a sender's last message to the first check of its receipt.
-constexpr millis receipt_check_delay = std::chrono::seconds{2};
-
-std::optional<message_position> position_of(const std::optional<inbox_receipt>& receipt) {
-  return receipt ? std::optional{receipt->handled} : std::nullopt;
+input_result actor_batch::handle(const inbox_input& input) {
+  const auto& [sender, receiver, as_of, time, envelopes] = input.content;
+  auto name = rows_.name(row_kind::inbox, encode_id(sender));
+  auto stored = rows_.get(name);
+  if (!stored && !input.is_fresh)
+    return push_result{.is_stale = true};
+  auto receipt = stored ? decode_row<inbox_receipt>(name, *stored->value).handled : message_position{};
+  if (receipt.id != 0 && envelopes.front().position.number <= receipt.number)
+    return push_result{}; // until the receipt has been checked
+  push_result result{receipt.number};
+  for (auto next = envelopes.begin(); next != envelopes.end() && result.last_error.empty() && !is_full(); ++next) {
+    if (next->position.number <= result.handled)
+      continue;
+    if (result.last_error = deliver(sender, *next); result.last_error.empty())
+      result.handled = next->position.number;
+  }
+  if (result.handled != receipt.number)
+    put_receipt(std::move(name), encode(inbox_receipt{{result.handled}}), stored, now() + receipt_check_delay);
+  return result;
 }
 
-} // namespace
-
-void actor_batch::handle(inbox_input& input) {
-  auto name = rows_.name(row_kind::inbox, encode_id(input.sender));
-  auto receipt = rows_.load<inbox_receipt>(name);
-  input.result = {position_of(receipt)};
-  if (position_of(receipt) != input.receipt_at_pull) // a previous host's write set got in first
-    return;
-  for (std::size_t i = 0; input.found && i < input.found->envelopes.size() && !is_full(); ++i) {
-    const auto& next = input.found->envelopes[i];
-    input.result.last_error = deliver(input.sender, next);
-    if (!input.result.last_error.empty())
-      break;
-    input.result.handled = next.position;
-  }
-  if (input.result.handled != input.receipt_at_pull)
-    rows_.put(name, encode(inbox_receipt{*input.result.handled}), now() + receipt_check_delay);
-  else if (receipt && input.found && !input.found->has_handled)
-    rows_.erase(name);
-  else if (receipt && input.is_receipt_check)
-    rows_.put(name, encode(inbox_receipt{receipt->handled, receipt->attempts + 1}),
-              backoff_deadline(receipt_check_delay, receipt->attempts + 1, std::chrono::minutes{1}));
+void actor_batch::post(const durable_id& to, packed message, std::optional<std::string> rejection) {
+  handlers_.post(to, std::move(message), std::move(rejection));
+  outcome_.post_commit.receivers.insert(to);
 }
 
 /// Returns why the message must wait, or an empty string if it was handled.
@@ -67,11 +60,6 @@ std::string actor_batch::deliver(const durable_id& sender, const envelope& next)
     add_dead_letter(sender, next.message,
                     *next.rejection + "; then, at its sender: " + std::string{result.payload.view()});
   return {};
-}
-
-std::optional<message_position> read_receipt(host_context& context, const durable_id& receiver,
-                                             const durable_id& sender) {
-  return position_of(read_row<inbox_receipt>(context, receiver, row_kind::inbox, encode_id(sender)));
 }
 
 } // namespace kommander::durable

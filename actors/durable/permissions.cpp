@@ -56,9 +56,9 @@ std::optional<failure> check_batch(const caller& sender, const request_batch& ba
   return std::nullopt;
 }
 
-/// Hints, due rows and effect results are messages between hosts.
+/// Pushes and effect results are messages between hosts.
 failure_or<bytes> confine_task(const caller& sender, const bytes& payload,
-                               const std::vector<detail::http_offer>& offers) {
+                               const std::vector<detail::http_offer>& offers, bool is_bundled = false) {
   auto task = decode<host_task>(payload);
   if (auto* batch = task ? std::get_if<request_batch>(&*task) : nullptr) {
     if (auto denied = check_batch(sender, *batch, offers))
@@ -67,7 +67,18 @@ failure_or<bytes> confine_task(const caller& sender, const bytes& payload,
     auto is_changed = sender.permission < access_level::write && std::exchange(batch->unknown_until, {}) != millis{0};
     return is_changed ? encode(*task) : payload;
   }
-  const auto* resolution = task ? std::get_if<resolve_request>(&*task) : nullptr;
+  if (!task || is_bundled)
+    return raw_access_error(sender);
+  if (auto* all = std::get_if<bundle>(&*task); all != nullptr && all->items.size() <= bundle_items_max) {
+    for (auto& item : all->items) {
+      auto confined = confine_task(sender, item, offers, true);
+      if (!confined)
+        return confined;
+      item = *std::move(confined);
+    }
+    return encode(*task);
+  }
+  const auto* resolution = std::get_if<resolve_request>(&*task);
   if (resolution == nullptr || resolution->row.size() > row_name_bytes_max
       || !parse_problem_id("the id", problem_id_of(resolution->row, resolution->fingerprint)))
     return raw_access_error(sender);
@@ -78,7 +89,7 @@ failure_or<bytes> confine_task(const caller& sender, const bytes& payload,
   return payload;
 }
 
-/// Pulls are denied, because they would expose any actor's outbox.
+/// Receipt checks are denied, because they would expose any actor's outbox.
 failure_or<bytes> confine_query(const caller& sender, const bytes& payload) {
   auto outer = decode<store_query>(payload);
   const auto* inner = outer ? std::get_if<bytes>(&*outer) : nullptr;

@@ -21,6 +21,12 @@ using millis = std::chrono::milliseconds;
 /// Name of the worker, of the store's rules, and of the state machine.
 inline constexpr const char* host_name = "durable";
 
+/// Version of the store's rules. Version 1 pulled its messages, so a host serves only once all nodes have this one.
+inline constexpr std::uint32_t rules_version = 2;
+
+/// The error of a request while a member has an older rules version.
+failure upgrade_error();
+
 /// Returns the key hash shared by all of an actor's rows. It covers the type and the full name.
 std::uint32_t hash_of(const durable_id& actor);
 
@@ -87,7 +93,7 @@ KOMMANDER_FIELDS(request_batch_result, code, now, responses, error)
 
 /// Identifies a message in its sender's outbox.
 struct message_position {
-  std::uint64_t number = 0; ///< Orders a sender's messages. Restarts once the sender has no rows.
+  std::uint64_t number = 0; ///< Orders a sender's messages: a log clock reading, or a counter in rules version 1.
   std::uint64_t id = 0;     ///< Random.
 
   friend bool operator==(const message_position&, const message_position&) = default;
@@ -101,42 +107,52 @@ struct envelope {
 };
 KOMMANDER_FIELDS(envelope, position, message, rejection)
 
-/// Tells the receiver's host that the sender has messages. May be lost, delayed or duplicated.
-struct hint {
+/// The oldest unacknowledged messages of one channel. May be lost, delayed or duplicated.
+struct push {
   durable_id sender;
   durable_id receiver;
+  hlc_timestamp as_of = {}; ///< Earlier than any entry that removes one of these messages from the outbox.
+  hlc_timestamp time = {};  ///< Later than the entries that sent them.
+  std::vector<envelope> envelopes = {};
 };
-KOMMANDER_FIELDS(hint, sender, receiver)
+KOMMANDER_FIELDS(push, sender, receiver, as_of, time, envelopes)
 
-/// Response to a `hint`.
-struct acknowledgement {
-  std::optional<message_position> handled = {}; ///< The receiver has handled all messages up to this one.
-  hlc_timestamp time = {};                      ///< Later than the entry that handled it.
-  std::string last_error = {};                  ///< Why the next message is blocked, if it is.
+struct push_result {
+  std::uint64_t handled = 0;   ///< The receiver has handled all messages up to this number.
+  hlc_timestamp time = {};     ///< Later than the entry that handled them.
+  bool is_stale = false;       ///< The push may be older than a removed receipt. Retry with an `as_of` after `time`.
+  std::string last_error = {}; ///< Why the next message is blocked, if it is.
 };
-KOMMANDER_FIELDS(acknowledgement, handled, time, last_error)
+KOMMANDER_FIELDS(push_result, handled, time, is_stale, last_error)
 
-/// A receiver's linearizable query for its messages, routed by the sender's key.
-struct pull_request {
+/// Asks whether a handled message is still in its sender's outbox. The response is a `bool`.
+struct receipt_check {
   durable_id sender;
   durable_id receiver;
-  std::optional<message_position> handled = {}; ///< The receiver's receipt when the query started.
+  message_position handled; ///< An id of 0 matches any.
 };
-KOMMANDER_FIELDS(pull_request, sender, receiver, handled)
+KOMMANDER_FIELDS(receipt_check, sender, receiver, handled)
 
-struct pull_response {
-  bool has_handled = false;             ///< True if `pull_request::handled` is still in the outbox.
-  std::vector<envelope> envelopes = {}; ///< The oldest messages after that one.
+// -- bundles ----------------------------------------------------------------------------------------------------------
+
+/// Limits for a bundle. A single item may exceed the byte limit.
+inline constexpr std::size_t bundle_items_max = 256, bundle_bytes_max = std::size_t{64} << 10;
+
+/// Independent items for the actors of one partition: encoded `host_task`s or, in a query, `receipt_check`s.
+struct bundle {
+  std::vector<bytes> items;
 };
-KOMMANDER_FIELDS(pull_response, has_handled, envelopes)
+KOMMANDER_FIELDS(bundle, items)
+
+struct bundle_result {
+  std::uint32_t first_hash = 0; ///< With `last_hash`, the keys that the partition serves.
+  std::uint32_t last_hash = 0;
+  /// One for each item. `partition_moved` means that it belongs elsewhere, and `pending` that it is still queued or running.
+  std::vector<actor_response> responses = {};
+};
+KOMMANDER_FIELDS(bundle_result, first_hash, last_hash, responses)
 
 // -- other host tasks -------------------------------------------------------------------------------------------------
-
-/// Names of one actor's rows that may be due. The response is empty.
-struct due_rows {
-  std::vector<std::string> rows;
-};
-KOMMANDER_FIELDS(due_rows, rows)
 
 /// An operator's request to retry or discard a dead letter, a failing effect, or a blocked timer or channel. Discarding
 /// a channel drops its oldest message. The response is an `actor_response`, with `not_found` if there is no such row.
@@ -155,11 +171,12 @@ struct effect_result {
 };
 KOMMANDER_FIELDS(effect_result, row, id, last_error)
 
-/// Payload of a `worker_request`, which is routed by the actor's key.
-using host_task = std::variant<request_batch, hint, due_rows, resolve_request, effect_result>;
+/// Payload of a `worker_request`, which is routed by the actor's key. Alternatives 1 and 2 are retired.
+using host_task =
+  std::variant<request_batch, std::monostate, std::monostate, resolve_request, effect_result, push, bundle>;
 
-/// Payload of a `query`. The `bytes` alternative is an encoded `inspection_query`.
-using store_query = std::variant<pull_request, bytes>;
+/// Payload of a `query`. The `bytes` alternative is an encoded `inspection_query`, and alternative 0 is retired.
+using store_query = std::variant<std::monostate, bytes, bundle>;
 
 /// Payload of a host's query to its own replica. The response is a `partition_time`.
 inline constexpr std::string_view time_query = "time";
@@ -193,5 +210,22 @@ struct write_set {
   std::vector<row_change> changes = {};
 };
 KOMMANDER_FIELDS(write_set, record, before, after, deadline, changes)
+
+/// Entry types of a `cleanup_entry` without and with a write set. Only the first may use the disk reserve.
+inline constexpr const char *cleanup_type = "cleanup", *combined_type = "step+cleanup";
+
+/// A bookkeeping change. It bypasses the actor's queue and leaves its version alone.
+struct cleanup_change {
+  row_change change;
+  std::optional<std::uint64_t> expected = {}; ///< If set, the `hash64` that the row's value must have, or 0 for no row.
+};
+KOMMANDER_FIELDS(cleanup_change, change, expected)
+
+/// Payload of a log entry with changes for any actors of the partition. The host's fence guarantees that it still serves them.
+struct cleanup_entry {
+  std::vector<cleanup_change> changes;
+  bytes writes = {}; ///< The encoded write set that carries the changes, if any.
+};
+KOMMANDER_FIELDS(cleanup_entry, changes, writes)
 
 } // namespace kommander::durable

@@ -5,37 +5,30 @@
 
 namespace kommander::durable {
 
-void actor_batch::handle(request_input& input) {
-  const auto& batch = input.content;
+input_result actor_batch::handle(const request_batch& batch) {
   auto name = rows_.name(row_kind::receipt, encode_number(batch.client_id));
   auto stored = rows_.get(name);
   auto receipt = stored ? decode_row<request_receipt>(name, *stored->value) : request_receipt{};
-  auto time = now();
-  if (stored && batch.number == receipt.number) {
-    input.result = {request_batch_status::handled, time, std::move(receipt.responses)};
-  } else if (stored && batch.number < receipt.number) {
-    input.result = {
+  auto time = now(); // after the read: if a cleanup has just removed the receipt, its deadline has passed
+  if (stored && batch.number == receipt.number)
+    return request_batch_result{request_batch_status::handled, time, std::move(receipt.responses)};
+  if (stored && batch.number < receipt.number)
+    return request_batch_result{
       request_batch_status::failed, time, {}, {status::errored, bytes{"a later batch has overtaken this one"}}};
-  } else if (time > batch.deadline || batch.deadline > time + deadline_lead_max) {
-    input.result = {request_batch_status::bad_deadline, time};
-  } else {
-    input.result = {request_batch_status::handled, time, run_requests(batch.requests)};
-    outcome_.needs_read_barrier = true;
-    // Our clock proves nothing about a batch with an unknown outcome, because the next leader's may be behind.
-    auto is_settled = batch.unknown_until == millis{0} || context_.committed_time > batch.unknown_until;
-    // Check all requests, not only the handled ones: a delayed duplicate of the batch might reach the others.
-    if (is_settled && std::ranges::all_of(batch.requests, [&](auto& x) { return is_read(x); }))
-      return;
-    request_deadline_ = std::min(request_deadline_, batch.deadline);
-    auto until =
-      std::max({receipt.keep_until, batch.deadline, std::min(batch.unknown_until, time + deadline_lead_max)});
-    auto value =
-      context_.with_expiry_guard(encode(request_receipt{batch.number, until, input.result.responses}), until - time);
-    if (stored) // keep its deadline, so that the deadline index rarely changes
-      rows_.change({name, value, false, stored->deadline});
-    else
-      rows_.put(name, value, until);
-  }
+  if (time > batch.deadline || batch.deadline > time + deadline_lead_max)
+    return request_batch_result{request_batch_status::bad_deadline, time};
+  request_batch_result result{request_batch_status::handled, time, run_requests(batch.requests)};
+  outcome_.needs_read_barrier = true;
+  // Our clock proves nothing about a batch with an unknown outcome, because the next leader's may be behind.
+  auto is_settled = batch.unknown_until == millis{0} || job_.committed_time > batch.unknown_until;
+  // Check all requests, not only the handled ones: a delayed duplicate of the batch might reach the others.
+  if (is_settled && std::ranges::all_of(batch.requests, [&](auto& x) { return is_read(x); }))
+    return result;
+  request_deadline_ = std::min(request_deadline_, batch.deadline);
+  auto until = std::max({receipt.keep_until, batch.deadline, std::min(batch.unknown_until, time + deadline_lead_max)});
+  auto value = context_.with_expiry_guard(encode(request_receipt{batch.number, until, result.responses}), until - time);
+  put_receipt(std::move(name), std::move(value), stored, until);
+  return result;
 }
 
 bool actor_batch::is_read(const actor_request& request) const {
@@ -69,22 +62,31 @@ actor_response actor_batch::deduplicate_and_run(const actor_request& request) {
   }
   auto result = admit(request);
   if (result.code == status::success || result.code == status::rejected)
-    store_idempotency_key(name, encode(idempotency_row{digest, result}));
+    rows_.change(context_.retain_key(name, encode(idempotency_row{digest, result})));
   return result;
 }
 
-/// Steady time loses a little at each election. The margin keeps that from forcing a second check of every key.
-void actor_batch::store_idempotency_key(const std::string& name, const bytes& content) {
-  auto retention = context_.app->key_retention;
-  rows_.put(name, context_.with_expiry_guard(content, retention), now() + retention + retention / 64);
+bool actor_batch::is_outbox_full() {
+  auto has_capacity = [&] {
+    return record_.outbox_messages < outbox_messages_max && record_.outbox_bytes < outbox_bytes_max;
+  };
+  if (!has_capacity() && !std::exchange(is_outbox_counted_, true)) {
+    record_.outbox_messages = record_.outbox_bytes = 0;
+    rows_.scan(row_kind::outbox, [&](const std::string&, const bytes& value) {
+      ++record_.outbox_messages;
+      record_.outbox_bytes += value.size();
+      return has_capacity();
+    });
+  }
+  return !has_capacity();
 }
 
 actor_response actor_batch::admit(const actor_request& request) {
-  if ((record_.outbox_messages < outbox_messages_max && record_.outbox_bytes < outbox_bytes_max) || is_read(request))
-    return run_handler(request.message);
+  if (is_read(request) || !is_outbox_full())
+    return run_handler(request.message, {}, {}, job_.admission.get());
   return {status::proposal_queue_full,
-          bytes{"the outbox of " + describe_actor(rows_.actor()) + " has " + std::to_string(record_.outbox_messages)
-                + " messages with " + std::to_string(record_.outbox_bytes)
+          bytes{"the outbox of " + describe_actor(rows_.actor()) + " has at least "
+                + std::to_string(record_.outbox_messages) + " messages with " + std::to_string(record_.outbox_bytes)
                 + " bytes, and is full; retry when their receivers have handled them"}};
 }
 

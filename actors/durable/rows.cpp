@@ -4,6 +4,11 @@
 
 namespace kommander::durable {
 
+failure upgrade_error() {
+  return {status::no_worker,
+          "durable actors are paused, because a member still runs Kommander 0.9.0; upgrade all members"};
+}
+
 std::uint32_t hash_of(const durable_id& actor) {
   return routing_value(encode_id(actor));
 }
@@ -60,6 +65,23 @@ std::optional<row_name> parse_name(std::string_view name) {
   name.remove_prefix(1);
   auto actor = consume_id(name);
   return actor ? std::optional{row_name{kind, std::move(*actor), std::string{name}}} : std::nullopt;
+}
+
+durable_id row_name::peer() const {
+  std::string_view rest = suffix;
+  return consume_id(rest).value_or(durable_id{});
+}
+
+due_queue queue_of(std::string_view name) {
+  switch (static_cast<row_kind>(name.empty() ? '\0' : name.front())) {
+    case row_kind::timer: return due_queue::timers;
+    case row_kind::effect:
+    case row_kind::garbage: return due_queue::effects;
+    case row_kind::outbox:
+    case row_kind::channel: return due_queue::messages;
+    case row_kind::inbox: return due_queue::inbox;
+    default: return due_queue::expiry;
+  }
 }
 
 std::string group_of(std::string_view name, bool listed) {

@@ -2,6 +2,7 @@
 /// suffix. Numbers in a suffix are 8 bytes, big-endian. Each value is an encoded struct from this file.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -12,7 +13,7 @@
 namespace kommander::durable {
 
 enum class row_kind : char {
-  record = 'a',      ///< No suffix: `actor_record`. Listed if it has a state. Kept while the actor has any other row.
+  record = 'a',      ///< No suffix: `actor_record`. Listed if it has a state.
   dead_letter = 'd', ///< Time, number: `dead_letter`. Listed.
   effect = 'e',      ///< Number: `effect_row`. Listed after a failure.
   garbage = 'g',     ///< Number: `garbage_row`.
@@ -25,10 +26,24 @@ enum class row_kind : char {
   table = 't',       ///< Table number, key: the application's value.
 };
 
+/// Each kind of work has its own deadline queue, so that its backlog delays no other. Rules version 1 used only the first.
+enum class due_queue : std::uint8_t { timers, effects, messages, inbox, expiry };
+
+inline constexpr std::array due_queues{due_queue::timers, due_queue::effects, due_queue::messages, due_queue::inbox,
+                                       due_queue::expiry};
+
+due_queue queue_of(std::string_view name);
+
+/// Sender and receiver.
+using channel_id = std::pair<durable_id, durable_id>;
+
 struct row_name {
   row_kind kind = row_kind::record;
   durable_id actor;
   std::string suffix;
+
+  /// Returns the other actor of an inbox, channel or outbox row.
+  [[nodiscard]] durable_id peer() const;
 };
 
 /// Returns the type, a zero, the name and a zero.
@@ -47,9 +62,6 @@ std::optional<row_name> parse_name(std::string_view name);
 /// Returns the group for `row_store::counts`: the kind, '!' if the row is listed or else '.', and the type. Only
 /// records, dead letters, effects, channels, timers and outbox rows are counted.
 std::string group_of(std::string_view name, bool listed);
-
-/// First rules version in which hosts write guards. A leader on release 0.9.0 cannot read them.
-inline constexpr std::uint32_t expiry_guard_version = 2;
 
 /// Keeps a row from expiring early. A row's deadline is in log time, so a log clock jump brings it closer. The deadline
 /// therefore only triggers a check of the guard.
@@ -77,8 +89,9 @@ guarded_value unpack_guarded(const bytes& stored);
 struct actor_record {
   std::uint64_t version = 0;       ///< Random; changes with every write set.
   std::optional<bytes> state = {}; ///< Unset if the actor does not exist and the record only protects other rows.
-  std::uint64_t last_number = 0;   ///< Last number assigned to a message, effect, table or other row.
+  std::uint64_t last_number = 0;   ///< Last number assigned to an effect, table or other row.
   std::uint64_t incarnation = 0;   ///< How often the actor has been destroyed.
+  /// Upper bounds, because acknowledgements do not touch the record. A request recounts them when they reach their limit.
   std::uint64_t outbox_messages = 0;
   std::uint64_t outbox_bytes = 0;
   /// A record without a state is kept until every write set that expects no record has expired.
@@ -102,16 +115,18 @@ struct idempotency_row {
 };
 KOMMANDER_FIELDS(idempotency_row, digest, first)
 
-/// Exists while the outbox has messages for a receiver. At its deadline, the hint is retried.
+/// Exists from a failed push until the channel is empty, and schedules its retries. In rules version 1, every channel had
+/// this row, and envelopes had no deadline.
 struct channel_row {
   std::uint64_t first = 0;    ///< Lower bound on the channel's message numbers.
-  std::uint64_t attempts = 0; ///< Hint retries since the last progress.
+  std::uint64_t attempts = 0; ///< Failed pushes since the last progress.
   std::string last_error = {};
 };
 KOMMANDER_FIELDS(channel_row, first, attempts, last_error)
 
 /// The last message handled from a sender, for deduplication. Kept until that message has left the sender's outbox.
 struct inbox_receipt {
+  /// Only rules version 1 stored the id. Its numbers could restart, so they are not comparable until a check clears the id.
   message_position handled;
   std::uint64_t attempts = 0;
 };

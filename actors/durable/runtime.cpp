@@ -11,7 +11,7 @@ const detail::durable_type* application::find(std::string_view type) const noexc
 
 host_metrics::snapshot host_metrics::read() const {
   std::scoped_lock lock{mutex_};
-  snapshot result{types_, {}, {}, unknown_requests_, masked_failures_};
+  snapshot result{types_, {}, {}, unknown_requests_, masked_failures_, backlogs_};
   for (const auto& each : hosts_)
     result.hosted.push_back(each.first);
   for (const auto& each : running_)
@@ -24,7 +24,13 @@ void host_metrics::add_host(partition_id partition, int delta) {
   if ((hosts_[partition] += delta) == 0) {
     hosts_.erase(partition);
     unknown_requests_.erase(partition);
+    backlogs_.erase(partition);
   }
+}
+
+void host_metrics::set_backlog(partition_id partition, std::shared_ptr<const backlog> latest) {
+  std::scoped_lock lock{mutex_};
+  backlogs_[partition] = std::move(latest);
 }
 
 void host_metrics::record_unknown_request(partition_id partition, std::string reason) {
@@ -43,15 +49,15 @@ void host_metrics::add_active(const std::string& type, std::int64_t delta) {
   types_[type].active += delta;
 }
 
-void host_metrics::begin_handler(const void* host, running_handler handler) {
+void host_metrics::begin_handler(const void* invoker, running_handler handler) {
   std::scoped_lock lock{mutex_};
-  running_.insert_or_assign(host, std::move(handler));
+  running_.insert_or_assign(invoker, std::move(handler));
 }
 
-void host_metrics::end_handler(const void* host, bool has_failed) {
+void host_metrics::end_handler(const void* invoker, bool has_failed) {
   auto now = std::chrono::steady_clock::now();
   std::scoped_lock lock{mutex_};
-  auto handler = running_.extract(host);
+  auto handler = running_.extract(invoker);
   auto& totals = types_[handler.mapped().actor.type];
   ++totals.messages;
   totals.failures += has_failed ? 1 : 0;

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "actors/durable/rows.hpp"
+#include "actors/durable/backlog.hpp"
 #include "kommander/durable.hpp"
 #include "kommander/store.hpp"
 
@@ -59,23 +59,25 @@ public:
     std::vector<running_handler> running;
     std::map<partition_id, recent_failure> unknown_requests = {}; ///< The last one for each current host.
     std::map<std::string, recent_failure> masked_failures = {};   ///< By receiver type; see `record_masked_failure`.
+    std::map<partition_id, std::shared_ptr<const backlog>> backlogs = {};
   };
 
   [[nodiscard]] snapshot read() const;
 
   void add_host(partition_id partition, int delta);
   void add_active(const std::string& type, std::int64_t delta);
-  /// `host` identifies the caller, which runs one handler at a time.
-  void begin_handler(const void* host, running_handler handler);
-  void end_handler(const void* host, bool has_failed);
+  /// `invoker` identifies the caller, which runs one handler at a time.
+  void begin_handler(const void* invoker, running_handler handler);
+  void end_handler(const void* invoker, bool has_failed);
 
+  void set_backlog(partition_id partition, std::shared_ptr<const backlog> latest);
   void record_unknown_request(partition_id partition, std::string reason);
 
   /// Records an unexpected exception in a handler, which the sender's `rejected` handler would otherwise mask.
   void record_masked_failure(const std::string& type, std::string reason);
 
-  /// Records the errors in a write set, for findings to quote.
-  void record_errors(const write_set& proposed);
+  /// Records the error in a row, if it has one, for findings to quote.
+  void record_error(const row_change& change);
   [[nodiscard]] last_error_map last_errors() const;
 
 private:
@@ -85,13 +87,14 @@ private:
   std::map<const void*, running_handler> running_;
   std::map<partition_id, recent_failure> unknown_requests_;
   std::map<std::string, recent_failure> masked_failures_;
+  std::map<partition_id, std::shared_ptr<const backlog>> backlogs_;
   last_error_map last_errors_;
 };
 
 /// Returns the store rules. Operator queries are passed to `serve_inspection` along with `app`.
 store_rules make_rules(std::shared_ptr<const application> app);
 
-/// Starts a node's hosts and its deadline worker, which hold `store` until the node stops. Uses only the thread and
+/// Starts a node's hosts, which hold `store` until the node stops. Uses only the thread and
 /// seed settings from `setup`.
 failure_or<done> start_hosts(const raft_actor& node, const row_store& store, std::shared_ptr<const application> app,
                              std::shared_ptr<host_metrics> counters, const detail::durable_setup& setup);

@@ -6,7 +6,7 @@ namespace kommander::row_storage {
 
 namespace {
 
-constexpr std::uint8_t listed_flag = 1, deadline_flag = 2;
+constexpr std::uint8_t listed_flag = 1, deadline_flag = 2, queue_shift = 2;
 
 /// With this bit inverted, negative deadlines sort first.
 constexpr std::uint64_t sign_bit = std::uint64_t{1} << 63;
@@ -64,7 +64,8 @@ time_span clamp_deadline(time_span deadline) {
 }
 
 std::string row_body::head() const {
-  auto flags = static_cast<std::uint8_t>((listed ? listed_flag : 0) | (deadline ? deadline_flag : 0));
+  auto flags =
+    static_cast<std::uint8_t>((listed ? listed_flag : 0) | (deadline ? deadline_flag | queue << queue_shift : 0));
   return deadline ? concat_key(flags, deadline->count()) : concat_key(flags);
 }
 
@@ -79,9 +80,10 @@ row row_body::at(std::string_view row_key) const {
 std::optional<row_body> parse_body(const bytes& record) {
   auto flags = read_big_endian<std::uint8_t>(record.view());
   std::size_t head = (flags & deadline_flag) != 0 ? 1 + sizeof(std::uint64_t) : 1;
-  if (record.size() < head || flags > (listed_flag | deadline_flag))
+  auto queue = static_cast<std::uint8_t>(flags >> queue_shift);
+  if (record.size() < head || queue >= (head > 1 ? deadline_queues : 1))
     return std::nullopt;
-  row_body body{record.slice(head, record.size() - head), (flags & listed_flag) != 0};
+  row_body body{record.slice(head, record.size() - head), (flags & listed_flag) != 0, {}, queue};
   if (head > 1)
     body.deadline = time_span{read_big_endian<time_span::rep>(record.view().substr(1))};
   return body;
@@ -89,8 +91,8 @@ std::optional<row_body> parse_body(const bytes& record) {
 
 // -- indexes --------------------------------------------------------------------------------------------------------
 
-std::string deadline_key(time_span deadline, std::string_view row_key) {
-  return concat_key(table::deadlines, static_cast<std::uint64_t>(deadline.count()) ^ sign_bit, row_key);
+std::string deadline_key(std::uint8_t queue, time_span deadline, std::string_view row_key) {
+  return concat_key(deadline_table(queue), static_cast<std::uint64_t>(deadline.count()) ^ sign_bit, row_key);
 }
 
 time_span deadline_of(std::string_view key) {
@@ -113,7 +115,7 @@ std::string name_key(std::string_view row_key) {
 }
 
 std::string row_key_of(std::string_view key) {
-  if (read_big_endian<table>(key) == table::deadlines)
+  if (read_big_endian<table>(key) != table::names)
     return std::string{key.substr(1 + sizeof(std::uint64_t))};
   std::string row_key{key.substr(key.size() - hash_bytes)};
   for (std::size_t i = 1; i + sizeof(std::uint16_t) + hash_bytes < key.size(); i += key[i] == '\0' ? 2 : 1)
@@ -122,7 +124,10 @@ std::string row_key_of(std::string_view key) {
 }
 
 bool matches_index_key(const std::optional<row_body>& body, std::string_view key) {
-  return body && (read_big_endian<table>(key) == table::names ? body->listed : body->deadline == deadline_of(key));
+  auto index = read_big_endian<table>(key);
+  return body
+         && (index == table::names ? body->listed
+                                   : index == deadline_table(body->queue) && body->deadline == deadline_of(key));
 }
 
 std::pair<std::string, std::optional<std::string>> bounds_of(const name_range& names) {

@@ -8,8 +8,8 @@
 #include <utility>
 #include <vector>
 
+#include "actors/store/partition_access.hpp"
 #include "kommander/encoding.hpp"
-#include "kommander/store.hpp"
 
 namespace kommander::row_storage {
 
@@ -37,8 +37,12 @@ Number read_big_endian(std::string_view key) {
   return static_cast<Number>(result);
 }
 
-/// First key byte within a slot. The two indexes are adjacent, so one pass sweeps both.
+/// First key byte within a slot. Further deadline queues follow `deadlines`, so one pass sweeps all indexes.
 enum class table : char { deadlines = 'd', names = 'n', rows = 'r' };
+
+inline table deadline_table(std::uint8_t queue) {
+  return static_cast<table>(static_cast<char>(table::deadlines) + queue);
+}
 
 /// Returns the first key after a table.
 inline std::string end_of(table which) {
@@ -63,6 +67,7 @@ struct row_body {
   bytes value;
   bool listed = false;
   std::optional<time_span> deadline = {};
+  std::uint8_t queue = 0; ///< Below `deadline_queues`.
 
   /// Returns the bytes before the value in the record.
   [[nodiscard]] std::string head() const;
@@ -75,7 +80,7 @@ std::optional<row_body> parse_body(const bytes& record);
 
 // -- indexes --------------------------------------------------------------------------------------------------------
 
-std::string deadline_key(time_span deadline, std::string_view row_key);
+std::string deadline_key(std::uint8_t queue, time_span deadline, std::string_view row_key);
 time_span deadline_of(std::string_view key);
 
 /// Returns an index key below all keys for `name` and above those for lower names.

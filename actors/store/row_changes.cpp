@@ -24,8 +24,9 @@ void put_body(rocksdb::WriteBatch& batch, const std::string& key, const row_body
 } // namespace
 
 row_changes::row_metadata row_changes::metadata_of(std::string_view row_key, const std::optional<row_body>& body) {
-  return body ? row_metadata{static_cast<std::int64_t>(body->size_at(row_key)), body->listed, body->deadline}
-              : row_metadata{};
+  return body
+           ? row_metadata{static_cast<std::int64_t>(body->size_at(row_key)), body->listed, body->deadline, body->queue}
+           : row_metadata{};
 }
 
 row_changes::tracked_row& row_changes::track(const std::string& row_key, const std::optional<row_body>& stored) {
@@ -92,10 +93,15 @@ change_summary row_changes::add_to(rocksdb::WriteBatch& batch, const store_rules
     body ? put_body(batch, key, *body) : require_ok(batch.Delete(key));
     if (after.listed != before.listed)
       require_ok(after.listed ? batch.Put(prefix + name_key(row_key), {}) : batch.Delete(prefix + name_key(row_key)));
-    if (before.deadline && after.deadline != before.deadline)
-      require_ok(batch.Delete(prefix + deadline_key(*before.deadline, row_key)));
-    if (after.deadline && after.deadline != before.deadline)
-      require_ok(batch.Put(prefix + summary.deadline_keys.emplace_back(deadline_key(*after.deadline, row_key)), {}));
+    auto is_rescheduled = after.deadline != before.deadline || after.queue != before.queue;
+    if (before.deadline && is_rescheduled)
+      require_ok(batch.Delete(prefix + deadline_key(before.queue, *before.deadline, row_key)));
+    if (after.deadline && is_rescheduled) {
+      auto index_key = deadline_key(after.queue, *after.deadline, row_key);
+      require_ok(batch.Put(prefix + index_key, {}));
+      if (after.queue == 0)
+        summary.deadline_keys.push_back(std::move(index_key));
+    }
     if (after.size != before.size || after.listed != before.listed) {
       auto& delta = summary.sizes[bucket_of(key_hash_of(row_key))];
       delta.size += after.size - before.size;
@@ -152,11 +158,11 @@ void entry_writer::charge(std::size_t size) {
   enforce_size_limit("the changes of the entry have", changed_bytes_, entry_rows_bytes_max);
 }
 
-void entry_writer::put(row next) {
+void entry_writer::put_in_queue(row next, std::uint8_t queue) {
   enforce_size_limit("the name of a row has", next.name.size(), row_name_bytes_max);
   enforce_size_limit("the value of a row has", next.value.size(), row_value_bytes_max);
   charge(next.name.size() + next.value.size());
-  row_body body{std::move(next.value), next.listed};
+  row_body body{std::move(next.value), next.listed, {}, queue};
   if (next.deadline)
     body.deadline = clamp_deadline(*next.deadline);
   track_disk_error([&] { changes_.set(concat_key(key_hash_, next.name), std::move(body)); });

@@ -15,7 +15,7 @@ struct change_summary {
   size_changes sizes;
   /// Changed rows with their size deltas in bytes. Valid for the lifetime of the `row_changes`.
   std::vector<std::pair<std::string_view, std::int64_t>> row_keys;
-  std::vector<std::string> deadline_keys; ///< New keys in the deadline index.
+  std::vector<std::string> deadline_keys; ///< New keys in deadline queue 0.
 };
 
 class row_changes {
@@ -50,6 +50,7 @@ private:
     std::int64_t size = 0; ///< 0: there is no row.
     bool listed = false;
     std::optional<time_span> deadline = {};
+    std::uint8_t queue = 0;
   };
 
   struct change {
@@ -71,7 +72,7 @@ private:
   std::size_t memory_usage_ = 0;
 };
 
-class entry_writer final : public entry_rows {
+class entry_writer final : public partition_writer {
 public:
   entry_writer(row_changes& changes, std::uint32_t key_hash, std::uint32_t rules_version, hlc_timestamp latest)
     : changes_{changes},
@@ -81,8 +82,16 @@ public:
 
   [[nodiscard]] std::optional<row> get(std::string_view name) const override;
   void scan(const name_range& names, const row_visitor& visit) const override;
-  void put(row next) override;
+  void put_in_queue(row next, std::uint8_t queue) override;
   void erase(std::string_view name) override;
+
+  void put(row next) override {
+    put_in_queue(std::move(next), 0);
+  }
+
+  void select(std::uint32_t key_hash) override {
+    key_hash_ = key_hash;
+  }
 
   [[nodiscard]] std::uint32_t version() const noexcept override {
     return rules_version_;

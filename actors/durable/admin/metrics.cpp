@@ -8,6 +8,9 @@ namespace {
 /// A handler that runs longer is reported as a problem.
 constexpr std::chrono::seconds slow_handler_threshold{10};
 
+/// Accepted work that has waited this long is reported as a problem.
+constexpr std::chrono::seconds backlog_age_threshold{30};
+
 /// How long a `recent_failure` is reported.
 constexpr std::chrono::minutes unknown_request_window{1}, masked_failure_window{10};
 
@@ -25,7 +28,10 @@ metric_table empty_metric_table() {
            {"waiting_timers", "Timers that are due, and that the leader cannot handle."},
            {"effects", "Effects that have not succeeded yet."},
            {"failing_effects", "Effects that have failed at least once."},
-           {"dead_letters", "Messages and timers that have failed permanently."}}};
+           {"dead_letters", "Messages and timers that have failed permanently."},
+           {"oldest_message_seconds", "Age of the oldest unacknowledged message, or 0 if it is below a second."},
+           {"oldest_timer_seconds", "How long the oldest due timer has been waiting."},
+           {"oldest_effect_seconds", "Age of the oldest effect that has not succeeded yet."}}};
 }
 
 metric_row make_metric_row(const type_counts& stored, const type_metrics& live) {
@@ -62,6 +68,32 @@ void add_stored_problems(const type_counts& stored, const last_error_map& last_e
       "Start a release that knows the message and its actor on all nodes. To list them: kommanderctl actor problems");
 }
 
+/// Appends the ages of a type's oldest work to its metrics, and reports those above the threshold.
+void add_backlog(const host_metrics::snapshot& live, const std::string& type, application_report& to) {
+  auto add = [&](due_queue queue, const char* subject, const char* remedy) {
+    backlog::item oldest;
+    for (const auto& [partition, each] : live.backlogs)
+      if (auto found = each->oldest.find({queue, type}); found != each->oldest.end() && found->second.age > oldest.age)
+        oldest = found->second;
+    to.tables.front().rows.back().values.push_back(std::chrono::duration<double>{oldest.age}.count());
+    auto detail = queue == due_queue::messages  ? ", and is addressed to " + describe_actor(oldest.target)
+                  : queue == due_queue::effects ? ", and has the type " + oldest.target.type
+                                                : "";
+    if (oldest.age >= backlog_age_threshold)
+      to.problems.push_back({subject + type,
+                             "The oldest has waited for " + std::to_string(oldest.age / std::chrono::seconds{1})
+                               + " s. It belongs to " + describe_actor(oldest.owner) + detail + ".",
+                             remedy});
+  };
+  add(due_queue::messages, "Message backlog of ",
+      "Resolve other findings first. If the receiver is too slow, shorten its handlers or spread its work over more "
+      "actors.");
+  add(due_queue::timers, "Timer backlog of ",
+      "Resolve other findings first. Then shorten the actor's handlers, set fewer timers, or add nodes.");
+  add(due_queue::effects, "Effect backlog of ",
+      "Check the service that the effect handler calls, and give those calls a timeout.");
+}
+
 /// Describes what failed and why. Empty if the row is not a problem.
 std::string describe_error(const row_name& name, const bytes& value) {
   auto of = " of " + describe_actor(name.actor);
@@ -74,24 +106,21 @@ std::string describe_error(const row_name& name, const bytes& value) {
   if (name.kind == row_kind::timer)
     if (auto timer = decode<timer_row>(value))
       return "the message " + timer->message.type + " in a timer" + of + ": " + timer->last_error;
-  if (std::string_view rest = name.suffix; name.kind == row_kind::channel)
+  if (name.kind == row_kind::channel)
     if (auto channel = decode<channel_row>(value))
-      return "a message" + of + " to " + describe_actor(consume_id(rest).value_or(durable_id{})) + ": "
-             + channel->last_error;
+      return "a message" + of + " to " + describe_actor(name.peer()) + ": " + channel->last_error;
   return {};
 }
 
 } // namespace
 
-void host_metrics::record_errors(const write_set& proposed) {
-  for (const auto& change : proposed.changes) {
-    if (!change.listed || !change.value || change.name == proposed.record)
-      continue;
-    auto name = parse_name(change.name);
-    if (auto text = name ? describe_error(*name, *change.value) : std::string{}; !text.empty()) {
-      std::lock_guard guard{mutex_};
-      last_errors_[{name->kind, name->actor.type}] = std::move(text);
-    }
+void host_metrics::record_error(const row_change& change) {
+  if (!change.listed || !change.value || change.name.starts_with(static_cast<char>(row_kind::record)))
+    return;
+  auto name = parse_name(change.name);
+  if (auto text = name ? describe_error(*name, *change.value) : std::string{}; !text.empty()) {
+    std::lock_guard guard{mutex_};
+    last_errors_[{name->kind, name->actor.type}] = std::move(text);
   }
 }
 
@@ -109,8 +138,12 @@ application_report build_report(const application& app, const host_metrics::snap
         {"The slow handler in partition " + to_string(handler.partition),
          describe_actor(handler.actor) + " has handled " + handler.message + " for "
            + std::to_string((now - handler.since) / std::chrono::seconds{1})
-           + " s. All other actors of the partition wait for it.",
+           + " s. Its other messages wait, and it occupies one of the node's handler threads.",
          "Move work that blocks into an effect. If the handler never returns, restart this node."});
+  if (std::ranges::any_of(live.backlogs, [](const auto& each) { return each.second->awaits_upgrade; }))
+    report.problems.push_back({"Durable actors are paused",
+                               "A member still runs Kommander 0.9.0, which delivers messages differently.",
+                               "Upgrade all remaining members, and remove any that are permanently down."});
   auto last = std::ranges::max_element(live.unknown_requests, {}, [](const auto& each) { return each.second.at; });
   if (last != live.unknown_requests.end() && now - last->second.at < unknown_request_window)
     report.problems.push_back({"Unknown requests",
@@ -130,6 +163,7 @@ application_report build_report(const application& app, const host_metrics::snap
     auto it = live.types.find(type);
     report.tables.front().rows.push_back(make_metric_row(stored, it != live.types.end() ? it->second : type_metrics{}));
     add_stored_problems(stored, last_errors, report.problems);
+    add_backlog(live, type, report);
   }
   return report;
 }

@@ -76,8 +76,12 @@ struct inspection_reader {
     if (!state)
       return failure{state.error().code,
                      "the leader cannot show the state of " + describe_actor(actor) + ": " + state.error().message};
-    actor_details found{std::move(state).value(), record->state->size(), record->outbox_messages};
+    actor_details found{std::move(state).value(), record->state->size()};
     std::size_t scanned = 0;
+    actor_data.scan({name_of(row_kind::outbox, actor)}, [&](const row& each) {
+      return ++found.outbox < outbox_messages_max && (scanned += each.value.size()) < scanned_bytes_max;
+    });
+    scanned = 0;
     actor_data.scan({name_of(row_kind::timer, actor, encode_number(record->incarnation))}, [&](const row& each) {
       return ++found.timers < inspection_page_max && (scanned += each.value.size()) < scanned_bytes_max;
     });
@@ -155,8 +159,7 @@ struct inspection_reader {
       if (auto timer = read(stored.value, std::type_identity<timer_row>{}))
         describe(timer->message, timer->last_error, timer->attempts, timer->due);
     } else if (auto channel = read(stored.value, std::type_identity<channel_row>{})) {
-      std::string_view rest = name->suffix;
-      found.receiver = consume_id(rest).value_or(durable_id{});
+      found.receiver = name->peer();
       fingerprinted = oldest_envelope(*name, channel->first);
       scanned += fingerprinted.size();
       if (auto oldest = read(fingerprinted, std::type_identity<envelope>{}))

@@ -3,6 +3,7 @@
 #include <mutex>
 #include <random>
 
+#include "actors/durable/bundler.hpp"
 #include "actors/durable/client/batcher_core.hpp"
 #include "kommander/detail/caf/relay.hpp"
 #include "kommander/detail/overload_counter.hpp"
@@ -71,6 +72,9 @@ using batcher_handle = cafx::typed<void(submit_request), void(flush_requests), v
 /// Timers are kept short because CAF cannot cancel them, and a pending one keeps an idle batcher alive.
 constexpr millis timer_delay_max{100};
 
+/// With this many bundles in flight, new requests wait up to a millisecond for others to share theirs.
+constexpr std::size_t eager_bundles_max = 8;
+
 class batcher_impl final : public batcher_handle::base {
 public:
   batcher_impl(caf::actor_config& config, caf::weak_actor_ptr source, std::shared_ptr<handle_registry> registry,
@@ -113,6 +117,8 @@ public:
   }
 
 private:
+  using attempt_group = bundler<batch_attempt>::group;
+
   caf::strong_actor_ptr running_source() const {
     auto source = caf::actor_cast<caf::strong_actor_ptr>(source_);
     return source && !cafx::has_ended(source) ? source : nullptr;
@@ -124,7 +130,9 @@ private:
       return quit();
     if (auto at = now(); !core_.add(next.actor, std::move(next.content), std::exchange(next.callback, {}), at))
       rejections_->record(at);
-    if (cafx::mailbox_is_empty(this))
+    if (bundles_in_flight_ >= eager_bundles_max)
+      set_timer(now() + millis{1});
+    else if (cafx::mailbox_is_empty(this))
       advance();
     else if (!std::exchange(is_flush_pending_, true))
       send(this, flush_requests{});
@@ -134,30 +142,53 @@ private:
     auto source = running_source();
     if (!source)
       return quit();
-    auto at = now();
-    for (auto& attempt : core_.take_attempts(at))
-      send_attempt(source, std::move(attempt));
-    if (auto due = core_.next_due(); due && (!timer_at_ || *due < *timer_at_)) {
-      auto delay = std::min(std::chrono::ceil<millis>(*due - at), timer_delay_max);
-      timer_at_ = std::min<time_point>(*due, at + delay);
-      delayed_send(this, delay, batcher_timer{*timer_at_});
-    }
+    for (auto& attempt : core_.take_attempts(now()))
+      bundler_.add(hash_of(attempt.actor), attempt.payload, attempt, attempt.is_retry);
+    for (auto& each : bundler_.take())
+      send_bundle(source, std::move(each));
+    if (auto due = core_.next_due())
+      set_timer(*due);
   }
 
-  void send_attempt(const caf::strong_actor_ptr& source, batch_attempt attempt) {
+  void set_timer(time_point due) {
+    if (timer_at_ && *timer_at_ <= due)
+      return;
+    auto at = now();
+    auto delay = std::clamp(std::chrono::ceil<millis>(due - at), millis{0}, timer_delay_max);
+    timer_at_ = std::min<time_point>(due, at + delay);
+    delayed_send(this, delay, batcher_timer{*timer_at_});
+  }
+
+  void on_response(const attempt_group& sent, failure_or<bytes> response) {
+    --bundles_in_flight_;
+    auto source = running_source();
+    if (!response && response.error().code == status::unauthorized && sent.tags.size() > 1 && source) {
+      for (const auto& each : sent.tags) // the port rejects a whole bundle for one forbidden message
+        send_bundle(source, {hash_of(each.actor), {{each.payload}}, {each}});
+      return;
+    }
+    if (!response && response.error().code == status::rejected) // only a host that cannot read bundles rejects one
+      response = upgrade_error();
+    bundler_.on_response(sent, response,
+                         [this, at = now()](const batch_attempt& attempt, const failure_or<bytes>& item) {
+                           core_.on_response(attempt.actor, attempt.id, item, at);
+                         });
+    advance();
+  }
+
+  void send_bundle(const caf::strong_actor_ptr& source, attempt_group next) {
+    ++bundles_in_flight_;
     worker_request task{.name = host_name,
-                        .payload = std::move(attempt.payload),
-                        .key = request_key::of_hash(hash_of(attempt.actor)),
-                        .timeout = attempt.timeout};
-    auto callback = [this, actor = std::move(attempt.actor), id = attempt.id](cafx::message_content* content,
-                                                                              const caf::error& error) {
+                        .payload = encode(host_task{std::exchange(next.content, {})}),
+                        .key = request_key::of_hash(next.key_hash),
+                        .timeout = std::ranges::min_element(next.tags, {}, &batch_attempt::timeout)->timeout};
+    auto callback = [this, sent = std::move(next)](cafx::message_content* content, const caf::error& error) {
       auto result = content != nullptr ? cafx::take<worker_result>(*content) : std::nullopt;
       auto reply = result ? checked(*std::move(result)) : failure_or<worker_result>{failure_of(error)};
-      core_.on_response(actor, id, reply ? failure_or<bytes>{std::move(reply->response)} : reply.error(), now());
-      advance();
+      on_response(sent, reply ? failure_or<bytes>{std::move(reply->response)} : reply.error());
     };
     // A remote node's process may be paused, so we cannot rely on its timeout alone.
-    auto limit = source->node() == node() ? millis{0} : attempt.timeout + std::chrono::seconds{1};
+    auto limit = source->node() == node() ? millis{0} : task.timeout + std::chrono::seconds{1};
     detail::send_request(*this, source, caf::make_message(std::move(task)), std::move(callback), limit);
   }
 
@@ -168,6 +199,8 @@ private:
   caf::weak_actor_ptr source_;
   std::shared_ptr<handle_registry> registry_;
   batcher_core core_;
+  bundler<batch_attempt> bundler_;
+  std::size_t bundles_in_flight_ = 0;
   std::optional<time_point> timer_at_;
   bool is_flush_pending_ = false;
   std::shared_ptr<detail::overload_counter> rejections_ = detail::client_overload_counter(&system());

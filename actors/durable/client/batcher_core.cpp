@@ -15,13 +15,16 @@ constexpr millis attempt_timeout_min{2000}, attempt_timeout_max{16'000};
 /// Added to the expiry of a batch's last request, because a new leader's clock may be ahead of our estimate.
 constexpr millis deadline_margin{5000};
 
+/// An actor with this many pending requests is shed on its own, and leaves an eighth of the limits to the others.
+constexpr std::size_t backlogged_requests_min = 16;
+
 /// Size of a request without its content.
 constexpr std::size_t request_overhead_bytes = 32;
 
 /// Returns an attempt's status for the retry rules. Whatever may have run the batch counts as a lost response, even a
 /// failed worker or the verdict of a later release, because a retry recovers the responses from the receipt.
 status attempt_status(const failure_or<bytes>& reply, const failure_or<request_batch_result>& result) {
-  if (!reply && outcome(reply.error().code) != proposal_outcome::unknown)
+  if (!reply && reply.error().code != status::pending && outcome(reply.error().code) != proposal_outcome::unknown)
     return reply.error().code;
   auto has_not_run =
     result && (result->code == request_batch_status::failed || result->code == request_batch_status::bad_deadline);
@@ -42,18 +45,22 @@ batcher_core::batcher_core(batcher_options options)
 bool batcher_core::add(const durable_id& actor, actor_request request, request_callback callback, time_point now) {
   auto size = request_overhead_bytes + request.message.type.size() + request.message.payload.size()
               + (request.key ? request.key->size() : 0);
-  auto gate_key = detail::flow_of_key(hash_of(actor));
+  auto known = queues_.find(actor);
+  auto is_backlogged = known != queues_.end() && known->second.requests.size() >= backlogged_requests_min;
+  auto gate_key = is_backlogged ? ~std::uint64_t{hash_of(actor)} : detail::flow_of_key(hash_of(actor));
+  auto share = [&](std::size_t limit) { return is_backlogged ? limit - limit / 8 : limit; };
   if (overload_gate_.rejects(now, gate_key) && options_.timeout < detail::shedding_exempt_timeout) {
     callback(failure{status::proposal_queue_full, overload_gate_.explain("the cluster"), overload_gate_.retry_after()});
     return false;
   }
-  if (pending_request_count_ >= options_.requests_max || pending_request_bytes_ + size > options_.bytes_max) {
+  if (pending_request_count_ >= share(options_.requests_max)
+      || pending_request_bytes_ + size > share(options_.bytes_max)) {
     overload_gate_.overflowed(now);
     callback(failure{status::proposal_queue_full,
                      "this durable_client has " + std::to_string(pending_request_count_) + " pending requests with "
                        + std::to_string(pending_request_bytes_) + " bytes, but the limits are "
-                       + std::to_string(options_.requests_max) + " and " + std::to_string(options_.bytes_max)
-                       + ": wait for responses",
+                       + std::to_string(share(options_.requests_max)) + " and "
+                       + std::to_string(share(options_.bytes_max)) + ": wait for responses",
                      overload_gate_.retry_after()});
     return false;
   }
@@ -123,13 +130,13 @@ batch_attempt batcher_core::begin_attempt(const durable_id& actor, actor_queue& 
     seal(actor, queue, now);
   auto base = exponential_backoff(attempt_timeout_min, attempt_timeout_max, queue.timeouts);
   auto timeout = std::chrono::ceil<millis>(attempt_timeout_for(base, queue.sealed->payload.size()));
-  if (!queue.sealed->tracker
-         .may_be_applied()) // a failure must arrive while the first request can still be "not applied"
+  auto is_retry = queue.sealed->tracker.may_be_applied();
+  if (!is_retry) // a failure must arrive while the first request can still be "not applied"
     timeout =
       std::min(timeout, std::chrono::ceil<millis>(queue.requests.front().expires + response_grace_period_ / 2 - now));
   queue.sealed->tracker.begin_attempt(idempotence::deduplicated);
   queue.attempt = ++last_attempt_;
-  return {actor, queue.attempt, queue.sealed->payload, timeout};
+  return {actor, queue.attempt, queue.sealed->payload, timeout, is_retry};
 }
 
 void batcher_core::on_response(const durable_id& actor, std::uint64_t attempt, const failure_or<bytes>& reply,
@@ -147,6 +154,9 @@ void batcher_core::on_response(const durable_id& actor, std::uint64_t attempt, c
       queue.unbatched = count;
     else
       complete_first_request(queue, reply.error());
+  } else if (!reply && reply.error().code == status::pending) { // the host has already waited, so there is no backoff
+    queue.cause = failure{status::pending, describe_actor(actor) + " is busy, or its write is not committed yet"};
+    queue.retry_at = now + millis{1};
   } else if (!reply) {
     queue.timeouts += reply.error().code == status::proposal_timeout ? 1 : 0;
     on_failure(queue, reply.error(), how == retry::never, now);

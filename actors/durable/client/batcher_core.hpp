@@ -31,12 +31,13 @@ struct batcher_options {
 /// Called once with the encoded response or the error. Must not call back into the core.
 using request_callback = std::function<void(failure_or<bytes>)>;
 
-/// One `worker_request` to send.
+/// One item to send in a `bundle`.
 struct batch_attempt {
   durable_id actor;
   std::uint64_t id = 0;
   bytes payload = {}; ///< A `host_task` with the batch.
   millis timeout = {};
+  bool is_retry = false; ///< True if an earlier attempt may have reached the actor.
 };
 
 class batcher_core {

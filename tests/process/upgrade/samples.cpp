@@ -188,8 +188,12 @@ sample sample_of_fields(const T& value) {
 template <class T>
 void add_filled(named_samples& all) {
   auto add = [&]<class Content>(Content content) {
-    test::fill(content, "content");
-    all[former_type_name(name_of_type<Content>())] = sample_of_fields(T{content});
+    if constexpr (!std::is_same_v<Content, std::monostate>) { // a retired alternative
+      test::fill(content, "content");
+      auto name = former_type_name(name_of_type<Content>());
+      all[name + (all.contains(name) && std::is_same_v<T, durable::store_query> ? "_query" : "")] =
+        sample_of_fields(T{content});
+    }
   };
   if constexpr (detail::is_instance<T, std::variant>)
     [&]<class... Kinds>(std::type_identity<std::variant<Kinds...>>) { (add(Kinds{}), ...); }(std::type_identity<T>{});
@@ -260,9 +264,10 @@ named_samples samples_of_services() {
   using namespace durable;
   return filled_samples<write_set, actor_record, request_receipt, idempotency_row, channel_row, inbox_receipt,
                         timer_row, effect_row, dead_letter, garbage_row, detail::table_head, host_task,
-                        request_batch_result, acknowledgement, store_query, pull_response, inspection_query,
-                        list_response, count_response, actor_details, kv::wire::command, kv::wire::receipt,
-                        kv::wire::read_query, kv::wire::list_response, kv::lease_info, guarded_value>();
+                        request_batch_result, push_result, store_query, receipt_check, bundle_result, cleanup_entry,
+                        inspection_query, list_response, count_response, actor_details, kv::wire::command,
+                        kv::wire::receipt, kv::wire::read_query, kv::wire::list_response, kv::lease_info,
+                        guarded_value>();
 }
 
 named_samples samples_of_small_formats() {

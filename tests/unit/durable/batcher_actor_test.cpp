@@ -23,7 +23,9 @@ struct silent_node {
     node = system.spawn([this](caf::event_based_actor*) -> caf::behavior {
       return {[this](const worker_request& request) {
         auto task = decode<durable::host_task>(request.payload).value();
-        batch_sizes.push_back(std::get<durable::request_batch>(task).requests.size());
+        for (const auto& item : std::get<durable::bundle>(task).items)
+          batch_sizes.push_back(
+            std::get<durable::request_batch>(decode<durable::host_task>(item).value()).requests.size());
         return caf::delegated<worker_result>{};
       }};
     });

@@ -370,6 +370,26 @@ CAF_TEST(a blocked handler does not delay the log) {
   CAF_CHECK(call(ann, deposit{1}).value() == 1);
 }
 
+CAF_TEST(blocked handlers delay no other actor of their partition) {
+  constexpr auto blocked = 40;
+  std::promise<void> release;
+  std::atomic<int> entered = 0;
+  in_block = [&entered, released = release.get_future().share()] { ++entered, released.wait(); };
+  auto bank = start();
+  CAF_CHECK(call(bank.actor<account>("first"), deposit{1}).ok());
+  for (auto i = 0; i < blocked; ++i) { // a burst, so that both kinds share bundles and job groups
+    caf::anon_send(bank.actor<account>("blocked" + std::to_string(i)), block{});
+    caf::anon_send(bank.actor<account>(std::to_string(i)), deposit{1});
+  }
+  for (auto i = 0; i < blocked; ++i)
+    CAF_CHECK(call(bank.actor<account>(std::to_string(i)), deposit{1}).value() == 2);
+  CAF_CHECK(test::eventually([&] { return entered == blocked; }));
+  release.set_value();
+  for (auto i = 0; i < blocked; ++i)
+    CAF_CHECK(call(bank.actor<account>("blocked" + std::to_string(i)), deposit{1}).value() == 1);
+  CAF_CHECK(entered == blocked);
+}
+
 CAF_TEST(a node that stops responds to its pending requests) {
   gate door;
   auto bank = start();

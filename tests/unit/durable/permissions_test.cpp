@@ -151,6 +151,7 @@ CAF_TEST(only an administrator gets beneath the handlers and that leaves an audi
   auto record = durable::name_of(row_kind::record, ann);
   auto forged =
     encode(write_set{"none", 0, 1, millis::max(), {{record, encode(actor_record{7, encode(vault{999})}), true}}});
+  auto allowed = encode(host_task{request_batch{ann, 1, 1, {}, {}, {{detail::pack(peek{})}}}});
   const propose raw{.type = "step", .payloads = forged, .key = key_of_ann()};
   for (const auto* name : {"write", "eu"}) {
     auto port = port_for(name);
@@ -162,12 +163,14 @@ CAF_TEST(only an administrator gets beneath the handlers and that leaves an audi
     CAF_CHECK(needs_admin(rollback_proposal{first_partition, {1, 1}}));
     CAF_CHECK(needs_admin(get_pending_tickets{first_partition}));
     CAF_CHECK(needs_admin(read_barrier{system_partition}));
-    CAF_CHECK(needs_admin(query{.payload = encode(store_query{pull_request{ann, ann}}), .key = key_of_ann()}));
+    CAF_CHECK(needs_admin(
+      query{.payload = encode(store_query{bundle{{encode(receipt_check{ann, ann, {}})}}}), .key = key_of_ann()}));
     CAF_CHECK(needs_admin(query{system_partition, encode(store_query{encode(inspection_query{count_query{}})})}));
     CAF_CHECK(needs_admin(worker_request{.name = "other", .key = key_of_ann()}));
     for (const auto& task : std::vector<host_task>{
-           hint{ann, ann}, due_rows{{record}}, effect_result{record, "1"}, resolve_request{record, true},
-           request_batch{ann},
+           push{ann, ann}, bundle{{allowed, encode(host_task{push{ann, ann}})}},
+           bundle{{encode(host_task{bundle{{allowed}}})}}, bundle{std::vector(bundle_items_max + 1, allowed)},
+           effect_result{record, "1"}, resolve_request{record, true}, request_batch{ann},
            request_batch{
              ann, 1, 1, {}, {}, std::vector<durable::actor_request>(batch_requests_max + 1, {detail::pack(add{})})},
            request_batch{ann, 1, 1, {}, {}, {{detail::pack(add{})}, {detail::pack(mint{})}}}})
@@ -192,6 +195,17 @@ CAF_TEST(a message must be offered and a const handler needs only read) {
   CAF_CHECK(is_denied(call(reader.actor<vault>("ann"), audit_sum{}), "does not offer"));
   CAF_CHECK(call(admin.actor<vault>("ann"), add{}).value() == 3 && !has_admin_line("raw"));
   CAF_CHECK(call(admin.actor<vault>("ann"), mint{}).value() == 1003 && has_admin_line("raw worker_request"));
+}
+
+CAF_TEST(a forbidden message fails no request to another actor in its bundle) {
+  auto writer = client_of("write");
+  CAF_CHECK(call(writer.actor<vault>("ann"), add{}).ok()); // learns the partition's range
+  for (auto i = 0; i < 100; ++i) {
+    caf::anon_send(writer.actor<vault>("denied" + std::to_string(i)), mint{});
+    caf::anon_send(writer.actor<vault>(std::to_string(i)), add{});
+  }
+  for (auto i = 0; i < 100; ++i)
+    CAF_CHECK(call(writer.actor<vault>(std::to_string(i)), peek{}).value() == 1);
 }
 
 CAF_TEST(a limited credential reaches and lists only its actors and their problems) {

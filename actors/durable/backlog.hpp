@@ -1,0 +1,34 @@
+/// A summary of one partition's accepted but unfinished work, for metrics and admission control.
+#pragma once
+
+#include <map>
+
+#include "actors/durable/rows.hpp"
+
+namespace kommander::durable {
+
+class backlog {
+public:
+  /// A message, timer or effect.
+  struct item {
+    durable_id owner;
+    durable_id target; ///< The actor that must handle it. For an effect, the effect's type without a name.
+    millis age = {};
+  };
+
+  void add(due_queue queue, item next);
+
+  /// Returns why a request from outside may not add work for this target. Unset if it may.
+  [[nodiscard]] std::optional<std::string> congestion(due_queue queue, const durable_id& target) const;
+
+  std::map<std::pair<due_queue, std::string>, item> oldest; ///< By queue and by the owner's type.
+  bool awaits_upgrade = false;                              ///< True while the partition has an older rules version.
+
+private:
+  /// Queue, target type and one of 64 hash ranges. A slow type or partition therefore congests no other.
+  using group = std::tuple<due_queue, std::string, std::uint64_t>;
+
+  std::map<group, std::map<std::string, std::size_t>> overdue_; ///< Number of items by target name.
+};
+
+} // namespace kommander::durable

@@ -1,0 +1,198 @@
+#include "actors/durable/due_scanner.hpp"
+
+#include <algorithm>
+
+namespace kommander::durable {
+
+namespace {
+
+/// An idle partition needs audits too: its clock may jump, and a crashed host's write sets may commit late.
+constexpr millis audit_interval_min{1000}, audit_interval_max{60'000};
+
+/// An audit reads this many pages per queue at most, and each one postpones the next audit.
+constexpr int audit_pages_max = 256;
+constexpr millis audit_delay_per_page{25};
+
+/// Bookkeeping is read this late, so that it comes in larger pages and its guards have expired.
+constexpr millis bookkeeping_lag{100};
+
+row_storage::deadline_page read_page(const host_context& context, due_queue queue,
+                                     const row_storage::deadline_cursor& first, time_span end) {
+  row_storage::deadline_page page;
+  context.read(context.keys.first, [&](const key_rows& rows) {
+    page = dynamic_cast<const row_storage::deadline_reader&>(rows).scan_deadlines(static_cast<std::uint8_t>(queue),
+                                                                                  context.keys, first, end);
+  });
+  return page;
+}
+
+/// A record without a state is kept for the rows that it numbers or counts. A batch that removes one renews its deadline.
+row_change expire_record(const host_context& context, const durable_id& actor, const row& stored) {
+  return context.with_rows(actor, [&](const actor_rows& rows) -> row_change {
+    auto has = [&](row_kind kind) {
+      auto found = false;
+      rows.scan(kind, [&](const auto&, const auto&) { return !(found = true); });
+      return found;
+    };
+    if (has(row_kind::effect) || has(row_kind::dead_letter) || has(row_kind::garbage))
+      return {stored.name, stored.value};
+    if (has(row_kind::outbox))
+      return {stored.name, stored.value, false, time_of(context.now()) + audit_interval_max};
+    return {stored.name};
+  });
+}
+
+/// Removes or postpones a due record, request receipt or idempotency key.
+row_change expire(const host_context& context, const row_name& parts, const row& stored) {
+  if (parts.kind == row_kind::record)
+    return expire_record(context, parts.actor, stored);
+  if (auto later = context.postpone(stored.name, stored.value))
+    return *later;
+  auto [content, guard] = unpack_guarded(stored.value);
+  if (parts.kind == row_kind::key && !guard) // nothing proves the key's age
+    return context.retain_key(stored.name, content);
+  if (parts.kind == row_kind::receipt)
+    if (auto receipt = decode<request_receipt>(content); receipt && time_of(context.now()) <= receipt->keep_until)
+      return {stored.name, stored.value, false, receipt->keep_until};
+  return {stored.name};
+}
+
+void classify(const host_context& context, due_queue queue, row& stored, due_work& to) {
+  auto parts = parse_name(stored.name);
+  if (!parts)
+    return;
+  auto get = [&](row_kind kind, std::string_view suffix) {
+    return context.with_rows(parts->actor, [&](const actor_rows& rows) { return rows.get(rows.name(kind, suffix)); });
+  };
+  // Rules version 1 gave a record without a state its deadline only when the actor's last other row was removed.
+  if (auto record = queue != queue_of(stored.name) ? get(row_kind::record, {}) : std::nullopt;
+      record && !record->listed && !record->deadline)
+    if (auto content = decode<actor_record>(*record->value))
+      to.expiries.push_back({{record->name, record->value, false, content->keep_until}, hash64(record->value->view())});
+  switch (queue_of(stored.name)) {
+    case due_queue::timers:
+    case due_queue::effects:
+      to.for_actors.emplace_back(std::move(stored.name), std::chrono::floor<millis>(*stored.deadline));
+      break;
+    case due_queue::messages: // a channel row overrides the deadlines of its messages with a backoff
+      if (parts->kind == row_kind::channel || !get(row_kind::channel, encode_id(parts->peer())))
+        to.channels.emplace_back(parts->actor, parts->peer());
+      break;
+    case due_queue::inbox: to.inbox_receipts.push_back(std::move(stored)); break;
+    case due_queue::expiry: to.expiries.push_back({expire(context, *parts, stored), hash64(stored.value.view())});
+  }
+}
+
+struct audit_result {
+  backlog found;
+  std::array<std::optional<time_span>, due_queues.size()> heads; ///< The earliest deadline in each queue.
+  int pages = 0;
+};
+
+void measure(const row& stored, millis now, backlog& to) {
+  auto parts = parse_name(stored.name).value_or(row_name{});
+  auto lateness = now - std::chrono::floor<millis>(*stored.deadline);
+  if (parts.kind == row_kind::timer)
+    to.add(due_queue::timers, {parts.actor, parts.actor, lateness});
+  else if (parts.kind == row_kind::outbox)
+    to.add(due_queue::messages, {parts.actor, parts.peer(), lateness + push_retry_delay});
+  else if (auto effect = parts.kind == row_kind::effect ? decode<effect_row>(stored.value) : failure{})
+    to.add(due_queue::effects, {parts.actor, {effect->effect.type, {}}, now - effect->time});
+}
+
+audit_result audit(const host_context& context) {
+  audit_result result;
+  auto now = time_of(context.now());
+  for (auto queue : due_queues) {
+    auto& head = result.heads[static_cast<std::size_t>(queue)];
+    time_span end = queue == due_queue::effects ? steady_time_max : now; // an effect also ages during its backoff
+    auto last_page = result.pages + (queue < due_queue::inbox ? audit_pages_max : 1);
+    row_storage::deadline_page page{{}, row_storage::deadline_cursor{}};
+    while (page.next && page.next->deadline < end && result.pages < last_page) {
+      page = read_page(context, queue, *page.next, end);
+      result.pages += page.rows.empty() ? 0 : 1;
+      for (const auto& each : page.rows) {
+        head = head.value_or(*each.deadline);
+        measure(each, now, result.found);
+      }
+    }
+    if (!head && page.next)
+      head = page.next->deadline;
+  }
+  return result;
+}
+
+} // namespace
+
+void due_scanner::poll(due_queue queue) {
+  auto& state = queues_[static_cast<std::size_t>(queue)];
+  if (state.is_reading)
+    return;
+  if (!state.is_behind)
+    state.next = std::min(state.next, cursor{std::exchange(state.retry_from, never)});
+  auto lag = queue >= due_queue::messages ? bookkeeping_lag : millis{0};
+  if (!io_.is_due(std::chrono::floor<millis>(state.next.deadline) + 2 * lag + millis{1}))
+    return;
+  state.is_reading = true;
+  time_span end = io_.now() - lag;
+  auto read = [queue, first = std::exchange(state.next, {never}), end](const host_context& context) {
+    auto page = read_page(context, queue, first, end);
+    due_work work;
+    for (auto& each : page.rows)
+      classify(context, queue, each, work);
+    work.next = std::move(page.next);
+    return work;
+  };
+  io_.submit(job_kind::internal, read, [this, queue, &state, end](failure_or<due_work>& work) {
+    auto next = work && work->next ? *work->next : cursor{never};
+    state.is_reading = false;
+    state.is_behind = next.deadline < end;
+    state.next = std::min(state.next, next);
+    schedule_audit();
+    if (work)
+      on_due_(queue, *work);
+  });
+}
+
+void due_scanner::poll_audit() {
+  if (!io_.is_due(std::max(audit_at_, audit_not_before_)))
+    return;
+  audit_at_ = audit_not_before_ = millis::max();
+  io_.submit(job_kind::internal, audit, [this](failure_or<audit_result>& result) {
+    auto pages = result ? result->pages : 1;
+    idle_audits_ = pages == 0 ? idle_audits_ + 1 : 0;
+    audit_not_before_ = io_.now() + audit_interval_min + pages * audit_delay_per_page;
+    audit_at_ =
+      std::min(audit_at_, io_.context->backoff_deadline(audit_interval_min, idle_audits_, audit_interval_max));
+    if (!result)
+      return;
+    for (auto queue : due_queues) {
+      auto index = static_cast<std::size_t>(queue);
+      auto head = result->heads[index].value_or(never);
+      // The removal of a row that has only just expired is probably still queued.
+      auto is_recent = queue >= due_queue::inbox && head < io_.now() && head > io_.now() - 5 * audit_interval_min;
+      queues_[index].retry_from = is_recent ? never : head;
+    }
+    backlog_ = std::make_shared<backlog>(std::move(result->found));
+    io_.context->counters->set_backlog(io_.context->partition, backlog_);
+  });
+}
+
+void due_scanner::schedule_audit() {
+  audit_at_ = std::min(audit_at_, io_.now() + audit_interval_min);
+}
+
+void due_scanner::on_commit(const earliest_deadlines& added) {
+  for (std::size_t i = 0; i < queues_.size(); ++i)
+    if (added.by_queue[i] && *added.by_queue[i] <= queues_[i].next.deadline)
+      queues_[i].next = {*added.by_queue[i]};
+}
+
+bool due_scanner::try_rewind(due_queue queue, millis deadline) {
+  auto& state = queues_[static_cast<std::size_t>(queue)];
+  if (!state.is_reading)
+    state.next = std::min(state.next, cursor{deadline});
+  return !state.is_reading;
+}
+
+} // namespace kommander::durable

@@ -1,0 +1,61 @@
+/// Finds a partition's due rows. One cursor per `due_queue` follows the clock, and reports each row once.
+///
+/// A periodic *audit* reads the rows that are still due. It measures the `backlog`, and rewinds the cursors to retry them.
+#pragma once
+
+#include "actors/durable/host_context.hpp"
+#include "actors/store/partition_access.hpp"
+
+namespace kommander::durable {
+
+/// One page of due rows, sorted by who handles them.
+struct due_work {
+  std::vector<std::pair<std::string, millis>> for_actors; ///< Name and deadline of timer, effect and garbage rows.
+  std::vector<channel_id> channels;
+  std::vector<row> inbox_receipts;
+  std::vector<cleanup_change> expiries;
+  std::optional<row_storage::deadline_cursor> next;
+};
+
+class due_scanner {
+public:
+  due_scanner(host_io& io, std::function<void(due_queue, due_work&)> on_due) : io_{io}, on_due_{std::move(on_due)} {}
+
+  /// Reads the queue's next page, if it is due.
+  void poll(due_queue queue);
+  void poll_audit();
+
+  void on_commit(const earliest_deadlines& added);
+
+  /// Makes the next page start at `deadline`. Returns false while a page is being read, since that would arrive first.
+  bool try_rewind(due_queue queue, millis deadline);
+
+  [[nodiscard]] const std::shared_ptr<const backlog>& latest_backlog() const noexcept {
+    return backlog_;
+  }
+
+private:
+  using cursor = row_storage::deadline_cursor;
+
+  static constexpr time_span never = steady_time_max;
+
+  struct queue_state {
+    cursor next = {};
+    time_span retry_from =
+      never; ///< Applies once the cursor has caught up, so that stuck rows cannot starve later ones.
+    bool is_reading = false;
+    bool is_behind = false;
+  };
+
+  void schedule_audit();
+
+  host_io& io_;
+  std::function<void(due_queue, due_work&)> on_due_;
+  std::array<queue_state, due_queues.size()> queues_;
+  std::shared_ptr<const backlog> backlog_ = std::make_shared<backlog>();
+  millis audit_at_ = {};
+  millis audit_not_before_ = {};
+  std::uint64_t idle_audits_ = 0;
+};
+
+} // namespace kommander::durable

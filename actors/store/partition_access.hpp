@@ -1,0 +1,48 @@
+/// Store operations that span key hashes. They are safe only for a fenced worker, which knows the keys that its
+/// partition serves, so they are not part of the public interface.
+#pragma once
+
+#include "kommander/store.hpp"
+
+namespace kommander::row_storage {
+
+/// Each deadline is in one of this many indexes, so that a backlog in one does not delay the others. `entry_rows::put`
+/// and `serve_deadlines` use queue 0, which is the only one that release 0.9.0 can read.
+inline constexpr std::uint8_t deadline_queues = 8;
+
+/// The dynamic type of the rows that `store_rules::apply` gets.
+class partition_writer : public entry_rows {
+public:
+  /// Directs all further calls to the rows of another key hash.
+  virtual void select(std::uint32_t key_hash) = 0;
+
+  virtual void put_in_queue(row next, std::uint8_t queue) = 0;
+
+protected:
+  ~partition_writer() = default;
+};
+
+struct deadline_cursor {
+  time_span deadline = {};
+  std::string row_key = {};
+
+  friend auto operator<=>(const deadline_cursor&, const deadline_cursor&) = default;
+};
+
+struct deadline_page {
+  std::vector<row> rows;               ///< In deadline order.
+  std::optional<deadline_cursor> next; ///< Unset at the end of the queue.
+};
+
+/// The dynamic type of the rows that `row_store::read` passes to its reader.
+class deadline_reader : public key_rows {
+public:
+  /// Returns a bounded number of rows in `keys` with a deadline before `end`. Even an empty page may have a successor.
+  [[nodiscard]] virtual deadline_page scan_deadlines(std::uint8_t queue, hash_range keys, const deadline_cursor& first,
+                                                     time_span end) const = 0;
+
+protected:
+  ~deadline_reader() = default;
+};
+
+} // namespace kommander::row_storage

@@ -1,0 +1,152 @@
+/// A slow actor delays only itself, accepted work comes first, and backlogs are bounded or reported.
+#define CAF_SUITE durable_backlog
+
+#include "tests/unit/durable/manual_partition.hpp"
+
+#include "actors/durable/admin/queries.hpp"
+#include "actors/durable/job_runner.hpp"
+#include "tests/support/text.hpp"
+
+using namespace host_app;
+
+namespace {
+
+struct backlog_fixture : manual_partition {
+  void store_timer(const durable_id& actor, int number, millis due) {
+    rows.put({name_of(row_kind::timer, actor, encode_number(0) + std::to_string(number)),
+              encode(timer_row{detail::pack(add{1}), due}), false, due});
+  }
+
+  application_report report() const {
+    return build_report(*code, counters->read(), {}, {}, {});
+  }
+
+  template <class Message>
+  status code_for(const durable_id& actor, const Message& message, std::optional<std::string> key = {}) {
+    auto asked = batch_of(actor, message);
+    asked.requests[0].key = std::move(key);
+    return run(asked).responses.at(0).code;
+  }
+};
+
+const durable_id carl{"tally", "carl"};
+
+} // namespace
+
+CAF_TEST_FIXTURE_SCOPE(backlog_tests, backlog_fixture)
+
+CAF_TEST(a bundle does not wait for a slow actor and the retry joins the original) {
+  auto slow = hang(bob);
+  auto for_bob = encode(host_task{batch_of(bob, look{})});
+  auto task = give(bundle{{for_bob, encode(host_task{batch_of(ann, add{1})})}});
+  pass_time(20ms, 3);
+  auto first = result_of<bundle_result>(task).responses;
+  CAF_CHECK(first.at(0).code == status::pending && first.at(1).code == status::success);
+  task = give(bundle{{for_bob}});
+  slow.run(), slow.on_done();
+  CAF_CHECK(result_of<bundle_result>(task).responses.at(0).code == status::success);
+  CAF_CHECK_EQUAL(counters->read().types.at("tally").messages, 3U);
+}
+
+CAF_TEST(a full queue at one actor leaves the partition open and holds no worker task) {
+  auto slow = hang(bob);
+  std::size_t tasks = 1;
+  for (; responses.empty(); ++tasks)
+    give(batch_of(bob, add{1}));
+  CAF_CHECK(result_of(responses.begin()->first).error.code == status::proposal_queue_full);
+  pass_time(5s);
+  CAF_CHECK_EQUAL(responses.size(), tasks);
+  CAF_CHECK(code_for(ann, pass{"carl"}) == status::success && sum_of(carl) == 1);
+}
+
+CAF_TEST(a backlog at one receiver rejects only the requests that would add to it) {
+  auto slow = hang(bob);
+  CAF_CHECK(code_for(carl, pass{"bob"}, "paid") == status::success);
+  auto many = batch_of(ann, pass{"bob"});
+  many.requests.resize(999, many.requests[0]);
+  run(many);
+  pass_time(2s, 2);
+  CAF_CHECK(code_for(carl, pass{"bob"}, "new") == status::proposal_queue_full);
+  CAF_CHECK(code_for(carl, pass{"bob"}, "paid") == status::success);
+  CAF_CHECK(code_for(ann, pass{"carl"}) == status::success && sum_of(carl) == 1);
+  CAF_CHECK(report().problems.empty());
+  pass_time(27s);
+  CAF_CHECK(test::contains(report().problems.at(0).text, "31 s")
+            && test::contains(report().problems.at(0).text, "to tally \"bob\""));
+  auto of_two_nodes = report().tables;
+  merge_metrics(of_two_nodes, report().tables);
+  CAF_CHECK_EQUAL(of_two_nodes.at(0).rows.at(0).values.end()[-3], 31.0);
+  slow.run(), slow.on_done();
+  pass_time(2s, 3);
+  CAF_CHECK(code_for(carl, pass{"bob"}, "new") == status::success && report().problems.empty());
+  CAF_CHECK_EQUAL(sum_of(bob), 1001);
+}
+
+CAF_TEST(the due timers of a slow actor delay no others and are reported) {
+  for (auto i = 0; i < 1500; ++i)
+    store_timer(bob, i, now + 1s);
+  store_timer(ann, 0, now + 2s);
+  auto slow = hang(bob);
+  pass_time(2001ms);
+  CAF_CHECK_EQUAL(sum_of(ann), 1);
+  pass_time(30s);
+  CAF_CHECK(report().problems.at(0).subject == "Timer backlog of tally");
+  CAF_CHECK(code_for(ann, remind{}) == status::success);
+  slow.run(), slow.on_done();
+  CAF_CHECK(code_for(bob, remind{}) == status::proposal_queue_full);
+  CAF_CHECK_EQUAL(sum_of(bob), 1500);
+}
+
+CAF_TEST(an old effect is reported even during its backoff) {
+  rows.put_in_queue(
+    {name_of(row_kind::effect, ann, encode_number(1)), encode(effect_row{{"mail", {}}, "id", now}), false, now + 1h},
+    static_cast<std::uint8_t>(due_queue::effects));
+  pass_time(10s, 3);
+  CAF_CHECK(test::contains(report().problems.at(0).text, "type mail"));
+}
+
+CAF_TEST(accepted work comes before requests without starving them) {
+  for (auto i = 0; i < 600; ++i)
+    store_timer({"tally", "timer" + std::to_string(i)}, 0, now - 1ms);
+  work();
+  std::size_t requests = 0;
+  for (; responses.empty(); ++requests)
+    give(batch_of({"tally", std::to_string(requests)}, add{1}));
+  CAF_CHECK_EQUAL(open.proposals.size(), 600U + 16);
+  CAF_CHECK_EQUAL(requests, 16U + 2048 + 1);
+  CAF_CHECK(result_of(responses.begin()->first).error.code == status::proposal_queue_full);
+  CAF_CHECK_EQUAL(responses.size(), requests);
+}
+
+CAF_TEST(a backlog across many actors or effects congests only their type) {
+  backlog found;
+  for (auto i = 0; i < 65'536; ++i) {
+    if (i == 500)
+      CAF_CHECK(!found.congestion(due_queue::messages, bob) && !found.congestion(due_queue::effects, {"mail", {}}));
+    found.add(due_queue::messages, {ann, {"tally", std::to_string(i)}, 2s});
+    found.add(due_queue::effects, {ann, {"mail", {}}, 2s});
+  }
+  CAF_CHECK(found.congestion(due_queue::messages, bob) && !found.congestion(due_queue::messages, {"other", "bob"}));
+  CAF_CHECK(found.congestion(due_queue::effects, {"mail", {}}) && !found.congestion(due_queue::effects, {"sms", {}}));
+  CAF_CHECK(!found.congestion(due_queue::timers, bob));
+}
+
+CAF_TEST(the jobs before and after a slow one finish without it) {
+  std::deque<host_job> pool;
+  job_runner runner{[&](job_kind, auto run_group, auto on_done) { pool.push_back({run_group, on_done}); }};
+  auto drain = [&] {
+    for (const auto& each : std::exchange(pool, {}))
+      each.run(), each.on_done();
+  };
+  std::string finished;
+  std::vector<host_job> jobs;
+  for (auto name : {'a', 'b', 'c', 'd'})
+    jobs.push_back({[&, name] { name == 'b' ? (runner.split_slow_groups(runner.check_interval()), drain()) : void(); },
+                    [&, name] { finished += name; }});
+  runner.start(job_kind::request, jobs, {});
+  CAF_CHECK_EQUAL(pool.size(), 1U);
+  drain();
+  CAF_CHECK_EQUAL(finished, "acdb");
+}
+
+CAF_TEST_FIXTURE_SCOPE_END()

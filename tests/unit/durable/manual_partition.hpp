@@ -1,0 +1,363 @@
+/// A host and the store's rules, without a cluster. The test orders each entry and call, so it reaches races that seeds seldom do.
+#pragma once
+
+#include <caf/test/unit_test.hpp>
+
+#include "actors/durable/host_state.hpp"
+
+namespace host_app {
+
+using namespace kommander;
+using namespace kommander::durable;
+using namespace std::chrono_literals;
+
+struct add {
+  std::int64_t amount = 0;
+};
+KOMMANDER_FIELDS(add, amount)
+
+struct look {
+  std::uint64_t padding = 0;
+};
+KOMMANDER_FIELDS(look, padding)
+
+struct pass {
+  std::string to;
+};
+KOMMANDER_FIELDS(pass, to)
+
+struct fill {
+  std::uint64_t rows = 0, row_bytes = 0, state_bytes = 0, response_bytes = 0;
+};
+KOMMANDER_FIELDS(fill, rows, row_bytes, state_bytes, response_bytes)
+
+struct remind {};
+KOMMANDER_FIELDS(remind)
+
+struct guess {};
+KOMMANDER_FIELDS(guess)
+
+struct vanish {};
+KOMMANDER_FIELDS(vanish)
+
+using cell = std::pair<std::string, std::int64_t>;
+
+/// Changes a table, and may then fail.
+struct edit {
+  std::vector<std::pair<cell, std::optional<std::int64_t>>> changes;
+  bool clears = false;
+  bool fails = false;
+  std::optional<cell> from = {};
+};
+KOMMANDER_FIELDS(edit, changes, clears, fails, from)
+
+struct tally {
+  std::int64_t sum = 0;
+  std::string ballast;
+  table<std::uint64_t, std::string> rows;
+  table<cell, std::int64_t> cells;
+
+  std::int64_t on(const add& x) {
+    return sum += x.amount;
+  }
+
+  std::pair<std::int64_t, std::string> on(const look& x) const {
+    return {sum, std::string(x.padding, ' ')};
+  }
+
+  void on(const pass& x, context& here) {
+    here.send<tally>(x.to, add{1});
+  }
+
+  std::string on(const fill& x) {
+    for (auto first = rows.size(), i = first; i < first + x.rows; ++i)
+      rows.put(i, std::string(x.row_bytes, 'r'));
+    ballast.resize(x.state_bytes);
+    return std::string(x.response_bytes, 'a');
+  }
+
+  void on(const remind&, context& here) {
+    here.send_after("t", 1min, add{1});
+  }
+
+  void on(const guess&) {
+    try {
+      sum += rows.contains(0) ? 1 : 0;
+    } catch (...) {
+      sum = -1;
+    }
+  }
+
+  void on(const vanish&, context& here) {
+    here.destroy();
+  }
+
+  std::vector<std::pair<cell, std::int64_t>> on(const edit& x) {
+    if (x.clears)
+      cells.clear();
+    for (const auto& [key, value] : x.changes)
+      value ? cells.put(key, *value) : void(cells.erase(key));
+    if (x.fails)
+      throw rejection{"no"};
+    return cells.list(1000, x.from);
+  }
+};
+KOMMANDER_FIELDS(tally, sum, ballast, rows, cells)
+KOMMANDER_DURABLE(tally, add, remind, look, pass, fill, guess, vanish, edit)
+
+inline const durable_id ann{"tally", "ann"}, bob{"tally", "bob"};
+
+struct rows_in_memory final : row_storage::partition_writer, row_storage::deadline_reader, partition_rows {
+  std::map<std::string, row, std::less<>> all;
+  std::map<std::string, std::uint8_t> queues;
+  char broken_kind = 0; ///< A read of such a row throws.
+  std::uint32_t applied_version = rules_version;
+  /// Work as the real store would do it: point reads and seeks, and written records including index keys.
+  mutable std::size_t reads = 0;
+  std::size_t records = 0;
+  mutable std::set<std::string, std::less<>> read_by_entry;
+
+  std::optional<row> get(std::string_view name) const override {
+    if (name.starts_with(broken_kind))
+      throw std::runtime_error{"input/output error"};
+    ++reads;
+    read_by_entry.emplace(name);
+    auto found = all.find(name);
+    return found == all.end() ? std::nullopt : std::optional{found->second};
+  }
+
+  void scan(const name_range& names, const row_visitor& visit) const override {
+    ++reads;
+    for (auto next = all.lower_bound(names.first); next != all.end() && next->first < names.end && visit(next->second);)
+      ++next;
+  }
+
+  row_storage::deadline_page scan_deadlines(std::uint8_t queue, hash_range, const row_storage::deadline_cursor& first,
+                                            time_span end) const override {
+    std::set<row_storage::deadline_cursor> index;
+    for (const auto& [name, each] : all)
+      if (each.deadline && queues.at(name) == queue)
+        index.insert({*each.deadline, name});
+    row_storage::deadline_page page;
+    for (auto next = index.lower_bound(first); next != index.end() && !page.next; ++next)
+      next->deadline < end&& page.rows.size() < 512 ? page.rows.push_back(*get(next->row_key))
+                                                    : void(page.next = *next);
+    return page;
+  }
+
+  void count_write(const row& next) {
+    auto old = all.contains(next.name) ? all.at(next.name) : row{};
+    reads += !read_by_entry.contains(next.name);
+    records +=
+      1U + (old.listed != next.listed) + (old.deadline == next.deadline ? 0U : 0U + !!old.deadline + !!next.deadline);
+  }
+
+  void put_in_queue(row next, std::uint8_t queue) override {
+    count_write(next);
+    queues[next.name] = queue;
+    all[next.name] = next;
+  }
+
+  void put(row next) override {
+    put_in_queue(std::move(next), 0);
+  }
+
+  void erase(std::string_view name) override {
+    count_write({std::string{name}});
+    all.erase(std::string{name});
+  }
+
+  void select(std::uint32_t) override {}
+
+  std::uint32_t version() const noexcept override {
+    return applied_version;
+  }
+
+  hlc_timestamp latest_time() const noexcept override {
+    return {};
+  }
+
+  const key_rows& of(const request_key&) const override {
+    return static_cast<const deadline_reader&>(*this);
+  }
+
+  std::optional<std::string> list(const name_range&, hash_range, const row_visitor&) const override {
+    return {};
+  }
+
+  row_counts counts() const override {
+    return {};
+  }
+
+  std::size_t count(row_kind kind) const {
+    return static_cast<std::size_t>(
+      std::ranges::count(all, static_cast<char>(kind), [](auto& x) { return x.first[0]; }));
+  }
+};
+
+/// A second host stands for the successor of one that has crashed. Both have the same fence.
+struct manual_partition {
+  std::shared_ptr<application> code = std::make_shared<application>(application{detail::describe_all<tally>()});
+  std::shared_ptr<host_metrics> counters = std::make_shared<host_metrics>();
+  store_rules rules = make_rules(code);
+  rows_in_memory rows;
+  partition_id partition{1};
+  hash_range keys;
+  millis now = 1000h, steady = 1h, uncertainty = {};
+  std::uint64_t numbers = 0;
+  std::size_t entries = 0, replica_reads = 0;
+  std::unique_ptr<host_state> host;
+  host_output open; ///< Proposals, barriers and calls that the test has not completed.
+  std::map<task_id, failure_or<bytes>> responses;
+  std::map<task_id, host_call> routed;
+  bool routes_calls = true;
+
+  manual_partition() {
+    restart();
+  }
+
+  hlc_timestamp time() {
+    return {static_cast<std::uint64_t>(now.count()) << hlc_timestamp::counter_bits | ++numbers, 1};
+  }
+
+  void restart(millis handler_time_max = 1h) {
+    open = {};
+    routed.clear();
+    host = std::make_unique<host_state>(
+      host_context{partition, keys, code, counters, [this](auto, const auto& reader) { reader(rows.of({})); },
+                   [this] { return time(); }, [](const auto&) { return done{}; }, [this] { return 2 * ++numbers; },
+                   [this] { return steady; }, [this] { return uncertainty; }, handler_time_max});
+    host->set_rules_version(rows.applied_version);
+  }
+
+  /// Runs jobs until the host waits for the test.
+  void work() {
+    for (auto is_busy = true; is_busy;) {
+      auto output = host->take_output();
+      is_busy = !output.jobs.empty();
+      responses.insert(output.responses.begin(), output.responses.end());
+      std::ranges::move(output.proposals, std::back_inserter(open.proposals));
+      std::ranges::move(output.readers, std::back_inserter(open.readers));
+      std::ranges::move(output.calls, std::back_inserter(open.calls));
+      for (auto& [kind, jobs] : output.jobs)
+        for (auto& each : jobs)
+          each.run(), each.on_done();
+    }
+  }
+
+  task_id give(const host_task& task) {
+    auto id = ++numbers;
+    host->on_task(id, encode(task));
+    work();
+    return id;
+  }
+
+  /// Starts a handler that does not return until the test runs the job.
+  host_job hang(const durable_id& actor) {
+    work();
+    host->on_task(++numbers, encode(host_task{batch_of(actor, look{})}));
+    return host->take_output().jobs.at(job_kind::request).at(0);
+  }
+
+  template <class... Messages>
+  request_batch batch_of(const durable_id& actor, const Messages&... messages) {
+    return {actor, 7, ++numbers, now + 10s, {}, {actor_request{detail::pack(messages)}...}};
+  }
+
+  /// Takes the only open proposal.
+  host_proposal take_proposal() {
+    work();
+    CAF_REQUIRE_EQUAL(open.proposals.size(), 1U);
+    return std::exchange(open.proposals, {}).front();
+  }
+
+  host_proposal proposal_for(const host_task& task) {
+    give(task);
+    return take_proposal();
+  }
+
+  failure apply(const host_proposal& proposal) {
+    ++entries;
+    rows.read_by_entry.clear();
+    try {
+      auto before = rows.reads;
+      rules.apply(entry{{}, {}, time(), entry_kind::command, proposal.type, proposal.payload, {}, 0, now}, rows);
+      replica_reads += rows.reads - before;
+      return {status::success, {}};
+    } catch (const rejection& why) {
+      return {status::rejected, why.what()};
+    }
+  }
+
+  /// Completes everything that is open.
+  void commit() {
+    for (std::uint64_t before = 0, steps = 1; std::exchange(before, steps) != steps;) {
+      work();
+      for (const auto& each : std::exchange(open.proposals, {}))
+        each.on_done(apply(each)), ++steps;
+      for (const auto& each : std::exchange(open.readers, {}))
+        each({status::success, {}}), ++steps;
+      for (const auto& each : routes_calls ? std::exchange(open.calls, {}) : std::vector<host_call>{})
+        route(each), ++steps;
+      steps += std::erase_if(routed, [&](const auto& each) {
+        return responses.contains(each.first) && (each.second.on_done(responses.at(each.first), {}), true);
+      });
+    }
+  }
+
+  void route(const host_call& call) {
+    if (call.is_query)
+      call.on_done(rules.query({partition, call.payload, rules_version, {}, keys}, rows), time());
+    else
+      host->on_task(routed.emplace(++numbers, call).first->first, call.payload);
+  }
+
+  template <class Result = request_batch_result>
+  Result result_of(task_id task) {
+    commit();
+    return decode<Result>(responses.at(task).value()).value();
+  }
+
+  request_batch_result run(const request_batch& asked) {
+    return result_of(give(asked));
+  }
+
+  static std::int64_t sum_in(const request_batch_result& x) {
+    return decode<std::pair<std::int64_t, std::string>>(x.responses.at(0).payload).value().first;
+  }
+
+  std::int64_t sum_of(const durable_id& actor) {
+    auto asked = batch_of(actor, look{});
+    asked.client_id = 8;
+    return sum_in(run(asked));
+  }
+
+  /// Adds 1 under an idempotency key, and returns the sum.
+  std::int64_t add_once() {
+    auto asked = batch_of(ann, add{1});
+    asked.requests[0].key = "key";
+    run(asked);
+    return sum_of(ann);
+  }
+
+  /// Lets time pass in steps, and completes the work that falls due.
+  void pass_time(millis step, int steps = 1) {
+    for (; steps > 0; --steps) {
+      steady += step;
+      jump(step);
+    }
+  }
+
+  /// Does the same with only the log clock.
+  void jump(millis time) {
+    now += time;
+    commit();
+  }
+
+  /// Lets queued removals give up waiting for a write set.
+  void flush() {
+    jump(expiry_delay);
+  }
+};
+
+} // namespace host_app
