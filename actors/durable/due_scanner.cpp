@@ -11,7 +11,7 @@ constexpr millis audit_interval_min{1000}, audit_interval_max{60'000};
 
 /// An audit reads this many pages per queue at most, and each one postpones the next audit.
 constexpr int audit_pages_max = 256;
-constexpr millis audit_delay_per_page{25};
+constexpr millis audit_delay_per_page{25}, audit_recent_window{60'000};
 
 /// Bookkeeping is read this late, so that it comes in larger pages and its guards have expired.
 constexpr millis bookkeeping_lag{100};
@@ -109,6 +109,8 @@ audit_result audit(const host_context& context) {
     auto last_page = result.pages + (queue < due_queue::inbox ? audit_pages_max : 1);
     row_storage::deadline_page page{{}, row_storage::deadline_cursor{}};
     while (page.next && page.next->deadline < end && result.pages < last_page) {
+      if (queue != due_queue::effects && last_page - result.pages == audit_pages_max / 2)
+        page.next = std::max(*page.next, {now - audit_recent_window}); // one huge backlog must not hide the newer ones
       page = read_page(context, queue, *page.next, end);
       result.pages += page.rows.empty() ? 0 : 1;
       for (const auto& each : page.rows) {
@@ -126,16 +128,19 @@ audit_result audit(const host_context& context) {
 
 void due_scanner::poll(due_queue queue) {
   auto& state = queues_[static_cast<std::size_t>(queue)];
-  if (state.is_reading)
-    return;
-  if (!state.is_behind)
-    state.next = std::min(state.next, cursor{std::exchange(state.retry_from, never)});
   auto lag = queue >= due_queue::messages ? bookkeeping_lag : millis{0};
-  if (!io_.is_due(std::chrono::floor<millis>(state.next.deadline) + 2 * lag + millis{1}))
-    return;
-  state.is_reading = true;
-  time_span end = io_.now() - lag;
-  auto read = [queue, first = std::exchange(state.next, {never}), end](const host_context& context) {
+  if (!state.retry.is_reading && is_retrying(queue))
+    read_next_page(queue, true, state.reached);
+  if (!state.first.is_reading
+      && io_.is_due(std::chrono::floor<millis>(state.first.next.deadline) + 2 * lag + millis{1}))
+    read_next_page(queue, false, io_.now() - lag);
+}
+
+void due_scanner::read_next_page(due_queue queue, bool is_retry, time_span end) {
+  auto& state = queues_[static_cast<std::size_t>(queue)];
+  auto& current = is_retry ? state.retry : state.first;
+  current.is_reading = true;
+  auto read = [queue, first = std::exchange(current.next, {never}), end](const host_context& context) {
     auto page = read_page(context, queue, first, end);
     due_work work;
     for (auto& each : page.rows)
@@ -143,14 +148,18 @@ void due_scanner::poll(due_queue queue) {
     work.next = std::move(page.next);
     return work;
   };
-  io_.submit(job_kind::internal, read, [this, queue, &state, end](failure_or<due_work>& work) {
+  io_.submit(job_kind::internal, read, [this, queue, &state, &current, is_retry, end](failure_or<due_work>& work) {
     auto next = work && work->next ? *work->next : cursor{never};
-    state.is_reading = false;
-    state.is_behind = next.deadline < end;
-    state.next = std::min(state.next, next);
-    schedule_audit();
-    if (work)
+    current.is_reading = false;
+    auto& successor = next.deadline < end ? current.next : state.first.next;
+    successor = std::min(successor, next);
+    if (!is_retry)
+      state.reached = std::max(state.reached, std::min(next.deadline + time_span{1}, end));
+    audit_at_ = std::min(audit_at_, io_.now() + audit_interval_min);
+    if (work) {
+      work->is_retry = is_retry;
       on_due_(queue, *work);
+    }
   });
 }
 
@@ -171,25 +180,29 @@ void due_scanner::poll_audit() {
       auto head = result->heads[index].value_or(never);
       // The removal of a row that has only just expired is probably still queued.
       auto is_recent = queue >= due_queue::inbox && head < io_.now() && head > io_.now() - 5 * audit_interval_min;
-      queues_[index].retry_from = is_recent ? never : head;
+      if (auto& state = queues_[index]; head >= state.reached)
+        state.first.next = std::min(state.first.next, cursor{head});
+      else if (!is_recent && !is_retrying(queue))
+        state.retry.next = {head};
     }
     backlog_ = std::make_shared<backlog>(std::move(result->found));
     io_.context->counters->set_backlog(io_.context->partition, backlog_);
   });
 }
 
-void due_scanner::schedule_audit() {
-  audit_at_ = std::min(audit_at_, io_.now() + audit_interval_min);
+bool due_scanner::is_retrying(due_queue queue) const {
+  const auto& retry = queues_[static_cast<std::size_t>(queue)].retry;
+  return retry.is_reading || retry.next.deadline != never;
 }
 
 void due_scanner::on_commit(const earliest_deadlines& added) {
   for (std::size_t i = 0; i < queues_.size(); ++i)
-    if (added.by_queue[i] && *added.by_queue[i] <= queues_[i].next.deadline)
-      queues_[i].next = {*added.by_queue[i]};
+    if (added.by_queue[i] && *added.by_queue[i] <= queues_[i].first.next.deadline)
+      queues_[i].first.next = {*added.by_queue[i]};
 }
 
 bool due_scanner::try_rewind(due_queue queue, millis deadline) {
-  auto& state = queues_[static_cast<std::size_t>(queue)];
+  auto& state = queues_[static_cast<std::size_t>(queue)].retry;
   if (!state.is_reading)
     state.next = std::min(state.next, cursor{deadline});
   return !state.is_reading;

@@ -1,6 +1,7 @@
 /// Finds a partition's due rows. One cursor per `due_queue` follows the clock, and reports each row once.
 ///
-/// A periodic *audit* reads the rows that are still due. It measures the `backlog`, and rewinds the cursors to retry them.
+/// A periodic *audit* reads the rows that are still due. It measures the `backlog`, and starts a retry pass over them.
+/// That has a second cursor, so rows that stay due never delay new ones.
 #pragma once
 
 #include "actors/durable/host_context.hpp"
@@ -15,6 +16,7 @@ struct due_work {
   std::vector<row> inbox_receipts;
   std::vector<cleanup_change> expiries;
   std::optional<row_storage::deadline_cursor> next;
+  bool is_retry = false;
 };
 
 class due_scanner {
@@ -27,8 +29,10 @@ public:
 
   void on_commit(const earliest_deadlines& added);
 
-  /// Makes the next page start at `deadline`. Returns false while a page is being read, since that would arrive first.
+  /// Makes the next retry page start at `deadline`. Returns false while a page is being read, since that would arrive first.
   bool try_rewind(due_queue queue, millis deadline);
+
+  [[nodiscard]] bool is_retrying(due_queue queue) const;
 
   [[nodiscard]] const std::shared_ptr<const backlog>& latest_backlog() const noexcept {
     return backlog_;
@@ -39,15 +43,17 @@ private:
 
   static constexpr time_span never = steady_time_max;
 
-  struct queue_state {
-    cursor next = {};
-    time_span retry_from =
-      never; ///< Applies once the cursor has caught up, so that stuck rows cannot starve later ones.
+  struct pass {
+    cursor next;
     bool is_reading = false;
-    bool is_behind = false;
   };
 
-  void schedule_audit();
+  struct queue_state {
+    pass first = {}, retry = {{never}};
+    time_span reached = {}; ///< The first pass has reported rows before this deadline, so a retry pass ends here.
+  };
+
+  void read_next_page(due_queue queue, bool is_retry, time_span end);
 
   host_io& io_;
   std::function<void(due_queue, due_work&)> on_due_;

@@ -6,8 +6,9 @@ namespace kommander::durable {
 
 namespace {
 
-/// Batches in flight. Accepted work comes first: requests get what it leaves of their window, but never starve.
-constexpr std::size_t accepted_window = 1024, request_window = 512, request_window_min = 16;
+/// Batches in flight. Accepted work comes first: requests get what it leaves of their window, but always more than
+/// there are threads, so that neither it nor slow requests can starve them.
+constexpr std::size_t accepted_window = 1024, request_window = 512, request_window_min = 80;
 
 /// Batches of one kind on the pool. It bounds the write sets that can appear beyond `pending_write_bytes_max`.
 constexpr std::size_t running_batches_max = 128;
@@ -17,13 +18,16 @@ constexpr std::size_t batch_inputs_max = 1024;
 /// New batches wait while the pending write sets reach this size.
 constexpr std::size_t pending_write_bytes_max = std::size_t{16} << 20;
 
-/// Limits on queued tasks. Half of the partition's is reserved for idle actors, so that slow ones cannot close it.
+/// Limits on queued tasks. Half of the partition's is reserved for short queues, so that slow ones cannot close it.
 constexpr std::size_t actor_input_bytes_max = std::size_t{4} << 20, input_bytes_max = std::size_t{64} << 20;
 constexpr std::size_t input_overhead_bytes = 1024, waiting_requests_max = 2048;
 
 /// Limits on due rows in memory. The others wait in the store.
-constexpr std::size_t actor_due_rows_max = 256, queued_due_rows_max = 16'384, receipt_checks_max = 4096;
+constexpr std::size_t actor_due_rows_max = 256, queued_due_rows_max = 32'768, receipt_checks_max = 4096;
 constexpr std::size_t queued_expiry_bytes_max = std::size_t{512} << 10;
+
+/// How long a task waits for its actors. Operators and clients of release 0.9.0 get longer, because they see an error.
+constexpr millis task_wait{1000};
 
 constexpr int batch_retries_max = 3;
 
@@ -75,6 +79,9 @@ bool is_retry_of(const actor_input& original, const actor_input& next) {
   if (auto* a = std::get_if<request_batch>(&original), *b = std::get_if<request_batch>(&next);
       a != nullptr && b != nullptr)
     return a->number == b->number && a->client_id == b->client_id;
+  if (auto* a = std::get_if<effect_result>(&original), *b = std::get_if<effect_result>(&next);
+      a != nullptr && b != nullptr)
+    return a->id == b->id && a->last_error == b->last_error;
   auto *a = std::get_if<inbox_input>(&original), *b = std::get_if<inbox_input>(&next);
   return a != nullptr && b != nullptr && a->content.envelopes.front().position == b->content.envelopes.front().position
          && a->content.sender == b->content.sender;
@@ -127,10 +134,11 @@ void host_state::on_task(task_id task, const bytes& payload) {
   auto content = decode<host_task>(payload);
   const auto* all = content ? std::get_if<bundle>(&*content) : nullptr;
   if (all == nullptr || all->items.empty() || all->items.size() > bundle_items_max) {
-    tasks_.open(task, std::nullopt);
+    tasks_.open(task, std::nullopt,
+                content && std::holds_alternative<effect_result>(*content) ? task_wait : 5 * task_wait);
     return on_item({task}, std::move(content), payload.size(), false);
   }
-  tasks_.open(task, all->items.size());
+  tasks_.open(task, all->items.size(), task_wait);
   for (std::size_t i = 0; i < all->items.size(); ++i) // a slow actor's item must not pin its whole bundle
     on_item({task, i}, decode<host_task>(all->items[i].compacted()), all->items[i].size(), true);
 }
@@ -149,14 +157,25 @@ void host_state::on_item(task_slot slot, failure_or<host_task> task, std::size_t
     if (auto advanced = io_.context->advance(incoming->content.time); !advanced)
       return reject(input, advanced.error());
   }
+  if (const auto* batch = std::get_if<request_batch>(content.get());
+      batch != nullptr && tasks_.complete_from_cache(slot, *batch))
+    return;
   auto known = actors_.find(*actor);
-  if (known != actors_.end())
-    for (auto& each : known->second.inputs)
-      if (is_retry_of(*each.content, *content))
-        return tasks_.complete(std::exchange(each.slot, slot), {status::pending});
-  if (auto error = check_capacity(known != actors_.end() ? &*known : nullptr, input))
+  auto* busy = known != actors_.end() ? &*known : nullptr;
+  queued_input* queued = nullptr;
+  if (busy != nullptr)
+    for (auto& each : busy->second.inputs)
+      queued = is_retry_of(*each.content, *content) ? &each : queued;
+  if (queued != nullptr)
+    tasks_.complete(std::exchange(queued->slot, slot), {status::pending});
+  else if (auto error = check_capacity(busy, input))
     return reject(input, *error);
-  enqueue(*actor, std::move(input));
+  else
+    enqueue(*actor, std::move(input));
+  // Few effect results are in flight at a time, so those of a stuck actor must not wait for their commit.
+  if (busy != nullptr && !busy->second.position && std::holds_alternative<effect_result>(*content)
+      && io_.now() >= busy->second.started_at + task_wait)
+    tasks_.complete(slot, {});
 }
 
 /// `actor` is null if it is idle.
@@ -164,14 +183,14 @@ std::optional<failure> host_state::check_capacity(actor_ptr actor, const queued_
   if (!is_enabled_)
     return upgrade_error();
   auto is_request = std::holds_alternative<request_batch>(*input.content);
-  // Requests may use only a part of an actor's queue, so that they cannot lock out its messages.
+  // Requests may use only a part of each limit, so that they cannot lock out messages.
+  auto share = [&](std::size_t limit) { return is_request ? limit / 4 * 3 : limit; };
   if (actor != nullptr
-      && (actor->second.input_bytes >= actor_input_bytes_max / 4 * (is_request ? 3 : 4)
-          || input_bytes_ >= input_bytes_max / 2))
+      && actor->second.input_bytes >= share(actor_input_bytes_max / (input_bytes_ < input_bytes_max / 2 ? 1 : 32)))
     return failure{status::proposal_queue_full,
                    describe_actor(actor->first) + " has " + std::to_string(actor->second.inputs.size())
                      + " batches waiting, and its queue is full; retry later, or spread its work over more actors"};
-  if (input_bytes_ >= input_bytes_max || (is_request && requests_.waiting.size() >= waiting_requests_max))
+  if (input_bytes_ >= share(input_bytes_max) || (is_request && requests_.waiting.size() >= waiting_requests_max))
     return failure{status::proposal_queue_full, "partition " + to_string(io_.context->partition) + " has "
                                                   + std::to_string(actors_.size())
                                                   + " actors with work waiting, and its queue is full; retry later"};
@@ -193,7 +212,11 @@ void host_state::on_effect_lost(const std::string& id) {
 void host_state::respond(const queued_input& input, input_result& result) {
   if (auto* pushed = std::get_if<push_result>(&result))
     pushed->time = io_.context->now();
-  tasks_.complete(input.slot, {status::success, std::visit([](const auto& each) { return encode(each); }, result)});
+  auto response = std::visit([](const auto& each) { return encode(each); }, result);
+  if (auto* batch = std::get_if<request_batch_result>(&result);
+      batch != nullptr && batch->code == request_batch_status::handled)
+    tasks_.cache_if_abandoned(input.slot, std::get<request_batch>(*input.content), response);
+  tasks_.complete(input.slot, {status::success, std::move(response)});
 }
 
 void host_state::reject(const queued_input& input, const failure& error) {
@@ -208,11 +231,12 @@ void host_state::reject(const queued_input& input, const failure& error) {
 // -- due rows ---------------------------------------------------------------------------------------------------------
 
 void host_state::poll_due_rows() {
-  std::erase_if(skipped_, [this](const auto& each) {
-    auto actor = actors_.find(each.first.first);
-    return (actor == actors_.end() || actor->second.due_rows.empty())
-           && scanner_.try_rewind(each.first.second, each.second);
-  });
+  std::erase_if(skipped_,
+                [this](const auto& each) { return !each.second && !scanner_.is_retrying(each.first.second); });
+  for (auto& [key, deadline] : skipped_)
+    if (auto actor = actors_.find(key.first); deadline && (actor == actors_.end() || actor->second.due_rows.empty())
+                                              && scanner_.try_rewind(key.second, *deadline))
+      deadline.reset();
   auto expiry_load = cleanup_.size_bytes() / queued_expiry_bytes_max,
        check_load = inbox_.pending_checks() / receipt_checks_max;
   if (due_row_count_ < queued_due_rows_max && expiry_load + check_load < 64) // version 1 put all rows in this queue
@@ -234,9 +258,10 @@ void host_state::on_due(due_queue queue, due_work& work) {
     auto known = actors_.find(actor);
     if (known != actors_.end() && known->second.due_rows.contains(name))
       continue;
-    if (skipped_.contains({actor, queue})
-        || (known != actors_.end() && known->second.due_rows.size() >= actor_due_rows_max)) {
-      skipped_.try_emplace({actor, queue}, deadline);
+    if (auto earlier = skipped_.find({actor, queue}); earlier != skipped_.end() && (earlier->second || !work.is_retry))
+      continue;
+    if (known != actors_.end() && known->second.due_rows.size() >= actor_due_rows_max) {
+      skipped_[{actor, queue}] = deadline;
       continue;
     }
     ++due_row_count_;
@@ -288,6 +313,7 @@ void host_state::start_batch(actor_ptr it) {
   ++queue.running;
   ++queue.in_flight;
   state.is_uncertain = false;
+  state.started_at = io_.now();
   batch_job job{it->first, {}, time_of(io_.committed_time), scanner_.latest_backlog()};
   for (auto next = state.inputs.begin(); next != state.inputs.end() && job.inputs.size() < batch_inputs_max; ++next)
     job.inputs.push_back(next->content);

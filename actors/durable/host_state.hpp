@@ -43,6 +43,7 @@ private:
   struct activation {
     std::list<queued_input> inputs;
     std::size_t input_bytes = 0;
+    millis started_at = {};                                 ///< Of the current batch.
     std::set<std::string> due_rows;                         ///< Names of the `due_row` inputs.
     job_kind kind = job_kind::request;                      ///< `accepted` if an input is not a request from outside.
     std::optional<std::list<actor_ptr>::iterator> position; ///< In its run queue. Unset during a batch.
@@ -89,7 +90,8 @@ private:
   std::size_t input_bytes_ = 0, due_row_count_ = 0;
   std::size_t pending_bytes_ = 0; ///< Total size of pending write sets.
   /// Deadline of the first due row that did not fit into its actor's queue. Later ones are skipped too, to keep their order.
-  std::map<std::pair<durable_id, due_queue>, millis> skipped_;
+  /// Unset while a retry pass fetches them.
+  std::map<std::pair<durable_id, due_queue>, std::optional<millis>> skipped_;
   std::set<std::string> running_effect_ids_; ///< An id stays until the batch that handles its result has finished.
 };
 

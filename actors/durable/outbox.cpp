@@ -119,7 +119,7 @@ void outbox::on_response(handle it, const failure_or<bytes>& response) {
   auto code = result.error().code;
   if (code == status::pending || code == status::partition_moved) // slow receivers give way when channels are scarce
     return finish(it, channels_.size() < receiver_channels_max || io_.now() < it->second.started_at + push_retry_delay);
-  if (code != status::proposal_queue_full) {
+  if (code != status::proposal_queue_full || head.numbers.size() > 1) { // the row turns the retries into probes
     auto row = head.row.value_or(channel_row{});
     if (++row.attempts >= failed_pushes_max && row.last_error.empty())
       row.last_error = "the receiver's partition does not respond, or accepts no entries: " + result.error().message;

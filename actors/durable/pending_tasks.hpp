@@ -2,6 +2,7 @@
 /// bundle, and use up the worker's task limit. The sender retries a `pending` item, and the retry joins the original.
 #pragma once
 
+#include <deque>
 #include <set>
 
 #include "actors/durable/host_context.hpp"
@@ -19,10 +20,14 @@ public:
   explicit pending_tasks(host_io& io) : io_{io} {}
 
   /// `bundle_size` is unset for a task that is not a bundle.
-  void open(task_id task, std::optional<std::size_t> bundle_size);
+  void open(task_id task, std::optional<std::size_t> bundle_size, millis wait_max);
 
   /// Does nothing if the task has already had its response.
   void complete(task_slot slot, actor_response response);
+
+  /// A read leaves no receipt. If it finished between `pending` and its retry, it would run again, and possibly forever.
+  void cache_if_abandoned(task_slot slot, const request_batch& batch, const bytes& response);
+  bool complete_from_cache(task_slot slot, const request_batch& batch);
 
   void flush();
 
@@ -39,6 +44,10 @@ private:
   host_io& io_;
   std::map<task_id, task_state> tasks_;
   std::set<std::pair<millis, task_id>> by_time_;
+  std::map<std::tuple<std::uint64_t, std::uint64_t, durable_id>, bytes, std::less<>>
+    cache_; ///< By batch number, client and actor.
+  std::deque<std::pair<millis, decltype(cache_)::iterator>> cache_expiry_;
+  std::size_t cache_bytes_ = 0;
 };
 
 } // namespace kommander::durable

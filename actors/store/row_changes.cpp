@@ -1,5 +1,6 @@
 #include "actors/store/row_changes.hpp"
 
+#include <algorithm>
 #include <array>
 
 namespace kommander::row_storage {
@@ -83,6 +84,7 @@ void row_changes::rollback() {
 change_summary row_changes::add_to(rocksdb::WriteBatch& batch, const store_rules& rules) const {
   change_summary summary;
   const auto& prefix = base_.prefix;
+  std::vector<std::pair<std::string, bool>> index_keys; // true: added
   for (const auto& [row_key, each] : rows_) {
     const auto& body = each.pending.body;
     const auto& before = each.stored;
@@ -92,15 +94,14 @@ change_summary row_changes::add_to(rocksdb::WriteBatch& batch, const store_rules
     auto key = concat_key(prefix, table::rows, row_key);
     body ? put_body(batch, key, *body) : require_ok(batch.Delete(key));
     if (after.listed != before.listed)
-      require_ok(after.listed ? batch.Put(prefix + name_key(row_key), {}) : batch.Delete(prefix + name_key(row_key)));
+      index_keys.emplace_back(name_key(row_key), after.listed);
     auto is_rescheduled = after.deadline != before.deadline || after.queue != before.queue;
     if (before.deadline && is_rescheduled)
-      require_ok(batch.Delete(prefix + deadline_key(before.queue, *before.deadline, row_key)));
+      index_keys.emplace_back(deadline_key(before.queue, *before.deadline, row_key), false);
     if (after.deadline && is_rescheduled) {
-      auto index_key = deadline_key(after.queue, *after.deadline, row_key);
-      require_ok(batch.Put(prefix + index_key, {}));
+      index_keys.emplace_back(deadline_key(after.queue, *after.deadline, row_key), true);
       if (after.queue == 0)
-        summary.deadline_keys.push_back(std::move(index_key));
+        summary.deadline_keys.push_back(index_keys.back().first);
     }
     if (after.size != before.size || after.listed != before.listed) {
       auto& delta = summary.sizes[bucket_of(key_hash_of(row_key))];
@@ -114,6 +115,9 @@ change_summary row_changes::add_to(rocksdb::WriteBatch& batch, const store_rules
     }
     summary.row_keys.emplace_back(row_key, after.size - before.size);
   }
+  std::ranges::sort(index_keys); // RocksDB inserts a key much faster if it follows the previous one
+  for (const auto& [key, is_added] : index_keys)
+    require_ok(is_added ? batch.Put(prefix + key, {}) : batch.Delete(prefix + key));
   return summary;
 }
 

@@ -18,6 +18,12 @@ constexpr millis deadline_margin{5000};
 /// An actor with this many pending requests is shed on its own, and leaves an eighth of the limits to the others.
 constexpr std::size_t backlogged_requests_min = 16;
 
+/// Extra backoff per parked actor. Without it, the retries of a long queue would take most of the leader's time.
+constexpr time_span backoff_per_parked_actor{500};
+
+/// This many parked actors just wait out their backoff. Their own queues may be the full ones, which no response drains.
+constexpr std::size_t parked_unreleased_max = 64;
+
 /// Size of a request without its content.
 constexpr std::size_t request_overhead_bytes = 32;
 
@@ -82,6 +88,7 @@ std::vector<batch_attempt> batcher_core::take_attempts(time_point now) {
   while (!queues_by_due_time_.empty() && queues_by_due_time_.begin()->first <= now) {
     auto it = queues_.find(queues_by_due_time_.begin()->second);
     auto& queue = it->second;
+    parked_.erase({queue.parked_as, it->first});
     expire(queue, now);
     if (!queue.requests.empty() && queue.attempt == 0 && queue.retry_at <= now)
       attempts.push_back(begin_attempt(it->first, queue, now));
@@ -166,7 +173,17 @@ void batcher_core::on_response(const durable_id& actor, std::uint64_t attempt, c
     on_failure(queue, {status::result_lost, "the leader's response is unreadable: " + result.error().message}, false,
                now);
   }
+  auto is_handled = result && result->code == request_batch_status::handled;
+  if (!queue.requests.empty() && (result ? result->error.code : result.error().code) == status::proposal_queue_full) {
+    queue.retry_at += backoff_per_parked_actor * std::min<std::ptrdiff_t>(std::ssize(parked_), 10'000);
+    parked_.emplace(queue.parked_as = queue.requests.front().expires, actor);
+  }
   schedule(it);
+  if (is_handled && parked_.size() > parked_unreleased_max) {
+    auto next = queues_.find(parked_.extract(parked_.begin()).value().second);
+    next->second.retry_at = now;
+    schedule(next);
+  }
 }
 
 void batcher_core::on_result(actor_queue& queue, request_batch_result& result, time_point now) {
@@ -277,6 +294,7 @@ void batcher_core::stop() {
                              failure{status::stopping, "the node or client has ended, so the request was not applied"});
   }
   queues_.clear();
+  parked_.clear();
   queues_by_due_time_.clear();
 }
 

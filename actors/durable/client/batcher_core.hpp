@@ -86,7 +86,8 @@ private:
     std::size_t unbatched = 0; ///< This many leading requests must each be sent alone.
     std::optional<failure> cause;
     time_point retry_at{};
-    time_point due{}; ///< Key in `queues_by_due_time_`.
+    time_point parked_as{}; ///< Key in `parked_`, if it is there.
+    time_point due{};       ///< Key in `queues_by_due_time_`.
   };
 
   using queue_map = std::map<durable_id, actor_queue>;
@@ -108,6 +109,8 @@ private:
   time_span response_grace_period_;
   queue_map queues_;
   std::set<std::pair<time_point, durable_id>> queues_by_due_time_;
+  /// Actors whose last attempt met a full queue, by the expiry of their first request. Each response releases one.
+  std::set<std::pair<time_point, durable_id>> parked_;
   std::size_t pending_request_count_ = 0, pending_request_bytes_ = 0;
   std::uint64_t last_batch_number_ = 0, last_attempt_ = 0;
   millis unknown_until_{0};

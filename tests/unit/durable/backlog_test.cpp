@@ -45,7 +45,42 @@ CAF_TEST(a bundle does not wait for a slow actor and the retry joins the origina
   task = give(bundle{{for_bob}});
   slow.run(), slow.on_done();
   CAF_CHECK(result_of<bundle_result>(task).responses.at(0).code == status::success);
-  CAF_CHECK_EQUAL(counters->read().types.at("tally").messages, 3U);
+  CAF_CHECK(counters->read().types.at("tally").messages == 3U);
+}
+
+CAF_TEST(a read that finishes before its retry arrives does not run again) {
+  auto slow = hang(bob);
+  bundle read{{encode(host_task{batch_of(bob, look{})})}};
+  give(read);
+  pass_time(1s);
+  slow.run(), slow.on_done();
+  commit();
+  CAF_CHECK(result_of<bundle_result>(give(read)).responses.at(0).code == status::success);
+  CAF_CHECK(counters->read().types.at("tally").messages == 2U);
+}
+
+CAF_TEST(the effect results of a stuck actor do not wait for their commit) {
+  auto slow = hang(bob);
+  pass_time(1s);
+  auto task = give(effect_result{name_of(row_kind::effect, bob, encode_number(1)), "id"});
+  CAF_CHECK(responses.at(task).ok());
+}
+
+CAF_TEST(a timer does not wait until a busy actor has worked off its earlier ones) {
+  for (auto i = 0; i < 3000; ++i)
+    store_timer(bob, i, now - 1s);
+  store_timer(ann, 0, now - 1ms);
+  for (auto step = 0; step < 10; ++step) { // a page takes as long as a commit
+    auto output = host->take_output();
+    for (auto& [kind, jobs] : output.jobs)
+      for (auto& each : jobs)
+        each.run(), each.on_done();
+    for (const auto& each : output.proposals)
+      each.on_done(apply(each));
+  }
+  CAF_CHECK(rows.all.contains(name_of(row_kind::record, ann)) && rows.count(row_kind::timer) > 1000);
+  commit();
+  CAF_CHECK_EQUAL(sum_of(bob), 3000);
 }
 
 CAF_TEST(a full queue at one actor leaves the partition open and holds no worker task) {
@@ -112,8 +147,8 @@ CAF_TEST(accepted work comes before requests without starving them) {
   std::size_t requests = 0;
   for (; responses.empty(); ++requests)
     give(batch_of({"tally", std::to_string(requests)}, add{1}));
-  CAF_CHECK_EQUAL(open.proposals.size(), 600U + 16);
-  CAF_CHECK_EQUAL(requests, 16U + 2048 + 1);
+  CAF_CHECK_EQUAL(open.proposals.size(), 600U + 80);
+  CAF_CHECK_EQUAL(requests, 80U + 2048 + 1);
   CAF_CHECK(result_of(responses.begin()->first).error.code == status::proposal_queue_full);
   CAF_CHECK_EQUAL(responses.size(), requests);
 }

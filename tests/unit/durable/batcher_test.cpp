@@ -270,6 +270,27 @@ CAF_TEST(pending requests are bounded in number and size) {
   CAF_CHECK(texts_in(at.next()) == "d");
 }
 
+CAF_TEST(a backlogged actor leaves a part of the limits to the others) {
+  desk at{{.requests_max = 80}};
+  for (auto i = 1; i <= 80; ++i)
+    at.add(std::to_string(i));
+  at.add("other", bob);
+  CAF_CHECK(at.ends.size() == 10 && at.end_of("other") == status::pending);
+}
+
+CAF_TEST(responses pace the retries of many actors that have met a full queue) {
+  desk at;
+  for (auto i = 0; i < 1000; ++i)
+    at.add(std::to_string(i), {"account", std::to_string(i)});
+  auto attempts = at.core.take_attempts(at.now);
+  for (std::size_t i = 10; i < attempts.size(); ++i)
+    at.fail(attempts[i], status::proposal_queue_full);
+  CAF_CHECK(at.core.take_attempts(at.now += 50ms).size() < 100);
+  for (std::size_t i = 0; i < 10; ++i)
+    at.handle(attempts[i]);
+  CAF_CHECK(at.core.take_attempts(at.now).size() == 10);
+}
+
 CAF_TEST(sustained overload of one actor is rejected at once and other actors are served) {
   desk at;
   std::size_t sent = 0;
