@@ -167,7 +167,8 @@ void host_state::on_item(task_slot slot, failure_or<host_task> task, std::size_t
     for (auto& each : busy->second.inputs)
       queued = is_retry_of(*each.content, *content) ? &each : queued;
   if (queued != nullptr)
-    tasks_.complete(std::exchange(queued->slot, slot), {status::pending});
+    queued->slot =
+      slot; // the earlier task times out; an immediate response could make two senders displace each other forever
   else if (auto error = check_capacity(busy, input))
     return reject(input, *error);
   else
@@ -225,6 +226,9 @@ void host_state::reject(const queued_input& input, const failure& error) {
     response = {status::success, encode(request_batch_result{request_batch_status::failed, io_.now(), {}, response})};
   else if (std::holds_alternative<resolve_request>(*input.content))
     response = {status::success, encode(response)};
+  else if (error.code
+           != status::proposal_queue_full) // the log's `partition_moved` must not cause a retry without backoff
+    response.code = status::errored;
   tasks_.complete(input.slot, std::move(response));
 }
 

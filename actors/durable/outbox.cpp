@@ -69,7 +69,8 @@ void outbox::flush() {
     auto on_done = [this, sent](const failure_or<bytes>& response, const hlc_timestamp&) {
       bundler_.on_response(sent, response, [&](handle it, const failure_or<bytes>& item) {
         destination_of(it->first).is_unreachable = !response && response.error().code != status::proposal_queue_full;
-        on_response(it, item);
+        on_response(it,
+                    destination_of(it->first).is_unreachable ? failure{status::errored, item.error().message} : item);
       });
     };
     io_.output.calls.push_back({false, sent.key_hash, std::move(payload), std::move(on_done)});

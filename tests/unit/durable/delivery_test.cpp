@@ -107,6 +107,16 @@ CAF_TEST(an acknowledgement of an earlier incarnation of the sender removes no m
   CAF_CHECK_EQUAL(sum_of(bob), 2);
 }
 
+CAF_TEST(a push that meets the fence of a split is retried after a backoff) {
+  send_one();
+  route(std::exchange(open.calls, {}).at(0));
+  take_proposal().on_done({status::partition_moved, "fenced"});
+  commit();
+  CAF_CHECK_EQUAL(sum_of(bob), 0);
+  pass_time(2s);
+  CAF_CHECK_EQUAL(sum_of(bob), 1);
+}
+
 CAF_TEST(open messages of release 0 9 continue after their receipt) {
   store_old_channel({2, 77});
   pass_time(1s, 30);
