@@ -219,7 +219,7 @@ struct application_report {
   std::vector<reported_problem> problems = {}; ///< Shown as findings.
 };
 
-/// Adds one node's metrics to `sum` by name, and sorts the rows by key. Columns named `oldest_*` take the maximum.
+/// Adds one node's metrics to `sum`, matching tables, rows and columns by name. Rows end up sorted by key.
 void merge_metrics(std::vector<metric_table>& sum, const std::vector<metric_table>& more);
 
 /// Audit log record of an administrative change, a download or a denied request.

@@ -43,7 +43,7 @@
 /// response. A `const` handler with no context or a `const` one is a *read* and appends no entry. To reject a message,
 /// `throw rejection{reason}`. Any exception rolls the actor back.
 ///
-/// Actors run in parallel. A handler may run several times for a message, so use `context::emit` for side effects.
+/// A handler may run several times for a message, and only one run commits. Use `context::emit` for side effects.
 #define KOMMANDER_DURABLE(type, ...)                                                                                   \
   [[maybe_unused]] inline ::kommander::detail::message_list<__VA_ARGS__> kommander_durable_messages(                   \
     ::kommander::detail::fields_of<type>) noexcept {                                                                   \
@@ -260,7 +260,7 @@ struct show_actor {
 struct actor_details {
   std::string state;             ///< The state as JSON, without table rows.
   std::uint64_t state_bytes = 0; ///< Encoded size, which counts against `durable_state_bytes_max`.
-  std::uint64_t outbox = 0;      ///< Unacknowledged messages. Counting stops at `outbox_messages_max` or after 8 MiB.
+  std::uint64_t outbox = 0;      ///< Sent messages that are not acknowledged yet.
   std::uint64_t timers = 0;      ///< Pending timers. Counting stops at `inspection_page_max` or after 8 MiB.
 };
 

@@ -61,8 +61,8 @@ void add_stored_problems(const type_counts& stored, const last_error_map& last_e
       "Repair the service or the effect handler. To list, retry or delete them: kommanderctl actor problems");
   add(problem_kind::waiting_message, stored.waiting_messages, "Waiting messages",
       "receiver cannot take its next message", "receivers cannot take their next messages",
-      "Correct other findings, or start a release that knows the message on all nodes. To list them: kommanderctl "
-      "actor problems");
+      "Correct other findings, or start a release that knows the message on all nodes. Once all partitions "
+      "respond, list them: kommanderctl actor problems");
   add(problem_kind::waiting_timer, stored.waiting_timers, "Waiting timers", "timer is due, and cannot fire",
       "timers are due, and cannot fire",
       "Start a release that knows the message and its actor on all nodes. To list them: kommanderctl actor problems");

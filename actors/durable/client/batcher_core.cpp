@@ -24,6 +24,9 @@ constexpr time_span backoff_per_parked_actor{500};
 /// This many parked actors just wait out their backoff. Their own queues may be the full ones, which no response drains.
 constexpr std::size_t parked_unreleased_max = 64;
 
+/// A host reassesses its backlog about this often, so an earlier retry would meet the same rejection.
+constexpr millis backlog_retry_after{1000};
+
 /// Size of a request without its content.
 constexpr std::size_t request_overhead_bytes = 32;
 
@@ -211,7 +214,11 @@ void batcher_core::on_batch_handled(actor_queue& queue, std::vector<actor_respon
     if (responses[i].code == status::success)
       complete_first_request(queue, std::move(responses[i].payload), now);
     else
-      complete_first_request(queue, failure{responses[i].code, std::string{responses[i].payload.view()}}, now);
+      complete_first_request(
+        queue,
+        failure{responses[i].code, std::string{responses[i].payload.view()},
+                responses[i].code == status::proposal_queue_full ? backlog_retry_after : millis{0}},
+        now);
   if (responses.empty())
     return on_failure(queue, {status::errored, "the leader has handled no request"}, false, now);
   queue.failures = queue.timeouts = 0;
