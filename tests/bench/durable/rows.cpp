@@ -218,7 +218,8 @@ double measure_overload(const bench_options& options, const durable_row& row, js
     auto seen = cluster.run_closed_loop(row.load, in_flight, warm_up, std::min(options.seconds, 10.0));
     return std::max(seen.finished(), 1.0) / seen.seconds();
   };
-  auto top_rate = rate_with(row.in_flight / 4, options.warm_up_seconds);
+  // A longer warm-up would measure during the first splits by load, and understate the top rate.
+  auto top_rate = rate_with(row.in_flight / 4, std::min(options.warm_up_seconds, 2.0));
   top_rate = std::max(top_rate, rate_with(row.in_flight, std::min(options.warm_up_seconds, 2.0)));
   line.add("top_per_second", top_rate).add("offered_per_second", 2 * top_rate);
   cluster.watcher.await_empty_outboxes();
