@@ -61,6 +61,9 @@ constexpr std::size_t proposed_write_sets_max = 256, proposed_bytes_max = std::s
 
 constexpr millis time_query_backoff{100};
 
+/// A partition may get its version just after its host has started, which is no reason to report an upgrade.
+constexpr std::uint64_t quiet_version_polls = 20;
+
 /// Timeout of a call to another host, which responds within a second even if its actors are slow.
 constexpr millis call_timeout{3000};
 
@@ -209,7 +212,8 @@ private:
         auto time = decode<partition_time>(found.response).value();
         if (!core_)
           start_core(*log_clock_, time.steady);
-        core_->set_rules_version(time.version);
+        if (time.version >= rules_version || ++version_polls_ >= quiet_version_polls)
+          core_->set_rules_version(time.version);
         if (time.version < rules_version)
           delayed_send(this, time_query_backoff, retry_time_query{});
         flush();
@@ -375,6 +379,7 @@ private:
   std::vector<std::pair<task_id, bytes>> arrived_;
   std::set<millis> wakeups_;
   bool is_flush_pending_ = false;
+  std::uint64_t version_polls_ = 0;
   std::map<task_id, caf::typed_response_promise<worker_response>> tasks_;
   task_id last_task_ = 0;
   std::shared_ptr<std::atomic<bool>> stopped_ = std::make_shared<std::atomic<bool>>(false);
