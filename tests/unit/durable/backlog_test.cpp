@@ -94,6 +94,21 @@ CAF_TEST(a full queue at one actor leaves the partition open and holds no worker
   CAF_CHECK(code_for(ann, pass{"carl"}) == status::success && sum_of(carl) == 1);
 }
 
+CAF_TEST(pushes of many senders leave capacity for the other tasks of their partition) {
+  store_timer(ann, 0, now + 500ms);
+  auto slow = hang(bob);
+  std::size_t tasks = 0;
+  for (; responses.empty(); ++tasks) {
+    CAF_REQUIRE(tasks < 5000);
+    push next{{"tally", std::to_string(tasks)}, bob, time(), time(), {{{tasks + 1, 1}, detail::pack(add{1})}}};
+    give(bundle{{encode(host_task{next})}});
+  }
+  CAF_CHECK(result_of<bundle_result>(responses.begin()->first).responses.at(0).code == status::proposal_queue_full);
+  pass_time(1s);
+  CAF_CHECK_EQUAL(responses.size(), tasks);
+  CAF_CHECK(sum_of(ann) == 1 && code_for(ann, pass{"carl"}) == status::success && sum_of(carl) == 1);
+}
+
 CAF_TEST(a backlog at one receiver rejects only the requests that would add to it) {
   auto slow = hang(bob);
   CAF_CHECK(code_for(carl, pass{"bob"}, "paid") == status::success);
