@@ -30,7 +30,7 @@ std::filesystem::path parent_of(const std::string& path, std::error_code& error)
 
 } // namespace
 
-failure_or<done> prepare_directory(const std::string& path) {
+failure_or<done> prepare_directory(const std::string& path, std::string_view adapter) {
   auto bad = [&path](const std::string& reason) { return unusable_directory(path, reason); };
   occupy_standard_descriptors(); // or a log file could be assigned one of them
   if (path.empty())
@@ -50,6 +50,9 @@ failure_or<done> prepare_directory(const std::string& path) {
     return bad("it is not a directory");
   if (::access(path.c_str(), R_OK | W_OK | X_OK) != 0)
     return bad(std::strerror(errno));
+  if (auto existing = detect_adapter(path); !existing.empty() && existing != adapter)
+    return bad("it holds a log of another kind; open it with " + std::string{existing}
+               + "_wal or choose another directory");
   return done{};
 }
 
@@ -91,14 +94,6 @@ failure_or<std::string> log_directory_of(const std::string& data_dir) {
     return unusable_directory(data_dir, "its 'log' is a link to " + fs::read_symlink(directory, ignored).string()
                                           + ", which is missing. Mount that disk, or create that directory");
   return directory;
-}
-
-failure_or<done> check_adapter(const std::string& path, std::string_view adapter) {
-  auto existing = detect_adapter(path);
-  if (existing.empty() || existing == adapter)
-    return done{};
-  return unusable_directory(path, "it holds a log of another kind; open it with " + std::string{existing}
-                                    + "_wal or choose another directory");
 }
 
 failure damaged_log(const std::string& path, const std::string& what) {

@@ -15,13 +15,11 @@ class logger;
 namespace kommander {
 
 /// Creates `path` with mode 0700 (owner only), along with missing parents, and checks that it is writable.
-failure_or<done> prepare_directory(const std::string& path);
+/// Fails if it holds another adapter's log, because a new, empty log beside it would look like data loss.
+failure_or<done> prepare_directory(const std::string& path, std::string_view adapter);
 
 /// Returns the `wal_by_name` name of the adapter that wrote the log in `path`, or an empty string if there is no log.
 std::string_view detect_adapter(const std::string& path);
-
-/// Fails if `path` holds another adapter's log. A new, empty log beside it would look like data loss.
-failure_or<done> check_adapter(const std::string& path, std::string_view adapter);
 
 /// Returns the error, with its remedy, for a log that is too damaged to use.
 failure damaged_log(const std::string& path, const std::string& what);

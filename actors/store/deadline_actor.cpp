@@ -88,27 +88,16 @@ private:
                   now);
     pending_requests_ = work.proposals.size() + 1;
     for (auto& each : work.proposals)
-      std::visit([this](auto& next) { this->submit(std::move(next)); }, each);
+      submit(std::move(each));
     on_request_done();
   }
 
   void submit(propose request) {
-    send_local(worker_.log, std::move(request), "a proposal");
-  }
-
-  /// If the worker has not started yet, the next retry pass picks the rows up again.
-  void submit(worker_request request) {
-    request.partition = worker_.partition;
-    send_local(worker_.node(), std::move(request), "a request");
-  }
-
-  template <class Handle, class Request>
-  void send_local(const Handle& receiver, Request request, const char* what) {
     request.forward = false;
     ask(
-      this, receiver, std::move(request), [this](const response_of<Request>&) { on_request_done(); },
-      [this, what](const caf::error& error) {
-        last_error_ = what + (" of on_deadline has failed: " + failure_of(error).message);
+      this, worker_.log, std::move(request), [this](const propose_result&) { on_request_done(); },
+      [this](const caf::error& error) {
+        last_error_ = "a proposal of on_deadline has failed: " + failure_of(error).message;
         on_request_done();
       });
   }

@@ -15,11 +15,11 @@ constexpr std::size_t due_rows_max = 256;
 
 void add_proposals(due_work& to, const std::map<std::uint32_t, std::vector<row>>& due, const slot& from,
                    const store_rules& rules) {
+  cafx::callback_scope scope{cafx::callback_scope::kind::state_machine};
   for (const auto& [key_hash, rows] : due) {
     try {
       to.proposals.push_back(rules.on_deadline(rows, key_reader{from, key_hash}));
-      auto key = request_key::of_hash(key_hash);
-      std::visit([&key](auto& request) { request.key = key; }, to.proposals.back());
+      to.proposals.back().key = request_key::of_hash(key_hash);
     } catch (const std::exception& error) {
       to.exception_message = error.what();
     } catch (...) {

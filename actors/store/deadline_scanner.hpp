@@ -9,7 +9,6 @@
 
 #include <functional>
 #include <map>
-#include <variant>
 #include <vector>
 
 #include "actors/store/slot.hpp"
@@ -26,7 +25,7 @@ struct find_due {
 };
 
 struct due_work {
-  std::vector<std::variant<propose, worker_request>> proposals;
+  std::vector<propose> proposals;
   std::optional<time_span> next; ///< Steady time of the next poll. If unset, wait for `wake`.
   std::string exception_message; ///< Set if `on_deadline` threw.
   bool is_stuck = false;         ///< The same rows stayed due up to the maximum backoff.

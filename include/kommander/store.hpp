@@ -12,7 +12,6 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <variant>
 #include <vector>
 
 #include "kommander/detail/needs_rocksdb.hpp"
@@ -123,10 +122,8 @@ struct store_rules {
   /// Serves a query. If empty, every query fails with `errored`.
   std::function<bytes(const machine_query& request, const partition_rows& rows)> query = {};
   /// Builds the proposal for up to 256 due rows of one key hash; see `serve_deadlines`. The store sets its key. The
-  /// entry must recheck `row::deadline` against its own steady time, then delete or reschedule the rows. Return a
-  /// `worker_request` instead to have a worker on this leader propose the entry and then respond.
-  std::function<std::variant<propose, worker_request>(const std::vector<row>& due, const key_rows& rows)> on_deadline =
-    {};
+  /// entry must recheck `row::deadline` against its own steady time, then delete or reschedule the rows.
+  std::function<propose(const std::vector<row>& due, const key_rows& rows)> on_deadline = {};
   /// Maps a row to its group for `row_store::counts`, deterministically. Rows with an empty group are not counted.
   std::function<std::string(std::string_view name, bool listed)> group_of = {};
   /// If true, each `row::deadline` is a time since 1970 on the log clock (`entry::time`). That clock includes downtime
@@ -134,6 +131,9 @@ struct store_rules {
   bool deadlines_are_dates = false;
   /// Selects the entries accepted on a full disk; by default none. Include those of `on_deadline`, or due rows stay.
   reserve_filter may_use_reserve = {};
+  /// Selects rows with a deadline that may hold deleted data and will soon be removed. Returns a digest of such a row's
+  /// content, and 0 for any other or missing row. `erase_deleted` waits until each of these digests has changed.
+  std::function<std::uint64_t(std::string_view name, const key_rows& rows)> delays_erasure = {};
 };
 
 /// Options of `open_store`.

@@ -142,10 +142,8 @@ failure_or<done> lock_and_check(const std::string& path, rocksdb::Env& env) {
 failure_or<std::unique_ptr<wal>> rocksdb_log::open(const std::string& path, const rocksdb_wal_options& options,
                                                    std::shared_ptr<rocksdb::FileSystem> files) {
   try {
-    if (auto prepared = prepare_directory(path); !prepared)
+    if (auto prepared = prepare_directory(path, "rocksdb"); !prepared)
       return prepared.error();
-    if (auto compatible = check_adapter(path, "rocksdb"); !compatible)
-      return compatible.error();
     if (!files)
       files = rocksdb::FileSystem::Default();
     auto retrying = std::make_shared<retrying_file_system>(preallocate_log_files(std::move(files)), path);

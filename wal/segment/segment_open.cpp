@@ -74,10 +74,8 @@ failure_or<std::unique_ptr<wal>> segment_log::open(const std::string& path, cons
       return invalid_argument("segment_wal_options.segment_bytes is " + std::to_string(options.segment_bytes)
                               + "; it must be " + std::to_string(segment_bytes_min) + " to "
                               + std::to_string(segment_bytes_max));
-    if (auto prepared = prepare_directory(path); !prepared)
+    if (auto prepared = prepare_directory(path, "segment"); !prepared)
       return prepared.error();
-    if (auto compatible = check_adapter(path, "segment"); !compatible)
-      return compatible.error();
     auto lock = directory_lock::acquire(path);
     if (!lock)
       return lock.error();

@@ -49,10 +49,8 @@ failure_or<std::unique_ptr<wal>> sqlite_log::open(const std::string& path, const
     if (options.shards == 0 || options.shards > shards_max)
       return failure{status::invalid_argument, "sqlite_wal_options.shards is " + std::to_string(options.shards)
                                                  + "; it must be 1 to " + std::to_string(shards_max)};
-    if (auto prepared = prepare_directory(path); !prepared)
+    if (auto prepared = prepare_directory(path, "sqlite"); !prepared)
       return prepared.error();
-    if (auto compatible = check_adapter(path, "sqlite"); !compatible)
-      return compatible.error();
     auto lock = directory_lock::acquire(path);
     if (!lock)
       return lock.error();

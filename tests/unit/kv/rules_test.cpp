@@ -124,7 +124,7 @@ public:
     for (const auto& [name, each] : rows().all)
       if (each.deadline && *each.deadline <= now && found.size() < 256)
         found.push_back(each);
-    return found.empty() ? payload_list{} : std::get<propose>(rules_.on_deadline(found, rows())).payloads;
+    return found.empty() ? payload_list{} : rules_.on_deadline(found, rows()).payloads;
   }
 
   /// Applies the payloads with one time, and returns the number of rejected ones.

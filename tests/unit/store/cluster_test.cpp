@@ -59,11 +59,12 @@ private:
   std::optional<row_store> opened_;
 };
 
-/// Leaves due rows to the worker "keeper".
-store_rules rules_with_keeper() {
+/// Postpones each due row by a second.
+store_rules postponing_rules(int& calls) {
   auto rules = script_rules();
-  rules.on_deadline = [](const std::vector<row>& due, const key_rows&) {
-    return worker_request{.name = "keeper", .payload = bytes{due.front().name}};
+  rules.on_deadline = [&calls](const std::vector<row>& due, const key_rows&) {
+    ++calls;
+    return propose{.type = "script", .payloads = encode(script{put(due.front().name, "postponed", 1s)})};
   };
   return rules;
 }
@@ -77,20 +78,6 @@ store_rules rules_with_dates() {
     return run_script(next, rows);
   };
   return rules;
-}
-
-/// Postpones each row by a second.
-worker_actor::behavior_type keeper(worker_actor::pointer self, const worker_context& here, int* tasks) {
-  return {[=](const worker_task& task) {
-    ++*tasks;
-    auto promise = self->make_response_promise<worker_response>();
-    script postpone{put(std::string{task.payload.view()}, "postponed", 1s)};
-    ask(
-      self, here.log, propose{.type = "script", .payloads = encode(postpone), .key = task.key},
-      [=](const propose_result&) mutable { promise.deliver(worker_response{}); },
-      [=](const caf::error& why) mutable { promise.deliver(why); });
-    return promise;
-  }};
 }
 
 /// Nodes with segment logs, of which one can be set back.
@@ -245,38 +232,17 @@ CAF_TEST(many due rows end soon and one that stays gets a finding) {
                    "a finding names the rows");
 }
 
-CAF_TEST(a worker gets the due rows although it starts late and may postpone them again and again) {
-  auto tasks = 0;
-  script_cluster nodes{{}, rules_with_keeper()};
-  auto pass_without_problem = [&](int seconds) {
-    for (auto i = 0; i < 20 * seconds; ++i) {
-      nodes.pass(50ms);
-      for (const auto& each : nodes.respond(nodes.leader_of(one), get_diagnosis{}).findings)
-        CAF_REQUIRE(!contains(each.text, "stay due"));
-    }
-  };
+CAF_TEST(a due row may be postponed again and again) {
+  auto calls = 0;
+  script_cluster nodes{{}, postponing_rules(calls)};
   nodes.write(77, {put("a", "", 1s)});
-  pass_without_problem(5);
-  for (auto number : nodes.up())
-    CAF_REQUIRE(spawn_on_leader(
-                  nodes.node(number), all_partitions,
-                  [&](caf::actor_system& in, const worker_context& here) { return in.spawn(keeper, here, &tasks); },
-                  "keeper")
-                  .ok());
-  pass_without_problem(35);
-  CAF_CHECK(tasks > 25 && tasks <= 35);
+  for (auto i = 0; i < 20 * 35; ++i) {
+    nodes.pass(50ms);
+    for (const auto& each : nodes.respond(nodes.leader_of(one), get_diagnosis{}).findings)
+      CAF_REQUIRE(!contains(each.text, "stay due"));
+  }
+  CAF_CHECK(calls > 25 && calls <= 35);
   CAF_CHECK_EQUAL(nodes.list(), "a=postponed ");
-}
-
-CAF_TEST(a worker that never starts gets a finding) {
-  script_cluster nodes{{}, rules_with_keeper()};
-  nodes.write(77, {put("a", "", 1s)});
-  auto names_cause = [](const auto& each) {
-    return contains(each.text, "worker \"keeper\" of partition 1 is not registered");
-  };
-  nodes.wait_until(
-    [&] { return std::ranges::any_of(nodes.respond(nodes.leader_of(one), get_diagnosis{}).findings, names_cause); },
-    "a finding names the worker");
 }
 
 CAF_TEST(a merge of partitions without keys is rolled back and both go on) {

@@ -252,7 +252,7 @@ std::string find_due_rows(row_storage::partition_store& from) {
   std::string all;
   auto work = from.handle(row_storage::find_due{one, 1, {}, 2s});
   for (const auto& each : work.proposals)
-    all += std::get<propose>(each).payloads[0].view();
+    all += each.payloads[0].view();
   return all;
 }
 

@@ -28,7 +28,7 @@ struct due_driver {
   row_storage::due_work look() {
     auto work = x.at().handle(row_storage::find_due{one, 1, keys, x.now, [this] { ++wakes; }});
     for (const auto& each : work.proposals)
-      x.apply(std::get<propose>(each).key.hash(), decode<script>(std::get<propose>(each).payloads.at(0)).value());
+      x.apply(each.key.hash(), decode<script>(each.payloads.at(0)).value());
     return work;
   }
 };
@@ -450,7 +450,7 @@ CAF_TEST(due rows come in bounded steps and their deleted keys are not read agai
   auto steps = 0;
   for (auto work = worker.look(); work.next; work = worker.look(), ++steps) {
     for (const auto& each : work.proposals)
-      CAF_REQUIRE(decode<script>(std::get<propose>(each).payloads[0]).value().size() <= 256);
+      CAF_REQUIRE(decode<script>(each.payloads[0]).value().size() <= 256);
     CAF_REQUIRE(work.proposals.size() <= 128);
     x.now = *work.next;
   }
