@@ -56,7 +56,7 @@ kommander_module(node_control USES node COLD
   ACTORS node/log_guard.cpp node/node_log.cpp node/partition_settings.cpp node/raft_actor.cpp
          node/spawn_raft.cpp node/status_feed_actor.cpp node/helper_actors.cpp node/hosted_replicas.cpp node/leader_locator.cpp
          node/member_links.cpp node/status.cpp node/metrics_text.cpp node/status_encoding.cpp node/supervisor_actor.cpp
-         node/reporter_actor.cpp node/store_rebuild.cpp)
+         node/reporter_actor.cpp node/store_rebuild.cpp node/erasure.cpp)
 target_compile_definitions(kommander_node_control PRIVATE KOMMANDER_VERSION="${PROJECT_VERSION}")
 kommander_module(service USES node COLD
   ACTORS service/arguments.cpp service/data_dir_checks.cpp service/data_directory.cpp service/declarations.cpp service/log_file.cpp service/options.cpp
@@ -92,14 +92,19 @@ kommander_module(durable USES common
          durable/actor_batch.cpp durable/requests.cpp durable/outbox.cpp durable/inbox_dedup.cpp durable/timers.cpp
          durable/effects.cpp durable/dead_letters.cpp durable/backlog.cpp durable/cleanup.cpp durable/due_scanner.cpp
          durable/host_context.cpp durable/inbox.cpp durable/pending_tasks.cpp durable/job_runner.cpp
-         durable/host_state.cpp durable/host_actor.cpp durable/runtime.cpp)
+         durable/repairs.cpp durable/supervision/crash_log.cpp durable/supervision/supervisor.cpp
+         durable/supervision/type_suspensions.cpp durable/supervision/watchdog.cpp
+         durable/host_state.cpp durable/host_actor.cpp durable/runtime.cpp durable/cluster_metadata.cpp
+         durable/release_gate.cpp)
 kommander_module(durable_http USES common COLD
   ACTORS durable/admin/http_routes.cpp durable/admin/json.cpp)
 target_link_libraries(kommander_durable_http PRIVATE nlohmann_json::nlohmann_json)
 kommander_module(durable_access USES common
-  ACTORS durable/client/batcher_core.cpp durable/client/batcher_actor.cpp durable/spawn_durable.cpp)
+  ACTORS durable/schema/trim.cpp durable/client/batcher_core.cpp durable/client/batcher_actor.cpp durable/spawn_durable.cpp)
+kommander_module(durable_schema USES common COLD
+  ACTORS durable/schema/schema.cpp durable/schema/compatibility.cpp)
 kommander_module(durable_ops USES durable COLD
   ACTORS durable/admin/inspector_actor.cpp durable/permissions.cpp durable/admin/queries.cpp
-         durable/admin/metrics.cpp durable/admin/scans.cpp)
-kommander_module(durable_kit USES common FOR_TESTS COLD
+         durable/admin/metrics.cpp durable/admin/scans.cpp durable/release_watcher.cpp)
+kommander_module(durable_kit USES durable FOR_TESTS COLD
   ACTORS durable/testing/durable_cluster.cpp durable/testing/standalone_actor.cpp)

@@ -24,7 +24,30 @@ void prepare(caf::actor_system_config& config) {
   caf::put_missing(config.content, std::string{setting_prefix} + "scheduler.max-throughput", 300);
 }
 
+static thread_local callback_scope* current_scope = nullptr;
+
+callback_scope::callback_scope(kind running) noexcept : code{running}, outer_{std::exchange(current_scope, this)} {}
+
+callback_scope::~callback_scope() {
+  current_scope = outer_;
+}
+
+failure_or<done> may_send(std::string_view what) {
+  if (current_scope == nullptr || current_scope->code != callback_scope::kind::durable_handler)
+    return done{};
+  current_scope->violation = std::string{what}
+                             + " is not allowed in a durable handler, which may be rolled back or run again; use "
+                               "context::send for another durable actor, and an effect for anything else";
+  return invalid_argument(current_scope->violation);
+}
+
 failure_or<done> may_block(std::string_view function, std::string_view instead) {
+  if (current_scope != nullptr) {
+    auto name = "`" + std::string{function} + "`";
+    if (auto allowed = may_send(name); !allowed)
+      return allowed;
+    return invalid_argument(name + " would block the state machine, and with it the partition; leave it to a worker");
+  }
   if (!is_shared_thread)
     return done{};
   return invalid_argument("`" + std::string{function}

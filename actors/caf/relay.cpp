@@ -11,9 +11,6 @@ class relay_actor final : public caf::event_based_actor {
   using base = caf::event_based_actor;
 
 public:
-  /// `void` in CAF 0.17, `bool` in CAF 1.x.
-  using enqueued = decltype(std::declval<base&>().enqueue(caf::mailbox_element_ptr{}, nullptr));
-
   relay_actor(caf::actor_config& config, relay_handler handler) : base{config}, handler_{std::move(handler)} {}
 
   const char* name() const override {

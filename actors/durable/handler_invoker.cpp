@@ -4,6 +4,8 @@
 
 #include <spdlog/fmt/fmt.h>
 
+#include "actors/durable/schema/trim.hpp"
+
 namespace kommander::durable {
 
 namespace {
@@ -28,21 +30,24 @@ void require_message_size(const char* what, const packed& x) {
     throw_if_error(check_size(what + x.type, x.payload.size(), durable_message_bytes_max));
 }
 
+/// Handlers are found by name, and would misread the bytes of another struct.
+void require_identity(detail::shape_source registered, const std::type_info& identity) {
+  if (*registered().identity != identity)
+    throw std::logic_error{std::string{"two structs have the name "} + registered().name
+                           + ", and the receiving handler takes the other one; use that one, or rename one of them"};
+}
+
 actor_response failure_response(status code, std::string reason) {
   return {code, bytes{truncate_reason(std::move(reason))}};
 }
 
-/// Returns a two-byte hash of each field name.
-std::string layout_of(const std::vector<std::string>& fields) {
-  std::string layout;
-  for (const auto& name : fields)
-    layout += encode_number(hash64(name)).substr(0, 2);
-  return layout;
-}
-
-/// Returns an error if a field has a different position in the `stored` layout. New names are fine.
-std::optional<failure> check_field_order(const std::vector<std::string>& fields, const std::string& stored) {
-  auto current = layout_of(fields);
+/// Data of Kommander 0.9 are adopted unchecked, so only their name hashes can reveal a moved field.
+std::optional<failure> check_field_order(const detail::shape& state, const std::string& stored) {
+  if (stored.empty() || *state.renames != 0) // after a rename, another field may have the name
+    return std::nullopt;
+  std::string current;
+  for (const auto& field : state.parts)
+    current += encode_number(hash64(field.name)).substr(0, 2);
   for (std::size_t now = 0; now < current.size(); now += 2) {
     auto is_at = [&](std::size_t offset) {
       return offset < stored.size() && stored.compare(offset, 2, current, now, 2) == 0;
@@ -50,8 +55,8 @@ std::optional<failure> check_field_order(const std::vector<std::string>& fields,
     for (std::size_t before = 0; before < stored.size() && !is_at(now); before += 2)
       if (is_at(before) && (before >= current.size() || current.compare(before, 2, stored, before, 2) != 0))
         return failure{status::unknown_fields,
-                       fields[now / 2] + " is field " + std::to_string(now / 2 + 1) + " in KOMMANDER_FIELDS, but field "
-                         + std::to_string(before / 2 + 1)
+                       std::string{state.parts[now / 2].name} + " is field " + std::to_string(now / 2 + 1)
+                         + " in KOMMANDER_FIELDS, but field " + std::to_string(before / 2 + 1)
                          + " in the stored state; restore the order, and add new fields at the end"};
   }
   return std::nullopt;
@@ -72,7 +77,7 @@ std::string truncate_reason(std::string reason) {
 // -- running a handler ------------------------------------------------------------------------------------------------
 
 actor_response handler_invoker::run(const packed& message, std::optional<durable_id> from,
-                                    const std::optional<std::string>& rejection, const backlog* admission) {
+                                    const std::optional<detail::rejection_info>& rejection, const backlog* admission) {
   constexpr auto remedy = "; list it, or upgrade the nodes to a release that has it";
   const auto* type = context_.app->find(self().type);
   if (type == nullptr)
@@ -89,10 +94,22 @@ actor_response handler_invoker::run(const packed& message, std::optional<durable
   is_destroyed_ = has_thrown_ = false;
   auto before = record_;
   rows_.set_savepoint();
-  context_.counters->begin_handler(this, {context_.partition, self(), message.type, std::chrono::steady_clock::now()});
-  auto result = invoke_handler(*type, *handler, message.payload, rejection.value_or(""));
-  context_.counters->end_handler(this, has_thrown_ && !decode_error_);
+  auto start = std::chrono::steady_clock::now();
+  supervisor::scope supervised{*context_.app->supervision, self(), message_type_ = message.type, now()};
+  cafx::callback_scope scope{cafx::callback_scope::kind::durable_handler};
+  auto result = invoke_handler(*type, *handler, message.payload, rejection.value_or(detail::rejection_info{}));
+  supervised.finish();
   rows_.rethrow_disk_error();
+  if (has_left_thread_.exchange(false))
+    scope.violation =
+      "another thread has used its context or a table, which are not thread-safe; pass copies to threads";
+  if (!scope.violation.empty())
+    result = handler_failure(*handler, status::handler_failed, scope.violation);
+  context_.counters->record_run(self().type, start, has_thrown_ && !decode_error_ ? result.payload.view() : "");
+  if (decode_error_ && decode_error_->code != status::unknown_fields
+      && is_well_formed(handler->message_shape(), message.payload.view())
+      && (!before.state || is_well_formed(type->state_shape(), before.state->view()))) // messages and timers must wait
+    record_decode_error({status::unknown_fields, decode_error_->message + ", such as a newer release's wider integer"});
   if (decode_error_)
     result = failure_response(decode_error_->code, "the leader's release cannot read the data for " + message.type
                                                      + " at " + describe_actor(self()) + ": " + decode_error_->message);
@@ -105,68 +122,64 @@ actor_response handler_invoker::run(const packed& message, std::optional<durable
   } else {
     rows_.rollback();
     record_ = std::move(before);
-    object_.reset();
+    unload();
   }
   return result;
 }
 
+actor_response handler_invoker::handler_failure(const detail::durable_handler& handler, status code,
+                                                const std::string& text) {
+  has_thrown_ = true;
+  return failure_response(code, "the handler of " + handler.message + " at " + describe_actor(self())
+                                  + " has failed: " + text);
+}
+
 actor_response handler_invoker::invoke_handler(const detail::durable_type& type, const detail::durable_handler& handler,
-                                               const bytes& payload, const std::string& reason) {
-  auto handler_failure = [&](status code, const char* text) {
-    has_thrown_ = true;
-    return failure_response(code, "the handler of " + handler.message + " at " + describe_actor(self())
-                                    + " has failed: " + text);
-  };
+                                               const bytes& payload, const detail::rejection_info& reason) {
   try {
+    if (record_.state)
+      throw_if_error(decode_error_ = check_field_order(type.state_shape(), record_.layout));
     if (!object_)
-      load_object(type);
-    auto start = std::chrono::steady_clock::now();
+      object_ = load(type);
     auto result = handler.run(*object_, payload, reason, *this);
-    if (auto elapsed = std::chrono::ceil<millis>(std::chrono::steady_clock::now() - start);
-        elapsed > context_.handler_time_max)
-      throw_if_error(failure{status::rejected, "it has taken " + std::to_string(elapsed.count())
-                                                 + " ms, but the maximum is "
-                                                 + std::to_string(context_.handler_time_max.count())
-                                                 + " ms; move slow work into an effect"});
     throw_if_error(check_size("the response", result.size(), durable_message_bytes_max));
     if (!handler.is_read)
-      save_object();
+      set_state(is_destroyed_ ? std::nullopt : std::optional{object_->save()});
     return {status::success, std::move(result)};
   } catch (const rejection& error) {
     return failure_response(status::rejected, error.what());
+  } catch (const run_aborted&) {
+    throw;
   } catch (const usage_error& error) {
-    return handler_failure(error.code, error.what());
+    return handler_failure(handler, error.code, error.what());
   } catch (const std::exception& error) {
-    return handler_failure(status::rejected, error.what());
+    return handler_failure(handler, status::handler_failed, error.what());
   } catch (...) {
-    return handler_failure(status::rejected, "an exception of an unknown type");
+    return handler_failure(handler, status::handler_failed, "an exception of an unknown type");
   }
 }
 
-/// Fields are stored by position, so a release that reorders them would read wrong values and write them back.
-void handler_invoker::load_object(const detail::durable_type& type) {
-  auto fields = type.fields();
-  field_layout_ = layout_of(fields);
-  if (record_.state && record_.layout != field_layout_) {
-    decode_error_ = check_field_order(fields, record_.layout);
-    throw_if_error(decode_error_);
-  }
-  object_ = type.load(record_.state, *this);
+void handler_invoker::unload() {
+  if (!object_)
+    return;
+  supervisor::scope supervised{*context_.app->supervision, self(), message_type_, now()};
+  object_.reset();
+  supervised.finish();
 }
 
-void handler_invoker::save_object() {
-  if (is_destroyed_) {
+void handler_invoker::set_state(std::optional<bytes> state) {
+  if (state) {
+    throw_if_error(check_size("the state", state->size(), durable_state_bytes_max));
+  } else {
     erase_lazily(table_row_name(0), table_row_name(record_.last_number + 1));
     auto timers = rows_.name(row_kind::timer);
     erase_lazily(timers + encode_number(record_.incarnation), timers + encode_number(record_.incarnation + 1));
     ++record_.incarnation;
-    record_.state.reset();
     object_.reset();
-  } else {
-    record_.state = object_->save();
-    record_.layout = field_layout_;
-    throw_if_error(check_size("the state", record_.state->size(), durable_state_bytes_max));
   }
+  record_.state = std::move(state);
+  record_.layout.clear();
+  record_.state_version = context_.random() | 1;
 }
 
 /// A write set is limited in size, so this leaves a garbage row for later write sets to remove the rest.
@@ -177,9 +190,21 @@ void handler_invoker::erase_lazily(const std::string& first, const std::string& 
 }
 
 /// Called before each change, so that the call has no effect if the handler catches the exception.
-void handler_invoker::require_capacity(std::size_t extra_bytes) const {
+void handler_invoker::require_capacity(std::size_t extra_bytes) {
+  check_thread();
   throw_if_error(check_size("the sum of its rows, messages, timers and effects",
                             rows_.size_since_savepoint() + extra_bytes, durable_outcome_bytes_max));
+}
+
+void handler_invoker::require_alive(const char* function) const {
+  if (is_destroyed_)
+    throw std::logic_error{std::string{function} + " follows destroy, which would discard it; remove one of the two"};
+}
+
+/// Does not throw, because an exception that leaves a thread ends the process.
+void handler_invoker::check_thread() {
+  if (std::this_thread::get_id() != thread_)
+    has_left_thread_ = true;
 }
 
 /// Does not throw, because the handler could catch that and carry on without its message.
@@ -189,6 +214,8 @@ void handler_invoker::check_backlog(due_queue queue, const durable_id& target) {
 }
 
 void handler_invoker::record_decode_error(const failure& error) {
+  if (!object_ && error.code == status::unknown_fields) // while loading the state
+    context_.counters->record_newer_state(context_.partition, self());
   if (!decode_error_ || error.code == status::unknown_fields)
     decode_error_ = error;
 }
@@ -199,9 +226,13 @@ millis handler_invoker::now() {
   return time_of(context_.now());
 }
 
-void handler_invoker::post(const durable_id& to, packed message, std::optional<std::string> rejection) {
+void handler_invoker::post(const durable_id& to, packed message,
+                           const std::optional<detail::rejection_info>& rejection) {
   auto number = context_.now().time; // unlike a counter, it also rises across the removal of the record
-  auto value = encode(envelope{{number, context_.random()}, std::move(message), std::move(rejection)});
+  auto value = encode(envelope{{number, context_.random()},
+                               std::move(message),
+                               rejection ? std::optional{rejection->reason} : std::nullopt,
+                               rejection && rejection->is_bug});
   ++record_.outbox_messages;
   record_.outbox_bytes += value.size();
   rows_.put(rows_.envelope_row_name(to, number), std::move(value), now() + push_retry_delay);
@@ -209,9 +240,9 @@ void handler_invoker::post(const durable_id& to, packed message, std::optional<s
 
 void handler_invoker::send(durable_id to, packed message) {
   const auto* type = context_.app->find(to.type);
-  if (type == nullptr)
+  if (type == nullptr && !context_.is_standalone)
     throw_if_error(invalid_argument("the type " + to.type + " of the receiver is not in spawn_durable; add it there"));
-  if (type->find(message.type) == nullptr)
+  if (type != nullptr && type->find(message.type) == nullptr)
     throw_if_error(
       invalid_argument(describe_actor(to) + " does not take " + message.type + "; add it to its KOMMANDER_DURABLE"));
   throw_if_error(check_name("the name of the receiver", to.name));
@@ -222,11 +253,14 @@ void handler_invoker::send(durable_id to, packed message) {
   staged_post_commit_.receivers.insert(std::move(to));
 }
 
-void handler_invoker::reply(packed message) {
+void handler_invoker::reply(packed message, const std::type_info& identity) {
   if (!sender_)
     throw_if_error(
       invalid_argument("reply needs a message from a durable actor; a request from outside gets the handler's result"));
-  if (context_.app->find(sender_->type) == nullptr) // the message waits for a release that knows its sender
+  const auto* type = context_.app->find(sender_->type);
+  if (const auto* handler = type != nullptr ? type->find(message.type) : nullptr)
+    require_identity(handler->message_shape, identity);
+  if (type == nullptr && !context_.is_standalone) // the message waits for a release that knows its sender
     record_decode_error(
       {status::unknown_fields, "the type " + sender_->type + " of the sender is not in spawn_durable"});
   send(*sender_, std::move(message));
@@ -237,10 +271,13 @@ std::string handler_invoker::timer_row_name(std::string_view name) const {
   return rows_.name(row_kind::timer, encode_number(record_.incarnation).append(name));
 }
 
-void handler_invoker::set_timer(std::string_view name, millis delay, packed message) {
-  if (context_.app->find(self().type)->find(message.type) == nullptr)
+void handler_invoker::set_timer(std::string_view name, millis delay, packed message, const std::type_info& identity) {
+  require_alive("send_after");
+  const auto* handler = context_.app->find(self().type)->find(message.type);
+  if (handler == nullptr)
     throw_if_error(
       invalid_argument("the actor does not take " + message.type + " of its timer; add it to its KOMMANDER_DURABLE"));
+  require_identity(handler->message_shape, identity);
   require_message_size("the message ", message);
   require_capacity(message.payload.size());
   check_backlog(due_queue::timers, self());
@@ -257,10 +294,12 @@ void handler_invoker::cancel_timer(std::string_view name) {
     rows_.erase(std::move(full));
 }
 
-void handler_invoker::emit(packed effect) {
-  if (!context_.app->effects.contains(effect.type))
+void handler_invoker::emit(packed effect, const std::type_info& identity) {
+  if (!context_.app->effects.contains(effect.type) && !context_.is_standalone)
     throw_if_error(
       invalid_argument("the effect " + effect.type + " has no handler; set one with durable_options::on_effect"));
+  if (auto found = context_.app->effect_shapes.find(effect.type); found != context_.app->effect_shapes.end())
+    require_identity(found->second, identity);
   require_message_size("the effect ", effect);
   require_capacity(effect.payload.size());
   check_backlog(due_queue::effects, {effect.type, {}});
@@ -290,11 +329,13 @@ void handler_invoker::drop_table(std::uint64_t table) {
 }
 
 std::optional<bytes> handler_invoker::get_row(std::uint64_t table, std::string_view key) {
+  check_thread();
   auto found = rows_.get(table_row_name(table, key));
   return found ? std::move(found->value) : std::nullopt;
 }
 
 detail::table_rows handler_invoker::list_rows(std::uint64_t table, std::string_view first, std::size_t limit) {
+  check_thread();
   detail::table_rows found;
   auto skipped = table_row_name(table).size();
   rows_.scan(table_row_name(table, first), table_row_name(table + 1), [&](const std::string& name, const bytes& value) {
@@ -305,6 +346,8 @@ detail::table_rows handler_invoker::list_rows(std::uint64_t table, std::string_v
 }
 
 void handler_invoker::set_row(std::uint64_t table, std::string_view key, std::optional<bytes> value) {
+  if (value)
+    require_alive("table::put");
   if (key.size() > durable_name_bytes_max)
     throw_if_error(failure{status::payload_too_large,
                            "the key of a table has " + std::to_string(key.size()) + " bytes, but the maximum is "

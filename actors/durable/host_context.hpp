@@ -3,13 +3,14 @@
 
 #include "actors/durable/actor_rows.hpp"
 #include "actors/durable/runtime.hpp"
+#include "actors/durable/supervision/supervisor.hpp"
 
 namespace kommander::durable {
 
 /// Delay from a message to the first retry of its push, and from its handler to the first check of its receipt.
 inline constexpr millis push_retry_delay{1000}, receipt_check_delay{2000};
 
-/// Immutable and thread-safe, because a host shares it with its jobs.
+/// Immutable and thread-safe, because a host shares it with its jobs. In an abandoned job, the functions may throw.
 struct host_context {
   partition_id partition;
   hash_range keys; ///< The keys that this host serves.
@@ -22,8 +23,7 @@ struct host_context {
   std::function<std::uint64_t()> random = {};
   std::function<millis()> steady = {};      ///< Never ahead of the partition's stopwatch.
   std::function<millis()> uncertainty = {}; ///< How far `now` may be behind the real time.
-  /// A slower handler fails. Otherwise its write set would miss its deadline, and its message would be stuck forever.
-  millis handler_time_max = std::chrono::seconds{20};
+  bool is_standalone = false;               ///< For `standalone_actor`, which accepts any receiver and effect.
 
   /// Returns the result of `reader(actor_rows&)`. Blocks, and throws on a disk error.
   template <class Reader>
@@ -35,6 +35,9 @@ struct host_context {
     });
     return result;
   }
+
+  /// Returns why the actor may not run this handler or effect. Unset if it may.
+  [[nodiscard]] std::optional<std::string> find_suspension(const actor_rows& rows, const std::string& handler) const;
 
   /// Returns the end of a backoff that starts at `first` and has doubled `times` times, up to `limit`.
   [[nodiscard]] millis backoff_deadline(millis first, std::uint64_t times, millis limit) const;
@@ -54,6 +57,9 @@ struct earliest_deadlines {
   std::array<std::optional<millis>, due_queues.size()> by_queue = {};
 
   void add(const row_change& change);
+
+  /// Makes the scanner start over, so that the timers and effects that have waited run first.
+  static earliest_deadlines after_resume();
 };
 
 /// Identifies a pending `worker_task`.
@@ -123,6 +129,8 @@ struct host_io {
     auto run = [shared = context, work = std::move(work), result] {
       try {
         *result = work(*shared);
+      } catch (const run_aborted& error) {
+        *result = failure{status::errored, error.what()};
       } catch (const std::exception& error) {
         *result = failure{status::errored, std::string{"the leader's store cannot be read: "} + error.what()};
       }

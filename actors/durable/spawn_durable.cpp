@@ -7,9 +7,13 @@
 #include "actors/durable/admin/http_routes.hpp"
 #include "actors/durable/admin/inspection.hpp"
 #include "actors/durable/client/batcher_actor.hpp"
+#include "actors/durable/cluster_metadata.hpp"
 #include "actors/durable/permissions.hpp"
+#include "actors/durable/release_watcher.hpp"
 #include "actors/durable/runtime.hpp"
+#include "actors/durable/supervision/supervisor.hpp"
 #include "kommander/service.hpp"
+#include "kommander/text_encoding.hpp"
 
 namespace kommander {
 
@@ -30,6 +34,9 @@ failure_or<done> check_duration(const std::string& name, millis value, millis mi
 }
 
 failure_or<done> check_type_name(const std::string& name) {
+  if (name.empty() || std::ranges::any_of(name, [](unsigned char x) { return x < ' ' || x == '.' || x == '#'; }))
+    return invalid_argument("the type name \"" + name
+                            + "\" is empty, or has a '.', '#' or control character: use a C++ name");
   if (name.size() <= durable_type_name_bytes_max)
     return done{};
   return invalid_argument("the type " + name + " has a name of " + std::to_string(name.size())
@@ -59,15 +66,42 @@ failure_or<done> check_types(const std::vector<detail::durable_type>& types) {
 }
 
 failure_or<done> check_options(const durable_options& options) {
-  for (const auto& [name, handler] : options.effects)
+  for (const auto& [name, handler] : options.effects) {
     if (auto valid = check_type_name(name); !valid)
       return valid;
+    if (!handler)
+      return invalid_argument(
+        "the effect " + name
+        + " has two handlers: call on_effect once for each effect, and give different structs different names");
+  }
   if (auto valid =
         check_duration("durable_options::timeout", options.timeout, request_timeout_min, request_timeout_max);
       !valid)
     return valid;
+  if (auto valid = check_duration("durable_options::handler_timeout", options.handler_timeout,
+                                  supervisor::tick_interval, std::chrono::seconds{25});
+      !valid)
+    return valid;
+  if (options.suspension_threshold < 1 || options.suspension_threshold > 100)
+    return invalid_argument("durable_options::suspension_threshold is " + std::to_string(options.suspension_threshold)
+                            + ", but must be from 1 to 100");
   return check_duration("durable_options::key_retention", options.key_retention, std::chrono::seconds{1},
                         std::chrono::years{10});
+}
+
+/// Returns an empty string unless the request changes the cluster metadata.
+std::string audit_metadata(const worker_request& request) {
+  auto task = request.name == host_name ? parse_metadata_task(request.payload) : std::nullopt;
+  if (!task || !task->update)
+    return {};
+  auto next = type_suspensions::parse(task->update->content);
+  if (task->key != type_suspensions_key || !next)
+    return "change the cluster metadata " + task->key;
+  std::string names;
+  for (const auto& [type, suspension] : next->types)
+    for (const auto& each : suspension.reasons)
+      names += " " + type + (each.first.empty() ? "" : "." + each.first);
+  return "suspend or resume an actor type; suspended afterwards:" + (names.empty() ? " none" : names);
 }
 
 /// Late-bound target for the routes, which exist before the node and the batcher. Does not keep the node alive.
@@ -102,23 +136,34 @@ struct client_accessor : durable_client {
 class durable_parts_impl final : public detail::durable_parts {
 public:
   durable_parts_impl(row_store store, std::shared_ptr<const application> app, std::shared_ptr<route_target> target,
-                     durable_options options, detail::durable_setup setup)
+                     durable_options options, detail::durable_setup setup, local_release release)
     : store_{std::move(store)},
       app_{std::move(app)},
       target_{std::move(target)},
       options_{std::move(options)},
-      setup_{std::move(setup)} {}
+      setup_{std::move(setup)},
+      release_{std::move(release)} {}
 
   machine_handle machine() const override {
     return store_;
   }
 
+  std::function<std::optional<failure>()> release_blocker() const override {
+    return [gate = app_->release] { return gate->blocker(); };
+  }
+
   void complete(raft_parts& parts) const override {
     parts.http_routes.insert(parts.http_routes.end(), options_.http_routes.begin(), options_.http_routes.end());
     parts.listeners.insert(parts.listeners.end(), options_.listeners.begin(), options_.listeners.end());
-    parts.report = make_report(app_, counters_, store_, options_.report);
+    parts.report = [build = make_report(app_, counters_, store_, options_.report), name = options_.release] {
+      auto report = build();
+      report.release = name;
+      return report;
+    };
     parts.confine = confinement(options_.offers);
     parts.audit_worker = [user_audit = std::move(parts.audit_worker)](const worker_request& request) {
+      if (auto text = audit_metadata(request); !text.empty())
+        return text;
       return request.name != host_name && user_audit ? user_audit(request) : audit_message(request);
     };
   }
@@ -126,6 +171,7 @@ public:
   failure_or<durable_node> serve(const raft_actor& node) override {
     if (auto started = start_hosts(node, store_, app_, counters_, setup_); !started)
       return started.error();
+    watch_release(node, app_, std::move(release_), setup_);
     client_accessor client{node, options_.timeout, setup_.seed};
     target_->set(node, client.batcher_);
     return durable_node{node, std::move(client)};
@@ -138,6 +184,7 @@ private:
   std::shared_ptr<route_target> target_;
   durable_options options_; ///< Includes the library's routes; the effects have been moved out.
   detail::durable_setup setup_;
+  local_release release_;
 };
 
 } // namespace
@@ -168,10 +215,24 @@ failure_or<std::unique_ptr<detail::durable_parts>> detail::open_durable(caf::act
     return valid.error();
   if (auto valid = durable::check_options(options); !valid)
     return valid.error();
+  auto release = durable::prepare_release(types, options, setup.directory);
+  if (!release)
+    return release.error();
+  if (options.release.empty())
+    options.release = to_hex(durable::encode_number(durable::fingerprint(release->own))).substr(0, 8);
   auto app = std::make_shared<const durable::application>(durable::application{
-    std::move(types), std::exchange(options.effects, {}), options.key_retention, options.effect_views});
+    std::move(types), std::exchange(options.effects, {}), options.key_retention, options.effect_shapes,
+    std::make_shared<durable::supervisor>(
+      durable::supervision_limits{options.handler_timeout, options.suspension_threshold})});
+  app->release->close({status::no_worker, "partition 0 has not confirmed the release's schema yet"}, "");
+  auto schema = std::make_shared<client_schema>(client_schema{encode(release->own)});
   auto target = std::make_shared<durable::route_target>();
-  auto routes = durable::http_routes(app, options.offers, [target] { return target->get(); });
+  auto routes = durable::http_routes(app, options.offers, [target, schema] {
+    auto found = target->get();
+    if (found) // other leaders would misread what a conflicting release encodes
+      found->schema = schema;
+    return found;
+  });
   if (!routes)
     return routes.error();
   options.http_routes.insert(options.http_routes.begin(), routes->begin(), routes->end());
@@ -181,7 +242,7 @@ failure_or<std::unique_ptr<detail::durable_parts>> detail::open_durable(caf::act
   if (!store)
     return store.error();
   return std::unique_ptr<durable_parts>{std::make_unique<durable::durable_parts_impl>(
-    std::move(store).value(), std::move(app), std::move(target), std::move(options), setup)};
+    std::move(store).value(), std::move(app), std::move(target), std::move(options), setup, *std::move(release))};
 }
 
 static failure_or<durable_node> spawn_durable_from(caf::actor_system& system, raft_config config, raft_parts parts,
@@ -220,6 +281,13 @@ failure_or<durable_node> detail::spawn_durable(caf::actor_system& system, raft_c
 
 // Defined here, so that the rest of the service also links without RocksDB.
 durable_node service::start_durable_types(std::vector<detail::durable_type> types, durable_options options) {
+  run_schema_check([&](const auto& path, auto mode) { return detail::check_schema(types, path, options, mode); });
+  if (options.release.empty())
+    options.release = version_;
+  options.adopt_schema |= option("adopt-schema") == "true";
+  if (!option("replace-schema").empty())
+    options.replace_schema = std::stoull(option("replace-schema"));
+  install_crash_handler();
   std::optional<durable_node> started;
   start_with({durable::host_name, true}, [&](raft_parts parts, const store_options& store) -> failure_or<raft_actor> {
     if (!option("store-memory-bytes").empty())

@@ -1,6 +1,8 @@
 // The raft actor dispatches each message to its component. Only updates that affect several are handled here.
 #include "actors/node/raft_actor.hpp"
 
+#include "actors/caf/guarded_mailbox.hpp"
+#include "actors/node/erasure.hpp"
 #include "actors/node/feed_router.hpp"
 #include "actors/node/leader_waits.hpp"
 #include "actors/node/load_meter.hpp"
@@ -15,10 +17,10 @@ namespace kommander {
 
 namespace {
 
-class node_impl final : public node_actor::base {
+class node_impl final : public cafx::guarded_mailbox<node_actor::base> {
 public:
   node_impl(caf::actor_config& cfg, node_parts parts)
-    : node_actor::base{cfg},
+    : guarded_mailbox{cfg},
       is_new_node_{!parts.recovered.at(system_partition).state.current_term},
       initial_listeners_{std::move(parts.listeners)},
       node_{parts, this},
@@ -57,6 +59,8 @@ public:
         auto result = replicas_.reseed_failed_replica(x);
         return result ? *std::move(result) : router_.route_to_replica(x);
       },
+      [this](const erase_deleted& x) { return erasures_.on_request(x); },
+      [this](const erasure_request& x) { return eraser_.on_request(x); },
       [this](const wal_compacted& x) { replicas_.on_writes_drained(x); },
       [this](const retain& x) { return router_.route_to_replica(x); },
       [this](const release& x) { return router_.route_to_replica(x); },
@@ -202,6 +206,8 @@ private:
 
   void stop_services(const std::string& reason) {
     waits_.fail_all(reason);
+    erasures_.fail_all(reason);
+    eraser_.cancel();
     router_.fail_transfers(reason);
     replicas_.fail_restarts(reason);
     helpers_.stop_services();
@@ -230,6 +236,7 @@ private:
     logs_.measure_disks();
     notifier_.watch_disks();
     rebuild_.tick();
+    erasures_.tick();
     waits_.expire_joins();
     waits_.cancel_orphaned_waits();
     router_.retry_transfers();
@@ -350,6 +357,8 @@ private:
   leader_locator locator_{node_, leadership_, members_};
   replica_notifier notifier_{node_, replicas_.running(), shared_, leadership_};
   store_rebuild rebuild_{node_, replicas_.running(), leadership_};
+  erasure_driver erasures_{node_, helpers_};
+  local_eraser eraser_{node_, logs_, replicas_};
   load_meter load_;
   leader_waits waits_{node_, leadership_, locator_, helpers_.member};
   request_router router_{node_, replicas_.running(), leadership_, locator_, helpers_};

@@ -20,6 +20,9 @@ constexpr std::uint64_t unsynced_entries_max = 50'000;
 /// Number of keys that one `sweep` reads.
 constexpr std::size_t sweep_keys_max = 1024;
 
+/// Number of rows that one `prepare_erasure` finds, and that it checks again. Entries wait meanwhile.
+constexpr std::size_t erasure_rows_max = 16'384;
+
 template <class T>
 T decode_or_fail(std::string_view record, const char* what) {
   auto found = decode<T>(record);
@@ -267,6 +270,7 @@ bytes partition_store::apply_one(const entry& next, std::uint32_t version, row_c
   db_.add_raft_log_bytes(next.weight());
   if (next.key_hash > key_hash_max)
     throw rejection{"the entry has no key, but each row of the store belongs to one; set the key of the proposal"};
+  cafx::callback_scope scope{cafx::callback_scope::kind::state_machine};
   entry_writer rows{changes, next.key_hash, version, times.of({next.key_hash, next.key_hash})};
   try {
     auto result = shared_->rules.apply(next, rows);
@@ -316,11 +320,61 @@ machine_response partition_store::handle(const machine_query& request) {
   auto rows = active_slot();
   auto keys = request.keys.value_or(hash_range{});
   auto count = [&] { return sizes_.counts_after(size_changes_outside(keys)); };
+  cafx::callback_scope scope{cafx::callback_scope::kind::state_machine};
   return {shared_->rules.query(request, partition_reader{rows, keys, count})};
 }
 
 due_work partition_store::handle(const find_due& request) {
   return deadlines_.find(request, active_slot(), shared_->rules);
+}
+
+// -- erasure --------------------------------------------------------------------------------------------------------
+
+erasure_readiness partition_store::handle(const prepare_erasure& request) {
+  auto rows = active_slot();
+  auto digest_of = [&](std::string_view row_key) {
+    return shared_->rules.delays_erasure(row_key.substr(hash_bytes), key_reader{rows, key_hash_of(row_key)});
+  };
+  if (erasure_.id != request.id)
+    erasure_ = {request.id, shared_->rules.delays_erasure ? concat_key(table::deadlines) : std::string{}};
+  std::string rest;
+  std::size_t keys = 0;
+  auto collect = [&](std::string_view key, auto) {
+    if (keys++ == erasure_rows_max)
+      rest = key;
+    else if (auto digest = digest_of(row_key_of(key)))
+      erasure_.rows.emplace_back(row_key_of(key), digest);
+    return rest.empty();
+  };
+  if (!erasure_.scan_from.empty())
+    rows.iterate(erasure_.scan_from, concat_key(table::names), collect, bulk_read_options());
+  erasure_.scan_from = rest;
+  auto& left = erasure_.rows;
+  for (keys = 0; keys < erasure_rows_max && !left.empty() && digest_of(left.back().first) != left.back().second; ++keys)
+    left.pop_back();
+  if (!rest.empty() || !left.empty())
+    return {{}, "up to " + std::to_string(left.size()) + " rows that may hold deleted data have yet to expire"};
+  if (needs_sweep() || import_)
+    return {{}, "its store is importing a snapshot, or removing rows that have moved"};
+  left.shrink_to_fit();
+  erase_results(request.results_kept);
+  db_.request_sync();
+  return {report().durable_index, {}};
+}
+
+/// Otherwise only the next entry would delete them. The first remaining record may also have some.
+void partition_store::erase_results(log_index kept) {
+  if (!kept || result_records_.empty())
+    return;
+  write_entries(row_changes{active_slot()}, head_, {}, kept);
+  if (result_records_.empty())
+    return;
+  auto key = results_key(result_records_.front());
+  auto results = decode_or_fail<std::vector<entry_result>>(db_.get(key).value_or(""), "list of results");
+  std::erase_if(results, [this](const entry_result& each) { return each.index <= head_.results_after; });
+  rocksdb::WriteBatch batch;
+  require_ok(batch.Put(key, encode(results).view()));
+  db_.write(batch);
 }
 
 // -- snapshots ------------------------------------------------------------------------------------------------------
@@ -402,6 +456,7 @@ void partition_store::switch_slots(rocksdb::WriteBatch& batch, log_index index, 
   sizes_ = std::exchange(import_, std::nullopt)->sizes;
   sizes_.set(std::move(last_sizes));
   publish();
+  erasure_ = {};
   result_records_.clear();
   exports_ = {};
   deadlines_.restart();

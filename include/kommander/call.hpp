@@ -34,6 +34,7 @@ leader_result response_to(const is_leader&);
 operation_result response_to(const transfer_leadership&);
 operation_result response_to(const step_down&);
 operation_result response_to(const reseed&);
+operation_result response_to(const erase_deleted&);
 operation_result response_to(const wait_for_join&);
 operation_result response_to(const stop&);
 operation_result response_to(const retain&);
@@ -191,6 +192,8 @@ failure_or<Response> call_unchecked(const Handle& receiver, Request request, std
 /// actors. Other actors and event handlers share CAF's threads, so they get `invalid_argument` and must use `ask`. If
 /// the receiver terminates or the connection drops, the outcome is unknown (`replication_failed`).
 ///
+/// `apply_each` and store rules get `invalid_argument` on any thread. A durable handler that uses `call` fails.
+///
 /// The call gives up after `limit`, also with an unknown outcome (`proposal_timeout`). With the default of 0, the
 /// request's `timeout` applies. For a remote node, the call waits 2 s longer than that, or a minute if there is none.
 /// For a local node, it gives up only if all of CAF's scheduler threads are blocked (without a `timeout`, after 20 s).
@@ -201,9 +204,10 @@ call_result<detail::reply_type<Request>> call(const Handle& receiver, Request re
   return response ? checked(*std::move(response)) : std::move(response);
 }
 
-/// Blocks until SIGTERM or SIGINT and then stops the node gracefully. Also returns if the node terminates. Replaces the
-/// handlers of both signals; a second signal kills the process. SIGHUP calls `reload_certificates` unless the
-/// application handles it. Like `call`, it fails with `invalid_argument` on a thread that actors share.
+/// Blocks until SIGTERM or SIGINT and then stops the node gracefully. Also returns if the node terminates, with an
+/// error such as `schema_conflict` if that was the cause. Replaces the handlers of both signals; a second signal kills
+/// the process. SIGHUP calls `reload_certificates` unless the application handles it. Like `call`, it fails with
+/// `invalid_argument` on a thread that actors share.
 call_result<done> serve_until_signal(const raft_actor& node);
 
 /// Sends a request from an actor. Calls `on_success` with the response, or `on_error` with a `caf::error`; see

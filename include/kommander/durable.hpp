@@ -21,6 +21,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <type_traits>
@@ -30,7 +31,6 @@
 #include "kommander/call.hpp"
 #include "kommander/client.hpp"
 #include "kommander/detail/durable_handle.hpp"
-#include "kommander/detail/durable_json.hpp"
 #include "kommander/detail/durable_type.hpp"
 #include "kommander/detail/needs_rocksdb.hpp"
 #include "kommander/encoding.hpp"
@@ -43,7 +43,7 @@
 /// response. A `const` handler with no context or a `const` one is a *read* and appends no entry. To reject a message,
 /// `throw rejection{reason}`. Any exception rolls the actor back.
 ///
-/// A handler may run several times for a message, and only one run commits. Use `context::emit` for side effects.
+/// Actors run in parallel. A handler may run several times for a message, so use `context::emit` for side effects.
 #define KOMMANDER_DURABLE(type, ...)                                                                                   \
   [[maybe_unused]] inline ::kommander::detail::message_list<__VA_ARGS__> kommander_durable_messages(                   \
     ::kommander::detail::fields_of<type>) noexcept {                                                                   \
@@ -101,8 +101,9 @@ struct ref {
 /// rejected<Message>&)`, which `KOMMANDER_DURABLE` need not list. If unhandled, it becomes a dead letter.
 template <class Message>
 struct rejected {
-  Message message;    ///< The original message.
-  std::string reason; ///< The exception's message, up to 1,024 bytes.
+  Message message;     ///< The original message.
+  std::string reason;  ///< The exception's message, up to 1,024 bytes.
+  bool is_bug = false; ///< True if the receiver's handler failed unexpectedly, rather than throwing a `rejection`.
 };
 
 /// Everything a handler can do besides changing its object. These actions commit atomically with the state change.
@@ -147,7 +148,7 @@ public:
   /// Sends a message to `sender()`. Throws if there is none, or if its type has no handler for the message.
   template <class Message>
   void reply(const Message& message) {
-    invocation_.reply(detail::pack(message));
+    invocation_.reply(detail::pack(message), typeid(Message));
   }
 
   /// Sets a timer, replacing any with the same name. This actor receives `message` exactly once, after at least
@@ -155,7 +156,7 @@ public:
   /// and is capped at 10,000 years.
   template <class Message>
   void send_after(std::string_view timer, std::chrono::duration<double, std::milli> delay, const Message& message) {
-    invocation_.set_timer(timer, detail::bounded_delay(delay), detail::pack(message));
+    invocation_.set_timer(timer, detail::bounded_delay(delay), detail::pack(message), typeid(Message));
   }
 
   /// Cancels a timer, if it exists. Its message will not arrive, even if it is already due.
@@ -167,11 +168,11 @@ public:
   /// `durable_options::on_effect` receives it at least once. Throws if this node has no such handler.
   template <class Effect>
   void emit(const Effect& effect) {
-    invocation_.emit(detail::pack(effect));
+    invocation_.emit(detail::pack(effect), typeid(Effect));
   }
 
   /// Deletes the state, tables and timers when the handler returns. The next message finds a default-constructed
-  /// object. Sent messages, effects and idempotency keys are kept.
+  /// object. Sent messages, effects and idempotency keys are kept. A later `send_after` or `table::put` throws.
   void destroy() {
     invocation_.destroy();
   }
@@ -181,8 +182,8 @@ private:
 };
 
 /// An ordered map for large state, stored and loaded row by row. It must be a direct member of a durable actor and
-/// works only inside a handler. `Key` is an integer, enum, duration, `std::string` or a `std::pair` of these. `Value`
-/// is any encodable type. Accessors return copies, so `put` a value back after changing it.
+/// works only inside a handler. `Key` is an integer, enum, duration, time point, `std::string`, or a pair or tuple of these. `Value`
+/// is any encodable type. Accessors return read-only copies: assign one to a variable, change it and `put` it back.
 ///
 /// `size()`, `empty()` and `clear()` work as in the standard containers and take constant time.
 template <class Key, class Value>
@@ -192,7 +193,7 @@ public:
   using element = std::pair<Key, Value>;
 
   /// Returns the value for a key, if present.
-  [[nodiscard]] std::optional<Value> get(const Key& key) const {
+  [[nodiscard]] const std::optional<Value> get(const Key& key) const {
     auto found = get_row(detail::ordered(key));
     return found ? std::optional<Value>{detail::unpack<Value>(*found, in())} : std::nullopt;
   }
@@ -204,25 +205,25 @@ public:
 
   /// Creates or replaces an element.
   void put(const Key& key, const Value& value) {
-    put_row(detail::ordered(key), encode(value));
+    put_row(detail::ordered(key), detail::encode_trimmed(value), detail::shape_of<Value>);
   }
 
   /// Removes an element. Returns false if there was none.
   bool erase(const Key& key) {
-    return erase_row(detail::ordered(key));
+    return erase_row(detail::ordered(key), detail::shape_of<Value>);
   }
 
   /// Returns the element with the lowest key, or nothing if the table is empty.
-  [[nodiscard]] std::optional<element> first() const {
+  [[nodiscard]] const std::optional<element> first() const {
     auto found = list(1);
     return found.empty() ? std::nullopt : std::optional<element>{std::move(found.front())};
   }
 
   /// Returns up to `limit` elements in key order, starting at `from` if it is set.
-  [[nodiscard]] std::vector<element> list(std::size_t limit, const std::optional<Key>& from = {}) const {
+  [[nodiscard]] const std::vector<element> list(std::size_t limit, const std::optional<Key>& from = {}) const {
     std::vector<element> found;
     for (const auto& [key, value] : list_rows(from ? detail::ordered(*from) : std::string{}, limit))
-      found.emplace_back(detail::from_ordered<Key>(key), detail::unpack<Value>(value, in()));
+      found.emplace_back(detail::from_ordered<Key>(key, in()), detail::unpack<Value>(value, in()));
     return found;
   }
 
@@ -250,18 +251,20 @@ struct actor_page {
   std::optional<std::string> next = {}; ///< Pass as `after` to get the next page. Unset on the last page.
 };
 
-/// Returns an actor's latest acknowledged state without running a handler. Fails with `not_found` if it has no state,
-/// `invalid_argument` if its leader does not know the type, and `unknown_fields` if a newer release wrote it.
+/// Returns an actor's latest acknowledged state without running a handler. Fails with `not_found` if it has neither a
+/// state nor a suspension, `invalid_argument` for an unknown type, and `unknown_fields` if a newer release wrote it.
 struct show_actor {
   durable_id actor; ///< Type and name of the actor.
 };
 
 /// Response to `show_actor`.
 struct actor_details {
-  std::string state;             ///< The state as JSON, without table rows.
+  std::string state;             ///< The state as JSON, without table rows. `null` if a suspended actor has none.
   std::uint64_t state_bytes = 0; ///< Encoded size, which counts against `durable_state_bytes_max`.
-  std::uint64_t outbox = 0;      ///< Sent messages that are not acknowledged yet.
+  std::uint64_t outbox = 0;      ///< Unacknowledged messages. Counting stops at `outbox_messages_max` or after 8 MiB.
   std::uint64_t timers = 0;      ///< Pending timers. Counting stops at `inspection_page_max` or after 8 MiB.
+  std::uint64_t version = 0;     ///< Changes with the state, in no order; 0 without one. For `repair_actor::version`.
+  std::optional<std::string> suspension = {}; ///< The reason, if the actor or its whole type is suspended.
 };
 
 /// Kind of an `actor_problem`.
@@ -270,6 +273,7 @@ enum class problem_kind : std::uint8_t {
   failing_effect,  ///< An effect's handler throws or is missing. The leader keeps retrying.
   waiting_message, ///< The receiver cannot process this sender's next message, which blocks the later ones.
   waiting_timer,   ///< A timer is due, but the leader does not know its message or actor type.
+  suspended_actor, ///< The actor is suspended. `retry_problem` resumes it.
 };
 
 /// Returns the enumerator's name, or "invalid" for an unknown number.
@@ -283,13 +287,13 @@ struct list_problems {
   std::size_t limit = 100;               ///< Page size, 1 to `inspection_page_max`.
 };
 
-/// A message, timer or effect that has failed or is stuck.
+/// A message, timer or effect that has failed or is stuck, or a suspended actor.
 struct actor_problem {
   std::string id; ///< Hexadecimal id. Stable while the problem lasts, and never reused for a later message.
   problem_kind kind = problem_kind::dead_letter; ///< The kind of problem.
   durable_id actor;                              ///< Sender of the message, or owner of the timer or the effect.
   durable_id receiver;                           ///< Receiver of the message. Equals `actor` for a timer or effect.
-  std::string message;                           ///< Type name of the message or effect.
+  std::string message;                           ///< Type name of the message or effect, if there is one.
   /// The message or effect as JSON. Empty if the leader cannot decode it or the JSON exceeds 64 KiB.
   std::string content;
   std::string reason;         ///< The last error message.
@@ -315,6 +319,50 @@ struct delete_problem {
   std::string id; ///< The `actor_problem::id` from a listing.
 };
 
+/// What a `repair_actor` does.
+enum class repair_kind : std::uint8_t {
+  suspend, ///< Starts no more handlers or effects. Requests fail with `suspended`; messages, timers and effects wait.
+  resume,  ///< Ends a suspension. For a type, it also resumes the type's handlers, but not single actors.
+  set,     ///< Overwrites the fields of the state that `content` names.
+  send,    ///< Runs the handler of `message` ahead of the actor's queue, even if its outbox is full.
+  destroy, ///< Deletes the state, tables and timers, like `context::destroy`.
+  purge,   ///< Discards outgoing messages, the oldest to each receiver first. The sender gets no rejection.
+};
+
+/// Returns the enumerator's name, or "invalid" for an unknown number.
+std::string_view to_string(repair_kind x) noexcept;
+
+/// An audited repair (include/reference/durable-repairs.md). It fences any running handler of the actor: that run commits
+/// nothing, and its message is handled again afterwards. Only `resume` ends a suspension.
+struct repair_actor {
+  durable_id actor;                        ///< For `suspend` and `resume`, an empty name selects the whole type.
+  repair_kind kind = repair_kind::suspend; ///< The operation. It ignores the fields that do not name it.
+  std::string reason = {};                 ///< `suspend`: shown to callers and in findings; up to 1,024 bytes.
+  std::string message = {};                ///< `send`: the type name of the message.
+  std::string content = {};                ///< `set`, `send`: a JSON object.
+  /// `set` (required), `destroy`: the expected `actor_details::version`, or 0 for an actor without a state. A mismatch
+  /// fails with `version_conflict`.
+  std::optional<std::uint64_t> version = {};
+  std::string key = {};                      ///< `send`: the idempotency key. Required.
+  bool force = false;                        ///< `send`: run the handler even if it is suspended.
+  std::optional<durable_id> receiver = {};   ///< `purge`: only the messages to this actor.
+  std::uint64_t limit = inspection_page_max; ///< `purge`: the maximum number of messages, 1 to `inspection_page_max`.
+};
+
+/// A discarded message. It is *possibly delivered*: its receiver may have handled it, or may still do so.
+struct purged_message {
+  durable_id receiver; ///< The actor to which it was sent.
+  std::string message; ///< Type name of the message.
+  std::string content; ///< The message as JSON. Empty if the leader cannot decode it or the JSON exceeds 64 KiB.
+};
+
+/// Response to `repair_actor`.
+struct repair_result {
+  std::string response = {};               ///< `send`: the handler's result as JSON.
+  std::vector<purged_message> purged = {}; ///< `purge`: the discarded messages.
+  bool has_more = false;                   ///< `purge`: true if further messages match.
+};
+
 /// Returns cluster-wide counts. Costs one request per partition, regardless of the number of actors. Actors that are
 /// moving in a split or merge may be counted twice.
 struct count_actors {};
@@ -330,6 +378,9 @@ struct type_counts {
   std::uint64_t effects = 0;          ///< Unconfirmed effects, including failing ones.
   std::uint64_t failing_effects = 0;  ///< Problems of the kind `failing_effect`.
   std::uint64_t dead_letters = 0;     ///< Problems of the kind `dead_letter`.
+  std::uint64_t suspended = 0;        ///< Problems of the kind `suspended_actor`.
+  /// Why handlers are suspended for all actors, by message or effect name. The empty name stands for the whole type.
+  std::map<std::string, std::string> suspended_handlers = {};
 };
 
 /// Response to `count_actors`.
@@ -344,14 +395,15 @@ problem_page response_to(const list_problems&);
 operation_result response_to(const retry_problem&);
 operation_result response_to(const delete_problem&);
 actor_counts response_to(const count_actors&);
+repair_result response_to(const repair_actor&);
 
 /// A local actor that queries all partition leaders (include/reference/durable-operations.md). It reports failures as
 /// CAF errors, and terminates when its last handle is dropped.
 ///
 ///   auto accounts = kommander::call(bank->inspector(), kommander::list_actors{"account"});
-using durable_inspector =
-  cafx::typed<actor_page(list_actors), actor_details(show_actor), problem_page(list_problems),
-              operation_result(retry_problem), operation_result(delete_problem), actor_counts(count_actors)>;
+using durable_inspector = cafx::typed<actor_page(list_actors), actor_details(show_actor), problem_page(list_problems),
+                                      operation_result(retry_problem), operation_result(delete_problem),
+                                      actor_counts(count_actors), repair_result(repair_actor)>;
 
 // -- nodes and clients ------------------------------------------------------------------------------------------------
 
@@ -361,10 +413,6 @@ struct effect_info {
   durable_id actor;           ///< The actor that emitted the effect.
   std::uint64_t failures = 0; ///< Number of recorded failures so far.
 };
-
-namespace detail {
-using effect_view = failure_or<std::string> (*)(const bytes&);
-} // namespace detail
 
 /// Options of `spawn_durable`, in addition to the node settings.
 struct durable_options {
@@ -380,9 +428,21 @@ struct durable_options {
   /// Effect handlers by type name. Set through `on_effect`.
   std::map<std::string, std::function<void(const bytes&, const effect_info&)>, std::less<>> effects = {};
   std::vector<detail::http_offer> offers = {}; ///< Messages open to clients. Set through `offer` or `offer_http`.
-  /// JSON formatters by effect type name. Set through `on_effect`.
-  std::map<std::string, detail::effect_view, std::less<>> effect_views = {};
+  /// Effect types by name. Set through `on_effect`.
+  std::map<std::string, detail::shape_source, std::less<>> effect_shapes = {};
   std::function<application_report()> report = {}; ///< Extends the library's report; see `raft_parts::report`.
+  /// A handler that runs longer suspends its actor, 100 ms to 25 s. Time in a paused process does not count.
+  std::chrono::milliseconds handler_timeout{20'000};
+  /// If one handler hangs or crashes in this many actors within an hour, it is suspended for their whole type. 1 to 100.
+  std::size_t suspension_threshold = 3;
+  /// Name of this release in the status. Default: `service_definition::version`, or else a hash of the schema.
+  std::string release = {};
+  /// Confirms that data of Kommander 0.9, which have no schema, were written with this release's types.
+  bool adopt_schema = false;
+  /// If the cluster's schema has this version, replaces it unchecked (include/reference/durable-releases.md).
+  std::uint64_t replace_schema = 0;
+  /// Actor types ("coupon"), messages ("account.close") and effects ("mail") that this release drops on purpose.
+  std::set<std::string> retired = {};
 
   /// Registers an effect handler: `on_effect<mail>([](const mail&, const effect_info&) { … })`. Returning confirms the
   /// effect; throwing retries it with a backoff of 0.5 s to 5 min. It may block, and runs on up to 8 threads at once.
@@ -394,10 +454,13 @@ struct durable_options {
     if constexpr (fits) {
       static_assert(std::is_void_v<std::invoke_result_t<const Handler&, const Effect&, const effect_info&>>,
                     "the handler of an effect returns nothing: it reports a failure by throwing");
-      effect_views[detail::name_of<Effect>()] = detail::json_of_encoded<Effect>;
-      effects[detail::name_of<Effect>()] = [handler](const bytes& payload, const effect_info& info) {
-        handler(detail::value_or_throw(decode<Effect>(payload)), info);
-      };
+      effect_shapes[detail::name_of<Effect>()] = detail::shape_of<Effect>;
+      auto [slot, is_new] =
+        effects.try_emplace(detail::name_of<Effect>(), [handler](const bytes& payload, const effect_info& info) {
+          handler(detail::value_or_throw(decode<Effect>(payload)), info);
+        });
+      if (!is_new)
+        slot->second = nullptr; // `spawn_durable` reports it
     }
     return *this;
   }
@@ -416,7 +479,10 @@ struct durable_options {
   template <class T, class... Messages>
   durable_options& offer_http() {
     static_assert(sizeof...(Messages) > 0, "name each message that callers may send: offer_http<account, deposit>()");
-    (offers.push_back(detail::offer_of<T, Messages>()), ...);
+    if constexpr ((detail::check_message<T, Messages>() && ...))
+      (offers.push_back({detail::name_of<T>(), detail::name_of<Messages>(), detail::reads<T, Messages>,
+                         detail::shape_of<Messages>, detail::response_shape_of<detail::handler_result<T, Messages>>}),
+       ...);
     return *this;
   }
 };
@@ -429,7 +495,7 @@ template <class T>
 using durable_handle = typename detail::handle_of<T>::type;
 
 /// Makes a request safe to retry from any process: the actor handles it once, and duplicates get the first response.
-/// Keys are scoped to one actor. Reusing a key with a different message fails with `invalid_argument`.
+/// Keys are scoped to one actor. Reusing a key with a different message fails with `key_conflict`.
 struct idempotency_key {
   std::string text; ///< The key, 1 to `durable_name_bytes_max` bytes.
 };
@@ -484,7 +550,22 @@ private:
   raft_actor node_;
 };
 
+/// What `check_schema` does with its file.
+enum class schema_file {
+  check,  ///< Only reads it. Fails with `not_found` if it is missing.
+  update, ///< Also creates it, or adds this release if it is compatible.
+};
+
+/// Result of `check_schema` for a compatible release.
+struct schema_report {
+  std::vector<std::string> warnings = {}; ///< Changes that can prevent a rollback.
+  bool is_outdated = false; ///< True if the file lacks changes of this release, and so cannot protect them yet.
+};
+
 namespace detail {
+
+failure_or<schema_report> check_schema(const std::vector<durable_type>& types, const std::string& path,
+                                       const durable_options& options, schema_file mode);
 
 /// Overrides for the test kit and for disk and transport tests.
 struct durable_setup {
@@ -499,6 +580,9 @@ public:
   virtual ~durable_parts() = default;
 
   [[nodiscard]] virtual machine_handle machine() const = 0;
+
+  /// Returns a function that tells why the release may not run, or nothing once it may.
+  [[nodiscard]] virtual std::function<std::optional<failure>()> release_blocker() const = 0;
 
   /// Adds routes, listeners and reports.
   virtual void complete(raft_parts& parts) const = 0;
@@ -535,11 +619,28 @@ public:
 /// Starts a node that hosts these actor types, with its log and store in `config.data_dir`. All nodes need the same
 /// types, except during an upgrade. A `split_bytes` of 0 becomes 256 MiB, and `payload_bytes_max` must be at least 4
 /// MiB. Blocks. An error names the offending setting, directory or port.
+///
+/// Fails with `schema_conflict` if the types conflict with the node's copy of the cluster's schema. It does not wait for a
+/// quorum, so a node may learn of a conflict later. It then stops with that error, which `serve_until_signal` returns.
 template <class... Types>
 KOMMANDER_NEEDS_ROCKSDB durable_result<durable_node> spawn_durable(caf::actor_system& system, raft_config config,
                                                                    durable_options options = {}) {
   return detail::spawn_durable(system, std::move(config), detail::describe_all<Types...>(), std::move(options));
 }
+
+/// Checks a release against a schema file, as a cluster would at its start (include/reference/durable-schema.md). Pass the
+/// types and options of `spawn_durable`. Fails with `schema_conflict`, naming the field, both types and the remedy.
+template <class... Types>
+[[nodiscard]] KOMMANDER_NEEDS_ROCKSDB failure_or<schema_report> check_schema(const std::string& path,
+                                                                             const durable_options& options = {},
+                                                                             schema_file mode = schema_file::check) {
+  return detail::check_schema(detail::describe_all<Types...>(), path, options, mode);
+}
+
+/// Makes a crash in a handler or effect suspend its actor at the next start (include/reference/durable-supervision.md).
+/// Installs process-wide handlers for SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP and SIGABRT, which record the actor and
+/// then pass the signal to the previous handler. `service::start_durable` calls it; further calls do nothing.
+KOMMANDER_NEEDS_ROCKSDB void install_crash_handler();
 
 /// Connects a process without a node to the cluster's durable actors through the client ports. `timeout` applies to
 /// each request, 10 ms to 1 h. Fails if a setting is invalid.
@@ -559,3 +660,5 @@ KOMMANDER_LOCAL_MESSAGE(20'866, kommander::retry_problem)
 KOMMANDER_LOCAL_MESSAGE(20'867, kommander::delete_problem)
 KOMMANDER_LOCAL_MESSAGE(20'868, kommander::count_actors)
 KOMMANDER_LOCAL_MESSAGE(20'869, kommander::actor_counts)
+KOMMANDER_LOCAL_MESSAGE(20'870, kommander::repair_actor)
+KOMMANDER_LOCAL_MESSAGE(20'871, kommander::repair_result)

@@ -38,12 +38,13 @@ struct apply_entries {
 /// Throw this inside `apply_each` or `store_rules::apply` to reject an entry before it has changed anything. The
 /// proposer gets `status::rejected` with this message. Every other node rejects the entry as well.
 struct rejection : std::runtime_error {
-  using std::runtime_error::runtime_error;
+  /// Takes the reason for the proposer. The compiler warns if `throw` is missing.
+  [[nodiscard]] explicit rejection(const std::string& reason) : runtime_error{reason} {}
 
   /// Adds a code that callers test with `has_code`: a value of your own enum, for which `to_string(code)` returns a name
   /// without ':'. The rejection is stored and sent as "name: reason", so a name must not change between releases.
   template <class Code>
-  requires std::is_enum_v<Code> rejection(Code code, const std::string& reason)
+  requires(std::is_enum_v<Code>) [[nodiscard]] rejection(Code code, const std::string& reason)
     : runtime_error{std::string{to_string(code)} + ": " + reason} {}
 };
 
@@ -88,6 +89,7 @@ struct applied {
 /// applied and are not redelivered, so keep their effects. The entry that throws must leave no effect.
 template <class Apply>
 applied apply_each(const apply_entries& committed, Apply apply) {
+  cafx::callback_scope scope{cafx::callback_scope::kind::state_machine};
   applied response;
   for (auto next = committed.entries.begin(); next != committed.entries.end() && !response.stop; ++next) {
     try {

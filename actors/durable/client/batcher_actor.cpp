@@ -5,6 +5,7 @@
 
 #include "actors/durable/bundler.hpp"
 #include "actors/durable/client/batcher_core.hpp"
+#include "actors/durable/schema/schema.hpp"
 #include "kommander/detail/caf/relay.hpp"
 #include "kommander/detail/overload_counter.hpp"
 
@@ -41,6 +42,7 @@ struct submission {
   durable_id actor;
   actor_request content;
   request_callback callback;
+  detail::client_schema_ptr schema;
 };
 
 struct submit_request {
@@ -128,7 +130,8 @@ private:
   void on_request(submission& next) {
     if (!running_source())
       return quit();
-    if (auto at = now(); !core_.add(next.actor, std::move(next.content), std::exchange(next.callback, {}), at))
+    if (auto at = now();
+        !core_.add(next.actor, std::move(next.content), std::exchange(next.callback, {}), at, std::move(next.schema)))
       rejections_->record(at);
     if (bundles_in_flight_ >= eager_bundles_max)
       set_timer(now() + millis{1});
@@ -247,11 +250,12 @@ std::optional<failure> validate_request(const durable_id& to, const durable::act
 class handle_state : public std::enable_shared_from_this<handle_state> {
 public:
   handle_state(batcher_ptr batcher, durable_id to, std::optional<std::string> key,
-               std::span<const handle_message> messages)
+               std::span<const handle_message> messages, client_schema_ptr schema)
     : batcher_{std::move(batcher)},
       to_{std::move(to)},
       key_{std::move(key)},
-      messages_{messages} {}
+      messages_{messages},
+      schema_{std::move(schema)} {}
 
   ~handle_state() {
     if (auto registry = batcher_->registry.lock()) {
@@ -284,10 +288,12 @@ public:
       if (cafx::has_ended(reply_to.relay))
         fail(kind, reply_to, durable::client_stopped_error());
       else
-        send_packed(batcher_, to_, {kind.name(), *std::move(payload)}, key_,
-                    [self = shared_from_this(), &kind, reply_to](failure_or<bytes> result) {
-                      self->forward_result(kind, reply_to, result);
-                    });
+        send_packed(
+          batcher_, to_, {kind.name(), *std::move(payload)}, key_,
+          [self = shared_from_this(), &kind, reply_to](failure_or<bytes> result) {
+            self->forward_result(kind, reply_to, result);
+          },
+          schema_);
       return true;
     }
     return false;
@@ -327,27 +333,38 @@ private:
   durable_id to_;
   std::optional<std::string> key_;
   std::span<const handle_message> messages_;
+  client_schema_ptr schema_;
   caf::actor_id handle_id_ = 0;
 };
 
 } // namespace
 
 void send_packed(const batcher_ptr& batcher, durable_id to, packed message, std::optional<std::string> key,
-                 std::function<void(failure_or<bytes>)> callback) {
+                 std::function<void(failure_or<bytes>)> callback, client_schema_ptr schema) {
+  if (auto allowed = cafx::may_send("a message through a handle"); !allowed)
+    return callback(allowed.error());
+  if (schema && !schema->content)
+    return callback(schema->content.error());
   durable::actor_request content{std::move(message), std::move(key)};
   if (auto error = validate_request(to, content))
     return callback(*std::move(error));
   if (cafx::has_ended(caf::actor_cast<caf::strong_actor_ptr>(batcher->actor))) // or busy senders would pin the registry
     return callback(durable::client_stopped_error());
-  std::shared_ptr<durable::submission> request{
-    new durable::submission{batcher->registry.lock(), std::move(to), std::move(content), std::move(callback)}};
+  std::shared_ptr<durable::submission> request{new durable::submission{
+    batcher->registry.lock(), std::move(to), std::move(content), std::move(callback), std::move(schema)}};
   caf::anon_send(batcher->actor, durable::submit_request{std::move(request)});
 }
 
+client_schema_ptr make_client_schema(const char* type, std::span<const handle_message> messages) {
+  auto found = durable::schema_of(type, messages);
+  return std::make_shared<client_schema>(client_schema{found ? failure_or<bytes>{encode(*found)} : found.error()});
+}
+
 caf::strong_actor_ptr spawn_handle(const batcher_ptr& batcher, durable_id to, std::optional<std::string> key,
-                                   std::span<const handle_message> messages) {
+                                   std::span<const handle_message> messages, client_schema_ptr schema) {
   // `batcher` may also own a client actor, which a handle must not keep alive.
-  auto state = std::make_shared<handle_state>(batcher->shared_from_this(), std::move(to), std::move(key), messages);
+  auto state = std::make_shared<handle_state>(batcher->shared_from_this(), std::move(to), std::move(key), messages,
+                                              std::move(schema));
   auto handle =
     cafx::spawn_relay(batcher->system, [state](cafx::message_content& content, const cafx::reply_route& reply_to) {
       return state->try_send(content, reply_to);

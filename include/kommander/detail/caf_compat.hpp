@@ -63,7 +63,27 @@ using response_handler = std::function<void(message_content* response, const caf
 /// Fails all outstanding requests sent by `self`, whose handlers `quit` would silently drop.
 void fail_open_requests(caf::scheduled_actor& self);
 
-/// Fails if the blocking `function` is called on a shared actor thread. `instead` optionally suggests an alternative.
+/// Marks the current thread while it runs application code that the cluster waits for, and may run again.
+class callback_scope {
+public:
+  enum class kind : std::uint8_t { state_machine, durable_handler };
+
+  explicit callback_scope(kind running) noexcept;
+  callback_scope(const callback_scope&) = delete;
+  ~callback_scope();
+
+  const kind code;
+  std::string violation; ///< The last error of `may_send`, which a handler may have ignored.
+
+private:
+  callback_scope* outer_;
+};
+
+/// Fails within a durable handler, and makes that handler fail too. `what` names the message or function.
+failure_or<done> may_send(std::string_view what);
+
+/// Fails if the blocking `function` is called on a shared actor thread or within a `callback_scope`. `instead`
+/// optionally suggests an alternative.
 failure_or<done> may_block(std::string_view function, std::string_view instead = {});
 
 // -- errors ---------------------------------------------------------------------------------------------------------

@@ -12,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include "kommander/encoding.hpp"
+#include "kommander/detail/shape.hpp"
 
 namespace kommander {
 
@@ -53,10 +53,11 @@ public:
   [[nodiscard]] virtual const std::optional<durable_id>& sender() const noexcept = 0;
   virtual std::chrono::milliseconds now() = 0;
   virtual void send(durable_id to, packed message) = 0;
-  virtual void reply(packed message) = 0;
-  virtual void set_timer(std::string_view name, std::chrono::milliseconds delay, packed message) = 0;
+  virtual void reply(packed message, const std::type_info& identity) = 0;
+  virtual void set_timer(std::string_view name, std::chrono::milliseconds delay, packed message,
+                         const std::type_info& identity) = 0;
   virtual void cancel_timer(std::string_view name) = 0;
-  virtual void emit(packed effect) = 0;
+  virtual void emit(packed effect, const std::type_info& identity) = 0;
   virtual void destroy() = 0;
 
   /// Allocates the number of a new, empty table; never 0.
@@ -87,7 +88,7 @@ const char* name_of() noexcept {
 template <class Message>
 packed pack(const Message& message) {
   if constexpr (has_fields<Message>)
-    return {name_of<Message>(), encode(message)};
+    return {name_of<Message>(), detail::encode_trimmed(message)};
   else
     return {name_of<Message>(), {}};
 }
@@ -125,12 +126,14 @@ void put_ordered(std::string& out, const Key& key) {
     detail::put_ordered(out, static_cast<std::underlying_type_t<Key>>(key));
   } else if constexpr (is_instance<Key, std::chrono::duration>) {
     detail::put_ordered(out, key.count());
-  } else if constexpr (is_instance<Key, std::pair>) {
-    detail::put_ordered(out, key.first);
-    detail::put_ordered(out, key.second);
+  } else if constexpr (is_system_time<Key>) {
+    detail::put_ordered(out, key.time_since_epoch());
+  } else if constexpr (is_tuple<Key>) {
+    std::apply([&out](const auto&... parts) { (detail::put_ordered(out, parts), ...); }, key);
   } else {
     static_assert(std::is_same_v<Key, std::string>,
-                  "the key of a table is an integer, enumeration, duration, std::string, or a std::pair of these");
+                  "the key of a table is an integer, enumeration, duration, system_clock time point, std::string, or a "
+                  "std::pair or std::tuple of these");
     if constexpr (std::is_same_v<Key, std::string>)
       put_ordered_text(out, key);
   }
@@ -144,8 +147,11 @@ Key take_ordered(std::string_view& in) {
     return Key{detail::take_ordered<std::underlying_type_t<Key>>(in)};
   else if constexpr (is_instance<Key, std::chrono::duration>)
     return Key{detail::take_ordered<typename Key::rep>(in)};
-  else if constexpr (is_instance<Key, std::pair>)
-    return Key{detail::take_ordered<typename Key::first_type>(in), detail::take_ordered<typename Key::second_type>(in)};
+  else if constexpr (is_system_time<Key>)
+    return Key{detail::take_ordered<typename Key::duration>(in)};
+  else if constexpr (is_tuple<Key>)
+    return std::apply([&in]<class... Parts>(const Parts&...) { return Key{detail::take_ordered<Parts>(in)...}; },
+                      Key{});
   else if constexpr (std::is_same_v<Key, std::string>)
     return take_ordered_text(in);
   else
@@ -159,9 +165,16 @@ std::string ordered(const Key& key) {
   return out;
 }
 
+[[noreturn]] void reject_wider_key(invocation& in);
+
+/// Fails the invocation if a newer release has stored an integer that `Key` would truncate.
 template <class Key>
-Key from_ordered(std::string_view in) {
-  return detail::take_ordered<Key>(in);
+Key from_ordered(std::string_view stored, invocation& in) {
+  auto rest = stored;
+  auto key = detail::take_ordered<Key>(rest);
+  if (detail::ordered(key) != stored)
+    reject_wider_key(in);
+  return key;
 }
 
 /// The table metadata stored with its actor.
@@ -210,8 +223,9 @@ protected:
   [[nodiscard]] invocation& in() const;
   [[nodiscard]] std::optional<bytes> get_row(const std::string& key) const;
   [[nodiscard]] table_rows list_rows(const std::string& first, std::size_t limit) const;
-  void put_row(const std::string& key, bytes value);
-  bool erase_row(const std::string& key);
+  /// These two fail the invocation if the old row has data of a newer release.
+  void put_row(const std::string& key, bytes value, shape_source type);
+  bool erase_row(const std::string& key, shape_source type);
 
 private:
   mutable table_head head_;
@@ -322,6 +336,32 @@ void report_handler() {
     "include/reference/encoding.md");
 }
 
+template <class T, class Argument>
+concept accepts_argument = requires(T& object) {
+  object.on(std::declval<Argument>());
+}
+|| requires(T& object, context& ctx) {
+  object.on(std::declval<Argument>(), ctx);
+};
+
+/// Converts to `Message`, but not to its base classes or any other type.
+template <class Message>
+struct exactly {
+  template <one_of<Message, const Message> Target>
+  operator Target() const { // NOLINT: implicit on purpose
+    return {};
+  }
+};
+
+/// A message without a handler would silently run that of another one, if it converts to it.
+template <class T, class Message, class... Listed>
+void report_conversion() {
+  if constexpr (handles<
+                  T, Message> && ((!std::is_same_v<Message, Listed> && std::is_convertible_v<Message, Listed>) || ...))
+    static_assert(accepts_argument<T, exactly<Message>>,
+                  "this message converts to another one, whose handler would run: add on(const Message&) for it");
+}
+
 template <class T, class... Messages>
 void report_definition() {
   static_assert(has_fields<T>, "this actor needs KOMMANDER_FIELDS(type, members...) before KOMMANDER_DURABLE");
@@ -329,6 +369,7 @@ void report_definition() {
                 "this actor needs a default constructor: the first message to a name finds a default object");
   static_assert(sizeof...(Messages) > 0, "list the messages of the actor: KOMMANDER_DURABLE(account, deposit, ...)");
   (report_handler<T, Messages>(), ...);
+  (report_conversion<T, Messages, Messages...>(), ...);
 }
 
 template <class T>
@@ -376,36 +417,47 @@ public:
   [[nodiscard]] virtual bytes save() const = 0;
 };
 
+/// The parts of a `rejected` besides its message.
+struct rejection_info {
+  std::string reason = {};
+  bool is_bug = false;
+};
+
 struct durable_handler {
   std::string message;       ///< Stable type name.
   bool is_rejection = false; ///< True if the handler takes `rejected<Message>`.
   bool is_read = false;
   /// Runs the handler and returns its encoded response, empty for `void`. `reason` is for `rejected` handlers.
-  bytes (*run)(durable_object& object, const bytes& payload, const std::string& reason, invocation& in) = nullptr;
-  failure_or<std::string> (*json)(const bytes& payload) = nullptr; ///< Formats the message.
+  bytes (*run)(durable_object& object, const bytes& payload, const rejection_info& reason, invocation& in) = nullptr;
+  shape_source message_shape = nullptr;
+  shape_source response_shape = nullptr; ///< Null if the handler returns nothing.
 };
 
 struct durable_type {
   std::string name;
   /// Decodes the object, or default-constructs it, and binds its tables to `in`. Throws if decoding fails.
   std::unique_ptr<durable_object> (*load)(const std::optional<bytes>& state, invocation& in) = nullptr;
-  failure_or<std::string> (*json)(const bytes& state) = nullptr; ///< Formats the state.
+  shape_source state_shape = nullptr;
   std::vector<durable_handler> handlers = {};
-  std::vector<std::string> (*fields)() = nullptr; ///< Returns the names in `KOMMANDER_FIELDS`.
 
   /// Returns null if there is no such handler.
   [[nodiscard]] const durable_handler* find(std::string_view message, bool is_rejection = false) const noexcept;
 };
 
-/// Returns the JSON of an encoded `T`; see durable_json.hpp.
-template <class T>
-failure_or<std::string> json_of_encoded(const bytes& data);
+/// A message that is offered to clients.
+struct http_offer {
+  std::string type = {};    ///< Stable name of the actor type.
+  std::string message = {}; ///< Stable name of the message type.
+  bool is_read = false;
+  shape_source message_shape = nullptr;  ///< Null if offered only on the client port.
+  shape_source response_shape = nullptr; ///< Null if the handler returns nothing.
+};
 
 template <class T>
 class object_of final : public durable_object {
 public:
   [[nodiscard]] bytes save() const override {
-    return encode(stored);
+    return detail::encode_trimmed(stored);
   }
 
   static std::unique_ptr<durable_object> load(const std::optional<bytes>& state, invocation& in) {
@@ -419,31 +471,29 @@ public:
       }
     }
     for_each_field(instance->stored.object, [&](const char*, auto& field) { table_base::attach(field, in); });
+    for_each_field(std::as_const(instance->stored.object), []<class Field>(const char*, Field&) {
+      static_assert(std::is_const_v<Field>,
+                    "this actor has a mutable member, but a const handler stores nothing: remove `mutable`");
+    });
     return instance;
   }
 
-  static std::vector<std::string> fields() {
-    std::vector<std::string> names;
-    T sample{};
-    for_each_field(sample, [&](const char* name, auto&) { names.emplace_back(name); });
-    return names;
-  }
-
   template <class Message, class Context = context>
-  static bytes run(durable_object& object, const bytes& payload, const std::string&, invocation& in) {
+  static bytes run(durable_object& object, const bytes& payload, const rejection_info&, invocation& in) {
     Context ctx{in};
     auto& own = static_cast<object_of&>(object).stored.object;
     if constexpr (std::is_void_v<handler_result<T, Message>>)
       return detail::call_handler(own, unpack<Message>(payload, in), ctx), bytes{};
     else
-      return encode(detail::call_handler(own, unpack<Message>(payload, in), ctx));
+      return detail::encode_trimmed(detail::call_handler(own, unpack<Message>(payload, in), ctx));
   }
 
   template <class Message, class Context = context>
-  static bytes run_rejection(durable_object& object, const bytes& payload, const std::string& reason, invocation& in) {
+  static bytes run_rejection(durable_object& object, const bytes& payload, const rejection_info& reason,
+                             invocation& in) {
     Context ctx{in};
     detail::call_handler(static_cast<object_of&>(object).stored.object,
-                         rejected<Message>{unpack<Message>(payload, in), reason}, ctx);
+                         rejected<Message>{unpack<Message>(payload, in), reason.reason, reason.is_bug}, ctx);
     return {};
   }
 
@@ -452,18 +502,10 @@ public:
 
 template <class T, class... Messages>
 void add_handlers(durable_type& to, message_list<Messages...>) {
-  (to.handlers.push_back(
-     {name_of<Messages>(), false, reads<T, Messages>, object_of<T>::template run<Messages>, json_of_encoded<Messages>}),
+  (to.handlers.push_back({name_of<Messages>(), false, reads<T, Messages>, object_of<T>::template run<Messages>,
+                          shape_of<Messages>, response_shape_of<handler_result<T, Messages>>}),
    ...);
 }
-
-template <class T, class Argument>
-concept accepts_argument = requires(T& object) {
-  object.on(std::declval<Argument>());
-}
-|| requires(T& object, context& ctx) {
-  object.on(std::declval<Argument>(), ctx);
-};
 
 template <class T, class... Messages>
 void add_rejections(durable_type& to, message_list<Messages...>) {
@@ -473,8 +515,9 @@ void add_rejections(durable_type& to, message_list<Messages...>) {
         T, rejected<Message>> || !(accepts_argument<T, rejected<Message>&> || accepts_argument<T, rejected<Message>&&>),
       "the handler of a rejection takes a const reference: on(const kommander::rejected<Message>&)");
     if constexpr (handles<T, rejected<Message>>) {
-      durable_handler next{name_of<Message>(), true, reads<T, rejected<Message>>,
-                           object_of<T>::template run_rejection<Message>, json_of_encoded<Message>};
+      durable_handler next{name_of<Message>(),          true,
+                           reads<T, rejected<Message>>, object_of<T>::template run_rejection<Message>,
+                           shape_of<Message>,           nullptr};
       if (std::ranges::count(to.handlers, next.run, &durable_handler::run) == 0) // several types may take the message
         to.handlers.push_back(std::move(next));
     }
@@ -485,7 +528,7 @@ void add_rejections(durable_type& to, message_list<Messages...>) {
 /// `Receivers` are the types that `T` may send to.
 template <class T, class... Receivers>
 durable_type describe() {
-  durable_type type{name_of<T>(), object_of<T>::load, json_of_encoded<stored_actor<T>>, {}, object_of<T>::fields};
+  durable_type type{name_of<T>(), object_of<T>::load, shape_of<stored_actor<T>>};
   add_handlers<T>(type, messages_of<T>{});
   (add_rejections<T>(type, messages_of<Receivers>{}), ...);
   return type;

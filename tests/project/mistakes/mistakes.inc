@@ -32,12 +32,13 @@ struct point {
 KOMMANDER_FIELDS(point, x)
 
 struct circle {
-  float radius;
+  long double radius;
 };
 KOMMANDER_FIELDS(circle, radius)
 
 void mistakes_of_encoding(const bytes& data) {
   encode(*decode<order>(data)); // has no encoding
+  encode(std::chrono::steady_clock::now()); // has no encoding
   encode(invoice{});            // has no encoding
   encode(*decode<circle>(data)); // has no encoding
 }
@@ -105,6 +106,37 @@ struct wrong_tables {
 KOMMANDER_FIELDS(wrong_tables, inner, rates)
 KOMMANDER_DURABLE(wrong_tables, deposit)
 
+struct refund : deposit {};
+KOMMANDER_FIELDS(refund, cents)
+
+struct careless {
+  table<int, deposit> rows;
+  mutable int reads = 0; // has a mutable member
+
+  void on(const deposit&) {
+    rows.get(1)->cents += 1;          // changes a copy
+    rows.first()->second.cents += 1;  // changes a copy
+    for (auto& row : rows.list(9))
+      row.second.cents += 1; // changes a copy
+    auto row = rows.get(1);
+    row->cents += 1;
+    rows.put(1, *row);
+  }
+};
+KOMMANDER_FIELDS(careless, rows, reads)
+KOMMANDER_DURABLE(careless, deposit, refund) // converts to another one
+
+struct careful {
+  void on(const deposit&);
+  void on(const refund&);
+};
+KOMMANDER_FIELDS(careful)
+KOMMANDER_DURABLE(careful, deposit, refund)
+
+template <class Delay>
+concept is_delay = requires(context& here, Delay delay) { here.send_after("t", delay, deposit{}); };
+static_assert(is_delay<std::chrono::hours> && !is_delay<int> && !is_delay<double>);
+
 template <class... Types>
 void use_each(caf::actor_system& system) {
   (call(spawn_durable<Types>(system, {})->template actor<Types>("ann"), deposit{}), ...);
@@ -112,7 +144,7 @@ void use_each(caf::actor_system& system) {
 
 void mistakes_of_durable_actors(caf::event_based_actor* self) {
   use_each<no_handler, wrong_signature, private_handler, changes_message, changes_rejection, both, bare_message, bare_response, bare_element,
-           table_in_message, no_default, bare_actor, wrong_tables>(self->system());
+           table_in_message, no_default, bare_actor, careless, wrong_tables>(self->system());
   use_each<order>(self->system()); // is not a durable actor
   auto bank = spawn_durable<good>(self->system(), {});
   auto ann = bank.actor<good>("ann");                        // this is a failure_or

@@ -35,12 +35,27 @@ CAF_TEST(each wrong request or event gives one readable error) {
                 .output;
   CAF_MESSAGE(said);
   std::size_t all = 0;
-  for (const auto* words :
-       {"is not a node event", "is not a request", "does not accept", "is not an actor handle", "has no encoding",
-        "is not a state_machine", "implements only part of", "is untyped", "needs a public handler", "and one without",
-        "needs KOMMANDER_FIELDS", "a table must be a direct member", "needs a default constructor",
-        "the key of a table", "does not take this message", "is not a durable actor",
-        "is a struct with KOMMANDER_FIELDS", "this is a failure_or", "takes a const reference"}) {
+  for (const auto* words : {"is not a node event",
+                            "is not a request",
+                            "does not accept",
+                            "is not an actor handle",
+                            "has no encoding",
+                            "is not a state_machine",
+                            "implements only part of",
+                            "is untyped",
+                            "needs a public handler",
+                            "and one without",
+                            "needs KOMMANDER_FIELDS",
+                            "a table must be a direct member",
+                            "needs a default constructor",
+                            "the key of a table",
+                            "does not take this message",
+                            "is not a durable actor",
+                            "is a struct with KOMMANDER_FIELDS",
+                            "this is a failure_or",
+                            "takes a const reference",
+                            "has a mutable member",
+                            "converts to another one"}) {
     auto mistakes = lines_with(test::read_file(path), " // ", words);
     CAF_CHECK(mistakes > 0);
     CAF_CHECK(lines_with(said, " error: ", words) == mistakes);
@@ -48,5 +63,8 @@ CAF_TEST(each wrong request or event gives one readable error) {
   }
   // The compiler has its own words for a member that KOMMANDER_FIELDS lacks.
   CAF_CHECK(lines_with(said, "point", "decomposes into 2 elements") > 0);
+  auto copies = lines_with(test::read_file(path), " // ", "changes a copy");
+  CAF_CHECK(lines_with(said, " error: ", "read-only") + lines_with(said, " error: ", "cannot assign") == copies);
+  all += copies;
   CAF_CHECK(lines_with(said, " error: ", "") == all + 1);
 }

@@ -128,7 +128,7 @@ CAF_TEST(destroy removes the state and the timers and a table that is larger tha
     here.send_after("soon", 2s, note{"old timer"});
     here.send_after("distant", 24h, note{"old timer"});
   }));
-  must(x.run(x.ann, [](probe&, context& here) { here.destroy(), here.send_after("last", 1s, note{"old timer"}); }));
+  must(x.run(x.ann, [](probe&, context& here) { here.send_after("last", 1s, note{"old timer"}), here.destroy(); }));
   CAF_CHECK_EQUAL(x.look(x.ann, keys_of) + x.notes(x.ann), "0:");
   x.fail_over(x.ann);
   CAF_CHECK_EQUAL(x.rows_after_retention(""), "");

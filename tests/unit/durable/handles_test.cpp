@@ -6,6 +6,7 @@
 #include <atomic>
 #include <future>
 
+#include "actors/caf/caf_generation.hpp"
 #include "kommander/kommander.hpp"
 #include "tests/support/credentials.hpp"
 #include "tests/support/eventually.hpp"
@@ -45,6 +46,9 @@ KOMMANDER_FIELDS(own_name)
 
 struct block {};
 KOMMANDER_FIELDS(block)
+
+struct stall {};
+KOMMANDER_FIELDS(stall)
 
 enum class colour : std::uint8_t { red, green };
 
@@ -106,12 +110,16 @@ struct account {
     return {asked.number + 1};
   }
 
+  void on(const stall&) {
+    in_block();
+  }
+
   void on(const block&) {
     in_block();
   }
 };
 KOMMANDER_FIELDS(account, balance, written)
-KOMMANDER_DURABLE(account, deposit, note, notes, last_note, own_name, echo, invoice, block)
+KOMMANDER_DURABLE(account, deposit, note, notes, last_note, own_name, echo, invoice, block, stall)
 
 } // namespace shop
 
@@ -193,7 +201,7 @@ struct gate {
   gate() {
     in_block = [this, open = opened.get_future().share()] {
       if (!is_entered.exchange(true))
-        entered.set_value(cafx::may_block("a handler").ok());
+        entered.set_value(!cafx::is_shared_thread);
       open.wait();
     };
   }
@@ -286,6 +294,8 @@ CAF_TEST(types with one name stay apart and an unreadable response is lost) {
   auto old = bank.actor<old_shop::account>("ann");
   CAF_CHECK(!caf::make_message(note{}).match_elements<old_shop::note>());
   CAF_CHECK(call(old, old_shop::note{"a"}).ok());
+  CAF_CHECK(call(old, old_shop::last_note{}).ok()); // the new field is unused
+  CAF_CHECK(call(bank.actor<account>("ann"), note{"a", "b"}).ok());
   CAF_CHECK(fails_with(call(old, old_shop::last_note{}), status::result_lost, "cannot read the response"));
 }
 
@@ -388,6 +398,45 @@ CAF_TEST(blocked handlers delay no other actor of their partition) {
   for (auto i = 0; i < blocked; ++i)
     CAF_CHECK(call(bank.actor<account>("blocked" + std::to_string(i)), deposit{1}).value() == 1);
   CAF_CHECK(entered == blocked);
+}
+
+CAF_TEST(handlers that hang cost a node its leadership and may return after its actor system has ended) {
+  std::promise<void> release;
+  static std::atomic<int> threads = 0;
+  struct counted_thread {
+    counted_thread() { ++threads; }
+    ~counted_thread() { --threads; }
+  };
+  in_block = [released = release.get_future().share()] {
+    thread_local counted_thread counted;
+    released.wait();
+  };
+  {
+    shop_config own_settings;
+    caf::actor_system own{own_settings};
+    config.enable_leader_balancer = false;
+    auto second = config;
+    second.node_name = "n2";
+    second.port = test::next_port();
+    second.data_dir = disk / "second";
+    config.initial_members = second.initial_members = "n1@" + config.host + ":" + std::to_string(config.port) + ",n2@" + config.host + ":" + std::to_string(second.port);
+    durable_options options{.handler_timeout = 500ms, .suspension_threshold = 100};
+    std::array nodes{spawn_durable<account>(own, config, options).value(), spawn_durable<account>(own, second, options).value()};
+    CAF_CHECK(call(nodes[0].actor<account>("ann"), deposit{1}).ok());
+    auto is_leading = [&](const durable_node& x) { return call(x.node(), is_leader{partition_id{1}}).ok(); };
+    auto has_handed_over = [&](const durable_node& x) {
+      return !call(x.node(), get_status{}).value().application.restart_reason.empty() && !is_leading(x);
+    };
+    for (auto i = 0; i < 128; i += 2) { // two handlers, so that neither reaches the threshold
+      caf::anon_send(nodes[0].actor<account>(std::to_string(i)), block{});
+      caf::anon_send(nodes[0].actor<account>(std::to_string(i + 1)), stall{});
+    }
+    CAF_CHECK(test::eventually([&] { return std::ranges::any_of(nodes, has_handed_over); }));
+    CAF_CHECK(fails_with(call(nodes[0].actor<account>("0"), deposit{1}), status::suspended, "ran for more than 500 ms"));
+    CAF_CHECK(call(nodes[0].actor<account>("ann"), deposit{1}).value() == 2);
+  }
+  release.set_value();
+  CAF_CHECK(test::eventually([&] { return threads == 0; }));
 }
 
 CAF_TEST(a node that stops responds to its pending requests) {

@@ -5,6 +5,8 @@
 
 #include <caf/test/unit_test.hpp>
 
+#include <thread>
+
 #include "durable_testing.inc"
 
 using namespace durable_test;
@@ -36,6 +38,20 @@ std::string complaint_of(const std::function<void()>& work) {
   }
   return "no complaint";
 }
+
+namespace elsewhere {
+
+struct note {
+  std::int64_t number = 0;
+};
+KOMMANDER_FIELDS(note, number)
+
+struct mail {
+  std::int64_t number = 0;
+};
+KOMMANDER_FIELDS(mail, number)
+
+} // namespace elsewhere
 
 } // namespace
 
@@ -121,6 +137,59 @@ CAF_TEST(a lone actor is destroyed and has the limits of a cluster) {
 }
 
 // -- a cluster --------------------------------------------------------------------------------------------------------
+
+CAF_TEST(a mistake fails its handler at once and changes nothing) {
+  probe_cluster x;
+  testing::standalone_actor<probe> alone{x.ann};
+  auto bob = x.client().actor<probe>(x.bob);
+  auto check = [&](const std::string& words, const std::function<void(probe&, context&)>& mistake) {
+    auto message = x.script_of([&](probe& self, context& here) { self.add("changed"), mistake(self, here); });
+    for (const auto& response : {x.call<probe>(x.ann, message), alone.call(message)})
+      CAF_CHECK(code_of(response) == status::handler_failed && says(response, words));
+  };
+  check("`call` is not allowed", [&](probe&, context&) { call(bob, note{"1"}); });
+  check("`call` is not allowed", [&](probe&, context&) { call(x.node(1), get_status{}).value(); });
+  check("`call` is not allowed", [&](probe&, context&) { call(bob, note{"2"}), throw rejection{"bob is away"}; });
+  check("through a handle", [&](probe&, context&) { caf::anon_send(bob, note{"3"}); });
+  check("to a node", [&](probe&, context&) { caf::anon_send(x.node(1), stop{}); });
+  check("follows destroy", [](probe&, context& here) { here.destroy(), here.send_after("t", 1s, note{"4"}); });
+  check("follows destroy", [](probe& self, context& here) { here.destroy(), self.rows.put(1, "5"); });
+  check("another thread", [](probe& self, context&) { std::thread{[&] { self.rows.put(1, "6"); }}.join(); });
+  check("two structs", [](probe&, context& here) { here.send_after("t", 1s, elsewhere::note{}); });
+  check("broken", [](probe&, context&) { throw std::out_of_range{"broken"}; });
+  CAF_CHECK(says(x.run(x.ann, [](probe&, context& here) { here.emit(elsewhere::mail{}); }), "two structs"));
+  x.run_for(2s);
+  CAF_CHECK(x.notes(x.ann).empty() && x.notes(x.bob).empty() && x.mails.empty() && !alone.exists());
+  must(x.call<probe>(x.ann, note{"7"}, {.node = 1}));
+}
+
+CAF_TEST(a state machine cannot block even on a thread of its own) {
+  apply_entries committed;
+  committed.entries = {entry{}};
+  failure_or<node_status> response = failure{};
+  apply_each(committed, [&](const entry&) { response = call(raft_actor{}, get_status{}); });
+  CAF_CHECK(says(response, "would block the state machine") && cafx::may_block("a test").ok());
+}
+
+CAF_TEST(an effect has only one handler) {
+  durable_options options;
+  options.on_effect<mail>([](const mail&, const effect_info&) {});
+  auto complaint = complaint_of([&] { probe_cluster adds_another{{}, options}; });
+  CAF_CHECK(complaint.find("the effect mail has two handlers") != std::string::npos);
+}
+
+CAF_TEST(a lone actor keeps the order of its messages and loses all timers with its state) {
+  lone_probe x;
+  must(x.run([](probe&, context& here) {
+    for (auto i = 99; i > 0; --i)
+      here.send<probe>(std::to_string(i), note{}), here.send_after(std::to_string(i), 1s, note{});
+  }));
+  must(x.run([](probe&, context& here) { here.cancel("7"); }));
+  CAF_CHECK(x.sent<note>().at(0).to.name == "99" && x.timers().size() == 98);
+  must(x.run([](probe&, context& here) { here.destroy(); }));
+  CAF_CHECK(x.timers().empty());
+  CAF_CHECK(complaint_of([&] { x.run_for(std::chrono::years{80}); }).find("2107") != std::string::npos);
+}
 
 CAF_TEST(a cluster that does not become quiet names its problems) {
   probe_cluster x;

@@ -8,6 +8,9 @@
 
 namespace kommander::cafx {
 
+/// The result of an actor's `enqueue`: `void` in CAF 0.17, `bool` in CAF 1.x.
+using enqueued = decltype(std::declval<caf::event_based_actor&>().enqueue(caf::mailbox_element_ptr{}, nullptr));
+
 /// Where to send the response to one message. Usable from any thread; keeps the relay alive.
 struct reply_route {
   caf::strong_actor_ptr relay;
