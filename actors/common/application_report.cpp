@@ -61,6 +61,8 @@ std::string validate_row(const metric_row& row, std::size_t columns, std::set<st
 
 application_report sanitize_report(const application_report& report) {
   application_report result;
+  result.restart_reason = sanitize_line(report.restart_reason);
+  result.release = sanitize_line(report.release, application_report::key_bytes_max);
   std::string first_error;
   auto rejects = [&](const char* part, const std::string& name, const std::string& reason) {
     if (first_error.empty() && !reason.empty())

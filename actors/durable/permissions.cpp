@@ -56,7 +56,7 @@ std::optional<failure> check_batch(const caller& sender, const request_batch& ba
   return std::nullopt;
 }
 
-/// Pushes and effect results are messages between hosts.
+/// Pushes, effect results and incidents are messages between hosts.
 failure_or<bytes> confine_task(const caller& sender, const bytes& payload,
                                const std::vector<detail::http_offer>& offers, bool is_bundled = false) {
   auto task = decode<host_task>(payload);
@@ -78,13 +78,13 @@ failure_or<bytes> confine_task(const caller& sender, const bytes& payload,
     }
     return encode(*task);
   }
+  if (std::holds_alternative<repair_actor>(*task))
+    return permission_error(sender, "a repair", "administer: use another credential");
   const auto* resolution = std::get_if<resolve_request>(&*task);
   if (resolution == nullptr || resolution->row.size() > row_name_bytes_max
       || !parse_problem_id("the id", problem_id_of(resolution->row, resolution->fingerprint)))
     return raw_access_error(sender);
-  if (sender.permission < access_level::write)
-    return permission_error(sender, "retrying or deleting a problem", "write: use another credential");
-  if (auto denied = check_actor_access(sender, parse_name(resolution->row)->actor))
+  if (auto denied = check_problem_access(sender, *parse_name(resolution->row)))
     return *denied;
   return payload;
 }
@@ -99,9 +99,11 @@ failure_or<bytes> confine_query(const caller& sender, const bytes& payload) {
   std::optional<failure> denied;
   if (const auto* lookup = std::get_if<actor_query>(&*decoded))
     denied = check_actor_access(sender, lookup->actor);
+  else if (const auto* details = std::get_if<details_query>(&*decoded))
+    denied = check_actor_access(sender, details->actor);
   else if (auto* listing = std::get_if<list_query>(&*decoded))
     denied = narrow_listing(sender, *listing);
-  else if (!std::holds_alternative<count_query>(*decoded))
+  else if (!std::holds_alternative<count_query>(*decoded) && !std::holds_alternative<types_query>(*decoded))
     denied = raw_access_error(sender);
   if (denied)
     return *denied;
@@ -123,6 +125,14 @@ std::optional<failure> check_message_access(const caller& sender, const detail::
   if (sender.permission < access_level::write && has_key) // stored, so it could block a writer's key
     return permission_error(sender, "an idempotency key", "write: send the read without a key");
   return check_actor_access(sender, {offer.type, name});
+}
+
+std::optional<failure> check_problem_access(const caller& sender, const row_name& problem) {
+  if (problem.kind == row_kind::suspension && sender.permission < access_level::administer)
+    return permission_error(sender, "resuming an actor", "administer: use another credential");
+  if (sender.permission < access_level::write)
+    return permission_error(sender, "retrying or deleting a problem", "write: use another credential");
+  return check_actor_access(sender, problem.actor);
 }
 
 std::optional<failure> narrow_listing(const caller& sender, list_query& listing) {

@@ -12,6 +12,9 @@ std::optional<failure> check_actor_access(const caller& sender, const durable_id
 std::optional<failure> check_message_access(const caller& sender, const detail::http_offer& offer,
                                             const std::string& name, bool has_key);
 
+/// Returns `unauthorized` if `sender` must not retry or delete the problem in this row.
+std::optional<failure> check_problem_access(const caller& sender, const row_name& problem);
+
 /// Narrows a listing to the actors that `sender` may use. Returns `unauthorized` if none remain.
 std::optional<failure> narrow_listing(const caller& sender, list_query& listing);
 

@@ -22,6 +22,11 @@ std::optional<failure> check_name(std::string_view what, std::string_view name) 
   return std::nullopt;
 }
 
+std::optional<failure> check_id(const durable_id& actor) {
+  auto error = check_name("the name of the type", actor.type);
+  return error ? error : check_name("the name of the actor", actor.name);
+}
+
 std::optional<failure> check_size(std::string_view what, std::size_t size, std::size_t limit) {
   if (size <= limit)
     return std::nullopt;
@@ -80,6 +85,7 @@ due_queue queue_of(std::string_view name) {
     case row_kind::outbox:
     case row_kind::channel: return due_queue::messages;
     case row_kind::inbox: return due_queue::inbox;
+    case row_kind::suspension: return due_queue::suspensions;
     default: return due_queue::expiry;
   }
 }
@@ -94,6 +100,7 @@ std::string group_of(std::string_view name, bool listed) {
         return {};
       [[fallthrough]];
     case row_kind::dead_letter:
+    case row_kind::suspension:
     case row_kind::effect:
     case row_kind::channel:
     case row_kind::timer:

@@ -23,14 +23,17 @@ enum class row_kind : char {
   timer = 'm',       ///< Incarnation, timer name: `timer_row`. Listed while it has an error.
   outbox = 'o',      ///< Receiver, number: `envelope`.
   receipt = 'r',     ///< Client id: `request_receipt`.
-  table = 't',       ///< Table number, key: the application's value.
+  suspension = 's',  ///< No suffix: an `incident`, without a handler if an operator caused it. Listed.
+  repair =
+    'u',       ///< No suffix: the log time of the last `resume`, `set` or `destroy`, which overrules earlier incidents.
+  table = 't', ///< Table number, key: the application's value.
 };
 
 /// Each kind of work has its own deadline queue, so that its backlog delays no other. Rules version 1 used only the first.
-enum class due_queue : std::uint8_t { timers, effects, messages, inbox, expiry };
+enum class due_queue : std::uint8_t { timers, effects, messages, inbox, expiry, suspensions };
 
-inline constexpr std::array due_queues{due_queue::timers, due_queue::effects, due_queue::messages, due_queue::inbox,
-                                       due_queue::expiry};
+inline constexpr std::array due_queues{due_queue::timers, due_queue::effects, due_queue::messages,
+                                       due_queue::inbox,  due_queue::expiry,  due_queue::suspensions};
 
 due_queue queue_of(std::string_view name);
 
@@ -60,7 +63,7 @@ std::string name_of(row_kind kind, const durable_id& actor, std::string_view suf
 std::optional<row_name> parse_name(std::string_view name);
 
 /// Returns the group for `row_store::counts`: the kind, '!' if the row is listed or else '.', and the type. Only
-/// records, dead letters, effects, channels, timers and outbox rows are counted.
+/// records, suspensions, dead letters, effects, channels, timers, suspensions and outbox rows are counted.
 std::string group_of(std::string_view name, bool listed);
 
 /// Keeps a row from expiring early. A row's deadline is in log time, so a log clock jump brings it closer. The deadline
@@ -96,10 +99,12 @@ struct actor_record {
   std::uint64_t outbox_bytes = 0;
   /// A record without a state is kept until every write set that expects no record has expired.
   millis keep_until = {};
-  std::string layout = {}; ///< The top two bytes of the `hash64` of each state field's name.
+  std::string layout = {};         ///< Only for a state from Kommander 0.9: a two-byte hash of each field name.
+  std::uint64_t state_version = 1; ///< Random. Unlike `version`, it changes only when the state is saved.
+  bool is_suspended = false;       ///< True while there is a suspension row, which saves each batch a read.
 };
 KOMMANDER_FIELDS(actor_record, version, state, last_number, incarnation, outbox_messages, outbox_bytes, keep_until,
-                 layout)
+                 layout, state_version, is_suspended)
 
 /// A client's last request batch, for deduplicating retries.
 struct request_receipt {
@@ -110,7 +115,7 @@ struct request_receipt {
 KOMMANDER_FIELDS(request_receipt, number, keep_until, responses)
 
 struct idempotency_row {
-  std::uint64_t digest = 0; ///< Hash of the message.
+  std::uint64_t digest = 0; ///< See `message_digest`.
   actor_response first;
 };
 KOMMANDER_FIELDS(idempotency_row, digest, first)

@@ -27,6 +27,16 @@ std::string one_line(const actor_json& text) {
   return value{plain}.text() == plain ? plain : escaped_json(text.dump());
 }
 
+std::string actor_label(const actor_json& actor) {
+  return one_line(actor.at("type")) + " " + one_line(actor.at("name"));
+}
+
+struct write_options {
+  std::string body = {};
+  const char* advice = "It is safe to retry the command"; ///< After an unknown outcome.
+  bool allows_missing = false;                            ///< True if `not_found` counts as success.
+};
+
 /// Client for the durable actor HTTP API. Fails over from member to member.
 class actor_api_client {
 public:
@@ -39,20 +49,26 @@ public:
     std::ranges::stable_partition(members_, [&](const member_info& x) { return x.id == view.self.id; });
   }
 
-  /// Returns the body of a successful response. `what` prefixes the error message.
-  std::string request(const std::string& what, const std::string& method, const std::string& path) {
+  /// Returns the body of a successful response. `what` prefixes the error message. A write goes to the next
+  /// member only if it has certainly had no effect.
+  std::string request(const std::string& what, const std::string& method, const std::string& path,
+                      const write_options& write = {}) {
     auto is_write = method != "GET";
     for (; next_ < members_.size(); node_.reset(), ++next_) {
       if (!connect())
         continue;
-      auto response = is_write ? node_->change(method, path) : node_->get(path);
-      if (response.ok())
+      auto response =
+        is_write ? node_->change(method, path, write.body, opts_.store.idempotency_key) : node_->get(path);
+      if (response.ok() || (write.allows_missing && response.code == "not_found"))
         return response.content;
+      if (response.code == "key_conflict") // a retry cannot help
+        check(what, {status::key_conflict, response.reason});
       auto problem = actor_json::parse(response.content, nullptr, false);
       if (is_write && (!problem.is_object() || problem.value("outcome", "unknown") == "unknown"))
         throw command_exit{exit_status::outcome_unknown,
-                           what + " has an unknown outcome: " + response.reason + ". It is safe to retry the command"};
-      if (response.status >= 400 && (response.status < 500 || response.status == 507))
+                           what + " has an unknown outcome: " + response.reason + ". " + write.advice};
+      if (response.status >= 400
+          && (response.status < 500 || response.status == 507 || response.code == "handler_failed"))
         throw command_exit{exit_status::rejected, what + " was rejected: " + response.reason};
       record_failure({exit_status::unreachable, cluster_.name_of(members_[next_].id) + ": " + response.reason});
     }
@@ -102,13 +118,12 @@ private:
 };
 
 void print_problem(const actor_json& problem) {
-  auto actor_name = [&](const char* field) {
-    return one_line(problem.at(field).at("type")) + " " + one_line(problem.at(field).at("name"));
-  };
+  auto message = one_line(problem.at("message"));
   // Not a table, because a terminal would truncate the id.
-  std::cout << one_line(problem.at("kind")) << ": " << one_line(problem.at("message")) << " of " << actor_name("actor");
+  std::cout << one_line(problem.at("kind")) << ": " << (message.empty() ? "" : message + " of ")
+            << actor_label(problem.at("actor"));
   if (problem.at("receiver") != problem.at("actor"))
-    std::cout << " to " << actor_name("receiver");
+    std::cout << " to " << actor_label(problem.at("receiver"));
   std::cout << "\n  reason:   " << one_line(problem.at("reason"));
   if (!problem.at("content").is_null())
     std::cout << "\n  content:  " << problem.at("content").dump();
@@ -137,7 +152,102 @@ void resolve_problems(const options& opts, bool deletes) {
   }
 }
 
+void print_repaired(const options& opts, const char* verb, const std::string& target) {
+  if (opts.json)
+    screen{}.write_json({{"repair", opts.actors.repair}, {"target", target}});
+  else
+    std::cout << verb << " " << target << std::endl;
+}
+
+/// Lists the actors first, because one that fails again is suspended again.
+void resume_suspended_actors(const options& opts, actor_api_client& api) {
+  std::vector<actor_json> all;
+  api.read_pages("listing the suspended actors",
+                 "/v1/actor-problems?kind=suspended_actor&type=" + url_encode(opts.actors.type), "problems",
+                 [&](const actor_json& x) { all.push_back(x); });
+  for (const auto& each : all) {
+    auto actor = actor_label(each.at("actor"));
+    auto result = api.request("resume of " + actor, "POST", "/v1/actor-problems/" + one_line(each.at("id")) + "/retry",
+                              {.allows_missing = true});
+    if (actor_json::parse(result).at("code") == "success")
+      print_repaired(opts, "Resumed", actor);
+  }
+}
+
+/// Stops if the output fails, because it is the only record of the messages.
+void purge_pages(const options& opts, const std::function<std::string(std::uint64_t limit)>& purge) {
+  constexpr std::uint64_t page_max = 1000;
+  std::uint64_t count = 0, count_max = opts.lines != 0 ? opts.lines : UINT64_MAX;
+  auto has_more = true;
+  auto next_page = [&] { return purge(std::min(page_max, count_max - count)); };
+  while (has_more && count < count_max && std::cout.flush()) {
+    auto page = actor_json::parse(count == 0 ? next_page() : after_acceptance("the purge", next_page));
+    has_more = page.at("has_more").get<bool>();
+    for (const auto& each : page.at("possibly_delivered")) {
+      ++count;
+      if (opts.json)
+        std::cout << R"({"possibly_delivered":)" << escaped_json(each.dump()) << "}\n";
+      else
+        std::cout << "possibly delivered: " << one_line(each.at("message")) << " to "
+                  << actor_label(each.at("receiver")) << ": " << one_line(each.at("content")) << '\n';
+    }
+  }
+  if (!opts.json)
+    std::cout << "Purged " << pluralize(count, "message") << (has_more ? "; more remain\n" : "\n");
+}
+
+struct repair_wording {
+  const char* done;
+  const char* prompt = nullptr; ///< Set if the repair destroys data.
+  const char* advice = write_options{}.advice;
+};
+
+const std::map<std::string, repair_wording> repair_wordings{
+  {"suspend", {"Suspended"}},
+  {"resume", {"Resumed"}},
+  {"set", {"Changed", "Overwrite these fields of ", "A retry is safe, and fails if the state has changed"}},
+  {"send", {"", nullptr, "It is safe to retry the command with the same key"}},
+  {"destroy",
+   {"Destroyed", "Permanently delete the state, tables and timers of ", "Look at the actor before you retry"}},
+  {"purge",
+   {"", "Permanently discard outgoing messages of ",
+    "More messages may be gone than were printed, and a retry discards further ones"}}};
+
 } // namespace
+
+void run_repair(const options& opts) {
+  constexpr std::size_t body_bytes_max = std::size_t{2} << 20;
+  const auto& args = opts.actors;
+  const auto& wording = repair_wordings.at(args.repair);
+  auto target = args.name.empty() ? "the type " + args.type : args.type + " " + args.name;
+  auto path = "/v1/actor-repairs/" + args.repair + "/" + url_encode(args.type)
+              + (args.name.empty() ? "" : "/" + url_encode(args.name));
+  auto parameters = args.parameters;
+  if (opts.force)
+    parameters["force"] = "true";
+  actor_api_client api{opts};
+  if (wording.prompt != nullptr)
+    confirm(opts, wording.prompt + target + "?");
+  else if (args.repair == "suspend" && args.name.empty()) // a forgotten name would be an outage
+    confirm(opts, "Suspend all actors of " + target + "?");
+  auto post = [&, body = opts.text == "-" ? read_input("-", body_bytes_max) : opts.text] {
+    auto url = path;
+    for (const auto& [name, text] : parameters)
+      url += (url == path ? "?" : "&") + name + "=" + url_encode(text);
+    return api.request("the repair of " + target, "POST", url, {body, wording.advice});
+  };
+  if (args.repair == "purge")
+    return purge_pages(opts, [&](std::uint64_t limit) {
+      parameters["limit"] = std::to_string(limit);
+      return post();
+    });
+  if (auto result = post(); args.repair == "send")
+    std::cout << escaped_json(opts.json ? result : nlohmann::json::parse(result).at("response").dump(2) + "\n");
+  else
+    print_repaired(opts, wording.done, target);
+  if (args.resumes_all)
+    after_acceptance("resume of " + target, [&] { resume_suspended_actors(opts, api); });
+}
 
 void show_actor_types(const options& opts) {
   auto text = actor_api_client{opts}.request("counting the actors", "GET", "/v1/actors");
@@ -154,13 +264,18 @@ void show_actor_types(const options& opts) {
             {}};
   const auto response = actor_json::parse(text);
   for (const auto& type : response.at("types")) {
-    auto count = [&](const char* field) { return type.at(field).get<std::uint64_t>(); };
+    auto count = [&](const char* field) { return type.value(field, std::uint64_t{0}); };
     value problems{count("dead_letters") + count("failing_effects") + count("waiting_messages")
-                   + count("waiting_timers")};
+                   + count("waiting_timers") + count("suspended")};
     all.rows.push_back({one_line(type.at("type")), count("actors"), count("outbox"), count("timers"), count("effects"),
                         problems.displayed_as(problems.text(), problems.text() == "0" ? tone::plain : tone::warning)});
   }
   screen{}.write(all);
+  for (const auto& type : response.at("types"))
+    for (const auto& each : type.value("suspended_handlers", actor_json::array()))
+      screen{}.write((each.at("handler") == "" ? "The type " : "The handler " + one_line(each.at("handler")) + " of ")
+                       + one_line(type.at("type")) + " is suspended: " + one_line(each.at("reason")),
+                     tone::warning);
 }
 
 void list_actor_names(const options& opts) {
@@ -175,8 +290,12 @@ void list_actor_names(const options& opts) {
 void show_actor_state(const options& opts) {
   auto text = actor_api_client{opts}.request(
     "reading the actor", "GET", "/v1/actors/" + url_encode(opts.actors.type) + "/" + url_encode(opts.actors.name));
-  // `ordered_json` would take quadratic time for a large map.
-  std::cout << escaped_json(opts.json ? text : nlohmann::json::parse(text).at("state").dump(2) + "\n");
+  auto actor = nlohmann::json::parse(text); // `ordered_json` would take quadratic time for a large map
+  std::cout << escaped_json(opts.json ? text : actor.at("state").dump(2) + "\n") << std::flush;
+  if (!opts.json && actor.contains("version"))
+    std::cerr << "Version: " << one_line(actor["version"]) << (actor["state"].is_null() ? " (no state)\n" : "\n");
+  if (!opts.json && !actor["suspension"].is_null())
+    std::cerr << "Suspended: " << one_line(actor["suspension"]) << '\n';
 }
 
 void list_actor_problems(const options& opts) {

@@ -21,6 +21,7 @@ void show_actor_state(const options& opts);
 void list_actor_problems(const options& opts);
 void retry_actor_problems(const options& opts);
 void delete_actor_problems(const options& opts);
+void run_repair(const options& opts);
 
 // The state of the cluster: status.cpp, top.cpp
 void show_status(const options& opts);
@@ -41,6 +42,7 @@ void set_maintenance(const options& opts);
 void set_preferred_leader(const options& opts);
 void transfer(const options& opts);
 void reseed_replica(const options& opts);
+void erase_deleted_data(const options& opts);
 void remove_node(const options& opts);
 void admit_node(const options& opts);
 
@@ -78,6 +80,9 @@ void create_backup(const options& opts);
 void restore(const options& opts);
 void verify_backup(const options& opts);
 void compare_cluster(const options& opts);
+
+/// Returns the content of a file, or of standard input for "-".
+std::string read_input(const std::string& path, std::size_t bytes_max);
 
 /// Prompts before a destructive command. Throws `command_exit` unless the user confirms.
 void confirm(const options& opts, const std::string& prompt);

@@ -375,6 +375,10 @@ private:
       add(monitoring_group, "settings", "Show the settings of a node", show_settings, access_level::administer));
     add(monitoring_group, "check", "Compare the replicas of all partitions. Exit status 1: they differ",
         compare_cluster, access_level::administer);
+    add(object_group, "erase", "Erase deleted data from the files of all members", erase_deleted_data,
+        access_level::administer)
+      .preparse_callback(
+        [&out = out_](std::size_t) { out.timeout = erase_deleted{}.timeout; }); // --timeout overrides it
   }
 
   void declare_members() {
@@ -491,7 +495,8 @@ private:
   }
 
   void declare_actors() {
-    auto& actor = add_object(object_group, "actor", "List and show durable actors; retry or delete dead letters");
+    auto& actor =
+      add_object(object_group, "actor", "List, show and repair durable actors; retry or delete dead letters");
     auto& args = out_.actors;
     add(actor, "types", "Count the actors, timers and problems of each type", show_actor_types, access_level::monitor);
     auto& list_command =
@@ -502,11 +507,12 @@ private:
       command->add_option("TYPE", args.type, "Type, from: kommanderctl actor types")->required()->check(not_empty_);
     list_command.add_option("--after", args.name, "Begin after this name")->option_text("NAME");
     show_command.add_option("NAME", args.name, "Name of the actor")->required()->check(not_empty_);
-    auto& problems = add(actor, "problems", "List dead letters, failing effects, waiting messages and timers",
+    auto& problems = add(actor, "problems", "List dead letters, failing effects, waiting work and suspended actors",
                          list_actor_problems, access_level::read);
     problems.add_option("TYPE", args.type, "Type of the senders (default: all types)");
-    problems.add_option("--kind", args.kind, "dead_letter, failing_effect, waiting_message or waiting_timer")
-      ->check(CLI::IsMember({"dead_letter", "failing_effect", "waiting_message", "waiting_timer"}))
+    problems
+      .add_option("--kind", args.kind, "dead_letter, failing_effect, waiting_message, waiting_timer or suspended_actor")
+      ->check(CLI::IsMember({"dead_letter", "failing_effect", "waiting_message", "waiting_timer", "suspended_actor"}))
       ->option_text("KIND");
     add_count(list_command);
     add_count(problems);
@@ -515,6 +521,49 @@ private:
           &add(actor, "delete", "Remove messages, timers or effects permanently", delete_actor_problems,
                access_level::write)})
       command->add_option("ID", args.problems, "Ids, from: kommanderctl actor problems")->required()->check(not_empty_);
+    declare_repairs(actor);
+  }
+
+  void declare_repairs(CLI::App& actor) {
+    auto& args = out_.actors;
+    auto add_repair = [&](const char* name, const char* text, bool allows_type = false) {
+      auto& command = add(actor, name, text, run_repair, access_level::administer);
+      command.add_option("TYPE", args.type, "Type, from: kommanderctl actor types")->required()->check(not_empty_);
+      command
+        .add_option("NAME", args.name,
+                    allows_type ? "Name of the actor (default: the whole type)" : "Name of the actor")
+        ->required(!allows_type)
+        ->check(not_empty_);
+      return command.callback([&args, name] { args.repair = name; });
+    };
+    auto add_parameter = [&](CLI::App* command, const char* option, const char* parameter, const char* text) {
+      auto assign = [&args, parameter](const std::string& input) { args.parameters[parameter] = input; };
+      return command->add_option_function<std::string>(option, assign, text)->check(not_empty_);
+    };
+    auto* suspend = add_repair("suspend", "Stop running the code of an actor or a type. Nothing is lost", true);
+    add_parameter(suspend, "--reason", "reason", "Shown to callers and in findings")->option_text("TEXT");
+    add_repair("resume", "End the suspension of an actor, or of a type and its handlers", true)
+      ->add_flag("--all", args.resumes_all, "Resume the type and each of its suspended actors")
+      ->excludes("NAME");
+    auto* set = add_repair("set", "Overwrite fields of an actor's state");
+    set->add_option("JSON", out_.text, "The fields to overwrite, or - for standard input")
+      ->required()
+      ->check(not_empty_);
+    auto* send = add_repair("send", "Run any handler of an actor, ahead of its queue");
+    add_parameter(send, "MESSAGE", "message", "Type of the message")->required();
+    send->add_option("JSON", out_.text, "Its fields, or - for standard input (default: {})");
+    send->add_option("--idempotency-key", out_.store.idempotency_key, "Retries with the same key are deduplicated")
+      ->required()
+      ->check(not_empty_)
+      ->option_text("TEXT");
+    send->add_flag("--force", out_.force, "Run the handler even if it is suspended");
+    for (auto* command : {set, add_repair("destroy", "Delete an actor's state, tables and timers")})
+      add_parameter(command, "--if-version", "version", "Expected version, from: kommanderctl actor show")
+        ->required(command == set)
+        ->option_text("VERSION");
+    auto* purge = add_repair("purge", "Discard an actor's outgoing messages, and print them");
+    add_parameter(purge, "--to", "receiver", "Only the messages to this actor")->option_text("TYPE/NAME");
+    add_count(*purge);
   }
 
   void declare_backup() {

@@ -97,10 +97,13 @@ http_result http_client::get(const std::string& path) {
   return to_result(found, tls_error_());
 }
 
-http_result http_client::change(const std::string& method, const std::string& path) {
+http_result http_client::change(const std::string& method, const std::string& path, const std::string& body,
+                                const std::string& idempotency_key) {
   auto headers = auth_headers(token_);
+  if (!idempotency_key.empty())
+    headers.emplace("Idempotency-Key", idempotency_key);
   auto found =
-    method == "DELETE" ? client_->Delete(path, headers) : client_->Post(path, headers, "", "application/json");
+    method == "DELETE" ? client_->Delete(path, headers) : client_->Post(path, headers, body, "application/json");
   return to_result(found, tls_error_());
 }
 

@@ -43,8 +43,9 @@ public:
 
   http_result get(const std::string& path);
 
-  /// Sends a request without a body. `method`: "POST" or "DELETE".
-  http_result change(const std::string& method, const std::string& path);
+  /// `method`: "POST", which can have a JSON body, or "DELETE".
+  http_result change(const std::string& method, const std::string& path, const std::string& body = {},
+                     const std::string& idempotency_key = {});
 
   /// Writes the body to a file, which is complete only on success.
   http_result download(const std::string& path, const std::string& file);

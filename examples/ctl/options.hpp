@@ -29,10 +29,13 @@ struct key_options {
 
 /// Options of the durable actor commands.
 struct actor_options {
-  std::string type;                  ///< Empty: all types.
-  std::string name;                  ///< Show: the actor. List: the name to start after.
-  std::string kind;                  ///< Problem kind to list. Empty: all kinds.
-  std::vector<std::string> problems; ///< Ids to retry or to delete.
+  std::string type;                              ///< Empty: all types.
+  std::string name;                              ///< The actor. List: the name to start after.
+  std::string kind;                              ///< Problem kind to list. Empty: all kinds.
+  std::vector<std::string> problems;             ///< Ids to retry or to delete.
+  std::string repair;                            ///< Name of the repair.
+  std::map<std::string, std::string> parameters; ///< Query parameters of the repair.
+  bool resumes_all = false;                      ///< True to resume a type's suspended actors along with it.
 };
 
 /// Options of `init` and `credential`, which work on the cluster directory.

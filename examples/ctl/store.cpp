@@ -83,11 +83,6 @@ command_exit store_error(const std::string& what, const failure& cause, bool wri
           what + " had no effect, because the store is not available: " + reason + ". See: kommanderctl status"};
 }
 
-namespace {
-
-// -- input and output ---------------------------------------------------------------------------------------------------
-
-/// Returns the content of a file, or of standard input for "-".
 std::string read_input(const std::string& path, std::size_t bytes_max) {
   auto name = path == "-" ? "standard input" : "the file \"" + path + "\"";
   std::unique_ptr<std::FILE, int (*)(std::FILE*)> opened{path == "-" ? nullptr : std::fopen(path.c_str(), "rb"),
@@ -106,6 +101,10 @@ std::string read_input(const std::string& path, std::size_t bytes_max) {
                        name + " has more than " + std::to_string(bytes_max) + " bytes, which is the limit. Divide it"};
   return content;
 }
+
+namespace {
+
+// -- input and output ---------------------------------------------------------------------------------------------------
 
 void require_written(bool is_written) {
   if (!is_written)

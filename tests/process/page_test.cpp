@@ -494,7 +494,51 @@ CAF_TEST(ten thousand partitions sort and open by the keyboard) {
   });
 }
 
-CAF_TEST(the console shows durable actors and retries and deletes dead letters) {
+static void repair_desks(browser& page) {
+  auto open_actor = [&](const std::string& name) {
+    page.go("/actors/desk");
+    page.type("[name=actor]", name);
+    page.press("Enter");
+    page.await_text("#actions", "Send");
+  };
+  open_actor("new" + hostile);
+  page.click("#actions button", "Suspend");
+  page.type("dialog [name=reason]", "<b>a&b</b>");
+  confirm(page, "Suspend", "Done.");
+  page.await_text("#view .note", "<b>a&b</b>");
+  page.await_text("#actor", "The actor has no state");
+  open_destructive(page, "#actions", "Set", "set");
+  page.type("dialog [name=body]", R"({"letters": 9007199254740995})");
+  confirm(page, "Set", "Done.");
+  page.await_text("#actor", "9007199254740995");
+  check_phone(page);
+
+  open_actor("front");
+  page.click("#actions button", "Send");
+  page.type("dialog [name=message]", "forward");
+  page.type("dialog [name=body]", R"({"to": "new<img src=x onerror=\"alert(1)\">&amp;#?%2F"})");
+  confirm(page, "Send", "Done. The handler has run");
+  open_destructive(page, "#actions", "Purge", "purge");
+  confirm(page, "Purge", R"("message":"letter")");
+  open_actor(hostile);
+  open_destructive(page, "#actions", "Destroy", "destroy");
+  confirm(page, "Destroy", "Done.");
+  page.await_text("#actor", "does not exist");
+
+  page.go("/actors?kind=suspended_actor");
+  page.click("#problems button", "Resume");
+  confirm(page, "Resume", "Done.");
+  page.await_text("#problems", "There is no such problem");
+  page.click("#types a", "desk");
+  open_destructive(page, "#actions", "Suspend", "suspend");
+  confirm(page, "Suspend", "Done.");
+  page.await_text("#view .note", "The type desk is suspended");
+  page.click("#actions button", "Resume");
+  confirm(page, "Resume", "Done.");
+  page.await("all('#view .note').length === 0");
+}
+
+CAF_TEST(the console shows and repairs durable actors and retries and deletes dead letters) {
   if (lacks_browser())
     return;
   temporary_directory directory;
@@ -536,6 +580,7 @@ CAF_TEST(the console shows durable actors and retries and deletes dead letters) 
     open_destructive(page, "#problems", "Delete", "delete");
     confirm(page, "Delete", "Done. The dead letter is deleted");
     CAF_CHECK(!has_problems());
+    repair_desks(page);
     check_no_errors(page);
   } catch (const std::exception& x) {
     CAF_ERROR(x.what());

@@ -23,8 +23,34 @@ constexpr millis inspection_timeout = std::chrono::seconds{20};
 /// JSON spells out names and digits, so it is larger than the encoded message.
 constexpr std::size_t message_body_bytes_max = 4 * durable_message_bytes_max;
 
-constexpr problem_kind problem_kinds[] = {problem_kind::dead_letter, problem_kind::failing_effect,
-                                          problem_kind::waiting_message, problem_kind::waiting_timer};
+/// Options are query parameters, which the audit line records. Application data are the body, which it never does.
+struct repair_route {
+  repair_kind kind;
+  const char* summary;
+  std::map<std::string, const char*> parameters = {};
+  const char* body = nullptr;
+  const char* type_summary = nullptr; ///< Set if the repair also applies to a whole type.
+};
+
+std::vector<repair_route> repair_routes() {
+  constexpr auto* version = "The actor's expected `version`; 0 if it has no state. `set` requires it.";
+  return {
+    {repair_kind::suspend,
+     "Suspends an actor",
+     {{"reason", "Shown to callers and in findings."}},
+     nullptr,
+     "Suspends all actors of a type"},
+    {repair_kind::resume, "Resumes an actor", {}, nullptr, "Resumes a type and its handlers, but not single actors"},
+    {repair_kind::set, "Overwrites fields of an actor's state", {{"version", version}}, "The fields to overwrite."},
+    {repair_kind::send,
+     "Runs a handler ahead of the actor's queue",
+     {{"message", "Type name of the message. Required."}, {"force", "`true` runs it despite a suspension."}},
+     "The message."},
+    {repair_kind::destroy, "Deletes an actor's state, tables and timers", {{"version", version}}},
+    {repair_kind::purge,
+     "Discards an actor's outgoing messages, each of which is possibly delivered",
+     {{"receiver", "Only the messages to TYPE/NAME."}, {"limit", "Maximum number, 1 to 1000. Default: 100."}}}};
+}
 
 // -- building JSON ----------------------------------------------------------------------------------------------------
 
@@ -53,6 +79,11 @@ typed_json json_text(std::string_view text) {
 typed_json json_bytes(std::string_view text) {
   return {json_string(text),
           [] { return openapi::parse(schema_of_shape(detail::shape_of<std::string>, schema_use::response)); }};
+}
+
+/// An object of the application, or null if `text` is empty.
+typed_json json_content(const std::string& text) {
+  return raw_json(text.empty() ? "null" : text, R"({"type":"object","nullable":true})");
 }
 
 template <class T, class Function>
@@ -93,7 +124,12 @@ openapi problem_kind_schema() {
   return schema;
 }
 
+typed_json json_of_suspension(const std::pair<std::string, std::string>& x) {
+  return json_object({{"handler", json_text(x.first)}, {"reason", json_bytes(x.second)}});
+}
+
 typed_json json_of_counts(const type_counts& x) {
+  std::vector<std::pair<std::string, std::string>> handlers{x.suspended_handlers.begin(), x.suspended_handlers.end()};
   return json_object({{"type", json_text(x.type)},
                       {"actors", json_number(x.actors)},
                       {"outbox", json_number(x.outbox)},
@@ -102,6 +138,8 @@ typed_json json_of_counts(const type_counts& x) {
                       {"waiting_timers", json_number(x.waiting_timers)},
                       {"effects", json_number(x.effects)},
                       {"failing_effects", json_number(x.failing_effects)},
+                      {"suspended", json_number(x.suspended)},
+                      {"suspended_handlers", json_array(handlers, json_of_suspension)},
                       {"dead_letters", json_number(x.dead_letters)}});
 }
 
@@ -110,13 +148,12 @@ typed_json json_of_id(const durable_id& actor) {
 }
 
 typed_json json_of_problem(const actor_problem& x) {
-  auto content = raw_json(x.content.empty() ? "null" : x.content, R"({"type":"object","nullable":true})");
   return json_object({{"id", json_text(x.id)},
                       {"kind", {json_string(to_string(x.kind)), problem_kind_schema}},
                       {"actor", json_of_id(x.actor)},
                       {"receiver", json_of_id(x.receiver)},
                       {"message", json_text(x.message)},
-                      {"content", content},
+                      {"content", json_content(x.content)},
                       {"reason", json_bytes(x.reason)},
                       {"attempts", json_number(x.attempts)},
                       {"time_ms", json_number(x.time.count())}});
@@ -134,10 +171,13 @@ typed_json response_body(const http_request& request, const actor_page& found) {
 typed_json response_body(const http_request& request, const actor_details& found) {
   return json_object({{"type", json_text(request.path[0])},
                       {"name", json_bytes(request.path[1])},
-                      {"state", raw_json(found.state, R"({"type":"object"})")},
+                      {"state", json_content(found.state)},
                       {"state_bytes", json_number(found.state_bytes)},
                       {"outbox", json_number(found.outbox)},
-                      {"timers", json_number(found.timers)}});
+                      {"timers", json_number(found.timers)},
+                      {"version", json_text(std::to_string(found.version))},
+                      {"suspension", raw_json(found.suspension ? json_string(escaped(*found.suspension)) : "null",
+                                              R"({"type":"string","nullable":true})")}});
 }
 
 typed_json response_body(const http_request& request, const problem_page& found) {
@@ -149,12 +189,22 @@ typed_json response_body(const http_request&, const operation_result&) {
   return json_object({{"code", json_text("success")}});
 }
 
+typed_json response_body(const http_request&, const repair_result& found) {
+  auto purged = [](const purged_message& x) {
+    return json_object(
+      {{"receiver", json_of_id(x.receiver)}, {"message", json_text(x.message)}, {"content", json_content(x.content)}});
+  };
+  return json_object({{"response", raw_json(found.response.empty() ? "null" : found.response, R"({"nullable":true})")},
+                      {"possibly_delivered", json_array(found.purged, purged)},
+                      {"has_more", raw_json(found.has_more ? "true" : "false", R"({"type":"boolean"})")}});
+}
+
 http_response to_http_response(const detail::http_offer& offer, const failure_or<bytes>& result) {
   if (!result)
     return http_error(result.error());
-  if (offer.response_json == nullptr)
+  if (offer.response_shape == nullptr)
     return {200, "{}\n"};
-  auto rendered = offer.response_json(*result);
+  auto rendered = json_of_shape(offer.response_shape, *result);
   if (!rendered) // the status of `decode` would say "not applied"
     return http_error(
       {status::result_lost,
@@ -180,7 +230,7 @@ struct route_call {
     auto number = parse_number<std::size_t>(text).value_or(0);
     if (number < 1 || number > inspection_page_max)
       throw invalid_argument("the parameter limit is \"" + text.substr(0, 60) + "\", but must be a number from 1 to "
-                             + std::to_string(inspection_page_max) + ": follow `next` for further pages");
+                             + std::to_string(inspection_page_max) + ": request further pages for more");
     return number;
   }
 };
@@ -196,6 +246,33 @@ list_problems problems_request(const route_call& route) {
   return message;
 }
 
+repair_actor repair_request(const repair_route& repair, const route_call& route) {
+  const auto& request = route.request;
+  auto check = [&](const std::string& name, bool is_valid, const char* rule) {
+    if (request.query.contains(name) && !is_valid)
+      throw invalid_argument("the parameter " + name + " is \"" + route.parameter(name).substr(0, 60)
+                             + "\", but must be " + rule);
+  };
+  if (repair.body == nullptr && !request.body.empty() && request.body != "{}") // it may hold a version or a receiver
+    throw invalid_argument("this repair takes no body: pass its options as query parameters");
+  repair_actor message{.actor = {request.path[0], request.path.size() > 1 ? request.path[1] : ""},
+                       .kind = repair.kind,
+                       .reason = route.parameter("reason"),
+                       .message = route.parameter("message"),
+                       .content = request.body.empty() ? "{}" : request.body,
+                       .version = parse_number<std::uint64_t>(route.parameter("version")),
+                       .key = request.headers.contains("idempotency-key") ? request.headers.at("idempotency-key") : "",
+                       .force = route.parameter("force") == "true",
+                       .limit = route.limit()};
+  auto receiver = route.parameter("receiver");
+  if (auto slash = receiver.find('/'); slash != receiver.npos)
+    message.receiver = durable_id{receiver.substr(0, slash), receiver.substr(slash + 1)};
+  check("version", message.version.has_value(), "the number that is shown with the actor's state");
+  check("force", message.force || route.parameter("force") == "false", "true or false");
+  check("receiver", message.receiver.has_value(), "TYPE/NAME");
+  return message;
+}
+
 void serve_message(const route_call& route, const detail::http_offer& offer, const std::string& name) {
   if (auto denied =
         check_message_access(route.request.sender, offer, name, route.request.headers.contains("idempotency-key")))
@@ -208,7 +285,8 @@ void serve_message(const route_call& route, const detail::http_offer& offer, con
   detail::send_packed(
     route.target.batcher, {offer.type, name}, {offer.message, std::move(payload).value()},
     key != route.request.headers.end() ? std::optional{key->second} : std::nullopt,
-    [to = route.reply, offer](failure_or<bytes> result) { to->send(to_http_response(offer, result)); });
+    [to = route.reply, offer](failure_or<bytes> result) { to->send(to_http_response(offer, result)); },
+    route.target.schema);
 }
 
 /// Fallback route. The request is either a mistake or for an offer whose name needs percent-encoding.
@@ -288,8 +366,9 @@ public:
 
   /// Adds a route that sends the result of `make_request` to an inspector.
   template <class Make>
-  void add_inspector_route(const char* method, const char* path, access_level permission, const char* summary,
-                           Make make_request, const openapi& parameters = openapi::array()) {
+  void add_inspector_route(const char* method, const std::string& path, access_level permission, const char* summary,
+                           Make make_request, const openapi& parameters = openapi::array(),
+                           const char* body = nullptr) {
     using message = std::invoke_result_t<Make, route_call>;
     auto serve = [make_request](const route_call& route) {
       auto request = make_request(route);
@@ -302,7 +381,12 @@ public:
     http_request sample;
     sample.path.resize(2);
     auto operation = openapi_operation(summary, response_body(sample, response_of<message>{}), parameters);
-    add(method, path, permission, operation, serve).is_audited = permission == access_level::write;
+    if (body != nullptr)
+      operation["requestBody"]["content"]["application/json"]["schema"] = {{"type", "object"}, {"description", body}};
+    auto& added = add(method, path, permission, operation, serve);
+    added.is_audited = permission >= access_level::write;
+    if (body != nullptr)
+      added.body_bytes_max = message_body_bytes_max;
   }
 
   void add_inspection_routes() {
@@ -326,14 +410,30 @@ public:
     parameters.push_back(openapi_parameter("query", "type", "Only problems of actors of this type."));
     parameters.push_back(openapi_parameter("query", "kind", "Only problems of this kind.", problem_kind_schema()));
     add_inspector_route("GET", "/v1/actor-problems", access_level::read,
-                        "Lists dead letters, failing effects, and waiting messages and timers", problems_request,
-                        parameters);
+                        "Lists dead letters, failing effects, waiting messages and timers, and suspended actors",
+                        problems_request, parameters);
     add_inspector_route("POST", "/v1/actor-problems/{id}/retry", access_level::write,
                         "Retries a message, timer or effect now",
                         [](const route_call& x) { return retry_problem{x.request.path[0]}; });
     add_inspector_route("DELETE", "/v1/actor-problems/{id}", access_level::write,
                         "Permanently deletes a message, timer or effect",
                         [](const route_call& x) { return delete_problem{x.request.path[0]}; });
+  }
+
+  void add_repair_routes() {
+    for (const auto& repair : repair_routes()) {
+      auto parameters = openapi::array();
+      for (const auto& [name, description] : repair.parameters)
+        parameters.push_back(openapi_parameter("query", name.c_str(), description));
+      if (repair.kind == repair_kind::send)
+        parameters.push_back(openapi_parameter("header", "Idempotency-Key", "Makes a retry safe. Required."));
+      auto path = "/v1/actor-repairs/" + std::string{to_string(repair.kind)} + "/{type}";
+      auto parse = [repair](const route_call& x) { return repair_request(repair, x); };
+      add_inspector_route("POST", path + "/{name}", access_level::administer, repair.summary, parse, parameters,
+                          repair.body);
+      if (repair.type_summary != nullptr)
+        add_inspector_route("POST", path, access_level::administer, repair.type_summary, parse, parameters);
+    }
   }
 
   void add_message_routes(std::vector<detail::http_offer> offers) {
@@ -373,6 +473,7 @@ failure_or<std::vector<http_route>> http_routes(std::shared_ptr<const applicatio
                               + offer.type + ", but this node does not host it: add it to the types of spawn_durable");
   route_list routes{std::move(target)};
   routes.add_inspection_routes();
+  routes.add_repair_routes();
   routes.add_message_routes(offers);
   return std::move(routes.all);
 }

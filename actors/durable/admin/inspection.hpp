@@ -20,12 +20,13 @@ bytes serve_inspection(const application& app, const bytes& payload, const machi
 /// Retries do not change the fingerprint.
 std::uint64_t fingerprint_of(row_kind kind, const bytes& value);
 
-/// For `raft_parts::audit_worker`: describes a request to retry or delete a problem.
+/// For `raft_parts::audit_worker`: describes a repair, or a request to retry or delete a problem, without any content.
 std::string audit_message(const worker_request& request);
 
 /// Starts an inspector that sees only the actors `sender` may use. `to` is a local `raft_actor` or a `client_actor`,
 /// and the inspector keeps it alive. `timeout` covers a whole request.
-durable_inspector spawn_inspector(const feed_source& to, millis timeout, caller sender = {});
+durable_inspector spawn_inspector(const feed_source& to, millis timeout,
+                                  caller sender = {{}, {}, access_level::administer});
 
 /// Sends a request to an inspector from any thread. `done` is called once with the result, and must not block.
 template <class Request>

@@ -2,7 +2,20 @@
 #include <algorithm>
 
 #include "actors/durable/admin/scans.hpp"
+#include "actors/durable/cluster_metadata.hpp"
 #include "actors/durable/permissions.hpp"
+#include "actors/durable/supervision/type_suspensions.hpp"
+
+namespace kommander::durable {
+
+/// Continues a request inside the inspector, after a delay or a callback from another actor.
+struct inspector_continuation {
+  std::function<void()> run;
+};
+
+} // namespace kommander::durable
+
+KOMMANDER_LOCAL_MESSAGE(20'872, kommander::durable::inspector_continuation)
 
 namespace kommander::durable {
 
@@ -10,6 +23,13 @@ namespace {
 
 /// Maximum number of partition queries in flight for one request.
 constexpr std::size_t concurrent_queries_max = 8;
+
+/// A leader that takes longer than the timeout counts as unreachable, so that an outage cannot prevent a suspension.
+constexpr millis leader_poll_timeout{2000}, leader_poll_interval{100};
+
+constexpr millis startup_wait_max{5000};
+
+using inspector_actor = durable_inspector::extend_with<cafx::typed<void(inspector_continuation)>>;
 
 template <class T>
 using result_callback = std::function<void(failure_or<T>)>;
@@ -44,10 +64,10 @@ failure_or<bytes> unwrap_response(const bytes& reply) {
   return found->payload;
 }
 
-class inspector_impl final : public durable_inspector::base {
+class inspector_impl final : public inspector_actor::base {
 public:
   inspector_impl(caf::actor_config& config, caf::strong_actor_ptr to, millis timeout, caller from)
-    : durable_inspector::base{config},
+    : inspector_actor::base{config},
       query_target_{std::move(to)},
       timeout_{timeout},
       sender_{std::move(from)} {
@@ -70,6 +90,8 @@ public:
       [this](const retry_problem& x) { return serve_async(x); },
       [this](const delete_problem& x) { return serve_async(x); },
       [this](const count_actors& x) { return serve_async(x); },
+      [this](const repair_actor& x) { return serve_async(x); },
+      [](const inspector_continuation& x) { x.run(); },
     };
   }
 
@@ -90,16 +112,38 @@ private:
     std::size_t inflight = 0;
   };
 
+  struct type_repair {
+    repair_actor request;
+    deadline end;
+    result_callback<repair_result> finish;
+    std::deque<hash_range> partitions = {}, unpolled = {};
+    std::size_t pollers = 0;
+    types_response known = {};
+    bool is_committed = false;
+  };
+
   template <class Request, class Response = response_of<Request>>
   caf::result<Response> serve_async(const Request& message) {
     auto promise = make_response_promise<caf::typed_response_promise<Response>>();
-    serve(message, clock().now() + timeout_, [promise](failure_or<Response> found) mutable {
+    serve_when_ready(message, clock().now(), [promise](failure_or<Response> found) mutable {
       if (found)
         promise.deliver(std::move(found).value());
       else
         promise.deliver(error_of(found.error()));
     });
     return promise;
+  }
+
+  /// A node that has just started responds with `no_worker` until it has confirmed its release. That has no effect.
+  template <class Request, class Response = response_of<Request>>
+  void serve_when_ready(const Request& message, deadline start, result_callback<response_of<Request>> finish) {
+    serve(message, start + timeout_, [=, this](failure_or<Response> found) {
+      if (found || found.error().code != status::no_worker
+          || clock().now() >= start + std::min(timeout_ / 2, startup_wait_max))
+        return finish(std::move(found));
+      delayed_send(this, leader_poll_interval,
+                   inspector_continuation{[=, this] { serve_when_ready(message, start, finish); }});
+    });
   }
 
   // -- requests -------------------------------------------------------------------------------------------------------
@@ -129,8 +173,7 @@ private:
     if (auto error = check_page_request(message.type.empty() ? nullptr : &message.type, message.limit))
       return finish(*error);
     list_query store_request{.prefixes = {}, .limit = message.limit};
-    for (auto kind : {problem_kind::dead_letter, problem_kind::failing_effect, problem_kind::waiting_message,
-                      problem_kind::waiting_timer})
+    for (auto kind : problem_kinds)
       if (message.kind.value_or(kind) == kind)
         store_request.prefixes.push_back(prefix_of_type(row_kind_of(kind), message.type));
     if (!message.after.empty()) {
@@ -161,7 +204,7 @@ private:
       return finish(*error);
     if (auto denied = check_actor_access(sender_, message.actor))
       return finish(*denied);
-    query_store(hash_of(message.actor), actor_query{message.actor}, end,
+    query_store(hash_of(message.actor), details_query{message.actor}, end,
                 [finish](failure_or<bytes> found) { finish(found ? decode<actor_details>(*found) : found.error()); });
   }
 
@@ -174,10 +217,42 @@ private:
   }
 
   void serve(const count_actors&, deadline end, result_callback<actor_counts> finish) {
-    scan_all<count_scan>([](const partition_map& map) { return count_scan{map}; }, end,
-                         [finish](failure_or<const count_scan*> found) {
-                           finish(found ? failure_or<actor_counts>{(*found)->counts()} : found.error());
-                         });
+    auto add_suspensions = [=, this](failure_or<const count_scan*> found) {
+      if (!found)
+        return finish(found.error());
+      query_types(0, end, [finish, counts = (*found)->counts()](failure_or<types_response> types) mutable {
+        if (!types) // release 0.9.0 knows neither this query nor suspensions
+          return types.error().code == status::unknown_fields ? finish(counts) : finish(types.error());
+        for (auto& each : counts.types)
+          each.suspended_handlers = (*types)[each.type];
+        finish(counts);
+      });
+    };
+    scan_all<count_scan>([](const partition_map& map) { return count_scan{map}; }, end, add_suspensions);
+  }
+
+  void serve(const repair_actor& message, deadline end, result_callback<repair_result> finish) {
+    if (auto error = check_name("the name of a type", message.actor.type))
+      return finish(*error);
+    if (message.reason.size() > application_report::text_bytes_max)
+      return finish(invalid_argument("the reason has " + std::to_string(message.reason.size())
+                                     + " bytes, but the maximum is "
+                                     + std::to_string(application_report::text_bytes_max) + ": shorten it"));
+    if (message.actor.name.empty() && (message.kind == repair_kind::suspend || message.kind == repair_kind::resume))
+      return repair_type(std::make_shared<type_repair>(type_repair{message, end, std::move(finish)}));
+    if (auto error = check_name("the name of an actor", message.actor.name))
+      return finish(*error);
+    if (message.receiver)
+      for (const auto& part : {message.receiver->type, message.receiver->name})
+        if (auto error = check_name("the type or name of the receiver", part))
+          return finish(*error);
+    ask_host(message.actor, message, end, [finish](failure_or<bytes> payload) {
+      auto result = payload ? decode<repair_result>(*payload) : payload.error();
+      if (payload && !result) // the status of `decode` would say "not applied"
+        result =
+          failure{status::result_lost, "the repair is done, but its result is unreadable: " + result.error().message};
+      finish(std::move(result));
+    });
   }
 
   void send_resolve(const std::string& id, bool discard, deadline end, result_callback<operation_result> finish) {
@@ -185,16 +260,86 @@ private:
     if (!resolution)
       return finish(resolution.error());
     resolution->discard = discard;
-    auto owner = parse_name(resolution->row)->actor;
-    if (auto denied = check_actor_access(sender_, owner))
+    auto problem = *parse_name(resolution->row);
+    if (auto denied = check_problem_access(sender_, problem))
       return finish(*denied);
-    auto key = request_key::of_hash(hash_of(owner));
-    worker_request task{
-      .name = host_name, .payload = encode(host_task{*resolution}), .key = key, .timeout = time_until(end)};
-    ask_source(std::move(task), [finish](failure_or<worker_result> found) {
-      auto payload = found ? unwrap_response(found->response) : found.error();
+    ask_host(problem.actor, *resolution, end, [finish](failure_or<bytes> payload) {
       finish(payload ? failure_or<operation_result>{operation_result{status::success, {}}} : payload.error());
     });
+  }
+
+  // -- suspending and resuming a type ---------------------------------------------------------------------------------
+  // The leaders are polled twice: before the change for the types that they know, and afterwards until they have seen it.
+
+  void repair_type(const std::shared_ptr<type_repair>& state) {
+    ask_source(get_partition_map{}, [this, state](failure_or<partition_map> map) {
+      if (!map)
+        return state->finish(map.error());
+      state->partitions = detail::partition_ranges(*map);
+      poll_leaders(state);
+    });
+  }
+
+  void poll_leaders(const std::shared_ptr<type_repair>& state) {
+    state->unpolled = state->partitions;
+    state->pollers = concurrent_queries_max;
+    for (std::size_t i = 0; i < concurrent_queries_max; ++i)
+      poll_next_leader(state);
+  }
+
+  void poll_next_leader(const std::shared_ptr<type_repair>& state) {
+    auto is_type_known = !state->is_committed && state->known.contains(state->request.actor.type);
+    if (state->unpolled.empty() || is_type_known || clock().now() >= state->end)
+      return --state->pollers == 0 ? on_leaders_polled(state) : void();
+    auto keys = state->unpolled.front();
+    state->unpolled.pop_front();
+    query_types(keys.first, clock().now() + leader_poll_timeout, [this, state, keys](failure_or<types_response> types) {
+      if (!types)
+        return poll_next_leader(state);
+      state->known.insert(types->begin(), types->end());
+      const auto& reasons = (*types)[state->request.actor.type];
+      if (!state->is_committed
+          || (state->request.kind == repair_kind::suspend ? reasons.contains("") : reasons.empty()))
+        return poll_next_leader(state);
+      delayed_send(this, leader_poll_interval, inspector_continuation{[this, state, keys] {
+                     state->unpolled.push_back(keys);
+                     poll_next_leader(state);
+                   }});
+    });
+  }
+
+  void on_leaders_polled(const std::shared_ptr<type_repair>& state) {
+    if (state->is_committed && state->unpolled.empty())
+      return state->finish(repair_result{});
+    if (state->is_committed)
+      return state->finish(
+        failure{status::pending, "the change is committed, but not all leaders have confirmed it: retry the request"});
+    if (state->known.empty())
+      return state->finish(failure{status::no_worker, "no partition leader has responded: look at the findings"});
+    if (!state->known.contains(state->request.actor.type)) {
+      std::vector<std::string> names;
+      for (const auto& each : state->known)
+        names.push_back(each.first);
+      return state->finish(unknown_type_error(state->request.actor.type, names));
+    }
+    auto change = [wanted = state->request](const bytes& current) -> failure_or<bytes> {
+      auto all = type_suspensions::parse(current);
+      if (!all)
+        return all.error();
+      if (wanted.kind == repair_kind::resume)
+        all->resume(wanted.actor.type);
+      else
+        all->suspend(wanted.actor.type, wanted.reason);
+      return encode(*all);
+    };
+    auto on_done = [this, state, handle = caf::actor_cast<inspector_actor>(this)](failure_or<bytes> stored) {
+      caf::anon_send(handle, inspector_continuation{[this, state, stored] {
+                       state->is_committed = stored.ok();
+                       return stored ? poll_leaders(state) : state->finish(stored.error());
+                     }});
+    };
+    update_metadata(caf::actor_cast<feed_source>(query_target_), type_suspensions_key, change, time_until(state->end),
+                    on_done);
   }
 
   // -- scans ----------------------------------------------------------------------------------------------------------
@@ -247,6 +392,19 @@ private:
     return std::max(std::chrono::ceil<millis>(end - clock().now()), millis{1});
   }
 
+  /// Delivers the task at most once. After an unknown outcome, a second `purge` or `destroy` could hit newer data.
+  void ask_host(const durable_id& owner, const host_task& task, deadline end, result_callback<bytes> finish) {
+    auto key = request_key::of_hash(hash_of(owner));
+    ask_source(
+      worker_request{.name = host_name, .payload = encode(task), .key = key, .timeout = time_until(end)},
+      [finish](failure_or<worker_result> found) { finish(found ? unwrap_response(found->response) : found.error()); });
+  }
+
+  void query_types(std::uint32_t hash, deadline end, result_callback<types_response> finish) {
+    query_store(hash, types_query{}, end,
+                [finish](failure_or<bytes> found) { finish(found ? decode<types_response>(*found) : found.error()); });
+  }
+
   void query_store(std::uint32_t hash, const inspection_query& store_request, deadline end,
                    result_callback<bytes> finish) {
     auto payload = encode(store_query{encode(store_request)});
@@ -282,7 +440,8 @@ private:
 
 durable_inspector spawn_inspector(const feed_source& to, millis timeout, caller sender) {
   auto source = caf::actor_cast<caf::strong_actor_ptr>(to);
-  return source->home_system->spawn<inspector_impl>(source, timeout, std::move(sender));
+  return caf::actor_cast<durable_inspector>(
+    source->home_system->spawn<inspector_impl>(source, timeout, std::move(sender)));
 }
 
 } // namespace kommander::durable

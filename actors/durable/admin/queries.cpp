@@ -4,12 +4,20 @@
 #include <algorithm>
 
 #include "actors/common/strings.hpp"
+#include "actors/durable/admin/json.hpp"
+#include "actors/durable/supervision/supervisor.hpp"
 #include "kommander/text_encoding.hpp"
 
 namespace kommander {
 
 std::string_view to_string(problem_kind x) noexcept {
-  constexpr std::string_view names[] = {"dead_letter", "failing_effect", "waiting_message", "waiting_timer"};
+  constexpr std::string_view names[] = {"dead_letter", "failing_effect", "waiting_message", "waiting_timer",
+                                        "suspended_actor"};
+  return static_cast<std::size_t>(x) < std::size(names) ? names[static_cast<std::size_t>(x)] : "invalid";
+}
+
+std::string_view to_string(repair_kind x) noexcept {
+  constexpr std::string_view names[] = {"suspend", "resume", "set", "send", "destroy", "purge"};
   return static_cast<std::size_t>(x) < std::size(names) ? names[static_cast<std::size_t>(x)] : "invalid";
 }
 
@@ -20,27 +28,14 @@ namespace kommander::durable {
 namespace {
 
 /// Row kind for each `problem_kind`, ascending.
-constexpr row_kind problem_row_kinds[] = {row_kind::dead_letter, row_kind::effect, row_kind::channel, row_kind::timer};
+constexpr row_kind problem_row_kinds[] = {row_kind::dead_letter, row_kind::effect, row_kind::channel, row_kind::timer,
+                                          row_kind::suspension};
 
 /// Maximum size of `actor_problem::content`.
 constexpr std::size_t content_bytes_max = std::size_t{64} << 10;
 
 /// A scan reads whole values, so it stops after this many bytes to avoid delaying the partition's entries.
 constexpr std::size_t scanned_bytes_max = std::size_t{8} << 20;
-
-using json_renderer = failure_or<std::string> (*)(const bytes&);
-
-/// Runs application constructors, which may throw.
-failure_or<std::string> try_render_json(json_renderer render, const bytes& data) {
-  try {
-    return render(data);
-  } catch (const std::exception& e) {
-    return failure{status::errored,
-                   "the application has thrown: " + std::string{std::string_view{e.what()}.substr(0, 1024)}};
-  } catch (...) {
-    return failure{status::errored, "the application has thrown an exception that is not a std::exception"};
-  }
-}
 
 struct inspection_reader {
   const application& app;
@@ -57,26 +52,57 @@ struct inspection_reader {
     return encode(count_response{context.keys->first, context.keys->last, rows.counts(), type_names(app)});
   }
 
+  failure_or<bytes> operator()(const types_query&) const {
+    types_response found;
+    for (const auto& type : app.types)
+      found.try_emplace(type.name);
+    for (auto view = app.supervision->suspended_types(); const auto& [type, each] : view->types)
+      found[type] = each.reasons;
+    return encode(found);
+  }
+
   failure_or<bytes> operator()(const actor_query& request) const {
-    const auto& actor = request.actor;
+    auto found = details_of(request.actor);
+    if (!found)
+      return found.error();
+    return encode(actor_summary{found->state, found->state_bytes, found->outbox, found->timers});
+  }
+
+  failure_or<bytes> operator()(const details_query& request) const {
+    auto found = details_of(request.actor);
+    return found ? failure_or<bytes>{encode(*found)} : found.error();
+  }
+
+  failure_or<actor_details> details_of(const durable_id& actor) const {
     if (!context.keys || !context.keys->contains(hash_of(actor)))
       return wrong_partition_error();
     if (auto error = check_name("the name of an actor", actor.name))
       return *error;
+    if (auto blocker = app.release->blocker())
+      return failure{status::no_worker, "the leader shows no state, because " + blocker->message};
     const auto* type = app.find(actor.type);
     if (type == nullptr)
       return unknown_type_error(actor.type, type_names(app));
     const auto& actor_data = rows.of(request_key::of_hash(hash_of(actor)));
     auto stored = actor_data.get(name_of(row_kind::record, actor));
     auto record = stored ? decode<actor_record>(stored->value) : actor_record{};
-    if (record && !record->state)
+    auto suspension = actor_data.get(name_of(row_kind::suspension, actor));
+    if (record && !record->state && !suspension)
       return failure{status::not_found,
-                     describe_actor(actor) + " does not exist: no message has changed it, or it has destroyed itself"};
-    auto state = record ? try_render_json(type->json, *record->state) : record.error();
+                     describe_actor(actor) + " does not exist: no message has changed it, or it was destroyed"};
+    auto state = !record         ? record.error()
+                 : record->state ? json_of_shape(type->state_shape, *record->state)
+                                 : std::string{"null"};
     if (!state)
       return failure{state.error().code,
                      "the leader cannot show the state of " + describe_actor(actor) + ": " + state.error().message};
-    actor_details found{std::move(state).value(), record->state->size()};
+    actor_details found{std::move(state).value(), record->state ? record->state->size() : 0};
+    found.version = record->state ? record->state_version : 0;
+    found.suspension = app.supervision->suspended_types()->find(actor.type, {});
+    if (suspension) {
+      auto cause = decode<incident>(suspension->value);
+      found.suspension = cause ? cause->reason : cause.error().message;
+    }
     std::size_t scanned = 0;
     actor_data.scan({name_of(row_kind::outbox, actor)}, [&](const row& each) {
       return ++found.outbox < outbox_messages_max && (scanned += each.value.size()) < scanned_bytes_max;
@@ -85,7 +111,7 @@ struct inspection_reader {
     actor_data.scan({name_of(row_kind::timer, actor, encode_number(record->incarnation))}, [&](const row& each) {
       return ++found.timers < inspection_page_max && (scanned += each.value.size()) < scanned_bytes_max;
     });
-    return encode(found);
+    return found;
   }
 
   failure_or<bytes> operator()(const list_query& request) const {
@@ -158,6 +184,9 @@ struct inspection_reader {
     } else if (*kind == row_kind::timer) {
       if (auto timer = read(stored.value, std::type_identity<timer_row>{}))
         describe(timer->message, timer->last_error, timer->attempts, timer->due);
+    } else if (*kind == row_kind::suspension) {
+      if (auto cause = read(stored.value, std::type_identity<incident>{}))
+        std::tie(found.message, found.reason, found.time) = std::tie(cause->handler, cause->reason, cause->time);
     } else if (auto channel = read(stored.value, std::type_identity<channel_row>{})) {
       found.receiver = name->peer();
       fingerprinted = oldest_envelope(*name, channel->first);
@@ -180,26 +209,34 @@ struct inspection_reader {
     return found;
   }
 
-  json_renderer renderer_for(const actor_problem& problem) const {
+  detail::shape_source shape_for(const actor_problem& problem) const {
     if (problem.kind == problem_kind::failing_effect) {
-      auto known = app.effect_views.find(problem.message);
-      return known != app.effect_views.end() ? known->second : nullptr;
+      auto known = app.effect_shapes.find(problem.message);
+      return known != app.effect_shapes.end() ? known->second : nullptr;
     }
     for (const auto* actor : {&problem.receiver, &problem.actor}) // a bounced message may be known only to its sender
       if (const auto* type = app.find(actor->type))
         if (const auto* handler = type->find(problem.message))
-          return handler->json;
+          return handler->message_shape;
     return nullptr;
   }
 
   std::string render_content(const actor_problem& problem, const packed& message) const {
-    auto render = renderer_for(problem);
-    if (render == nullptr || message.payload.size() > content_bytes_max)
+    auto type = shape_for(problem);
+    if (type == nullptr || message.payload.size() > content_bytes_max || !app.release->is_open())
       return {};
-    auto text = try_render_json(render, message.payload);
+    auto text = json_of_shape(type, message.payload);
     return text && text->size() <= content_bytes_max ? std::move(text).value() : std::string{};
   }
 };
+
+std::string describe_repair(const repair_actor& x) {
+  auto option = [](const char* name, const std::string& text) { return text.empty() ? text : name + text; };
+  return "request to repair: " + std::string{to_string(x.kind)} + " " + describe_actor(x.actor)
+         + (x.force ? ", forced" : "") + option(", message ", x.message)
+         + option(", version ", x.version ? std::to_string(*x.version) : "")
+         + option(", receiver ", x.receiver ? describe_actor(*x.receiver) : "") + option(", reason: ", x.reason);
+}
 
 } // namespace
 
@@ -226,9 +263,16 @@ std::uint64_t fingerprint_of(row_kind kind, const bytes& value) {
 }
 
 std::string audit_message(const worker_request& request) {
-  if (request.name != host_name || request.payload.size() > 2 * row_name_bytes_max) // avoids decoding large batches
+  // The first byte is the alternative. Ordinary traffic is not decoded, and a host rejects a repair in a bundle.
+  static const std::string ordinary{encode(host_task{request_batch{}}).view().front(),
+                                    encode(host_task{bundle{}}).view().front()};
+  if (request.name != host_name || request.payload.view().substr(0, 1).find_first_of(ordinary) == 0)
     return {};
   auto task = decode<host_task>(request.payload);
+  if (const auto* repair = task ? std::get_if<repair_actor>(&*task) : nullptr)
+    return describe_repair(*repair);
+  if (const auto* cause = task ? std::get_if<incident>(&*task) : nullptr)
+    return describe_repair({cause->actor, repair_kind::suspend, cause->reason});
   const auto* resolution = task ? std::get_if<resolve_request>(&*task) : nullptr;
   auto name = resolution != nullptr ? parse_name(resolution->row) : std::nullopt;
   if (!name)
@@ -289,6 +333,7 @@ std::map<std::string, type_counts> counts_by_type(const row_counts& rows, const 
       case row_kind::record: add(&type_counts::actors, is_listed); break;
       case row_kind::outbox: add(&type_counts::outbox); break;
       case row_kind::channel: add(&type_counts::waiting_messages, is_listed); break;
+      case row_kind::suspension: add(&type_counts::suspended); break;
       case row_kind::dead_letter: add(&type_counts::dead_letters); break;
       case row_kind::timer:
         add(&type_counts::timers);

@@ -12,7 +12,13 @@
 
 namespace kommander {
 
-KOMMANDER_FIELDS(actor_details, state, state_bytes, outbox, timers)
+/// The part of `actor_details` that a client of release 0.9.0 can decode.
+struct actor_summary {
+  std::string state;
+  std::uint64_t state_bytes = 0, outbox = 0, timers = 0;
+};
+KOMMANDER_FIELDS(actor_summary, state, state_bytes, outbox, timers)
+KOMMANDER_FIELDS(actor_details, state, state_bytes, outbox, timers, version, suspension)
 KOMMANDER_FIELDS(actor_problem, id, kind, actor, receiver, message, content, reason, attempts, time)
 
 } // namespace kommander
@@ -22,8 +28,12 @@ namespace kommander::durable {
 /// A page, and each partition's share of it, accepts no more rows beyond this size.
 inline constexpr std::size_t inspection_page_bytes = std::size_t{1} << 20;
 
+inline constexpr problem_kind problem_kinds[] = {problem_kind::dead_letter, problem_kind::failing_effect,
+                                                 problem_kind::waiting_message, problem_kind::waiting_timer,
+                                                 problem_kind::suspended_actor};
+
 /// An inspector lists one prefix per `problem_kind`. `narrow_listing` may split each by actor pattern.
-inline constexpr std::size_t listing_prefixes_max = 4;
+inline constexpr std::size_t listing_prefixes_max = std::size(problem_kinds);
 
 /// Requests listed rows from the owner of `first_hash`, which returns a `list_response`.
 struct list_query {
@@ -51,7 +61,7 @@ struct list_response {
 };
 KOMMANDER_FIELDS(list_response, last_hash, rows, rest, is_full, types)
 
-/// The response is an `actor_details`.
+/// Sent by release 0.9.0. The response is an `actor_summary`.
 struct actor_query {
   durable_id actor;
 };
@@ -69,7 +79,20 @@ struct count_response {
 };
 KOMMANDER_FIELDS(count_response, first_hash, last_hash, rows, types)
 
-using inspection_query = std::variant<list_query, actor_query, count_query>;
+/// The response is an `actor_details`.
+struct details_query {
+  durable_id actor;
+};
+KOMMANDER_FIELDS(details_query, actor)
+
+/// The response is a `types_response`.
+struct types_query {};
+KOMMANDER_FIELDS(types_query)
+
+/// `type_counts::suspended_handlers` of each type that this leader knows or that has a suspension.
+using types_response = std::map<std::string, std::map<std::string, std::string>>;
+
+using inspection_query = std::variant<list_query, actor_query, count_query, details_query, types_query>;
 
 /// Returns the size of a row in a page.
 std::size_t size_in_page(const listed_row& listed);

@@ -107,9 +107,11 @@ struct basic_durable_cluster::state {
     clients.erase(number);
     auto release = release_of_node(number);
     release.options.memory_bytes = std::size_t{8} << 20;
-    starting = value_of(detail::open_durable(in, std::move(release.types), std::move(release.options),
-                                             {directory_of(number).string(), false, random() | 1}),
-                        "the start of node " + std::to_string(number));
+    auto opened = detail::open_durable(in, std::move(release.types), std::move(release.options),
+                                       {directory_of(number).string(), false, random() | 1});
+    open_error = opened ? std::nullopt : std::optional{opened.error()};
+    starting = value_of(std::move(opened), "the start of node " + std::to_string(number));
+    blockers[number] = starting->release_blocker();
     machines[number] = starting->machine().divisible.address();
     return starting->machine();
   }
@@ -120,6 +122,26 @@ struct basic_durable_cluster::state {
     nodes->system->spawn(set_clock, node, date());
     if (client)
       caf::anon_send(client, client_node{.id = raft_id{number}, .local = node});
+  }
+
+  failure_or<done> await_acceptance(std::size_t number) {
+    const auto& blocker = blockers.at(number);
+    nodes->scheduler.run_until([&] { return !blocker() || !nodes->is_up(number); }, std::chrono::seconds{30});
+    return blocker() ? *blocker() : failure_or<done>{done{}};
+  }
+
+  failure_or<done> restart(std::size_t number) {
+    if (nodes->is_up(number))
+      nodes->stop(number);
+    nodes->crash(number); // releases a node that has stopped itself
+    try {
+      value_of(nodes->start(number), "the start of node " + std::to_string(number));
+    } catch (const cluster_failure&) {
+      if (!open_error)
+        throw;
+      return *open_error;
+    }
+    return await_acceptance(number);
   }
 
   cluster_options with_hooks(cluster_options options) {
@@ -145,6 +167,8 @@ struct basic_durable_cluster::state {
   std::unique_ptr<detail::durable_parts> starting;
   std::map<std::size_t, caf::actor_addr> machines; ///< A handle would keep the store open.
   std::map<std::size_t, durable_client> clients;   ///< By node; 0 goes through `client`.
+  std::map<std::size_t, std::function<std::optional<failure>()>> blockers;
+  std::optional<failure> open_error; ///< Of the last start.
   client_actor client;
 };
 
@@ -161,6 +185,8 @@ basic_durable_cluster::basic_durable_cluster(std::shared_ptr<state> shared, clus
 basic_durable_cluster::basic_durable_cluster(durable_release release, cluster_options options)
   : basic_durable_cluster{std::make_shared<state>(std::move(release), options.seed), options} {
   start_all();
+  for (auto number : up())
+    value_of(state_->await_acceptance(number), "the start of node " + std::to_string(number));
   client_config client_settings;
   client_settings.seed = state_->random() | 1;
   for (auto number : up())
@@ -188,9 +214,10 @@ durable_client basic_durable_cluster::client(std::size_t number) const {
 }
 
 void basic_durable_cluster::call_packed(durable_id to, detail::packed message, call_options options,
-                                        std::function<void(failure_or<bytes>)> callback) {
+                                        std::function<void(failure_or<bytes>)> callback,
+                                        detail::client_schema_ptr schema) {
   detail::send_packed(client_accessor{client(options.node)}.batcher_, std::move(to), std::move(message),
-                      std::move(options.key), std::move(callback));
+                      std::move(options.key), std::move(callback), std::move(schema));
 }
 
 void basic_durable_cluster::wait_until_idle(std::chrono::seconds limit) {
@@ -230,14 +257,24 @@ void basic_durable_cluster::cut_power(node_number number) {
   fs::rename(saved, directory);
 }
 
-void basic_durable_cluster::install(node_number number, durable_release release) {
-  auto was_up = is_up(number);
+call_result<done> basic_durable_cluster::try_install(node_number number, durable_release release) {
+  auto previous = state_->release_of_node(number);
   state_->installed.insert_or_assign(number, std::move(release));
-  if (!was_up)
-    return;
-  stop(number);
-  scheduler.settle();
-  value_of(start(number), "the start of node " + std::to_string(number));
+  auto result = is_up(number) ? state_->restart(number) : done{};
+  if (!result) {
+    state_->installed.insert_or_assign(number, std::move(previous));
+    value_of(state_->restart(number), "the rollback of node " + std::to_string(number));
+  }
+  return result;
+}
+
+void basic_durable_cluster::install(node_number number, durable_release release) {
+  value_of<done>(try_install(number, std::move(release)), "the start of node " + std::to_string(number));
+}
+
+void basic_durable_cluster::install(const durable_release& release) {
+  for (const auto& each : state_->blockers) // all nodes that have ever started
+    install(each.first, release);
 }
 
 machine_handle basic_durable_cluster::machine_of(node_number number) const {
@@ -288,7 +325,7 @@ type_counts basic_durable_cluster::counts() {
   for (const auto& each : value_of(inspect_sync(*this, count_actors{}), "counting the actors").types)
     for (auto field : {&type_counts::actors, &type_counts::outbox, &type_counts::waiting_messages, &type_counts::timers,
                        &type_counts::waiting_timers, &type_counts::effects, &type_counts::failing_effects,
-                       &type_counts::dead_letters})
+                       &type_counts::dead_letters, &type_counts::suspended})
       sum.*field += each.*field;
   return sum;
 }
@@ -309,6 +346,10 @@ call_result<done> basic_durable_cluster::retry(const actor_problem& problem) {
 
 call_result<done> basic_durable_cluster::discard(const actor_problem& problem) {
   return without_value(inspect_sync(*this, delete_problem{problem.id}));
+}
+
+call_result<repair_result> basic_durable_cluster::repair(repair_actor request) {
+  return inspect_sync(*this, std::move(request));
 }
 
 } // namespace kommander::testing

@@ -95,14 +95,16 @@ public:
   pending_ptr<failure_or<Response>> call_async(std::string name, const Message& message, call_options options = {}) {
     auto open = std::make_shared<pending<failure_or<Response>>>();
     if constexpr (detail::check_message<T, Message>())
-      call_packed(id_of_actor<T>(std::move(name)), detail::pack(message), std::move(options),
-                  [open](const failure_or<bytes>& found) { open->value.emplace(decoded_response<Response>(found)); });
+      call_packed(
+        id_of_actor<T>(std::move(name)), detail::pack(message), std::move(options),
+        [open](const failure_or<bytes>& found) { open->value.emplace(decoded_response<Response>(found)); },
+        detail::handle_of<T>::schema());
     return open;
   }
 
   /// Sends an already encoded message. `on_response` runs as soon as the response arrives and must not wait.
   void call_packed(durable_id to, detail::packed message, call_options options,
-                   std::function<void(failure_or<bytes>)> on_response);
+                   std::function<void(failure_or<bytes>)> on_response, detail::client_schema_ptr schema = {});
 
   /// Returns a client for test actors in `system`: that of node `number`, or for 0 one that outlives all nodes.
   [[nodiscard]] durable_client client(std::size_t number = 0) const;
@@ -123,8 +125,15 @@ public:
   /// Simulates a power failure: the node's store loses all unflushed data, and its log keeps the synced entries.
   void cut_power(node_number number);
 
-  /// Installs a release on a node and restarts it if it is running. Nodes from `add_node` get the initial release.
+  /// Installs a release on a node and restarts it if it is running. Throws unless the cluster accepts the
+  /// release. Nodes from `add_node` get the initial release.
   void install(node_number number, durable_release code);
+
+  /// Installs a release on all nodes, one after another: a rolling upgrade, or a rollback.
+  void install(const durable_release& code);
+
+  /// Like `install`, but returns the error, such as `schema_conflict`, and restarts the node with its previous release.
+  [[nodiscard]] call_result<done> try_install(node_number number, durable_release code);
 
   // -- partitions -----------------------------------------------------------------------------------------------------
 
@@ -179,6 +188,9 @@ public:
 
   /// Deletes the message, timer or effect of a problem.
   call_result<done> discard(const actor_problem& problem);
+
+  /// Repairs an actor, or suspends or resumes a type, as an operator would.
+  call_result<repair_result> repair(repair_actor request);
 
 protected:
   /// Returns the store of a running node.
@@ -242,7 +254,7 @@ protected:
 
   /// Runs a handler and returns its encoded response. `reason` is for `rejected` handlers.
   failure_or<bytes> run(const detail::durable_handler& handler, const bytes& payload, std::optional<durable_id> sender,
-                        const std::string& reason = {});
+                        const detail::rejection_info& reason = {});
 
   /// Returns the handler for this message type name.
   [[nodiscard]] const detail::durable_handler& handler_of(const char* message) const;
@@ -283,11 +295,12 @@ public:
 
   /// Runs the handler of `rejected<Message>`, as if `receiver` had rejected the message.
   template <class Message>
-  call_result<done> reject(durable_id receiver, const Message& message, const std::string& reason) {
+  call_result<done> reject(durable_id receiver, const Message& message, const std::string& reason,
+                           bool is_bug = false) {
     static_assert(detail::handles<T, rejected<Message>>, "the actor has no handler on(const rejected<Message>&)");
     detail::durable_handler handler{detail::name_of<Message>(), true, detail::reads<T, rejected<Message>>,
                                     detail::object_of<T>::template run_rejection<Message>};
-    return decoded_response<done>(run(handler, encode(message), std::move(receiver), reason));
+    return decoded_response<done>(run(handler, encode(message), std::move(receiver), {reason, is_bug}));
   }
 
   /// Returns the object, including readable tables. Valid until the next handler runs.

@@ -24,8 +24,8 @@ public:
   /// Returns a recent diagnosis. With `checks_stop`, it includes whether this node can stop. Throws `problem`.
   std::shared_ptr<const diagnosis> recent_diagnosis(const node_access& node, bool checks_stop);
 
-  /// Returns `node_status::log_failure`. Throws `problem` if the node has stopped.
-  std::string log_failure(const node_access& node);
+  /// Returns why the node needs a restart, or an empty string. Throws `problem` if the node has stopped.
+  std::string restart_reason(const node_access& node);
 
 private:
   using clock = std::chrono::steady_clock;
@@ -37,7 +37,7 @@ private:
   };
 
   cached_diagnosis readiness_cache_, can_stop_cache_;
-  std::string log_failure_;
+  std::string restart_reason_;
   clock::time_point next_liveness_check_at_{};
 };
 

@@ -48,9 +48,9 @@ bool may_see_details(const api_request& request) {
 api_response livez(const http_services& services, const api_request& request) {
   std::string reason;
   try {
-    if (services.probes.log_failure(services.node).empty())
+    reason = services.probes.restart_reason(services.node);
+    if (reason.empty())
       return {200, "ok\n", "text/plain"};
-    reason = "the log rejects all writes until a restart";
   } catch (const problem& cause) {
     reason = cause.reason;
   }
@@ -309,13 +309,14 @@ std::shared_ptr<const diagnosis> probe_cache::recent_diagnosis(const node_access
   return cached.found;
 }
 
-std::string probe_cache::log_failure(const node_access& node) {
-  if (clock::now() < next_liveness_check_at_ || !log_failure_.empty())
-    return log_failure_;
+std::string probe_cache::restart_reason(const node_access& node) {
+  if (clock::now() < next_liveness_check_at_)
+    return restart_reason_;
   if (auto status = call(node.handle(), get_status{{system_partition}}, probe_timeout))
-    log_failure_ = status->log_failure;
+    restart_reason_ =
+      status->log_failure.empty() ? status->application.restart_reason : "the log rejects all writes until a restart";
   next_liveness_check_at_ = clock::now() + probe_interval;
-  return log_failure_;
+  return restart_reason_;
 }
 
 std::span<const builtin_route> status_routes() {

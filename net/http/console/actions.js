@@ -4,7 +4,7 @@
 //   title, verb   the heading of the dialog, and the text of its button
 //   fields        optional inputs: {name, label, value, and options, type or lines}
 //   risk(values)  the response of /v1/risk, or an object of this form
-//   run(values, progress)  returns the report, or throws
+//   run(values, progress)  returns the report, or throws. Lines after the first are shown verbatim
 //   after(values) optional; runs after a success
 import {fetchJson, reload, state} from './api.js';
 import {h, queryOf, render} from './dom.js';
@@ -187,8 +187,11 @@ function draw() {
   );
 }
 
-const outcome = ({end, progress}) =>
-  end ? note(end.tone, h('strong', end.title), ' ', withCommands(end.text)) : progress && h('p.waiting', progress);
+function outcome({end, progress}) {
+  if (!end) return progress && h('p.waiting', progress);
+  const [text, details] = end.text.split(/\n(.*)/s);
+  return [note(end.tone, h('strong', end.title), ' ', withCommands(text)), details && h('pre', {tabindex: 0}, details)];
+}
 
 function form(attempt) {
   const {action, risk, end, progress} = attempt;

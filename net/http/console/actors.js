@@ -3,7 +3,8 @@ import {actionButton, collapsed, riskOfWrite} from './actions.js';
 import {actorPatterns, fetchJson, may, mayRead, post, reload, watch} from './api.js';
 import {h, linkTo, queryOf} from './dom.js';
 import * as format from './format.js';
-import {badge, button, card, choice, cursorPager, empty, facts, heading, loaded, table} from './components.js';
+import {badge, button, card, choice, cursorPager, empty, facts, heading, loaded, note, table} from './components.js';
+import {repairCard} from './repairs.js';
 
 const top = ['Actors', '#/actors'];
 const pathOf = (...parts) => '/v1/actors/' + parts.map(encodeURIComponent).join('/');
@@ -21,6 +22,14 @@ const typeLink = type =>
     : type;
 const idLink = actor => actorLink(actor, `${actor.type} ${textOf(actor.name)}`);
 
+const suspensionNote = (subject, reason) => note('warning', h('strong', subject, ' is suspended: '), textOf(reason));
+const typeSuspensions = only =>
+  watch('/v1/actors')
+    .data?.types.filter(x => !only || x.type === only)
+    .flatMap(({type, suspended_handlers: all}) =>
+      all.map(x => suspensionNote([x.handler ? `The handler ${x.handler} of ` : 'The type ', typeLink(type)], x.reason)),
+    );
+
 export function actorsView([type, name], query) {
   if (name) return actorPage(type, name);
   if (type) return typePage(type, query);
@@ -31,6 +40,7 @@ export function actorsView([type, name], query) {
   });
   return [
     heading([], 'Durable actors', reloadButton()),
+    typeSuspensions(),
     card(
       'types',
       'Types',
@@ -44,6 +54,7 @@ export function actorsView([type, name], query) {
                 {title: 'Type', class: 'name', cell: x => typeLink(x.type)},
                 ...['actors', 'outbox', 'timers', 'effects'].map(x => count(x, false)),
                 ...['dead_letters', 'failing_effects', 'waiting_messages', 'waiting_timers'].map(x => count(x, true)),
+                count('suspended', true),
               ],
               types,
               x => x.type,
@@ -61,6 +72,7 @@ function typePage(type, query) {
   };
   return [
     heading([top], type, reloadButton()),
+    typeSuspensions(type),
     h(
       'form.filters',
       {onsubmit},
@@ -88,25 +100,32 @@ function typePage(type, query) {
         nextOf(page),
       ]),
     ),
+    repairCard([type]),
   ];
 }
 
 function actorPage(type, name) {
+  const {data, error} = watch(pathOf(type, name));
   return [
     heading([top, [type, linkTo(['actors', type])]], name, reloadButton()),
+    !error && typeof data?.suspension === 'string' && suspensionNote('This actor', data.suspension),
     card(
       'actor',
       null,
       null,
-      loaded(watch(pathOf(type, name)), actor => [
+      loaded({data, error}, actor => [
         facts([
           ['Size of the state', format.size(actor.state_bytes)],
           ['Undelivered messages', format.number(actor.outbox)],
           ['Timers', format.number(actor.timers)],
+          ['Version', actor.version],
         ]),
-        h('.inset', h('pre', {tabindex: 0}, JSON.stringify(actor.state, null, 2))),
+        actor.state
+          ? h('.inset', h('pre', {tabindex: 0}, JSON.stringify(actor.state, null, 2)))
+          : empty('The actor has no state: no message has changed it, or it was destroyed.'),
       ]),
     ),
+    (data || error) && repairCard([type, name], error ? (error.status === 404 ? '0' : null) : data.version),
   ];
 }
 
@@ -114,6 +133,7 @@ function problemCard(query) {
   const [kind, buttons] = choice('kind', 'Kind of the problems', [
     ['', 'All'],
     ['dead_letter', 'Dead letters'],
+    ['suspended_actor', 'Suspended'],
   ]);
   return card(
     'problems',
@@ -153,27 +173,36 @@ function problemItem(problem) {
       return `The ${kind} is deleted.`;
     },
   };
-  const hasReceiver = problem.receiver.type !== '';
+  const resume = {
+    title: 'Resume the actor',
+    verb: 'Resume',
+    risk: () => riskOfWrite('Its handlers run again. If the bug remains, it can hang or crash a node once more.'),
+    run: () => post(path + '/retry').then(() => 'Waiting messages arrive within 10 s.'),
+  };
+  const isSuspension = problem.kind === 'suspended_actor';
+  const hasReceiver = !isSuspension && problem.receiver.type !== '';
+  const attempts = !isSuspension && ', ' + format.pluralize(problem.attempts, 'attempt');
   return h(
     'li',
     {key: problem.id},
     h(
       '.kind',
       badge('warning', format.words(problem.kind)),
-      h('span.dim', format.dateTime(problem.time_ms || null), ', ', format.pluralize(problem.attempts, 'attempt')),
+      h('span.dim', format.dateTime(problem.time_ms || null), attempts),
     ),
     h(
       'div',
       h(
         'p.problem',
-        problem.message,
-        ' from ',
+        !isSuspension && [problem.message, ' from '],
         idLink(problem.actor),
         hasReceiver && [' to ', idLink(problem.receiver)],
       ),
       h('p', textOf(problem.reason)),
       problem.content && h('pre', JSON.stringify(problem.content)),
-      may('write') &&
+      isSuspension && may('administer') && h('.tools', actionButton('Resume', resume)),
+      !isSuspension &&
+        may('write') &&
         h('.tools', actionButton('Retry', retry), collapsed(actionButton('Delete', remove, {class: 'danger'}))),
     ),
   );

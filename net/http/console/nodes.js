@@ -72,6 +72,7 @@ export function nodeTable() {
       {title: 'Disk', cell: diskMeter},
       members.some(x => x.zone) && {title: 'Zone', class: 'wide', cell: x => x.zone || '–'},
       members.some(x => x.read_only) && {title: 'Role', cell: x => (x.read_only ? 'read-only' : x.role)},
+      members.some(x => x.release) && {title: 'Release', cell: x => x.release ?? '–'},
       {title: 'Version', class: 'wide', cell: x => x.version ?? '–'},
       {title: 'Address', class: 'wide', cell: x => x.address},
       {
@@ -102,6 +103,7 @@ function nodePage(member) {
       null,
       facts([
         ['Uptime', uptime(member)],
+        member.release && ['Application release', member.release],
         ['Version', member.version ?? '–'],
         ['Role', format.words(member.role)],
         ['Zone', member.zone || '–'],

@@ -57,14 +57,14 @@ std::string request_line(const request_head& head, bool with_query) {
 }
 
 /// Returns a response's status and reason, using the client port's status codes where available.
-std::string audit_result(const http_response& response) {
+std::string audit_result(const http_response& response, bool with_reason = true) {
   constexpr std::size_t parsed_bytes_max = std::size_t{16} << 10;
   if (response.status < 300)
     return response.status == 202 ? "accepted" : "success";
   auto content = nlohmann::json::parse(std::string_view{response.body}.substr(0, parsed_bytes_max), nullptr, false);
   if (!content.is_object() || !content["code"].is_string() || !content["reason"].is_string())
     return "HTTP status " + std::to_string(response.status);
-  return content["code"].get<std::string>() + ": " + content["reason"].get<std::string>();
+  return content["code"].get<std::string>() + (with_reason ? ": " + content["reason"].get<std::string>() : "");
 }
 
 } // namespace
@@ -127,6 +127,7 @@ admitted_request::~admitted_request() {
 }
 
 void admitted_request::record_body(std::string_view body) {
+  has_private_body_ = !audits_body_ && !body.empty();
   if (audits_body_ && !body.empty())
     request_.append(" ").append(body.substr(0, audit_trail::text_bytes_max));
 }
@@ -156,7 +157,7 @@ void admitted_request::record_running() {
 
 void admitted_request::record_response(const http_response& response) {
   if (response.status != 403)
-    return record_result(is_audited_ ? audit_result(response) : std::string{});
+    return record_result(is_audited_ ? audit_result(response, !has_private_body_) : std::string{});
   if (stage_.exchange(stage::ended) != stage::ended)
     control_->audit().reject(access_port::http, sender_, sender_.permission != access_level::none, request_,
                              audit_result(response));

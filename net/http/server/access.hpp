@@ -64,7 +64,8 @@ private:
   const caller sender_;
   const bool is_audited_;
   const bool audits_body_;
-  std::string request_; ///< For the audit line.
+  bool has_private_body_ = false; ///< If so, the audit line omits an error's reason, which may quote the body.
+  std::string request_;           ///< For the audit line.
   std::atomic<stage> stage_{stage::started};
 };
 

@@ -108,6 +108,7 @@ const route_rows library_rows{
   {"POST /v1/partitions/{id}/transfer", administers, trait::audited},
   {"POST /v1/partitions/{id}/step-down", administers, trait::audited},
   {"POST /v1/partitions/{id}/reseed", administers, trait::audited},
+  {"POST /v1/erase", administers, trait::audited, "", R"({"timeout_ms": 1})"},
   {"POST /v1/partitions/{id}/preferred-leader", administers, trait::audited},
   {"POST /v1/preferred-leader", administers, trait::audited},
   {"POST /v1/replication-factor", administers, trait::audited},
@@ -142,6 +143,14 @@ const route_rows durable_rows{
   {"POST /v1/actors/tally/{name}/total", reads},
   {"POST /v1/actor-problems/{id}/retry", writes, trait::audited},
   {"DELETE /v1/actor-problems/{id}", writes, trait::audited},
+  {"POST /v1/actor-repairs/suspend/{type}", administers, trait::audited},
+  {"POST /v1/actor-repairs/resume/{type}", administers, trait::audited},
+  {"POST /v1/actor-repairs/suspend/{type}/{name}", administers, trait::audited},
+  {"POST /v1/actor-repairs/resume/{type}/{name}", administers, trait::audited},
+  {"POST /v1/actor-repairs/set/{type}/{name}", administers, trait::audited},
+  {"POST /v1/actor-repairs/send/{type}/{name}", administers, trait::audited},
+  {"POST /v1/actor-repairs/destroy/{type}/{name}", administers, trait::audited},
+  {"POST /v1/actor-repairs/purge/{type}/{name}", administers, trait::audited},
 };
 
 struct caller_row {

@@ -58,7 +58,8 @@ std::vector<node_request> requests() {
     bootstrap_request{{one, two}, {77, {raft_id{(9ull << 32) + 1}, raft_id{(9ull << 32) + 2}}}, 5, {"a:1", "b:2"}},
     forwarded_request{checkpoint{partition_id{6}}},
     status_request{{partition_id{1}, partition_id{700}}, false, true},
-    read_applied{cursor, log_index{30}, 1000, 2, false}};
+    read_applied{cursor, log_index{30}, 1000, 2, false},
+    erasure_request{77, map_version{8}, true}};
 }
 
 std::vector<node_reply> replies() {
@@ -100,7 +101,8 @@ std::vector<map_command> commands() {
           map_set_cluster_id{78},
           map_prefer_leader{partition_id{2}, {three, {}}},
           map_restore{{three, {"host", 1}, "zone", member_role::learner, {}, false, "n3", {"client", 2}}, 79},
-          map_pause{}};
+          map_pause{},
+          map_set_metadata{"key", {7, bytes{"value"}}}};
 }
 
 template <class T>
@@ -150,13 +152,19 @@ named_samples orders_of_fields() {
   return all;
 }
 
+/// Fields that no node writes before all members can read them. They keep their defaults, which old samples must decode to.
+const std::set<std::string> appended_fields{"actor_record.state_version", "actor_record.is_suspended",
+                                            "request_batch.schema_digest", "request_batch.schema"};
+
 /// Gives each field a value that follows from its name, so that two fields cannot change places unnoticed.
 template <class T>
 void fill(T& value, std::string_view name) {
   auto number = std::accumulate(name.begin(), name.end(), 0u);
   if constexpr (detail::has_fields<T>) {
-    for_each_field(
-      value, [](const char* field, auto& member) { test::fill(member, former_field_name(name_of_type<T>(), field)); });
+    for_each_field(value, [](const char* field, auto& member) {
+      if (!appended_fields.contains(unqualified(name_of_type<T>()) + "." + field))
+        test::fill(member, former_field_name(name_of_type<T>(), field));
+    });
   } else if constexpr (std::is_same_v<T, bool>) {
     value = number % 2 == 0;
   } else if constexpr (std::is_enum_v<T>) {
@@ -244,14 +252,14 @@ named_samples samples_of_the_client_port(caf::actor_system& system) {
     propose, batch_entry, propose_batch, propose_batch_result, commit_proposal, rollback_proposal, checkpoint, query,
     query_result, worker_request, worker_result, worker_problem, get_pending_tickets, pending_ticket, pending_tickets,
     payload_result, propose_result, wait_for_leader, get_leader, is_leader, leader_result, step_down, reseed,
-    read_barrier, read_result, get_partition_map, hash_range, partition_placement, leader_preference, partition_info,
-    operation_info, member_info, cluster_roster, former_member, partition_map, change_partitions, create_partition,
-    remove_partition, split_partition, merge_partitions, change_result, get_membership, peer_contact, change_membership,
-    membership_result, operation_result, get_status, get_partition_status, get_settings, setting_value, node_settings,
-    get_metrics, node_metrics, partition_load, split_basis, blocked_resize, stalled_work, metric_column, metric_row,
-    metric_table, reported_problem, application_report, audit_line, quiesced_replica, finding, member_diagnosis,
-    partition_diagnosis, stop_verdict, get_diagnosis, diagnosis, log_cursor, read_applied, applied_page,
-    transfer_leadership, membership, peer_status, partition_status, node_status>(system);
+    erase_deleted, read_barrier, read_result, get_partition_map, hash_range, partition_placement, leader_preference,
+    partition_info, operation_info, member_info, cluster_roster, former_member, partition_map, change_partitions,
+    create_partition, remove_partition, split_partition, merge_partitions, change_result, get_membership, peer_contact,
+    change_membership, membership_result, operation_result, get_status, get_partition_status, get_settings,
+    setting_value, node_settings, get_metrics, node_metrics, partition_load, split_basis, blocked_resize, stalled_work,
+    metric_column, metric_row, metric_table, reported_problem, application_report, audit_line, quiesced_replica,
+    finding, member_diagnosis, partition_diagnosis, stop_verdict, get_diagnosis, diagnosis, log_cursor, read_applied,
+    applied_page, transfer_leadership, membership, peer_status, partition_status, node_status>(system);
   for (const auto& types : {net::client_request_types(), net::client_response_types()})
     for (const auto& name : types)
       if (!all.contains(name))
@@ -265,9 +273,9 @@ named_samples samples_of_services() {
   return filled_samples<write_set, actor_record, request_receipt, idempotency_row, channel_row, inbox_receipt,
                         timer_row, effect_row, dead_letter, garbage_row, detail::table_head, host_task,
                         request_batch_result, push_result, store_query, receipt_check, bundle_result, cleanup_entry,
-                        inspection_query, list_response, count_response, actor_details, kv::wire::command,
-                        kv::wire::receipt, kv::wire::read_query, kv::wire::list_response, kv::lease_info,
-                        guarded_value>();
+                        inspection_query, list_response, count_response, actor_summary, actor_details, repair_result,
+                        kv::wire::command, kv::wire::receipt, kv::wire::read_query, kv::wire::list_response,
+                        kv::lease_info, guarded_value>();
 }
 
 named_samples samples_of_small_formats() {

@@ -1,4 +1,4 @@
-/// The code and the commands of include/reference/durable-http.md and examples/ctl/actors.md, on three nodes with a failover.
+/// The code and the commands of the pages on HTTP, kommanderctl and repairs for durable actors, on three nodes with a failover.
 #define CAF_SUITE durable_http
 #include <caf/test/unit_test.hpp>
 
@@ -39,11 +39,11 @@ httplib::Headers as(const std::string& name) {
   return {{"Authorization", "Bearer " + name + "-0123456789abcdef"}};
 }
 
-/// A caller without a token may write.
+/// A caller without a token may write. `kommanderctl` has the administrator's token.
 struct three_banks {
   three_banks() {
     std::string lines = "* write\n";
-    for (std::string permission : {"monitor", "read", "write"})
+    for (std::string permission : {"monitor", "read", "write", "administer"})
       lines += test::credential_line(permission + "-only", permission, permission + "-0123456789abcdef");
     lines += test::credential_line("shop", "write", "shop-0123456789abcdef", "prefix=ann/");
     auto common = raft_config::quick();
@@ -109,9 +109,10 @@ struct three_banks {
   /// Runs a command that knows only n2.
   test::shell_result shell(const std::string& command) {
     const auto& at = nodes[1].settings;
-    auto done = test::run_shell("PATH='" PROGRAMS "':$PATH; export KOMMANDER_NODES=" + at.host + ":"
-                                + std::to_string(at.client_port) + " NODE=http://" + at.host + ":"
-                                + std::to_string(at.http_port) + "\n{ " + command + "\n} < /dev/null");
+    auto done = test::run_shell(
+      "PATH='" PROGRAMS "':$PATH; TOKEN=administer-0123456789abcdef; export KOMMANDER_TOKEN_FILE='" + token_file
+      + "' KOMMANDER_NODES=" + at.host + ":" + std::to_string(at.client_port) + " NODE=http://" + at.host + ":"
+      + std::to_string(at.http_port) + "\n{ " + command + "\n} < /dev/null");
     CAF_MESSAGE(command << ": " << done.output);
     return done;
   }
@@ -137,6 +138,7 @@ struct three_banks {
                           }};
   std::array<bank_node, 3> nodes;
   std::optional<test::openapi> described;
+  std::string token_file = test::write_credentials(nodes[1].directory / "token", "administer-0123456789abcdef");
 };
 
 bool fails(const web_response& response, int status, const std::string& outcome, const std::string& words) {
@@ -160,6 +162,25 @@ CAF_TEST(exposing a type that the node does not host is rejected at startup) {
   CAF_CHECK(!started && test::contains(started.error().message, "offer_http names the type stranger"));
 }
 
+CAF_TEST(the liveness probe fails while the report asks for a restart) {
+  static std::atomic<bool> is_stuck;
+  bank_node alone;
+  auto settings = raft_config::quick();
+  settings.node_name = "n1";
+  settings.data_dir = alone.directory / "data";
+  settings.http_port = free_port();
+  durable_options options{.report = [] { return application_report{.restart_reason = is_stuck ? "no\nthreads" : ""}; }};
+  alone.node = spawn_durable<account>(alone.system, settings, options).value().node();
+  httplib::Client client{"127.0.0.1", settings.http_port};
+  for (auto stuck : {true, false}) {
+    is_stuck = stuck;
+    CAF_CHECK(test::eventually([&] {
+      auto probe = get(client, "/livez");
+      return stuck ? probe.status == 503 && probe.text == "[-] no threads\nfailed\n" : probe.status == 200;
+    }));
+  }
+}
+
 CAF_TEST_FIXTURE_SCOPE(with_banks, three_banks)
 
 CAF_TEST(the commands of the pages work after the leader has failed) {
@@ -169,7 +190,8 @@ CAF_TEST(the commands of the pages work after the leader has failed) {
   for (auto partition : {partition_id{1}, partition_id{2}})
     CAF_REQUIRE(test::eventually([&] { return call(nodes[0].node, transfer_leadership{partition, first}).ok(); }));
   nodes[0].stop_now();
-  for (const auto* page : {"/include/reference/durable-http.md", "/examples/ctl/actors.md"}) {
+  for (const auto* page :
+       {"/include/reference/durable-http.md", "/examples/ctl/actors.md", "/include/reference/durable-repairs.md"}) {
     auto commands = test::commands_in(KOMMANDER_SOURCE_DIR + std::string{page});
     CAF_CHECK(commands.size() > 5);
     for (const auto& each : commands)
@@ -184,7 +206,7 @@ CAF_TEST(a key makes a retry at another node safe and wrong requests change noth
   const httplib::Headers key{{"Idempotency-Key", "k"}};
   for (std::size_t at = 0; at < 3; ++at)
     CAF_CHECK(request(at, "POST", "/v1/actors/account/ann/deposit", R"({"cents":"5"})", key).content["response"] == 5);
-  CAF_CHECK(fails(send("ann/deposit", R"({"cents":6})", key), 400, "not_applied", "key"));
+  CAF_CHECK(fails(send("ann/deposit", R"({"cents":6})", key), 409, "unknown", "key_conflict"));
   CAF_CHECK(fails(send("ann/deposit", R"({"cent":6})"), 400, "not_applied", "unknown field"));
   CAF_CHECK(fails(send("ann/transfer", R"({"to":"bob","cents":6})"), 422, "rejected", "not enough money"));
   CAF_CHECK(fails(send("ann/steal", "{}"), 404, "not_applied", "It offers deposit, freeze, transfer"));
@@ -263,6 +285,45 @@ CAF_TEST(only a writer retries or deletes a dead letter and each id works once) 
   CAF_REQUIRE(test::eventually([&] { return request(0, "GET", "/v1/actors").content["types"][0]["outbox"] == 0; }));
   CAF_CHECK(request(2, "GET", "/v1/actors/account/bob").content["state"]["balance"] == 20);
   CAF_CHECK(request(2, "GET", "/v1/actor-problems").content["problems"].empty());
+}
+
+CAF_TEST(a wrong repair changes nothing and audit lines have no content) {
+  auto repair = [&](const std::string& rest, const std::string& body = {}) {
+    return request(0, "POST", "/v1/actor-repairs/" + rest, body, as("administer"));
+  };
+  CAF_REQUIRE(repair("set/account/ann?version=0", R"({"balance":9})").status == 200);
+  CAF_REQUIRE(repair("suspend/account/bob?reason=fraud").status == 200);
+  CAF_CHECK(fails(send("bob/deposit", "{}"), 423, "not_applied", "fraud"));
+  CAF_CHECK(request(2, "GET", "/v1/actors/account/bob").content.at("state").is_null());
+  auto id = request(2, "GET", "/v1/actor-problems").content.at("problems").at(0).at("id").get<std::string>();
+  CAF_CHECK(fails(request(2, "POST", "/v1/actor-problems/" + id + "/retry", {}, as("write")), 403, "not_applied",
+                  "administer"));
+  CAF_CHECK(fails(repair("destroy/account/ann?version=0"), 409, "not_applied", "version_conflict"));
+  CAF_CHECK(fails(repair("destroy/account/ann", R"({"version":0})"), 400, "not_applied", "no body"));
+  CAF_CHECK(fails(repair("set/account/cy?version=0", R"({"secret":1})"), 400, "not_applied", "secret"));
+  for (const auto* wrong :
+       {"destroy/account/ann?version=", "purge/account/ann?receiver=bob", "purge/account/ann?receiver=account/",
+        "set/account/ann", "send/account/ann?message=freeze", "suspend/acount", "suspend/acount/ann"})
+    CAF_CHECK_EQUAL(repair(wrong).status, 400);
+  for (const auto* unconfirmed :
+       {"destroy account ann", "purge account ann", "suspend account", "set account ann {} --if-version 0"})
+    CAF_CHECK(ends(2, "--yes", unconfirmed));
+  CAF_CHECK(ends(2, "empty", "suspend account '' --yes"));
+  CAF_CHECK(ends(1, "version", "destroy account ann --if-version 0 --yes"));
+  CAF_CHECK(ends(1, "fraud", "send account bob freeze --idempotency-key k"));
+  for (const auto* key : {"a", "a", "b", "c"})
+    CAF_CHECK(
+      ends(0, "", std::string{R"(send account ann transfer '{"to":"bob","cents":1}' --idempotency-key )"} + key));
+  CAF_CHECK(ends(3, "key", "send account ann freeze --idempotency-key a"));
+  CAF_CHECK(ends(0, "Purged 0 messages", "purge account ann --to account/cy --yes"));
+  CAF_CHECK(ends(0, "Purged 1 message; more remain", "purge account ann --count 1 --yes"));
+  CAF_CHECK_EQUAL(repair("purge/account/ann").content.at("possibly_delivered").size(), 2u);
+  CAF_CHECK(request(2, "GET", "/v1/actors/account/ann").content["state"]["balance"] == 6);
+  CAF_CHECK(has_audit_line("success", "set/account/ann?version=0")
+            && has_audit_line("invalid_argument", "set/account/cy"));
+  std::lock_guard guard{mutex};
+  for (const auto& line : audit_lines)
+    CAF_CHECK(!test::contains(line, "secret") && !test::contains(line, "balance") && !test::contains(line, "cents"));
 }
 
 CAF_TEST(each view shows dead letters and the code of the page retries them after a failover) {

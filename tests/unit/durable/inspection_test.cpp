@@ -56,12 +56,14 @@ KOMMANDER_FIELDS(jump, by)
 struct meter {
   std::int64_t ticks = 0;
 
+  void on(const tick&) {}
+
   void on(const jump& order) {
     ticks += order.by;
   }
 };
 KOMMANDER_FIELDS(meter, ticks)
-KOMMANDER_DURABLE(meter, jump)
+KOMMANDER_DURABLE(meter, tick, jump)
 
 struct fragile {
   std::int64_t ticks = 0;
@@ -415,9 +417,10 @@ CAF_TEST(an older leader names what waits and a duplicate deletion spares the ne
   namespace first = inspection_first;
   namespace second = inspection_second;
   auto older = testing::release_of<first::fragile, first::meter>();
-  auto newer = testing::release_of<second::fragile, second::meter>();
-  inspected_cluster x{newer, {.partitions = 2}};
-  x.install(3, older);
+  auto newer = testing::release_of<second::fragile, second::meter>({.retired = {"meter.tick"}});
+  inspected_cluster x{older, {.partitions = 2}};
+  x.install(1, newer);
+  x.install(2, newer);
   std::string sender = "s";
   while (x.partition_of<second::fragile>(sender) == x.partition_of<second::meter>("m"))
     sender += '+';
@@ -473,6 +476,40 @@ CAF_TEST(a request ends without a majority and with its node) {
   CAF_CHECK(open->error.has_value());
 }
 
+CAF_TEST(a suspended actor is shown and counted and listed even without a state) {
+  probe_cluster x;
+  const durable_id ann{"probe", x.ann};
+  must(x.repair({ann, repair_kind::suspend, "fraud"}));
+  auto shown = must(inspect_at(x, show_actor{ann}));
+  CAF_CHECK(shown.state == "null" && shown.version == 0 && mentions(shown.suspension.value(), "fraud"));
+  auto problem = x.problems().at(0);
+  CAF_CHECK(problem.kind == problem_kind::suspended_actor && mentions(problem.reason, "fraud"));
+  CAF_CHECK(!x.discard(problem) && x.counts().suspended == 1);
+  CAF_CHECK(x.retry(problem).ok() && x.counts().suspended == 0);
+  must(x.call<probe>(x.ann, note{"a"}));
+  shown = must(inspect_at(x, show_actor{ann}));
+  CAF_CHECK(shown.version != 0 && !shown.suspension);
+  query of_old_client{.payload =
+                        encode(durable::store_query{encode(durable::inspection_query{durable::actor_query{ann}})}),
+                      .key = request_key::of_hash(x.key_hash_of(ann))};
+  auto response = must(decode<durable::actor_response>(must(x.call(1, of_old_client)).response));
+  CAF_CHECK_EQUAL(must(decode<actor_summary>(response.payload)).state, shown.state);
+}
+
+CAF_TEST(all leaders know the suspension of a type once it is acknowledged) {
+  probe_cluster x;
+  CAF_CHECK((says(x.repair({{"prob", ""}}), "use one of probe")));
+  CAF_CHECK((says(x.repair({{"probe", ""}, repair_kind::destroy}), "the name of an actor")));
+  for (std::size_t number : {0, 1})
+    for (auto kind : {repair_kind::suspend, repair_kind::resume}) {
+      auto suspends = kind == repair_kind::suspend;
+      must(inspect_at(x, repair_actor{{"probe", ""}, kind, "bad release"}, number));
+      for (const auto& name : {x.ann, x.bob})
+        CAF_CHECK(code_of(x.call<probe>(name, note{"a"})) == (suspends ? status::suspended : status::success));
+      CAF_CHECK(must(inspect_at(x, count_actors{})).types.at(0).suspended_handlers.contains("") == suspends);
+    }
+}
+
 CAF_TEST(the report of the application follows that of the actors) {
   probe_cluster x{{}, {.report = [] { return application_report{{{"own", "key", {}}}, {{"Own", "text", ""}}}; }}};
   auto report = must(x.call(1, get_status{})).application;
@@ -482,18 +519,13 @@ CAF_TEST(the report of the application follows that of the actors) {
 CAF_TEST(the finding of a failed handler ends after ten minutes) {
   std::chrono::steady_clock::time_point start{};
   durable::host_metrics::snapshot work;
-  work.masked_failures["probe"] = {"a mistake", start};
+  work.handler_failures["probe"] = {"a mistake", start};
   CAF_CHECK_EQUAL((durable::build_report({}, work, {}, {}, start + 9min).problems.size()), 1u);
   CAF_CHECK((durable::build_report({}, work, {}, {}, start + 10min).problems.empty()));
 }
 
-CAF_TEST(the report names a slow handler and counts without a type) {
-  std::chrono::steady_clock::time_point start{};
-  durable::host_metrics::snapshot work{{}, {}, {{partition_id{7}, {"probe", "ann"}, "note", start}}};
-  CAF_CHECK((durable::build_report({}, work, {}, {}, start + 10s).problems.empty()));
-  auto problems = durable::build_report({}, work, {{"", 5}}, {}, start + 12s).problems;
-  CAF_REQUIRE_EQUAL(problems.size(), 2u);
-  CAF_CHECK(mentions(problems[0].subject, "partition 7"));
-  CAF_CHECK(mentions(problems[0].text, "probe \"ann\" has handled note for 12 s"));
-  CAF_CHECK(mentions(problems[1].text, "5 rows"));
+CAF_TEST(the report names counts without a type) {
+  auto problems = durable::build_report({}, {}, {{"", 5}}, {}, {}).problems;
+  CAF_REQUIRE_EQUAL(problems.size(), 1u);
+  CAF_CHECK(mentions(problems[0].text, "5 rows"));
 }

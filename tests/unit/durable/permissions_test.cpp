@@ -170,7 +170,10 @@ CAF_TEST(only an administrator gets beneath the handlers and that leaves an audi
     for (const auto& task : std::vector<host_task>{
            push{ann, ann}, bundle{{allowed, encode(host_task{push{ann, ann}})}},
            bundle{{encode(host_task{bundle{{allowed}}})}}, bundle{std::vector(bundle_items_max + 1, allowed)},
-           effect_result{record, "1"}, resolve_request{record, true}, request_batch{ann},
+           repair_actor{ann}, incident{ann, "add"}, bundle{{allowed, encode(host_task{repair_actor{ann}})}},
+           bundle{{encode(host_task{incident{ann, "add"}})}},
+           resolve_request{durable::name_of(row_kind::suspension, ann)}, effect_result{record, "1"},
+           resolve_request{record, true}, request_batch{ann},
            request_batch{
              ann, 1, 1, {}, {}, std::vector<durable::actor_request>(batch_requests_max + 1, {detail::pack(add{})})},
            request_batch{ann, 1, 1, {}, {}, {{detail::pack(add{})}, {detail::pack(mint{})}}}})
@@ -183,6 +186,28 @@ CAF_TEST(only an administrator gets beneath the handlers and that leaves an audi
   CAF_CHECK(call(bank->actor<vault>("ann"), peek{}).value() == 1);
   CAF_CHECK(call(port_for("administer"), raw).ok() && has_admin_line("raw propose"));
   CAF_CHECK(call(bank->actor<vault>("ann"), peek{}).value() == 999); // so the denied write set was a valid one
+}
+
+CAF_TEST(only an administrator repairs and the audit line has no content whatever its size) {
+  auto writer = client_of("write"), admin = client_of("administer");
+  for (const auto& target : {ann, durable_id{"vault", ""}}) {
+    CAF_CHECK(is_denied(call(writer.inspector(), repair_actor{target}), "administer"));
+    CAF_CHECK(call(admin.inspector(), repair_actor{target, repair_kind::suspend, "fraud"}).ok());
+    CAF_CHECK(call(writer.inspector(), show_actor{ann}).value().suspension.has_value());
+    CAF_CHECK(call(admin.inspector(), repair_actor{target, repair_kind::resume}).ok());
+  }
+  CAF_CHECK(has_admin_line("request to repair: suspend vault 'ann', reason: fraud"));
+  CAF_CHECK(call(writer.inspector(), count_actors{}).value().types.at(0).suspended_handlers.empty());
+  repair_actor large{.actor = ann,
+                     .kind = repair_kind::set,
+                     .content = R"({"sum":7})" + std::string(100'000, ' '),
+                     .version = call(admin.inspector(), show_actor{ann}).value().version};
+  CAF_CHECK(call(admin.inspector(), large).ok() && has_admin_line("request to repair: set vault 'ann', version"));
+  for (const auto& line : audit->recent())
+    CAF_CHECK(!test::contains(line.request + line.result, "'sum'"));
+  auto hidden = encode(durable::host_task{repair_actor{ann, repair_kind::destroy}}); // it would have no such line
+  std::ignore = call(port_for("administer"), task_for_ann(durable::bundle{{hidden}}));
+  CAF_CHECK(call(writer.actor<vault>("ann"), peek{}).value() == 7);
 }
 
 CAF_TEST(a message must be offered and a const handler needs only read) {
