@@ -153,9 +153,14 @@ call_result<done> serve_until_signal(const raft_actor& node) {
     action.sa_flags = SA_RESTART;
     sigaction(SIGHUP, &action, nullptr);
   }
-  for (; stop_signals == before; std::this_thread::sleep_for(std::chrono::milliseconds{100})) {
-    if (!node || cafx::has_ended(caf::actor_cast<caf::strong_actor_ptr>(node)))
-      return failure_or<done>{done{}};
+  if (!node)
+    return failure_or<done>{done{}};
+  auto exit_reason = std::make_shared<std::promise<caf::error>>();
+  auto exited = exit_reason->get_future().share();
+  node->attach_functor([exit_reason](const caf::error& reason) { exit_reason->set_value(reason); });
+  while (stop_signals == before) {
+    if (exited.wait_for(std::chrono::milliseconds{100}) == std::future_status::ready)
+      return cafx::is_status_error(exited.get()) ? failure_of(exited.get()) : failure_or<done>{done{}};
     if (reload_requested.exchange(false))
       static_cast<void>(reload_certificates()); // which logs its outcome
   }

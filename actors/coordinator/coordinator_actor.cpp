@@ -73,6 +73,7 @@ std::optional<map_command> to_map_command(const change_partitions& change) {
     case map_change::replicate: return map_replication{change.partition, change.replication_factor};
     case map_change::prefer: return map_prefer_leader{change.partition, change.preferred};
     case map_change::pause: return map_pause{};
+    case map_change::metadata: return map_set_metadata{change.key, change.value};
     default: return std::nullopt;
   }
 }
@@ -224,6 +225,10 @@ private:
     auto command = to_map_command(change);
     if (!command)
       return change_failure(status::invalid_argument, "there is no such change of the partition map");
+    // An entry that an older member cannot read must not reach the log.
+    if (const auto* metadata = std::get_if<map_set_metadata>(&*command))
+      if (auto error = check_metadata(*metadata, operations_.map() ? *operations_.map() : partition_map{}))
+        return change_failure(error->code, error->message);
     if (pending_changes_.size() == change_waiters_max)
       return too_many_waiters("changes wait for partition 0");
     request_sender from{current_sender()};
@@ -232,7 +237,7 @@ private:
     pending_changes_.emplace(
       number, pending_change{promise, control_proposal{system_partition, encode(*command)}, change.partition,
                              change.what != map_change::replicate && change.what != map_change::prefer
-                               && change.what != map_change::pause,
+                               && change.what != map_change::pause && change.what != map_change::metadata,
                              change.wait, now() + bounded(change.timeout), std::nullopt, from});
     propose(number);
     return promise;
@@ -509,7 +514,9 @@ private:
     for (auto& each : task.take_requests())
       std::visit(
         [&, this]<class Request>(Request& what) {
-          if constexpr (handles_response_to<Task, Request> && !std::is_same_v<Request, member_request>)
+          if constexpr (
+            handles_response_to<
+              Task, Request> && !std::is_same_v<Request, member_request> && !std::is_same_v<Request, erasure_request>)
             send_request(task, topic, each, std::move(what));
         },
         each.what);

@@ -2,9 +2,10 @@
 #include <atomic>
 #include <random>
 
-#include "actors/caf/blocking_pool.hpp"
+#include "actors/durable/cluster_metadata.hpp"
 #include "actors/durable/host_state.hpp"
 #include "actors/durable/job_runner.hpp"
+#include "actors/durable/supervision/watchdog.hpp"
 #include "kommander/retry.hpp"
 
 namespace kommander::durable {
@@ -73,9 +74,19 @@ struct host_resources {
   std::shared_ptr<const application> app;
   std::shared_ptr<host_metrics> counters;
   effect_reporter reporter;
-  blocking_pool handlers;
+  std::shared_ptr<blocking_pool> handlers;
   blocking_pool internal;
   std::map<std::string, blocking_pool, std::less<>> effects = {};
+  std::shared_ptr<const application> handler_app = {}; ///< Without the effect functions, which may hold actor handles.
+  std::shared_ptr<void> watchdog = {};
+};
+
+/// The parts of the node that jobs use. The pool owns them on a job's behalf, because an abandoned thread must not delay a
+/// shutdown, and may return after it.
+struct node_services {
+  row_store store;
+  hybrid_clock log_clock;
+  caf::actor_clock* local_clock;
 };
 
 /// Returns the exception message if the handler throws.
@@ -89,6 +100,19 @@ std::optional<std::string> run_effect(const application& app, const effect_job& 
   } catch (...) {
     return "an exception of an unknown type";
   }
+}
+
+/// Returns false if the effect may not run now.
+bool run_supervised(const host_context& context, const application& app, const effect_job& job,
+                    effect_result& result) try {
+  const auto& type = job.content.effect.type;
+  if (context.with_rows(job.actor, [&](const actor_rows& rows) { return context.find_suspension(rows, type); }))
+    return false;
+  supervisor::scope supervised{*app.supervision, job.actor, type, time_of(context.now()), true};
+  result.last_error = run_effect(app, job);
+  return true;
+} catch (const std::exception&) { // the host has stopped, or its store has failed
+  return false;
 }
 
 template <class Message>
@@ -175,6 +199,10 @@ public:
     return {
       [this](worker_task& task) {
         auto promise = make_response_promise<worker_response>();
+        if (auto metadata = parse_metadata_task(task.payload)) {
+          serve_metadata_task(*this, worker_.node(), *metadata, promise);
+          return promise;
+        }
         tasks_.emplace(++last_task_, promise);
         arrived_.emplace_back(last_task_, std::move(task.payload));
         schedule_flush();
@@ -199,6 +227,7 @@ public:
       resources->counters->add_host(worker_.partition, -1);
     jobs_.cancel();
     core_.reset();
+    services_.reset();
     tasks_.clear();
     worker_.log = nullptr;
   }
@@ -212,9 +241,12 @@ private:
         auto time = decode<partition_time>(found.response).value();
         if (!core_)
           start_core(*log_clock_, time.steady);
-        if (time.version >= rules_version || ++version_polls_ >= quiet_version_polls)
+        has_rules_ = time.version >= rules_version;
+        if (!has_rules_ && ++version_polls_ >= quiet_version_polls)
           core_->set_rules_version(time.version);
-        if (time.version < rules_version)
+        else if (has_rules_ && !is_serving_) // ends the report of an upgrade
+          resources_->counters->set_backlog(worker_.partition, std::make_shared<backlog>());
+        if (!has_rules_ || !resources_->app->release->is_open())
           delayed_send(this, time_query_backoff, retry_time_query{});
         flush();
       },
@@ -222,16 +254,21 @@ private:
   }
 
   void start_core(const hybrid_clock& clock, time_span steady) {
-    host_context context{worker_.partition, worker_.keys.value_or(hash_range{}), resources_->app, resources_->counters};
-    context.read = [store = resources_->store, partition = worker_.partition](std::uint32_t key_hash,
-                                                                              const auto& reader) {
-      store.read(partition, request_key::of_hash(key_hash), reader);
+    services_ = std::make_shared<node_services>(node_services{resources_->store, clock, &system().clock()});
+    auto node = [weak = std::weak_ptr{services_}] {
+      auto services = weak.lock();
+      return services ? services : throw run_aborted{"the host has stopped"};
     };
-    context.now = [clock] { return clock.now(); };
-    context.advance = [clock](const hlc_timestamp& seen) { return detail::follow_peer_clock(clock, seen); };
-    context.uncertainty = [clock] { return clock.uncertainty(); };
-    context.steady = [local = &system().clock(), origin = system().clock().now() - steady] {
-      return std::chrono::floor<millis>(local->now() - origin);
+    host_context context{worker_.partition, worker_.keys.value_or(hash_range{}), resources_->handler_app,
+                         resources_->counters};
+    context.read = [node, partition = worker_.partition](std::uint32_t key_hash, const auto& reader) {
+      node()->store.read(partition, request_key::of_hash(key_hash), reader);
+    };
+    context.now = [node] { return node()->log_clock.now(); };
+    context.advance = [node](const hlc_timestamp& seen) { return detail::follow_peer_clock(node()->log_clock, seen); };
+    context.uncertainty = [node] { return node()->log_clock.uncertainty(); };
+    context.steady = [node, origin = system().clock().now() - steady] {
+      return std::chrono::floor<millis>(node()->local_clock->now() - origin);
     };
     context.random = [unique = std::string{encode(std::pair{seed_, clock.now()}).view()},
                       counter = std::make_shared<std::atomic<std::uint64_t>>(0)] {
@@ -251,6 +288,11 @@ private:
   void flush() {
     if (!core_)
       return;
+    auto is_accepted = resources_->app->release->is_open();
+    if (is_serving_ && !is_accepted) // drops all queued work; the next host waits
+      return quit(error_of({status::schema_conflict, "the cluster no longer accepts this release"}));
+    if (has_rules_ && is_accepted && !std::exchange(is_serving_, true))
+      core_->set_rules_version(rules_version);
     auto now = std::chrono::floor<millis>(clock().now().time_since_epoch());
     for (const auto& [task, payload] : std::exchange(arrived_, {}))
       core_->on_task(task, payload);
@@ -275,20 +317,33 @@ private:
     // CAF cannot cancel timers, so a wakeup is set only if no pending one comes in time.
     auto delay = std::clamp(std::min(output.wakeup - time_of(log_clock_->now()), jobs_.check_interval()), millis{1},
                             millis{60'000});
+    if (resources_->app->supervision->is_exhausted())
+      delay = std::min(delay, hand_over(now));
     if (wakeups_.empty() || now + delay + millis{1} < *wakeups_.begin())
       delayed_send(this, delay, host_wakeup{*wakeups_.insert(now + delay).first});
   }
 
+  /// Asks for a new leader, and returns when to ask again. It waits first, because the other nodes may be no better off.
+  millis hand_over(millis now) {
+    constexpr millis backoff{2000};
+    if (!hand_over_at_ || now >= *hand_over_at_)
+      if (std::exchange(hand_over_at_, now + backoff))
+        send_request(worker_.node(), transfer_leadership{worker_.partition}, [](const auto&) {});
+    return *hand_over_at_ - now;
+  }
+
   /// The pool takes its keys in turn, so accepted work does not queue behind requests, nor one partition behind another.
   void run_on_pool(job_kind kind, std::function<void()> work, std::function<void()> on_done) {
-    auto& pool = kind == job_kind::internal ? resources_->internal : resources_->handlers;
-    pool.request(*this, static_cast<char>(kind) + to_string(worker_.partition), std::move(work),
-                 [this, on_done = std::move(on_done)](const caf::error& error) {
-                   if (error)
-                     return quit(error);
-                   on_done();
-                   schedule_flush();
-                 });
+    auto& pool = kind == job_kind::internal ? resources_->internal : *resources_->handlers;
+    pool.request(
+      *this, static_cast<char>(kind) + to_string(worker_.partition), std::move(work),
+      [this, on_done = std::move(on_done)](const caf::error& error) {
+        if (error)
+          return quit(error);
+        on_done();
+        schedule_flush();
+      },
+      {}, services_);
   }
 
   void propose_all(std::vector<host_proposal>& all) {
@@ -360,11 +415,13 @@ private:
     }
     auto weight = job.content.effect.payload.size() + effect_overhead_bytes;
     auto work = [app = resources_->app, to = resources_->reporter, job = std::move(job), report,
-                 host_stopped = stopped_]() mutable {
+                 context = core_->context(), host_stopped = stopped_]() mutable {
       if (*host_stopped) // the next host will run the effect
         return;
-      report.content.last_error = run_effect(*app, job);
-      caf::anon_send(to, std::move(report));
+      if (run_supervised(*context, *app, job, report.content))
+        caf::anon_send(to, std::move(report));
+      else
+        notify_host(report.origin, effect_lost{report.content.id});
     };
     if (!threads->second.submit({.key = {}, .run = std::move(work), .weight = weight}))
       send(this, effect_lost{report.content.id});
@@ -378,10 +435,13 @@ private:
   job_runner jobs_{std::bind_front(&host_impl::run_on_pool, this)};
   std::vector<std::pair<task_id, bytes>> arrived_;
   std::set<millis> wakeups_;
+  std::optional<millis> hand_over_at_;
   bool is_flush_pending_ = false;
+  bool has_rules_ = false, is_serving_ = false;
   std::uint64_t version_polls_ = 0;
   std::map<task_id, caf::typed_response_promise<worker_response>> tasks_;
   task_id last_task_ = 0;
+  std::shared_ptr<node_services> services_;
   std::shared_ptr<std::atomic<bool>> stopped_ = std::make_shared<std::atomic<bool>>(false);
 };
 
@@ -397,9 +457,20 @@ failure_or<done> start_hosts(const raft_actor& node, const row_store& store, std
                           .system = &home,
                           .dedicated_threads = setup.dedicated_threads}};
   };
-  auto resources = std::make_shared<host_resources>(
-    host_resources{store, std::move(app), std::move(counters), home.spawn(report_effects, node.address()),
-                   pool_of(handler_threads_max), pool_of(internal_threads_max)});
+  auto handlers = std::make_shared<blocking_pool>(
+    setup.dedicated_threads ? blocking_pool{{.threads_max = handler_threads_max, .serial_by_key = false}}
+                            : pool_of(handler_threads_max));
+  auto resources = std::make_shared<host_resources>(host_resources{store, std::move(app), std::move(counters),
+                                                                   home.spawn(report_effects, node.address()), handlers,
+                                                                   pool_of(internal_threads_max)});
+  if (const auto& supervision = resources->app->supervision; setup.dedicated_threads) {
+    supervision->open(setup.directory + ".handlers");
+    resources->watchdog = start_watchdog(node, supervision, handlers);
+  }
+  auto handler_app = std::make_shared<application>(*resources->app);
+  for (auto& each : handler_app->effects)
+    each.second = {};
+  resources->handler_app = std::move(handler_app);
   for (const auto& each : resources->app->effects)
     resources->effects.try_emplace(each.first, pool_of(effect_threads_max, waiting_effect_bytes_max));
   auto seed = setup.seed;

@@ -31,9 +31,15 @@ constexpr millis task_wait{1000};
 
 constexpr int batch_retries_max = 3;
 
-std::optional<failure> check_id(const durable_id& actor) {
-  auto error = check_name("the name of the type", actor.type);
-  return error ? error : check_name("the name of the actor", actor.name);
+/// Limits for one actor. A fenced handler runs again after the repair, so one that hangs takes another thread each time.
+constexpr std::size_t queued_repairs_max = 16, fenced_batches_max = 4;
+
+bool is_repair(const actor_input& input) {
+  return std::holds_alternative<repair_actor>(input) || std::holds_alternative<incident>(input);
+}
+
+bool is_repair(const actor_input& input, repair_kind kind) {
+  return std::holds_alternative<repair_actor>(input) && std::get<repair_actor>(input).kind == kind;
 }
 
 std::optional<failure> check_requests(const std::vector<actor_request>& requests) {
@@ -63,6 +69,12 @@ failure_or<durable_id> parse_task(host_task& task, bool is_bundled, actor_input&
              resolution != nullptr && !is_bundled) { // the audit log must see it
     actor = owner(resolution->row);
     input = std::move(*resolution);
+  } else if (auto* repair = std::get_if<repair_actor>(&task); repair != nullptr && !is_bundled) {
+    actor = repair->actor;
+    input = std::move(*repair);
+  } else if (auto* cause = std::get_if<incident>(&task); cause != nullptr && !is_bundled) {
+    actor = cause->actor;
+    input = incident{actor, truncate_reason(cause->handler), cause->time, truncate_reason(cause->reason)};
   } else if (auto* effect = std::get_if<effect_result>(&task)) {
     actor = owner(effect->row);
     input = std::move(*effect);
@@ -92,8 +104,11 @@ bool is_retry_of(const actor_input& original, const actor_input& next) {
 host_state::host_state(host_context context) : io_{std::make_shared<host_context>(std::move(context))} {}
 
 host_state::~host_state() {
-  for (const auto& each : actors_)
-    adjust_active_count(each.first, -1);
+  for (const auto& [actor, state] : actors_) {
+    adjust_active_count(actor, -1);
+    if (state.running)
+      state.running->is_fenced = true;
+  }
 }
 
 void host_state::adjust_active_count(const durable_id& actor, int delta) {
@@ -116,6 +131,7 @@ host_output host_state::take_output() {
            && pending_bytes_ < pending_write_bytes_max)
       start_batch(queue.waiting.front());
   };
+  start(repairs_, accepted_window);
   start(requests_, request_window_min);
   start(accepted_, accepted_window);
   start(requests_, request_window - std::min(request_window, accepted_.in_flight + accepted_.waiting.size()));
@@ -151,6 +167,8 @@ void host_state::on_item(task_slot slot, failure_or<host_task> task, std::size_t
   if (!io_.context->keys.contains(hash_of(*actor)))
     return tasks_.complete(slot, {status::partition_moved, bytes{"another partition serves the actor"}});
   queued_input input{content, slot, size + input_overhead_bytes};
+  if (is_enabled_ && is_repair(*content))
+    return enqueue_repair(*actor, std::move(input));
   if (auto* incoming = std::get_if<inbox_input>(content.get())) {
     incoming->is_fresh = inbox_.is_fresh(incoming->content);
     // The receiver's write set must be later than the sender's, so that no backup has a message without its cause.
@@ -181,8 +199,14 @@ void host_state::on_item(task_slot slot, failure_or<host_task> task, std::size_t
 
 /// `actor` is null if it is idle.
 std::optional<failure> host_state::check_capacity(actor_ptr actor, const queued_input& input) const {
+  auto& gate = *io_.context->app->release;
+  if (auto blocker = gate.is_open() ? std::nullopt : gate.blocker())
+    return failure{status::no_worker, "the leader serves no durable actors, because " + blocker->message};
   if (!is_enabled_)
     return upgrade_error();
+  if (const auto* batch = std::get_if<request_batch>(input.content.get()))
+    if (auto error = gate.check(*batch))
+      return error;
   auto is_request = std::holds_alternative<request_batch>(*input.content);
   // Requests may use only a part of each limit, so that they cannot lock out messages.
   auto share = [&](std::size_t limit) { return is_request ? limit / 4 * 3 : limit; };
@@ -224,7 +248,7 @@ void host_state::reject(const queued_input& input, const failure& error) {
   actor_response response{error.code, bytes{error.message}};
   if (std::holds_alternative<request_batch>(*input.content))
     response = {status::success, encode(request_batch_result{request_batch_status::failed, io_.now(), {}, response})};
-  else if (std::holds_alternative<resolve_request>(*input.content))
+  else if (std::holds_alternative<resolve_request>(*input.content) || is_repair(*input.content))
     response = {status::success, encode(response)};
   else if (error.code
            != status::proposal_queue_full) // the log's `partition_moved` must not cause a retry without backoff
@@ -235,6 +259,8 @@ void host_state::reject(const queued_input& input, const failure& error) {
 // -- due rows ---------------------------------------------------------------------------------------------------------
 
 void host_state::poll_due_rows() {
+  if (auto latest = io_.context->app->supervision->suspended_types(); std::exchange(suspended_types_, latest) != latest)
+    scanner_.on_commit(earliest_deadlines::after_resume());
   std::erase_if(skipped_,
                 [this](const auto& each) { return !each.second && !scanner_.is_retrying(each.first.second); });
   for (auto& [key, deadline] : skipped_)
@@ -282,30 +308,62 @@ void host_state::on_due(due_queue queue, due_work& work) {
 // -- batches ----------------------------------------------------------------------------------------------------------
 
 host_state::run_queue& host_state::queue_for(job_kind kind) {
-  return kind == job_kind::request ? requests_ : accepted_;
+  return kind == job_kind::request ? requests_ : kind == job_kind::accepted ? accepted_ : repairs_;
 }
 
 host_state::activation& host_state::enqueue(const durable_id& actor, queued_input input) {
   auto [it, is_new] = actors_.try_emplace(actor);
   auto& state = it->second;
+  auto is_urgent = is_repair(*input.content);
   auto is_promoted =
-    state.position && state.kind == job_kind::request && !std::holds_alternative<request_batch>(*input.content);
+    state.position
+    && (is_urgent || (state.kind == job_kind::request && !std::holds_alternative<request_batch>(*input.content)));
   state.input_bytes += input.size;
   input_bytes_ += input.size;
-  state.inputs.push_back(std::move(input));
+  (is_urgent ? state.repairs : state.inputs).push_back(std::move(input));
   if (is_new)
     adjust_active_count(actor, 1);
   if (is_promoted)
-    requests_.waiting.erase(*state.position);
+    queue_for(state.kind).waiting.erase(*state.position);
   if (is_new || is_promoted)
     make_runnable(&*it);
   return state;
+}
+
+/// A batch on the pool has proposed nothing yet, so ignoring its outcome fences it. One that waits for the log finishes first.
+void host_state::enqueue_repair(const durable_id& actor, queued_input input) {
+  auto known = actors_.find(actor);
+  if (known == actors_.end())
+    return void(enqueue(actor, std::move(input)));
+  auto& state = known->second;
+  auto suspends = std::holds_alternative<incident>(*input.content) || is_repair(*input.content, repair_kind::suspend);
+  auto is_sending = state.running && is_repair(*state.inputs.front().content, repair_kind::send);
+  auto fences = state.running
+                && (state.kind != job_kind::internal || (is_sending && !is_repair(*input.content, repair_kind::send)));
+  std::erase_if(state.fenced, [](const auto& each) { return each.expired(); });
+  if (fences ? !suspends && state.fenced.size() >= fenced_batches_max && state.running->has_run_handler
+             : state.repairs.size() >= queued_repairs_max)
+    return reject(
+      input, {status::proposal_queue_full,
+              describe_actor(actor) + " has too many unfinished repairs or fenced handlers; suspend it, and retry"});
+  enqueue(actor, std::move(input));
+  if (!fences)
+    return;
+  state.running->is_fenced = true;
+  state.fenced.push_back(std::exchange(state.running, nullptr));
+  --queue_for(state.kind).running;
+  state.pending.results.resize(is_sending ? 1 : 0); // a forced message would hang again, so only the others run again
+  finish_batch(&*known, is_sending ? std::optional{failure{status::errored,
+                                                           "a suspension or another repair has fenced the handler"}}
+                                   : std::nullopt);
 }
 
 void host_state::make_runnable(actor_ptr it) {
   auto& state = it->second;
   auto is_request = [](const queued_input& each) { return std::holds_alternative<request_batch>(*each.content); };
   state.kind = std::ranges::all_of(state.inputs, is_request) ? job_kind::request : job_kind::accepted;
+  if (!state.repairs.empty() || is_repair(*state.inputs.front().content))
+    state.kind = job_kind::internal;
   auto& waiting = queue_for(state.kind).waiting;
   state.position = waiting.insert(waiting.end(), it);
 }
@@ -318,15 +376,28 @@ void host_state::start_batch(actor_ptr it) {
   ++queue.in_flight;
   state.is_uncertain = false;
   state.started_at = io_.now();
-  batch_job job{it->first, {}, time_of(io_.committed_time), scanner_.latest_backlog()};
-  for (auto next = state.inputs.begin(); next != state.inputs.end() && job.inputs.size() < batch_inputs_max; ++next)
-    job.inputs.push_back(next->content);
-  auto run = [job = std::move(job)](const host_context& context) { return run_batch(context, job); };
-  io_.submit(state.kind, std::move(run), [this, it, &queue](failure_or<batch_outcome>& result) {
+  auto is_repairing = state.kind == job_kind::internal;
+  if (is_repairing && (state.inputs.empty() || !is_repair(*state.inputs.front().content)))
+    state.inputs.splice(state.inputs.begin(), state.repairs, state.repairs.begin());
+  auto job = state.running = std::make_shared<batch_job>();
+  job->actor = it->first;
+  job->committed_time = time_of(io_.committed_time);
+  job->follows_fence = !state.fenced.empty();
+  job->admission = scanner_.latest_backlog();
+  for (auto next = state.inputs.begin();
+       next != state.inputs.end() && job->inputs.size() < (is_repairing ? 1 : batch_inputs_max); ++next)
+    job->inputs.push_back(next->content);
+  auto run = [job](const host_context& context) { return run_batch(context, *job); };
+  auto pool = is_repair(*job->inputs.front(), repair_kind::send) ? job_kind::accepted : state.kind;
+  io_.submit(pool, std::move(run), [this, it, &queue, weak = std::weak_ptr{job}](failure_or<batch_outcome>& result) {
+    auto finished = weak.lock();
+    if (!finished || finished->is_fenced)
+      return;
+    it->second.running.reset();
     --queue.running;
     auto& pending = it->second.pending;
     if (!result) {
-      pending.results.resize(it->second.inputs.size());
+      pending.results.resize(it->second.kind == job_kind::internal ? 1 : it->second.inputs.size());
       return finish_batch(it, result.error());
     }
     pending = *std::move(result);
@@ -389,7 +460,7 @@ void host_state::retry_batch(actor_ptr it, const failure& error) {
   // An earlier proposal may have been applied before a cleanup removed the record, so nobody may be told "not applied".
   for (auto next = state.inputs.begin(); state.is_uncertain && next != state.inputs.end(); ++next)
     tasks_.complete(std::exchange(next->slot, {}), {status::pending});
-  if (++state.rejections > batch_retries_max)
+  if (++state.rejections > batch_retries_max || (state.is_uncertain && state.kind == job_kind::internal))
     return finish_batch(it, failure{status::errored, error.message});
   scanner_.on_commit(release_batch(it).deadlines); // a crashed host may have committed the same changes
   make_runnable(it);
@@ -422,7 +493,7 @@ void host_state::finish_batch(actor_ptr it, const std::optional<failure>& error)
       if (running_effect_ids_.insert(effect.id).second)
         io_.output.effects.push_back({actor, name, std::move(effect)});
   }
-  if (!state.inputs.empty())
+  if (!state.inputs.empty() || !state.repairs.empty())
     return make_runnable(it);
   adjust_active_count(actor, -1);
   actors_.erase(actors_.find(actor));

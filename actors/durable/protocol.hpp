@@ -9,85 +9,24 @@
 #include <variant>
 #include <vector>
 
-#include "kommander/detail/durable_type.hpp"
+#include "actors/durable/request_batch.hpp"
+#include "kommander/durable.hpp"
+
+namespace kommander {
+
+KOMMANDER_FIELDS(repair_actor, actor, kind, reason, message, content, version, key, force, receiver, limit)
+KOMMANDER_FIELDS(purged_message, receiver, message, content)
+KOMMANDER_FIELDS(repair_result, response, purged, has_more)
+
+namespace detail {
+
+KOMMANDER_FIELDS(metadata_value, version, content)
+
+} // namespace detail
+
+} // namespace kommander
 
 namespace kommander::durable {
-
-using detail::packed;
-
-/// Log time since 1970, or a duration.
-using millis = std::chrono::milliseconds;
-
-/// Name of the worker, of the store's rules, and of the state machine.
-inline constexpr const char* host_name = "durable";
-
-/// Version of the store's rules. Version 1 pulled its messages, so a host serves only once all nodes have this one.
-inline constexpr std::uint32_t rules_version = 2;
-
-/// The error of a request while a member has an older rules version.
-failure upgrade_error();
-
-/// Returns the key hash shared by all of an actor's rows. It covers the type and the full name.
-std::uint32_t hash_of(const durable_id& actor);
-
-/// Returns an error if a name is empty, too long or has a zero byte. `what` is, for example, "the name of an actor".
-std::optional<failure> check_name(std::string_view what, std::string_view name);
-
-/// Returns an error if `size` exceeds `limit`. `what` is, for example, "the message deposit".
-std::optional<failure> check_size(std::string_view what, std::size_t size, std::size_t limit);
-
-/// Returns `type "name"`, for errors.
-std::string describe_actor(const durable_id& actor);
-
-// -- client requests --------------------------------------------------------------------------------------------------
-
-struct actor_request {
-  packed message;
-  std::optional<std::string> key = {}; ///< Idempotency key.
-};
-KOMMANDER_FIELDS(actor_request, message, key)
-
-/// Limits for a request batch. A single request may exceed the byte limit.
-inline constexpr std::size_t batch_requests_max = 1024, batch_bytes_max = std::size_t{512} << 10;
-
-/// How far a deadline may be ahead of the host's clock: the longest timeout plus clock skew.
-inline constexpr millis deadline_lead_max = std::chrono::hours{3};
-
-/// Requests from one client to one actor. A client has one outstanding batch per actor, and retries it unchanged.
-struct request_batch {
-  durable_id actor;
-  std::uint64_t client_id = 0; ///< Random.
-  std::uint64_t number = 0;    ///< Increases with each batch from this client.
-  millis deadline = {};        ///< The batch cannot take effect in a later entry.
-  /// Latest deadline of this client's batches with an unknown outcome, or 0. Until the log passes it, every batch
-  /// writes a receipt, even a read-only one. Those earlier batches thus take effect before this one, or never.
-  millis unknown_until = {};
-  std::vector<actor_request> requests = {};
-};
-KOMMANDER_FIELDS(request_batch, actor, client_id, number, deadline, unknown_until, requests)
-
-struct actor_response {
-  /// `rejected` if the handler threw. With `invalid_argument`, `payload_too_large`, `unknown_fields` or
-  /// `proposal_queue_full`, the request was not applied.
-  status code = status::success;
-  bytes payload = {}; ///< The encoded response or the error message.
-};
-KOMMANDER_FIELDS(actor_response, code, payload)
-
-enum class request_batch_status : std::uint8_t {
-  handled,      ///< `responses` are final. Any requests beyond them were not handled, and need a new batch.
-  bad_deadline, ///< The deadline has passed or is too far ahead. This attempt had no effect.
-  failed,       ///< This attempt had no effect, but a retry may succeed. `error` has the cause, such as `disk_full`.
-};
-
-/// Once an attempt has had an unknown outcome, only `handled` reveals what the batch did.
-struct request_batch_result {
-  request_batch_status code = request_batch_status::failed;
-  millis now = {}; ///< The host's clock.
-  std::vector<actor_response> responses = {};
-  actor_response error = {};
-};
-KOMMANDER_FIELDS(request_batch_result, code, now, responses, error)
 
 // -- messages between actors ------------------------------------------------------------------------------------------
 
@@ -104,8 +43,9 @@ struct envelope {
   message_position position;
   packed message;
   std::optional<std::string> rejection = {}; ///< If set, the message is bouncing back to its sender for this reason.
+  bool is_bug = false;                       ///< The value of `rejected::is_bug`.
 };
-KOMMANDER_FIELDS(envelope, position, message, rejection)
+KOMMANDER_FIELDS(envelope, position, message, rejection, is_bug)
 
 /// The oldest unacknowledged messages of one channel. May be lost, delayed or duplicated.
 struct push {
@@ -171,9 +111,30 @@ struct effect_result {
 };
 KOMMANDER_FIELDS(effect_result, row, id, last_error)
 
-/// Payload of a `worker_request`, which is routed by the actor's key. Alternatives 1 and 2 are retired.
-using host_task =
-  std::variant<request_batch, std::monostate, std::monostate, resolve_request, effect_result, push, bundle>;
+/// A hang or a crash of application code. As a task, it suspends the actor. The response is an `actor_response`, with
+/// `not_found` if an operator has repaired the actor since.
+struct incident {
+  durable_id actor;
+  std::string handler; ///< Type name of the message or effect.
+  millis time = {};    ///< When the code started, in log time.
+  std::string reason = {};
+
+  friend bool operator==(const incident&, const incident&) = default;
+};
+KOMMANDER_FIELDS(incident, actor, handler, time, reason)
+
+/// Reads a value of the cluster metadata. The response is an `actor_response` with a `metadata_value`.
+struct metadata_request {
+  std::string key;
+  std::optional<detail::metadata_value> update =
+    {}; ///< For a compare-and-set: the expected version and the new content.
+};
+KOMMANDER_FIELDS(metadata_request, key, update)
+
+/// Payload of a `worker_request`, which is routed by the actor's key. Alternatives 1 and 2 are retired. The response to a
+/// `repair_actor` is an `actor_response` with a `repair_result`.
+using host_task = std::variant<request_batch, std::monostate, std::monostate, resolve_request, effect_result, push,
+                               bundle, repair_actor, incident, metadata_request>;
 
 /// Payload of a `query`. The `bytes` alternative is an encoded `inspection_query`, and alternative 0 is retired.
 using store_query = std::variant<std::monostate, bytes, bundle>;

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "actors/common/log.hpp"
+
 namespace kommander::durable {
 
 const detail::durable_type* application::find(std::string_view type) const noexcept {
@@ -11,11 +13,12 @@ const detail::durable_type* application::find(std::string_view type) const noexc
 
 host_metrics::snapshot host_metrics::read() const {
   std::scoped_lock lock{mutex_};
-  snapshot result{types_, {}, {}, unknown_requests_, masked_failures_, backlogs_};
+  snapshot result{types_, {}, unknown_requests_, handler_failures_, backlogs_};
+  result.newer_states = newer_states_.size();
+  if (!newer_states_.empty())
+    result.newer_state_sample = newer_states_.begin()->first;
   for (const auto& each : hosts_)
     result.hosted.push_back(each.first);
-  for (const auto& each : running_)
-    result.running.push_back(each.second);
   return result;
 }
 
@@ -25,6 +28,7 @@ void host_metrics::add_host(partition_id partition, int delta) {
     hosts_.erase(partition);
     unknown_requests_.erase(partition);
     backlogs_.erase(partition);
+    std::erase_if(newer_states_, [&](const auto& each) { return each.second == partition; });
   }
 }
 
@@ -39,9 +43,10 @@ void host_metrics::record_unknown_request(partition_id partition, std::string re
     unknown_requests_[partition] = {std::move(reason), std::chrono::steady_clock::now()};
 }
 
-void host_metrics::record_masked_failure(const std::string& type, std::string reason) {
+void host_metrics::record_newer_state(partition_id partition, const durable_id& actor) {
   std::scoped_lock lock{mutex_};
-  masked_failures_[type] = {std::move(reason), std::chrono::steady_clock::now()};
+  if (hosts_.contains(partition) && newer_states_.size() < newer_states_max)
+    newer_states_.insert_or_assign(actor, partition);
 }
 
 void host_metrics::add_active(const std::string& type, std::int64_t delta) {
@@ -49,19 +54,23 @@ void host_metrics::add_active(const std::string& type, std::int64_t delta) {
   types_[type].active += delta;
 }
 
-void host_metrics::begin_handler(const void* invoker, running_handler handler) {
-  std::scoped_lock lock{mutex_};
-  running_.insert_or_assign(invoker, std::move(handler));
-}
-
-void host_metrics::end_handler(const void* invoker, bool has_failed) {
+void host_metrics::record_run(const std::string& type, std::chrono::steady_clock::time_point start,
+                              std::string_view error) {
+  constexpr std::chrono::seconds log_interval{10};
   auto now = std::chrono::steady_clock::now();
-  std::scoped_lock lock{mutex_};
-  auto handler = running_.extract(invoker);
-  auto& totals = types_[handler.mapped().actor.type];
+  std::unique_lock lock{mutex_};
+  auto& totals = types_[type];
   ++totals.messages;
-  totals.failures += has_failed ? 1 : 0;
-  totals.handler_time += now - handler.mapped().since;
+  totals.handler_time += now - start;
+  if (error.empty())
+    return;
+  auto failures = ++totals.failures;
+  if (failures > 1 && now < handler_failures_[type].at + log_interval)
+    return;
+  handler_failures_[type] = {std::string{error}, now};
+  lock.unlock();
+  component_logger("durable")->error("{} (failure {} of this type; at most one is logged every {} s)", error, failures,
+                                     log_interval.count());
 }
 
 } // namespace kommander::durable

@@ -10,17 +10,25 @@
 #include <vector>
 
 #include "actors/durable/backlog.hpp"
+#include "actors/durable/release_gate.hpp"
 #include "kommander/durable.hpp"
 #include "kommander/store.hpp"
 
 namespace kommander::durable {
+
+class supervisor;
+
+/// Returns a supervisor with the default limits and no file.
+std::shared_ptr<supervisor> make_supervisor();
 
 /// The application's actor types and effect handlers. Immutable.
 struct application {
   std::vector<detail::durable_type> types;
   decltype(durable_options::effects) effects = {};
   millis key_retention = std::chrono::hours{24};
-  decltype(durable_options::effect_views) effect_views = {};
+  decltype(durable_options::effect_shapes) effect_shapes = {};
+  std::shared_ptr<supervisor> supervision = make_supervisor(); ///< This node's; never null.
+  std::shared_ptr<release_gate> release = std::make_shared<release_gate>();
 
   /// Returns null if this release does not know the type.
   [[nodiscard]] const detail::durable_type* find(std::string_view type) const noexcept;
@@ -32,13 +40,6 @@ struct type_metrics {
   std::uint64_t messages = 0; ///< Handler runs.
   std::uint64_t failures = 0; ///< Handler runs that threw, excluding rejections.
   std::chrono::nanoseconds handler_time{0};
-};
-
-struct running_handler {
-  partition_id partition;
-  durable_id actor;
-  std::string message;
-  std::chrono::steady_clock::time_point since;
 };
 
 /// A failure that leaves no row behind, so a finding reports it for a while.
@@ -54,27 +55,29 @@ using last_error_map = std::map<std::pair<row_kind, std::string>, std::string>;
 class host_metrics {
 public:
   struct snapshot {
-    std::map<std::string, type_metrics> types; ///< Only types that this release knows.
-    std::vector<partition_id> hosted;          ///< Partitions with a host on this node, ascending.
-    std::vector<running_handler> running;
+    std::map<std::string, type_metrics> types;                    ///< Only types that this release knows.
+    std::vector<partition_id> hosted;                             ///< Partitions with a host on this node, ascending.
     std::map<partition_id, recent_failure> unknown_requests = {}; ///< The last one for each current host.
-    std::map<std::string, recent_failure> masked_failures = {};   ///< By receiver type; see `record_masked_failure`.
+    std::map<std::string, recent_failure> handler_failures = {};  ///< The last logged one for each actor type.
     std::map<partition_id, std::shared_ptr<const backlog>> backlogs = {};
+    std::size_t newer_states = 0; ///< See `record_newer_state`.
+    durable_id newer_state_sample = {};
   };
 
   [[nodiscard]] snapshot read() const;
 
   void add_host(partition_id partition, int delta);
   void add_active(const std::string& type, std::int64_t delta);
-  /// `invoker` identifies the caller, which runs one handler at a time.
-  void begin_handler(const void* invoker, running_handler handler);
-  void end_handler(const void* invoker, bool has_failed);
+
+  /// Counts a handler run that has just ended. `error` is empty unless the handler has a bug, which is also logged.
+  void record_run(const std::string& type, std::chrono::steady_clock::time_point start, std::string_view error);
 
   void set_backlog(partition_id partition, std::shared_ptr<const backlog> latest);
   void record_unknown_request(partition_id partition, std::string reason);
 
-  /// Records an unexpected exception in a handler, which the sender's `rejected` handler would otherwise mask.
-  void record_masked_failure(const std::string& type, std::string reason);
+  /// Counts an actor whose state has a used unknown field, for as long as its host runs. Stops at `newer_states_max`.
+  void record_newer_state(partition_id partition, const durable_id& actor);
+  static constexpr std::size_t newer_states_max = 10'000;
 
   /// Records the error in a row, if it has one, for findings to quote.
   void record_error(const row_change& change);
@@ -84,10 +87,10 @@ private:
   mutable std::mutex mutex_;
   std::map<std::string, type_metrics> types_;
   std::map<partition_id, int> hosts_;
-  std::map<const void*, running_handler> running_;
   std::map<partition_id, recent_failure> unknown_requests_;
-  std::map<std::string, recent_failure> masked_failures_;
+  std::map<std::string, recent_failure> handler_failures_;
   std::map<partition_id, std::shared_ptr<const backlog>> backlogs_;
+  std::map<durable_id, partition_id> newer_states_;
   last_error_map last_errors_;
 };
 

@@ -8,9 +8,10 @@
 namespace kommander {
 
 // A command's position in the variant is its tag in the log format.
-static_assert(std::is_same_v<map_command, std::variant<map_initialize, map_create, map_begin_operation, map_advance,
-                                                       map_cancel, member_change, map_replication, map_place_replicas,
-                                                       map_set_cluster_id, map_prefer_leader, map_restore, map_pause>>);
+static_assert(
+  std::is_same_v<map_command, std::variant<map_initialize, map_create, map_begin_operation, map_advance, map_cancel,
+                                           member_change, map_replication, map_place_replicas, map_set_cluster_id,
+                                           map_prefer_leader, map_restore, map_pause, map_set_metadata>>);
 
 template <class Codec>
 void fields(Codec& codec, map_initialize& command) {
@@ -19,6 +20,11 @@ void fields(Codec& codec, map_initialize& command) {
     codec(member.id);
     address_fields(codec, member.address, member.zone);
     name_fields(codec, member.name, member.client);
+    // Otherwise a new cluster would lack newer features for as long as one initial member is down.
+    auto formats_above_first = static_cast<std::uint8_t>(member.format - 1);
+    codec.since(2, formats_above_first);
+    if constexpr (Codec::reads)
+      member.format = static_cast<std::uint8_t>(formats_above_first + 1);
   });
   codec.number(command.replication_factor, members_max);
   codec.fixed(command.cluster);
@@ -111,8 +117,29 @@ void fields(Codec&, map_pause&) {
 }
 
 template <class Codec>
+void fields(Codec& codec, map_set_metadata& command) {
+  codec.since(2, command.key, command.value);
+  codec.require(!command.key.empty());
+}
+
+template <class Codec>
 void fields(Codec& codec, map_command& command) {
   codec.any_of(command);
+}
+
+std::optional<failure> check_metadata(const map_set_metadata& command, const partition_map& map) {
+  if (command.key.empty() || command.key.size() > name_bytes_max
+      || (map.metadata.size() >= metadata_values_max && !map.metadata.contains(command.key)))
+    return failure{status::invalid_argument, "the cluster metadata have at most " + std::to_string(metadata_values_max)
+                                               + " values, with names of 1 to " + std::to_string(name_bytes_max)
+                                               + " bytes"};
+  if (command.value.content.size() > metadata_bytes_max)
+    return failure{status::payload_too_large, command.key + " would have "
+                                                + std::to_string(command.value.content.size())
+                                                + " bytes, but the maximum is " + std::to_string(metadata_bytes_max)};
+  if (map.format < 2)
+    return failure{status::errored, "not all members are known to read format 2: start and upgrade all of them"};
+  return std::nullopt;
 }
 
 bytes encode(const map_command& command) {

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "kommander/partition_map.hpp"
+#include "kommander/status.hpp"
 #include "kommander/types.hpp"
 
 namespace kommander {
@@ -17,7 +18,7 @@ namespace kommander {
 struct map_initialize {
   std::uint64_t partitions = 1;
   std::vector<member_info>
-    members; ///< Sorted by id, not empty. All become voters; only id, name, addresses and zone are used.
+    members; ///< Sorted by id, not empty. All become voters. Only id, name, addresses, zone and format count.
   std::uint32_t replication_factor = 0; ///< Cluster-wide default; at most `members_max`.
   std::uint64_t cluster = 0;            ///< The cluster id.
   std::uint32_t machine_version = 1;    ///< At least 1. Members with a higher version report it later.
@@ -149,9 +150,23 @@ struct map_pause {
   friend bool operator==(const map_pause&, const map_pause&) = default;
 };
 
+/// Sets a metadata value, if it still has the version in `value`. Needs format 2.
+struct map_set_metadata {
+  std::string key; ///< Not empty.
+  detail::metadata_value value;
+
+  friend bool operator==(const map_set_metadata&, const map_set_metadata&) = default;
+};
+
+/// Limits on metadata, which every snapshot of partition 0 carries in one message.
+inline constexpr std::size_t metadata_values_max = 4, metadata_bytes_max = std::size_t{256} << 10;
+
+/// Returns why a map cannot take the command, regardless of the value's version.
+std::optional<failure> check_metadata(const map_set_metadata& command, const partition_map& map);
+
 using map_command =
   std::variant<map_initialize, map_create, map_begin_operation, map_advance, map_cancel, member_change, map_replication,
-               map_place_replicas, map_set_cluster_id, map_prefer_leader, map_restore, map_pause>;
+               map_place_replicas, map_set_cluster_id, map_prefer_leader, map_restore, map_pause, map_set_metadata>;
 
 /// Longer reasons are truncated.
 inline constexpr std::size_t reason_bytes_max = 512;

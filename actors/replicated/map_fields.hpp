@@ -13,6 +13,20 @@
 
 namespace kommander {
 
+namespace detail {
+
+template <class Codec>
+void fields(Codec& codec, metadata_value& value) {
+  codec(value.version, value.content);
+}
+
+template <class Codec>
+void fields(Codec& codec, std::map<std::string, metadata_value>& metadata) {
+  codec.list(metadata);
+}
+
+} // namespace detail
+
 /// A sorted list of up to `count_max` nonzero ids.
 template <class Codec>
 void node_ids(Codec& codec, std::vector<raft_id>& ids, std::size_t count_max) {

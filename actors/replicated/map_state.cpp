@@ -176,6 +176,16 @@ map_outcome map_state::apply(operation_id, const map_pause&) {
   return changed({}, {});
 }
 
+map_outcome map_state::apply(operation_id, const map_set_metadata& command) {
+  if (auto error = check_metadata(command, map_))
+    return rejected(error->code, std::move(error->message));
+  auto found = map_.metadata.find(command.key);
+  if (command.value.version != (found != map_.metadata.end() ? found->second.version : 0))
+    return rejected(status::version_conflict, command.key + " has changed since it was read");
+  map_.metadata[command.key] = {map_.version.value() + 1, command.value.content.compacted()};
+  return changed({}, {});
+}
+
 map_outcome map_state::apply(operation_id id, const map_create& command) {
   if (command.id > id_max || (command.routed && !command.range.is_valid()))
     return rejected(status::invalid_argument, "the partition id or the range of key hashes is invalid");

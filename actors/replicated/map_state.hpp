@@ -90,6 +90,7 @@ private:
   map_outcome apply(operation_id id, const map_prefer_leader& change);
   map_outcome apply(operation_id id, const map_restore& command);
   map_outcome apply(operation_id id, const map_pause& command);
+  map_outcome apply(operation_id id, const map_set_metadata& command);
 
   map_outcome begin_remove(operation_id id, const map_begin_operation& command, partition_info& source);
   map_outcome remove_lost(operation_id id, partition_info& lost);

@@ -85,6 +85,7 @@ void map_state::serialize(Codec& codec) {
   if (map_.version)
     codec.list(map_.former_members, former_members_max);
   codec(map_.roster);
+  codec.since(2, map_.metadata);
 }
 
 void map_state::encode(byte_writer& out) const {

@@ -108,6 +108,17 @@ declared_option application_option(const service_option& x, std::string& to) {
   return {x.name, "", x.help, to, choice_option(x.name, {"true", "false"}, to, "").assign, value_kind::flag};
 }
 
+declared_options schema_options(options& out) {
+  auto check_version = [](const std::string& input) {
+    auto is_number = input.size() < 20 && input.find_first_not_of("0123456789") == input.npos;
+    return is_number ? std::string{} : must_be(input, "the number that the schema conflict names");
+  };
+  return {application_option({"adopt-schema", "", "Confirms that data of Kommander 0.9 have this program's types."},
+                             out.texts["adopt-schema"]),
+          {"replace-schema", "VERSION", "Replaces this version of the cluster's schema with this program's, unchecked.",
+           "", check_version}};
+}
+
 declared_options discovery_options(command_line& line, options& out) {
   auto set_port = [&line](const std::string& input) {
     auto [end, error] = std::from_chars(input.data(), input.data() + input.size(), line.discovery_port);
@@ -261,6 +272,9 @@ declared_options declare_all(command_line& line, options& out, const service_def
   add("Discovery of other nodes", discovery_options(line, out));
   for (const auto& x : all)
     out.texts.emplace(x.name, "");
+  out.texts.insert({{"adopt-schema", ""}, {"replace-schema", ""}});
+  if (!definition.machine || definition.machine->name == "durable")
+    add("Durable actors", schema_options(out));
   for (const auto& x : definition.options)
     add(application_group, {application_option(x, out.texts[x.name])});
   std::ranges::stable_partition(all, std::not_fn(is_advanced));
@@ -283,6 +297,9 @@ std::string help_text(const std::string& program, const service_definition& defi
           + help_line("-h, --help", "Print the most common options, and exit.")
           + help_line("--long-help", "Print all options, and exit.")
           + help_line("--version", "Print the version, and exit.");
+  if (!definition.machine || definition.machine->name == "durable")
+    text += help_line("--check-schema FILE", "Check the durable actors against a schema file, and exit.")
+            + help_line("--update-schema FILE", "The same, but also create or extend the file.");
   command_line line;
   options out;
   std::string group;

@@ -6,6 +6,7 @@
 
 #include <condition_variable>
 #include <csignal>
+#include <future>
 #include <iostream>
 #include <mutex>
 #include <thread>
@@ -59,6 +60,8 @@ void announce(const options& opts, spdlog::level::level_enum level, const std::s
 
 template <class T>
 T or_exit(failure_or<T> result) {
+  if (!result && result.error().code == status::schema_conflict) // its names are fields, not settings
+    throw early_exit{EXIT_FAILURE, result.error().message};
   if (!result)
     throw early_exit{EXIT_FAILURE, with_option_names(result.error().message)};
   return std::move(result).value();
@@ -96,7 +99,9 @@ public:
     : options_{opts},
       stop_timeout_{definition.stop_timeout},
       log_{start_logging(opts, definition)},
-      system_config_{opts, definition} {}
+      system_config_{opts, definition} {
+    version_ = definition.version;
+  }
 
   ~running_service() override {
     post_event(program_ends);
@@ -124,13 +129,16 @@ public:
     std::lock_guard guard{mutex_}; // signals wait until the node is up
     if (node_)
       throw std::logic_error{"this service has already started its node: run each node in its own process"};
+    run_schema_check(
+      [](auto&&...) { return invalid_argument("only durable actors have a schema: remove the option"); });
     check_store_options(options_, machine);
     auto files = or_exit(prepare_files(options_, machine));
     raft_parts parts{log_of(options_, files), middleman_transport(), {options_.members, options_.join, options_.names}};
     parts.discovery = select_discovery(options_, parts.transport);
     node_ = or_exit(spawn(std::move(parts), {.directory = files.store(), .memory_bytes = options_.store_memory_bytes}));
     files_.emplace(std::move(files));
-    node_->attach_functor([](const caf::error& reason) {
+    node_->attach_functor([result = exit_reason_](const caf::error& reason) {
+      result->set_value(reason);
       post_event(!reason || reason == caf::exit_reason::user_shutdown ? node_stopped : node_failed);
     });
     report_readiness(system_, node_);
@@ -150,6 +158,19 @@ public:
   }
 
 private:
+  void run_schema_check(
+    const std::function<failure_or<schema_report>(const std::string&, schema_file)>& check) override {
+    auto mode = options_.texts.contains("update-schema") ? schema_file::update : schema_file::check;
+    auto path = options_.texts.find(mode == schema_file::update ? "update-schema" : "check-schema");
+    if (path == options_.texts.end())
+      return;
+    auto report = or_throw(check(path->second, mode));
+    for (const auto& warning : report.warnings)
+      announce(options_, spdlog::level::warn, "warning: " + warning);
+    throw early_exit{0, "This release is compatible with " + path->second
+                          + (report.is_outdated ? ". Record its changes with --update-schema." : ".")};
+  }
+
   /// Returns false when the service is over.
   bool await_sigusr1() {
     std::unique_lock lock{mutex_};
@@ -157,7 +178,8 @@ private:
     changed_.wait(lock, [this] { return is_over_ || has_sigusr1_; });
     is_serving_ = has_sigusr1_;
     if (has_failed_)
-      throw std::runtime_error{"the node stopped with an error: see its log"};
+      throw std::runtime_error{cafx::is_status_error(exited_.get()) ? failure_of(exited_.get()).message
+                                                                    : "the node stopped with an error: see its log"};
     return std::exchange(has_sigusr1_, false);
   }
 
@@ -228,6 +250,8 @@ private:
   std::mutex mutex_; ///< Guards the following fields. Only the main thread writes `node_`.
   std::condition_variable changed_;
   raft_actor node_;
+  std::shared_ptr<std::promise<caf::error>> exit_reason_ = std::make_shared<std::promise<caf::error>>();
+  std::shared_future<caf::error> exited_ = exit_reason_->get_future();
   std::jthread watchdog_;
   bool is_serving_ = false, has_sigusr1_ = false, was_signalled_ = false;
   bool has_sent_stop_ = false, is_over_ = false, has_failed_ = false;

@@ -43,6 +43,7 @@ value size_of(std::uint64_t size) {
 }
 
 table members_table(const cluster_snapshot& snapshot) {
+  auto has_release = [](const auto& node) { return !node.status.application.release.empty(); };
   table result{{{"MEMBER", "name"},
                 {"STATE", "state"},
                 {"ROLE", "role"},
@@ -54,6 +55,7 @@ table members_table(const cluster_snapshot& snapshot) {
                 {"", "id"},
                 version_column(snapshot),
                 size_column(snapshot),
+                {std::ranges::any_of(snapshot.nodes, has_release) ? "RELEASE" : "", "release"},
                 {"MAINTENANCE", "maintenance"}},
                {}};
   auto has_zones = std::ranges::any_of(snapshot.nodes, [](const auto& node) { return !node.member.zone.empty(); });
@@ -70,7 +72,8 @@ table members_table(const cluster_snapshot& snapshot) {
     result.rows.push_back({snapshot.name_of(id), health_cell(node.state), to_string(node.member.role),
                            static_cast<std::uint64_t>(leads), node.status.partitions.size(), node.member.zone,
                            address_of(node.member.client), address_of(node.member.address), id.value(),
-                           std::uint64_t{node.member.machine_version}, size_of(size), node.member.maintenance});
+                           std::uint64_t{node.member.machine_version}, size_of(size), node.status.application.release,
+                           node.member.maintenance});
   }
   return result;
 }

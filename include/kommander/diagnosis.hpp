@@ -217,9 +217,11 @@ struct application_report {
 
   std::vector<metric_table> tables = {};       ///< Exported as metrics.
   std::vector<reported_problem> problems = {}; ///< Shown as findings.
+  std::string restart_reason = {};             ///< If not empty, `/livez` fails with it, because only a restart helps.
+  std::string release = {};                    ///< Name of the application's release, up to `key_bytes_max` bytes.
 };
 
-/// Adds one node's metrics to `sum`, matching tables, rows and columns by name. Rows end up sorted by key.
+/// Adds one node's metrics to `sum` by name, and sorts the rows by key. Columns named `oldest_*` take the maximum.
 void merge_metrics(std::vector<metric_table>& sum, const std::vector<metric_table>& more);
 
 /// Audit log record of an administrative change, a download or a denied request.

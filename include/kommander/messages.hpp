@@ -105,6 +105,15 @@ struct reseed {
   std::chrono::milliseconds timeout{60'000}; ///< How long to wait; must not be negative.
 };
 
+/// Removes all data that was deleted or overwritten before this request from the files of every member's log and
+/// `row_store`. Any node accepts it. include/reference/erasure.md lists its costs, and what remains.
+///
+/// Returns `success` only when every member has finished. Otherwise the reason names the node and the blocker, with
+/// `proposal_timeout` if the erasure was still waiting. Some data may then remain, and it is safe to send this again.
+struct erase_deleted {
+  std::chrono::milliseconds timeout{600'000}; ///< How long to wait; 1 ms to 24 h.
+};
+
 /// A type-erased actor handle. Every handle type converts to it.
 class any_actor {
 public:
@@ -153,6 +162,7 @@ enum class map_change : std::uint8_t {
   replicate, ///< See `set_replication_factor`.
   prefer,    ///< See `prefer_leader`, `prefer_zone` and `clear_preference`.
   pause,     ///< See `pause_resizing`.
+  metadata,  ///< For library use only: a compare-and-set on `partition_map::metadata`, through a local node.
 };
 
 /// Changes the partition map; any node accepts it. The requests and functions below convert to this general form.
@@ -173,8 +183,10 @@ struct change_partitions {
   operation_id operation;                    ///< Cancel and await: the operation.
   std::uint32_t replication_factor = 0;      ///< Create and replicate; see `set_replication_factor`.
   std::chrono::milliseconds timeout{60'000}; ///< How long to wait before returning the current state.
-  bool wait = true;                 ///< If false, responds as soon as partition 0 has accepted or rejected the change.
-  leader_preference preferred = {}; ///< Prefer: the new preference. An empty one clears it.
+  bool wait = true;                  ///< If false, responds as soon as partition 0 has accepted or rejected the change.
+  leader_preference preferred = {};  ///< Prefer: the new preference. An empty one clears it.
+  std::string key = {};              ///< Metadata: the name of the value.
+  detail::metadata_value value = {}; ///< Metadata: the expected version and the new content.
 };
 
 /// Creates a partition.
@@ -557,7 +569,7 @@ using administration_actor =
   cafx::typed<operation_result(transfer_leadership), operation_result(step_down), operation_result(wait_for_join),
               operation_result(stop), change_result(change_partitions), change_result(create_partition),
               change_result(remove_partition), change_result(split_partition), change_result(merge_partitions),
-              membership_result(change_membership), operation_result(reseed)>;
+              membership_result(change_membership), operation_result(reseed), operation_result(erase_deleted)>;
 
 /// Interface for node status, cluster status and events.
 using status_actor =

@@ -9,6 +9,7 @@
 #include <compare>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -313,6 +314,18 @@ struct stalled_work {
 /// How long `pause_resizing` suspends automatic splits, merges and replica balancing.
 inline constexpr std::chrono::seconds resizing_pause{20};
 
+namespace detail {
+
+/// One of the few named values that the library's services keep in partition 0.
+struct metadata_value {
+  std::uint64_t version = 0; ///< Map version of the last change, or 0 if the value was never set.
+  bytes content = {};
+
+  friend bool operator==(const metadata_value&, const metadata_value&) = default;
+};
+
+} // namespace detail
+
 /// One version of the partition map.
 struct partition_map {
   map_version version;                    ///< 0 until this node knows the map.
@@ -330,6 +343,8 @@ struct partition_map {
   map_version paused = {}; ///< Version of the last `pause_resizing`, or 0 if none since the last automatic operation.
   /// Oldest first, up to `former_members_max`. When full, the oldest entry without `is_removed` is dropped.
   std::vector<former_member> former_members = {};
+  /// For library use only. Maps that are sent to client processes omit it.
+  std::map<std::string, detail::metadata_value> metadata = {};
 
   /// Returns the partition, or null if it never existed. The map also forgets a removed partition with an id below
   /// `next_id` once none of `operations` refers to it.

@@ -92,7 +92,14 @@ public:
   /// Meanwhile it calls `on_sigusr1` for SIGUSR1. Throws if the node ends with an error.
   virtual void serve(const std::function<void()>& on_sigusr1 = {}) = 0;
 
+protected:
+  std::string version_; ///< The value of `service_definition::version`.
+
 private:
+  /// Ends the program with the result of `--check-schema` or `--update-schema`, if one is given.
+  virtual void run_schema_check(
+    const std::function<failure_or<schema_report>(const std::string&, schema_file)>& check) = 0;
+
   durable_node start_durable_types(std::vector<detail::durable_type> types, durable_options options);
 };
 

@@ -53,7 +53,7 @@ KOMMANDER_LOCAL_MESSAGE(20'819, kommander::net::close_due)
   row(reseed, operation_result, administer) row(change_membership, membership_result, administer)                      \
   row(change_partitions, change_result, administer) row(create_partition, change_result, administer)                   \
   row(remove_partition, change_result, administer) row(split_partition, change_result, administer)                     \
-  row(merge_partitions, change_result, administer)
+  row(merge_partitions, change_result, administer) row(erase_deleted, operation_result, administer)
 // clang-format on
 
 namespace kommander::net {
@@ -78,6 +78,7 @@ std::string audit_text(const change_partitions& x) {
       return "set the replicas of " + partition + " to " + std::to_string(x.replication_factor);
     case map_change::prefer: return "set the preferred leader of " + partition;
     case map_change::pause: return "pause the automatic splits and merges";
+    case map_change::metadata: return "change the cluster metadata"; // fails, because the key is not transmitted
   }
   return "change " + partition;
 }
@@ -102,6 +103,8 @@ std::string audit_text_of(const Request& x, std::string_view name, access_level 
     return audit_text(static_cast<change_partitions>(x));
   else if constexpr (std::is_same_v<Request, change_membership>)
     return audit_text(x);
+  else if constexpr (std::is_same_v<Request, erase_deleted>)
+    return "erase deleted data";
   else if constexpr (std::is_same_v<Request, transfer_leadership>)
     return "transfer the leader of partition " + to_string(x.partition)
            + (x.target ? " to " + node_label(x.target) : "");

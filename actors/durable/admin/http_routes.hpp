@@ -15,6 +15,7 @@ namespace kommander::durable {
 struct http_target {
   raft_actor node;
   detail::batcher_ptr batcher;
+  detail::client_schema_ptr schema = {}; ///< The node's, for leaders to check.
 };
 
 /// Returns the inspection routes and those for offered messages. Fails if an offer names a type that `app` lacks.

@@ -1,5 +1,6 @@
 // One node's metrics and problems, for its status, its metrics endpoint and the diagnosis.
 #include "actors/durable/admin/queries.hpp"
+#include "actors/durable/supervision/supervisor.hpp"
 
 namespace kommander::durable {
 
@@ -12,7 +13,7 @@ constexpr std::chrono::seconds slow_handler_threshold{10};
 constexpr std::chrono::seconds backlog_age_threshold{30};
 
 /// How long a `recent_failure` is reported.
-constexpr std::chrono::minutes unknown_request_window{1}, masked_failure_window{10};
+constexpr std::chrono::minutes unknown_request_window{1}, handler_failure_window{10};
 
 metric_table empty_metric_table() {
   return {"durable",
@@ -29,6 +30,7 @@ metric_table empty_metric_table() {
            {"effects", "Effects that have not succeeded yet."},
            {"failing_effects", "Effects that have failed at least once."},
            {"dead_letters", "Messages and timers that have failed permanently."},
+           {"suspended", "Actors that are suspended."},
            {"oldest_message_seconds", "Age of the oldest unacknowledged message, or 0 if it is below a second."},
            {"oldest_timer_seconds", "How long the oldest due timer has been waiting."},
            {"oldest_effect_seconds", "Age of the oldest effect that has not succeeded yet."}}};
@@ -39,7 +41,7 @@ metric_row make_metric_row(const type_counts& stored, const type_metrics& live) 
   return {stored.type, as_doubles(stored.actors, live.active, live.messages, live.failures,
                                   std::chrono::duration<double>{live.handler_time}.count(), stored.outbox,
                                   stored.waiting_messages, stored.timers, stored.waiting_timers, stored.effects,
-                                  stored.failing_effects, stored.dead_letters)};
+                                  stored.failing_effects, stored.dead_letters, stored.suspended)};
 }
 
 void add_stored_problems(const type_counts& stored, const last_error_map& last_errors,
@@ -94,6 +96,49 @@ void add_backlog(const host_metrics::snapshot& live, const std::string& type, ap
       "Check the service that the effect handler calls, and give those calls a timeout.");
 }
 
+void add_suspended_actors(const host_metrics::snapshot& live, const type_counts& stored,
+                          std::vector<reported_problem>& to) {
+  if (stored.suspended == 0)
+    return;
+  auto text = std::to_string(stored.suspended) + (stored.suspended == 1 ? " actor is" : " actors are") + " suspended.";
+  for (const auto& [partition, each] : live.backlogs)
+    for (const auto& cause : each->suspended)
+      if (cause.actor.type == stored.type && text.size() < application_report::text_bytes_max / 2)
+        text += " " + describe_actor(cause.actor) + ": " + cause.reason + ".";
+  to.push_back({"Suspended actors of " + stored.type, text,
+                "Deploy a fix, or repair the state. Then: kommanderctl actor resume " + stored.type
+                  + " NAME. To list them all: kommanderctl actor problems"});
+}
+
+void add_supervision(const supervisor& supervision, application_report& to) {
+  auto [running, pending, abandoned] = supervision.read();
+  if (auto slowest = std::ranges::max_element(running, {}, [](const auto& each) { return each.second; });
+      slowest != running.end() && slowest->second > slow_handler_threshold)
+    to.problems.push_back({"A slow handler",
+                           describe_actor(slowest->first.actor) + " has been handling " + slowest->first.handler
+                             + " for " + std::to_string(slowest->second / std::chrono::seconds{1})
+                             + " s, and its other messages wait.",
+                           "Move blocking work into an effect. At its time limit, the actor will be suspended."});
+  if (!pending.empty())
+    to.problems.push_back({"Uncommitted suspensions",
+                           "On this node only, " + describe_suspension(pending.front()) + ".",
+                           "Resolve other findings, so that the actor's partition and partition 0 accept entries."});
+  auto suspended = supervision.suspended_types();
+  for (const auto& [type, content] : suspended->types)
+    for (const auto& [handler, reason] : content.reasons)
+      to.problems.push_back(
+        {handler.empty() ? "Suspended type " + type : "Suspended handler " + handler + " of " + type,
+         "It runs in no actor, because " + reason + ".", "Deploy a fix. Then: kommanderctl actor resume " + type});
+  if (supervision.is_exhausted())
+    to.restart_reason = "too many handlers hang, so the node runs no more of them and gives up its leaderships";
+  if (abandoned > 0)
+    to.problems.push_back({"Abandoned threads",
+                           "Threads in handlers that have not returned: " + std::to_string(abandoned) + ". From "
+                             + std::to_string(supervision.limits.abandoned_threads_max)
+                             + " on, the node runs no handlers.",
+                           "Restart this node, preferably with a fix. Their actors stay suspended."});
+}
+
 /// Describes what failed and why. Empty if the row is not a problem.
 std::string describe_error(const row_name& name, const bytes& value) {
   auto of = " of " + describe_actor(name.actor);
@@ -132,28 +177,29 @@ last_error_map host_metrics::last_errors() const {
 application_report build_report(const application& app, const host_metrics::snapshot& live, const row_counts& rows,
                                 const last_error_map& last_errors, std::chrono::steady_clock::time_point now) {
   application_report report{{empty_metric_table()}};
-  for (const auto& handler : live.running)
-    if (now - handler.since > slow_handler_threshold)
-      report.problems.push_back(
-        {"The slow handler in partition " + to_string(handler.partition),
-         describe_actor(handler.actor) + " has handled " + handler.message + " for "
-           + std::to_string((now - handler.since) / std::chrono::seconds{1})
-           + " s. Its other messages wait, and it occupies one of the node's handler threads.",
-         "Move work that blocks into an effect. If the handler never returns, restart this node."});
+  add_supervision(*app.supervision, report);
   if (std::ranges::any_of(live.backlogs, [](const auto& each) { return each.second->awaits_upgrade; }))
     report.problems.push_back({"Durable actors are paused",
                                "A member still runs Kommander 0.9.0, which delivers messages differently.",
                                "Upgrade all remaining members, and remove any that are permanently down."});
+  else if (auto waiting = app.release->problem())
+    report.problems.push_back(*std::move(waiting));
+  if (live.newer_states > 0)
+    report.problems.push_back(
+      {"Actors of a newer release",
+       "Their states use a field that this node's release lacks, so it does not serve them. It has met "
+         + std::to_string(live.newer_states) + (live.newer_states < host_metrics::newer_states_max ? "" : " or more")
+         + ", such as " + describe_actor(live.newer_state_sample) + ".",
+       "Start a release that has the field on all nodes."});
   auto last = std::ranges::max_element(live.unknown_requests, {}, [](const auto& each) { return each.second.at; });
   if (last != live.unknown_requests.end() && now - last->second.at < unknown_request_window)
     report.problems.push_back({"Unknown requests",
                                "This node's release cannot handle them. Last failure: " + last->second.reason,
                                "Start the newest release of the application on all nodes."});
-  for (const auto& [type, failed] : live.masked_failures)
-    if (now - failed.at < masked_failure_window)
-      report.problems.push_back({"Failing handlers of " + type,
-                                 "Their senders have got the messages back as rejected. Last failure: " + failed.reason,
-                                 "Correct the handler. To reject a message on purpose, throw kommander::rejection."});
+  for (const auto& [type, failed] : live.handler_failures)
+    if (now - failed.at < handler_failure_window)
+      report.problems.push_back({"Failing handlers of " + type, "A handler has a bug. Recent failure: " + failed.reason,
+                                 "Fix the handler. To reject a message on purpose, throw kommander::rejection."});
   if (auto others = rows.find(""); others != rows.end())
     report.problems.push_back(
       {"Durable actor metrics",
@@ -162,6 +208,7 @@ application_report build_report(const application& app, const host_metrics::snap
   for (const auto& [type, stored] : counts_by_type(rows, type_names(app))) {
     auto it = live.types.find(type);
     report.tables.front().rows.push_back(make_metric_row(stored, it != live.types.end() ? it->second : type_metrics{}));
+    add_suspended_actors(live, stored, report.problems);
     add_stored_problems(stored, last_errors, report.problems);
     add_backlog(live, type, report);
   }
@@ -179,8 +226,12 @@ std::function<application_report()> make_report(std::shared_ptr<const applicatio
         rows[group] += number;
     auto report = build_report(*app, live, rows, counters->last_errors(), std::chrono::steady_clock::now());
     auto custom = custom_report ? custom_report() : application_report{};
+    if (report.restart_reason.empty())
+      report.restart_reason = custom.restart_reason;
     report.tables.insert(report.tables.end(), custom.tables.begin(), custom.tables.end());
     report.problems.insert(report.problems.end(), custom.problems.begin(), custom.problems.end());
+    if (report.restart_reason.empty())
+      report.restart_reason = custom.restart_reason;
     return report;
   };
 }

@@ -6,6 +6,9 @@ namespace kommander::durable {
 
 namespace {
 
+/// Encodes like the first alternative of a `host_task`.
+using request_task = std::variant<request_batch>;
+
 /// Bounds of the exponential backoff after a failed attempt.
 constexpr millis retry_backoff_min{5}, retry_backoff_max{320};
 
@@ -51,7 +54,8 @@ batcher_core::batcher_core(batcher_options options)
   : options_{options},
     response_grace_period_{std::min<time_span>(time_span{options.timeout} / 5, millis{250})} {}
 
-bool batcher_core::add(const durable_id& actor, actor_request request, request_callback callback, time_point now) {
+bool batcher_core::add(const durable_id& actor, actor_request request, request_callback callback, time_point now,
+                       detail::client_schema_ptr schema) {
   auto size = request_overhead_bytes + request.message.type.size() + request.message.payload.size()
               + (request.key ? request.key->size() : 0);
   auto known = queues_.find(actor);
@@ -77,8 +81,8 @@ bool batcher_core::add(const durable_id& actor, actor_request request, request_c
   pending_request_count_ += 1;
   pending_request_bytes_ += size;
   auto [it, is_new] = queues_.try_emplace(actor);
-  it->second.requests.push_back(
-    {std::move(request), std::move(callback), now + options_.timeout - response_grace_period_, size, gate_key});
+  it->second.requests.push_back({std::move(request), std::move(callback),
+                                 now + options_.timeout - response_grace_period_, size, gate_key, std::move(schema)});
   if (is_new) {
     it->second.retry_at = now;
     schedule(it);
@@ -122,17 +126,21 @@ void batcher_core::seal(const durable_id& actor, actor_queue& queue, time_point 
   request_batch next{actor, options_.id, ++last_batch_number_, {}, unknown_until_};
   std::size_t size = 0;
   auto expires = now;
+  const auto& schema = queue.requests.front().schema;
+  next.schema_digest = schema ? schema->digest : 0;
+  if (schema && sent_schemas_.insert(schema->digest).second)
+    next.schema = *schema->content;
   for (const auto& each : queue.requests) {
     size += each.size;
     if (next.requests.size() == (queue.unbatched > 0 ? 1 : batch_requests_max)
-        || (size > batch_bytes_max && !next.requests.empty()))
+        || (size > batch_bytes_max && !next.requests.empty()) || each.schema != schema)
       break;
     next.requests.push_back(each.request);
     expires = each.expires;
   }
   next.deadline = std::chrono::ceil<millis>(expires.time_since_epoch() + options_.clock_offset) + deadline_margin;
   queue.sealed = sealed_batch{{}, next.deadline, next.requests.size()};
-  queue.sealed->payload = encode(host_task{std::move(next)});
+  queue.sealed->payload = encode(request_task{std::move(next)});
 }
 
 batch_attempt batcher_core::begin_attempt(const durable_id& actor, actor_queue& queue, time_point now) {
@@ -204,8 +212,16 @@ void batcher_core::on_result(actor_queue& queue, request_batch_result& result, t
     queue.sealed.reset();
     return;
   }
+  if (const auto& schema = queue.requests.front().schema;
+      result.error.code == status::not_found && schema && !std::exchange(queue.sealed->has_schema, true)) {
+    auto task = decode<request_task>(queue.sealed->payload).value();
+    std::get<request_batch>(task).schema = *schema->content;
+    queue.sealed->payload = encode(task);
+    queue.retry_at = now;
+    return;
+  }
   auto code = outcome(result.error.code) == proposal_outcome::not_applied ? result.error.code : status::errored;
-  on_failure(queue, {code, std::string{result.error.payload.view()}}, false, now);
+  on_failure(queue, {code, std::string{result.error.payload.view()}}, code == status::schema_conflict, now);
 }
 
 void batcher_core::on_batch_handled(actor_queue& queue, std::vector<actor_response>& responses, time_point now) {

@@ -14,7 +14,7 @@
 #include <utility>
 #include <vector>
 
-#include "actors/durable/protocol.hpp"
+#include "actors/durable/request_batch.hpp"
 #include "kommander/detail/overload_gate.hpp"
 #include "kommander/retry.hpp"
 
@@ -45,7 +45,8 @@ public:
   explicit batcher_core(batcher_options options);
 
   /// Queues a request. Above a limit or under sustained overload, fails it at once and returns false.
-  bool add(const durable_id& actor, actor_request request, request_callback callback, time_point now);
+  bool add(const durable_id& actor, actor_request request, request_callback callback, time_point now,
+           detail::client_schema_ptr schema = {});
 
   /// Handles the result of an attempt: the `worker_result` payload or an error.
   void on_response(const durable_id& actor, std::uint64_t attempt, const failure_or<bytes>& reply, time_point now);
@@ -65,7 +66,8 @@ private:
     request_callback callback;
     time_point expires; ///< No attempt starts later. One in flight gets `response_grace_period_` more to respond.
     std::size_t size = 0;
-    std::uint64_t gate_key = 0; ///< Identifies its flow in the overload gate.
+    std::uint64_t gate_key = 0;            ///< Identifies its flow in the overload gate.
+    detail::client_schema_ptr schema = {}; ///< The same for all requests of a batch.
   };
 
   struct sealed_batch {
@@ -74,6 +76,7 @@ private:
     std::size_t pending = 0; ///< Requests not yet completed. They are at the front of the queue.
     std::size_t expired = 0; ///< Abandoned requests, which precede them in the batch.
     retry_tracker tracker = {};
+    bool has_schema = false;
   };
 
   /// Pending requests to one actor.
@@ -114,7 +117,8 @@ private:
   std::size_t pending_request_count_ = 0, pending_request_bytes_ = 0;
   std::uint64_t last_batch_number_ = 0, last_attempt_ = 0;
   millis unknown_until_{0};
-  bool has_clock_sample_ = false; ///< True once a host has reported its time.
+  std::set<std::uint64_t> sent_schemas_; ///< By digest.
+  bool has_clock_sample_ = false;        ///< True once a host has reported its time.
   detail::overload_gate overload_gate_;
 };
 

@@ -13,23 +13,28 @@ namespace kommander::detail {
 class request_batcher;
 using batcher_ptr = std::shared_ptr<request_batcher>;
 
+struct client_schema;
+using client_schema_ptr = std::shared_ptr<const client_schema>;
+
 /// Sends a request to a durable actor from any thread. `on_response` is called exactly once, possibly synchronously,
-/// with the encoded response or an error. It must not block or throw.
+/// with the encoded response or an error. It must not block or throw. The leader checks `schema`, unless it is null.
 void send_packed(const batcher_ptr& through, durable_id to, packed message, std::optional<std::string> key,
-                 std::function<void(failure_or<bytes>)> on_response);
+                 std::function<void(failure_or<bytes>)> on_response, client_schema_ptr schema = {});
 
 /// Type-erased codec for one message of a handle.
 struct handle_message {
   const char* (*name)() noexcept;
   std::optional<bytes> (*encoded)(cafx::message_content& content); ///< Returns nothing on a type mismatch.
   failure_or<caf::message> (*response)(const bytes& data);
+  shape_source message_shape;
+  shape_source response_shape; ///< Null for `void`.
 };
 
 template <class Message>
 std::optional<bytes> encoded_content(cafx::message_content& content) {
   if (!content.match_elements<Message>())
     return std::nullopt;
-  return encode(content.get_as<Message>(0));
+  return detail::encode_trimmed(content.get_as<Message>(0));
 }
 
 template <class Response>
@@ -46,7 +51,9 @@ failure_or<caf::message> decoded_response([[maybe_unused]] const bytes& data) {
 
 /// `messages` must outlive the handle.
 caf::strong_actor_ptr spawn_handle(const batcher_ptr& through, durable_id to, std::optional<std::string> key,
-                                   std::span<const handle_message> messages);
+                                   std::span<const handle_message> messages, client_schema_ptr schema = {});
+
+client_schema_ptr make_client_schema(const char* type, std::span<const handle_message> messages);
 
 /// Message of the placeholder handle used after a compiler error, to suppress follow-up errors.
 struct error_placeholder {};
@@ -73,10 +80,18 @@ template <class T, class... Messages>
 struct handle_of<T, message_list<Messages...>> {
   using type = cafx::typed<handler_result<T, Messages>(Messages)...>;
 
+  static constexpr std::array<handle_message, sizeof...(Messages)> messages{
+    handle_message{name_of<Messages>, encoded_content<Messages>, decoded_response<handler_result<T, Messages>>,
+                   shape_of<Messages>, response_shape_of<handler_result<T, Messages>>}...};
+
+  static const client_schema_ptr& schema() {
+    static const auto once = make_client_schema(name_of<T>(), messages);
+    return once;
+  }
+
   static type spawn(const batcher_ptr& through, std::string_view name, std::optional<std::string> key) {
-    static constexpr std::array<handle_message, sizeof...(Messages)> messages{
-      handle_message{name_of<Messages>, encoded_content<Messages>, decoded_response<handler_result<T, Messages>>}...};
-    return caf::actor_cast<type>(spawn_handle(through, {name_of<T>(), std::string{name}}, std::move(key), messages));
+    return caf::actor_cast<type>(
+      spawn_handle(through, {name_of<T>(), std::string{name}}, std::move(key), messages, schema()));
   }
 };
 

@@ -98,6 +98,7 @@ void describe_node(json_object& out, const cluster_snapshot& snapshot, const mem
   describe(out, member, snapshot.members, to_string(health));
   KOMMANDER_JSON(out, "Node", severity, down_since_ms, http_address,
                  named("version", only_if(responded, reported.version)),
+                 named("release", only_if(!reported.application.release.empty(), reported.application.release)),
                  named("uptime_ms", only_if(responded, reported.uptime)), disk, share.leads, share.replicas,
                  named("rate", only_if(responded, std::llround(share.rate))));
 }

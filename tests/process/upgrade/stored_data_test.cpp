@@ -11,6 +11,7 @@
 #include <chrono>
 #include <cstdlib>
 #include <filesystem>
+#include <fstream>
 
 #include "tests/process/kv/shell.hpp"
 
@@ -136,12 +137,20 @@ void purse::on(const pay_out& order, kommander::context& here) {
   here.emit(letter{order.cents});
 }
 
+/// A release that would orphan the purses.
+struct jar {
+  void on(const count_cents&) const {}
+};
+KOMMANDER_FIELDS(jar)
+KOMMANDER_DURABLE(jar, count_cents)
+
 /// Node with the durable actors in a directory. Without `delivers`, its effects fail and stay open.
 struct purse_node {
-  purse_node(const std::string& directory, bool delivers) {
+  purse_node(const std::string& directory, bool delivers, bool adopts = false) {
     auto settings = kommander::raft_config::quick();
     settings.data_dir = directory;
     kommander::durable_options options;
+    options.adopt_schema = adopts;
     options.key_retention = std::chrono::years{10}; // the maximum
     options.on_effect<letter>([this, delivers](const letter& news, const kommander::effect_info&) {
       if (!delivers)
@@ -215,7 +224,16 @@ CAF_TEST(durable actors of release 0 9 keep their tables and keys and messages a
     run_tar("-xf", "actors", scratch / "data");
     if (!keeps_store)
       empty_the_store(scratch / "data");
-    purse_node node{scratch / "data", true};
+    if (keeps_store) {
+      purse_node waiting{scratch / "data", true};
+      CAF_CHECK(eventually([&] {
+        auto problems = kommander::call(waiting.purses->node(), kommander::get_status{})->application.problems;
+        return std::ranges::any_of(problems,
+                                   [](const auto& x) { return x.remedy.find("--adopt-schema") != x.remedy.npos; });
+      }));
+      CAF_CHECK(waiting.in_letters == 0);
+    }
+    purse_node node{scratch / "data", true, true};
     CAF_CHECK(eventually([&] { return node.ask("ann", find_receipt{"interest"}) == 1; }));
     CAF_CHECK(eventually([&] { return node.ask("bob", count_cents{}) == 30; }));
     CAF_CHECK(eventually([&] { return node.in_letters == 30; }));
@@ -225,4 +243,20 @@ CAF_TEST(durable actors of release 0 9 keep their tables and keys and messages a
       CAF_CHECK(node.ask("ann", pay_in{"wage", 500}, kommander::idempotency_key{"wage"}) == 500);
     CAF_CHECK(node.ask("ann", count_cents{}) == 471);
   }
+}
+
+CAF_TEST(a conflict fails the start or without a copy of the schema stops the node) {
+  temporary_directory scratch;
+  CAF_CHECK(purse_node(scratch / "data", true).ask("ann", count_cents{}) == 0);
+  kommander::application_config config;
+  caf::actor_system system{config};
+  auto settings = kommander::raft_config::quick();
+  settings.data_dir = scratch / "data";
+  auto is_conflict = [](const auto& result) {
+    return !result && result.error().code == kommander::status::schema_conflict;
+  };
+  CAF_CHECK(is_conflict(kommander::spawn_durable<jar>(system, settings)));
+  std::ofstream{scratch / "data/store/cluster-metadata"} << "damaged";
+  auto node = kommander::spawn_durable<jar>(system, settings);
+  CAF_CHECK(node && is_conflict(node->serve_until_signal()));
 }

@@ -105,7 +105,7 @@ CAF_TEST(the second release reads the old accounts and an old leader keeps its n
   CAF_CHECK_EQUAL(response_in(bank.call<first_page::account>("ann", first_page::deposit{500})), 500);
   upgrade(1);
   lead(1);
-  CAF_CHECK_EQUAL(response_in(bank.call<next::account>("ann", next::get_note{})), "none");
+  CAF_CHECK_EQUAL(response_in(bank.call<next::account>("ann", next::get_note{})), "");
   CAF_CHECK_EQUAL(response_in(bank.call<next::account>("ann", next::deposit{20, "rent"})), 520);
   lead(2);
   CAF_CHECK(ends_with(status::unknown_fields, bank.call<first_page::account>("ann", first_page::deposit{1})));

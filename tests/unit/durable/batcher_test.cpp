@@ -7,6 +7,7 @@
 
 #include <random>
 
+#include "actors/durable/protocol.hpp"
 #include "tests/support/attempt_table.hpp"
 #include "tests/support/text.hpp"
 

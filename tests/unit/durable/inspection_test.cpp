@@ -417,7 +417,7 @@ CAF_TEST(an older leader names what waits and a duplicate deletion spares the ne
   namespace first = inspection_first;
   namespace second = inspection_second;
   auto older = testing::release_of<first::fragile, first::meter>();
-  auto newer = testing::release_of<second::fragile, second::meter>({.retired = {"meter.tick"}});
+  auto newer = testing::release_of<second::fragile, second::meter>();
   inspected_cluster x{older, {.partitions = 2}};
   x.install(1, newer);
   x.install(2, newer);

@@ -3,6 +3,9 @@
 
 #include "tests/unit/durable/inspected_cluster.hpp"
 
+#include "actors/durable/cluster_metadata.hpp"
+#include "actors/durable/release_watcher.hpp"
+
 #include <caf/test/unit_test.hpp>
 
 using namespace durable_test;
@@ -139,34 +142,45 @@ void till::on(const plan& order, context& here) {
 
 } // namespace newer
 
-namespace mistaken {
-
-/// A new field stands first.
-struct purse {
-  std::int64_t limit = 0;
-  std::int64_t cents = 0;
-
-  std::int64_t on(const older::add& order) {
-    return cents += order.cents;
+/// Declares a release of `purse` whose state and message have the same fields.
+#define PURSE_RELEASE(release, members, ...)                                                                           \
+  namespace release {                                                                                                  \
+  struct add {                                                                                                         \
+    members;                                                                                                           \
+  };                                                                                                                   \
+  KOMMANDER_FIELDS(add, __VA_ARGS__)                                                                                   \
+  struct purse {                                                                                                       \
+    members;                                                                                                           \
+    std::int64_t on(const add& order) {                                                                                \
+      return static_cast<std::int64_t>(cents += order.cents);                                                          \
+    }                                                                                                                  \
+    std::int64_t on(const older::total&) const {                                                                       \
+      return static_cast<std::int64_t>(cents);                                                                         \
+    }                                                                                                                  \
+  };                                                                                                                   \
+  KOMMANDER_FIELDS(purse, __VA_ARGS__)                                                                                 \
+  KOMMANDER_DURABLE(purse, add, older::total)                                                                          \
   }
-};
-KOMMANDER_FIELDS(purse, limit, cents)
-KOMMANDER_DURABLE(purse, older::add)
 
-/// A field has a new name, which is allowed.
-struct till {
-  std::int64_t amount = 0;
+PURSE_RELEASE(retyped, std::uint64_t cents = 0, cents)
+PURSE_RELEASE(reordered, std::int64_t limit = 0; std::int64_t cents = 0, limit, cents)
+PURSE_RELEASE(text_note, std::int64_t cents = 0; std::string note = {}, cents, note)
+PURSE_RELEASE(number_note, std::int64_t cents = 0; std::int64_t note = 0, cents, note)
 
-  std::int64_t on(const older::add& order) {
-    return amount += order.cents;
-  }
-};
-KOMMANDER_FIELDS(till, amount)
-KOMMANDER_DURABLE(till, older::add)
-
-} // namespace mistaken
+#undef PURSE_RELEASE
 
 namespace {
+
+using testing::release_of;
+
+bool reports_problem(inspected_cluster& nodes, std::size_t node, std::string_view text) {
+  return std::ranges::any_of(must(nodes.call(node, get_status{})).application.problems,
+                             [&](const reported_problem& each) { return each.text.find(text) != std::string::npos; });
+}
+
+void lose_partition_0(inspected_cluster& nodes) {
+  nodes.network->lose([](const raft_message& message) { return !message.partition; });
+}
 
 /// Node 1 has the newer release, and the others have the older one.
 struct mixed_cluster : inspected_cluster {
@@ -217,27 +231,135 @@ CAF_TEST(new fields of states and messages have their defaults in older data) {
   x.check_replicas();
 }
 
-CAF_TEST(a release that has moved a field leaves the state alone and is a finding) {
-  mixed_cluster x;
-  x.install(3, testing::release_of<mistaken::purse, mistaken::till>());
-  x.move_leader(x.p, 2);
+CAF_TEST(an unused field fails no request and no retry in an upgrade and a rollback) {
+  testing::durable_cluster<older::purse> x;
+  must(x.call<older::purse>("ann", older::add{500}, {"payment"}));
+  x.install(3, release_of<text_note::purse>());
+  for (std::size_t leader : {1u, 3u}) {
+    x.move_leader(partition_id{1}, leader);
+    must(x.call<text_note::purse>("ann", text_note::add{1}));
+    CAF_CHECK_EQUAL(must(x.call<text_note::purse>("ann", text_note::add{500}, {"payment"})), 500);
+  }
+  x.install(release_of<older::purse>());
+  CAF_CHECK_EQUAL(must(x.call<older::purse>("ann", older::add{1})), 503);
+}
+
+CAF_TEST(a release that would misread or orphan data does not start) {
+  inspected_cluster x{release_of<older::purse>({.release = "1.0"})};
+  must(x.call<older::purse>("ann", older::add{500}));
+  auto before = x.map().metadata;
+  auto result = x.try_install(1, release_of<retyped::purse>());
+  CAF_CHECK(code_of(result) == status::schema_conflict && says(result, "cents") && says(result, "uint64"));
+  CAF_CHECK(code_of(x.try_install(2, release_of<reordered::purse>())) == status::schema_conflict);
+  CAF_CHECK(says(x.try_install(3, release_of<older::till>()), "purse"));
+  CAF_CHECK(x.map().metadata == before);
+  CAF_CHECK_EQUAL(must(x.call<older::purse>("ann", older::add{1})), 501);
+  CAF_CHECK_EQUAL(must(x.call(1, get_status{.node = raft_id{2}})).application.release, "1.0");
+}
+
+CAF_TEST(one of two conflicting releases wins and the other node stops with the conflict) {
+  auto reason = std::make_shared<failure>();
+  inspected_cluster x{release_of<older::purse>()};
+  x.crash(1);
+  x.crash(2);
+  x.install(1, release_of<text_note::purse>());
+  x.install(2, release_of<number_note::purse>());
+  for (std::size_t node : {1u, 2u})
+    must(x.start(node))->attach_functor([reason](const caf::error& error) { *reason = failure_of(error); });
+  x.run_for(10s);
+  CAF_CHECK(x.is_up(1) != x.is_up(2));
+  CAF_CHECK(reason->code == status::schema_conflict && reason->message.find("note") != std::string::npos);
+  CAF_CHECK_EQUAL(must(x.call<older::purse>("ann", older::add{1})), 1);
+}
+
+CAF_TEST(without partition 0 an accepted release restarts and a new one waits and says why) {
+  inspected_cluster x{release_of<older::purse>({.timeout = 5s})};
   must(x.call<older::purse>("ann", older::add{5}));
-  must(x.call<older::till>("ann", older::add{5}));
-  x.move_leader(x.p, 3);
-  CAF_CHECK_EQUAL(must(x.call<older::till>("ann", older::add{1})), 6);
-  auto rejection = x.call<older::purse>("ann", older::add{1});
-  CAF_REQUIRE(!rejection && rejection.error().code == status::unknown_fields);
-  auto is_reported = [&] {
-    return std::ranges::any_of(must(x.call(1, get_diagnosis{})).findings, [](const finding& each) {
-      return each.text.find("cents is field 2 in KOMMANDER_FIELDS, but field 1") != std::string::npos;
-    });
-  };
-  x.run_for(5s);
-  CAF_CHECK(is_reported());
-  x.move_leader(x.p, 2);
+  lose_partition_0(x);
+  x.cut_power(1);
+  x.crash(2);
+  x.install(2, release_of<text_note::purse>());
+  must(x.start(1));
+  must(x.start(2));
+  x.move_leader(partition_id{1}, 1);
   CAF_CHECK_EQUAL(must(x.call<older::purse>("ann", older::add{1})), 6);
-  x.run_for(5s);
-  CAF_CHECK(!is_reported());
+  x.move_leader(partition_id{1}, 2);
+  auto waiting = x.call<older::purse>("ann", older::add{1});
+  CAF_CHECK(code_of(waiting) == status::no_worker && says(waiting, "partition 0 has not confirmed"));
+  CAF_CHECK(reports_problem(x, 2, "partition 0 has not confirmed"));
+  auto shown = x.ask<actor_details>(x.client().inspector(), show_actor{{"purse", "ann"}});
+  x.wait_until([&] { return shown->done(); }, "the inspector responds");
+  CAF_CHECK(!shown->value);
+  x.network->lose(nullptr);
+  x.wait_until([&] { return !reports_problem(x, 2, "partition 0"); }, "the release is accepted");
+  CAF_CHECK_EQUAL(must(x.call<older::purse>("ann", older::add{1})), 7);
+}
+
+CAF_TEST(a release stays accepted if it lacks a newer type or has a retired one) {
+  inspected_cluster x{release_of<older::purse>()};
+  x.install(release_of<older::purse, older::till>());
+  x.install(3, release_of<older::purse>());
+  CAF_CHECK(says(x.try_install(1, release_of<text_note::purse>()), "till"));
+  x.install(1, release_of<text_note::purse>({.retired = {"till"}}));
+  x.move_leader(partition_id{1}, 2);
+  CAF_CHECK_EQUAL(must(x.call<older::purse>("ann", older::add{1})), 1);
+  x.install(1, release_of<older::purse, older::till>());
+}
+
+CAF_TEST(replacing the schema takes back a mistaken field exactly once) {
+  inspected_cluster x{release_of<older::purse>()};
+  x.install(1, release_of<text_note::purse>());
+  x.move_leader(partition_id{1}, 1);
+  must(x.call<older::purse>("ann", older::add{5}));
+  x.run_for(1s);
+  auto version = x.map().metadata.at(durable::catalog_key).version;
+  CAF_CHECK(says(x.try_install(2, release_of<number_note::purse>()), "version " + std::to_string(version)));
+  x.install(2, release_of<older::purse>({.replace_schema = version}));
+  x.wait_until([&] { return reports_problem(x, 1, "replaced"); }, "the mistaken release stops serving");
+  CAF_CHECK(says(x.call<older::purse>("ann", older::add{1}), "replaced") && x.is_up(1));
+  x.install(1, release_of<number_note::purse>());
+  x.install(2, release_of<older::purse>({.replace_schema = version}));
+  CAF_CHECK(code_of(x.try_install(3, release_of<text_note::purse>())) == status::schema_conflict);
+}
+
+CAF_TEST(a client with a conflicting schema is rejected even if it was compatible before) {
+  inspected_cluster x{release_of<older::purse>()};
+  auto first = x.call_async<older::purse>("ann", older::add{500}); // would share a batch
+  auto result = x.call<retyped::purse>("ann", retyped::add{1});
+  CAF_CHECK(code_of(result) == status::schema_conflict && says(result, "cents") && says(result, "uint64"));
+  CAF_CHECK_EQUAL(must(x.await(first)), 500);
+  x.move_leader(partition_id{1}, 2);
+  CAF_CHECK_EQUAL(must(x.call<number_note::purse>("ann", number_note::add{1})), 501);
+  x.install(1, release_of<text_note::purse>());
+  x.run_for(1s);
+  CAF_CHECK(code_of(x.call<number_note::purse>("ann", number_note::add{1})) == status::schema_conflict);
+  CAF_CHECK_EQUAL(must(x.call<older::purse>("ann", older::total{})), 501);
+}
+
+CAF_TEST(concurrent metadata updates through nodes and a client all take effect) {
+  inspected_cluster x{release_of<older::purse>()};
+  client_config settings;
+  settings.nodes.push_back({.id = raft_id{1}, .local = x.node(1)});
+  x.move_leader(partition_id{1}, 1);
+  auto client = must(spawn_client(*x.system, settings));
+  auto completed = std::make_shared<int>();
+  auto insert = [&](const feed_source& to, char letter) {
+    auto change = [letter](const bytes& old) {
+      return old.view().find(letter) != std::string::npos ? old : bytes{std::string{old.view()} + letter};
+    };
+    durable::update_metadata(to, "letters", change, 10s,
+                             [completed](const failure_or<bytes>& result) { *completed += result.ok(); });
+  };
+  insert(x.node(1), 'a');
+  insert(x.node(2), 'b');
+  insert(client, 'c');
+  x.wait_until([&] { return *completed == 3; }, "all updates succeed");
+  auto before = x.map().metadata;
+  CAF_CHECK_EQUAL(before.at("letters").content.size(), 3u);
+  insert(x.node(3), 'c');
+  x.wait_until([&] { return *completed == 4; }, "an update without a change succeeds");
+  CAF_CHECK(x.map().metadata == before);
+  caf::anon_send_exit(client, caf::exit_reason::kill);
 }
 
 CAF_TEST(a read of the newer release leaves the state readable for the older one) {
@@ -261,7 +383,9 @@ CAF_TEST(an older leader rejects requests for a state with a new field and keeps
   CAF_CHECK(code_of(x.call<older::purse>("ann", older::total{})) == status::unknown_fields);
   CAF_CHECK_EQUAL(must(x.call<older::purse>("bob", older::add{1})), 1);
   x.run_for(3min);
+  CAF_CHECK(reports_problem(x, 2, "has met 1, such as purse \"ann\""));
   x.move_leader(x.split_at<older::purse>("ann"), 1);
+  CAF_CHECK(!reports_problem(x, 2, "has met"));
   CAF_CHECK_EQUAL(must(x.call<older::purse>("ann", older::add{1}, {"key"})), 7126);
   x.check_replicas();
 }

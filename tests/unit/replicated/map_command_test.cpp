@@ -40,6 +40,7 @@ std::vector<map_command> commands() {
     returning(7, 7),
     map_set_cluster_id{77},
     map_pause{},
+    map_set_metadata{"key", {7, bytes{"value"}}},
     map_begin_operation{operation_kind::split,
                         partition_id{1},
                         {},

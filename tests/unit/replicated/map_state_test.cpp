@@ -509,3 +509,32 @@ CAF_TEST(splits and merges of quarters restore the whole key space) {
   CAF_CHECK(log.partition(3).range == hash_range{});
   CAF_CHECK(log.partition(3).current == generation{5});
 }
+
+// -- metadata ---------------------------------------------------------------------------------------------------------
+
+CAF_TEST(metadata need format 2 and the expected version and survive a snapshot and a restore and a recovery) {
+  map_state state;
+  auto apply = [&](const map_command& x) { return state.apply(log_index{1}, *decode_map_command(encode(x))).code; };
+  auto set = [&](std::string key, std::uint64_t version, std::size_t size = 1) {
+    return apply(map_set_metadata{std::move(key), {version, bytes{std::string(size, 'x')}}});
+  };
+  member_info member{raft_id{1}, {"host", 1}, "", member_role::voter, {}};
+  apply(map_initialize{1, {member}});
+  CAF_CHECK(set("a", 0) == status::errored);
+  state = {};
+  member.format = 2;
+  apply(map_initialize{1, {member}});
+  CAF_CHECK(set("a", 0) == status::success);
+  CAF_CHECK(set("a", 0) == status::version_conflict);
+  CAF_CHECK(set("a", state.map().metadata.at("a").version, metadata_bytes_max) == status::success);
+  CAF_CHECK(set("b", 0, metadata_bytes_max + 1) == status::payload_too_large);
+  for (std::size_t i = 1; i <= metadata_values_max; ++i)
+    CAF_CHECK(set(std::to_string(i), 0) == (i < metadata_values_max ? status::success : status::invalid_argument));
+  auto before = state.map().metadata;
+  CAF_CHECK(apply(map_restore{member, 7}) == status::success && apply(map_set_cluster_id{8}) == status::success);
+  std::string snapshot;
+  byte_writer{snapshot}.formatted(state);
+  map_state copy;
+  byte_reader{bytes{snapshot}}.formatted(copy);
+  CAF_CHECK(copy.map().metadata == before);
+}

@@ -1,0 +1,43 @@
+/// Whether a node's release may run, and which client schemas it may serve. The release watcher sets it. Thread-safe.
+#pragma once
+
+#include <atomic>
+#include <mutex>
+#include <unordered_set>
+
+#include "actors/durable/protocol.hpp"
+
+namespace kommander::durable {
+
+struct catalog;
+
+/// Starts open and without a catalog, for hosts outside a cluster.
+class release_gate {
+public:
+  void open(std::shared_ptr<const catalog> current);
+
+  /// `reason` has `schema_conflict` if the node stops, and `no_worker` if it waits. Without a `remedy`, there is no finding.
+  void close(failure reason, std::string remedy);
+
+  [[nodiscard]] bool is_open() const noexcept {
+    return is_open_;
+  }
+
+  /// Returns why the gate is closed, with the remedy.
+  [[nodiscard]] std::optional<failure> blocker() const;
+
+  [[nodiscard]] std::optional<reported_problem> problem() const;
+
+  /// Fails with `schema_conflict`, or with `not_found` if the client must send the schema behind its digest.
+  [[nodiscard]] std::optional<failure> check(const request_batch& batch);
+
+private:
+  std::atomic<bool> is_open_ = true;
+  mutable std::mutex mutex_;
+  failure reason_;
+  std::string remedy_;
+  std::shared_ptr<const catalog> catalog_;
+  std::unordered_set<std::uint64_t> compatible_; ///< Digests of client schemas that agree with `catalog_`.
+};
+
+} // namespace kommander::durable

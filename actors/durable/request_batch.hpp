@@ -1,0 +1,98 @@
+/// The part of protocol.hpp that the client's core needs. Free of CAF.
+#pragma once
+
+#include "kommander/detail/durable_type.hpp"
+
+namespace kommander::detail {
+
+/// The types that a sender uses for its messages and their responses.
+struct client_schema {
+  failure_or<bytes> content; ///< An encoded `durable::schema`.
+  std::uint64_t digest = content ? hash64(content->view()) : 0;
+};
+
+using client_schema_ptr = std::shared_ptr<const client_schema>;
+
+} // namespace kommander::detail
+
+namespace kommander::durable {
+
+using detail::packed;
+
+/// Log time since 1970, or a duration.
+using millis = std::chrono::milliseconds;
+
+/// Name of the worker, of the store's rules, and of the state machine.
+inline constexpr const char* host_name = "durable";
+
+/// Version of the store's rules. Version 1 pulled its messages, so a host serves only once all nodes have this one.
+inline constexpr std::uint32_t rules_version = 2;
+
+/// The error of a request while a member has an older rules version.
+failure upgrade_error();
+
+/// Returns the key hash shared by all of an actor's rows. It covers the type and the full name.
+std::uint32_t hash_of(const durable_id& actor);
+
+/// Returns an error if a name is empty, too long or has a zero byte. `what` is, for example, "the name of an actor".
+std::optional<failure> check_name(std::string_view what, std::string_view name);
+std::optional<failure> check_id(const durable_id& actor);
+
+/// Returns an error if `size` exceeds `limit`. `what` is, for example, "the message deposit".
+std::optional<failure> check_size(std::string_view what, std::size_t size, std::size_t limit);
+
+/// Returns `type "name"`, for errors.
+std::string describe_actor(const durable_id& actor);
+
+// -- client requests --------------------------------------------------------------------------------------------------
+
+struct actor_request {
+  packed message;
+  std::optional<std::string> key = {}; ///< Idempotency key.
+};
+KOMMANDER_FIELDS(actor_request, message, key)
+
+/// Limits for a request batch. A single request may exceed the byte limit.
+inline constexpr std::size_t batch_requests_max = 1024, batch_bytes_max = std::size_t{512} << 10;
+
+/// How far a deadline may be ahead of the host's clock: the longest timeout plus clock skew.
+inline constexpr millis deadline_lead_max = std::chrono::hours{3};
+
+/// Requests from one client to one actor. A client has one outstanding batch per actor, and retries it unchanged.
+struct request_batch {
+  durable_id actor;
+  std::uint64_t client_id = 0; ///< Random.
+  std::uint64_t number = 0;    ///< Increases with each batch from this client.
+  millis deadline = {};        ///< The batch cannot take effect in a later entry.
+  /// Latest deadline of this client's batches with an unknown outcome, or 0. Until the log passes it, every batch
+  /// writes a receipt, even a read-only one. Those earlier batches thus take effect before this one, or never.
+  millis unknown_until = {};
+  std::vector<actor_request> requests = {};
+  std::uint64_t schema_digest = 0; ///< The `hash64` of the client's schema, or 0 for no check.
+  bytes schema = {};               ///< That schema: in a client's first batch, and in a retry after `not_found`.
+};
+KOMMANDER_FIELDS(request_batch, actor, client_id, number, deadline, unknown_until, requests, schema_digest, schema)
+
+struct actor_response {
+  /// `rejected` or `handler_failed` if the handler threw. No error has changed the actor.
+  status code = status::success;
+  bytes payload = {}; ///< The encoded response or the error message.
+};
+KOMMANDER_FIELDS(actor_response, code, payload)
+
+enum class request_batch_status : std::uint8_t {
+  handled,      ///< `responses` are final. Any requests beyond them were not handled, and need a new batch.
+  bad_deadline, ///< The deadline has passed or is too far ahead. This attempt had no effect.
+  failed,       ///< This attempt had no effect, but a retry may succeed. `error` has the cause, such as `disk_full`.
+};
+
+/// Once an attempt has had an unknown outcome, only `handled` reveals what the batch did.
+struct request_batch_result {
+  request_batch_status code = request_batch_status::failed;
+  millis now = {}; ///< The host's clock.
+  std::vector<actor_response> responses = {};
+  actor_response error = {};
+};
+KOMMANDER_FIELDS(request_batch_result, code, now, responses, error)
+
+} // namespace kommander::durable
