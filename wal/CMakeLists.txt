@@ -2,7 +2,7 @@
 set(rocksdb_files without_rocksdb.cpp)
 if(KOMMANDER_ROCKSDB)
   set(rocksdb_files rocksdb/retrying_file_system.cpp rocksdb/rocksdb_files.cpp rocksdb/rocksdb_open.cpp rocksdb/rocksdb_wal.cpp
-      rocksdb/checked_iterator.cpp rocksdb/flush_rate_limiter.cpp)
+      rocksdb/checked_iterator.cpp rocksdb/flush_rate_limiter.cpp rocksdb/rewrite_files.cpp)
 endif()
 set(sqlite_files without_sqlite.cpp)
 if(KOMMANDER_SQLITE)

@@ -193,6 +193,10 @@ public:
     return done{};
   }
 
+  failure_or<done> erase_removed() override {
+    return done{};
+  }
+
   failure_or<done> drop(partition_id partition) override {
     std::lock_guard guard{store_->mutex};
     if (auto fault = store_->disk_full_error())

@@ -72,6 +72,19 @@ public:
   /// True if the partition should run on this node.
   [[nodiscard]] bool should_host(partition_id id) const noexcept;
 
+  /// Returns a partition that has a log on this node but is starting, leaving or stopped; 0 if there is none.
+  [[nodiscard]] partition_id first_unsettled() const noexcept {
+    for (const auto& [id, replica] : slots_)
+      if (replica.at != stage::running || !should_host(id))
+        return id;
+    return {};
+  }
+
+  /// True if the partition was removed or has moved away, and its log is gone.
+  [[nodiscard]] bool has_dropped(partition_id id) const noexcept {
+    return id && !slots_.contains(id) && (record_.partitions.contains(id) || (map_ && map_->was_removed(id)));
+  }
+
 private:
   enum class stage : std::uint8_t { recording, recovering, running, stopped, loading_votes, dropping };
 

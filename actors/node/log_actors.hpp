@@ -45,6 +45,18 @@ public:
       node_.send(readers_.back(), wal_measure{gauge_});
   }
 
+  /// Runs long work on its own thread, and keeps the log open until it has ended. One job at a time; it must not throw.
+  void start_job(std::function<void(wal&)> work) {
+    auto held = std::make_shared<std::function<void()>>([work = std::move(work), log = log_] { work(*log); });
+    auto run = [held] { std::exchange(*held, nullptr)(); }; // releases the log before the down message
+    job_ = node_.monitored(node_.config.detached_wal_actors ? node_.system().spawn<caf::detached>(run)
+                                                            : node_.system().spawn(run));
+  }
+
+  [[nodiscard]] bool has_job() const noexcept {
+    return static_cast<bool>(job_);
+  }
+
   /// Returns null after the log is closed.
   [[nodiscard]] const wal* log() const noexcept {
     return log_.get();
@@ -57,6 +69,7 @@ public:
   /// Returns true if the terminated actor was a WAL actor.
   bool on_down(const caf::actor_addr& source) {
     auto forget = [&](auto& actor) { return actor.address() == source && std::exchange(actor, nullptr); };
+    forget(job_);
     return std::ranges::any_of(writers_, forget) || std::ranges::any_of(readers_, forget);
   }
 
@@ -69,7 +82,7 @@ public:
 
   [[nodiscard]] bool all_stopped() const {
     auto runs = [](const auto& actor) { return static_cast<bool>(actor); };
-    return std::ranges::none_of(writers_, runs) && std::ranges::none_of(readers_, runs);
+    return std::ranges::none_of(writers_, runs) && std::ranges::none_of(readers_, runs) && !job_;
   }
 
   /// The log closes when its actors have released it, too.
@@ -85,6 +98,7 @@ private:
   std::shared_ptr<wal_writer_counters> counters_ = std::make_shared<wal_writer_counters>();
   std::vector<wal_writer> writers_;
   std::vector<wal_reader> readers_;
+  caf::actor job_;
 };
 
 } // namespace kommander

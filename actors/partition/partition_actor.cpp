@@ -7,6 +7,7 @@
 
 #include "actors/partition/apply/delivery_batcher.hpp"
 #include "actors/partition/commit_queue.hpp"
+#include "actors/partition/compaction/replica_eraser.hpp"
 #include "actors/partition/group_changes.hpp"
 #include "actors/partition/machine_recovery.hpp"
 #include "actors/partition/read/feed_service.hpp"
@@ -90,6 +91,7 @@ public:
       [this](const drain_feeds& x) { return serve<operation_result>(feeds_, x); },
       [this](const feed_timer&) { feeds_.on_timer(); },
       [this](const reseed& x) { return serve<operation_result>(reseed_, x); },
+      [this](const erasure_request& x) { return eraser_.poll(x.id); },
     };
   }
 
@@ -478,12 +480,12 @@ private:
 
   /// A quiesced partition gets no ticks, so it needs its own timer for tickets.
   void arm_ticket_timer() {
-    if (auto wait = proposals_.next_expiry(); wait && !std::exchange(ticket_timer_armed_, true))
+    if (auto wait = proposals_.next_expiry(); wait && !std::exchange(proposals_.has_ticket_timer, true))
       delayed_send(this, std::min(*wait, ticket_timer_max), ticket_timer{});
   }
 
   void on_ticket_timer() {
-    ticket_timer_armed_ = false;
+    proposals_.has_ticket_timer = false;
     if (!replica_.is_running() || !replica_.is_sleeping())
       return; // `on_tick` checks the tickets
     if (proposals_.next_expiry() != std::chrono::milliseconds{0})
@@ -591,6 +593,7 @@ private:
   replica_monitor monitor_;
   snapshot_export exports_;
   log_compactor compactor_{replica_, machine_, storage_, monitor_, exports_, parts_};
+  replica_eraser eraser_{replica_, machine_, compactor_};
   machine_recovery recovery_{replica_, *this, machine_, compactor_, parts_};
   copy_service copies_{replica_, machine_, exports_, parts_.reader};
   commit_queue commit_queue_{replica_, machine_, compactor_.plan, exports_, copies_};
@@ -604,8 +607,7 @@ private:
   replica_reporter reporter_{replica_, machine_, parts_};
   delivery_batcher deliveries_{parts_.options.apply_bytes_max, parts_.options.log_cache_bytes_max};
   round_pacer round_pacer_;
-  bool was_removed_ = false;        ///< True if it stops because the partition was removed.
-  bool ticket_timer_armed_ = false; ///< True while a `ticket_timer` is pending.
+  bool was_removed_ = false; ///< True if it stops because the partition was removed.
   std::optional<time_point>
     election_prompted_at_; ///< When this failed leader last prompted an election, if it still does.
 };

@@ -118,7 +118,8 @@ using partition_actor =
               void(ticket_timer), void(partition_stop), void(wal_written), void(wal_compacted), void(wal_read_done),
               void(batch_tick), state_part(copy_state), void(end_copy), void(resume_snapshots), log_part(copy_log),
               operation_result(retain_for_client), applied_page(read_applied), void(feed_timer),
-              operation_result(drain_feeds), void(flush_output), operation_result(reseed)>;
+              operation_result(drain_feeds), void(flush_output), operation_result(reseed),
+              operation_result(erasure_request)>;
 
 // -- set-up -------------------------------------------------------------------------------------------------------
 

@@ -116,6 +116,10 @@ void replicated_state::record_result(const hlc_timestamp& ticket, const payload_
                                                     : result_table::bytes_max);
 }
 
+void replicated_state::trim_results() {
+  results_.trim(needed_by(sessions_, tickets_), result_table::bytes_max);
+}
+
 void replicated_state::explain(const entry_origin& origin, propose_result& result) const {
   if (const auto* record = results_.find(result.ticket))
     record->explain(result);

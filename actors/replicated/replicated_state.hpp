@@ -63,6 +63,9 @@ public:
   /// Records the state machine's result for the next delivered entry with this ticket. Null means unknown.
   void record_result(const hlc_timestamp& ticket, const payload_result* result);
 
+  /// Drops the results that no retry can ask for.
+  void trim_results();
+
   /// Fills in the original result for a duplicate request. `origin` comes from `entry_outcome::result_of`.
   void explain(const entry_origin& origin, propose_result& result) const;
 

@@ -38,6 +38,9 @@ constexpr time_span invalid_message_log_interval = std::chrono::seconds{10};
 /// Likewise for join requests from removed nodes, which retry until they are stopped.
 constexpr time_span removed_node_log_interval = std::chrono::minutes{1};
 
+template <class T, class... Ts>
+constexpr bool is_one_of = (std::is_same_v<T, Ts> || ...);
+
 template <class Reply>
 using reply_promise = caf::typed_response_promise<Reply>;
 
@@ -108,6 +111,7 @@ public:
       [this](bootstrap_call& call) { return ask(std::move(call.what), call.peer); },
       [this](forwarded_request& what) { return ask(std::move(what)); },
       [this](status_call& call) { return ask(std::move(call.what), call.of); },
+      [this](const erasure_call& call) { return ask(erasure_request{call.what}, call.of); },
       [this](const replica_read_call& call) { return ask(read_applied{call.what}, call.of); },
       [this](const node_calls& calls) { on_calls(calls); },
       [this](const leader_moved& moved) { on_leader_moved(moved.partition); },
@@ -143,7 +147,7 @@ private:
     arm_timer();
     if (is_same_node(contact, parts_.self))
       serve_locally(id, open_.at(id));
-    else if (contact && (std::is_same_v<Request, status_request> || std::is_same_v<Request, read_applied>))
+    else if (contact && is_one_of<Request, status_request, read_applied, erasure_request>)
       send_if_connected(contact, id);
     else if (contact)
       send_to(contact, partition, id);
@@ -282,10 +286,7 @@ private:
       [&]<class Request>(Request& content) {
         if constexpr (std::is_same_v<Request, member_request>)
           end_call(call, rejection_of(kind, status::invalid_argument, {}, "the request is not for a partition"));
-        else if constexpr (
-          std::is_same_v<
-            Request,
-            leader_load_request> || std::is_same_v<Request, progress_request> || std::is_same_v<Request, status_request>)
+        else if constexpr (is_one_of<Request, leader_load_request, progress_request, status_request, erasure_request>)
           serve_by_node(call, kind, std::move(content));
         else if constexpr (std::is_same_v<Request, bootstrap_request>)
           serve_by_node(call, kind, bootstrap_call{call.from, std::move(content)});

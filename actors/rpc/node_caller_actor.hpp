@@ -52,7 +52,8 @@ struct replacement_permission {
 /// Serves requests addressed to the node itself rather than to a partition. It also forwards `leader_moved`.
 using node_request_handler =
   cafx::typed<load_report(leader_load_request), progress_report(progress_request), bootstrap_reply(bootstrap_call),
-              replacement_permission(replacement_request), status_report(status_request), void(leader_moved)>;
+              replacement_permission(replacement_request), status_report(status_request),
+              control_result(erasure_request), void(leader_moved)>;
 
 /// Request to node `to`, which passes it to the leader of partition 0.
 struct contact_request {
@@ -69,6 +70,12 @@ struct leader_load_call {
 struct status_call {
   raft_id of;
   status_request what;
+};
+
+/// `erasure_request` to node `of`.
+struct erasure_call {
+  raft_id of;
+  erasure_request what;
 };
 
 /// `read_applied` to the replica on node `of`. 0: to the leader.
@@ -97,8 +104,8 @@ using node_caller_actor =
   cafx::typed<control_result(control_proposal), range_part(range_export), group_report(group_request),
               control_result(contact_request), control_result(leader_transfer_request), load_report(leader_load_call),
               progress_report(progress_request), bootstrap_reply(bootstrap_call), forwarded_reply(forwarded_request),
-              status_report(status_call), applied_page(replica_read_call), void(node_calls), void(leader_moved),
-              void(caller_tick)>;
+              status_report(status_call), control_result(erasure_call), applied_page(replica_read_call),
+              void(node_calls), void(leader_moved), void(caller_tick)>;
 
 /// The requests that a local replica serves for any node.
 using replica_handle =
@@ -134,3 +141,4 @@ KOMMANDER_LOCAL_MESSAGE(20'291, kommander::bootstrap_reply)
 KOMMANDER_LOCAL_MESSAGE(20'315, kommander::replacement_request)
 KOMMANDER_LOCAL_MESSAGE(20'316, kommander::replacement_permission)
 KOMMANDER_LOCAL_MESSAGE(20'747, kommander::replica_read_call)
+KOMMANDER_LOCAL_MESSAGE(20'663, kommander::erasure_call)

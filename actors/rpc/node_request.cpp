@@ -92,6 +92,12 @@ void fields(Codec& codec, status_request& request) {
   codec.flags(request.brief, request.with_audit);
 }
 
+template <class Codec>
+void fields(Codec& codec, erasure_request& request) {
+  codec.fixed(request.id);
+  codec(request.map, request.rewrites_files);
+}
+
 /// The fields that all replies have.
 template <class Codec, class Reply>
 void reply_fields(Codec& codec, Reply& reply) {
@@ -287,7 +293,8 @@ partition_id partition_of(const node_request& x) noexcept {
 
 bool is_node_level_request(const node_request& x) noexcept {
   return std::holds_alternative<leader_load_request>(x) || std::holds_alternative<progress_request>(x)
-         || std::holds_alternative<bootstrap_request>(x) || std::holds_alternative<status_request>(x);
+         || std::holds_alternative<bootstrap_request>(x) || std::holds_alternative<status_request>(x)
+         || std::holds_alternative<erasure_request>(x);
 }
 
 node_reply rejection_of(const node_request& x, status code, raft_id leader, std::string reason) {

@@ -235,15 +235,26 @@ struct status_report {
   friend bool operator==(const status_report&, const status_report&) = default;
 };
 
+/// Starts or polls one phase of an erasure on the receiving node (actors/node/erasure.md). Since format 2. The response
+/// is `pending`, with the blocker, until the phase is complete.
+struct erasure_request {
+  std::uint64_t id = 0;        ///< Random.
+  map_version map;             ///< The map that all members must have throughout the first phase.
+  bool rewrites_files = false; ///< True in the second phase.
+
+  friend bool operator==(const erasure_request&, const erasure_request&) = default;
+};
+
 using node_request = std::variant<control_proposal, range_export, group_request, member_request,
                                   leader_transfer_request, leader_load_request, progress_request, bootstrap_request,
-                                  forwarded_request, status_request, read_applied>;
+                                  forwarded_request, status_request, read_applied, erasure_request>;
 using node_reply = std::variant<control_result, range_part, group_report, load_report, progress_report, bootstrap_reply,
                                 forwarded_reply, status_report, applied_page>;
 
 // Maps each request type to its reply type for `reply_of`. Never defined.
 control_result reply_to(const control_proposal&);
 control_result reply_to(const member_request&);
+control_result reply_to(const erasure_request&);
 control_result reply_to(const leader_transfer_request&);
 range_part reply_to(const range_export&);
 group_report reply_to(const group_request&);

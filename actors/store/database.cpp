@@ -15,7 +15,9 @@
 #include <cstdarg>
 #include <filesystem>
 #include <system_error>
+#include <thread>
 
+#include "actors/store/records.hpp"
 #include "kommander/detail/rocksdb_records.hpp"
 
 namespace kommander::row_storage {
@@ -37,6 +39,9 @@ constexpr std::uint64_t free_space_divisor = 32;
 
 /// Shortest run of tombstones that a scan caches.
 constexpr std::uint64_t tombstones_min = 64;
+
+/// Holds the list of some 10,000 files. Small, because `replace_manifest` must fill it.
+constexpr std::size_t manifest_bytes_max = 2 * mebibyte;
 
 constexpr std::string_view format_prefix = "kommander.store 1 ";
 
@@ -190,7 +195,7 @@ rocksdb::Options options_for(rocksdb::Env& env, const store_options& options) {
   db_options.file_checksum_gen_factory = rocksdb::GetFileChecksumGenCrc32cFactory(); // for the scrub
   db_options.info_log = std::make_shared<null_logger>();
   db_options.stats_dump_period_sec = db_options.stats_persist_period_sec = 0;
-  db_options.max_manifest_file_size = 16 * mebibyte;
+  db_options.max_manifest_file_size = manifest_bytes_max;
   db_options.enable_write_thread_adaptive_yield = false; // a library does not spin
   limit_memory(db_options, options);
   tune_compactions(db_options);
@@ -660,6 +665,69 @@ void database::compact_while_idle() {
       flush().PermitUncheckedError(); // the next sync will hit the same error
   }
   db_->SuggestCompactRange(db_->DefaultColumnFamily(), nullptr, nullptr).PermitUncheckedError();
+}
+
+// -- erasure ----------------------------------------------------------------------------------------------------------
+
+std::set<partition_id> database::partitions() const {
+  std::set<partition_id> found;
+  guarded([&] {
+    for (std::string next = "p"; !next.empty();)
+      iterate(std::exchange(next, {}), "q", [&](std::string_view key, auto) {
+        auto id = read_big_endian<std::uint64_t>(key.substr(1));
+        found.emplace(id);
+        next = concat_key('p', id, '\x7f');
+        return false;
+      });
+  });
+  return found;
+}
+
+std::string database::erase_removed(std::atomic<bool>& cancelled) {
+  using names = rocksdb::DB::Properties;
+  std::shared_lock guard{db_mutex_};
+  require_running();
+  if (!health->describe().failure.empty() || !disk_layout().failed_databases().empty())
+    return "its store has failed, and the old files stay in " + directory() + " until it is rebuilt";
+  if (property(names::kNumSnapshots) > 0)
+    return "a backup, a check or a snapshot transfer is reading its store";
+  sync();
+  // Table files are replaced a few at a time, but a blob file stays until the last table that refers to it is gone.
+  auto needed = 2 * property(names::kLiveBlobFileSize) + std::min(property(names::kLiveSstFilesSize), 1024 * mebibyte)
+                + std::min<std::uint64_t>(reserve_bytes_, std::filesystem::space(directory()).capacity / 10);
+  if (free_bytes_ < needed)
+    throw std::runtime_error{"rewriting the store in " + directory() + " needs " + std::to_string(needed)
+                             + " free bytes, but its disk has " + std::to_string(free_bytes_) + ": free some space"};
+  auto outcome = detail::rewrite_files(*db_, cancelled);
+  if (outcome.ok())
+    outcome = replace_manifest();
+  if (!outcome.ok()) // `background_events` has dealt with any disk error
+    throw std::runtime_error{"its store could not be rewritten: " + outcome.ToString()};
+  return {};
+}
+
+/// The manifest has the first and last key of every file that ever existed, and keys contain row names. An open RocksDB
+/// replaces it only when it is full, so we flush two files with a huge tombstone, and compact them away.
+rocksdb::Status database::replace_manifest() {
+  std::string old;
+  std::ifstream{directory() + "/CURRENT"} >> old;
+  for (auto i = 0; i < 2; ++i) {
+    rocksdb::WriteBatch batch;
+    require_ok(batch.Delete(std::string(manifest_bytes_max / 2, 'q')));
+    write(batch);
+    sync();
+  }
+  rocksdb::CompactRangeOptions options;
+  options.exclusive_manual_compaction = false;
+  rocksdb::Slice first{"q"};
+  auto outcome = db_->CompactRange(options, &first, nullptr);
+  detail::record_manifest_size(*db_);
+  for (auto tries = 0; outcome.ok() && std::filesystem::exists(directory() + "/" + old); ++tries) {
+    std::this_thread::sleep_for(std::chrono::milliseconds{10}); // a background thread deletes it
+    if (tries == 1000)
+      return rocksdb::Status::TryAgain("RocksDB has not deleted " + old);
+  }
+  return outcome;
 }
 
 } // namespace kommander::row_storage

@@ -127,6 +127,12 @@ public:
 
   void remove_failed_files();
 
+  /// Returns the partitions that have records.
+  [[nodiscard]] std::set<partition_id> partitions() const;
+
+  /// Rewrites all files without the deleted and overwritten records. Returns a blocker if it cannot start yet.
+  std::string erase_removed(std::atomic<bool>& cancelled);
+
   /// Verifies the next file and returns the delay until the next call. Must not overlap `replace`.
   time_span scrub();
 
@@ -203,6 +209,7 @@ private:
   void set_blob_gc(bool is_enabled);
   void reclaim_space();
   void compact_while_idle();
+  rocksdb::Status replace_manifest();
   [[nodiscard]] std::uint64_t property(const std::string& name) const;
 
   store_options options_;

@@ -6,6 +6,7 @@
 #include <deque>
 #include <memory>
 
+#include "actors/caf/erasure_messages.hpp"
 #include "actors/store/deadline_scanner.hpp"
 #include "actors/store/exports.hpp"
 #include "actors/store/open_partitions.hpp"
@@ -58,6 +59,7 @@ public:
   import_result handle(const import_range& part);
   applied handle(const drop_range& request);
   due_work handle(const find_due& request);
+  erasure_readiness handle(const prepare_erasure& request);
   void handle(const end_export& request);
   void handle(const abort_import& request);
   void handle(const drop_partition& request);
@@ -88,6 +90,13 @@ private:
     export_tally tally = {};
   };
 
+  /// The rows that an erasure waits for; see `store_rules::delays_erasure`.
+  struct erasure_wait {
+    std::uint64_t id = 0;
+    std::string scan_from = {}; ///< Next key in the deadline indexes. Empty once all are scanned.
+    std::vector<std::pair<std::string, std::uint64_t>> rows = {}; ///< Row keys and digests.
+  };
+
   /// Writes that wait for the same sync.
   struct unsynced_writes {
     std::uint64_t sync = 0;
@@ -116,6 +125,7 @@ private:
   void switch_slots(rocksdb::WriteBatch& batch, log_index index, const latest_times& times, bucket_list last_sizes);
   void publish();
   void discard_import();
+  void erase_results(log_index kept);
   applied report();
 
   std::shared_ptr<shared_store> shared_; ///< Outlives the snapshots of `exports_`.
@@ -131,6 +141,7 @@ private:
   std::optional<snapshot_import> import_;
   exports exports_;
   deadline_scanner deadlines_;
+  erasure_wait erasure_;
 };
 
 } // namespace kommander::row_storage

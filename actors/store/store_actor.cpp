@@ -123,6 +123,7 @@ public:
       [this](import_range& x) { return respond<import_result>(x.what.target, x); },
       [this](drop_range& x) { return respond<applied>(x.partition, x); },
       [this](find_due& x) { return respond<due_work>(x.partition, x); },
+      [this](prepare_erasure& x) { return respond<erasure_readiness>(x.partition, x); },
       [this](const wakeup& due) { on_wakeup(due); },
     };
   }
@@ -479,6 +480,17 @@ failure_or<row_store> open_store(caf::actor_system& system, const store_options&
   };
   impl.health->replace_database = [trigger] { trigger(row_storage::maintenance_task::replace_database); };
   impl.health->remove_failed_files = [trigger] { trigger(row_storage::maintenance_task::remove_failed_files); };
+  impl.health->address = impl.actor.address();
+  impl.health->stored_partitions = [rows = impl.rows] {
+    return std::shared_ptr {
+      rows
+      } -> db.partitions();
+  };
+  impl.health->erase_removed = [rows = impl.rows](auto& cancelled) {
+    return std::shared_ptr {
+      rows
+      } -> db.erase_removed(cancelled);
+  };
   return row_store{std::make_shared<row_store::implementation>(std::move(impl))};
 }
 

@@ -1,6 +1,7 @@
 /// The store's actors: its state machine and the per-partition deadline worker.
 #pragma once
 
+#include "actors/caf/erasure_messages.hpp"
 #include "actors/store/deadline_scanner.hpp"
 
 namespace kommander::row_storage {
@@ -14,7 +15,8 @@ struct wakeup {
   maintenance_task kind = maintenance_task::sync; ///< Only for the state machine.
 };
 
-using store_actor = cafx::extended<divisible_state_machine, due_work(find_due), void(wakeup)>;
+using store_actor =
+  cafx::extended<divisible_state_machine, due_work(find_due), erasure_readiness(prepare_erasure), void(wakeup)>;
 
 /// Maximum number of threads for partition work. One more runs the syncs.
 inline constexpr std::size_t threads_max = 16;

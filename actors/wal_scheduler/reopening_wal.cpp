@@ -187,6 +187,13 @@ failure_or<done> reopening_wal::drop(partition_id partition) {
   return record_failure(change([&] { return log_->drop(partition); }));
 }
 
+failure_or<done> reopening_wal::erase_removed() {
+  auto erased = change([&] { return log_->erase_removed(); });
+  if (!erased && erased.error().code == status::storage_failed) // only a write shows whether the log has stopped
+    (void)set_metadata("erasure_probe", "1");
+  return erased;
+}
+
 failure_or<done> reopening_wal::clear_loss() {
   return record_failure(change([&] { return log_->clear_loss(); }));
 }

@@ -140,6 +140,25 @@ void reseed_replica(const options& opts) {
   out.write(name + " has the leader's state of partition " + to_string(partition) + ".");
 }
 
+void erase_deleted_data(const options& opts) {
+  session cluster{opts.connection};
+  if (cluster.read(get_partition_map{}).format < 2) // an older node would just close the connection
+    for (const auto& member : cluster.read(get_membership{}).roster.members)
+      if (member.format < 2)
+        throw command_exit{exit_status::rejected, member.name + " runs a release that cannot erase; upgrade it"};
+  confirm(opts, "All members rewrite their logs and stores, and watches lose their history. Continue?");
+  progress status_line;
+  status_line.show("erasure: waiting for all members");
+  auto response = cluster.ask(cluster.any_node(), erase_deleted{opts.timeout}, opts.timeout + rpc_timeout);
+  status_line.end();
+  if (auto cause = response ? failure_of(*response) : response.error(); cause.code != status::success)
+    throw command_exit{exit_status_of(cause.code), "the erasure is incomplete: " + reason_of(cause)};
+  screen out;
+  if (opts.json)
+    return out.write_json({{"erased", true}});
+  out.write("All members have erased the deleted data from their logs and stores. Backups still have it.");
+}
+
 void drain(const options& opts) {
   session cluster{opts.connection};
   auto member = cluster.find_member(opts.node);

@@ -142,6 +142,12 @@ public:
   /// Removes all data of `partition`.
   virtual failure_or<done> drop(partition_id partition) = 0;
 
+  /// Rewrites the files so that none contains a record that was removed or replaced before this call. It changes no
+  /// content, even after a fault. The node compacts all partitions first, and makes one such call at a time.
+  virtual failure_or<done> erase_removed() {
+    return failure{status::errored, "its log cannot erase removed entries: override wal::erase_removed"};
+  }
+
   /// Returns a small node-level value, such as the node or cluster id, or an empty string if it is not set.
   virtual failure_or<std::string> get_metadata(const std::string& key) = 0;
 

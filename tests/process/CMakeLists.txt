@@ -29,7 +29,7 @@ kommander_tests(process_links SOURCES links_test.cpp harness/network.cpp harness
                 LINK kommander_flags REAL_TIME)
 kommander_tests(process SOURCES identity_test.cpp network_test.cpp eviction_test.cpp pause_test.cpp crash_test.cpp
                 linearizability_test.cpp store_history_test.cpp io_faults_test.cpp full_disk_test.cpp members_test.cpp disks_test.cpp split_test.cpp
-                counter_test.cpp rejections_test.cpp recover_test.cpp backup_test.cpp reseed_test.cpp page_test.cpp harness/browser.cpp security_test.cpp
+                counter_test.cpp rejections_test.cpp recover_test.cpp backup_test.cpp reseed_test.cpp erasure_test.cpp page_test.cpp harness/browser.cpp security_test.cpp
                 "${PROJECT_SOURCE_DIR}/tests/support/certificates.cpp" placement_test.cpp discovery_test.cpp
                 store_test.cpp data_dir_test.cpp bank_test.cpp
                 LINK process_harness kommander kommander_linearizability OpenSSL::SSL CppHttplib::CppHttplib)
@@ -39,10 +39,12 @@ target_include_directories(counter-node PRIVATE "${PROJECT_SOURCE_DIR}")
 kommander_compile_as(counter-node actor_test)
 add_dependencies(test-process counter-node)
 target_compile_definitions(test-process PRIVATE KOMMANDER_COUNTER_NODE="$<TARGET_FILE:counter-node>")
-add_executable(next-bank next_bank.cpp)
-target_link_libraries(next-bank PRIVATE kommander_flags kommander)
-target_include_directories(next-bank PRIVATE "${PROJECT_SOURCE_DIR}")
-kommander_compile_as(next-bank actor_test)
-add_dependencies(test-process bank next-bank)
+foreach(release next faulty)
+  add_executable(${release}-bank ${release}_bank.cpp)
+  target_link_libraries(${release}-bank PRIVATE kommander_flags kommander)
+  target_include_directories(${release}-bank PRIVATE "${PROJECT_SOURCE_DIR}")
+  kommander_compile_as(${release}-bank actor_test)
+endforeach()
+add_dependencies(test-process bank next-bank faulty-bank)
 target_compile_definitions(test-process PRIVATE KOMMANDER_BANK="$<TARGET_FILE:bank>"
-                           KOMMANDER_NEXT_BANK="$<TARGET_FILE:next-bank>")
+                           KOMMANDER_FAULTY_BANK="$<TARGET_FILE:faulty-bank>" KOMMANDER_NEXT_BANK="$<TARGET_FILE:next-bank>")

@@ -256,6 +256,20 @@ failure_or<done> rocksdb_log::drop(partition_id partition) {
   });
 }
 
+failure_or<done> rocksdb_log::erase_removed() {
+  limiter_->set_enabled(false);
+  auto erased = guarded([&]() -> failure_or<done> {
+    if (auto running = check_running(); !running)
+      return running;
+    auto outcome = database_->Flush({}); // releases RocksDB's own log files
+    if (std::atomic<bool> cancelled{false}; outcome.ok())
+      outcome = detail::rewrite_files(*database_, cancelled);
+    return outcome.ok() ? failure_or<done>{done{}} : failed("be rewritten", outcome);
+  });
+  limiter_->set_enabled(true);
+  return erased;
+}
+
 failure_or<done> rocksdb_log::set_metadata(const std::string& key, const std::string& value) {
   return guarded([&]() -> failure_or<done> {
     rocksdb::WriteBatch batch;

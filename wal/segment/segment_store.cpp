@@ -225,7 +225,9 @@ failure_or<done> segment_store::start_segment(std::uint64_t batch_size) {
 /// Recycles an unused file that has no readers, or creates a new one.
 failure_or<segment_ptr> segment_store::acquire_file(std::uint64_t size) {
   auto file_bytes = std::max<std::uint64_t>(size, options_.segment_bytes);
-  auto fits = [&](const segment_ptr& x) { return x.use_count() == 1 && x->size == file_bytes; };
+  auto fits = [&](const segment_ptr& x) {
+    return x.use_count() == 1 && x->size == file_bytes && x->header.generation >= first_reusable_generation_;
+  };
   auto is_first = !std::exchange(has_started_segment_, true);
   auto unused = std::ranges::find_if(spare_segments_, fits);
   auto disk = disk_->space(path_);
@@ -292,7 +294,8 @@ void segment_store::remove_spare_files() {
   std::erase_if(spare_segments_, [&](const segment_ptr& x) {
     if (x->header.generation >= active_segment_->header.oldest)
       return false;
-    if (x->size == options_.segment_bytes && ++kept <= std::min<std::uint64_t>(kept_max, spare_files_max))
+    if (x->size == options_.segment_bytes && x->header.generation >= first_reusable_generation_
+        && ++kept <= std::min<std::uint64_t>(kept_max, spare_files_max))
       return false;
     return disk_->remove(x->file->path()) == 0;
   });
@@ -337,6 +340,31 @@ failure_or<done> segment_store::reclaim() {
     outcome = start_small_segment(); // its header no longer refers to the unused files
   is_reclaiming_ = false;
   return has_failed_ ? outcome : done{};
+}
+
+failure_or<done> segment_store::rewrite(const std::function<failure_or<done>()>& pause) {
+  auto first_new = first_reusable_generation_ = segments_.back()->header.generation + 1;
+  auto is_old = [first_new](const segment_ptr& x) { return x->header.generation < first_new; };
+  auto outcome = start_small_segment();
+  while (outcome && is_old(segments_.front())) {
+    auto oldest = segments_.front();
+    auto position = [&] { return std::pair{cleaned_up_to_, index_.live_bytes(oldest->header.generation)}; };
+    auto before = position();
+    segment_batch cleaning_batch;
+    is_reclaiming_ = true;
+    outcome = commit(cleaning_batch);
+    is_reclaiming_ = false;
+    if (outcome)
+      outcome = oldest == segments_.front() && position() == before ? disk_failure(oldest->file->path(), "copied", EIO)
+                                                                    : pause();
+  }
+  if (outcome)
+    outcome = start_small_segment(); // its header no longer refers to the old files
+  first_reusable_generation_ = 0;
+  if (auto left = std::ranges::find_if(spare_segments_, is_old); outcome && left != spare_segments_.end())
+    return disk_failure((*left)->file->path(), "removed", EIO);
+  auto error = outcome ? disk_->sync(*directory_) : 0;
+  return error == 0 ? outcome : failed(*directory_, "synced", error);
 }
 
 failure_or<done> segment_store::start_small_segment() {

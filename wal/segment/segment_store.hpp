@@ -65,6 +65,10 @@ public:
   /// If disk space is low, returns the space of deleted records to the file system. Writer thread only.
   failure_or<done> reclaim();
 
+  /// Moves all live records into new files, and deletes the others. The caller holds the writer's lock, and `pause`
+  /// releases it between two batches. An error from `pause` ends the work.
+  failure_or<done> rewrite(const std::function<failure_or<done>()>& pause);
+
   /// Thread-safe.
   [[nodiscard]] wal_space space() const;
 
@@ -133,6 +137,7 @@ private:
   std::uint64_t next_file_number_ = 1;
   std::uint64_t cleaned_generation_ = 0;              ///< Segment that is being cleaned.
   std::uint64_t cleaned_up_to_ = 0;                   ///< All live records before this offset have been rewritten.
+  std::uint64_t first_reusable_generation_ = 0;       ///< During `rewrite`, older files are never recycled.
   bool is_reclaiming_ = false;                        ///< True while `reclaim` moves records.
   std::atomic<std::uint64_t> free_bytes_in_files_{0}; ///< Free space inside the files, as of the last batch.
   std::atomic<bool> has_failed_{false};

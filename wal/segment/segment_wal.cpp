@@ -1,5 +1,7 @@
 #include "wal/segment/segment_wal.hpp"
 
+#include <thread>
+
 #include "wal/format/record.hpp"
 
 namespace kommander {
@@ -121,6 +123,22 @@ failure_or<done> segment_log::drop(partition_id partition) {
     if (dropped)
       cache_bounds(partition, {});
     return dropped;
+  });
+}
+
+failure_or<done> segment_log::erase_removed() {
+  return guarded([&]() -> failure_or<done> {
+    std::unique_lock guard{write_mutex_};
+    if (auto running = check_running(); !running)
+      return running;
+    auto rewritten = store_->rewrite([&] {
+      auto marked = advance_end_mark(store_->last_batch_sequence(), true); // the copies may include metadata
+      guard.unlock();
+      std::this_thread::sleep_for(std::chrono::milliseconds{1}); // the mutex is not fair
+      guard.lock();
+      return marked ? check_running() : marked;
+    });
+    return rewritten || !store_->has_failed() ? rewritten : stop(rewritten.error());
   });
 }
 

@@ -23,6 +23,7 @@ public:
 
   failure_or<done> write(std::span<const partition_write> writes) override;
   failure_or<done> drop(partition_id partition) override;
+  failure_or<done> erase_removed() override;
   failure_or<done> set_metadata(const std::string& key, const std::string& value) override;
 
   wal_space space() override {

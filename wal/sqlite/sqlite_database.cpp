@@ -196,6 +196,16 @@ failure sqlite_database::failed(const std::string& action) const {
 
 // -- writing --------------------------------------------------------------------------------------------------------
 
+failure_or<done> sqlite_database::vacuum() {
+  auto code = sqlite3_exec(database_.get(), "VACUUM", nullptr, nullptr, nullptr);
+  if (code == SQLITE_OK)
+    code = sqlite3_wal_checkpoint_v2(database_.get(), nullptr, SQLITE_CHECKPOINT_TRUNCATE, nullptr, nullptr);
+  if (code == SQLITE_OK)
+    return done{};
+  auto is_harmless = (code & 0xff) == SQLITE_BUSY || code == SQLITE_NOMEM;
+  return failure{is_harmless ? status::errored : status::storage_failed, failed("be rewritten").message};
+}
+
 failure_or<done> sqlite_database::run(const statement& compiled) {
   statement_guard guard{compiled.get()};
   return sqlite3_step(compiled.get()) == SQLITE_DONE ? failure_or<done>{done{}} : failed("be written");

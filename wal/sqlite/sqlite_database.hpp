@@ -44,6 +44,10 @@ public:
   /// Returns the size of the free pages, which SQLite reuses before growing the file. 0 on error.
   [[nodiscard]] std::uint64_t unused_bytes();
 
+  /// Rebuilds the file without its free space, and empties the write-ahead file. After `errored` (another connection
+  /// reads, or memory is short), the database remains usable.
+  failure_or<done> vacuum();
+
   // -- reading ------------------------------------------------------------------------------------------------------
 
   failure_or<std::optional<bytes>> get(std::string_view key) override;

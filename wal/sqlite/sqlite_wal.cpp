@@ -44,6 +44,21 @@ failure_or<done> erase_compacted(sqlite_database& into, partition_id partition, 
   return counted;
 }
 
+/// Erases the entries that `erase_compacted` has left, in all partitions.
+failure_or<done> erase_all_compacted(sqlite_database& into) {
+  std::vector<wal_keys::range> hidden;
+  wal_keys::key first{tag::boundary, {}}, last{tag::boundary, partition_id{UINT64_MAX}};
+  auto scanned = into.scan({first, last.successor()}, [&](std::string_view key, const bytes& record) {
+    partition_id partition{read_big_endian(key.substr(1))};
+    if (log_position at; wal_record::decode_boundary(record, partition, at) == wal_record::verdict::good)
+      hidden.push_back(wal_keys::entries_up_to(partition, at.index));
+    return true;
+  });
+  for (const auto& keys : hidden)
+    into.erase(keys);
+  return scanned;
+}
+
 /// Stores `boundary`, which hides the entries up to it.
 failure_or<done> put_boundary(sqlite_database& into, partition_id partition, log_position boundary) {
   std::string record;
@@ -219,6 +234,22 @@ failure_or<done> sqlite_log::drop(partition_id partition) {
     if (dropped)
       cache_bounds(partition, {});
     return dropped;
+  });
+}
+
+failure_or<done> sqlite_log::erase_removed() {
+  return guarded([&]() -> failure_or<done> {
+    for (const auto& each : shards_) {
+      if (auto committed = commit(*each, erase_all_compacted); !committed)
+        return committed;
+      std::scoped_lock guard{each->write_mutex, each->read_mutex};
+      auto outcome = check_running();
+      if (outcome)
+        outcome = each->writer->vacuum();
+      if (!outcome)
+        return outcome.error().code == status::errored ? outcome : stop(outcome.error());
+    }
+    return done{};
   });
 }
 

@@ -163,6 +163,10 @@ public:
     record_.forget(boundary);
   }
 
+  void trim_results() {
+    state_.trim_results();
+  }
+
   /// Adds to a state captured at `index` the results and apply statuses that became known after the capture.
   [[nodiscard]] bytes complete(const bytes& captured, log_index index) const {
     return replicated_state::with_applied_record(state_.with_results(captured),

@@ -47,6 +47,7 @@ void compaction_core::installed(log_index index, log_index checkpoint) {
   if (durable_index_)
     durable_index_ = index;
   checkpoints_.clear();
+  erasure_ = {};
   captures_.clear();
   entries_since_capture_ = bytes_since_capture_ = 0;
   unwritten_record_.reset();
@@ -62,6 +63,20 @@ void compaction_core::capture(state_snapshot state) {
     captures_.pop_back();
   captures_.push_back(std::move(state));
   entries_since_capture_ = bytes_since_capture_ = 0;
+}
+
+void compaction_core::begin_erasure(state_snapshot state, log_index delivered) {
+  erasure_ = {state.index, delivered};
+  if (!captures_.empty() && captures_.back().index == state.index)
+    captures_.pop_back();
+  capture(std::move(state));
+}
+
+bool compaction_core::continue_erasure() noexcept {
+  if (boundary_ < erasure_.index && record_index_ >= erasure_.index)
+    begin_pass();
+  return boundary_ >= erasure_.index && !unwritten_record_
+         && (captures_.empty() || captures_.front().index > erasure_.index);
 }
 
 std::optional<compaction_core::step> compaction_core::next() {
@@ -86,7 +101,9 @@ std::optional<compaction_core::step> compaction_core::next() {
 
 void compaction_core::begin_pass() noexcept {
   step_entries_max_ = std::max<std::uint64_t>(options_.max_entries_per_compaction, 1);
-  history_boundary_ = options_.history_bytes_max > 0 ? std::optional{last_index_before_history()} : std::nullopt;
+  history_boundary_ = options_.history_bytes_max > 0
+                        ? std::optional{std::max(last_index_before_history(), erasure_.index)}
+                        : std::nullopt;
   if (history_boundary_ && *history_boundary_ <= boundary_)
     end_pass();
 }
@@ -160,7 +177,10 @@ bool compaction_core::is_worth_resuming() const noexcept {
 std::optional<log_index> compaction_core::machine_persisted_index() const noexcept {
   if (internal_prefix_)
     return internal_prefix_;
-  return durable_index_ || !checkpoint_ ? durable_index_ : checkpoint_;
+  auto persisted = durable_index_ || !checkpoint_ ? durable_index_ : checkpoint_;
+  if (persisted && *persisted >= erasure_.delivered) // it never reports the internal entries after that one
+    return std::max(*persisted, std::min(erasure_.index, handled_index_));
+  return persisted;
 }
 
 /// Returns the last index that may be removed, which never exceeds the state record's index.

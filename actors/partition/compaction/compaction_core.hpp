@@ -81,6 +81,18 @@ public:
   /// Adds a captured state. Its index must be above that of the last capture.
   void capture(state_snapshot state);
 
+  /// Captures a state whose entries must leave the log regardless of thresholds and history. `delivered` is the last of
+  /// them that the state machine gets. A snapshot cancels the erasure.
+  void begin_erasure(state_snapshot state, log_index delivered);
+
+  /// Starts a pass if the erasure needs one. Returns true once its state record and boundary are on disk.
+  bool continue_erasure() noexcept;
+
+  /// The last entry of the latest erasure; 0: none.
+  [[nodiscard]] log_index erasure_index() const noexcept {
+    return erasure_.index;
+  }
+
   /// Write `record` first, then remove the entries up to `up_to`. Both are optional.
   struct step {
     std::optional<state_snapshot> record;
@@ -209,6 +221,9 @@ private:
   std::optional<log_index> tail_boundary_;
   std::optional<log_index>
     history_boundary_; ///< Last entry before the history. Fixed per pass, or a pass would never finish under load.
+  struct {
+    log_index index, delivered;
+  } erasure_;
   log_sizes sizes_;
   stall_timer stall_;
 };

@@ -61,6 +61,8 @@ public:
   void transfer_if_disk_full();
   void on_disk_degraded();
 
+  bool has_ticket_timer = false; ///< True while a `ticket_timer` is pending.
+
 private:
   struct deferred_proposal {
     propose request;

@@ -4,6 +4,7 @@
 /// with missing, stale or deleted records. wal/rocksdb/README.md has the details.
 #pragma once
 
+#include <atomic>
 #include <memory>
 
 namespace rocksdb {
@@ -11,6 +12,7 @@ class DB;
 class Env;
 class FileSystem;
 class Iterator;
+class Status;
 struct ReadOptions;
 } // namespace rocksdb
 
@@ -23,5 +25,9 @@ std::unique_ptr<rocksdb::Env> checked_env(rocksdb::Env* base, std::shared_ptr<ro
 /// Replaces `DB::NewIterator`. A failed read invalidates the iterator and sets its status before it can return a wrong
 /// record. Requires table files with XXH3 checksums. May override `table_filter` and `readahead_size`.
 std::unique_ptr<rocksdb::Iterator> checked_iterator(rocksdb::DB& db, rocksdb::ReadOptions options);
+
+/// Compacts the whole database, and verifies that every file that may hold an earlier deleted or overwritten record is
+/// gone. The caller must have flushed, and no snapshot may precede that flush. `TryAgain`: some such file remains.
+rocksdb::Status rewrite_files(rocksdb::DB& db, std::atomic<bool>& cancelled);
 
 } // namespace kommander::detail

@@ -3,6 +3,7 @@
 /// actors/store/failures.md describes the transitions.
 #pragma once
 
+#include <any>
 #include <atomic>
 #include <cstdint>
 #include <functional>
@@ -26,6 +27,12 @@ public:
   // The store sets both before it shares this object. They do not block.
   std::function<void()> replace_database;    ///< Tries to set a stopped database aside, and to create an empty one.
   std::function<void()> remove_failed_files; ///< Deletes the databases that were set aside.
+
+  // The store also sets these, for `erase_deleted`. The functions block, and throw after an error.
+  std::any address; ///< The `caf::actor_addr` of the store itself, which the application may have wrapped.
+  std::function<std::set<partition_id>()> stored_partitions;
+  std::function<std::string(std::atomic<bool>& cancelled)>
+    erase_removed; ///< Returns what it must wait for, if anything.
 
   [[nodiscard]] report describe() const {
     std::lock_guard guard{mutex_};

@@ -151,6 +151,14 @@ api_response reseed_replica(const http_services& services, const api_request& re
   return done ? done_response() : api_response{202, text_of({{"code", "pending"}})};
 }
 
+api_response erase_deleted_data(const http_services& services, const api_request& request) {
+  erase_deleted message;
+  if (request.body.has("timeout_ms")) // the limit of other routes is too short to rewrite a store
+    message.timeout = std::chrono::milliseconds{request.body.number("timeout_ms", 86'400'000)};
+  services.node.ask(message, message.timeout + timeout_margin);
+  return done_response();
+}
+
 api_response change_members(const http_services& services, change_membership message) {
   auto limit = message.timeout + timeout_margin;
   auto result = services.node.ask(message, limit);
@@ -226,6 +234,8 @@ constexpr builtin_route admin_table[] = {
   admin_route("/v1/members/{name}/drain", drain, timeout_field, "Done", "Transfers all leaderships of a member"),
   admin_route("/v1/members/{name}/maintenance", set_maintenance, "on:flag timeout_ms:number", "Done",
               "Begins or ends the maintenance of a member"),
+  admin_route("/v1/erase", erase_deleted_data, timeout_field, "Done",
+              "Erases deleted data from the files of all members"),
   admin_route("/v1/leave", leave, timeout_field, "Done", "Removes this node from the cluster"),
 };
 

@@ -59,6 +59,7 @@ raft_actor::behavior_type respond(raft_actor::pointer self) {
       return caf::make_error(caf::sec::runtime_error, std::string{"an error with content"});
     },
     [](const reseed&) { return operation_result{}; },
+    [](const erase_deleted&) { return operation_result{}; },
     [](const wait_for_join&) {
       return operation_result{status::success, "joined"};
     },
@@ -294,6 +295,7 @@ std::vector<needed_permission> all_client_requests() {
     NEEDS(administer, transfer_leadership, p),
     NEEDS(administer, step_down, p),
     NEEDS(administer, reseed, p),
+    NEEDS(administer, erase_deleted, std::chrono::seconds{1}),
     NEEDS(administer, change_membership),
     NEEDS(administer, change_partitions),
     NEEDS(administer, create_partition),

@@ -85,6 +85,7 @@ struct fixture {
     write("/v1/partitions/1/step-down");
     write("/v1/partitions/1/transfer", {{"target", "n2"}});
     write("/v1/partitions/1/reseed");
+    checked("POST", "/v1/erase", post(client, "/v1/erase", {{"timeout_ms", 1}}));
     write("/v1/members/n1/drain");
     write("/v1/partitions/1/preferred-leader", {{"node", "n2"}});
     write("/v1/preferred-leader");

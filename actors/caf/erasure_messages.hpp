@@ -1,0 +1,25 @@
+/// What a replica asks of its store during an erasure (actors/node/erasure.md).
+#pragma once
+
+#include "kommander/state_machine.hpp"
+
+namespace kommander {
+
+/// Polls for rows that still hold deleted data, and requests a sync.
+struct prepare_erasure {
+  partition_id partition;
+  std::uint64_t id = 0;   ///< A new id starts over.
+  log_index results_kept; ///< The store deletes its results up to this index.
+};
+
+struct erasure_readiness {
+  log_index durable_index;
+  std::string blocker; ///< Empty if no such row is left.
+};
+
+using erasable_store = cafx::typed<erasure_readiness(prepare_erasure)>;
+
+} // namespace kommander
+
+KOMMANDER_LOCAL_MESSAGE(20'660, kommander::prepare_erasure)
+KOMMANDER_LOCAL_MESSAGE(20'661, kommander::erasure_readiness)

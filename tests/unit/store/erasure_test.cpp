@@ -1,0 +1,253 @@
+/// Erasure: a marker is in the files before and in none afterwards, live data survive, and each blocker is named.
+#define CAF_SUITE erasure
+
+#include <caf/test/unit_test.hpp>
+
+#include <thread>
+
+#include "kommander/testing/durable.hpp"
+#include "tests/support/cluster/test_cluster.hpp"
+#include "tests/support/file_search.hpp"
+#include "tests/support/temporary_directory.hpp"
+#include "tests/unit/store/script_rules.hpp"
+
+using namespace store_test;
+using namespace std::chrono_literals;
+using kommander::test::files_with;
+
+namespace erasure_test {
+
+const std::string marker = "SECRET", padding(5000, 'x'); // large enough for a blob file and an overflow page
+const std::string backends[] = {"segment", "sqlite", "rocksdb"};
+constexpr partition_id p1{1}, p2{2};
+
+wal_factory small_log(const std::string& backend, const std::string& path) {
+  if (backend == "rocksdb")
+    return rocksdb_wal(path, {.write_buffer_bytes = 1 << 20});
+  return backend == "sqlite" ? sqlite_wal(path, {.shards = 2}) : segment_wal(path, {.segment_bytes = 256 << 10});
+}
+
+/// Returns "erased", or the error.
+std::string erase_on(testing::cluster& x, std::size_t node, std::chrono::seconds timeout = 30s) {
+  auto result = x.call(node, erase_deleted{timeout});
+  return result ? "erased" : result.error().message;
+}
+
+void check_blocker(const std::string& error, const std::string& part) {
+  if (error.find(part) == std::string::npos)
+    CAF_ERROR(error << " lacks: " << part);
+}
+
+struct own_disk {
+  test::temporary_directory disk{true};
+};
+
+struct disk_cluster : own_disk, cluster_test::test_cluster {
+  explicit disk_cluster(const std::string& backend = "segment")
+    : test_cluster{[this](caf::actor_system& in, std::size_t number) {
+                     scheduler.settle();
+                     machine_handle made = open_store(in, {store_of(number), 8 << 20, false}, script_rules()).value();
+                     stores[number] = made.plain.address();
+                     return made;
+                   },
+                   {.partitions = 2, .log = [=, root = disk / "log"](std::size_t n) {
+                      return small_log(backend, root + std::to_string(n));
+                    }}} {
+    start_all();
+    write({put("live", padding), put(marker, "name", 1h), put("small", marker), put("large", marker + padding)});
+    write({put("moves", marker)}, key_hash_max);
+    write({{verb::get, "small"}}); // a stored result
+    scheduler.run_for(2s);
+    write({erase(marker), put("small", "new"), erase("large")});
+  }
+
+  std::string store_of(std::size_t number) const {
+    return disk / ("store" + std::to_string(number));
+  }
+
+  void write(const script& steps, std::uint32_t key_hash = 1) {
+    propose_with_retry(request_key::of_hash(key_hash), "script", std::string{encode(steps).view()});
+  }
+
+  void erase_and_check() {
+    write({erase("moves")}, key_hash_max);
+    scheduler.run_for(20s);
+    CAF_CHECK_EQUAL(erase_on(*this, 2), "erased");
+    CAF_CHECK_EQUAL(files_with(disk / "", marker), "");
+    restart_all();
+    check_replicas();
+    CAF_CHECK(at_leader(query{p1, bytes{""}}).response.view() == "live=" + padding + " small=new ");
+  }
+
+  std::map<std::size_t, caf::actor_addr> stores;
+};
+
+struct enroll {
+  std::string text;
+};
+KOMMANDER_FIELDS(enroll, text)
+
+struct forget {
+  bool destroys = false;
+};
+KOMMANDER_FIELDS(forget, destroys)
+
+struct customer {
+  std::string address;
+  table<std::int64_t, std::string> notes;
+
+  std::string on(const enroll& x) {
+    for (std::int64_t i = 0; i < 1500; ++i) // more than one write set removes
+      notes.put(i, x.text);
+    return std::exchange(address, x.text);
+  }
+
+  std::string on(const forget& x, context& here) {
+    x.destroys ? here.destroy() : notes.clear();
+    return std::exchange(address, "gone"); // stays in the receipt
+  }
+};
+KOMMANDER_FIELDS(customer, address, notes)
+KOMMANDER_DURABLE(customer, enroll, forget)
+
+struct customer_cluster : testing::basic_durable_cluster {
+  using basic_durable_cluster::basic_durable_cluster;
+  using basic_durable_cluster::machine_of;
+};
+
+} // namespace erasure_test
+
+using namespace erasure_test;
+
+CAF_TEST(a log erases compacted and truncated and dropped entries beside a writer) {
+  for (const auto& backend : backends) {
+    test::temporary_directory disk{true};
+    auto open = small_log(backend, disk / "log");
+    auto log = open().value();
+    auto append = [&](partition_id to, std::uint64_t first, std::uint64_t count, const std::string& text,
+                      log_index cut = {}) {
+      partition_write part{to, {}, cut, {}, {}};
+      for (auto i = first; i < first + count; ++i)
+        part.entries.push_back({log_index{i}, raft_term{1}, {}, entry_kind::command, {}, bytes{text}});
+      log->write({&part, 1}).value();
+    };
+    for (std::uint64_t i = 1; i <= 12'000; i += 500) // spare segments, and more than SQLite deletes at once
+      append(p1, i, 500, marker + padding.substr(0, 50));
+    append(p2, 1, 3, marker + padding);
+    append(p1, 12'001, 2, marker);
+    append(p1, 12'001, 1, "live", log_index{12'001});
+    CAF_REQUIRE(log->compact(p1, {log_index{12'000}, raft_term{1}}).ok() && log->drop(p2).ok());
+    CAF_CHECK_NOT_EQUAL(files_with(disk / "", marker), "");
+    std::thread writer{[&] {
+      for (std::uint64_t i = 1; i <= 200; ++i)
+        append(partition_id{3}, i, 1, padding);
+    }};
+    auto erased = log->erase_removed();
+    writer.join();
+    CAF_CHECK_EQUAL(erased ? files_with(disk / "", marker) : erased.error().message, "");
+    log.reset();
+    log = open().value();
+    CAF_CHECK(log->loss().evidence.empty() && log->recover(partition_id{3}).value().last == log_index{200});
+    CAF_CHECK(log->read(p1, log_index{12'001}, log_index{12'001}, 1).value().at(0).payload.view() == "live");
+  }
+}
+
+CAF_TEST(a quiet cluster erases names and values and results and moved rows) {
+  for (const auto& backend : backends) {
+    disk_cluster x{backend};
+    CAF_REQUIRE(x.call(1, split_partition{p2}).ok());
+    for (const auto* place : {"log1/", "log2/", "log3/", "store1/MANIFEST", "store2/", "store3/", ".sst", ".blob"})
+      check_blocker(files_with(x.disk / "", marker), place);
+    x.erase_and_check();
+    CAF_CHECK_EQUAL(erase_on(x, 1), "erased"); // with nothing new since the restart
+  }
+}
+
+CAF_TEST(an erasure names its blocker and succeeds once that is gone) {
+  disk_cluster x;
+  x.move_leader(p1, 1);
+  x.crash(3);
+  x.write({put("small", "new")});
+  check_blocker(erase_on(x, 1), "3: there is no connection");
+  CAF_CHECK(x.status_of(1).first == log_index{1}); // node 3 needs no snapshot
+  x.start_all();
+  x.call(2, retain{p1, {}, x.node(1)}).value();
+  check_blocker(erase_on(x, 1), "2: partition 1: a retention hold");
+  x.call(2, release{p1, x.node(1)}).value();
+  auto store = [&] { return caf::actor_cast<full_state_machine>(x.stores[3]); };
+  x.await(x.ask<state_chunk>(store(), export_state{p1, 99, {}, {}, 1}));
+  check_blocker(erase_on(x, 1), "3: a backup");
+  caf::anon_send(store(), end_export{p1, 99});
+  std::filesystem::create_directory(x.store_of(1) + "/failed-1");
+  check_blocker(erase_on(x, 1), "1: its store has failed");
+  std::filesystem::remove(x.store_of(1) + "/failed-1");
+  x.erase_and_check();
+}
+
+CAF_TEST(an erasure drops the rows of a removed partition but not those of an unknown one) {
+  disk_cluster x;
+  auto plant = [&](partition_id id) {
+    x.await(x.ask<applied>(caf::actor_cast<state_machine>(x.stores[1]),
+                           apply_entries{id, {entry_of(1, 1, {put("a", marker)})}}));
+  };
+  auto removed = x.call(1, create_partition{}).value().partition;
+  x.call(1, remove_partition{removed}).value();
+  x.scheduler.run_for(5s);
+  plant(removed);
+  x.erase_and_check();
+  plant(partition_id{77});
+  check_blocker(erase_on(x, 1), "1: its store has rows of partition 77");
+}
+
+CAF_TEST(at most 16 erasures run at once and they survive writes and a merge) {
+  disk_cluster x;
+  x.write({erase("moves")}, key_hash_max);
+  auto erasures = x.crowd(1, 17, erase_deleted{});
+  x.scheduler.run_for(500ms);
+  x.call(1, merge_partitions{p1, p2}).value();
+  for (; !erasures.front()->done(); x.scheduler.run_for(30ms))
+    x.write({put("small", "new"), {verb::get, "small"}});
+  CAF_CHECK_EQUAL(x.count(erasures, status::success), 16u);
+  CAF_CHECK_EQUAL(files_with(x.disk / "", marker), "");
+  x.restart_all();
+  x.check_replicas();
+}
+
+CAF_TEST(a state machine in memory keeps its log until a checkpoint and a pending ticket survives) {
+  cluster_test::test_cluster x{cluster_test::spawn_idle_machine};
+  x.start_all();
+  CAF_CHECK_EQUAL(erase_on(x, 1), "erased");
+  CAF_CHECK(x.status_of(1).first == log_index{1}); // a new member could get no snapshot
+  auto written = x.propose_with_retry(p1, "any", marker);
+  check_blocker(erase_on(x, 1), "partition 1: its state machine has not persisted");
+  CAF_CHECK(x.status_of(1).first <= written.index);
+  x.call(1, checkpoint{p1}).value();
+  propose manual{p1, "any", bytes{"undecided"}};
+  manual.auto_commit = false;
+  auto ticket = x.at_leader(manual).ticket;
+  CAF_CHECK_EQUAL(erase_on(x, 1), "erased");
+  CAF_CHECK(x.status_of(1).first > written.index);
+  x.restart_all();
+  CAF_CHECK(x.call(1, commit_proposal{.partition = p1, .ticket = ticket}).ok());
+}
+
+CAF_TEST(a destroyed actor and a cleared table leave neither rows nor receipts nor a name) {
+  test::temporary_directory disk{true};
+  customer_cluster x{testing::release_of<customer>(),
+                     {.log = [&](std::size_t n) { return small_log("segment", disk / std::to_string(n)); }}};
+  auto stores =
+    x.await(x.ask<durable_state>(x.machine_of(1).full, get_durable_index{partition_id{9}})).directory + "/..";
+  x.call<customer>(marker, enroll{marker}).value();
+  x.call<customer>("bob", enroll{marker}).value();
+  x.run_for(2s);
+  CAF_CHECK(!files_with(stores, marker).empty() && !files_with(disk / "", marker).empty());
+  x.call<customer>(marker, forget{true}).value();
+  x.call<customer>("bob", forget{}).value();
+  check_blocker(erase_on(x, 1, 5s), "have yet to expire");
+  CAF_CHECK_EQUAL(erase_on(x, 1, 120s), "erased");
+  CAF_CHECK_EQUAL(files_with(stores, marker) + files_with(disk / "", marker), "");
+  for (auto node : x.up())
+    x.cut_power(node);
+  x.start_all();
+  CAF_CHECK_EQUAL(x.call<customer>("bob", forget{}).value(), "gone");
+}
