@@ -32,8 +32,9 @@ void value_writer::put_signed(std::int64_t value) {
   put_unsigned(value < 0 ? ~doubled : doubled);
 }
 
-void value_writer::put_fixed(std::uint64_t value) {
+void value_writer::put_fixed(std::uint64_t value, std::size_t size) {
   byte_writer{out_}.put_fixed64(value);
+  out_.resize(out_.size() - sizeof value + size);
 }
 
 void value_writer::put_text(std::string_view value) {
@@ -53,6 +54,17 @@ void value_writer::begin_struct(const char* type, std::size_t fields) {
 void value_writer::put_count(std::size_t count, std::uint64_t size) {
   memory_ += count * size;
   put_unsigned(count);
+}
+
+void value_writer::sort_elements(const std::vector<std::size_t>& starts) {
+  std::vector<std::string> elements;
+  for (auto start = starts.rbegin(); start != starts.rend(); ++start) {
+    elements.push_back(out_.substr(*start));
+    out_.resize(*start);
+  }
+  std::ranges::sort(elements);
+  for (const auto& element : elements)
+    out_ += element;
 }
 
 bytes value_writer::finish() {
@@ -85,13 +97,13 @@ std::int64_t value_reader::get_signed(std::int64_t min, std::int64_t max) {
   return ok() ? value : 0;
 }
 
-std::uint64_t value_reader::get_fixed() {
-  auto in = byte_reader::borrowing(rest_);
-  auto value = in.get_fixed64();
-  if (in.ok())
-    rest_.remove_prefix(sizeof value);
-  else
+std::uint64_t value_reader::get_fixed(std::size_t size) {
+  if (rest_.size() < size)
     fail("the data end too early");
+  std::uint64_t value = 0;
+  for (std::size_t i = 0; i < size && ok(); ++i)
+    value |= std::uint64_t{static_cast<unsigned char>(rest_[i])} << (8 * i);
+  rest_.remove_prefix(ok() ? size : 0);
   return value;
 }
 

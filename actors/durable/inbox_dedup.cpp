@@ -27,8 +27,8 @@ input_result actor_batch::handle(const inbox_input& input) {
   return result;
 }
 
-void actor_batch::post(const durable_id& to, packed message, std::optional<std::string> rejection) {
-  handlers_.post(to, std::move(message), std::move(rejection));
+void actor_batch::post(const durable_id& to, packed message, const std::optional<detail::rejection_info>& rejection) {
+  handlers_.post(to, std::move(message), rejection);
   outcome_.post_commit.receivers.insert(to);
 }
 
@@ -36,25 +36,26 @@ void actor_batch::post(const durable_id& to, packed message, std::optional<std::
 std::string actor_batch::deliver(const durable_id& sender, const envelope& next) {
   if (!next.rejection) {
     auto result = run_handler(next.message, sender);
-    if (result.code == status::unknown_fields)
+    if (result.code == status::unknown_fields || result.code == status::suspended)
       return std::string{result.payload.view()};
     if (result.code != status::success)
-      post(sender, next.message, std::string{result.payload.view()});
-    if (const auto* from = handlers_.has_thrown() ? context_.app->find(sender.type) : nullptr;
-        from != nullptr && from->find(next.message.type, true) != nullptr)
-      context_.counters->record_masked_failure(rows_.actor().type, std::string{result.payload.view()});
+      post(sender, next.message, {{std::string{result.payload.view()}, result.code != status::rejected}});
     return {};
   }
   const auto* type = context_.app->find(rows_.actor().type);
-  auto is_known = type != nullptr && std::ranges::any_of(context_.app->types, [&](const auto& each) {
-                    return each.find(next.message.type) != nullptr;
-                  });
-  if (!record_.state || (is_known && type->find(next.message.type, true) == nullptr)) {
+  const auto* rejecter = context_.app->find(sender.type);
+  const auto* original = rejecter != nullptr ? rejecter->find(next.message.type) : nullptr;
+  if (record_.state && (type == nullptr || original == nullptr))
+    return "the leader's release lacks the type " + rows_.actor().type + " or the rejected message " + sender.type + "."
+           + next.message.type + "; upgrade the nodes to a release that has both";
+  const auto* handler = record_.state ? type->find(next.message.type, true) : nullptr;
+  // The handler may be for another struct with the same name.
+  if (handler == nullptr || *handler->message_shape().identity != *original->message_shape().identity) {
     add_dead_letter(sender, next.message, *next.rejection);
     return {};
   }
-  auto result = run_handler(next.message, sender, next.rejection);
-  if (result.code == status::unknown_fields)
+  auto result = run_handler(next.message, sender, {{*next.rejection, next.is_bug}});
+  if (result.code == status::unknown_fields || result.code == status::suspended)
     return std::string{result.payload.view()};
   if (result.code != status::success)
     add_dead_letter(sender, next.message,

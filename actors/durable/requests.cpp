@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "actors/durable/actor_batch.hpp"
+#include "actors/durable/schema/trim.hpp"
 
 namespace kommander::durable {
 
@@ -52,17 +53,19 @@ actor_response actor_batch::deduplicate_and_run(const actor_request& request) {
   if (!request.key)
     return admit(request);
   auto name = rows_.name(row_kind::key, *request.key);
-  auto digest = hash64(encode(request.message).view());
+  const auto* type = context_.app->find(rows_.actor().type);
+  const auto* handler = type != nullptr ? type->find(request.message.type) : nullptr;
   if (auto previous = rows_.load<idempotency_row>(name)) {
-    if (previous->digest == digest)
+    if (matches_digest(handler, request.message, previous->digest))
       return std::move(previous->first);
-    return {status::invalid_argument,
+    return {status::key_conflict,
             bytes{"the idempotency key \"" + *request.key + "\" of " + describe_actor(rows_.actor())
-                  + " belongs to another message; give each request its own key"}};
+                  + " belongs to another message, which may have been applied; retry with exactly that message, and "
+                    "use a new key only for a new request"}};
   }
   auto result = admit(request);
-  if (result.code == status::success || result.code == status::rejected)
-    rows_.change(context_.retain_key(name, encode(idempotency_row{digest, result})));
+  if (result.code == status::success || result.code == status::rejected || result.code == status::handler_failed)
+    rows_.change(context_.retain_key(name, encode(idempotency_row{message_digest(handler, request.message), result})));
   return result;
 }
 
@@ -82,7 +85,9 @@ bool actor_batch::is_outbox_full() {
 }
 
 actor_response actor_batch::admit(const actor_request& request) {
-  if (is_read(request) || !is_outbox_full())
+  if (repair_ != nullptr)
+    return run_handler(request.message);
+  if (is_read(request) || !is_outbox_full() || find_suspension(request.message.type))
     return run_handler(request.message, {}, {}, job_.admission.get());
   return {status::proposal_queue_full,
           bytes{"the outbox of " + describe_actor(rows_.actor()) + " has at least "

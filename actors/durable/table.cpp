@@ -1,7 +1,7 @@
 // The non-template parts of detail/durable_type.hpp.
 #include <algorithm>
 
-#include "kommander/detail/durable_type.hpp"
+#include "actors/durable/schema/trim.hpp"
 
 namespace kommander::detail {
 
@@ -35,6 +35,18 @@ char take_key_byte(std::string_view& in) {
   return first;
 }
 
+/// Returns true if there is a row. A damaged one may be replaced.
+bool check_old_row(const std::optional<bytes>& row, shape_source type, invocation& in) {
+  try {
+    if (row)
+      durable::with_all_fields(type(), row->view());
+  } catch (const failure& error) {
+    if (error.code == status::unknown_fields)
+      in.record_decode_error(error);
+  }
+  return row.has_value();
+}
+
 } // namespace
 
 std::uint64_t take_ordered_number(std::string_view& in) {
@@ -49,6 +61,12 @@ std::string take_ordered_text(std::string_view& in) {
   for (auto each = take_key_byte(in); each != '\0' || take_key_byte(in) != '\0'; each = take_key_byte(in))
     text += each;
   return text;
+}
+
+void reject_wider_key(invocation& in) {
+  failure error{status::unknown_fields, "a table has a key that this release's key type cannot hold; upgrade it"};
+  in.record_decode_error(error);
+  throw std::runtime_error{error.message};
 }
 
 invocation& table_base::in() const {
@@ -73,8 +91,8 @@ table_rows table_base::list_rows(const std::string& first, std::size_t limit) co
   return found;
 }
 
-void table_base::put_row(const std::string& key, bytes value) {
-  auto is_new = !get_row(key);
+void table_base::put_row(const std::string& key, bytes value, shape_source type) {
+  auto is_new = !check_old_row(get_row(key), type, in());
   if (head_.number == 0)
     head_.number = in().new_table();
   in().set_row(head_.number, key, std::move(value));
@@ -83,8 +101,8 @@ void table_base::put_row(const std::string& key, bytes value) {
   head_.size += is_new ? 1 : 0;
 }
 
-bool table_base::erase_row(const std::string& key) {
-  if (!get_row(key))
+bool table_base::erase_row(const std::string& key, shape_source type) {
+  if (!check_old_row(get_row(key), type, in()))
     return false;
   in().set_row(head_.number, key, std::nullopt);
   if (--head_.size == 0)

@@ -10,6 +10,8 @@ namespace {
 const declared_options command_line_options{
   {"config", "FILE", "File with one option per line.", "", {}},
   {"check", "", "", "", {}, value_kind::flag},
+  {"check-schema", "FILE", "Schema file of the durable actors.", "", {}},
+  {"update-schema", "FILE", "Schema file of the durable actors.", "", {}},
   {"help", "", "", "", {}, value_kind::flag},
   {"long-help", "", "", "", {}, value_kind::flag},
   {"version", "", "", "", {}, value_kind::flag},

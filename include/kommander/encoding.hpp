@@ -19,9 +19,13 @@
 /// Makes a struct encodable. Place it after the struct, in the same namespace, and list every member; omitting one is a
 /// compiler error. Fields are encoded in the listed order, so append new ones. The struct must be default-constructible
 /// and have at most 64 members, all public.
-#define KOMMANDER_FIELDS(type, ...)                                                                                    \
+#define KOMMANDER_FIELDS(type, ...) KOMMANDER_FIELDS_AS(type, #type, __VA_ARGS__)
+
+/// `KOMMANDER_FIELDS` for a renamed struct, which keeps its first name in stored data, the schema and HTTP paths:
+/// `KOMMANDER_FIELDS_AS(savings_account, "account", balance)`.
+#define KOMMANDER_FIELDS_AS(type, stored_name, ...)                                                                    \
   [[maybe_unused]] constexpr const char* kommander_type_name(::kommander::detail::fields_of<type>) noexcept {          \
-    return #type;                                                                                                      \
+    return "" stored_name;                                                                                             \
   }                                                                                                                    \
   [[maybe_unused]] inline void kommander_fields_must_name_each_member([[maybe_unused]] const type& kommander_self) {   \
     __VA_OPT__([[maybe_unused]] const auto& [KOMMANDER_EACH(KOMMANDER_BIND_FIELD, __VA_ARGS__)] = kommander_self;)     \
@@ -33,7 +37,43 @@
     __VA_OPT__((KOMMANDER_EACH(KOMMANDER_VISIT_FIELD, __VA_ARGS__));)                                                  \
   }
 
+// clang-format off
+/// Names up to 64 enumerators, for JSON and for the schema check of durable actors, which then rejects a change of their
+/// numbers. Place it directly after the enum, in the same namespace: `KOMMANDER_ENUM(color, red, green)`.
+/// List one name for each value; omitting one is a compiler error, except with `-w` or with GCC and `-isystem`.
+#define KOMMANDER_ENUM(type, ...)                                                                                      \
+  _Pragma("GCC diagnostic push") _Pragma("GCC diagnostic error \"-Wswitch\"")                                          \
+  [[maybe_unused]] inline void kommander_enum_must_name_each_value(type kommander_value) {                             \
+    using kommander_enum = type;                                                                                       \
+    switch (kommander_value) { KOMMANDER_SCAN_64(KOMMANDER_CASES(__VA_ARGS__)) break; }                                \
+  }                                                                                                                    \
+  _Pragma("GCC diagnostic pop")                                                                                        \
+  template <class KommanderShape>                                                                                      \
+  void kommander_enumerators(::kommander::detail::fields_of<type>, KommanderShape& kommander_shape) {                  \
+    using kommander_enum = type;                                                                                       \
+    kommander_shape.name = #type;                                                                                      \
+    (KOMMANDER_EACH(KOMMANDER_ADD_ENUMERATOR, __VA_ARGS__));                                                           \
+  }
+// clang-format on
+
+/// Tells the schema check the first names of renamed fields or enumerators. Place it directly after the type's other
+/// macro, and keep it: `KOMMANDER_RENAMED(account, cents was balance, owner was holder)`.
+#define KOMMANDER_RENAMED(type, ...)                                                                                   \
+  [[maybe_unused]] constexpr const char* kommander_renames(::kommander::detail::fields_of<type>) noexcept {            \
+    return #__VA_ARGS__;                                                                                               \
+  }
+
 namespace kommander {
+
+/// Holds the place of a field of type `T` that is no longer used. Keep its name, and any default: `retired<int> limit{5};`.
+template <class T>
+struct retired {
+  using value_type = T; ///< The field's former type.
+
+  T retired_value{}; ///< Preserved for a rollback, until you assign `{}` to the field.
+
+  friend auto operator<=>(const retired&, const retired&) = default;
+};
 
 /// Maximum struct nesting depth in a value of a recursive type.
 inline constexpr std::size_t encoding_depth_max = detail::depth_max;

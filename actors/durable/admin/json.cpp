@@ -7,9 +7,12 @@
 #include <set>
 
 #include <nlohmann/json.hpp>
+#include <spdlog/fmt/fmt.h>
 
 #include "actors/common/strings.hpp"
+#include "actors/durable/schema/trim.hpp"
 #include "kommander/detail/encoding.hpp"
+#include "kommander/durable.hpp"
 #include "kommander/text_encoding.hpp"
 
 namespace kommander::durable {
@@ -21,46 +24,80 @@ using detail::shape_source;
 using form = shape::form;
 using json = nlohmann::json;
 
-/// Shapes seen during one conversion.
-class shape_cache {
-public:
-  const shape& operator()(shape_source source) {
-    auto [at, is_new] = shapes_by_source_.try_emplace(source);
-    if (is_new)
-      source(at->second);
-    return at->second;
-  }
+/// Returns the JSON name of a variant alternative: its struct name if that is unique, otherwise its index.
+std::string alternative_name(const shape& variant, std::size_t index) {
+  const auto& type = variant.parts[index].source();
+  auto has_name = [&](const shape::part& each) { return std::string_view{type.name} == each.source().name; };
+  return type.is == form::structure && std::ranges::count_if(variant.parts, has_name) == 1 ? type.name
+                                                                                           : std::to_string(index);
+}
 
-  /// Returns the JSON name of a variant alternative: its struct name if that is unique, otherwise its index.
-  std::string alternative(const shape& variant, std::size_t index) {
-    std::string_view name = (*this)(variant.parts[index].source).name;
-    auto has_name = [&](const shape::part& each) { return name == (*this)(each.source).name; };
-    return !name.empty() && std::ranges::count_if(variant.parts, has_name) == 1 ? std::string{name}
-                                                                                : std::to_string(index);
-  }
+/// True if a map's keys can serve as JSON member names.
+bool has_plain_keys(const shape& map) {
+  auto key = map.parts[0].source().is;
+  return key == form::text || key == form::integer;
+}
 
-  /// True if a map's keys can serve as JSON member names.
-  bool has_plain_keys(const shape& map) {
-    auto key = (*this)(map.parts[0].source).is;
-    return key == form::text || key == form::integer;
-  }
+/// True if an optional's value is wrapped in an array, because it could itself be `null`.
+bool wraps_value(const shape& optional) {
+  return optional.parts[0].source().is == form::optional;
+}
 
-  /// True if an optional's value is wrapped in an array, because it could itself be `null`.
-  bool wraps_value(const shape& optional) {
-    return (*this)(optional.parts[0].source).is == form::optional;
-  }
+// -- time points, as in RFC 3339, section 5.6 -------------------------------------------------------------------------
 
-private:
-  std::map<shape_source, shape> shapes_by_source_;
-};
+__extension__ using wide_integer = __int128;
+
+constexpr std::int64_t nanos_per_second = 1'000'000'000;
+
+/// Returns the unit of a time point in nanoseconds, or 0 if the type has no exact text form.
+wide_integer nanos_per_tick(const shape& type) {
+  auto is_exact = type.is_time_point && nanos_per_second % type.denominator == 0 && type.numerator < nanos_per_second;
+  return is_exact ? type.numerator * (nanos_per_second / type.denominator) : 0;
+}
+
+/// Returns nothing outside the years 0 to 9999.
+std::optional<std::string> format_time_point(wide_integer nanos) {
+  using namespace std::chrono;
+  constexpr sys_days first = year{0} / 1 / 1, end = year{10'000} / 1 / 1;
+  nanos -= wide_integer{seconds{first.time_since_epoch()}.count()} * nanos_per_second;
+  if (nanos < 0 || nanos / nanos_per_second >= seconds{end - first}.count())
+    return std::nullopt;
+  auto whole = static_cast<std::int64_t>(nanos / nanos_per_second);
+  year_month_day date{first + floor<days>(seconds{whole})};
+  auto fraction = fmt::format(".{:09}", static_cast<std::int64_t>(nanos % nanos_per_second));
+  return fmt::format("{:04}-{:02}-{:02}T{:02}:{:02}:{:02}{}Z", int{date.year()}, unsigned{date.month()},
+                     unsigned{date.day()}, whole / 3600 % 24, whole / 60 % 60, whole % 60,
+                     fraction.substr(0, fraction.find_last_not_of(".0") + 1));
+}
+
+/// Returns the nanoseconds since 1970.
+std::optional<wide_integer> parse_time_point(const std::string& text) {
+  using namespace std::chrono;
+  auto pattern = text;
+  std::ranges::replace_if(
+    pattern, [](char x) { return x >= '0' && x <= '9'; }, '0');
+  auto zone = pattern.find_first_of("Z+-", 19);
+  if (zone == std::string::npos || zone == 20
+      || !std::string_view{"0000-00-00T00:00:00.000000000"}.starts_with(pattern.substr(0, zone))
+      || pattern.substr(zone + 1) != (text[zone] == 'Z' ? "" : "00:00"))
+    return std::nullopt;
+  auto at = [&](std::size_t first, std::size_t size = 2) { return std::stoi(text.substr(first, size)); };
+  auto date = year{at(0, 4)} / at(5) / at(8);
+  minutes offset{text[zone] == 'Z' ? 0 : at(zone + 1) * 60 + at(zone + 4)};
+  if (!date.ok() || at(11) > 23 || at(14) > 59 || at(17) > 59 || offset >= hours{24})
+    return std::nullopt;
+  auto time = sys_days{date} + seconds{at(11) * 3600 + at(14) * 60 + at(17)} + (text[zone] == '-' ? offset : -offset);
+  auto fraction = zone > 20 ? std::stoi(text.substr(20, zone - 20).append(29 - zone, '0')) : 0;
+  return wide_integer{time.time_since_epoch().count()} * nanos_per_second + fraction;
+}
+
+// -- from bytes to JSON -----------------------------------------------------------------------------------------------
 
 /// Appends an element to an unfinished JSON array or object.
 void add_element(std::string& to, const std::string& element) {
   to += to.size() > 1 ? "," : "";
   to += element;
 }
-
-// -- from bytes to JSON -----------------------------------------------------------------------------------------------
 
 /// Prints without building a tree, which preserves field and key order. The bytes must come from this release's
 /// `encode`.
@@ -69,13 +106,11 @@ public:
   explicit json_printer(std::string_view data) : in_{data} {}
 
   std::string print(shape_source source) {
-    const auto& type = shapes_(source);
+    const auto& type = source();
     switch (type.is) {
       case form::flag: return in_.get_unsigned() != 0 ? "true" : "false";
-      case form::integer:
-        return type.min < 0 ? std::to_string(in_.get_signed(type.min, static_cast<std::int64_t>(type.max)))
-                            : std::to_string(in_.get_unsigned());
-      case form::real: return print_real(std::bit_cast<double>(in_.get_fixed()));
+      case form::integer: return print_integer(type);
+      case form::real: return print_real(type);
       case form::text: return json_string(in_.get_text());
       case form::timestamp: return json_string(to_string(hlc_timestamp{in_.get_fixed(), in_.get_unsigned()}));
       case form::table: return print_table();
@@ -84,11 +119,13 @@ public:
       case form::optional:
         if (in_.get_unsigned() == 0)
           return "null";
-        return shapes_.wraps_value(type) ? "[" + print(type.parts[0].source) + "]" : print(type.parts[0].source);
+        return wraps_value(type) ? "[" + print(type.parts[0].source) + "]" : print(type.parts[0].source);
       case form::variant: {
         auto index = in_.get_unsigned(type.parts.size() - 1);
-        return "{" + json_string(shapes_.alternative(type, index)) + ":" + print(type.parts[index].source) + "}";
+        return "{" + json_string(alternative_name(type, index)) + ":" + print(type.parts[index].source) + "}";
       }
+      case form::tuple:
+      case form::array:
       case form::list:
       case form::set: return print_list(type);
       case form::map: return print_map(type);
@@ -96,8 +133,30 @@ public:
     return {};
   }
 
+  [[nodiscard]] std::string_view rest() const noexcept {
+    return in_.rest();
+  }
+
 private:
-  static std::string print_real(double value) {
+  std::string print_integer(const shape& type) {
+    auto number = type.min < 0 ? wide_integer{in_.get_signed(INT64_MIN, INT64_MAX)} : wide_integer{in_.get_unsigned()};
+    auto bits = static_cast<std::uint64_t>(number);
+    if (auto named = std::ranges::find(type.enumerators, bits, &shape::enumerator::bits);
+        named != type.enumerators.end())
+      return json_string(named->name);
+    auto time = nanos_per_tick(type) != 0 ? format_time_point(number * nanos_per_tick(type)) : std::nullopt;
+    return time ? json_string(*time) : type.number_of({"", bits});
+  }
+
+  std::string print_real(const shape& type) {
+    auto bits = in_.get_fixed(type.size);
+    auto value = std::bit_cast<double>(bits);
+    if (type.size == sizeof(float)) { // prints 0.1f as 0.1, unless rounding twice would change it
+      auto single = std::bit_cast<float>(static_cast<std::uint32_t>(bits));
+      value = std::isfinite(single) ? json::parse(fmt::format("{}", single)).get<double>() : 0;
+      if (value == 0 || static_cast<float>(value) != single)
+        value = static_cast<double>(single);
+    }
     if (std::isfinite(value))
       return json(value).dump();
     return std::isnan(value) ? R"("NaN")" : value > 0 ? R"("Infinity")" : R"("-Infinity")";
@@ -118,14 +177,15 @@ private:
 
   std::string print_list(const shape& type) {
     std::string out = "[";
-    for (auto count = in_.get_count(); count > 0; --count)
-      add_element(out, print(type.parts[0].source));
+    for (auto count = type.is == form::tuple ? 1 : in_.get_count(); count > 0; --count)
+      for (const auto& part : type.parts)
+        add_element(out, print(part.source));
     return out + "]";
   }
 
   std::string print_map(const shape& type) {
     std::vector<std::pair<std::string, std::string>> elements(in_.get_count());
-    auto is_object = shapes_.has_plain_keys(type);
+    auto is_object = has_plain_keys(type);
     for (auto& [key, value] : elements) {
       key = print(type.parts[0].source);
       value = print(type.parts[1].source);
@@ -140,7 +200,6 @@ private:
   }
 
   detail::value_reader in_;
-  shape_cache shapes_;
 };
 
 // -- from JSON to bytes -----------------------------------------------------------------------------------------------
@@ -199,27 +258,56 @@ public:
   explicit json_encoder(std::size_t bytes_max) : bytes_max_{bytes_max} {}
 
   bytes encode(shape_source source, const json& value) {
-    const auto& type = shapes_(source);
+    const auto& type = source();
     path_ = *type.name != 0 ? type.name : "value";
     put(source, value);
     return bytes{std::move(data_)};
   }
 
+  /// `current` has all fields. Those that `value` does not name keep their bytes.
+  bytes patch(const shape& type, std::string_view current, const json& value) {
+    path_ = type.name;
+    takes_defaults_ = false;
+    put_patched(type, current, value);
+    return bytes{std::move(data_)};
+  }
+
 private:
+  void put_patched(const shape& type, std::string_view current, const json& value) {
+    require_known_fields(type, value);
+    out().put_varint(type.parts.size());
+    json_printer printer{current.substr(1)};
+    auto outer = path_;
+    for (const auto& [name, source] : type.parts) {
+      auto before = printer.rest();
+      auto shown = printer.print(source);
+      before.remove_suffix(printer.rest().size());
+      path_ = outer + "." + name;
+      if (!value.contains(name) || (source().is == form::table && value[name].dump() == shown))
+        data_ += before;
+      else if (source().is == form::structure)
+        put_patched(source(), before, value[name]);
+      else
+        put(source, value[name]);
+    }
+  }
+
   void put(shape_source source, const json& value) {
-    const auto& type = shapes_(source);
+    const auto& type = source();
     switch (type.is) {
       case form::flag:
         require(value.is_boolean(), value, "true or false");
         out().put_varint(value.get<bool>() ? 1 : 0);
         break;
-      case form::integer: put_integer(type, value); break;
-      case form::real: put_real(value); break;
+      case form::integer: put_integer(type, number_for(type, value)); break;
+      case form::real: put_real(type, value); break;
       case form::text: put_text(value); break;
       case form::timestamp: put_timestamp(value); break;
-      case form::table: reject("is a table, which no message can have");
+      case form::table: reject("is a table, whose rows only a handler can change: leave it out");
       case form::structure: put_struct(source, value); break;
       case form::pair: put_fields(type, value, nullptr); break;
+      case form::tuple:
+      case form::array: put_fixed_elements(type, value); break;
       case form::optional: put_optional(type, value); break;
       case form::variant: put_variant(type, value); break;
       case form::list:
@@ -240,6 +328,23 @@ private:
     path_.resize(outer);
   }
 
+  /// Converts the name of an enumerator, or the text of a time point.
+  json number_for(const shape& type, const json& value) const {
+    if (parse_integer<std::int64_t>(value) || parse_integer<std::uint64_t>(value))
+      return value;
+    for (const auto& each : type.enumerators)
+      if (value == each.name)
+        return type.number_of(each);
+    require(type.enumerators.empty(), value, "one of " + join_with(type.enumerators, ", ", &shape::enumerator::name));
+    auto unit = nanos_per_tick(type);
+    if (unit == 0)
+      return value;
+    auto nanos = value.is_string() ? parse_time_point(value.get<std::string>()) : std::nullopt;
+    require(nanos && *nanos % unit == 0 && *nanos / unit >= type.min && *nanos / unit <= type.max, value,
+            R"(a time such as "2030-01-31T12:00:00Z", within the range and the precision of its type)");
+    return type.number_of({"", static_cast<std::uint64_t>(*nanos / unit)});
+  }
+
   void put_integer(const shape& type, const json& value) {
     if (type.min == 0) {
       if (auto number = parse_integer<std::uint64_t>(value); number && *number <= type.max)
@@ -254,7 +359,7 @@ private:
               + ", without a point or an exponent");
   }
 
-  void put_real(const json& value) {
+  void put_real(const shape& type, const json& value) {
     using limits = std::numeric_limits<double>;
     require(value.is_number() || value == "NaN" || value == "Infinity" || value == "-Infinity", value,
             R"(a number, "NaN", "Infinity" or "-Infinity")");
@@ -262,7 +367,11 @@ private:
                   : value == "NaN"      ? limits::quiet_NaN()
                   : value == "Infinity" ? limits::infinity()
                                         : -limits::infinity();
-    out().put_fixed64(std::bit_cast<std::uint64_t>(number));
+    if (type.size == sizeof(double))
+      return out().put_fixed64(std::bit_cast<std::uint64_t>(number));
+    auto single = static_cast<float>(number);
+    require(std::isinf(single) == std::isinf(number), value, "within the range of a float");
+    data_ += kommander::encode(single).view();
   }
 
   void put_text(const json& value) {
@@ -284,14 +393,13 @@ private:
   void put_struct(shape_source source, const json& value) {
     if (++depth_ > detail::depth_max)
       reject("is within " + std::to_string(detail::depth_max) + " structs, which is the limit: use a list");
-    const auto& type = shapes_(source);
+    const auto& type = source();
     out().put_varint(type.parts.size());
-    put_fields(type, value, source);
+    put_fields(type, value, takes_defaults_ ? source : nullptr);
     --depth_;
   }
 
-  /// `with_defaults` is the struct that supplies missing fields. If it is null, all fields are required.
-  void put_fields(const shape& type, const json& value, shape_source with_defaults) {
+  void require_known_fields(const shape& type, const json& value) const {
     auto fields = [&type] {
       std::string names;
       for (const auto& field : type.parts)
@@ -304,10 +412,15 @@ private:
       if (std::ranges::none_of(type.parts, [&](const shape::part& field) { return member.key() == field.name; }))
         reject("has the unknown field \"" + excerpt(member.key()) + "\", but it takes " + fields()
                + ": correct the name, or leave it out");
+  }
+
+  /// `with_defaults` is the struct that supplies missing fields. If it is null, all fields are required.
+  void put_fields(const shape& type, const json& value, shape_source with_defaults) {
+    require_known_fields(type, value);
     for (const auto& field : type.parts) {
       auto member = value.find(field.name);
       if (member == value.end() && with_defaults == nullptr)
-        reject("lacks the field " + std::string{field.name} + ", which has no default: add it");
+        reject("lacks the field " + std::string{field.name} + ", which has no default here: add it");
       put_part("." + std::string{field.name}, field.source,
                member != value.end() ? *member : defaults_of(with_defaults).at(field.name));
     }
@@ -317,8 +430,7 @@ private:
   const json& defaults_of(shape_source source) {
     auto& found = defaults_[source];
     if (found.is_null())
-      found = json::parse(
-        detail::value_or_throw(detail::json_of_shape(source, shapes_(source).rewrite, bytes{std::string(1, '\0')})));
+      found = json::parse(json_printer{with_all_fields(source(), {"\0", 1}).view()}.print(source));
     return found;
   }
 
@@ -326,7 +438,7 @@ private:
     out().put_varint(value.is_null() ? 0 : 1);
     if (value.is_null())
       return;
-    auto is_wrapped = shapes_.wraps_value(type);
+    auto is_wrapped = wraps_value(type);
     require(!is_wrapped || (value.is_array() && value.size() == 1), value, "null, or an array with one value");
     put(type.parts[0].source, is_wrapped ? value[0] : value);
   }
@@ -334,7 +446,7 @@ private:
   void put_variant(const shape& type, const json& value) {
     std::string names;
     for (std::size_t i = 0; i < type.parts.size(); ++i) {
-      auto name = shapes_.alternative(type, i);
+      auto name = alternative_name(type, i);
       if (value.size() == 1 && value.contains(name)) {
         out().put_varint(i);
         return put_part("." + name, type.parts[i].source, value[name]);
@@ -344,15 +456,23 @@ private:
     require(false, value, "an object with exactly one of the fields " + names);
   }
 
+  void put_fixed_elements(const shape& type, const json& value) {
+    auto count = type.is == form::array ? type.size : type.parts.size();
+    require(value.is_array() && value.size() == count, value, "an array of " + std::to_string(count) + " values");
+    if (type.is == form::array)
+      out().put_varint(count);
+    for (std::size_t i = 0; i < count; ++i)
+      put_part("[" + std::to_string(i) + "]", type.parts[i % type.parts.size()].source, value[i]);
+  }
+
   void put_elements(const shape& type, const json& value) {
-    auto takes_object = type.is == form::map && shapes_.has_plain_keys(type);
+    auto takes_object = type.is == form::map && has_plain_keys(type);
     require(value.is_array() || (takes_object && value.is_object()), value,
             takes_object           ? "an object"
             : type.is == form::map ? R"(an array of {"key": ..., "value": ...})"
                                    : "an array");
     auto head = data_.size();
     out().put_varint(value.size());
-    auto first = data_.size();
     std::size_t index = 0;
     for (auto each = value.begin(); each != value.end(); ++each) {
       auto segment = "[" + (value.is_array() ? std::to_string(index++) : "\"" + excerpt(each.key()) + "\"") + "]";
@@ -367,16 +487,18 @@ private:
         put_part(segment, type.parts[0].source, *each);
       }
     }
-    if (type.sort == nullptr)
+    if (type.is == form::list)
       return;
-    detail::value_reader elements{std::string_view{data_}.substr(first)};
-    detail::value_writer sorted;
-    auto distinct = type.sort(elements, value.size(), sorted);
+    detail::value_reader elements{std::string_view{data_}.substr(head)};
+    elements.takes_any_order = true;
+    detail::value_writer writer;
+    type.rewrite(elements, writer);
     if (auto error = elements.finish())
       throw *error;
-    if (distinct != value.size())
+    auto sorted = writer.finish();
+    if (detail::value_reader{sorted.view()}.get_count() != value.size())
       reject("has a key twice, but each key must differ: remove one");
-    data_.replace(head, std::string::npos, sorted.finish().view());
+    data_.replace(head, std::string::npos, sorted.view());
   }
 
   void require(bool holds, const json& value, std::string_view rule) const {
@@ -398,7 +520,7 @@ private:
   std::string data_;
   std::string path_; ///< For example `order.items[2].count`.
   std::size_t depth_ = 0;
-  shape_cache shapes_;
+  bool takes_defaults_ = true; ///< False in a patch, where a default would silently replace a stored value.
   std::map<shape_source, json> defaults_;
 };
 
@@ -429,11 +551,13 @@ public:
   explicit schema_builder(schema_use use) : is_response_{use == schema_use::response} {}
 
   json make(shape_source source) {
-    const auto& type = shapes_(source);
+    const auto& type = source();
     auto result = make_base_schema(type);
     if (type.denominator != 0)
-      result["description"] = "A duration, in units of " + std::to_string(type.numerator)
-                              + (type.denominator != 1 ? "/" + std::to_string(type.denominator) : "") + " s.";
+      result["description"] =
+        (type.is_time_point ? "A time. A number counts from 1970, in units of " : "A duration, in units of ")
+        + std::to_string(type.numerator) + (type.denominator != 1 ? "/" + std::to_string(type.denominator) : "")
+        + " s.";
     return result;
   }
 
@@ -444,8 +568,7 @@ private:
   json make_base_schema(const shape& type) {
     switch (type.is) {
       case form::flag: return schema_of_type("boolean");
-      case form::integer:
-        return json::object({{"type", "integer"}, {"format", "int64"}, {"minimum", type.min}, {"maximum", type.max}});
+      case form::integer: return make_integer(type);
       case form::real:
         return schema_of_either(
           schema_of_type("number"),
@@ -458,6 +581,8 @@ private:
       case form::table: return schema_of_field("rows", schema_of_type("integer"));
       case form::structure: return make_struct(type);
       case form::pair: return make_fields(type, true);
+      case form::tuple:
+      case form::array: return make_fixed_elements(type);
       case form::optional: return make_optional(type);
       case form::variant: return make_variant(type);
       case form::list:
@@ -465,6 +590,28 @@ private:
       case form::map: return make_map(type);
     }
     return {};
+  }
+
+  /// Not every value of an enum or time point has a text.
+  json make_integer(const shape& type) const {
+    auto number =
+      json::object({{"type", "integer"}, {"format", "int64"}, {"minimum", type.min}, {"maximum", type.max}});
+    auto text = schema_of_type("string");
+    for (const auto& each : type.enumerators)
+      text["enum"].push_back(each.name);
+    if (nanos_per_tick(type) != 0)
+      text["format"] = "date-time";
+    return text.size() == 1 ? number : schema_of_either(std::move(number), std::move(text));
+  }
+
+  /// OpenAPI 3.0 cannot give each position its own type.
+  json make_fixed_elements(const shape& type) {
+    json items;
+    for (const auto& part : type.parts)
+      items["anyOf"].push_back(make(part.source));
+    auto result = schema_of_array(type.parts.size() == 1 ? items["anyOf"][0] : items);
+    result["minItems"] = result["maxItems"] = type.is == form::array ? type.size : type.parts.size();
+    return result;
   }
 
   json make_struct(const shape& type) {
@@ -490,7 +637,7 @@ private:
 
   json make_optional(const shape& type) {
     auto result = make(type.parts[0].source);
-    if (shapes_.wraps_value(type))
+    if (wraps_value(type))
       result = schema_of_array(std::move(result));
     // OpenAPI 3.0 allows `null` only beside a type.
     (result.contains("anyOf") ? result["anyOf"][0] : result)["nullable"] = true;
@@ -500,25 +647,47 @@ private:
   json make_variant(const shape& type) {
     json result;
     for (std::size_t i = 0; i < type.parts.size(); ++i)
-      result["anyOf"].push_back(schema_of_field(shapes_.alternative(type, i), make(type.parts[i].source)));
+      result["anyOf"].push_back(schema_of_field(alternative_name(type, i), make(type.parts[i].source)));
     return result;
   }
 
   json make_map(const shape& type) {
     auto elements = make_fields(type, true);
-    if (!shapes_.has_plain_keys(type))
+    if (!has_plain_keys(type))
       return schema_of_array(std::move(elements));
     auto object = json::object({{"type", "object"}, {"additionalProperties", elements["properties"]["value"]}});
-    if (is_response_ && shapes_(type.parts[0].source).is == form::text)
+    if (is_response_ && type.parts[0].source().is == form::text)
       return schema_of_either(std::move(object), schema_of_array(schema_of_type("object")));
     return object;
   }
 
   bool is_response_;
-  shape_cache shapes_;
   std::vector<const shape*> nesting_stack_;
   std::size_t expanded_structs_ = 0;
 };
+
+json parse_document(std::string_view text) {
+  json_validator guard;
+  json::sax_parse(text, &guard);
+  return json::parse(text);
+}
+
+/// Turns exceptions into failures. Those of an application's constructors get the status `code`.
+template <class Convert>
+auto try_convert(status code, Convert convert) -> failure_or<decltype(convert())> {
+  try {
+    return convert();
+  } catch (const failure& error) {
+    return error;
+  } catch (const json::exception& e) {
+    std::string_view error = e.what();
+    return invalid_argument("the body is not valid JSON: " + std::string{error.substr(error.find(' ') + 1, 300)});
+  } catch (const std::exception& e) {
+    return failure{code, "the value cannot be constructed: " + std::string{e.what()}.substr(0, 1024)};
+  } catch (...) {
+    return failure{code, "the value cannot be constructed: a constructor has thrown"};
+  }
+}
 
 } // namespace
 
@@ -527,18 +696,41 @@ std::string json_string(std::string_view text) {
 }
 
 failure_or<bytes> encode_from_json(shape_source type, std::string_view text, std::size_t bytes_max) {
-  try {
-    json_validator guard;
-    json::sax_parse(text, &guard);
-    return json_encoder{bytes_max}.encode(type, json::parse(text));
-  } catch (const failure& error) {
-    return error;
-  } catch (const json::exception& e) {
-    std::string_view error = e.what();
-    return invalid_argument("the body is not valid JSON: " + std::string{error.substr(error.find(' ') + 1, 300)});
-  } catch (const std::exception& e) {
-    return invalid_argument(std::string{"the message cannot be constructed: "} + e.what());
-  }
+  return try_convert(status::invalid_argument,
+                     [&] { return detail::trim(type, json_encoder{bytes_max}.encode(type, parse_document(text))); });
+}
+
+failure_or<std::string> json_of_shape(shape_source type, const bytes& data) {
+  return try_convert(status::errored, [&] {
+    return type != nullptr ? json_printer{with_all_fields(type(), data.view()).view()}.print(type) : "null";
+  });
+}
+
+failure_or<bytes> patch_state(const detail::durable_type& type, const std::optional<bytes>& current,
+                              std::string_view text) {
+  return try_convert(status::invalid_argument, [&] {
+    const auto& state = type.state_shape();
+    auto full = with_all_fields(state, current ? current->view() : std::string_view{"\0", 1});
+    auto patched = json_encoder{full.size() + durable_state_bytes_max}.patch(state, full.view(), parse_document(text));
+    patched = detail::trim(type.state_shape, with_all_fields(state, patched.view())); // proves that it can be read
+    if (patched.size() > durable_state_bytes_max)
+      throw failure{status::payload_too_large,
+                    fmt::format("the state would have {} bytes, but the maximum is {}: set smaller values",
+                                patched.size(), durable_state_bytes_max)};
+    return patched;
+  });
+}
+
+failure_or<bytes> message_from_json(const detail::durable_handler& handler, std::string_view text) {
+  return encode_from_json(handler.message_shape, text.empty() ? "{}" : text, durable_message_bytes_max);
+}
+
+failure_or<std::string> message_to_json(const detail::durable_handler& handler, const bytes& data) {
+  return json_of_shape(handler.message_shape, data);
+}
+
+failure_or<std::string> response_to_json(const detail::durable_handler& handler, const bytes& data) {
+  return json_of_shape(handler.response_shape, data);
 }
 
 std::string schema_of_shape(shape_source type, schema_use use) {
@@ -546,27 +738,3 @@ std::string schema_of_shape(shape_source type, schema_use use) {
 }
 
 } // namespace kommander::durable
-
-namespace kommander::detail {
-
-void shape::add(const char* field, shape_source source) {
-  parts.push_back({field, source});
-}
-
-failure_or<std::string> json_of_shape(shape_source type, rewriter rewrite, const bytes& data) {
-  try {
-    value_reader in{data.view()};
-    value_writer complete;
-    rewrite(in, complete);
-    if (auto error = in.finish())
-      return *std::move(error);
-    auto all = complete.finish();
-    return durable::json_printer{all.view()}.print(type);
-  } catch (const std::exception& e) { // an application's constructor may throw
-    return failure{status::errored, std::string{"the value cannot be shown: "} + e.what()};
-  } catch (...) {
-    return failure{status::errored, "the value cannot be shown: a constructor has thrown"};
-  }
-}
-
-} // namespace kommander::detail

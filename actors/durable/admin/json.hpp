@@ -1,18 +1,29 @@
 /// Converts JSON to the encoded bytes of the application's types, and describes it in OpenAPI. The shapes are those of
-/// kommander/detail/durable_json.hpp, and the rules are in include/reference/durable-json.md.
+/// kommander/detail/shape.hpp, and the rules are in include/reference/durable-json.md.
 #pragma once
 
 #include <cstddef>
 #include <string>
 #include <string_view>
 
-#include "kommander/detail/durable_json.hpp"
+#include "kommander/detail/durable_type.hpp"
 
 namespace kommander::durable {
 
-/// Converts a JSON document to an encoded value. Fails with `invalid_argument`, naming the field, the rule and the
+/// Converts a JSON document to a trimmed encoding. Fails with `invalid_argument`, naming the field, the rule and the
 /// remedy, or with `payload_too_large` above `bytes_max` encoded bytes.
 failure_or<bytes> encode_from_json(detail::shape_source type, std::string_view text, std::size_t bytes_max);
+
+/// Converts encoded data to JSON. Fails like `decode`. A null `type` stands for `void`, and gives "null".
+failure_or<std::string> json_of_shape(detail::shape_source type, const bytes& data);
+
+/// Overwrites the fields that the JSON object names, also in nested structs. It may name a table only with its current size.
+failure_or<bytes> patch_state(const detail::durable_type& type, const std::optional<bytes>& current,
+                              std::string_view text);
+
+failure_or<bytes> message_from_json(const detail::durable_handler& handler, std::string_view text);
+failure_or<std::string> message_to_json(const detail::durable_handler& handler, const bytes& data);
+failure_or<std::string> response_to_json(const detail::durable_handler& handler, const bytes& data);
 
 /// A request may omit fields. A response has them all, and may contain strings that are not UTF-8.
 enum class schema_use { request, response };

@@ -2,16 +2,22 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <bit>
 #include <chrono>
 #include <cstdint>
+#include <deque>
 #include <limits>
+#include <list>
 #include <map>
 #include <optional>
 #include <set>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <type_traits>
+#include <unordered_map>
+#include <unordered_set>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -31,6 +37,19 @@
 #define KOMMANDER_SCAN(...) __VA_ARGS__
 #define KOMMANDER_BIND_FIELD(name) kommander_member_##name
 #define KOMMANDER_VISIT_FIELD(name) static_cast<void>(kommander_visit(#name, kommander_self.name))
+#define KOMMANDER_CASES(first, ...)                                                                                    \
+  case kommander_enum::first:                                                                                          \
+    __VA_OPT__(KOMMANDER_CASES_LATER KOMMANDER_CALL(__VA_ARGS__))
+#define KOMMANDER_CASES_LATER() KOMMANDER_CASES
+#define KOMMANDER_ADD_ENUMERATOR(name)                                                                                 \
+  kommander_shape.add_enumerator(#name, static_cast<std::uint64_t>(kommander_enum::name))
+
+namespace kommander {
+
+template <class T>
+struct retired;
+
+} // namespace kommander
 
 namespace kommander::detail {
 
@@ -47,11 +66,20 @@ concept has_fields = requires {
   kommander_type_name(fields_of<T>{});
 };
 
+/// The fallback for types without `KOMMANDER_RENAMED`.
+template <class T>
+const char* kommander_renames(fields_of<T>) noexcept {
+  return "";
+}
+
 template <class T, template <class...> class Template>
-inline constexpr bool is_instance = false;
+inline constexpr bool instantiates = false;
 
 template <template <class...> class Template, class... Arguments>
-inline constexpr bool is_instance<Template<Arguments...>, Template> = true;
+inline constexpr bool instantiates<Template<Arguments...>, Template> = true;
+
+template <class T, template <class...> class... Templates>
+concept is_instance = (instantiates<T, Templates> || ...);
 
 template <class T, class... Types>
 concept one_of = (std::is_same_v<T, Types> || ...);
@@ -67,31 +95,52 @@ concept fixed_enum = std::is_enum_v<T> && requires {
   T{std::underlying_type_t<T>{}};
 };
 
+template <class T>
+inline constexpr bool is_std_array = false;
+
+template <class T, std::size_t Size>
+inline constexpr bool is_std_array<std::array<T, Size>> = true;
+
+template <class T>
+inline constexpr bool is_system_time = false;
+
+template <class Duration>
+inline constexpr bool is_system_time<std::chrono::sys_time<Duration>> = true;
+
+template <class T>
+concept is_sequence = is_instance<T, std::vector, std::deque, std::list>;
+
+template <class T>
+concept is_map = is_instance<T, std::map, std::unordered_map>;
+
+template <class T>
+concept is_unordered = is_instance<T, std::unordered_set, std::unordered_map>;
+
+/// Excludes the empty tuple, because a reader relies on each value taking a byte.
+template <class T>
+concept is_tuple = is_instance<T, std::pair, std::tuple> && !std::is_same_v<T, std::tuple<>>;
+
+// clang-format off
 /// True if `T` has an encoding, provided that its parts have one.
 template <class T>
 concept has_encoding =
-  plain_integer<T> || fixed_enum<T> || has_fields<T> || one_of<T, bool, double, std::string, bytes, hlc_timestamp, std::monostate> || is_instance<T, tagged_number> || is_instance<
-    T,
-    std::chrono::
-      duration> || is_instance<T,
-                               std::
-                                 optional> || is_instance<T,
-                                                          std::
-                                                            vector> || is_instance<T,
-                                                                                   std::
-                                                                                     map> || is_instance<T,
-                                                                                                         std::
-                                                                                                           set> || is_instance<T,
-                                                                                                                               std::
-                                                                                                                                 pair> || is_instance<T,
-                                                                                                                                                      std::
-                                                                                                                                                        variant>;
+  plain_integer<T> || fixed_enum<T> || has_fields<T>
+  || one_of<T, bool, float, double, std::string, bytes, hlc_timestamp, std::monostate>
+  || is_instance<T, tagged_number, retired, std::chrono::duration, std::optional, std::variant, std::set, std::map>
+  || is_sequence<T> || is_unordered<T> || is_tuple<T> || is_std_array<T> || is_system_time<T>;
+// clang-format on
 
 /// A class, so that the compiler reports each type once.
 template <class T>
 struct check_encoding {
   static_assert(has_encoding<T>, "this type has no encoding: write KOMMANDER_FIELDS(type, members...) after a struct, "
                                  "in its namespace; include/reference/encoding.md lists the other types");
+};
+
+template <class Clock, class Duration>
+struct check_encoding<std::chrono::time_point<Clock, Duration>> {
+  static_assert(sizeof(Clock) == 0, "this time point has no encoding, because its clock may mean nothing on another "
+                                    "node or after a restart: use std::chrono::system_clock");
 };
 
 struct without_encoding {
@@ -119,6 +168,11 @@ std::uint64_t largest_nominal_size(std::type_identity<std::variant<Ts...>>) {
   return std::max({detail::nominal_size<std::remove_const_t<Ts>>()...});
 }
 
+template <template <class...> class Template, class... Ts>
+std::uint64_t total_nominal_size(std::type_identity<Template<Ts...>>) {
+  return (std::uint64_t{0} + ... + detail::nominal_size<std::remove_const_t<Ts>>());
+}
+
 /// Approximates `sizeof(T)` independently of the compiler, so that all replicas reject the same data.
 template <class T>
 std::uint64_t nominal_size() {
@@ -133,9 +187,10 @@ std::uint64_t nominal_size() {
     return size;
   } else if constexpr (is_instance<T, std::optional>) {
     return 8 + detail::nominal_size<typename T::value_type>();
-  } else if constexpr (is_instance<T, std::pair>) {
-    return detail::nominal_size<std::remove_const_t<typename T::first_type>>()
-           + detail::nominal_size<typename T::second_type>();
+  } else if constexpr (is_instance<T, std::pair, std::tuple, retired>) {
+    return detail::total_nominal_size(std::type_identity<T>{});
+  } else if constexpr (is_std_array<T>) {
+    return std::tuple_size_v<T> * detail::nominal_size<typename T::value_type>();
   } else if constexpr (is_instance<T, std::variant>) {
     return 8 + detail::largest_nominal_size(std::type_identity<T>{});
   } else {
@@ -152,7 +207,7 @@ class value_writer {
 public:
   void put_unsigned(std::uint64_t value);
   void put_signed(std::int64_t value);
-  void put_fixed(std::uint64_t value);
+  void put_fixed(std::uint64_t value, std::size_t size = 8);
   void put_text(std::string_view value);
   void begin_struct(const char* type, std::size_t fields);
 
@@ -162,6 +217,13 @@ public:
 
   /// Writes a container's element count. `size` is the `nominal_size` of an element.
   void put_count(std::size_t count, std::uint64_t size);
+
+  [[nodiscard]] std::size_t position() const noexcept {
+    return out_.size();
+  }
+
+  /// Sorts the last elements, which begin at these positions, by their bytes.
+  void sort_elements(const std::vector<std::size_t>& starts);
 
   /// Throws if the elements would exceed a reader's memory limit.
   bytes finish();
@@ -183,6 +245,8 @@ void put_value(value_writer& out, const T& value) {
     out.end_struct();
   } else if constexpr (std::is_same_v<T, double>) {
     out.put_fixed(std::bit_cast<std::uint64_t>(value));
+  } else if constexpr (std::is_same_v<T, float>) {
+    out.put_fixed(std::bit_cast<std::uint32_t>(value), sizeof value);
   } else if constexpr (std::is_unsigned_v<T>) {
     out.put_unsigned(value);
   } else if constexpr (std::is_signed_v<T>) {
@@ -202,6 +266,10 @@ void put_value(value_writer& out, const T& value) {
     out.put_unsigned(value.value());
   } else if constexpr (is_instance<T, std::chrono::duration>) {
     detail::put_value(out, value.count());
+  } else if constexpr (is_system_time<T>) {
+    detail::put_value(out, value.time_since_epoch());
+  } else if constexpr (is_instance<T, retired>) {
+    detail::put_value(out, value.retired_value);
   } else if constexpr (is_instance<T, std::optional>) {
     out.put_unsigned(value.has_value() ? 1 : 0);
     if (value.has_value())
@@ -209,11 +277,21 @@ void put_value(value_writer& out, const T& value) {
   } else if constexpr (is_instance<T, std::pair>) {
     detail::put_value(out, value.first);
     detail::put_value(out, value.second);
+  } else if constexpr (is_tuple<T>) {
+    std::apply([&out](const auto&... parts) { (detail::put_value(out, parts), ...); }, value);
   } else if constexpr (is_instance<T, std::variant>) {
     out.put_unsigned(value.index());
     std::visit([&out](const auto& content) { detail::put_value(out, content); }, value);
-  } else {
+  } else if constexpr (is_unordered<T>) {
     out.put_count(value.size(), detail::nominal_size<typename T::value_type>());
+    std::vector<std::size_t> starts;
+    for (const auto& element : value) {
+      starts.push_back(out.position());
+      detail::put_value(out, element);
+    }
+    out.sort_elements(starts);
+  } else {
+    out.put_count(value.size(), is_std_array<T> ? 0 : detail::nominal_size<typename T::value_type>());
     for (const auto& element : value)
       detail::put_value<typename T::value_type>(out, element);
   }
@@ -235,7 +313,7 @@ public:
 
   std::uint64_t get_unsigned(std::uint64_t max = std::numeric_limits<std::uint64_t>::max());
   std::int64_t get_signed(std::int64_t min, std::int64_t max);
-  std::uint64_t get_fixed();
+  std::uint64_t get_fixed(std::size_t size = 8);
   std::string_view get_text();
 
   /// Reads a count of elements, fields or bytes, each of which needs at least one byte of the remaining data.
@@ -259,7 +337,12 @@ public:
     return !error_;
   }
 
+  [[nodiscard]] std::string_view rest() const noexcept {
+    return rest_;
+  }
+
   place at;
+  bool takes_any_order = false; ///< True for bytes from JSON, whose sets and maps are not sorted yet.
 
 private:
   void fail(status code, const std::string& what, const char* meaning);
@@ -296,26 +379,38 @@ void get_variant(value_reader& in, T& value, std::index_sequence<Indexes...>) {
   ((in.ok() && index == Indexes ? detail::get_value(in, value.template emplace<Indexes>()) : void()), ...);
 }
 
-/// Reserves no memory, because the count is untrusted. Keys must be sorted, so a set or map has only one encoding.
+/// Reserves no memory, because the count is untrusted. The keys of an ordered container must be sorted.
 template <class T>
 void get_elements(value_reader& in, T& value) {
   value.clear();
   for (auto count = in.get_count(detail::nominal_size<typename T::value_type>()); count > 0 && in.ok(); --count) {
     if constexpr (std::is_same_v<typename T::value_type, bool> && is_instance<T, std::vector>) {
       value.push_back(in.get_unsigned(1) != 0);
-    } else if constexpr (is_instance<T, std::vector>) {
+    } else if constexpr (is_sequence<T>) {
       detail::get_value(in, value.emplace_back());
     } else {
       typename T::key_type key{};
       detail::get_value(in, key);
-      if (value.lower_bound(key) != value.end())
-        in.fail("the keys do not ascend");
-      else if constexpr (is_instance<T, std::set>)
-        value.insert(value.end(), std::move(key));
-      else
+      if constexpr (!is_unordered<T>)
+        if (!in.takes_any_order && value.lower_bound(key) != value.end())
+          in.fail("the keys do not ascend");
+      auto size = value.size();
+      if constexpr (is_map<T>)
         detail::get_value(in, value.try_emplace(value.end(), std::move(key))->second);
+      else
+        value.insert(value.end(), std::move(key));
+      if (value.size() == size && !in.takes_any_order)
+        in.fail("a key occurs twice");
     }
   }
+}
+
+template <class T, std::size_t Size>
+void get_elements(value_reader& in, std::array<T, Size>& value) {
+  if (in.get_count() != Size)
+    in.fail("the array has another size");
+  for (auto& element : value)
+    detail::get_value(in, element = T{}); // as in other containers, an element has the defaults of its type
 }
 
 template <class T>
@@ -326,6 +421,8 @@ void get_value(value_reader& in, T& value) {
     detail::get_struct(in, value);
   } else if constexpr (std::is_same_v<T, double>) {
     value = std::bit_cast<double>(in.get_fixed());
+  } else if constexpr (std::is_same_v<T, float>) {
+    value = std::bit_cast<float>(static_cast<std::uint32_t>(in.get_fixed(sizeof value)));
   } else if constexpr (std::is_unsigned_v<T>) {
     value = static_cast<T>(in.get_unsigned(std::numeric_limits<T>::max()));
   } else if constexpr (std::is_signed_v<T>) {
@@ -348,6 +445,12 @@ void get_value(value_reader& in, T& value) {
     typename T::rep count{};
     detail::get_value(in, count);
     value = T{count};
+  } else if constexpr (is_system_time<T>) {
+    typename T::duration since_epoch{};
+    detail::get_value(in, since_epoch);
+    value = T{since_epoch};
+  } else if constexpr (is_instance<T, retired>) {
+    detail::get_value(in, value.retired_value);
   } else if constexpr (is_instance<T, std::optional>) {
     value.reset();
     if (in.get_unsigned(1) != 0)
@@ -355,6 +458,8 @@ void get_value(value_reader& in, T& value) {
   } else if constexpr (is_instance<T, std::pair>) {
     detail::get_value(in, value.first);
     detail::get_value(in, value.second);
+  } else if constexpr (is_tuple<T>) {
+    std::apply([&in](auto&... parts) { (detail::get_value(in, parts), ...); }, value);
   } else if constexpr (is_instance<T, std::variant>) {
     detail::get_variant(in, value, std::make_index_sequence<std::variant_size_v<T>>{});
   } else {

@@ -83,6 +83,17 @@ CAF_TEST(the exit status distinguishes invalid options from a failed start) {
   }
 }
 
+CAF_TEST(a program checks its schema file without starting a node) {
+  installation x{"bank"};
+  auto file = " '" + x.dir / "schema'";
+  CAF_CHECK(x.exits("--check-schema" + file, 1, "--update-schema"));
+  CAF_CHECK(x.exits("--update-schema" + file, 0, "is compatible")
+            && x.exits("--check-schema" + file, 0, "is compatible"));
+  std::ofstream{x.dir / "schema", std::ios::app} << "  extra: bool\n";
+  CAF_CHECK(x.exits("--check-schema" + file, 1, "extra is stored") && !fs::exists(x.dir / "data"));
+  CAF_CHECK(installation{"kommander-server"}.exits("--check-schema" + file, 1, "only durable actors"));
+}
+
 CAF_TEST(systemd learns of readiness and liveness and the stop) {
   for (const auto* name : programs) {
     installation x{name};

@@ -43,9 +43,10 @@ KOMMANDER_FIELDS(new_order, lines, is_paid, currency)
 enum class level { low, middle, high };
 enum loose { loose_one };
 
+template <class... Ts>
+constexpr bool lack_encoding = (!detail::has_encoding<Ts> && ...);
 static_assert(
-  !detail::has_encoding<
-    char> && !detail::has_encoding<float> && !detail::has_encoding<loose> && !detail::has_encoding<const char*> && !detail::has_encoding<entry>);
+  lack_encoding<char, long double, loose, const char*, entry, std::tuple<>, std::chrono::steady_clock::time_point>);
 
 std::string hex_of(const bytes& data) {
   std::string text;
@@ -104,6 +105,17 @@ CAF_TEST(each type has the bytes of the reference) {
   check_bytes(INT64_MAX, "fe ff ff ff ff ff ff ff ff 01");
   check_bytes(true, "01");
   check_bytes(1.5, "00 00 00 00 00 00 f8 3f");
+  check_bytes(1.5f, "00 00 c0 3f");
+  check_bytes(std::chrono::sys_seconds{100s}, "c8 01");
+  check_bytes(std::tuple{1u, true, -3}, "01 01 05");
+  check_bytes(std::array{4u, 5u}, "02 04 05");
+  check_bytes(std::deque{4u, 5u}, "02 04 05");
+  check_bytes(std::list{true, false}, "02 01 00");
+  check_bytes(std::unordered_set{-3, 1, 0}, "03 00 02 05");
+  check_bytes(std::unordered_set{0, 1, -3}, "03 00 02 05");
+  check_bytes(std::unordered_map<std::string, unsigned>{{"b", 1}, {"aa", 2}, {"a", 3}},
+              "03 01 61 03 01 62 01 02 61 61 02");
+  check_bytes(retired<int>{-3}, "05");
   check_bytes(level::high, "04");
   check_bytes(100ms, "c8 01");
   check_bytes(std::string{"hi"}, "02 68 69");
@@ -151,8 +163,10 @@ CAF_TEST(invalid numbers and counts and orders are rejected) {
   for (auto code :
        {status_of<std::uint8_t>("80 02"), status_of<std::int8_t>("80 02"), status_of<std::int8_t>("81 02"),
         status_of<unsigned>("80 00"), status_of<std::uint64_t>("ff ff ff ff ff ff ff ff ff 02"),
-        status_of<bool>("01 00"), status_of<std::optional<bool>>("02 00"), status_of<std::set<unsigned>>("02 05 04"),
-        status_of<std::map<bool, bool>>("02 01 00 01 00"), status_of<std::string>("ff ff ff ff ff ff ff ff 7f 61"),
+        status_of<bool>("01 00"), status_of<float>("00 00 c0"), status_of<std::array<unsigned, 2>>("01 04 05"),
+        status_of<std::unordered_set<int>>("02 04 04"), status_of<std::optional<bool>>("02 00"),
+        status_of<std::set<unsigned>>("02 05 04"), status_of<std::map<bool, bool>>("02 01 00 01 00"),
+        status_of<std::string>("ff ff ff ff ff ff ff ff 7f 61"),
         status_of<std::vector<specimen>>("ff ff ff ff ff ff ff ff 7f 00")})
     CAF_CHECK(code == status::invalid_argument);
 }

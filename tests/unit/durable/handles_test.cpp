@@ -404,8 +404,12 @@ CAF_TEST(handlers that hang cost a node its leadership and may return after its 
   std::promise<void> release;
   static std::atomic<int> threads = 0;
   struct counted_thread {
-    counted_thread() { ++threads; }
-    ~counted_thread() { --threads; }
+    counted_thread() {
+      ++threads;
+    }
+    ~counted_thread() {
+      --threads;
+    }
   };
   in_block = [released = release.get_future().share()] {
     thread_local counted_thread counted;
@@ -419,9 +423,11 @@ CAF_TEST(handlers that hang cost a node its leadership and may return after its 
     second.node_name = "n2";
     second.port = test::next_port();
     second.data_dir = disk / "second";
-    config.initial_members = second.initial_members = "n1@" + config.host + ":" + std::to_string(config.port) + ",n2@" + config.host + ":" + std::to_string(second.port);
+    config.initial_members = second.initial_members = "n1@" + config.host + ":" + std::to_string(config.port) + ",n2@"
+                                                      + config.host + ":" + std::to_string(second.port);
     durable_options options{.handler_timeout = 500ms, .suspension_threshold = 100};
-    std::array nodes{spawn_durable<account>(own, config, options).value(), spawn_durable<account>(own, second, options).value()};
+    std::array nodes{spawn_durable<account>(own, config, options).value(),
+                     spawn_durable<account>(own, second, options).value()};
     CAF_CHECK(call(nodes[0].actor<account>("ann"), deposit{1}).ok());
     auto is_leading = [&](const durable_node& x) { return call(x.node(), is_leader{partition_id{1}}).ok(); };
     auto has_handed_over = [&](const durable_node& x) {
@@ -432,7 +438,8 @@ CAF_TEST(handlers that hang cost a node its leadership and may return after its 
       caf::anon_send(nodes[0].actor<account>(std::to_string(i + 1)), stall{});
     }
     CAF_CHECK(test::eventually([&] { return std::ranges::any_of(nodes, has_handed_over); }));
-    CAF_CHECK(fails_with(call(nodes[0].actor<account>("0"), deposit{1}), status::suspended, "ran for more than 500 ms"));
+    CAF_CHECK(
+      fails_with(call(nodes[0].actor<account>("0"), deposit{1}), status::suspended, "ran for more than 500 ms"));
     CAF_CHECK(call(nodes[0].actor<account>("ann"), deposit{1}).value() == 2);
   }
   release.set_value();

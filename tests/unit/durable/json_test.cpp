@@ -16,6 +16,9 @@ using namespace kommander;
 
 enum class colour : std::uint8_t { red, green };
 
+enum class phase : std::int8_t { frozen = -1, open };
+KOMMANDER_ENUM(phase, frozen, open)
+
 struct item {
   std::string what = "apple";
   std::int8_t count = 1;
@@ -68,7 +71,7 @@ KOMMANDER_FIELDS(everything, flag, paint, index, pause, real, raw, time, other, 
 
 template <class T>
 std::string shown(const T& value) {
-  return detail::json_of_encoded<T>(encode(value)).value();
+  return durable::json_of_shape(detail::shape_of<T>, encode(value)).value();
 }
 
 template <class T>
@@ -80,7 +83,7 @@ failure_or<bytes> taken(const std::string& text) {
 template <class T>
 std::string again(const std::string& text) {
   auto found = taken<T>(text);
-  return found ? detail::json_of_encoded<T>(*found).value() : found.error().message;
+  return found ? durable::json_of_shape(detail::shape_of<T>, *found).value() : found.error().message;
 }
 
 template <class T>
@@ -119,15 +122,60 @@ CAF_TEST(missing fields and older data have the defaults of their struct) {
   CAF_CHECK_EQUAL(again<order>(R"({"items":[{"count":5}]})"),
                   R"({"items":[{"what":"apple","count":5}],"id":7,"gift":{"what":"card","count":2}})");
   auto older = encode(tree{}); // one field, which is an empty list
-  CAF_CHECK((detail::json_of_encoded<order>(older).value() == shown(order{})));
-  CAF_CHECK(detail::json_of_encoded<tree>(encode(order{})).error().code == status::unknown_fields);
-  CAF_CHECK(detail::json_of_encoded<order>(bytes::copy("\x03\x7f")).error().code == status::invalid_argument);
+  CAF_CHECK((durable::json_of_shape(detail::shape_of<order>, older).value() == shown(order{})));
+  CAF_CHECK(durable::json_of_shape(detail::shape_of<tree>, encode(order{})).error().code == status::unknown_fields);
+  CAF_CHECK(durable::json_of_shape(detail::shape_of<order>, bytes::copy("\x03\x7f")).error().code
+            == status::invalid_argument);
 }
 
 CAF_TEST(a table shows only its size) {
   detail::stored_actor<shelf> state;
   detail::table_base::stored_part(state.object.stock) = {5, 12, "floor"};
   CAF_CHECK_EQUAL(shown(state), R"({"version":3,"stock":{"rows":12}})");
+}
+
+CAF_TEST(a patch changes only the fields that it names) {
+  detail::stored_actor<shelf> state;
+  detail::table_base::stored_part(state.object.stock) = {5, 12, "floor"};
+  const detail::durable_type type{.name = "shelf", .state_shape = detail::shape_of<decltype(state)>};
+  auto before = encode(state);
+  state.object.version = 0;
+  for (const auto* text : {R"({"version":0})", R"({"version":0,"stock":{"rows":12}})"})
+    CAF_CHECK(durable::patch_state(type, before, text).value() == encode(state));
+  for (const auto* text : {R"({"stock":{"rows":0}})", R"({"other":1})", R"({"version":true})", "[]", ""})
+    CAF_CHECK(durable::patch_state(type, before, text).error().code == status::invalid_argument);
+  CAF_CHECK(durable::patch_state(type, {}, "{}").value().view() == "\x01\x06");
+  const detail::durable_type nested{.name = "order", .state_shape = detail::shape_of<order>};
+  CAF_CHECK(durable::patch_state(nested, encode(order{{}, 1, {"pen", 3}}), R"({"gift":{"count":9}})").value()
+            == encode(order{{}, 1, {"pen", 9}}));
+  CAF_CHECK(!durable::patch_state(nested, {}, R"({"items":[{"count":9}]})"));
+}
+
+CAF_TEST(enumerators and floats and further containers have the JSON of the page) {
+  using mixed = std::tuple<std::array<phase, 2>, float, std::unordered_map<phase, bool>, std::chrono::sys_days>;
+  const std::string text = R"([["frozen",-7],0.1,{"open":true,"frozen":false},"2024-02-29T00:00:00Z"])";
+  CAF_CHECK_EQUAL(again<mixed>(text), text);
+  CAF_CHECK_EQUAL(difference<mixed>(text), "");
+  CAF_CHECK(rejects<mixed>("[[0],0,{},0]", "value[0] is an array, but must be an array of 2 values"));
+  CAF_CHECK(rejects<mixed>(R"([[0,0],0,{"0":true,"open":true},0])", "a key twice"));
+  CAF_CHECK(rejects<phase>(R"("shut")", "one of frozen, open"));
+  CAF_CHECK(rejects<float>("1e39", "range of a float"));
+  for (auto number : {-0.0f, 1e-45f, 7.038531e-26f, std::numeric_limits<float>::max(), -INFINITY})
+    CAF_CHECK(taken<float>(shown(number)).value() == encode(number));
+}
+
+CAF_TEST(a time point is exact or rejected) {
+  using instant = std::chrono::sys_time<std::chrono::milliseconds>;
+  using precise = std::chrono::sys_time<std::chrono::nanoseconds>;
+  CAF_CHECK_EQUAL(again<instant>("-750"), R"("1969-12-31T23:59:59.25Z")");
+  CAF_CHECK_EQUAL(again<instant>(R"("2030-01-01T01:00:00.500+02:30")"), R"("2029-12-31T22:30:00.5Z")");
+  CAF_CHECK_EQUAL(shown(instant::max()), "9223372036854775807");
+  for (auto time : {precise::min(), precise::max()})
+    CAF_CHECK(taken<precise>(shown(time)).value() == encode(time));
+  for (std::string text : {"2030-02-30T00:00:00Z", "2030-01-01T24:00:00Z", "2030-01-01T00:00:00",
+                           "2030-01-01T00:00:00.Z", "2030-01-01T00:00:00.0001Z", "2030-01-01T00:00:00+1", ""})
+    CAF_CHECK(rejects<instant>('"' + text + '"', "must be a time"));
+  CAF_CHECK(rejects<precise>(R"("2300-01-01T00:00:00Z")", "within the range"));
 }
 
 CAF_TEST(numbers keep all their bits) {
@@ -211,7 +259,7 @@ CAF_TEST(damaged JSON is rejected or gives bytes that decode) {
     auto at = random() % text.size();
     auto found = taken<everything>(damaged.replace(at, random() % 4, piece));
     accepted += found ? 1 : 0;
-    if (found && !(encode(decode<everything>(*found).value()) == *found))
+    if (found && !(detail::encode_trimmed(decode<everything>(*found).value()) == *found))
       CAF_FAIL(damaged);
   }
   CAF_CHECK(accepted > 100 && accepted < 1900);

@@ -142,7 +142,8 @@ CAF_TEST(each kind of exception undoes all that its handler has done) {
       do_everything(self, here, x.bob);
       ending.second(self, here);
     });
-    CAF_CHECK(code_of(response) == status::rejected);
+    CAF_CHECK(code_of(response)
+              == (ending.first.empty() || ending.first == "broken" ? status::handler_failed : status::rejected));
     CAF_CHECK(says(response, ending.first));
   }
   x.run_for(10s);
@@ -326,8 +327,8 @@ CAF_TEST(a key remembers a rejection) {
 CAF_TEST(a key belongs to one actor and one message) {
   probe_cluster x;
   must(x.call<probe>(x.ann, parcel{"1"}, {.key = "k"}));
-  CAF_CHECK(code_of(x.call<probe>(x.ann, parcel{"2"}, {.key = "k"})) == status::invalid_argument);
-  CAF_CHECK(code_of(x.call<probe>(x.ann, note{"1"}, {.key = "k"})) == status::invalid_argument);
+  CAF_CHECK(code_of(x.call<probe>(x.ann, parcel{"2"}, {.key = "k"})) == status::key_conflict);
+  CAF_CHECK(code_of(x.call<probe>(x.ann, note{"1"}, {.key = "k"})) == status::key_conflict);
   auto neighbour = x.name_in(x.first, "neighbour");
   must(x.call<probe>(neighbour, parcel{"2"}, {.key = "k"}));
   CAF_CHECK_EQUAL(x.notes(x.ann), "1");

@@ -1,0 +1,251 @@
+// Compares schemas. A new release must extend the union, so the next union is that release plus the retired roots, and
+// any two accepted releases are compatible.
+#include <algorithm>
+#include <deque>
+
+#include <spdlog/fmt/fmt.h>
+
+#include "actors/common/strings.hpp"
+#include "actors/durable/schema/schema.hpp"
+
+namespace kommander::durable {
+
+namespace {
+
+using member_list = std::vector<schema_member>;
+
+/// The outermost level of a type: `head<argument, argument>`.
+struct type_expression {
+  explicit type_expression(const std::string& text) : head{text.substr(0, text.find('<'))} {
+    std::size_t depth = 0;
+    for (auto start = head.size() + 1, at = start; at < text.size(); ++at) {
+      if (depth == 0 && (text[at] == ',' || text[at] == '>')) {
+        arguments.push_back(text.substr(start, at - start));
+        start = ++at + 1;
+      } else if (text[at] == '<' || text[at] == '>') {
+        text[at] == '<' ? ++depth : --depth;
+      }
+    }
+  }
+
+  /// Returns 0 unless this is an integer.
+  [[nodiscard]] std::uint64_t bits() const {
+    auto name = std::string_view{head}.substr(head.starts_with('u') ? 1 : 0);
+    return name.starts_with("int") ? parse_number(name.substr(3)).value_or(0) : 0;
+  }
+
+  std::string head;
+  std::vector<std::string> arguments;
+};
+
+bool is_definition(const std::string& title) {
+  return title.starts_with("struct ") || title.starts_with("enum ");
+}
+
+std::string without_suffix(const std::string& title) {
+  return title.substr(0, title.find('#'));
+}
+
+std::string name_in_title(const std::string& title) {
+  return without_suffix(title.substr(title.find(' ') + 1));
+}
+
+/// The depth of its recursion depends only on the stored schema, so the other one may be hostile.
+class schema_comparison {
+public:
+  /// A client may lack what is stored, because it orphans no data.
+  schema_comparison(const schema& stored, const schema& release, bool is_client)
+    : stored_{stored},
+      release_{release},
+      is_client_{is_client} {}
+
+  void compare_root(const std::string& title) {
+    root_ = title;
+    for (queue_.emplace_back(title, title); !queue_.empty(); queue_.pop_front()) {
+      const auto& [before, now] = queue_.front();
+      if (!stored_.sections.contains(before) || !release_.sections.contains(now))
+        conflict("the schema is damaged, because it does not define " + before + ": restore it");
+      else if (before.starts_with("enum "))
+        compare_enumerators(name_in_title(now), stored_.sections.at(before), release_.sections.at(now));
+      else
+        compare_fields(name_in_title(now), stored_.sections.at(before), release_.sections.at(now));
+    }
+  }
+
+  [[nodiscard]] failure error() const {
+    auto shown = std::span{conflicts}.first(std::min<std::size_t>(conflicts.size(), 5));
+    auto more = conflicts.size() - shown.size();
+    return {status::schema_conflict, "this release conflicts with the stored schema. " + join_with(shown, ". ")
+                                       + (more > 0 ? fmt::format(". Further conflicts: {}", more) : "")};
+  }
+
+  std::vector<std::string> conflicts, warnings;
+
+private:
+  void conflict(const std::string& text) {
+    conflicts.push_back("In the " + root_ + ", " + text.substr(0, 1000));
+  }
+
+  void compare_fields(const std::string& owner, const member_list& before, const member_list& now) {
+    for (std::size_t i = 0; i < before.size() && (i < now.size() || !is_client_); ++i) {
+      const auto& [name, type] = before[i];
+      if (i >= now.size() || now[i].name != name) // the later fields have probably just shifted
+        return conflict(fmt::format("{}.{} is stored as field {} with the type {}, but {}", owner, name, i + 1, type,
+                                    describe_displaced(owner, before, now, i)));
+      if (auto remedy = compare_types(type, now[i].type); !remedy.empty())
+        conflict(fmt::format("{}.{} is stored as {}, but is now {}: {}", owner, name, type, now[i].type, remedy));
+    }
+    for (auto i = before.size(); i < now.size() && !is_client_; ++i)
+      if (has_nonzero_default(now[i].type))
+        warnings.push_back(fmt::format("the new field {}.{} has a default that is not zero or empty, so it is always "
+                                       "written and prevents a rollback: use a zero default or a std::optional",
+                                       owner, now[i].name));
+  }
+
+  static std::string describe_displaced(const std::string& owner, const member_list& before, const member_list& now,
+                                        std::size_t at) {
+    if (auto moved = std::ranges::find(now, before[at].name, &schema_member::name); moved != now.end())
+      return fmt::format("is now field {} with the type {}: restore the order, and add new fields at the end",
+                         moved - now.begin() + 1, moved->type);
+    if (at >= now.size() || std::ranges::count(before, now[at].name, &schema_member::name) > 0)
+      return "is now missing: keep it in its place, as a kommander::retired<T> if it is no longer used";
+    return fmt::format("that is now {0} with the type {1}: restore it and add new fields at the end, or declare a "
+                       "rename with KOMMANDER_RENAMED({2}, {0} was {3})",
+                       now[at].name, now[at].type, owner, before[at].name);
+  }
+
+  void compare_enumerators(const std::string& owner, const member_list& before, const member_list& now) {
+    for (const auto& [name, number] : before) {
+      auto found = std::ranges::find(now, name, &schema_member::name);
+      if (found != now.end() && found->type != number)
+        conflict(fmt::format("{}::{} is stored as {}, but is now {}: restore its number, and add new enumerators at "
+                             "the end",
+                             owner, name, number, found->type));
+      auto takes_over = [&, &taken = number](const auto& x) {
+        return x.type == taken && std::ranges::count(before, x) == 0;
+      };
+      if (found == now.end() && (!is_client_ || std::ranges::any_of(now, takes_over)))
+        conflict(fmt::format("{0}::{1} is stored as {2}, but is now missing: keep it, or declare a rename with "
+                             "KOMMANDER_RENAMED({0}, new_name was {1})",
+                             owner, name, number));
+    }
+    if (now.size() > before.size())
+      warnings.push_back("the enum " + owner
+                         + " has a new enumerator, which an older release reads as a plain number: "
+                           "use it only when you will no longer roll back");
+  }
+
+  /// Returns the remedy if the types conflict. Queues the structs and enums within them.
+  std::string compare_types(const std::string& stored_type, const std::string& release_type) {
+    type_expression before{stored_type}, now{release_type};
+    auto had = before.arguments.size(), has = now.arguments.size();
+    if (is_definition(before.head) && is_definition(now.head) && before.head[0] == now.head[0]) {
+      // Two structs with the same fields can mean different things, for example in a variant.
+      if (before.head.starts_with("struct ") && without_suffix(before.head) != without_suffix(now.head))
+        return fmt::format("restore the type, or declare a rename with KOMMANDER_FIELDS_AS({}, \"{}\", ...)",
+                           name_in_title(now.head), name_in_title(before.head));
+      if (seen_.emplace(before.head, now.head).second)
+        queue_.emplace_back(before.head, now.head);
+      return {};
+    }
+    if ((before.head == "nonzero_default") != (now.head == "nonzero_default"))
+      return "restore the type and its default, because a zero is not stored if the default is zero too";
+    if (release_type == "ref" && before.head == "ref" && had > 0 && !is_client_)
+      return "include the definition of the referenced actor wherever this struct is used";
+    auto is_widened =
+      before.bits() > 0 && now.bits() > (is_client_ ? 0 : before.bits()) && before.head[0] == now.head[0];
+    auto may_grow = before.head == "variant" || before.head == "ref" || before.head == "bool"
+                    || before.bits() > 0; // an enum may gain names
+    if ((before.head != now.head && !is_widened) || (had != has && !(may_grow && (has > had || is_client_))))
+      return is_definition(queue_.front().first) ? "restore the type, and append a new field with the new one"
+                                                 : "restore the type, and add a new message for the new one";
+    for (std::size_t i = 0; i < std::min(had, has); ++i)
+      if (auto remedy = compare_types(before.arguments[i], now.arguments[i]); !remedy.empty())
+        return remedy;
+    return {};
+  }
+
+  bool has_nonzero_default(const std::string& text) const {
+    type_expression type{text};
+    auto holds = [this](const std::string& part) { return has_nonzero_default(part); };
+    if (auto found = release_.sections.find(text); found != release_.sections.end())
+      return std::ranges::any_of(found->second, holds, &schema_member::type);
+    return type.head == "nonzero_default" || (type.head == "tuple" && std::ranges::any_of(type.arguments, holds));
+  }
+
+  const schema& stored_;
+  const schema& release_;
+  bool is_client_;
+  std::string root_;
+  std::deque<std::pair<std::string, std::string>> queue_; ///< Titles in both schemas.
+  std::set<std::pair<std::string, std::string>> seen_;
+};
+
+/// Copies retired roots, with their structs and enums, into the next union.
+struct section_copier {
+  const schema& from;
+  schema& to;
+  std::map<std::string, std::string> titles = {};
+
+  /// Takes a title or a type, and returns its spelling in `to`.
+  std::string copy(const std::string& text) {
+    if (!from.sections.contains(text)) {
+      type_expression type{text};
+      auto arguments = join_with(type.arguments, ", ", [this](const std::string& x) { return copy(x); });
+      return arguments.empty() ? text : type.head + "<" + arguments + ">";
+    }
+    if (!titles.contains(text)) {
+      auto& members = to.sections[titles[text] = to.add_section(is_definition(text) ? without_suffix(text) : text)];
+      for (const auto& member : from.sections.at(text))
+        members.push_back({member.name, copy(member.type)});
+    }
+    return titles[text];
+  }
+};
+
+} // namespace
+
+failure_or<catalog> accept(const catalog& current, const schema& release, std::vector<std::string>* warnings) {
+  if (std::ranges::count(current.accepted, fingerprint(release)) > 0)
+    return current;
+  catalog next{{release.sections}, current.accepted};
+  schema_comparison comparison{current.known, release, false};
+  section_copier copier{current.known, next.known};
+  for (const auto& [title, members] : current.known.sections) {
+    if (is_definition(title))
+      continue;
+    if (release.sections.contains(title)) {
+      comparison.compare_root(title);
+      continue;
+    }
+    copier.copy(title);
+    auto name = name_in_title(title);
+    auto goes_with_actor =
+      title.starts_with("message ") && !release.sections.contains("actor " + name.substr(0, name.find('.')));
+    if (!goes_with_actor && !release.retired.contains(name))
+      comparison.conflicts.push_back(
+        fmt::format("The {} is missing, which would orphan its data: restore it, declare a rename with "
+                    "KOMMANDER_FIELDS_AS(new_name, \"{}\", ...), or add \"{}\" to durable_options::retired",
+                    title, name.substr(name.find('.') + 1), name));
+  }
+  if (!comparison.conflicts.empty())
+    return comparison.error();
+  if (warnings != nullptr)
+    *warnings = std::move(comparison.warnings);
+  if (next.accepted.size() >= accepted_schemas_max)
+    next.accepted.erase(next.accepted.begin());
+  next.accepted.push_back(fingerprint(release));
+  return next;
+}
+
+failure_or<done> check_client(const catalog& current, const schema& client) {
+  schema_comparison comparison{current.known, client, true};
+  for (const auto& [title, members] : client.sections)
+    if (title.starts_with("message ") && current.known.sections.contains(title))
+      comparison.compare_root(title);
+  if (!comparison.conflicts.empty())
+    return comparison.error();
+  return done{};
+}
+
+} // namespace kommander::durable

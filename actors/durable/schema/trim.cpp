@@ -1,0 +1,225 @@
+#include "actors/durable/schema/trim.hpp"
+
+#include <atomic>
+#include <map>
+#include <memory>
+
+namespace kommander::durable {
+
+namespace {
+
+using detail::shape;
+using detail::zero_map;
+using field_counts = std::map<const shape*, std::size_t>;
+
+/// A reader's memory limit shrinks with the data, down to 64 MiB. The other half is for fields of later releases.
+constexpr std::uint64_t trimmed_memory_max = std::uint64_t{32} << 20;
+
+/// Copies an encoded value without some trailing fields of its structs. Safe on untrusted input.
+struct field_trimmer {
+  detail::value_reader in;
+  const field_counts* fixed =
+    nullptr;                    ///< If set, a struct keeps this many fields, or else all. Otherwise, the used ones.
+  field_counts* used = nullptr; ///< If set, receives the most fields that each struct has kept.
+  std::string_view pending = in.rest();
+  std::string out = {};
+  std::uint64_t memory = 0;
+
+  /// Returns true if the value is zero. `defaults` is null where the reader constructs a fresh value.
+  bool copy(const shape& type, const zero_map* defaults = nullptr) {
+    switch (type.is) {
+      case shape::form::timestamp: in.get_fixed(); [[fallthrough]];
+      case shape::form::flag:
+      case shape::form::integer: in.get_unsigned(); return flush();
+      case shape::form::real: in.get_fixed(type.size); return flush();
+      case shape::form::text: in.get_text(); return flush();
+      case shape::form::table: return copy(detail::shape_of<detail::table_head>());
+      case shape::form::structure: return copy_struct(type, defaults);
+      case shape::form::pair:
+      case shape::form::tuple: return copy_parts(type, defaults);
+      case shape::form::variant: {
+        auto index = in.get_unsigned(type.parts.size() - 1);
+        flush();
+        return copy(type.parts[index].source()) && index == 0;
+      }
+      default: return copy_elements(type); // an optional has 0 or 1 element
+    }
+  }
+
+  /// Copies the bytes that were just read, and returns true if all are 0. So -0.0 is not zero.
+  bool flush() {
+    auto read = pending.substr(0, pending.size() - in.rest().size());
+    pending = in.rest();
+    out += read;
+    return read.find_first_not_of('\0') == std::string_view::npos;
+  }
+
+  bool copy_parts(const shape& type, const zero_map* defaults) {
+    auto is_zero = true;
+    for (std::size_t i = 0; i < type.parts.size(); ++i)
+      is_zero &= copy(type.parts[i].source(), defaults != nullptr ? &defaults->parts[i] : nullptr);
+    return is_zero;
+  }
+
+  bool copy_elements(const shape& type) {
+    auto count = in.get_count();
+    auto is_zero = flush() || type.is == shape::form::array;
+    for (memory += count * type.element_memory; count > 0 && in.ok(); --count)
+      is_zero &= copy_parts(type, nullptr);
+    return is_zero;
+  }
+
+  bool copy_struct(const shape& type, const zero_map* defaults) {
+    auto outer = in.at;
+    auto found = in.begin_struct(type.name);
+    in.expect_known("field", found, type.parts.size());
+    if (!in.ok())
+      return false;
+    flush();
+    if (defaults == nullptr && fixed == nullptr)
+      defaults = &zero_defaults(type);
+    auto limit = fixed != nullptr && fixed->contains(&type) ? fixed->at(&type) : found;
+    std::size_t start = out.size(), end = start, kept = 0;
+    auto are_zero = true;
+    for (std::size_t i = 0; i < type.parts.size(); ++i) {
+      const auto* preset = defaults != nullptr ? &defaults->parts[i] : nullptr;
+      auto has_zero_default = preset != nullptr && preset->is_zero;
+      auto is_zero = i < found ? copy(type.parts[i].source(), preset) : has_zero_default;
+      are_zero &= is_zero;
+      if (i < limit && !(is_zero && has_zero_default)) {
+        kept = i + 1;
+        end = out.size();
+      }
+    }
+    out.resize(end);
+    out[start - 1] = static_cast<char>(kept); // a field count takes one byte
+    if (used != nullptr)
+      (*used)[&type] = std::max((*used)[&type], kept);
+    in.at = outer;
+    return are_zero;
+  }
+
+  /// Reads a value with all its fields, and clears `is_zero` wherever it is not zero.
+  bool mark(const shape& type, zero_map& zeros) {
+    if (type.is == shape::form::structure) {
+      in.get_count();
+      flush();
+    } else if (type.is != shape::form::pair && type.is != shape::form::tuple) {
+      return zeros.is_zero &= copy(type);
+    }
+    zeros.parts.resize(type.parts.size());
+    for (std::size_t i = 0; i < type.parts.size(); ++i)
+      zeros.is_zero &= mark(type.parts[i].source(), zeros.parts[i]);
+    return zeros.is_zero;
+  }
+};
+
+std::uint64_t payload_digest(const std::string& type, bytes payload) {
+  return hash64(encode(detail::packed{type, std::move(payload)}).view());
+}
+
+/// Kommander 0.9 hashed all fields that the sender's structs had. So this tries each combination of field counts that
+/// drops only unused fields, beginning with the counts of this release.
+bool matches_untrimmed(const shape& type, const detail::packed& message, std::uint64_t digest) {
+  auto full = with_all_fields(type, message.payload.view());
+  field_counts used, counts;
+  field_trimmer{detail::value_reader{full.view()}, nullptr, &used}.copy(type);
+  for (const auto& each : used)
+    counts[each.first] = each.first->parts.size();
+  for (auto attempts = std::min<std::size_t>(4096, (std::size_t{16} << 20) / full.size()); attempts > 0; --attempts) {
+    field_trimmer candidate{detail::value_reader{full.view()}, &counts};
+    candidate.copy(type);
+    if (payload_digest(message.type, bytes{std::move(candidate.out)}) == digest)
+      return true;
+    auto digit = counts.begin();
+    for (; digit != counts.end() && digit->second == used[digit->first]; ++digit)
+      digit->second = digit->first->parts.size();
+    if (digit == counts.end())
+      break;
+    --digit->second;
+  }
+  return false;
+}
+
+} // namespace
+
+bool is_well_formed(const shape& type, std::string_view data) {
+  const field_counts all;
+  field_trimmer trimmer{detail::value_reader{data}, &all};
+  trimmer.copy(type);
+  auto error = trimmer.in.finish();
+  return !error || error->code == status::unknown_fields;
+}
+
+bytes with_all_fields(const shape& type, std::string_view data) {
+  detail::value_reader in{data};
+  detail::value_writer out;
+  type.rewrite(in, out);
+  if (auto error = in.finish())
+    throw failure{is_well_formed(type, data) ? status::unknown_fields : error->code, error->message};
+  return out.finish();
+}
+
+const zero_map& zero_defaults(const shape& type) {
+  const auto* known = std::atomic_ref{type.defaults}.load();
+  if (known != nullptr)
+    return *known;
+  auto zeros = std::make_unique<zero_map>();
+  const field_counts all;
+  for (auto i = 0; i < 2; ++i) // a default that comes from a counter is 0 only once
+    field_trimmer{detail::value_reader{with_all_fields(type, {"\0", 1}).view()}, &all}.mark(type, *zeros);
+  return std::atomic_ref{type.defaults}.compare_exchange_strong(known, zeros.get()) ? *zeros.release() : *known;
+}
+
+std::uint64_t message_digest(const detail::durable_handler* handler, const detail::packed& message) {
+  try {
+    if (handler != nullptr)
+      return payload_digest(message.type, detail::trim(handler->message_shape, message.payload));
+  } catch (...) { // a constructor has thrown, which the handler's run will report
+  }
+  return payload_digest(message.type, message.payload);
+}
+
+bool matches_digest(const detail::durable_handler* handler, const detail::packed& message, std::uint64_t digest) {
+  try {
+    return digest == payload_digest(message.type, message.payload) || digest == message_digest(handler, message)
+           || (handler != nullptr && matches_untrimmed(handler->message_shape(), message, digest));
+  } catch (...) { // this release cannot decode the message
+    return false;
+  }
+}
+
+} // namespace kommander::durable
+
+namespace kommander::detail {
+
+const shape& shape::make(void (*fill)(shape&)) {
+  auto made = std::make_unique<shape>();
+  fill(*made);
+  return *made.release();
+}
+
+void shape::add(const char* field, shape_source source) {
+  parts.push_back({field, source});
+}
+
+void shape::add_enumerator(const char* text, std::uint64_t bits) {
+  enumerators.push_back({text, bits});
+}
+
+std::string shape::number_of(const enumerator& x) const {
+  return min < 0 ? std::to_string(static_cast<std::int64_t>(x.bits)) : std::to_string(x.bits);
+}
+
+bytes trim(shape_source type, const bytes& data) {
+  if (type().parts.empty())
+    return data;
+  durable::field_trimmer trimmer{value_reader{data.view()}};
+  trimmer.out.reserve(data.size());
+  trimmer.copy(type());
+  if (trimmer.in.finish() || trimmer.memory > durable::trimmed_memory_max || trimmer.out.size() == data.size())
+    return data;
+  return bytes{std::move(trimmer.out)};
+}
+
+} // namespace kommander::detail
