@@ -44,12 +44,31 @@ public:
     return true;
   }
 
+  void abandon(std::thread::id id) {
+    std::shared_ptr<void> resource;
+    std::unique_lock lock{mutex_};
+    auto stuck = std::ranges::find(runners_, id, [](const runner& each) { return each.thread.get_id(); });
+    if (stuck == runners_.end())
+      return;
+    stuck->thread.detach();
+    stuck->is_abandoned = true;
+    resource = std::move(stuck->job->resource);
+    abandoned_.splice(abandoned_.end(), runners_, stuck);
+    if (!ready_.empty() && add_runner()) {
+      idle_.pop_back();
+      assign_job(runners_.back(), lock);
+    }
+  }
+
   void finish() {
     std::unique_lock lock{mutex_};
     is_finished_ = true;
     for (auto* each : idle_)
       each->wakeup.notify_one();
-    auto threads = std::exchange(threads_, {});
+    std::vector<std::thread> threads;
+    for (auto& each : runners_)
+      if (each.thread.joinable())
+        threads.push_back(std::move(each.thread));
     lock.unlock();
     for (auto& each : threads)
       each.join();
@@ -62,6 +81,8 @@ private:
   struct runner {
     std::condition_variable wakeup;
     std::optional<pool_job> job;
+    std::thread thread; ///< Only without a system.
+    bool is_abandoned = false;
   };
 
   bool add_runner() {
@@ -70,7 +91,7 @@ private:
     auto* added = &runners_.emplace_back();
     try {
       if (options_.system == nullptr)
-        threads_.emplace_back([this, added] { serve(*added); });
+        added->thread = std::thread{[pool = shared_from_this(), added] { pool->serve(*added); }};
       else if (options_.dedicated_threads)
         options_.system->spawn<caf::detached>(
           [pool = shared_from_this(), added](caf::blocking_actor*) { pool->serve(*added); });
@@ -85,6 +106,8 @@ private:
   void serve(runner& self) {
     for (;;) {
       std::unique_lock lock{mutex_};
+      if (self.is_abandoned)
+        return void(abandoned_.remove_if([&](const runner& each) { return &each == &self; }));
       self.wakeup.wait(lock, [&] { return self.job || is_finished_; });
       if (!self.job)
         return;
@@ -122,6 +145,8 @@ private:
     std::unique_lock lock{mutex_};
     if (options_.serial_by_key)
       release_key(queues_.find(key));
+    if (self.is_abandoned)
+      return;
     if (ready_.empty())
       idle_.push_back(&self);
     else
@@ -158,9 +183,8 @@ private:
   std::mutex mutex_;                      ///< Protects the fields below, except for the job of a busy runner.
   queue_map queues_;                      ///< Waiting jobs. A serial key stays here while its job runs.
   std::deque<queue_map::iterator> ready_; ///< Keys whose first job needs only a runner.
-  std::list<runner> runners_;
+  std::list<runner> runners_, abandoned_;
   std::vector<runner*> idle_; ///< A stack, so that a light load stays on one warm thread.
-  std::vector<std::thread> threads_;
   std::size_t queued_weight_ = 0;
   std::size_t cancellable_ = 0; ///< Number of waiting jobs with `is_needed`.
   std::size_t sweep_at_ = 64;   ///< Value of `cancellable_` at which cancelled jobs are purged.
@@ -179,13 +203,17 @@ bool blocking_pool::submit(pool_job job) {
 }
 
 void blocking_pool::request(caf::scheduled_actor& self, std::string key, std::function<void()> work,
-                            std::function<void(const caf::error&)> on_done, std::chrono::milliseconds timeout) {
+                            std::function<void(const caf::error&)> on_done, std::chrono::milliseconds timeout,
+                            std::shared_ptr<void> resource) {
   auto id = self.new_request_id(caf::message_priority::normal);
   cafx::await_response(
     self, id, [on_done = std::move(on_done)](cafx::message_content*, const caf::error& error) { on_done(error); },
     timeout);
-  auto respond = [to = caf::strong_actor_ptr{self.ctrl()}, id](auto response) {
-    cafx::enqueue(to, nullptr, caf::make_message(std::move(response)), nullptr, id.response_id());
+  auto requester =
+    std::make_shared<std::pair<caf::strong_actor_ptr, std::shared_ptr<void>>>(self.ctrl(), std::move(resource));
+  auto respond = [weak = std::weak_ptr{requester}, id](auto response) {
+    if (auto to = weak.lock())
+      cafx::enqueue(to->first, nullptr, caf::make_message(std::move(response)), nullptr, id.response_id());
   };
   auto run = [respond, work = std::move(work)]() mutable {
     try {
@@ -195,9 +223,13 @@ void blocking_pool::request(caf::scheduled_actor& self, std::string key, std::fu
       respond(cafx::exception_response(std::current_exception()));
     }
   };
-  if (!submit({std::move(key), std::move(run)}))
+  if (!submit({.key = std::move(key), .run = std::move(run), .resource = requester}))
     respond(cafx::status_error(status::errored,
                                "a thread pool is full or cannot start a thread: check the process's thread limit"));
+}
+
+void blocking_pool::abandon(std::thread::id thread) {
+  state_->abandon(thread);
 }
 
 void blocking_pool::finish() {

@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <thread>
 
 #include <caf/fwd.hpp>
 
@@ -29,6 +30,7 @@ struct pool_job {
   /// Optional. The pool drops the job if this returns false. It may run under the pool's lock, and must not throw.
   std::function<bool()> is_needed = {};
   std::size_t weight = 1;
+  std::shared_ptr<void> resource = {}; ///< Released when the job has finished, or when its thread is abandoned.
 };
 
 /// Jobs start in FIFO order per key, round-robin across keys. Any thread may submit them, including the pool's own.
@@ -44,7 +46,12 @@ public:
   /// Runs `work` on the pool, destroys it, and then runs `on_done` in `self`, like the response handler of a request.
   /// The error is set if the job is rejected, throws, or exceeds `timeout` (0: none), which does not cancel it.
   void request(caf::scheduled_actor& self, std::string key, std::function<void()> work,
-               std::function<void(const caf::error&)> on_done, std::chrono::milliseconds timeout = {});
+               std::function<void(const caf::error&)> on_done, std::chrono::milliseconds timeout = {},
+               std::shared_ptr<void> resource = {});
+
+  /// Replaces a thread that is stuck in a job, in a pool without a `system` or serial keys. `finish` does not wait for it, its `request`
+  /// gets no response, and it exits if the job ever returns. The caller must know that the job is still running.
+  void abandon(std::thread::id thread);
 
   /// Rejects further jobs. The threads run the accepted ones and exit. With a `system` this never blocks, so an actor
   /// or a job may call it. The destructor calls it too.

@@ -53,6 +53,11 @@ status_row row_of(status code) noexcept {
     case status::partly_applied: return {"partly_applied", retry::only_with_session};
     case status::unknown_fields: return {"unknown_fields", retry::see_reason};
     case status::not_found: return {"not_found", retry::never};
+    case status::handler_failed: return {"handler_failed", retry::never};
+    case status::suspended: return {"suspended", retry::after_change};
+    case status::key_conflict: return {"key_conflict", retry::never};
+    case status::schema_conflict: return {"schema_conflict", retry::never};
+    case status::version_conflict: return {"version_conflict", retry::never};
   }
   return {"invalid", retry::only_with_session};
 }
@@ -76,7 +81,7 @@ proposal_outcome outcome(status code) noexcept {
     return proposal_outcome::applied;
   if (code == status::rejected)
     return proposal_outcome::rejected;
-  auto is_unknown = code == status::result_lost || code == status::worker_failed
+  auto is_unknown = code == status::result_lost || code == status::worker_failed || code == status::key_conflict
                     || retry_of(code) == retry::only_with_session || retry_of(code) == retry::new_session;
   return is_unknown ? proposal_outcome::unknown : proposal_outcome::not_applied;
 }

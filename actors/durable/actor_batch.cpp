@@ -15,6 +15,43 @@ static_assert(write_set_bytes_target + durable_outcome_bytes_max + durable_state
 /// A batch starts no more handlers after this time, so that its write set meets its deadline.
 constexpr millis batch_time_max = std::chrono::seconds{1};
 
+/// Enters the store for each access rather than for a whole batch, so that a handler that hangs does not keep it open.
+class transient_rows final : public key_rows {
+public:
+  transient_rows(const host_context& context, const batch_job& job) : context_{context}, job_{job} {}
+
+  [[nodiscard]] std::optional<row> get(std::string_view name) const override {
+    std::optional<row> found;
+    read([&](const key_rows& rows) { found = rows.get(name); });
+    if (found && name.starts_with(static_cast<char>(row_kind::record)))
+      record_ = found->value;
+    return found;
+  }
+
+  void scan(const name_range& names, const row_visitor& visit) const override {
+    read([&](const key_rows& rows) { rows.scan(names, visit); });
+  }
+
+private:
+  void read(const std::function<void(const key_rows&)>& reader) const {
+    supervisor::read_disk([&] { context_.read(key_hash_, reader); });
+    if (!job_.is_fenced)
+      return;
+    // Others may now change the actor, and rows that do not match its state could crash a correct handler.
+    bytes latest;
+    context_.read(key_hash_, [&](const key_rows& rows) {
+      latest = rows.get(name_of(row_kind::record, job_.actor)).value_or(row{}).value;
+    });
+    if (latest != record_)
+      throw run_aborted{"the actor has changed under a fenced batch"};
+  }
+
+  const host_context& context_;
+  const batch_job& job_;
+  std::uint32_t key_hash_ = hash_of(job_.actor);
+  mutable bytes record_;
+};
+
 } // namespace
 
 actor_batch::actor_batch(const host_context& context, actor_rows& rows, const batch_job& job)
@@ -33,12 +70,13 @@ batch_outcome actor_batch::run() {
   auto state_before = record_.state;
   for (auto next = job_.inputs.begin(); next != job_.inputs.end() && !is_full(); ++next)
     outcome_.results.push_back(std::visit([this](const auto& input) { return handle(input); }, **next));
-  if (rows_.size() != 0) {
+  handlers_.unload();
+  if (rows_.size() != 0 || record_.state != state_before) {
     write_record();
     if (writes_.before != 0) // versions never recur, so even a very slow handler can still commit
       writes_.deadline = now() + write_set_ttl;
     writes_.deadline = std::min(writes_.deadline, request_deadline_);
-    outcome_.is_removal = is_removal(state_before);
+    outcome_.is_removal |= is_removal(state_before);
     writes_.changes = rows_.take_changes();
     outcome_.payload = encode(writes_);
     for (const auto& each : writes_.changes) {
@@ -58,7 +96,13 @@ bool actor_batch::is_full(std::size_t more) const noexcept {
 }
 
 actor_response actor_batch::run_handler(const packed& message, std::optional<durable_id> sender,
-                                        const std::optional<std::string>& rejection, const backlog* admission) {
+                                        const std::optional<detail::rejection_info>& rejection,
+                                        const backlog* admission) {
+  if (job_.is_fenced)
+    throw run_aborted{"the batch has been fenced"};
+  if (auto reason = find_suspension(message.type))
+    return {status::suspended, bytes{*reason}};
+  job_.has_run_handler = true;
   auto result = handlers_.run(message, std::move(sender), rejection, admission);
   is_time_budget_spent_ = now() > started_at_ + batch_time_max;
   return result;
@@ -86,7 +130,9 @@ void actor_batch::write_record() {
 }
 
 batch_outcome run_batch(const host_context& context, const batch_job& job) {
-  return context.with_rows(job.actor, [&](actor_rows& rows) { return actor_batch{context, rows, job}.run(); });
+  transient_rows stored{context, job};
+  actor_rows rows{stored, job.actor};
+  return actor_batch{context, rows, job}.run();
 }
 
 } // namespace kommander::durable

@@ -19,7 +19,8 @@ struct due_row {
   std::string name;
 };
 
-using actor_input = std::variant<request_batch, inbox_input, due_row, effect_result, resolve_request>;
+using actor_input =
+  std::variant<request_batch, inbox_input, due_row, effect_result, resolve_request, repair_actor, incident>;
 using input_result = std::variant<std::monostate, request_batch_result, push_result, actor_response>;
 
 /// Everything that a batch needs from its host's state, as of its start.
@@ -28,6 +29,9 @@ struct batch_job {
   std::vector<std::shared_ptr<const actor_input>> inputs;
   millis committed_time = {}; ///< The partition has a committed entry at or after this time.
   std::shared_ptr<const backlog> admission;
+  bool follows_fence = false;          ///< True if a fenced batch of this actor may still be running.
+  std::atomic<bool> is_fenced = false; ///< Set by the host, which then ignores the outcome.
+  mutable std::atomic<bool> has_run_handler = false;
 };
 
 struct batch_outcome {
@@ -37,7 +41,7 @@ struct batch_outcome {
   bool needs_read_barrier = false; ///< Results must wait for the commit or, without a write set, for a read barrier.
   earliest_deadlines deadlines = {};
   post_commit_actions post_commit = {};
-  bool is_removal = false; ///< True if the write set destroys the actor or shrinks its rows.
+  bool is_removal = false; ///< True if the write set may use the disk reserve.
 };
 
 /// Handles inputs from the front until the write set is large. Throws on a disk error.
@@ -57,7 +61,8 @@ private:
   [[nodiscard]] millis now() const;
   [[nodiscard]] bool is_full(std::size_t more = 0) const noexcept;
   actor_response run_handler(const packed& message, std::optional<durable_id> sender = {},
-                             const std::optional<std::string>& rejection = {}, const backlog* admission = nullptr);
+                             const std::optional<detail::rejection_info>& rejection = {},
+                             const backlog* admission = nullptr);
   void put_receipt(std::string name, bytes value, const std::optional<row_change>& stored, millis deadline);
   [[nodiscard]] bool is_removal(const std::optional<bytes>& state_before) const;
   void write_record();
@@ -72,7 +77,7 @@ private:
 
   // inbox_dedup.cpp
   input_result handle(const inbox_input& input);
-  void post(const durable_id& to, packed message, std::optional<std::string> rejection = {});
+  void post(const durable_id& to, packed message, const std::optional<detail::rejection_info>& rejection = {});
   std::string deliver(const durable_id& sender, const envelope& next);
 
   // timers.cpp
@@ -88,6 +93,18 @@ private:
   void add_dead_letter(const durable_id& receiver, packed message, std::string reason);
   input_result handle(const resolve_request& input);
 
+  // repairs.cpp
+  [[nodiscard]] std::optional<std::string> find_suspension(const std::string& handler) const;
+  void suspend(const incident& cause);
+  void resume();
+  void overrule_incidents();
+  input_result handle(const incident& input);
+  input_result handle(const repair_actor& input);
+  failure_or<repair_result> repair(const repair_actor& input);
+  failure_or<repair_result> replace_state(const detail::durable_type& type, const repair_actor& input);
+  failure_or<repair_result> send_as_operator(const detail::durable_type& type, const repair_actor& input);
+  failure_or<repair_result> purge(const repair_actor& input);
+
   const host_context& context_;
   const batch_job& job_;
   millis started_at_ = now();
@@ -97,6 +114,7 @@ private:
   actor_record record_;
   handler_invoker handlers_;
   millis request_deadline_ = millis::max(); ///< Earliest deadline of the request batches in the write set.
+  const repair_actor* repair_ = nullptr;
   bool is_outbox_counted_ = false;
   bool is_time_budget_spent_ = false;
 };

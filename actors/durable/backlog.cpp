@@ -17,8 +17,8 @@ constexpr std::size_t overdue_targets_max = 32;
 
 } // namespace
 
-void backlog::add(due_queue queue, item next) {
-  if (next.age >= overdue_age)
+void backlog::add(due_queue queue, item next, bool is_suspended) {
+  if (next.age >= overdue_age && !is_suspended)
     if (auto& targets = overdue_[{queue, next.target.type, detail::flow_of_key(hash_of(next.target))}];
         targets.size() < overdue_targets_max)
       ++targets[next.target.name];

@@ -16,12 +16,14 @@ public:
     millis age = {};
   };
 
-  void add(due_queue queue, item next);
+  /// Work that waits for a suspension congests nothing, or it would lock out healthy actors and handlers.
+  void add(due_queue queue, item next, bool is_suspended = false);
 
   /// Returns why a request from outside may not add work for this target. Unset if it may.
   [[nodiscard]] std::optional<std::string> congestion(due_queue queue, const durable_id& target) const;
 
   std::map<std::pair<due_queue, std::string>, item> oldest; ///< By queue and by the owner's type.
+  std::vector<incident> suspended;                          ///< The first few suspended actors.
   bool awaits_upgrade = false;                              ///< True while the partition has an older rules version.
 
 private:

@@ -28,7 +28,11 @@ input_result actor_batch::handle(const resolve_request& input) {
     return actor_response{
       status::not_found,
       bytes{describe_actor(rows_.actor()) + " does not have this problem any longer; list the problems again"}};
-  if (parts.kind == row_kind::channel && discard) {
+  if (parts.kind == row_kind::suspension && discard)
+    return actor_response{status::invalid_argument, bytes{"a suspension cannot be deleted; resume the actor instead"}};
+  if (parts.kind == row_kind::suspension) {
+    resume();
+  } else if (parts.kind == row_kind::channel && discard) {
     rows_.erase(subject->name);
     rows_.put(name, encode(channel_row{}), now());
   } else if (discard) {

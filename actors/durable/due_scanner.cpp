@@ -13,6 +13,8 @@ constexpr millis audit_interval_min{1000}, audit_interval_max{60'000};
 constexpr int audit_pages_max = 256;
 constexpr millis audit_delay_per_page{25}, audit_recent_window{60'000};
 
+constexpr std::size_t named_suspensions_max = 8;
+
 /// Bookkeeping is read this late, so that it comes in larger pages and its guards have expired.
 constexpr millis bookkeeping_lag{100};
 
@@ -34,7 +36,7 @@ row_change expire_record(const host_context& context, const durable_id& actor, c
       rows.scan(kind, [&](const auto&, const auto&) { return !(found = true); });
       return found;
     };
-    if (has(row_kind::effect) || has(row_kind::dead_letter) || has(row_kind::garbage))
+    if (has(row_kind::effect) || has(row_kind::dead_letter) || has(row_kind::garbage) || has(row_kind::suspension))
       return {stored.name, stored.value};
     if (has(row_kind::outbox))
       return {stored.name, stored.value, false, time_of(context.now()) + audit_interval_max};
@@ -55,6 +57,19 @@ row_change expire(const host_context& context, const row_name& parts, const row&
     if (auto receipt = decode<request_receipt>(content); receipt && time_of(context.now()) <= receipt->keep_until)
       return {stored.name, stored.value, false, receipt->keep_until};
   return {stored.name};
+}
+
+/// True for a timer or effect that stays due until a suspension ends.
+bool is_suspended(const host_context& context, const row& stored) {
+  auto parts = parse_name(stored.name).value_or(row_name{});
+  std::string handler;
+  if (auto timer = parts.kind == row_kind::timer ? decode<timer_row>(unpack_guarded(stored.value).content) : failure{})
+    handler = timer->message.type;
+  else if (auto effect = parts.kind == row_kind::effect ? decode<effect_row>(stored.value) : failure{})
+    handler = effect->effect.type;
+  return !handler.empty() && context.with_rows(parts.actor, [&](const actor_rows& rows) {
+    return context.find_suspension(rows, handler);
+  });
 }
 
 void classify(const host_context& context, due_queue queue, row& stored, due_work& to) {
@@ -79,6 +94,7 @@ void classify(const host_context& context, due_queue queue, row& stored, due_wor
         to.channels.emplace_back(parts->actor, parts->peer());
       break;
     case due_queue::inbox: to.inbox_receipts.push_back(std::move(stored)); break;
+    case due_queue::suspensions: break;
     case due_queue::expiry: to.expiries.push_back({expire(context, *parts, stored), hash64(stored.value.view())});
   }
 }
@@ -89,21 +105,35 @@ struct audit_result {
   int pages = 0;
 };
 
-void measure(const row& stored, millis now, backlog& to) {
+void measure(const host_context& context, const row& stored, millis now, backlog& to) {
   auto parts = parse_name(stored.name).value_or(row_name{});
   auto lateness = now - std::chrono::floor<millis>(*stored.deadline);
+  auto has_suspended_handler = [&] {
+    auto suspended = context.app->supervision->suspended_types();
+    auto sent = suspended->types.empty() ? failure{} : decode<envelope>(stored.value);
+    return sent && suspended->find(parts.peer().type, sent->message.type);
+  };
   if (parts.kind == row_kind::timer)
-    to.add(due_queue::timers, {parts.actor, parts.actor, lateness});
+    to.add(due_queue::timers, {parts.actor, parts.actor, lateness}, is_suspended(context, stored));
   else if (parts.kind == row_kind::outbox)
-    to.add(due_queue::messages, {parts.actor, parts.peer(), lateness + push_retry_delay});
+    to.add(due_queue::messages, {parts.actor, parts.peer(), lateness + push_retry_delay}, has_suspended_handler());
   else if (auto effect = parts.kind == row_kind::effect ? decode<effect_row>(stored.value) : failure{})
-    to.add(due_queue::effects, {parts.actor, {effect->effect.type, {}}, now - effect->time});
+    to.add(due_queue::effects, {parts.actor, {effect->effect.type, {}}, now - effect->time},
+           lateness > millis{0} && is_suspended(context, stored));
 }
 
 audit_result audit(const host_context& context) {
   audit_result result;
   auto now = time_of(context.now());
+  row_storage::deadline_page suspended{{}, row_storage::deadline_cursor{}};
+  for (int i = 0; i < audit_pages_max && suspended.rows.empty() && suspended.next; ++i)
+    suspended = read_page(context, due_queue::suspensions, *suspended.next, steady_time_max);
+  for (const auto& each : suspended.rows)
+    if (auto cause = decode<incident>(each.value); cause && result.found.suspended.size() < named_suspensions_max)
+      result.found.suspended.push_back(*cause);
   for (auto queue : due_queues) {
+    if (queue == due_queue::suspensions)
+      continue;
     auto& head = result.heads[static_cast<std::size_t>(queue)];
     time_span end = queue == due_queue::effects ? steady_time_max : now; // an effect also ages during its backoff
     auto last_page = result.pages + (queue < due_queue::inbox ? audit_pages_max : 1);
@@ -115,7 +145,7 @@ audit_result audit(const host_context& context) {
       result.pages += page.rows.empty() ? 0 : 1;
       for (const auto& each : page.rows) {
         head = head.value_or(*each.deadline);
-        measure(each, now, result.found);
+        measure(context, each, now, result.found);
       }
     }
     if (!head && page.next)
@@ -140,11 +170,12 @@ void due_scanner::read_next_page(due_queue queue, bool is_retry, time_span end) 
   auto& state = queues_[static_cast<std::size_t>(queue)];
   auto& current = is_retry ? state.retry : state.first;
   current.is_reading = true;
-  auto read = [queue, first = std::exchange(current.next, {never}), end](const host_context& context) {
+  auto read = [queue, first = std::exchange(current.next, {never}), end, is_retry](const host_context& context) {
     auto page = read_page(context, queue, first, end);
     due_work work;
     for (auto& each : page.rows)
-      classify(context, queue, each, work);
+      if (!is_retry || !is_suspended(context, each))
+        classify(context, queue, each, work);
     work.next = std::move(page.next);
     return work;
   };
@@ -196,6 +227,8 @@ bool due_scanner::is_retrying(due_queue queue) const {
 }
 
 void due_scanner::on_commit(const earliest_deadlines& added) {
+  if (added.by_queue[static_cast<std::size_t>(due_queue::suspensions)])
+    audit_at_ = {};
   for (std::size_t i = 0; i < queues_.size(); ++i)
     if (added.by_queue[i] && *added.by_queue[i] <= queues_[i].first.next.deadline)
       queues_[i].first.next = {*added.by_queue[i]};

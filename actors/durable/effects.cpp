@@ -5,6 +5,8 @@ namespace kommander::durable {
 
 /// The host skips an effect that is still running.
 void actor_batch::retry_effect(const std::string& name, effect_row effect) {
+  if (find_suspension(effect.effect.type))
+    return;
   auto retry_at = context_.backoff_deadline(effect_retry_delay, ++effect.attempts, std::chrono::minutes{1});
   rows_.put(name, encode(effect), retry_at, effect.failures != 0);
   outcome_.post_commit.effects.insert_or_assign(name, std::move(effect));

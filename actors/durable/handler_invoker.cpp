@@ -280,6 +280,9 @@ void handler_invoker::set_timer(std::string_view name, millis delay, packed mess
   require_identity(handler->message_shape, identity);
   require_message_size("the message ", message);
   require_capacity(message.payload.size());
+  if (auto date = now(); date > std::chrono::years{50} && std::chrono::abs(delay - date) < std::chrono::years{2})
+    throw_if_error(invalid_argument("the timer's delay of " + std::to_string(delay.count())
+                                    + " ms looks like a date; subtract now() from it"));
   check_backlog(due_queue::timers, self());
   // A log clock that is behind will jump when it is corrected, and that jump must not count as elapsed time.
   auto lag = context_.uncertainty();

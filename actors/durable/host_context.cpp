@@ -4,6 +4,13 @@
 
 namespace kommander::durable {
 
+std::optional<std::string> host_context::find_suspension(const actor_rows& rows, const std::string& handler) const {
+  // In this order, because the supervisor forgets an incident once it is stored.
+  auto reason = app->supervision->find_suspension(rows.actor(), handler);
+  auto stored = rows.load<incident>(rows.name(row_kind::suspension));
+  return stored ? describe_suspension(*stored) : reason;
+}
+
 millis host_context::backoff_deadline(millis first, std::uint64_t times, millis limit) const {
   return time_of(now()) + std::min(first * (millis::rep{1} << std::min<std::uint64_t>(times, 20)), limit);
 }
@@ -34,6 +41,13 @@ row_change host_context::retain_key(std::string name, bytes content) const {
 void earliest_deadlines::add(const row_change& change) {
   if (auto& earliest = by_queue[static_cast<std::size_t>(queue_of(change.name))]; change.deadline)
     earliest = std::min(earliest.value_or(millis::max()), *change.deadline);
+}
+
+earliest_deadlines earliest_deadlines::after_resume() {
+  earliest_deadlines result;
+  for (auto queue : {due_queue::timers, due_queue::effects, due_queue::suspensions})
+    result.by_queue[static_cast<std::size_t>(queue)] = millis{0};
+  return result;
 }
 
 bool host_io::is_due(millis time) {

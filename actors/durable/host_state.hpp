@@ -21,6 +21,10 @@ public:
   /// The host rejects all tasks until the partition has `rules_version`.
   void set_rules_version(std::uint32_t version);
 
+  [[nodiscard]] const std::shared_ptr<const host_context>& context() const noexcept {
+    return io_.context;
+  }
+
   void on_task(task_id task, const bytes& payload);
 
   /// An effect did not run, or its result did not reach a host. It is retried at its deadline.
@@ -42,10 +46,13 @@ private:
   /// An actor with queued inputs. Its state is not cached: each batch reads the store.
   struct activation {
     std::list<queued_input> inputs;
+    std::list<queued_input> repairs;    ///< Each moves to the front of `inputs` when its batch starts.
+    std::shared_ptr<batch_job> running; ///< Set while the batch is on the pool.
+    std::vector<std::weak_ptr<batch_job>> fenced;
     std::size_t input_bytes = 0;
     millis started_at = {};                                 ///< Of the current batch.
     std::set<std::string> due_rows;                         ///< Names of the `due_row` inputs.
-    job_kind kind = job_kind::request;                      ///< `accepted` if an input is not a request from outside.
+    job_kind kind = job_kind::request;                      ///< Its most urgent input decides. A repair is `internal`.
     std::optional<std::list<actor_ptr>::iterator> position; ///< In its run queue. Unset during a batch.
     batch_outcome pending;                                  ///< Batch waiting for its commit or read barrier.
     bool is_uncertain = false; ///< A proposal of the pending write set had an unknown outcome.
@@ -65,6 +72,7 @@ private:
   void on_due(due_queue queue, due_work& work);
   void poll_due_rows();
   activation& enqueue(const durable_id& actor, queued_input input);
+  void enqueue_repair(const durable_id& actor, queued_input input);
   void make_runnable(actor_ptr it);
   void start_batch(actor_ptr it);
   void propose_write_set(actor_ptr it);
@@ -85,7 +93,8 @@ private:
   inbox inbox_{io_, cleanup_, [this](const channel_id& channel) { return has_push(channel); }};
   bool is_enabled_ = false;
   std::map<durable_id, activation> actors_;
-  run_queue requests_, accepted_;
+  run_queue requests_, accepted_, repairs_;
+  std::shared_ptr<const type_suspensions> suspended_types_;
   std::deque<std::pair<millis, actor_ptr>> awaiting_retry_; ///< Write sets to propose again, and when.
   std::size_t input_bytes_ = 0, due_row_count_ = 0;
   std::size_t pending_bytes_ = 0; ///< Total size of pending write sets.

@@ -151,7 +151,7 @@ void outbox::on_result(handle it, const push_result& result) {
   auto is_blocked = !result.last_error.empty();
   if (is_blocked)
     put_channel_row(it, {0, head.row && !has_progressed ? head.row->attempts + 1 : 1, result.last_error},
-                    std::chrono::seconds{30});
+                    std::chrono::seconds{10});
   else if (head.row)
     put_channel_row(it, {}, push_retry_delay);
   finish(it, has_progressed && !is_blocked

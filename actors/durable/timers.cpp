@@ -33,9 +33,13 @@ void actor_batch::on_due(const row_name& parts, const std::string& name, const b
 }
 
 void actor_batch::fire_timer(const std::string& name, timer_row timer) {
+  if (find_suspension(timer.message.type)) // it stays due, and so keeps its order
+    return;
   rows_.erase(name); // first, because the handler may set it again
   auto result = run_handler(timer.message);
-  if (result.code == status::unknown_fields) {
+  if (result.code == status::suspended) {
+    rows_.put(name, encode(timer), timer.due);
+  } else if (result.code == status::unknown_fields) {
     timer.last_error = result.payload.view();
     auto retry_at = context_.backoff_deadline(std::chrono::seconds{1}, timer.attempts++, std::chrono::seconds{30});
     rows_.put(name, encode(timer), retry_at, true);

@@ -67,6 +67,16 @@ enum class status : std::uint8_t {
   unknown_fields = 57,
   /// The durable actor or problem does not exist. Nothing has changed.
   not_found = 58,
+  /// A durable actor's handler threw something other than a `rejection`, which is a bug. The actor was rolled back.
+  handler_failed = 59,
+  /// The durable actor, its type or the handler is suspended. The request had no effect; retry it after the resumption.
+  suspended = 60,
+  /// The idempotency key was first used with a different message. This says nothing about that first request.
+  key_conflict = 61,
+  /// This release of the application would misread or orphan the cluster's data. The reason names the field.
+  schema_conflict = 62,
+  /// The value no longer has the expected version. Nothing has changed.
+  version_conflict = 63,
 };
 
 /// What happened to a proposed entry.

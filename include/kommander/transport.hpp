@@ -64,6 +64,9 @@ failure_or<std::vector<raft_message>> unpack_messages(const bytes& packed, raft_
 
 /// Receives a peer's messages in send order. Runs in the link's handler and must not block. The transport has already
 /// verified the sender and receiver, including their disk numbers.
+///
+/// A call without messages reports that the peer's process has probably ended. Requests in flight to it then fail, and
+/// its partitions elect new leaders without a timeout if a majority agrees. Such reports are optional, and may be wrong.
 using message_sink = std::function<void(raft_id from, std::vector<raft_message>&& messages)>;
 
 /// Called when a node announces its id and address, even if there is no link to it. Runs on any thread and must not

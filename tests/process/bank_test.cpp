@@ -30,8 +30,8 @@ constexpr std::uint32_t bank_partitions = 2;
 /// Customers in a client process. They retry each request with its key until the outcome is certain, and keep books.
 class customers {
 public:
-  explicit customers(cluster& servers) : servers_{servers}, bank{connect_to(servers)} {
-    for (std::size_t i = 0; i < results_.size(); ++i)
+  explicit customers(cluster& servers, bool has_load = true) : servers_{servers}, bank{connect_to(servers)} {
+    for (std::size_t i = 0; has_load && i < results_.size(); ++i)
       threads_.push_back(std::async(std::launch::async, [this, i] { run(i); }));
   }
 
@@ -178,14 +178,113 @@ void lead_all(client& user, std::size_t node) {
       throw test_failure{cluster::name_of(node) + " does not become the leader"};
 }
 
-void upgrade(cluster& servers, client& user, std::size_t node) {
+void upgrade(cluster& servers, client& user, std::size_t node, const char* program = KOMMANDER_NEXT_BANK) {
   CAF_CHECK(servers.terminate(node) == ending{});
-  servers.program(node) = program_path(KOMMANDER_NEXT_BANK);
+  servers.program(node) = program_path(program);
   servers.start(node);
   user.await_ready(node);
 }
 
+/// Restarts nodes as systemd would, until an account is suspended for this reason. Returns the most restarts of one node.
+int restart_until_suspended(cluster& servers, customers& load, const std::string& name, const std::string& reason) {
+  std::vector<int> restarts(servers.size());
+  auto is_suspended = [&] {
+    for (std::size_t i = 0; i < servers.size(); ++i)
+      if (!servers.process(i).alive())
+        servers.kill(i), servers.start(i), ++restarts[i];
+    auto found = call(load.bank.inspector(), list_problems{.kind = problem_kind::suspended_actor});
+    return found && std::ranges::any_of(found->problems, [&](const auto& x) {
+             return x.actor.name == name && contains(x.reason, reason);
+           });
+  };
+  if (!eventually(is_suspended))
+    throw test_failure{name + " is not suspended because it " + reason + "\n" + servers.describe()};
+  return std::ranges::max(restarts);
+}
+
+bool reports(cluster& servers, client& user, const std::string& text) {
+  return eventually([&] {
+    return std::ranges::any_of(servers.running(), [&](std::size_t node) {
+      return std::ranges::any_of(user.status(node).application.problems,
+                                 [&](const auto& x) { return contains(x.subject + x.text, text); });
+    });
+  });
+}
+
+/// Pays a cent to an account for which that crashes the node, and restarts the nodes meanwhile.
+int pay_and_crash(cluster& servers, customers& load, const std::string& name, const std::string& reason) {
+  auto payment = std::async(std::launch::async, [&] { return load.pay("payer", name, 1); });
+  auto restarts = restart_until_suspended(servers, load, name, reason);
+  CAF_CHECK(payment.get());
+  return restarts;
+}
+
+void resume_account(customers& load, const std::string& name) {
+  CAF_CHECK(eventually([&] {
+    return call(load.bank.inspector(), repair_actor{{"account", name}, repair_kind::resume}).ok();
+  }));
+}
+
 } // namespace
+
+CAF_TEST(the bank keeps each cent through a release that crashes for one account and hangs for another) {
+  with_bank({}, [](cluster& servers, client& user, customers& load) {
+    load.pay_in("payer"), load.pay_in("payer");
+    for (std::size_t i = 0; i < servers.size(); ++i)
+      upgrade(servers, user, i, KOMMANDER_FAULTY_BANK);
+    CAF_CHECK_EQUAL(pay_and_crash(servers, load, "null", "crashed with SIGSEGV"), 1);
+    load.pay("payer", "hang", 1);
+    restart_until_suspended(servers, load, "hang", "ran for more than 3000 ms");
+    load.await_progress();
+    user.await_all_ready();
+    CAF_CHECK(reports(servers, user, "\"null\": the handler of credit")
+              && reports(servers, user, "\"hang\": the handler of credit"));
+    for (std::uint32_t i = 1; i <= bank_partitions; ++i) // the abandoned thread blocks neither a split nor a shutdown
+      CAF_CHECK_EQUAL(user.change(0, split_partition{.source = partition_id{i}}).reason, "");
+    for (std::size_t i = 0; i < servers.size(); ++i)
+      upgrade(servers, user, i, KOMMANDER_BANK);
+    resume_account(load, "null"), resume_account(load, "hang");
+  });
+}
+
+CAF_TEST(each kind of crash suspends its account after one restart and a signal from outside suspends none) {
+  with_cluster(
+    {.nodes = 1, .partitions = 1, .arguments = {"--handler-seconds=25"}, .application = KOMMANDER_FAULTY_BANK},
+    [](cluster& servers, client& user) {
+      customers load{servers, false};
+      load.insist("payer", deposit{100});
+      load.pay("payer", "hang", 1);
+      for (auto signal : {SIGKILL, SIGABRT, SIGTERM}) {
+        CAF_CHECK(eventually([&] { // until the node has noted the slow handler
+          std::ifstream file{servers.store_path(0) + ".handlers"};
+          return contains(std::string{std::istreambuf_iterator<char>{file}, {}}, "hang");
+        }));
+        servers.process(0).signal(signal);
+        CAF_CHECK((servers.process(0).await_end(timeout) == ending{0, signal == SIGTERM ? 0 : signal}));
+        servers.start(0);
+        load.insist("payer", get_funds{});
+      }
+      CAF_CHECK(contains(servers.output_of(0), "credit at account \"hang\" was running")
+                && !contains(servers.output_of(0), "suspending"));
+      auto payment = std::async(std::launch::async, [&] { load.insist("abort in an effect", deposit{1}); });
+      CAF_CHECK_EQUAL(restart_until_suspended(servers, load, "abort in an effect", "mail crashed with SIGABRT"), 1);
+      payment.get();
+      CAF_CHECK(eventually(
+        [&] { return !call(load.bank.actor<account>("destructor"), deposit{666}) && !servers.process(0).alive(); }));
+      CAF_CHECK_EQUAL(restart_until_suspended(servers, load, "destructor", "deposit crashed with SIGABRT"), 1);
+      for (auto [name, reason] : {std::pair{"null", "SIGSEGV"},
+                                  {"division", "SIGFPE"},
+                                  {"overflow", "SIGSEGV"},
+                                  {"exit", "called exit"},
+                                  {"abort", "SIGABRT"},
+                                  {"abort 2", "SIGABRT"}})
+        CAF_CHECK_EQUAL(pay_and_crash(servers, load, name, reason), 1);
+      user.await_ready(0);
+      CAF_CHECK(reports(servers, user, "Suspended handler credit of account"));
+      load.pay("payer", "abort 3", 1);
+      CAF_CHECK(reports(servers, user, "in the type account is suspended") && servers.process(0).alive());
+    });
+}
 
 CAF_TEST(the bank keeps each cent through kills and a pause and a split) {
   with_bank({}, [](cluster& servers, client& user, customers& load) {

@@ -18,7 +18,8 @@ int http_status_of(status code) noexcept {
     case status::result_lost: return 410;
     case status::payload_too_large: return 413;
     case status::rejected: return 422;
-    case status::errored: // a rejection that depends on the state
+    case status::suspended: return 423; // not 503, or a load balancer would eject the node
+    case status::errored:               // a rejection that depends on the state
     case status::active_proposal:
     case status::partition_moved:
     case status::stale_membership:
@@ -30,6 +31,9 @@ int http_status_of(status code) noexcept {
     case status::term_changed:
     case status::partly_applied:
     case status::unknown_fields:
+    case status::key_conflict:
+    case status::schema_conflict:
+    case status::version_conflict:
     case status::drain_in_progress: return 409;
     case status::node_is_not_leader:
     case status::leader_in_old_term:

@@ -66,6 +66,30 @@ CAF_TEST(jobs with one key run in order and need no lock) {
     CAF_CHECK(count == jobs);
 }
 
+CAF_TEST(an abandoned thread is replaced and may outlive its pool) {
+  std::promise<std::thread::id> started;
+  std::promise<void> release;
+  auto ended = std::make_shared<std::promise<void>>();
+  auto has_ended = ended->get_future();
+  auto resource = std::make_shared<int>();
+  auto has_run = false;
+  {
+    blocking_pool pool{{.serial_by_key = false}};
+    auto hang = [&started, ended, released = release.get_future().share()] {
+      started.set_value(std::this_thread::get_id());
+      released.wait();
+      ended->set_value_at_thread_exit();
+    };
+    auto thread = started.get_future();
+    pool.submit({.key = {}, .run = hang, .resource = resource});
+    pool.submit({{}, [&] { has_run = true; }});
+    pool.abandon(thread.get());
+  }
+  CAF_CHECK(has_run && resource.use_count() == 1);
+  release.set_value();
+  has_ended.wait();
+}
+
 CAF_TEST(a blocked key occupies one thread and delays no other key) {
   std::latch released{1}, other_ran{1};
   std::atomic<int> behind = 0;

@@ -20,7 +20,7 @@ struct retry_row {
 const std::map<retry, retry_row> retry_rows{
   {retry::never,
    {"never", "success payload_too_large invalid_argument unauthorized rejected result_lost term_changed worker_failed "
-             "not_found"}},
+             "not_found handler_failed key_conflict schema_conflict version_conflict"}},
   {retry::same_node, {"same_node", "transfer_in_progress no_worker"}},
   {retry::after_backoff, {"after_backoff", "proposal_queue_full follower_wal_saturated"}},
   {retry::other_node,
@@ -28,8 +28,9 @@ const std::map<retry, retry_row> retry_rows{
                   "restore_in_progress not_hosted stopping"}},
   {retry::after_new_map, {"after_new_map", "partition_moved unknown_partition"}},
   {retry::after_change,
-   {"after_change", "active_proposal proposal_not_found stale_membership concurrent_membership_change "
-                    "insufficient_voters log_mismatch snapshot_required member_not_found drain_in_progress disk_full"}},
+   {"after_change",
+    "active_proposal proposal_not_found stale_membership concurrent_membership_change "
+    "insufficient_voters log_mismatch snapshot_required member_not_found drain_in_progress disk_full suspended"}},
   {retry::see_reason, {"see_reason", "errored unknown_fields"}},
   {retry::only_with_session,
    {"only_with_session",
@@ -53,7 +54,8 @@ CAF_TEST(an unknown outcome or an unknown number never allows a retry without a 
   for (auto number = 0; number < 256; ++number) {
     auto code = static_cast<status>(number);
     auto needs_session = retry_of(code) == retry::only_with_session || retry_of(code) == retry::new_session;
-    auto is_final = code == status::result_lost || code == status::worker_failed; // no retry shows the outcome
+    auto is_final = code == status::result_lost || code == status::worker_failed
+                    || code == status::key_conflict; // no retry shows the outcome
     CAF_CHECK((needs_session || is_final) == (outcome(code) == proposal_outcome::unknown));
     CAF_CHECK(needs_session || is_valid(code));
     CAF_CHECK((code == status::success) == (outcome(code) == proposal_outcome::applied));

@@ -416,8 +416,8 @@ CAF_TEST(handlers that hang cost a node its leadership and may return after its 
     released.wait();
   };
   {
-    shop_config own_settings;
-    caf::actor_system own{own_settings};
+    shop_config own_settings, other_settings;
+    caf::actor_system own{own_settings}, other{other_settings};
     config.enable_leader_balancer = false;
     auto second = config;
     second.node_name = "n2";
@@ -427,7 +427,7 @@ CAF_TEST(handlers that hang cost a node its leadership and may return after its 
                                                       + config.host + ":" + std::to_string(second.port);
     durable_options options{.handler_timeout = 500ms, .suspension_threshold = 100};
     std::array nodes{spawn_durable<account>(own, config, options).value(),
-                     spawn_durable<account>(own, second, options).value()};
+                     spawn_durable<account>(other, second, options).value()};
     CAF_CHECK(call(nodes[0].actor<account>("ann"), deposit{1}).ok());
     auto is_leading = [&](const durable_node& x) { return call(x.node(), is_leader{partition_id{1}}).ok(); };
     auto has_handed_over = [&](const durable_node& x) {

@@ -262,15 +262,6 @@ CAF_TEST(a table behaves like a map through rejections and shared write sets) {
   CAF_CHECK_EQUAL(rows.all.size(), 1 + model.size());
 }
 
-CAF_TEST(a handler that takes too long costs only its message) {
-  restart(-1ms);
-  auto given = run(batch_of(ann, add{5})).responses.at(0);
-  CAF_CHECK(given.code == status::rejected);
-  CAF_CHECK(test::contains(std::string{given.payload.view()}, "move slow work into an effect"));
-  restart();
-  CAF_CHECK_EQUAL(sum_of(ann), 0);
-}
-
 CAF_TEST(tasks and entries of any other sender are rejected) {
   keys = {hash_of(ann), hash_of(ann)};
   restart();

@@ -157,6 +157,8 @@ CAF_TEST(a mistake fails its handler at once and changes nothing) {
   check("another thread", [](probe& self, context&) { std::thread{[&] { self.rows.put(1, "6"); }}.join(); });
   check("two structs", [](probe&, context& here) { here.send_after("t", 1s, elsewhere::note{}); });
   check("broken", [](probe&, context&) { throw std::out_of_range{"broken"}; });
+  CAF_CHECK(says(alone.call(x.script_of([](probe&, context& here) { here.send_after("t", here.now() + 1s, note{}); })),
+                 "looks like a date"));
   CAF_CHECK(says(x.run(x.ann, [](probe&, context& here) { here.emit(elsewhere::mail{}); }), "two structs"));
   x.run_for(2s);
   CAF_CHECK(x.notes(x.ann).empty() && x.notes(x.bob).empty() && x.mails.empty() && !alone.exists());

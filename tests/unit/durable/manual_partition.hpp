@@ -57,7 +57,11 @@ struct tally {
   table<std::uint64_t, std::string> rows;
   table<cell, std::int64_t> cells;
 
+  static inline std::function<void()> during_add; ///< Runs once.
+
   std::int64_t on(const add& x) {
+    if (during_add)
+      std::exchange(during_add, {})();
     return sum += x.amount;
   }
 
@@ -110,7 +114,8 @@ inline const durable_id ann{"tally", "ann"}, bob{"tally", "bob"};
 struct rows_in_memory final : row_storage::partition_writer, row_storage::deadline_reader, partition_rows {
   std::map<std::string, row, std::less<>> all;
   std::map<std::string, std::uint8_t> queues;
-  char broken_kind = 0; ///< A read of such a row throws.
+  char broken_kind = 0;                            ///< A read of such a row throws.
+  mutable std::function<void()> before_table_read; ///< Runs once.
   std::uint32_t applied_version = rules_version;
   /// Work as the real store would do it: point reads and seeks, and written records including index keys.
   mutable std::size_t reads = 0;
@@ -118,6 +123,8 @@ struct rows_in_memory final : row_storage::partition_writer, row_storage::deadli
   mutable std::set<std::string, std::less<>> read_by_entry;
 
   std::optional<row> get(std::string_view name) const override {
+    if (before_table_read && name.starts_with(static_cast<char>(row_kind::table)))
+      std::exchange(before_table_read, {})();
     if (name.starts_with(broken_kind))
       throw std::runtime_error{"input/output error"};
     ++reads;
@@ -220,13 +227,13 @@ struct manual_partition {
     return {static_cast<std::uint64_t>(now.count()) << hlc_timestamp::counter_bits | ++numbers, 1};
   }
 
-  void restart(millis handler_time_max = 1h) {
+  void restart() {
     open = {};
     routed.clear();
     host = std::make_unique<host_state>(
       host_context{partition, keys, code, counters, [this](auto, const auto& reader) { reader(rows.of({})); },
                    [this] { return time(); }, [](const auto&) { return done{}; }, [this] { return 2 * ++numbers; },
-                   [this] { return steady; }, [this] { return uncertainty; }, handler_time_max});
+                   [this] { return steady; }, [this] { return uncertainty; }});
     host->set_rules_version(rows.applied_version);
   }
 

@@ -60,6 +60,8 @@ struct outside {
   std::set<std::string> failing = {};                              ///< Texts for which handlers and effects throw.
   std::multimap<std::string, std::chrono::milliseconds> runs = {}; ///< Virtual time of each run of a note, by its text.
   std::vector<mail_run> mails = {};                                ///< Each run of an effect.
+  std::set<std::string> buggy = {}; ///< Texts for which handlers throw something other than a rejection.
+  std::set<std::string> returned_as_bug = {};
 };
 
 struct probe {
@@ -84,6 +86,8 @@ struct probe {
   }
 
   void on(const rejected<parcel>& back, context& here) {
+    if (back.is_bug)
+      outside::present->returned_as_bug.insert(back.message.text);
     add("back from " + here.sender().value().name + ": " + back.reason);
   }
 
@@ -99,6 +103,8 @@ struct probe {
     notes.push_back(text);
     if (outside::present->failing.contains(text))
       throw rejection{"no " + text};
+    if (outside::present->buggy.contains(text))
+      throw std::out_of_range{text};
     return notes.size();
   }
 };

@@ -1,0 +1,174 @@
+#include "actors/durable/supervision/crash_log.hpp"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <csignal>
+#include <cstring>
+
+#include "actors/common/log.hpp"
+#include "actors/durable/rows.hpp"
+
+namespace kommander::durable {
+
+namespace {
+
+constexpr std::pair<int, const char*> fatal_signals[] = {{SIGSEGV, "SIGSEGV"}, {SIGBUS, "SIGBUS"},
+                                                         {SIGFPE, "SIGFPE"},   {SIGILL, "SIGILL"},
+                                                         {SIGTRAP, "SIGTRAP"}, {SIGABRT, "SIGABRT"}};
+
+struct sigaction previous_actions[NSIG];
+
+/// The process that has installed the signal handler. A child that an effect has forked must not record its exit.
+std::atomic<pid_t> handling_process = 0;
+
+/// Receives the crashes of threads that run no application code.
+std::atomic<const crash_log*> latest_crash_log = nullptr;
+
+thread_local const crash_log* thread_crash_log = nullptr;
+thread_local crash_log::entry* thread_entry = nullptr;
+
+/// Lets the signal handler run after a stack overflow.
+class signal_stack {
+public:
+  signal_stack() {
+    if (stack_t stack{}; ::sigaltstack(nullptr, &stack) == 0 && (stack.ss_flags & SS_DISABLE) != 0) {
+      stack.ss_size = std::size_t{64} << 10;
+      memory_.reset(new char[stack.ss_size]);
+      stack.ss_sp = memory_.get();
+      stack.ss_flags = 0;
+      ::sigaltstack(&stack, nullptr);
+    }
+  }
+
+  ~signal_stack() {
+    stack_t stack{};
+    stack.ss_flags = SS_DISABLE;
+    if (memory_)
+      ::sigaltstack(&stack, nullptr);
+  }
+
+private:
+  std::unique_ptr<char[]> memory_;
+};
+
+void on_fatal_signal(int signal, siginfo_t* info, void*) {
+  // A signal from another process, such as systemd's watchdog, says nothing about the thread that happens to receive it.
+  auto is_fault = info->si_code > 0;
+  crash_log::record_crash(signal, is_fault || (info->si_code == SI_TKILL && info->si_pid == ::getpid()));
+  ::sigaction(signal, &previous_actions[signal], nullptr);
+  if (!is_fault || signal == SIGTRAP) // a fault recurs by itself, and shows the previous handler its address
+    ::raise(signal);
+}
+
+} // namespace
+
+void run_record::start(const durable_id& actor, std::string_view handler, millis now) noexcept {
+  auto* end = names.data();
+  *(end += actor.type.copy(end, durable_type_name_bytes_max)) = '\0';
+  *(end += 1 + actor.name.copy(end + 1, durable_name_bytes_max)) = '\0';
+  *(end + 1 + handler.copy(end + 1, durable_type_name_bytes_max)) = '\0';
+  time = now.count();
+  state = phase::running;
+}
+
+incident run_record::describe() const {
+  std::string_view rest{names.data(), names.size()};
+  auto actor = consume_id(rest);
+  if (!actor || check_id(*actor) || rest.empty() || rest.front() == '\0')
+    return {};
+  std::string handler{rest.substr(0, rest.find('\0'))}, cause = "called exit";
+  for (const auto& [signal, name] : fatal_signals)
+    cause = signal == detail ? "crashed with " + std::string{name} : cause;
+  if (state == phase::timed_out)
+    cause = "ran for more than " + std::to_string(detail) + " ms";
+  return {*actor, handler, millis{time}, "the handler of " + handler + " " + cause};
+}
+
+crash_log::~crash_log() {
+  const auto* self = this;
+  latest_crash_log.compare_exchange_strong(self, nullptr);
+  if (file_ >= 0)
+    ::close(file_);
+}
+
+std::vector<run_record> crash_log::open(const std::string& path) {
+  auto log = component_logger("durable");
+  file_ = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+  std::vector<run_record> failed;
+  std::set<std::pair<durable_id, std::string>> interrupted;
+  std::size_t count = 0;
+  for (run_record next; file_ >= 0 && ::read(file_, &next, sizeof next) == sizeof next; ++count) {
+    auto found = next.state == run_record::phase::idle ? incident{} : next.describe();
+    if (found.handler.empty() || next.state > run_record::phase::crashed)
+      continue;
+    next.state == run_record::phase::running ? void(interrupted.emplace(found.actor, found.handler))
+                                             : failed.push_back(next);
+  }
+  for (const auto& [actor, handler] : interrupted)
+    log->warn("the handler of {} at {} was running when the previous process ended", handler, describe_actor(actor));
+  // Writing all of it reserves the space, so that a crash is recorded even on a full disk.
+  auto content = saved_ = failed;
+  content.resize(saved_records_max);
+  content.resize(std::max(count, 2 * saved_records_max));
+  if (file_ < 0 || !write(0, content.data(), content.size()))
+    log->warn("cannot write {}: {}. Until the next start, a crashing handler may not be suspended", path,
+              std::strerror(errno));
+  latest_crash_log = this;
+  return failed;
+}
+
+void crash_log::save(std::vector<run_record> records) {
+  records.resize(std::min(std::max(records.size(), saved_.size()), saved_records_max));
+  if (records != saved_ && write(0, records.data(), records.size()))
+    saved_ = std::move(records);
+}
+
+bool crash_log::write(std::size_t index, const run_record* first, std::size_t count) const noexcept {
+  auto size = count * sizeof *first;
+  return ::pwrite(file_, first, size, static_cast<off_t>(index * sizeof *first)) == static_cast<ssize_t>(size);
+}
+
+void crash_log::add(entry& added) noexcept {
+  added.next = entries_;
+  added.index = added.next != nullptr ? added.next->index + 1 : saved_records_max;
+  entries_ = &added;
+}
+
+void crash_log::attribute_to(entry* current) const {
+  if (handling_process != 0) {
+    thread_local signal_stack stack;
+  }
+  thread_crash_log = this;
+  thread_entry = current;
+}
+
+void crash_log::record_crash(int signal, bool is_own) noexcept {
+  const auto* log = thread_entry != nullptr ? thread_crash_log : latest_crash_log.load();
+  if (log == nullptr || handling_process != ::getpid())
+    return;
+  if (thread_entry != nullptr && is_own && !thread_entry->is_abandoned) {
+    thread_entry->record.detail = signal;
+    thread_entry->record.state = run_record::phase::crashed;
+    log->write(thread_entry->index, &thread_entry->record, 1); // first, in case the list is corrupt
+  }
+  for (const auto* next = log->entries_.load(); next != nullptr; next = next->next)
+    if (next->record.state == run_record::phase::running)
+      log->write(next->index, &next->record, 1);
+}
+
+} // namespace kommander::durable
+
+void kommander::install_crash_handler() {
+  if (durable::handling_process.exchange(::getpid()) != 0)
+    return;
+  struct sigaction action {};
+  action.sa_sigaction = durable::on_fatal_signal;
+  action.sa_flags = SA_SIGINFO | SA_ONSTACK;
+  for (const auto& [signal, name] : durable::fatal_signals)
+    ::sigaction(signal, &action, &durable::previous_actions[signal]);
+  std::atexit([] {
+    if (durable::thread_entry != nullptr)
+      durable::crash_log::record_crash(0, true);
+  });
+}

@@ -1,0 +1,70 @@
+/// A file that tells the next start which application code has crashed or hung, and what else was running.
+///
+/// It is an array of `run_record`s. The first `saved_records_max` come from `save`, and the others from the signal handler.
+/// The file is not mapped into memory, because a full or failing disk would then raise SIGBUS. It is never synced: after a
+/// power failure, a bad actor merely crashes the node once more.
+#pragma once
+
+#include <array>
+#include <atomic>
+
+#include "actors/durable/protocol.hpp"
+
+namespace kommander::durable {
+
+/// One run of a handler or effect. Plain bytes, so that a signal handler can write it.
+struct run_record {
+  enum class phase : std::uint32_t { idle, running, timed_out, crashed };
+
+  phase state = phase::idle;
+  std::int32_t detail = 0; ///< The timeout in milliseconds, the signal, or 0 for a call of `exit`.
+  std::int64_t time = 0;   ///< See `incident::time`.
+  std::array<char, 2 * durable_type_name_bytes_max + durable_name_bytes_max + 8> names =
+    {}; ///< Type, actor and handler, each with a zero.
+
+  void start(const durable_id& actor, std::string_view handler, millis now) noexcept;
+
+  /// The names are empty if the record is corrupt.
+  [[nodiscard]] incident describe() const;
+
+  friend bool operator==(const run_record&, const run_record&) = default;
+};
+
+class crash_log {
+public:
+  /// An element of an append-only list, which the signal handler walks without a lock.
+  struct entry {
+    run_record record;
+    const entry* next = nullptr;
+    std::size_t index = 0;
+    std::atomic<bool> is_abandoned = false; ///< Its crash may come from the shutdown around it, so it blames no actor.
+  };
+
+  static constexpr std::size_t saved_records_max = 256;
+
+  ~crash_log();
+
+  /// Returns the failed runs of earlier processes, and logs the interrupted ones. A file error only logs a warning.
+  std::vector<run_record> open(const std::string& path);
+
+  /// Replaces the saved records. One thread at a time may call it.
+  void save(std::vector<run_record> records);
+
+  /// `added` must live as long as this object. One thread at a time may call it.
+  void add(entry& added) noexcept;
+
+  /// Attributes a crash of the calling thread to `current`, or to nothing if it is null.
+  void attribute_to(entry* current) const;
+
+  /// Records the calling thread's run as crashed, if `is_own`, and all others as running. Async-signal-safe.
+  static void record_crash(int signal, bool is_own) noexcept;
+
+private:
+  bool write(std::size_t index, const run_record* first, std::size_t count) const noexcept;
+
+  int file_ = -1;
+  std::atomic<const entry*> entries_ = nullptr;
+  std::vector<run_record> saved_;
+};
+
+} // namespace kommander::durable
