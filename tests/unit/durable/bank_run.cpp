@@ -287,19 +287,23 @@ public:
     jumps_far = draw(5) == 0;
   }
 
-  void run() {
+  void run(bool has_operator = false) {
     for (auto round = 0; round < 7; ++round) {
       network->set_faults(draw(3) == 0 ? network_faults{0, 0, 0, 1ms, 5ms} : network_faults{0.02, 0.1, 0.1, 0ms, 30ms});
       load(3, 30ms);
       if (draw(2) == 0)
         change_cluster();
       load(3, 30ms);
+      if (has_operator)
+        operate();
       break_something();
       load(4, 400ms); // a former leader must not respond to these
       resolve(draw(3) != 0);
     }
     network->set_faults({});
     resolve(true);
+    if (has_operator)
+      finish_operating();
     check();
   }
 
@@ -348,6 +352,32 @@ private:
       request = merge_partitions{all[at + side].id, all[at + 1 - side].id};
     }
     ask<change_result>(node(any_of(up())), request);
+  }
+
+  /// Waits for nothing, so that these requests meet running batches and the next fault.
+  void operate() {
+    for (auto kind : {repair_kind::suspend, repair_kind::resume, repair_kind::resume}) {
+      load(2, 0ms);
+      ask<repair_result>(client().inspector(),
+                         repair_actor{draw(6) == 0 ? durable_id{"account", ""} : any_account(), kind});
+    }
+    if (draw(3) == 0)
+      ask<operation_result>(node(any_of(up())), erase_deleted{10s});
+  }
+
+  /// Ends with a power failure after an erasure, when the logs can no longer make up for the stores.
+  void finish_operating() {
+    run_for(15s); // beyond the timeouts of earlier requests
+    auto resume = [&](const std::string& name) {
+      auto code = code_of(repair({{"account", name}, repair_kind::resume}));
+      return code == status::success || code == status::not_found;
+    };
+    for (auto end = now() + 3min; !resume("") || !std::ranges::all_of(names, resume); run_for(1s))
+      expect(now() < end, "an account cannot be resumed");
+    sum["erasures"] += await(ask<operation_result>(node(1), erase_deleted{3min}), 4min).code == status::success ? 1 : 0;
+    cut_all_power();
+    leader_of(system_partition);
+    has_repair_rows_ = true;
   }
 
   void break_something() {
@@ -401,12 +431,15 @@ private:
     for (std::size_t i = 0; i < accounts; ++i)
       request_checker{*this, i, all[i]}.check();
     auto states = "a" + std::to_string(counts().actors);
+    if (has_repair_rows_) // they stay for a week
+      states += " u" + std::to_string(rows()[row_kind::repair]);
     auto rest = rows_after_retention(states);
     expect(rest == states, "the rows " + rest + " remain, and not only the states " + states);
     check_replicas();
     for (const auto& each : attempts)
       ++sum[each.code == status::success                      ? "responses"
             : each.code == status::rejected                   ? "rejections"
+            : each.code == status::suspended                  ? "suspended requests"
             : outcome(each.code) == proposal_outcome::unknown ? "unknown outcomes"
                                                               : "other errors"];
     auto known = map();
@@ -418,6 +451,7 @@ private:
   }
 
   std::size_t nodes_ = 3;
+  bool has_repair_rows_ = false;
 };
 
 // -- a backup ---------------------------------------------------------------------------------------------------------
@@ -495,6 +529,10 @@ namespace durable_test {
 
 void run_bank(std::uint64_t seed, bank_stats& sum) {
   bank::faulty_bank{seed, sum}.run();
+}
+
+void run_bank_with_operator(std::uint64_t seed, bank_stats& sum) {
+  bank::faulty_bank{seed, sum}.run(true);
 }
 
 void run_bank_backup(std::uint64_t seed, bank_stats& sum) {

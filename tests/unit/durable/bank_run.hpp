@@ -13,6 +13,9 @@ using bank_stats = std::map<std::string, std::uint64_t>;
 /// Requests under crashes, cuts, jumps of clocks, splits, merges and moves of replicas. Then all checks.
 void run_bank(std::uint64_t seed, bank_stats& sum);
 
+/// The same, while an operator suspends, resumes and erases.
+void run_bank_with_operator(std::uint64_t seed, bank_stats& sum);
+
 /// A backup under load with skewed clocks. Then the checks in a cluster that is restored from it.
 void run_bank_backup(std::uint64_t seed, bank_stats& sum);
 

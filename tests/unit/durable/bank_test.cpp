@@ -52,6 +52,10 @@ CAF_TEST(the bank keeps all promises under faults) {
              {"joins", 1}});
 }
 
+CAF_TEST(suspensions and erasures under faults break no promise) {
+  run_seeds(run_bank_with_operator, 15, {{"responses", 500}, {"suspended requests", 30}, {"erasures", 10}});
+}
+
 CAF_TEST(a backup under load with skewed clocks has all the money) {
   run_seeds(run_bank_backup, 15, {{"orders in backups", 300}});
 }
