@@ -18,6 +18,8 @@ constexpr std::size_t overdue_targets_max = 32;
 } // namespace
 
 void backlog::add(due_queue queue, item next, bool is_suspended) {
+  if (is_suspended && queue != due_queue::messages) // these cannot grow, and would mask a real backlog
+    return;
   if (next.age >= overdue_age && !is_suspended)
     if (auto& targets = overdue_[{queue, next.target.type, detail::flow_of_key(hash_of(next.target))}];
         targets.size() < overdue_targets_max)

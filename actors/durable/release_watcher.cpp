@@ -240,7 +240,8 @@ failure_or<local_release> prepare_release(const std::vector<detail::durable_type
   if (auto current = parse_catalog(stored); current && stored.version > release.replaces)
     if (auto next = accept(*current, release.own); !next)
       return conflict_with(stored, next.error().message
-                                     + ". If the schema has changed while this node was down, delete "
+                                     + ". Start the previous release meanwhile. Only if --replace-schema was used "
+                                       "while this node was down, delete "
                                      + copy_path(directory));
   return release;
 }

@@ -64,6 +64,9 @@ failure_or<repair_result> actor_batch::repair(const repair_actor& input) {
     input.kind == repair_kind::set || input.kind == repair_kind::send || input.kind == repair_kind::destroy;
   if (type == nullptr && (needs_code || record_.version == 0))
     return unknown_type_error(input.actor.type, type_names(*context_.app));
+  if (input.kind == repair_kind::resume && record_.version == 0)
+    return failure{status::not_found,
+                   describe_actor(input.actor) + " has neither a state nor a suspension; check its name"};
   switch (input.kind) {
     case repair_kind::suspend: return suspend({input.actor, {}, now(), operator_reason(input.reason)}), repair_result{};
     case repair_kind::resume: return resume(), repair_result{};

@@ -168,7 +168,9 @@ private:
     for (const auto& warning : report.warnings)
       announce(options_, spdlog::level::warn, "warning: " + warning);
     throw early_exit{0, "This release is compatible with " + path->second
-                          + (report.is_outdated ? ". Record its changes with --update-schema." : ".")};
+                          + (report.is_outdated            ? ". Record its changes with --update-schema."
+                             : mode == schema_file::update ? ". The file now includes it."
+                                                           : ".")};
   }
 
   /// Returns false when the service is over.

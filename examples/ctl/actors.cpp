@@ -174,6 +174,18 @@ void resume_suspended_actors(const options& opts, actor_api_client& api) {
   }
 }
 
+/// An actor and its type are suspended independently, so resuming one may not be enough.
+void warn_of_other_suspensions(const options& opts, actor_api_client& api) try {
+  auto counts = actor_json::parse(api.request("counting the actors", "GET", "/v1/actors"));
+  auto is_type = opts.actors.name.empty();
+  for (const auto& each : counts.at("types"))
+    if (each.at("type") == opts.actors.type
+        && (is_type ? each.at("suspended") != 0 : !each.at("suspended_handlers").empty()))
+      std::cerr << (is_type ? "Some of its actors are still suspended; add --all to resume them too\n"
+                            : "Its type or a handler is still suspended; omit the name to resume that too\n");
+} catch (...) { // the repair has succeeded regardless
+}
+
 /// Stops if the output fails, because it is the only record of the messages.
 void purge_pages(const options& opts, const std::function<std::string(std::uint64_t limit)>& purge) {
   constexpr std::uint64_t page_max = 1000;
@@ -204,7 +216,7 @@ struct repair_wording {
 
 const std::map<std::string, repair_wording> repair_wordings{
   {"suspend", {"Suspended"}},
-  {"resume", {"Resumed"}},
+  {"resume", {"Resumed", nullptr, "The actor may have crashed a node again, so check the health before you retry"}},
   {"set", {"Changed", "Overwrite these fields of ", "A retry is safe, and fails if the state has changed"}},
   {"send", {"", nullptr, "It is safe to retry the command with the same key"}},
   {"destroy",
@@ -247,6 +259,8 @@ void run_repair(const options& opts) {
     print_repaired(opts, wording.done, target);
   if (args.resumes_all)
     after_acceptance("resume of " + target, [&] { resume_suspended_actors(opts, api); });
+  else if (args.repair == "resume" && !opts.json)
+    warn_of_other_suspensions(opts, api);
 }
 
 void show_actor_types(const options& opts) {

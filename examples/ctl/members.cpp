@@ -148,11 +148,12 @@ void erase_deleted_data(const options& opts) {
         throw command_exit{exit_status::rejected, member.name + " runs a release that cannot erase; upgrade it"};
   confirm(opts, "All members rewrite their logs and stores, and watches lose their history. Continue?");
   progress status_line;
-  status_line.show("erasure: waiting for all members");
+  status_line.show("erasure: waiting for all members; durable actors need about a minute");
   auto response = cluster.ask(cluster.any_node(), erase_deleted{opts.timeout}, opts.timeout + rpc_timeout);
   status_line.end();
   if (auto cause = response ? failure_of(*response) : response.error(); cause.code != status::success)
-    throw command_exit{exit_status_of(cause.code), "the erasure is incomplete: " + reason_of(cause)};
+    throw command_exit{exit_status_of(cause.code),
+                       "the erasure is incomplete: " + reason_of(cause) + (response ? "" : ". Erase again")};
   screen out;
   if (opts.json)
     return out.write_json({{"erased", true}});

@@ -9,6 +9,7 @@ using example::bank::mail;
 
 void run(kommander::service& app) {
   kommander::durable_options options;
+  options.retired = {"account.reserve", "account.capture", "account.expire"};
   options.on_effect<mail>([](const mail& news, const kommander::effect_info& about) {
     std::cout << "mail " + about.id + " to " + about.actor.name + ": " + std::to_string(news.cents) + " cents\n"
               << std::flush;

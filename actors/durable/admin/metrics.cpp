@@ -61,9 +61,9 @@ void add_stored_problems(const type_counts& stored, const last_error_map& last_e
   add(problem_kind::failing_effect, stored.failing_effects, "Failing effects", "effect has failed and is being retried",
       "effects have failed and are being retried",
       "Repair the service or the effect handler. To list, retry or delete them: kommanderctl actor problems");
-  add(problem_kind::waiting_message, stored.waiting_messages, "Waiting messages",
-      "receiver cannot take its next message", "receivers cannot take their next messages",
-      "Correct other findings, or start a release that knows the message on all nodes. Once all partitions "
+  add(problem_kind::waiting_message, stored.waiting_messages, "Waiting messages", "sender-receiver pair is blocked",
+      "sender-receiver pairs are blocked",
+      "Resolve other findings first. If the message is unknown, upgrade all nodes. Once all partitions "
       "respond, list them: kommanderctl actor problems");
   add(problem_kind::waiting_timer, stored.waiting_timers, "Waiting timers", "timer is due, and cannot fire",
       "timers are due, and cannot fire",
@@ -71,7 +71,8 @@ void add_stored_problems(const type_counts& stored, const last_error_map& last_e
 }
 
 /// Appends the ages of a type's oldest work to its metrics, and reports those above the threshold.
-void add_backlog(const host_metrics::snapshot& live, const std::string& type, application_report& to) {
+void add_backlog(const host_metrics::snapshot& live, const type_counts& stored, application_report& to) {
+  const auto& type = stored.type;
   auto add = [&](due_queue queue, const char* subject, const char* remedy) {
     backlog::item oldest;
     for (const auto& [partition, each] : live.backlogs)
@@ -81,7 +82,9 @@ void add_backlog(const host_metrics::snapshot& live, const std::string& type, ap
     auto detail = queue == due_queue::messages  ? ", and is addressed to " + describe_actor(oldest.target)
                   : queue == due_queue::effects ? ", and has the type " + oldest.target.type
                                                 : "";
-    if (oldest.age >= backlog_age_threshold)
+    auto is_flood =
+      queue == due_queue::messages && stored.outbox >= outbox_messages_max; // it grows faster than it ages
+    if (oldest.age >= (is_flood ? std::chrono::seconds{2} : backlog_age_threshold))
       to.problems.push_back({subject + type,
                              "The oldest has waited for " + std::to_string(oldest.age / std::chrono::seconds{1})
                                + " s. It belongs to " + describe_actor(oldest.owner) + detail + ".",
@@ -89,7 +92,7 @@ void add_backlog(const host_metrics::snapshot& live, const std::string& type, ap
   };
   add(due_queue::messages, "Message backlog of ",
       "Resolve other findings first. If the receiver is too slow, shorten its handlers or spread its work over more "
-      "actors.");
+      "actors. To stop a flood: kommanderctl actor suspend, then purge.");
   add(due_queue::timers, "Timer backlog of ",
       "Resolve other findings first. Then shorten the actor's handlers, set fewer timers, or add nodes.");
   add(due_queue::effects, "Effect backlog of ",
@@ -107,7 +110,7 @@ void add_suspended_actors(const host_metrics::snapshot& live, const type_counts&
         text += " " + describe_actor(cause.actor) + ": " + cause.reason + ".";
   to.push_back({"Suspended actors of " + stored.type, text,
                 "Deploy a fix, or repair the state. Then: kommanderctl actor resume " + stored.type
-                  + " NAME. To list them all: kommanderctl actor problems"});
+                  + " NAME. To list them all: kommanderctl actor problems --kind suspended_actor"});
 }
 
 void add_supervision(const supervisor& supervision, application_report& to) {
@@ -128,15 +131,16 @@ void add_supervision(const supervisor& supervision, application_report& to) {
     for (const auto& [handler, reason] : content.reasons)
       to.problems.push_back(
         {handler.empty() ? "Suspended type " + type : "Suspended handler " + handler + " of " + type,
-         "It runs in no actor, because " + reason + ".", "Deploy a fix. Then: kommanderctl actor resume " + type});
+         "Its requests fail and its messages wait, because " + reason + ".",
+         "Deploy a fix. Then: kommanderctl actor resume " + type + " --all"});
   if (supervision.is_exhausted())
     to.restart_reason = "too many handlers hang, so the node runs no more of them and gives up its leaderships";
   if (abandoned > 0)
-    to.problems.push_back({"Abandoned threads",
+    to.problems.push_back({supervision.is_exhausted() ? "No durable actors run" : "Abandoned threads",
                            "Threads in handlers that have not returned: " + std::to_string(abandoned) + ". From "
                              + std::to_string(supervision.limits.abandoned_threads_max)
                              + " on, the node runs no handlers.",
-                           "Restart this node, preferably with a fix. Their actors stay suspended."});
+                           "Restart this node, preferably with a fix."});
 }
 
 /// Describes what failed and why. Empty if the row is not a problem.
@@ -210,7 +214,7 @@ application_report build_report(const application& app, const host_metrics::snap
     report.tables.front().rows.push_back(make_metric_row(stored, it != live.types.end() ? it->second : type_metrics{}));
     add_suspended_actors(live, stored, report.problems);
     add_stored_problems(stored, last_errors, report.problems);
-    add_backlog(live, type, report);
+    add_backlog(live, stored, report);
   }
   return report;
 }

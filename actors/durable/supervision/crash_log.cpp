@@ -1,6 +1,7 @@
 #include "actors/durable/supervision/crash_log.hpp"
 
 #include <fcntl.h>
+#include <poll.h>
 #include <unistd.h>
 
 #include <csignal>
@@ -51,6 +52,13 @@ public:
 private:
   std::unique_ptr<char[]> memory_;
 };
+
+/// Bypasses the logger, which is not async-signal-safe. A full pipe must not keep the process from dying.
+void announce_crash() noexcept {
+  constexpr std::string_view line = "a durable actor has crashed this process; the next start names and suspends it\n";
+  if (pollfd output{STDERR_FILENO, POLLOUT, 0}; ::poll(&output, 1, 0) == 1 && output.revents == POLLOUT)
+    std::ignore = ::write(STDERR_FILENO, line.data(), line.size());
+}
 
 void on_fatal_signal(int signal, siginfo_t* info, void*) {
   // A signal from another process, such as systemd's watchdog, says nothing about the thread that happens to receive it.
@@ -151,6 +159,7 @@ void crash_log::record_crash(int signal, bool is_own) noexcept {
     thread_entry->record.detail = signal;
     thread_entry->record.state = run_record::phase::crashed;
     log->write(thread_entry->index, &thread_entry->record, 1); // first, in case the list is corrupt
+    announce_crash();
   }
   for (const auto* next = log->entries_.load(); next != nullptr; next = next->next)
     if (next->record.state == run_record::phase::running)

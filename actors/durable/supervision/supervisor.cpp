@@ -152,10 +152,13 @@ std::vector<incident> supervisor::tick(const std::function<void(std::thread::id)
       add_incident({run_record::phase::timed_out, static_cast<std::int32_t>(limits.handler_timeout.count()),
                     each.record.time, each.record.names});
   }
+  // Reports go out in rounds, because overlapping retries would keep a node alive after its last handle is gone.
+  auto starts_round = !stopped_for_ && std::ranges::none_of(pending_, &pending_incident::is_in_flight);
   std::vector<incident> unreported;
   for (auto& each : pending_) {
     saved.insert(saved.begin(), each.record);
-    if (!stopped_for_ && !std::exchange(each.is_in_flight, true))
+    each.is_in_flight |= starts_round;
+    if (starts_round)
       unreported.push_back(each.content);
   }
   lock.unlock();

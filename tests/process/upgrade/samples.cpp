@@ -121,7 +121,7 @@ named_samples client_samples(caf::actor_system& system) {
 /// Reduces a `KOMMANDER_STATUS` list to what CAF's inspector sees: no schema name, and no annotations such as `hidden`.
 std::string without_annotations(std::string list) {
   static const std::regex schema{R"(^(\w+),"\w+"(,\(\))?)"};
-  static const std::regex annotation{R"((?:hidden\(|since<\d+>\(|named\("\w+",)(x\.\w+)\))"};
+  static const std::regex annotation{R"((?:hidden\(|since<\d+>\(|named\("\w+",)(x\.[\w.]+)\))"};
   while (std::regex_search(list, annotation))
     list = std::regex_replace(list, annotation, "$1");
   return std::regex_replace(list, schema, "$1");

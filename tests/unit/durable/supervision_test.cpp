@@ -78,6 +78,7 @@ CAF_TEST(receipts and keys come before a suspension and no key stores it) {
   run(batch);
   must(repair({ann}));
   CAF_CHECK(run(batch).responses.at(0).code == status::success);
+  CAF_CHECK(says(repair({{"tally", "anne"}, repair_kind::resume}), "check its name"));
   CAF_CHECK(add_to(ann, "paid") == status::success);
   CAF_CHECK(add_to(ann, "new") == status::suspended);
   batch = batch_of(ann, add{100});
@@ -119,7 +120,8 @@ CAF_TEST(a stalled disk and a slow effect and a shutdown suspend nothing) {
   run(batch_of(bob, add{1}));
   CAF_CHECK_EQUAL(abandoned, 1U);
   supervisor::scope effect{supervision(), ann, "mail", now, true};
-  CAF_CHECK(tick_for(1min).empty());
+  tick_for(1min);
+  CAF_CHECK_EQUAL(abandoned, 1U);
   supervisor::scope handler{supervision(), ann, "add", now};
   supervision().stop();
   tick_for(2s);
@@ -161,6 +163,7 @@ CAF_TEST(a handler that fails in three actors within an hour is suspended for it
   supervision().set_type_suspensions(encode(all));
   pass_time(30s, 4);
   CAF_CHECK(add_to(ann) == status::suspended && sum_of(ann) == 0);
+  CAF_CHECK(counters->read().backlogs.at(partition)->oldest.empty());
   CAF_CHECK(report().problems.at(0).subject == "Suspended handler add of tally");
   all.resume("tally");
   supervision().set_type_suspensions(encode(all));
@@ -179,6 +182,8 @@ CAF_TEST(a node with too many abandoned threads runs no handler until one return
   CAF_CHECK(!report().restart_reason.empty());
   CAF_CHECK(run(batch_of(ann, add{1})).code == request_batch_status::failed);
   hanging.pop_back();
+  supervision().on_reported(supervision().read().pending.at(0), false);
+  CAF_CHECK(tick_for(1s).empty()); // a retry waits for the other reports
   CAF_CHECK(report().restart_reason.empty() && add_to(ann) == status::success);
 }
 
@@ -218,6 +223,10 @@ CAF_TEST(messages for a suspended handler congest no other message) {
   pass_time(2s, 3);
   auto waiting = counters->read().backlogs.at(partition);
   CAF_CHECK(!waiting->oldest.empty() && !waiting->congestion(due_queue::messages, bob));
+  auto last_finding = [&](std::uint64_t outbox) {
+    return build_report(*code, counters->read(), {{"o.tally", outbox}}, {}, {}).problems.back().subject;
+  };
+  CAF_CHECK(last_finding(9999) != "Message backlog of tally" && last_finding(10'000) == "Message backlog of tally");
 }
 
 CAF_TEST(set checks the version of the state and keeps the tables) {
