@@ -193,6 +193,8 @@ public:
   /// Runs until no message, timer and effect remains, and returns the books.
   std::vector<books> close_books() {
     wait_until([this] { return open == 0; }, "each request ends");
+    leader_of(system_partition);
+    run_for(2s); // a merge that has waited for this leader must be in the map before it counts as settled
     auto is_settled = [this] {
       auto known = map();
       return std::ranges::all_of(known.operations, [](const auto& each) { return is_over(each.phase); })
