@@ -78,7 +78,7 @@ CAF_TEST(an abandoned thread is replaced and may outlive its pool) {
     auto hang = [&started, ended, released = release.get_future().share()] {
       started.set_value(std::this_thread::get_id());
       released.wait();
-      ended->set_value_at_thread_exit();
+      ended->set_value();
     };
     auto thread = started.get_future();
     pool.submit({.key = {}, .run = hang, .resource = resource});
