@@ -161,11 +161,6 @@ void serve_metadata_task(caf::scheduled_actor& self, const raft_actor& node, con
                    });
 }
 
-void read_metadata(const feed_source& to, std::string key, millis timeout, metadata_callback on_done) {
-  update_metadata(
-    to, std::move(key), [](const bytes& current) { return current; }, timeout, std::move(on_done));
-}
-
 void update_metadata(const feed_source& to, std::string key, std::function<failure_or<bytes>(const bytes&)> change,
                      millis timeout, metadata_callback on_done) {
   if (!to)

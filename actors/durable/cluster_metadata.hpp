@@ -12,9 +12,6 @@ namespace kommander::durable {
 /// Runs once, in an actor, and must not block.
 using metadata_callback = std::function<void(failure_or<bytes>)>;
 
-/// A linearizable read. A missing value is empty.
-void read_metadata(const feed_source& to, std::string key, millis timeout, metadata_callback on_done);
-
 /// Replaces the value with what `change` returns, by compare-and-set, and reports the new value. Appends no entry if
 /// `change` fails or changes nothing. `change` must be idempotent: after a lost response, it sees its own result.
 void update_metadata(const feed_source& to, std::string key,
