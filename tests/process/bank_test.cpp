@@ -269,8 +269,9 @@ CAF_TEST(each kind of crash suspends its account after one restart and a signal 
       auto payment = std::async(std::launch::async, [&] { load.insist("abort in an effect", deposit{1}); });
       CAF_CHECK_EQUAL(restart_until_suspended(servers, load, "abort in an effect", "mail crashed with SIGABRT"), 1);
       payment.get();
-      CAF_CHECK(eventually(
-        [&] { return !call(load.bank.actor<account>("destructor"), deposit{666}) && !servers.process(0).alive(); }));
+      CAF_CHECK(eventually([&] {
+        return !call(load.bank.actor<account>("destructor"), deposit{1'000'000'000}) && !servers.process(0).alive();
+      }));
       CAF_CHECK_EQUAL(restart_until_suspended(servers, load, "destructor", "deposit crashed with SIGABRT"), 1);
       for (auto [name, reason] : {std::pair{"null", "SIGSEGV"},
                                   {"division", "SIGFPE"},

@@ -38,8 +38,9 @@ void fail(const std::string& name) {
 struct account : example::bank::account {
   using example::bank::account::on;
 
+  /// A destructor has no context, and so no name. Its trigger is far more money than the random load deposits.
   ~account() {
-    if (balance == 666)
+    if (balance == 1'000'000'000)
       std::abort();
   }
 
