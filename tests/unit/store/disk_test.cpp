@@ -7,6 +7,7 @@
 #include <map>
 
 #include "tests/support/eventually.hpp"
+#include "tests/support/file_search.hpp"
 #include "tests/support/text.hpp"
 #include "tests/unit/store/direct_store.hpp"
 #include "tests/unit/store/threaded_store.hpp"
@@ -111,6 +112,42 @@ CAF_TEST(a partition continues after a full disk at each operation) {
       CAF_REQUIRE(x.open(partition).index == log_index{entries} && count_rows(x.list(partition)) == entries);
   }
   CAF_CHECK(faults > 5 * entries);
+}
+
+CAF_TEST(an erasure under load can be retried after the disk has filled during it) {
+  std::uint64_t faults = 0;
+  for (auto has_filled = true; has_filled; faults += 17) { // a sample, because each erasure writes many megabytes
+    auto plan = plan_of(disk_fault::full);
+    auto env = env_of(plan);
+    direct_store x;
+    x.shared.reset();
+    x.shared = std::make_shared<row_storage::shared_store>(
+      store_options{x.directory / "store", least_memory, true, env.get()}, script_rules());
+    auto sync = [&] { return thrown_by([&] { x.shared->db.sync(); }); };
+    auto erase = [&] {
+      std::atomic<bool> cancelled{false};
+      return thrown_by([&] { x.shared->db.erase_removed(cancelled); });
+    };
+    x.apply(1, {put("KEPT", "value"), put("SECRET", "SECRET" + std::string(5000, 'x'))});
+    sync();
+    x.apply(1, {{verb::erase, "SECRET"}});
+    auto written = x.last[one];
+    CAF_REQUIRE(!test::files_with(x.directory / "store", "SECRET").empty());
+    plan->fails_from = plan->operations + faults;
+    auto erasure = std::async(std::launch::async, erase);
+    auto write = [&] { x.at().handle(apply_entries{one, {entry_of(written + 1, 1, {put("busy", "x")})}}); };
+    while (erasure.wait_for(2ms) == std::future_status::timeout && thrown_by(write).empty())
+      ++written; // gives each compaction something to flush first
+    sync();      // as the actor does after an error
+    erasure.get();
+    has_filled = plan->operations > plan->fails_from;
+    plan->fails_from = UINT64_MAX;
+    CAF_REQUIRE(test::eventually([&] { return erase().empty(); })); // a compaction may still report its error
+    CAF_CHECK_EQUAL(test::files_with(x.directory / "store", "SECRET"), "");
+    x.restart();
+    CAF_REQUIRE(x.open().index == log_index{written} && contains(x.list(), "KEPT=value"));
+  }
+  CAF_CHECK(faults > 20);
 }
 
 CAF_TEST(a flush survives a compaction that fails before it starts) {
