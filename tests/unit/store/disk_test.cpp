@@ -115,7 +115,7 @@ CAF_TEST(a partition continues after a full disk at each operation) {
 }
 
 CAF_TEST(an erasure under load can be retried after the disk has filled during it) {
-  std::uint64_t faults = 0;
+  std::uint64_t faults = 0, failed_erasures = 0;
   for (auto has_filled = true; has_filled; faults += 17) { // a sample, because each erasure writes many megabytes
     auto plan = plan_of(disk_fault::full);
     auto env = env_of(plan);
@@ -139,7 +139,10 @@ CAF_TEST(an erasure under load can be retried after the disk has filled during i
     while (erasure.wait_for(2ms) == std::future_status::timeout && thrown_by(write).empty())
       ++written; // gives each compaction something to flush first
     sync();      // as the actor does after an error
-    erasure.get();
+    if (erasure.get().empty())
+      CAF_CHECK_EQUAL(test::files_with(x.directory / "store", "SECRET"), "");
+    else
+      ++failed_erasures;
     has_filled = plan->operations > plan->fails_from;
     plan->fails_from = UINT64_MAX;
     CAF_REQUIRE(test::eventually([&] { return erase().empty(); })); // a compaction may still report its error
@@ -147,7 +150,7 @@ CAF_TEST(an erasure under load can be retried after the disk has filled during i
     x.restart();
     CAF_REQUIRE(x.open().index == log_index{written} && contains(x.list(), "KEPT=value"));
   }
-  CAF_CHECK(faults > 20);
+  CAF_CHECK(faults > 20 && failed_erasures >= 2);
 }
 
 CAF_TEST(a flush survives a compaction that fails before it starts) {
