@@ -90,17 +90,18 @@ kommander_module(kv_node USES common COLD
 kommander_module(durable USES common
   ACTORS durable/rows.cpp durable/rules.cpp durable/table.cpp durable/actor_rows.cpp durable/handler_invoker.cpp
          durable/actor_batch.cpp durable/requests.cpp durable/outbox.cpp durable/inbox_dedup.cpp durable/timers.cpp
-         durable/effects.cpp durable/dead_letters.cpp durable/backlog.cpp durable/cleanup.cpp durable/due_scanner.cpp
+         durable/asks.cpp durable/effects.cpp durable/effect_executor.cpp durable/dead_letters.cpp durable/backlog.cpp durable/cleanup.cpp durable/due_scanner.cpp
          durable/host_context.cpp durable/inbox.cpp durable/pending_tasks.cpp durable/job_runner.cpp
          durable/repairs.cpp durable/supervision/crash_log.cpp durable/supervision/supervisor.cpp
          durable/supervision/type_suspensions.cpp durable/supervision/watchdog.cpp
          durable/host_state.cpp durable/host_actor.cpp durable/runtime.cpp durable/cluster_metadata.cpp
-         durable/release_gate.cpp)
+         durable/release_gate.cpp durable/subscriptions.cpp)
 kommander_module(durable_http USES common COLD
   ACTORS durable/admin/http_routes.cpp durable/admin/json.cpp)
 target_link_libraries(kommander_durable_http PRIVATE nlohmann_json::nlohmann_json)
 kommander_module(durable_access USES common
-  ACTORS durable/schema/trim.cpp durable/client/batcher_core.cpp durable/client/batcher_actor.cpp durable/spawn_durable.cpp)
+  ACTORS durable/schema/trim.cpp durable/client/batcher_core.cpp durable/client/batcher_actor.cpp
+         durable/client/wait_core.cpp durable/spawn_durable.cpp)
 kommander_module(durable_schema USES common COLD
   ACTORS durable/schema/schema.cpp durable/schema/compatibility.cpp)
 kommander_module(durable_ops USES durable COLD

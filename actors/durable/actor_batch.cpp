@@ -67,10 +67,13 @@ actor_batch::actor_batch(const host_context& context, actor_rows& rows, const ba
 }
 
 batch_outcome actor_batch::run() {
+  auto stamp = [this] { return record_.state_version + (record_.is_suspended ? 1 : 0); }; // versions are odd
+  outcome_.stamp_before = stamp();
   auto state_before = record_.state;
   for (auto next = job_.inputs.begin(); next != job_.inputs.end() && !is_full(); ++next)
     outcome_.results.push_back(std::visit([this](const auto& input) { return handle(input); }, **next));
   handlers_.unload();
+  outcome_.stamp_after = stamp();
   if (rows_.size() != 0 || record_.state != state_before) {
     write_record();
     if (writes_.before != 0) // versions never recur, so even a very slow handler can still commit
@@ -84,6 +87,7 @@ batch_outcome actor_batch::run() {
       context_.counters->record_error(each);
     }
   }
+  outcome_.is_suspended = record_.is_suspended;
   return std::move(outcome_);
 }
 
@@ -96,15 +100,17 @@ bool actor_batch::is_full(std::size_t more) const noexcept {
 }
 
 actor_response actor_batch::run_handler(const packed& message, std::optional<durable_id> sender,
-                                        const std::optional<detail::rejection_info>& rejection,
-                                        const backlog* admission) {
+                                        const call_outcome& outcome, const backlog* admission) {
   if (job_.is_fenced)
     throw run_aborted{"the batch has been fenced"};
   if (auto reason = find_suspension(message.type))
     return {status::suspended, bytes{*reason}};
   job_.has_run_handler = true;
-  auto result = handlers_.run(message, std::move(sender), rejection, admission);
+  auto version = record_.state_version;
+  auto result = handlers_.run(message, std::move(sender), outcome, admission);
   is_time_budget_spent_ = now() > started_at_ + batch_time_max;
+  if (record_.state_version != version) // now, because the next handler may destroy the result
+    recheck_asks();
   return result;
 }
 

@@ -29,8 +29,10 @@ struct batch_job {
   std::vector<std::shared_ptr<const actor_input>> inputs;
   millis committed_time = {}; ///< The partition has a committed entry at or after this time.
   std::shared_ptr<const backlog> admission;
-  bool follows_fence = false;          ///< True if a fenced batch of this actor may still be running.
-  std::atomic<bool> is_fenced = false; ///< Set by the host, which then ignores the outcome.
+  millis host_started_at = {};
+  std::set<std::string> running_effects; ///< The `due_row` inputs whose attempt is still with the executor.
+  bool follows_fence = false;            ///< True if a fenced batch of this actor may still be running.
+  std::atomic<bool> is_fenced = false;   ///< Set by the host, which then ignores the outcome.
   mutable std::atomic<bool> has_run_handler = false;
 };
 
@@ -41,11 +43,16 @@ struct batch_outcome {
   bool needs_read_barrier = false; ///< Results must wait for the commit or, without a write set, for a read barrier.
   earliest_deadlines deadlines = {};
   post_commit_actions post_commit = {};
-  bool is_removal = false; ///< True if the write set may use the disk reserve.
+  bool is_removal = false;                         ///< True if the write set may use the disk reserve.
+  std::uint64_t stamp_before = 0, stamp_after = 0; ///< They differ if the batch may have changed the result of a read.
+  bool is_suspended = false;                       ///< Of the actor, after this batch.
 };
 
 /// Handles inputs from the front until the write set is large. Throws on a disk error.
 batch_outcome run_batch(const host_context& context, const batch_job& job);
+
+/// Returns what the sender of a message learns from its handler.
+call_outcome outcome_of(const actor_response& result);
 
 /// Implements `run_batch`, with one source file per kind of input.
 class actor_batch {
@@ -61,8 +68,7 @@ private:
   [[nodiscard]] millis now() const;
   [[nodiscard]] bool is_full(std::size_t more = 0) const noexcept;
   actor_response run_handler(const packed& message, std::optional<durable_id> sender = {},
-                             const std::optional<detail::rejection_info>& rejection = {},
-                             const backlog* admission = nullptr);
+                             const call_outcome& outcome = {}, const backlog* admission = nullptr);
   void put_receipt(std::string name, bytes value, const std::optional<row_change>& stored, millis deadline);
   [[nodiscard]] bool is_removal(const std::optional<bytes>& state_before) const;
   void write_record();
@@ -70,15 +76,28 @@ private:
   // requests.cpp
   input_result handle(const request_batch& batch);
   [[nodiscard]] bool is_read(const actor_request& request) const;
-  std::vector<actor_response> run_requests(const std::vector<actor_request>& requests);
+  std::vector<actor_response> run_requests(const request_batch& batch);
+  [[nodiscard]] std::uint64_t incarnation_id() const;
+  actor_response reread(const actor_request& request, std::uint64_t incarnation);
+  actor_response try_continuation(actor_response response);
   actor_response deduplicate_and_run(const actor_request& request);
   bool is_outbox_full();
   actor_response admit(const actor_request& request);
 
   // inbox_dedup.cpp
   input_result handle(const inbox_input& input);
-  void post(const durable_id& to, packed message, const std::optional<detail::rejection_info>& rejection = {});
+  void post(const durable_id& to, packed message, std::uint64_t ask = 0, std::optional<call_outcome> outcome = {});
   std::string deliver(const durable_id& sender, const envelope& next);
+  std::string deliver_returned(const durable_id& callee, const envelope& next);
+
+  // asks.cpp
+  std::string serve_ask(const durable_id& asker, const envelope& next);
+  void recheck_asks(const std::string& first = {});
+  void recheck_ask(const std::string& name);
+  /// Runs the outcome's handler. Adds a dead letter if that is missing or fails, or if `incarnation`, which made the call, is
+  /// destroyed. `callee` is unset for an effect. Returns why the outcome must wait, or an empty string.
+  std::string deliver_outcome(const std::optional<durable_id>& callee, const packed& message,
+                              const call_outcome& outcome, std::optional<std::uint64_t> incarnation);
 
   // timers.cpp
   input_result handle(const due_row& input);
@@ -88,9 +107,14 @@ private:
   // effects.cpp
   void retry_effect(const std::string& name, effect_row effect);
   input_result handle(const effect_result& input);
+  [[nodiscard]] bool has_handler(const packed& message, handler_kind kind) const;
+  void deliver_effect(const std::string& name, effect_row effect);
+  void discard_effect(const std::string& name, effect_row effect);
+  bool try_emit_again(const dead_letter& dead);
 
   // dead_letters.cpp
-  void add_dead_letter(const durable_id& receiver, packed message, std::string reason);
+  void add_dead_letter(dead_letter content);
+  actor_response retry_dead_letter(const std::string& name, dead_letter dead);
   input_result handle(const resolve_request& input);
 
   // repairs.cpp

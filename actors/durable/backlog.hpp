@@ -2,10 +2,14 @@
 #pragma once
 
 #include <map>
+#include <set>
 
 #include "actors/durable/rows.hpp"
 
 namespace kommander::durable {
+
+/// With this many ordered effects of one type, an actor takes no requests that emit more.
+inline constexpr std::size_t ordered_effects_max = 10'000;
 
 class backlog {
 public:
@@ -22,9 +26,10 @@ public:
   /// Returns why a request from outside may not add work for this target. Unset if it may.
   [[nodiscard]] std::optional<std::string> congestion(due_queue queue, const durable_id& target) const;
 
-  std::map<std::pair<due_queue, std::string>, item> oldest; ///< By queue and by the owner's type.
-  std::vector<incident> suspended;                          ///< The first few suspended actors.
-  bool awaits_upgrade = false;                              ///< True while the partition has an older rules version.
+  std::map<std::pair<due_queue, std::string>, item> oldest;        ///< By queue and by the owner's type.
+  std::set<std::pair<durable_id, std::string>> full_effect_queues; ///< By actor and effect type.
+  std::vector<incident> suspended;                                 ///< The first few suspended actors.
+  bool awaits_upgrade = false; ///< True while the partition has an older rules version.
 
 private:
   /// Queue, target type and one of 64 hash ranges. A slow type or partition therefore congests no other.

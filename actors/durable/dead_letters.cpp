@@ -5,11 +5,28 @@
 namespace kommander::durable {
 
 /// The row name includes the time, because an actor's numbering may restart.
-void actor_batch::add_dead_letter(const durable_id& receiver, packed message, std::string reason) {
-  auto time = now();
-  auto rest = encode_number(static_cast<std::uint64_t>(time.count())) + encode_number(++record_.last_number);
-  rows_.change({rows_.name(row_kind::dead_letter, rest),
-                encode(dead_letter{receiver, std::move(message), std::move(reason), time}), true});
+void actor_batch::add_dead_letter(dead_letter content) {
+  content.time = now();
+  auto rest = encode_number(static_cast<std::uint64_t>(content.time.count())) + encode_number(++record_.last_number);
+  rows_.change({rows_.name(row_kind::dead_letter, rest), encode(content), true});
+}
+
+actor_response actor_batch::retry_dead_letter(const std::string& name, dead_letter dead) {
+  if (try_emit_again(dead))
+    return rows_.erase(name), actor_response{};
+  if (!dead.outcome) {
+    post(dead.receiver, std::move(dead.message));
+  } else if (dead.incarnation != record_.incarnation) {
+    return {status::invalid_argument, bytes{describe_actor(rows_.actor())
+                                            + " was destroyed after it made this call, so nobody awaits the outcome; "
+                                              "reconcile it, and delete the dead letter"}};
+  } else if (auto blocker = deliver_outcome(dead.is_effect ? std::nullopt : std::optional{dead.receiver}, dead.message,
+                                            *dead.outcome, dead.incarnation);
+             !blocker.empty()) {
+    return {find_suspension(dead.message.type) ? status::suspended : status::unknown_fields, bytes{blocker}};
+  }
+  rows_.erase(name);
+  return {};
 }
 
 input_result actor_batch::handle(const resolve_request& input) {
@@ -35,13 +52,12 @@ input_result actor_batch::handle(const resolve_request& input) {
   } else if (parts.kind == row_kind::channel && discard) {
     rows_.erase(subject->name);
     rows_.put(name, encode(channel_row{}), now());
+  } else if (parts.kind == row_kind::effect && discard) {
+    discard_effect(name, decode_row<effect_row>(name, *stored->value));
   } else if (discard) {
-    outcome_.post_commit.effects.erase(name);
     rows_.erase(name);
   } else if (parts.kind == row_kind::dead_letter) {
-    auto dead = decode_row<dead_letter>(name, *stored->value);
-    rows_.erase(name);
-    post(dead.receiver, std::move(dead.message));
+    return retry_dead_letter(name, decode_row<dead_letter>(name, *stored->value));
   } else {
     rows_.put(name, *stored->value, now(), true);
   }

@@ -36,7 +36,8 @@ row_change expire_record(const host_context& context, const durable_id& actor, c
       rows.scan(kind, [&](const auto&, const auto&) { return !(found = true); });
       return found;
     };
-    if (has(row_kind::effect) || has(row_kind::dead_letter) || has(row_kind::garbage) || has(row_kind::suspension))
+    if (has(row_kind::effect) || has(row_kind::dead_letter) || has(row_kind::garbage) || has(row_kind::suspension)
+        || has(row_kind::waiting_ask))
       return {stored.name, stored.value};
     if (has(row_kind::outbox))
       return {stored.name, stored.value, false, time_of(context.now()) + audit_interval_max};
@@ -113,13 +114,23 @@ void measure(const host_context& context, const row& stored, millis now, backlog
     auto sent = suspended->types.empty() ? failure{} : decode<envelope>(stored.value);
     return sent && suspended->find(parts.peer().type, sent->message.type);
   };
+  auto queue_length = [&](const std::string& type) -> std::size_t {
+    auto first = queue_position(stored.name);
+    auto last = first == 0 ? std::nullopt : context.with_rows(parts.actor, [&](const actor_rows& rows) {
+      return rows.load<std::string>(rows.name(row_kind::effect_queue, type));
+    });
+    return last ? std::max(queue_position(*last), first) - first + 1 : 1;
+  };
   if (parts.kind == row_kind::timer)
     to.add(due_queue::timers, {parts.actor, parts.actor, lateness}, is_suspended(context, stored));
   else if (parts.kind == row_kind::outbox)
     to.add(due_queue::messages, {parts.actor, parts.peer(), lateness + push_retry_delay}, has_suspended_handler());
-  else if (auto effect = parts.kind == row_kind::effect ? decode<effect_row>(stored.value) : failure{})
+  else if (auto effect = parts.kind == row_kind::effect ? decode<effect_row>(stored.value) : failure{}) {
     to.add(due_queue::effects, {parts.actor, {effect->effect.type, {}}, now - effect->time},
            lateness > millis{0} && is_suspended(context, stored));
+    if (queue_length(effect->effect.type) >= ordered_effects_max)
+      to.full_effect_queues.emplace(parts.actor, effect->effect.type);
+  }
 }
 
 audit_result audit(const host_context& context) {

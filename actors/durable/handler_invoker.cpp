@@ -13,6 +13,8 @@ namespace {
 /// Maximum number of rows that `destroy` or `clear` removes in the handler's own write set.
 constexpr std::size_t inline_erase_rows_max = 16;
 
+constexpr millis timer_period_min{10};
+
 /// A handler has misused the API or exceeded a limit.
 struct usage_error : std::runtime_error {
   explicit usage_error(const failure& error) : std::runtime_error{error.message}, code{error.code} {}
@@ -74,19 +76,25 @@ std::string truncate_reason(std::string reason) {
   return reason;
 }
 
+bool takes_outcome(const detail::durable_handler* handler, detail::shape_source message, const std::type_info& result) {
+  return handler != nullptr && *handler->message_shape().identity == *message().identity
+         && (handler->response_shape == nullptr || *handler->response_type == result);
+}
+
 // -- running a handler ------------------------------------------------------------------------------------------------
 
-actor_response handler_invoker::run(const packed& message, std::optional<durable_id> from,
-                                    const std::optional<detail::rejection_info>& rejection, const backlog* admission) {
+actor_response handler_invoker::run(const packed& message, std::optional<durable_id> from, const call_outcome& outcome,
+                                    const backlog* admission) {
   constexpr auto remedy = "; list it, or upgrade the nodes to a release that has it";
   const auto* type = context_.app->find(self().type);
   if (type == nullptr)
     return failure_response(status::unknown_fields,
                             "the type " + self().type + " is not in spawn_durable on the leader" + remedy);
-  const auto* handler = type->find(message.type, rejection.has_value());
+  const auto* handler = type->find(message.type, outcome.kind);
   if (handler == nullptr)
-    return failure_response(status::unknown_fields, "the message " + message.type + " is not in KOMMANDER_DURABLE of "
-                                                      + self().type + " on the leader" + remedy);
+    return failure_response(status::unknown_fields, "the message " + describe_input(message.type, outcome.kind)
+                                                      + " is not in KOMMANDER_DURABLE of " + self().type
+                                                      + " on the leader" + remedy);
   sender_ = std::move(from);
   decode_error_.reset();
   admission_ = admission;
@@ -97,7 +105,7 @@ actor_response handler_invoker::run(const packed& message, std::optional<durable
   auto start = std::chrono::steady_clock::now();
   supervisor::scope supervised{*context_.app->supervision, self(), message_type_ = message.type, now()};
   cafx::callback_scope scope{cafx::callback_scope::kind::durable_handler};
-  auto result = invoke_handler(*type, *handler, message.payload, rejection.value_or(detail::rejection_info{}));
+  auto result = invoke_handler(*type, *handler, message.payload, outcome);
   supervised.finish();
   rows_.rethrow_disk_error();
   if (has_left_thread_.exchange(false))
@@ -113,13 +121,14 @@ actor_response handler_invoker::run(const packed& message, std::optional<durable
   if (decode_error_)
     result = failure_response(decode_error_->code, "the leader's release cannot read the data for " + message.type
                                                      + " at " + describe_actor(self()) + ": " + decode_error_->message);
-  else if (congestion_ && result.code == status::success)
+  else if (congestion_ && is_applied(result))
     result = failure_response(status::proposal_queue_full, *congestion_);
   auto staged = std::exchange(staged_post_commit_, {});
-  if (result.code == status::success) {
+  if (is_applied(result)) {
     post_commit_.receivers.merge(staged.receivers);
-    post_commit_.effects.merge(staged.effects);
-  } else {
+    for (auto& [row, effect] : staged.effects)
+      post_commit_.effects.insert_or_assign(row, std::move(effect));
+  } else if (result.code != status::not_yet) { // a read leaves the object intact, for the next waiting one
     rows_.rollback();
     record_ = std::move(before);
     unload();
@@ -130,22 +139,30 @@ actor_response handler_invoker::run(const packed& message, std::optional<durable
 actor_response handler_invoker::handler_failure(const detail::durable_handler& handler, status code,
                                                 const std::string& text) {
   has_thrown_ = true;
-  return failure_response(code, "the handler of " + handler.message + " at " + describe_actor(self())
-                                  + " has failed: " + text);
+  return failure_response(code, "the handler of " + describe_input(handler.message, handler.kind) + " at "
+                                  + describe_actor(self()) + " has failed: " + text);
 }
 
 actor_response handler_invoker::invoke_handler(const detail::durable_type& type, const detail::durable_handler& handler,
-                                               const bytes& payload, const detail::rejection_info& reason) {
+                                               const bytes& payload, const call_outcome& outcome) {
   try {
     if (record_.state)
       throw_if_error(decode_error_ = check_field_order(type.state_shape(), record_.layout));
     if (!object_)
       object_ = load(type);
-    auto result = handler.run(*object_, payload, reason, *this);
+    auto result = handler.run(*object_, payload, outcome, *this);
     throw_if_error(check_size("the response", result.size(), durable_message_bytes_max));
+    if (handler.continuation != nullptr)
+      require_alive("wait_for");
     if (!handler.is_read)
       set_state(is_destroyed_ ? std::nullopt : std::optional{object_->save()});
-    return {status::success, std::move(result)};
+    return {handler.continuation != nullptr ? status::accepted : status::success, std::move(result)};
+  } catch (const not_yet&) {
+    if (handler.is_read && handler.kind == handler_kind::message)
+      return failure_response(status::not_yet,
+                              describe_actor(self()) + " has no result for " + handler.message + " yet");
+    return handler_failure(handler, status::handler_failed,
+                           "only a read may throw not_yet; make the handler const, or return context::wait_for");
   } catch (const rejection& error) {
     return failure_response(status::rejected, error.what());
   } catch (const run_aborted&) {
@@ -172,8 +189,9 @@ void handler_invoker::set_state(std::optional<bytes> state) {
     throw_if_error(check_size("the state", state->size(), durable_state_bytes_max));
   } else {
     erase_lazily(table_row_name(0), table_row_name(record_.last_number + 1));
-    auto timers = rows_.name(row_kind::timer);
-    erase_lazily(timers + encode_number(record_.incarnation), timers + encode_number(record_.incarnation + 1));
+    for (auto kind : {row_kind::timer, row_kind::ask})
+      erase_lazily(rows_.name(kind, encode_number(record_.incarnation)),
+                   rows_.name(kind, encode_number(record_.incarnation + 1)));
     ++record_.incarnation;
     object_.reset();
   }
@@ -226,19 +244,34 @@ millis handler_invoker::now() {
   return time_of(context_.now());
 }
 
-void handler_invoker::post(const durable_id& to, packed message,
-                           const std::optional<detail::rejection_info>& rejection) {
+void handler_invoker::post(const durable_id& to, packed message, std::uint64_t ask,
+                           std::optional<call_outcome> outcome) {
   auto number = context_.now().time; // unlike a counter, it also rises across the removal of the record
-  auto value = encode(envelope{{number, context_.random()},
-                               std::move(message),
-                               rejection ? std::optional{rejection->reason} : std::nullopt,
-                               rejection && rejection->is_bug});
+  auto value = encode(envelope{{number, context_.random()}, std::move(message), {}, ask, std::move(outcome)});
   ++record_.outbox_messages;
   record_.outbox_bytes += value.size();
   rows_.put(rows_.envelope_row_name(to, number), std::move(value), now() + push_retry_delay);
 }
 
 void handler_invoker::send(durable_id to, packed message) {
+  validate_and_post(std::move(to), std::move(message), 0);
+}
+
+void handler_invoker::ask(durable_id to, packed message) {
+  require_alive("ask");
+  const auto* receiver = context_.app->find(to.type);
+  const auto* asked = receiver != nullptr ? receiver->find(message.type) : nullptr;
+  const auto* handler = context_.app->find(self().type)->find(message.type, handler_kind::completed);
+  if (asked != nullptr ? !takes_outcome(handler, asked->message_shape, *asked->response_type) : handler == nullptr)
+    throw std::logic_error{"ask needs on(const kommander::completed<" + message.type + ", Value>&) in " + self().type
+                           + ", where Value is the return type of the handler in " + to.type + "; or use send"};
+  auto number = context_.now().time;
+  auto value = encode(ask_row{to, message.type});
+  validate_and_post(std::move(to), std::move(message), number);
+  rows_.change({rows_.ask_row_name(record_.incarnation, number), std::move(value)});
+}
+
+void handler_invoker::validate_and_post(durable_id to, packed message, std::uint64_t ask) {
   const auto* type = context_.app->find(to.type);
   if (type == nullptr && !context_.is_standalone)
     throw_if_error(invalid_argument("the type " + to.type + " of the receiver is not in spawn_durable; add it there"));
@@ -248,7 +281,7 @@ void handler_invoker::send(durable_id to, packed message) {
   throw_if_error(check_name("the name of the receiver", to.name));
   require_message_size("the message ", message);
   require_capacity(message.payload.size());
-  post(to, std::move(message));
+  post(to, std::move(message), ask);
   check_backlog(due_queue::messages, to);
   staged_post_commit_.receivers.insert(std::move(to));
 }
@@ -271,8 +304,10 @@ std::string handler_invoker::timer_row_name(std::string_view name) const {
   return rows_.name(row_kind::timer, encode_number(record_.incarnation).append(name));
 }
 
-void handler_invoker::set_timer(std::string_view name, millis delay, packed message, const std::type_info& identity) {
-  require_alive("send_after");
+void handler_invoker::set_timer(std::string_view name, detail::timer_schedule schedule, packed message,
+                                const std::type_info& identity) {
+  using form = detail::timer_schedule::form;
+  require_alive(schedule.is == form::delay ? "send_after" : "a timer");
   const auto* handler = context_.app->find(self().type)->find(message.type);
   if (handler == nullptr)
     throw_if_error(
@@ -280,36 +315,82 @@ void handler_invoker::set_timer(std::string_view name, millis delay, packed mess
   require_identity(handler->message_shape, identity);
   require_message_size("the message ", message);
   require_capacity(message.payload.size());
-  if (auto date = now(); date > std::chrono::years{50} && std::chrono::abs(delay - date) < std::chrono::years{2})
+  auto date = now();
+  auto delay = schedule.is == form::date ? std::max(schedule.time - date, millis{0}) : schedule.time;
+  if (schedule.is != form::date && date > std::chrono::years{50}
+      && std::chrono::abs(delay - date) < std::chrono::years{2})
     throw_if_error(invalid_argument("the timer's delay of " + std::to_string(delay.count())
-                                    + " ms looks like a date; subtract now() from it"));
+                                    + " ms looks like a date; use send_at, or subtract now() from it"));
+  if (schedule.is == form::period && delay < timer_period_min)
+    throw_if_error(invalid_argument("the timer's period is " + std::to_string(delay.count())
+                                    + " ms, but must be at least " + std::to_string(timer_period_min.count()) + " ms"));
+  if (find_effect(name))
+    throw std::logic_error{"a pending effect has the name \"" + std::string{name} + "\"; give the timer another one"};
   check_backlog(due_queue::timers, self());
-  // A log clock that is behind will jump when it is corrected, and that jump must not count as elapsed time.
-  auto lag = context_.uncertainty();
-  auto due = now() + delay;
-  auto value = encode(timer_row{std::move(message), due});
-  rows_.put(timer_row_name(name), lag.count() > 0 ? context_.with_expiry_guard(value, delay, due + lag) : value, due);
+  put_timer(
+    timer_row_name(name),
+    {.message = std::move(message), .due = date + delay, .period = schedule.is == form::period ? delay : millis{0}},
+    schedule.is != form::date);
 }
 
-void handler_invoker::cancel_timer(std::string_view name) {
+/// A log clock that is behind will jump when it is corrected, and that jump must not count as elapsed time.
+void handler_invoker::put_timer(std::string row, const timer_row& timer, bool is_relative) {
+  auto value = encode(timer);
+  if (auto lag = context_.uncertainty(); is_relative && lag.count() > 0)
+    value = context_.with_expiry_guard(value, timer.due - now(), timer.due + lag);
+  rows_.put(std::move(row), std::move(value), timer.due);
+}
+
+void handler_invoker::cancel(std::string_view name) {
   require_capacity(0);
-  if (auto full = timer_row_name(name); rows_.get(full))
-    rows_.erase(std::move(full));
+  if (auto timer = timer_row_name(name); rows_.get(timer)) {
+    rows_.erase(std::move(timer));
+  } else if (auto row = find_effect(name)) {
+    auto effect = rows_.load<effect_row>(*row).value();
+    require_capacity(effect.effect.payload.size());
+    settle_effect(*row, effect, {handler_kind::unknown, "the effect was cancelled"}, staged_post_commit_);
+  }
 }
 
-void handler_invoker::emit(packed effect, const std::type_info& identity) {
-  if (!context_.app->effects.contains(effect.type) && !context_.is_standalone)
+void handler_invoker::emit(std::optional<std::string_view> name, packed effect, const std::type_info& identity) {
+  const auto* handler = context_.app->find_effect(effect.type);
+  const auto* type = context_.app->find(self().type);
+  if (handler != nullptr)
+    require_identity(handler->shape, identity);
+  else if (!context_.is_standalone)
     throw_if_error(
       invalid_argument("the effect " + effect.type + " has no handler; set one with durable_options::on_effect"));
-  if (auto found = context_.app->effect_shapes.find(effect.type); found != context_.app->effect_shapes.end())
-    require_identity(found->second, identity);
+  for (auto kind : {handler_kind::completed, handler_kind::rejected, handler_kind::unknown})
+    if (const auto* taker = type->find(effect.type, kind))
+      require_identity(taker->message_shape, identity);
+  if (type->find(effect.type, handler_kind::completed) != nullptr)
+    require_alive("an effect with an outcome handler");
+  else if (handler != nullptr && handler->result_shape != nullptr)
+    throw std::logic_error{"the effect " + effect.type + " has a result, so " + self().type
+                           + " needs on(const kommander::completed<" + effect.type + ", Value>&)"};
+  if (name) {
+    throw_if_error(check_name("the name of the effect", *name));
+    if (handler != nullptr && handler->policy.ordered)
+      throw std::logic_error{"the effect " + effect.type
+                             + " is ordered, so it cannot be cancelled; emit it without a name"};
+    if (find_effect(*name) || rows_.get(timer_row_name(*name)))
+      throw std::logic_error{"a pending effect or a timer has the name \"" + std::string{*name}
+                             + "\"; cancel it first, or use another name"};
+  }
   require_message_size("the effect ", effect);
   require_capacity(effect.payload.size());
   check_backlog(due_queue::effects, {effect.type, {}});
-  auto name = rows_.name(row_kind::effect, encode_number(++record_.last_number));
-  effect_row pending{std::move(effect), effect_id(context_.random), now()};
-  rows_.put(name, encode(pending), pending.time + effect_retry_delay);
-  staged_post_commit_.effects.emplace(std::move(name), std::move(pending));
+  if (admission_ != nullptr && admission_->full_effect_queues.contains({self(), effect.type}))
+    congestion_ = describe_actor(self()) + " has reached the limit of " + std::to_string(ordered_effects_max)
+                  + " ordered effects of the type " + effect.type + "; retry once the oldest have ended";
+  effect_row added{.effect = std::move(effect),
+                   .id = effect_id(context_.random),
+                   .time = now(),
+                   .name = std::string{name.value_or("")},
+                   .incarnation = record_.incarnation};
+  // Halved to fit a signed integer. It still rises, because this is the effect's second tick of the clock.
+  added.sequence = static_cast<std::int64_t>(context_.now().time / 2);
+  add_effect(std::move(added), staged_post_commit_);
 }
 
 void handler_invoker::destroy() {

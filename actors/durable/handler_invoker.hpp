@@ -9,17 +9,27 @@
 
 namespace kommander::durable {
 
-/// Delay from a write set until its effects are retried, in case their host has stopped.
-inline constexpr millis effect_retry_delay = std::chrono::seconds{2};
-
 /// Work that the host starts once a batch's write set is committed. A row deadline retries each item.
 struct post_commit_actions {
   std::set<durable_id> receivers = {};            ///< Actors with messages waiting.
-  std::map<std::string, effect_row> effects = {}; ///< By row name.
+  std::map<std::string, effect_row> effects = {}; ///< By row name. One with an outcome must no longer start.
 };
 
 /// Truncates to 1,024 bytes.
 std::string truncate_reason(std::string reason);
+
+/// False if the handler has been rolled back, or has not run.
+inline bool is_applied(const actor_response& x) noexcept {
+  return x.code == status::success || x.code == status::accepted;
+}
+
+/// True if the input must wait for another release or a resumption.
+inline bool is_blocked(const actor_response& x) noexcept {
+  return x.code == status::unknown_fields || x.code == status::suspended;
+}
+
+/// True if the outcome handler takes this very struct, rather than another with its name, and this result or none.
+bool takes_outcome(const detail::durable_handler* handler, detail::shape_source message, const std::type_info& result);
 
 class handler_invoker final : private detail::invocation {
 public:
@@ -29,11 +39,11 @@ public:
       record_{record},
       post_commit_{post_commit} {}
 
-  /// Runs the handler for `message`; `rejection` is set if the message has bounced (see `envelope`). Returns
+  /// Runs the handler for `message` or its `outcome`. A handler that waits returns `not_yet` or `accepted`. Returns
   /// `unknown_fields` if this release does not know the type, the message or part of the data. Throws on a disk error.
   /// A handler that adds to a congested part of `admission` is rolled back, with `proposal_queue_full`.
-  actor_response run(const packed& message, std::optional<durable_id> from,
-                     const std::optional<detail::rejection_info>& rejection, const backlog* admission);
+  actor_response run(const packed& message, std::optional<durable_id> from, const call_outcome& outcome,
+                     const backlog* admission);
 
   /// Destroys the object under supervision, because a handler's damage may show only in its destructor.
   void unload();
@@ -47,7 +57,20 @@ public:
   }
 
   /// Puts a message into the outbox.
-  void post(const durable_id& to, packed message, const std::optional<detail::rejection_info>& rejection = {});
+  void post(const durable_id& to, packed message, std::uint64_t ask = 0, std::optional<call_outcome> outcome = {});
+
+  /// `is_relative` protects the remaining time against a correction of the log clock.
+  void put_timer(std::string row, const timer_row& timer, bool is_relative);
+
+  // effects.cpp
+  /// Stores a new effect, and dispatches it unless it must wait for its predecessor.
+  void add_effect(effect_row effect, post_commit_actions& actions);
+  /// Records the next attempt, which starts after the commit.
+  void dispatch_effect(const std::string& row, effect_row effect, post_commit_actions& actions);
+  /// Stores the effect's one outcome, frees its name, and makes it due for delivery.
+  void settle_effect(const std::string& row, effect_row& effect, call_outcome outcome, post_commit_actions& actions);
+  /// Also dispatches the successor of an ordered effect.
+  void remove_effect(const std::string& row, effect_row effect);
 
 private:
   [[nodiscard]] const durable_id& self() const noexcept override {
@@ -60,10 +83,12 @@ private:
 
   millis now() override;
   void send(durable_id to, packed message) override;
+  void ask(durable_id to, packed message) override;
   void reply(packed message, const std::type_info& identity) override;
-  void set_timer(std::string_view name, millis delay, packed message, const std::type_info& identity) override;
-  void cancel_timer(std::string_view name) override;
-  void emit(packed effect, const std::type_info& identity) override;
+  void set_timer(std::string_view name, detail::timer_schedule schedule, packed message,
+                 const std::type_info& identity) override;
+  void cancel(std::string_view name) override;
+  void emit(std::optional<std::string_view> name, packed effect, const std::type_info& identity) override;
   void destroy() override;
   std::uint64_t new_table() override;
   void drop_table(std::uint64_t table) override;
@@ -73,8 +98,9 @@ private:
   void record_decode_error(const failure& error) override;
 
   actor_response invoke_handler(const detail::durable_type& type, const detail::durable_handler& handler,
-                                const bytes& payload, const detail::rejection_info& reason);
+                                const bytes& payload, const call_outcome& outcome);
   actor_response handler_failure(const detail::durable_handler& handler, status code, const std::string& text);
+  void validate_and_post(durable_id to, packed message, std::uint64_t ask);
   void check_backlog(due_queue queue, const durable_id& target);
   void erase_lazily(const std::string& first, const std::string& end);
   void require_capacity(std::size_t extra_bytes);
@@ -82,6 +108,9 @@ private:
   void check_thread();
   [[nodiscard]] std::string table_row_name(std::uint64_t table, std::string_view key = {}) const;
   [[nodiscard]] std::string timer_row_name(std::string_view name) const;
+  [[nodiscard]] std::string effect_name_row(std::uint64_t incarnation, std::string_view name) const;
+  [[nodiscard]] std::optional<std::string> find_effect(std::string_view name) const;
+  void release_name(effect_row& effect);
 
   const host_context& context_;
   actor_rows& rows_;

@@ -3,6 +3,7 @@
 #include <random>
 
 #include "actors/durable/cluster_metadata.hpp"
+#include "actors/durable/effect_executor.hpp"
 #include "actors/durable/host_state.hpp"
 #include "actors/durable/job_runner.hpp"
 #include "actors/durable/supervision/watchdog.hpp"
@@ -12,27 +13,13 @@ namespace kommander::durable {
 
 struct retry_time_query {};
 
-struct effect_lost {
-  std::string id;
-};
-
 /// From a host to itself, after a delay or behind a burst of messages.
 struct host_wakeup {
   std::optional<millis> at; ///< Local time of a delayed wakeup.
 };
 
-/// An effect's result, to be routed to its actor's current host.
-struct effect_report {
-  request_key key;
-  effect_result content;
-  caf::actor_addr origin; ///< The host that started the effect.
-  int attempts = 0;
-};
-
 } // namespace kommander::durable
 
-KOMMANDER_LOCAL_MESSAGE(20'883, kommander::durable::effect_report)
-KOMMANDER_LOCAL_MESSAGE(20'882, kommander::durable::effect_lost)
 KOMMANDER_LOCAL_MESSAGE(20'887, kommander::durable::host_wakeup)
 KOMMANDER_LOCAL_MESSAGE(20'884, kommander::durable::retry_time_query)
 
@@ -42,20 +29,8 @@ namespace {
 
 using host_actor = cafx::extended<worker_actor, void(effect_lost), void(host_wakeup), void(retry_time_query)>;
 
-using effect_reporter = cafx::typed<void(effect_report)>;
-
-/// Retry policy for an `effect_report`.
-constexpr int report_attempts_max = 10;
-constexpr millis report_retry_delay{100};
-
-/// Per-host limits on effect reports. The in-flight limit leaves the host capacity for other tasks.
-constexpr std::size_t inflight_reports_max = 128, queued_reports_max = 65'536;
-
-// Threads per node: one pool for all handlers, one for the hosts' own reads, and one for each effect type.
-constexpr std::size_t handler_threads_max = 64, internal_threads_max = 16, effect_threads_max = 8;
-
-/// Memory limit for queued effects of one type. Each counts as its payload plus the overhead.
-constexpr std::size_t waiting_effect_bytes_max = std::size_t{16} << 20, effect_overhead_bytes = 1024;
+// Threads per node: one pool for all handlers, and one for the hosts' own reads.
+constexpr std::size_t handler_threads_max = 64, internal_threads_max = 16;
 
 /// Limits for one `propose_batch`. A single write set may exceed the byte limit.
 constexpr std::size_t proposed_write_sets_max = 256, proposed_bytes_max = std::size_t{1} << 20;
@@ -73,10 +48,9 @@ struct host_resources {
   row_store store;
   std::shared_ptr<const application> app;
   std::shared_ptr<host_metrics> counters;
-  effect_reporter reporter;
+  effect_submitter submit_effect;
   std::shared_ptr<blocking_pool> handlers;
   blocking_pool internal;
-  std::map<std::string, blocking_pool, std::less<>> effects = {};
   std::shared_ptr<const application> handler_app = {}; ///< Without the effect functions, which may hold actor handles.
   std::shared_ptr<void> watchdog = {};
 };
@@ -88,89 +62,6 @@ struct node_services {
   hybrid_clock log_clock;
   caf::actor_clock* local_clock;
 };
-
-/// Returns the exception message if the handler throws.
-std::optional<std::string> run_effect(const application& app, const effect_job& job) {
-  try {
-    app.effects.at(job.content.effect.type)(job.content.effect.payload,
-                                            {job.content.id, job.actor, job.content.failures});
-    return std::nullopt;
-  } catch (const std::exception& error) {
-    return truncate_reason(error.what());
-  } catch (...) {
-    return "an exception of an unknown type";
-  }
-}
-
-/// Returns false if the effect may not run now.
-bool run_supervised(const host_context& context, const application& app, const effect_job& job,
-                    effect_result& result) try {
-  const auto& type = job.content.effect.type;
-  if (context.with_rows(job.actor, [&](const actor_rows& rows) { return context.find_suspension(rows, type); }))
-    return false;
-  supervisor::scope supervised{*app.supervision, job.actor, type, time_of(context.now()), true};
-  result.last_error = run_effect(app, job);
-  return true;
-} catch (const std::exception&) { // the host has stopped, or its store has failed
-  return false;
-}
-
-template <class Message>
-void notify_host(const caf::actor_addr& host, Message message) {
-  if (auto alive = caf::actor_cast<host_actor>(host))
-    caf::anon_send(alive, std::move(message));
-}
-
-/// Reports of one host's effects.
-struct report_queue {
-  std::size_t inflight = 0;
-  std::deque<effect_report> waiting;
-};
-
-using report_queues = std::map<caf::actor_addr, report_queue>;
-
-void send_report(effect_reporter::pointer self, const caf::actor_addr& node,
-                 const std::shared_ptr<report_queues>& queues, const effect_report& report) {
-  auto send_next = [self, node, queues, origin = report.origin] {
-    auto& queue = queues->at(origin);
-    if (!queue.waiting.empty()) {
-      auto next = std::move(queue.waiting.front());
-      queue.waiting.pop_front();
-      send_report(self, node, queues, next);
-    } else if (--queue.inflight == 0) {
-      queues->erase(origin);
-    }
-  };
-  auto on_error = [self, send_next, copy = report](const caf::error&) mutable {
-    if (++copy.attempts < report_attempts_max) {
-      self->delayed_send(self, report_retry_delay, std::move(copy));
-      return;
-    }
-    notify_host(copy.origin, effect_lost{copy.content.id});
-    send_next();
-  };
-  if (auto alive = caf::actor_cast<raft_actor>(node))
-    ask(
-      self, alive, worker_request{.name = host_name, .payload = encode(host_task{report.content}), .key = report.key},
-      [send_next](const worker_result&) { send_next(); }, on_error);
-}
-
-/// Outlives the hosts, so that a split or a leader change does not rerun an effect that has just succeeded.
-effect_reporter::behavior_type report_effects(effect_reporter::pointer self, const caf::actor_addr& node) {
-  cafx::use_library_handlers(self);
-  return {[self, node, queues = std::make_shared<report_queues>()](const effect_report& report) {
-    auto& queue = (*queues)[report.origin];
-    auto is_retry = report.attempts > 0; // already counted as in flight
-    if (is_retry || queue.inflight < inflight_reports_max) {
-      queue.inflight += is_retry ? 0 : 1;
-      send_report(self, node, queues, report);
-    } else if (queue.waiting.size() < queued_reports_max) {
-      queue.waiting.push_back(report);
-    } else {
-      notify_host(report.origin, effect_lost{report.content.id});
-    }
-  }};
-}
 
 class host_impl final : public host_actor::base {
 public:
@@ -208,7 +99,7 @@ public:
         schedule_flush();
         return promise;
       },
-      [this](const effect_lost& lost) { core_->on_effect_lost(lost.id); },
+      [this](const effect_lost& lost) { core_->on_effect_lost(lost.row, lost.id, lost.attempt); },
       [this](const host_wakeup& wakeup) {
         if (wakeup.at)
           wakeups_.erase(*wakeup.at);
@@ -222,7 +113,6 @@ public:
 
   /// A pending message keeps this object alive, and it must not keep the store open.
   void on_exit() override {
-    *stopped_ = true;
     if (auto resources = std::exchange(resources_, nullptr))
       resources->counters->add_host(worker_.partition, -1);
     jobs_.cancel();
@@ -274,6 +164,7 @@ private:
                       counter = std::make_shared<std::atomic<std::uint64_t>>(0)] {
       return hash64(unique + encode_number(++*counter));
     };
+    context.task_timeout = worker_.task_timeout;
     core_ = std::make_unique<host_state>(std::move(context));
   }
 
@@ -313,7 +204,7 @@ private:
     for (auto& each : output.calls)
       send_call(std::move(each));
     for (auto& each : output.effects)
-      start_effect(std::move(each));
+      resources_->submit_effect(std::move(each), address());
     // CAF cannot cancel timers, so a wakeup is set only if no pending one comes in time.
     auto delay = std::clamp(std::min(output.wakeup - time_of(log_clock_->now()), jobs_.check_interval()), millis{1},
                             millis{60'000});
@@ -406,27 +297,6 @@ private:
                    });
   }
 
-  void start_effect(effect_job job) {
-    effect_report report{request_key::of_hash(hash_of(job.actor)), {job.row, job.content.id}, address()};
-    auto threads = resources_->effects.find(job.content.effect.type);
-    if (threads == resources_->effects.end()) {
-      report.content.last_error = "the leader has no handler for this effect; set one with durable_options::on_effect";
-      return caf::anon_send(resources_->reporter, std::move(report));
-    }
-    auto weight = job.content.effect.payload.size() + effect_overhead_bytes;
-    auto work = [app = resources_->app, to = resources_->reporter, job = std::move(job), report,
-                 context = core_->context(), host_stopped = stopped_]() mutable {
-      if (*host_stopped) // the next host will run the effect
-        return;
-      if (run_supervised(*context, *app, job, report.content))
-        caf::anon_send(to, std::move(report));
-      else
-        notify_host(report.origin, effect_lost{report.content.id});
-    };
-    if (!threads->second.submit({.key = {}, .run = std::move(work), .weight = weight}))
-      send(this, effect_lost{report.content.id});
-  }
-
   worker_context worker_;
   std::shared_ptr<host_resources> resources_;
   std::uint64_t seed_;
@@ -442,7 +312,6 @@ private:
   std::map<task_id, caf::typed_response_promise<worker_response>> tasks_;
   task_id last_task_ = 0;
   std::shared_ptr<node_services> services_;
-  std::shared_ptr<std::atomic<bool>> stopped_ = std::make_shared<std::atomic<bool>>(false);
 };
 
 } // namespace
@@ -450,29 +319,27 @@ private:
 failure_or<done> start_hosts(const raft_actor& node, const row_store& store, std::shared_ptr<const application> app,
                              std::shared_ptr<host_metrics> counters, const detail::durable_setup& setup) {
   auto& home = *caf::actor_cast<caf::strong_actor_ptr>(node)->home_system;
-  auto pool_of = [&](std::size_t threads, std::size_t weight = SIZE_MAX) {
+  // Only threads outside the actor system can be abandoned.
+  auto pool_of = [&](std::size_t threads, bool may_hang, std::size_t queued = SIZE_MAX) {
     return blocking_pool{{.threads_max = threads,
-                          .queued_weight_max = weight,
+                          .queued_weight_max = queued,
                           .serial_by_key = false,
-                          .system = &home,
+                          .system = may_hang && setup.dedicated_threads ? nullptr : &home,
                           .dedicated_threads = setup.dedicated_threads}};
   };
-  auto handlers = std::make_shared<blocking_pool>(
-    setup.dedicated_threads ? blocking_pool{{.threads_max = handler_threads_max, .serial_by_key = false}}
-                            : pool_of(handler_threads_max));
-  auto resources = std::make_shared<host_resources>(host_resources{store, std::move(app), std::move(counters),
-                                                                   home.spawn(report_effects, node.address()), handlers,
-                                                                   pool_of(internal_threads_max)});
+  auto handlers = std::make_shared<blocking_pool>(pool_of(handler_threads_max, true));
+  auto effects = std::make_shared<blocking_pool>(pool_of(SIZE_MAX, true, 0)); // the executor bounds its threads
+  auto resources = std::make_shared<host_resources>(host_resources{store, app, counters,
+                                                                   spawn_effect_executor(node, *app, counters, effects),
+                                                                   handlers, pool_of(internal_threads_max, false)});
   if (const auto& supervision = resources->app->supervision; setup.dedicated_threads) {
     supervision->open(setup.directory + ".handlers");
-    resources->watchdog = start_watchdog(node, supervision, handlers);
+    resources->watchdog = start_watchdog(node, supervision, {handlers, effects});
   }
   auto handler_app = std::make_shared<application>(*resources->app);
   for (auto& each : handler_app->effects)
-    each.second = {};
+    each.second.start = {};
   resources->handler_app = std::move(handler_app);
-  for (const auto& each : resources->app->effects)
-    resources->effects.try_emplace(each.first, pool_of(effect_threads_max, waiting_effect_bytes_max));
   auto seed = setup.seed;
   if (std::random_device source; seed == 0)
     seed = std::uint64_t{source()} << 32 | source();

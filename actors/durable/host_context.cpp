@@ -12,7 +12,7 @@ std::optional<std::string> host_context::find_suspension(const actor_rows& rows,
 }
 
 millis host_context::backoff_deadline(millis first, std::uint64_t times, millis limit) const {
-  return time_of(now()) + std::min(first * (millis::rep{1} << std::min<std::uint64_t>(times, 20)), limit);
+  return time_of(now()) + std::min(first * (millis::rep{1} << std::min<std::uint64_t>(times, 30)), limit);
 }
 
 bytes host_context::with_expiry_guard(bytes content, millis length, std::optional<millis> date) const {

@@ -24,6 +24,7 @@ struct host_context {
   std::function<millis()> steady = {};      ///< Never ahead of the partition's stopwatch.
   std::function<millis()> uncertainty = {}; ///< How far `now` may be behind the real time.
   bool is_standalone = false;               ///< For `standalone_actor`, which accepts any receiver and effect.
+  millis task_timeout{10'000};              ///< See `worker_context::task_timeout`.
 
   /// Returns the result of `reader(actor_rows&)`. Blocks, and throws on a disk error.
   template <class Reader>
@@ -93,6 +94,9 @@ struct effect_job {
   durable_id actor;
   std::string row;
   effect_row content;
+  std::shared_ptr<const host_context> context;
+  /// Whoever sets it first decides: the executor starts the attempt, or the host revokes it.
+  std::shared_ptr<std::atomic<bool>> is_claimed;
 };
 
 /// Each completion handler must run once, on the host's thread, unless the host stops first.
@@ -112,6 +116,7 @@ struct host_io {
   std::shared_ptr<const host_context> context;
   host_output output = {};
   hlc_timestamp committed_time = {}; ///< This replica has applied an entry with a later time.
+  millis started_at = now();
 
   [[nodiscard]] millis now() const {
     return time_of(context->now());

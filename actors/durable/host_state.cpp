@@ -93,7 +93,7 @@ bool is_retry_of(const actor_input& original, const actor_input& next) {
     return a->number == b->number && a->client_id == b->client_id;
   if (auto* a = std::get_if<effect_result>(&original), *b = std::get_if<effect_result>(&next);
       a != nullptr && b != nullptr)
-    return a->id == b->id && a->last_error == b->last_error;
+    return a->id == b->id && a->row == b->row && a->attempt == b->attempt;
   auto *a = std::get_if<inbox_input>(&original), *b = std::get_if<inbox_input>(&next);
   return a != nullptr && b != nullptr && a->content.envelopes.front().position == b->content.envelopes.front().position
          && a->content.sender == b->content.sender;
@@ -104,6 +104,8 @@ bool is_retry_of(const actor_input& original, const actor_input& next) {
 host_state::host_state(host_context context) : io_{std::make_shared<host_context>(std::move(context))} {}
 
 host_state::~host_state() {
+  for (const auto& each : running_effects_)
+    *each.second.is_claimed = true;
   for (const auto& [actor, state] : actors_) {
     adjust_active_count(actor, -1);
     if (state.running)
@@ -141,6 +143,7 @@ host_output host_state::take_output() {
   inbox_.flush();
   cleanup_.flush();
   tasks_.flush();
+  subscriptions_.flush();
   return std::exchange(io_.output, {});
 }
 
@@ -148,6 +151,8 @@ host_output host_state::take_output() {
 
 void host_state::on_task(task_id task, const bytes& payload) {
   auto content = decode<host_task>(payload);
+  if (const auto* poll = content ? std::get_if<change_poll>(&*content) : nullptr)
+    return subscriptions_.on_poll(task, *poll);
   const auto* all = content ? std::get_if<bundle>(&*content) : nullptr;
   if (all == nullptr || all->items.empty() || all->items.size() > bundle_items_max) {
     tasks_.open(task, std::nullopt,
@@ -230,8 +235,32 @@ bool host_state::has_push(const channel_id& channel) const {
          });
 }
 
-void host_state::on_effect_lost(const std::string& id) {
-  running_effect_ids_.erase(id);
+void host_state::on_effect_lost(const std::string& row, const std::string& id, std::uint64_t attempt) {
+  if (auto found = running_effects_.find(row);
+      found != running_effects_.end() && found->second.id == id && found->second.attempt == attempt)
+    running_effects_.erase(found);
+}
+
+/// Runs before the proposal, so that no attempt starts between the commit of a cancellation and the news of it.
+void host_state::revoke_settled_effects(const batch_outcome& batch) {
+  for (const auto& [row, effect] : batch.post_commit.effects)
+    if (auto found = running_effects_.find(row);
+        effect.outcome && found != running_effects_.end() && !found->second.is_claimed->exchange(true))
+      running_effects_.erase(found);
+}
+
+void host_state::start_effects(const durable_id& actor, batch_outcome& batch) {
+  for (auto& [row, effect] : batch.post_commit.effects)
+    if (!effect.outcome) {
+      const auto& added = running_effects_[row] = {effect.id, effect.attempts};
+      io_.output.effects.push_back({actor, row, std::move(effect), io_.context, added.is_claimed});
+    }
+  if (!batch.is_suspended)
+    return;
+  auto prefix = name_of(row_kind::effect, actor);
+  for (auto next = running_effects_.lower_bound(prefix);
+       next != running_effects_.end() && next->first.starts_with(prefix); ++next)
+    *next->second.is_claimed = true;
 }
 
 void host_state::respond(const queued_input& input, input_result& result) {
@@ -259,8 +288,11 @@ void host_state::reject(const queued_input& input, const failure& error) {
 // -- due rows ---------------------------------------------------------------------------------------------------------
 
 void host_state::poll_due_rows() {
-  if (auto latest = io_.context->app->supervision->suspended_types(); std::exchange(suspended_types_, latest) != latest)
+  if (auto latest = io_.context->app->supervision->suspended_types();
+      std::exchange(suspended_types_, latest) != latest) {
     scanner_.on_commit(earliest_deadlines::after_resume());
+    subscriptions_.reset();
+  }
   std::erase_if(skipped_,
                 [this](const auto& each) { return !each.second && !scanner_.is_retrying(each.first.second); });
   for (auto& [key, deadline] : skipped_)
@@ -286,7 +318,7 @@ void host_state::on_due(due_queue queue, due_work& work) {
   for (auto& [name, deadline] : work.for_actors) {
     auto actor = parse_name(name)->actor;
     auto known = actors_.find(actor);
-    if (known != actors_.end() && known->second.due_rows.contains(name))
+    if (running_effects_.contains(name) || (known != actors_.end() && known->second.due_rows.contains(name)))
       continue;
     if (auto earlier = skipped_.find({actor, queue}); earlier != skipped_.end() && (earlier->second || !work.is_retry))
       continue;
@@ -383,7 +415,11 @@ void host_state::start_batch(actor_ptr it) {
   job->actor = it->first;
   job->committed_time = time_of(io_.committed_time);
   job->follows_fence = !state.fenced.empty();
+  job->host_started_at = io_.started_at;
   job->admission = scanner_.latest_backlog();
+  for (const auto& name : state.due_rows)
+    if (running_effects_.contains(name))
+      job->running_effects.insert(name);
   for (auto next = state.inputs.begin();
        next != state.inputs.end() && job->inputs.size() < (is_repairing ? 1 : batch_inputs_max); ++next)
     job->inputs.push_back(next->content);
@@ -402,6 +438,7 @@ void host_state::start_batch(actor_ptr it) {
     }
     pending = *std::move(result);
     pending_bytes_ += pending.payload.size();
+    revoke_settled_effects(pending);
     if (!pending.payload.empty())
       propose_write_set(it);
     else if (pending.needs_read_barrier)
@@ -473,9 +510,12 @@ void host_state::finish_batch(actor_ptr it, const std::optional<failure>& error)
   state.rejections = 0;
   for (auto& result : finished.results) {
     const auto& input = state.inputs.front();
+    if (const auto* batch = std::get_if<request_batch>(input.content.get()); !error && batch && batch->subscription)
+      std::get<request_batch_result>(result).responses.push_back(
+        subscriptions_.subscribe(*batch, finished.stamp_before));
     error ? reject(input, *error) : respond(input, result);
     if (const auto* effect = std::get_if<effect_result>(input.content.get()))
-      running_effect_ids_.erase(effect->id);
+      on_effect_lost(effect->row, effect->id, effect->attempt);
     if (const auto* due = std::get_if<due_row>(input.content.get()))
       due_row_count_ -= state.due_rows.erase(due->name);
     state.input_bytes -= input.size;
@@ -487,11 +527,10 @@ void host_state::finish_batch(actor_ptr it, const std::optional<failure>& error)
       skipped_.erase({actor, queue});
   } else {
     scanner_.on_commit(finished.deadlines);
+    subscriptions_.observe(actor, finished.stamp_after);
     for (const auto& receiver : finished.post_commit.receivers)
       outbox_.wake({actor, receiver});
-    for (auto& [name, effect] : finished.post_commit.effects)
-      if (running_effect_ids_.insert(effect.id).second)
-        io_.output.effects.push_back({actor, name, std::move(effect)});
+    start_effects(actor, finished);
   }
   if (!state.inputs.empty() || !state.repairs.empty())
     return make_runnable(it);

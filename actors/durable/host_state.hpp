@@ -7,6 +7,7 @@
 #include "actors/durable/inbox.hpp"
 #include "actors/durable/outbox.hpp"
 #include "actors/durable/pending_tasks.hpp"
+#include "actors/durable/subscriptions.hpp"
 
 namespace kommander::durable {
 
@@ -21,14 +22,10 @@ public:
   /// The host rejects all tasks until the partition has `rules_version`.
   void set_rules_version(std::uint32_t version);
 
-  [[nodiscard]] const std::shared_ptr<const host_context>& context() const noexcept {
-    return io_.context;
-  }
-
   void on_task(task_id task, const bytes& payload);
 
   /// An effect did not run, or its result did not reach a host. It is retried at its deadline.
-  void on_effect_lost(const std::string& id);
+  void on_effect_lost(const std::string& row, const std::string& id, std::uint64_t attempt);
 
   /// Starts all work that is ready. Call it after any task or completion, and at `host_output::wakeup`.
   host_output take_output();
@@ -59,6 +56,12 @@ private:
     int rejections = 0;        ///< Consecutive batches that were stale and had to run again.
   };
 
+  struct running_effect {
+    std::string id; ///< Row names recur after a record has expired.
+    std::uint64_t attempt = 0;
+    std::shared_ptr<std::atomic<bool>> is_claimed = std::make_shared<std::atomic<bool>>(false);
+  };
+
   struct run_queue {
     std::list<actor_ptr> waiting;
     std::size_t running = 0;   ///< Batches on the pool.
@@ -83,10 +86,13 @@ private:
   void finish_batch(actor_ptr it, const std::optional<failure>& error);
   void respond(const queued_input& input, input_result& result);
   void reject(const queued_input& input, const failure& error);
+  void revoke_settled_effects(const batch_outcome& batch);
+  void start_effects(const durable_id& actor, batch_outcome& batch);
   void adjust_active_count(const durable_id& actor, int delta);
 
   host_io io_;
   pending_tasks tasks_{io_};
+  subscriptions subscriptions_{io_};
   due_scanner scanner_{io_, [this](due_queue queue, due_work& work) { on_due(queue, work); }};
   cleanup_queue cleanup_{io_, scanner_};
   outbox outbox_{io_, cleanup_};
@@ -101,7 +107,8 @@ private:
   /// Deadline of the first due row that did not fit into its actor's queue. Later ones are skipped too, to keep their order.
   /// Unset while a retry pass fetches them.
   std::map<std::pair<durable_id, due_queue>, std::optional<millis>> skipped_;
-  std::set<std::string> running_effect_ids_; ///< An id stays until the batch that handles its result has finished.
+  /// By row name. An attempt stays until the batch that handles its result has finished.
+  std::map<std::string, running_effect> running_effects_;
 };
 
 } // namespace kommander::durable

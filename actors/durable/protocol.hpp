@@ -42,10 +42,18 @@ KOMMANDER_FIELDS(message_position, number, id)
 struct envelope {
   message_position position;
   packed message;
-  std::optional<std::string> rejection = {}; ///< If set, the message is bouncing back to its sender for this reason.
-  bool is_bug = false;                       ///< The value of `rejected::is_bug`.
+  std::optional<std::string> rejection = {}; ///< A bounce in rules version 1. No longer written.
+  std::uint64_t ask = 0;                     ///< For an ask and its outcome: the number of the asker's `ask_row`.
+  std::optional<call_outcome> outcome = {};  ///< If set, the message is returning to its sender.
+
+  [[nodiscard]] call_outcome effective_outcome() const {
+    return rejection ? call_outcome{handler_kind::rejected, *rejection} : outcome.value_or(call_outcome{});
+  }
 };
-KOMMANDER_FIELDS(envelope, position, message, rejection, is_bug)
+KOMMANDER_FIELDS(envelope, position, message, rejection, ask, outcome)
+
+/// Returns the type that a handler takes, such as "take" or "rejected<take>".
+std::string describe_input(const std::string& message, handler_kind kind);
 
 /// The oldest unacknowledged messages of one channel. May be lost, delayed or duplicated.
 struct push {
@@ -107,9 +115,12 @@ KOMMANDER_FIELDS(resolve_request, row, discard, fingerprint)
 struct effect_result {
   std::string row;
   std::string id;
-  std::optional<std::string> last_error = {}; ///< Unset on success.
+  std::optional<std::string> last_error = {};       ///< Set if the attempt has failed, and may be retried.
+  std::uint64_t attempt = 0;                        ///< See `effect_row::attempts`.
+  bool is_skipped = false;                          ///< True if the attempt never started.
+  call_outcome outcome = {handler_kind::completed}; ///< Applies unless it has failed or was skipped.
 };
-KOMMANDER_FIELDS(effect_result, row, id, last_error)
+KOMMANDER_FIELDS(effect_result, row, id, last_error, attempt, is_skipped, outcome)
 
 /// A hang or a crash of application code. As a task, it suspends the actor. The response is an `actor_response`, with
 /// `not_found` if an operator has repaired the actor since.
@@ -134,7 +145,7 @@ KOMMANDER_FIELDS(metadata_request, key, update)
 /// Payload of a `worker_request`, which is routed by the actor's key. Alternatives 1 and 2 are retired. The response to a
 /// `repair_actor` is an `actor_response` with a `repair_result`.
 using host_task = std::variant<request_batch, std::monostate, std::monostate, resolve_request, effect_result, push,
-                               bundle, repair_actor, incident, metadata_request>;
+                               bundle, repair_actor, incident, metadata_request, change_poll>;
 
 /// Payload of a `query`. The `bytes` alternative is an encoded `inspection_query`, and alternative 0 is retired.
 using store_query = std::variant<std::monostate, bytes, bundle>;

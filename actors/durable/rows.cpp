@@ -39,6 +39,15 @@ std::string describe_actor(const durable_id& actor) {
   return actor.type + " \"" + actor.name + "\"";
 }
 
+std::string describe_input(const std::string& message, handler_kind kind) {
+  switch (kind) {
+    case handler_kind::completed: return "completed<" + message + ">";
+    case handler_kind::rejected: return "rejected<" + message + ">";
+    case handler_kind::unknown: return "unknown<" + message + ">";
+    default: return message;
+  }
+}
+
 std::string encode_id(const durable_id& actor) {
   return actor.type + '\0' + actor.name + '\0';
 }
@@ -77,8 +86,18 @@ durable_id row_name::peer() const {
   return consume_id(rest).value_or(durable_id{});
 }
 
+std::uint64_t queue_position(std::string_view effect) {
+  constexpr auto width = sizeof(std::uint64_t);
+  if (!consume_id(effect) || effect.size() != 2 * width)
+    return 0;
+  effect.remove_prefix(width);
+  return detail::take_ordered_number(effect);
+}
+
 due_queue queue_of(std::string_view name) {
   switch (static_cast<row_kind>(name.empty() ? '\0' : name.front())) {
+    case row_kind::recheck:
+    case row_kind::waiting_ask:
     case row_kind::timer: return due_queue::timers;
     case row_kind::effect:
     case row_kind::garbage: return due_queue::effects;

@@ -13,20 +13,25 @@
 namespace kommander::durable {
 
 enum class row_kind : char {
-  record = 'a',      ///< No suffix: `actor_record`. Listed if it has a state.
-  dead_letter = 'd', ///< Time, number: `dead_letter`. Listed.
-  effect = 'e',      ///< Number: `effect_row`. Listed after a failure.
-  garbage = 'g',     ///< Number: `garbage_row`.
-  inbox = 'i',       ///< Sender: `inbox_receipt`.
-  key = 'k',         ///< Idempotency key: `idempotency_row`.
-  channel = 'l',     ///< Receiver: `channel_row`. Listed while it has an error.
-  timer = 'm',       ///< Incarnation, timer name: `timer_row`. Listed while it has an error.
-  outbox = 'o',      ///< Receiver, number: `envelope`.
-  receipt = 'r',     ///< Client id: `request_receipt`.
-  suspension = 's',  ///< No suffix: an `incident`, without a handler if an operator caused it. Listed.
+  record = 'a',       ///< No suffix: `actor_record`. Listed if it has a state.
+  dead_letter = 'd',  ///< Time, number: `dead_letter`. Listed.
+  effect = 'e',       ///< Number and, if ordered, queue position: `effect_row`. Listed after a failure.
+  effect_queue = 'f', ///< Effect type: the row name of the last ordered effect.
+  garbage = 'g',      ///< Number: `garbage_row`.
+  inbox = 'i',        ///< Sender: `inbox_receipt`.
+  key = 'k',          ///< Idempotency key: `idempotency_row`.
+  channel = 'l',      ///< Receiver: `channel_row`. Listed while it has an error.
+  timer = 'm',        ///< Incarnation, timer name: `timer_row`. Listed while it has an error.
+  effect_name = 'n',  ///< Incarnation, name: the row name of the pending effect.
+  outbox = 'o',       ///< Receiver, number: `envelope`.
+  ask = 'q',          ///< Incarnation, number: `ask_row`.
+  receipt = 'r',      ///< Client id: `request_receipt`.
+  suspension = 's',   ///< No suffix: an `incident`, without a handler if an operator caused it. Listed.
   repair =
     'u',       ///< No suffix: the log time of the last `resume`, `set` or `destroy`, which overrules earlier incidents.
   table = 't', ///< Table number, key: the application's value.
+  recheck = 'v',     ///< No suffix: the name of the first waiting ask that has not seen the latest state.
+  waiting_ask = 'w', ///< Asker, number: `waiting_ask`. Has a deadline after its read has failed.
 };
 
 /// Each kind of work has its own deadline queue, so that its backlog delays no other. Rules version 1 used only the first.
@@ -45,7 +50,7 @@ struct row_name {
   durable_id actor;
   std::string suffix;
 
-  /// Returns the other actor of an inbox, channel or outbox row.
+  /// Returns the other actor of an inbox, channel, outbox or waiting ask row.
   [[nodiscard]] durable_id peer() const;
 };
 
@@ -61,6 +66,9 @@ std::string name_of(row_kind kind, const durable_id& actor, std::string_view suf
 
 /// Unset if the name is malformed.
 std::optional<row_name> parse_name(std::string_view name);
+
+/// Returns the position of an ordered effect's row in its queue, from 1. Returns 0 for any other effect.
+std::uint64_t queue_position(std::string_view effect);
 
 /// Returns the group for `row_store::counts`: the kind, '!' if the row is listed or else '.', and the type. Only
 /// records, suspensions, dead letters, effects, channels, timers, suspensions and outbox rows are counted.
@@ -102,9 +110,11 @@ struct actor_record {
   std::string layout = {};         ///< Only for a state from Kommander 0.9: a two-byte hash of each field name.
   std::uint64_t state_version = 1; ///< Random. Unlike `version`, it changes only when the state is saved.
   bool is_suspended = false;       ///< True while there is a suspension row, which saves each batch a read.
+  std::uint64_t waiting_asks = 0;  ///< Number of these rows.
+  std::uint64_t named_effects = 0; ///< Number of name rows, which saves most timers a read.
 };
 KOMMANDER_FIELDS(actor_record, version, state, last_number, incarnation, outbox_messages, outbox_bytes, keep_until,
-                 layout, state_version, is_suspended)
+                 layout, state_version, is_suspended, waiting_asks, named_effects)
 
 /// A client's last request batch, for deduplicating retries.
 struct request_receipt {
@@ -142,18 +152,45 @@ struct timer_row {
   millis due = {}; ///< The row's original deadline.
   std::uint64_t attempts = 0;
   std::string last_error = {};
+  millis period = {};             ///< 0 for a timer that fires once.
+  std::uint64_t failed_ticks = 0; ///< Since the last one that succeeded.
 };
-KOMMANDER_FIELDS(timer_row, message, due, attempts, last_error)
+KOMMANDER_FIELDS(timer_row, message, due, attempts, last_error, period, failed_ticks)
+
+/// An ask without an outcome yet. `destroy` removes it, so that the outcome cannot reach a successor.
+struct ask_row {
+  durable_id receiver;
+  std::string message; ///< Type name.
+};
+KOMMANDER_FIELDS(ask_row, receiver, message)
+
+/// An ask that its receiver has taken from the channel, and whose read has no result yet.
+struct waiting_ask {
+  packed message;
+  std::optional<packed> continuation = {}; ///< If set, the message has been applied. Otherwise it is itself the read.
+  std::uint64_t ask = 0;
+  std::uint64_t incarnation = 0; ///< Of the receiver.
+};
+KOMMANDER_FIELDS(waiting_ask, message, continuation, ask, incarnation)
 
 struct effect_row {
   packed effect;
   std::string id;
-  millis time = {}; ///< When the handler emitted it.
-  std::uint64_t attempts = 0;
+  millis time = {};           ///< When the handler emitted it.
+  std::uint64_t attempts = 0; ///< Identifies the latest attempt. It also counts those that never started.
   std::uint64_t failures = 0;
   std::string last_error = {};
+  std::string name = {}; ///< Empty once it has an outcome.
+  std::uint64_t incarnation =
+    0; ///< Of the emitter. For a row of 0.9.0, the default matches only if it was never destroyed.
+  std::int64_t sequence = 0;
+  bool is_awaited = false;                  ///< The emitting release handles `completed`.
+  bool needs_value = false;                 ///< That handler takes a value.
+  bool is_dispatched = false;               ///< The latest attempt may have started, and has no result yet.
+  std::optional<call_outcome> outcome = {}; ///< If set, only its delivery remains. The default kind delivers nothing.
 };
-KOMMANDER_FIELDS(effect_row, effect, id, time, attempts, failures, last_error)
+KOMMANDER_FIELDS(effect_row, effect, id, time, attempts, failures, last_error, name, incarnation, sequence, is_awaited,
+                 needs_value, is_dispatched, outcome)
 
 /// A failed message from this actor or one of its timers. A retry sends it to `receiver` again.
 struct dead_letter {
@@ -161,8 +198,11 @@ struct dead_letter {
   packed message;
   std::string reason;
   millis time = {};
+  std::optional<call_outcome> outcome = {}; ///< If set, a retry delivers only this outcome, and never repeats the call.
+  std::optional<std::uint64_t> incarnation = {}; ///< The one that made that call. Unset if it is gone.
+  bool is_effect = false;
 };
-KOMMANDER_FIELDS(dead_letter, receiver, message, reason, time)
+KOMMANDER_FIELDS(dead_letter, receiver, message, reason, time, outcome, incarnation, is_effect)
 
 /// Orphaned rows with names in [`first`, `end`). Some are removed each time this row is due.
 struct garbage_row {

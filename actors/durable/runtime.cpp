@@ -11,9 +11,20 @@ const detail::durable_type* application::find(std::string_view type) const noexc
   return found == types.end() ? nullptr : &*found;
 }
 
+const detail::effect_handler* application::find_effect(std::string_view type) const noexcept {
+  auto found = effects.find(type);
+  return found == effects.end() ? nullptr : &found->second;
+}
+
+effect_policy application::policy_of(std::string_view effect) const noexcept {
+  const auto* handler = find_effect(effect);
+  return handler != nullptr ? handler->policy : effect_policy{};
+}
+
 host_metrics::snapshot host_metrics::read() const {
   std::scoped_lock lock{mutex_};
   snapshot result{types_, {}, unknown_requests_, handler_failures_, backlogs_};
+  result.hung = hung_;
   result.newer_states = newer_states_.size();
   if (!newer_states_.empty())
     result.newer_state_sample = newer_states_.begin()->first;
@@ -35,6 +46,11 @@ void host_metrics::add_host(partition_id partition, int delta) {
 void host_metrics::set_backlog(partition_id partition, std::shared_ptr<const backlog> latest) {
   std::scoped_lock lock{mutex_};
   backlogs_[partition] = std::move(latest);
+}
+
+void host_metrics::set_hung_calls(const std::string& effect, hung_calls latest) {
+  std::scoped_lock lock{mutex_};
+  hung_[effect] = std::move(latest);
 }
 
 void host_metrics::record_unknown_request(partition_id partition, std::string reason) {

@@ -26,13 +26,25 @@ struct application {
   std::vector<detail::durable_type> types;
   decltype(durable_options::effects) effects = {};
   millis key_retention = std::chrono::hours{24};
-  decltype(durable_options::effect_shapes) effect_shapes = {};
   std::shared_ptr<supervisor> supervision = make_supervisor(); ///< This node's; never null.
   std::shared_ptr<release_gate> release = std::make_shared<release_gate>();
 
   /// Returns null if this release does not know the type.
   [[nodiscard]] const detail::durable_type* find(std::string_view type) const noexcept;
+  [[nodiscard]] const detail::effect_handler* find_effect(std::string_view type) const noexcept;
+
+  /// Returns the default policy if this release does not know the effect.
+  [[nodiscard]] effect_policy policy_of(std::string_view effect) const noexcept;
 };
+
+/// Calls of one effect function that have timed out, and still occupy their threads.
+struct hung_calls {
+  std::size_t count = 0;
+  durable_id oldest = {}; ///< The emitter of the oldest one.
+};
+
+/// With this many, a node no longer calls the function.
+inline constexpr std::size_t hung_calls_max = 256;
 
 /// One node's metrics for one actor type, since startup.
 struct type_metrics {
@@ -62,6 +74,7 @@ public:
     std::map<partition_id, std::shared_ptr<const backlog>> backlogs = {};
     std::size_t newer_states = 0; ///< See `record_newer_state`.
     durable_id newer_state_sample = {};
+    std::map<std::string, hung_calls> hung = {}; ///< By effect type.
   };
 
   [[nodiscard]] snapshot read() const;
@@ -73,6 +86,7 @@ public:
   void record_run(const std::string& type, std::chrono::steady_clock::time_point start, std::string_view error);
 
   void set_backlog(partition_id partition, std::shared_ptr<const backlog> latest);
+  void set_hung_calls(const std::string& effect, hung_calls latest);
   void record_unknown_request(partition_id partition, std::string reason);
 
   /// Counts an actor whose state has a used unknown field, for as long as its host runs. Stops at `newer_states_max`.
@@ -92,6 +106,7 @@ private:
   std::map<partition_id, std::shared_ptr<const backlog>> backlogs_;
   std::map<durable_id, partition_id> newer_states_;
   last_error_map last_errors_;
+  std::map<std::string, hung_calls> hung_;
 };
 
 /// Returns the store rules. Operator queries are passed to `serve_inspection` along with `app`.

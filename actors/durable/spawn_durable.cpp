@@ -8,6 +8,7 @@
 #include "actors/durable/admin/inspection.hpp"
 #include "actors/durable/client/batcher_actor.hpp"
 #include "actors/durable/cluster_metadata.hpp"
+#include "actors/durable/handler_invoker.hpp"
 #include "actors/durable/permissions.hpp"
 #include "actors/durable/release_watcher.hpp"
 #include "actors/durable/runtime.hpp"
@@ -52,28 +53,55 @@ failure_or<done> check_types(const std::vector<detail::durable_type>& types) {
     if (!names.insert(type.name).second)
       return invalid_argument("two actor types have the name " + type.name
                               + " in their KOMMANDER_FIELDS: list each type once, or rename one of them");
-    std::set<std::pair<std::string, bool>> messages;
+    std::set<std::pair<std::string, detail::handler_kind>> messages;
     for (const auto& handler : type.handlers) {
       if (auto valid = check_type_name(handler.message); !valid)
         return valid;
-      if (!messages.emplace(handler.message, handler.is_rejection).second)
+      if (!messages.emplace(handler.message, handler.kind).second)
         return invalid_argument("the actor " + type.name + " has handlers for two "
-                                + (handler.is_rejection ? "rejected messages" : "messages") + " with the name "
-                                + handler.message + ": list each message once, or rename one of them");
+                                + (handler.kind == detail::handler_kind::message ? "messages" : "outcomes")
+                                + " with the name " + handler.message
+                                + ": list each message once, or rename one of them");
     }
   }
   return done{};
 }
 
-failure_or<done> check_options(const durable_options& options) {
-  for (const auto& [name, handler] : options.effects) {
-    if (auto valid = check_type_name(name); !valid)
+failure_or<done> check_effect(const std::string& name, const detail::effect_handler& handler,
+                              const std::vector<detail::durable_type>& types) {
+  if (!handler.start)
+    return invalid_argument(
+      "the effect " + name
+      + " has two handlers: call on_effect once for each effect, and give different structs different names");
+  const auto& policy = handler.policy;
+  auto setting = "for the effect " + name + ", effect_policy::";
+  constexpr std::chrono::hours day{24};
+  for (const auto& valid : {check_type_name(name), check_duration(setting + "timeout", policy.timeout, millis{1}, day),
+                            check_duration(setting + "backoff", policy.backoff, millis{1}, day),
+                            check_duration(setting + "backoff_max", policy.backoff_max, policy.backoff, day)})
+    if (!valid)
       return valid;
-    if (!handler)
+  if (policy.concurrency < 1 || policy.concurrency > (handler.blocks ? 1024U : 65'536U))
+    return invalid_argument(setting + "concurrency is " + std::to_string(policy.concurrency)
+                            + ", but must be from 1 to 1024, or to 65536 if an actor serves the effect");
+  if (policy.ordered && policy.attempts != 0)
+    return invalid_argument(setting + "attempts is " + std::to_string(policy.attempts)
+                            + ", but an ordered effect must end for certain before the next starts: leave it at 0, and "
+                              "throw kommander::rejection to give up");
+  for (const auto& type : types)
+    if (const auto* taker = type.find(name, handler_kind::completed);
+        taker != nullptr && *taker->message_shape().identity == *handler.shape().identity
+        && !takes_outcome(taker, handler.shape, *handler.result_type))
       return invalid_argument(
-        "the effect " + name
-        + " has two handlers: call on_effect once for each effect, and give different structs different names");
-  }
+        "the actor " + type.name + " handles completed<" + name
+        + ", Value>, but the handler of that effect does not return this Value: use the same type in both");
+  return done{};
+}
+
+failure_or<done> check_options(const durable_options& options, const std::vector<detail::durable_type>& types) {
+  for (const auto& [name, handler] : options.effects)
+    if (auto valid = check_effect(name, handler, types); !valid)
+      return valid;
   if (auto valid =
         check_duration("durable_options::timeout", options.timeout, request_timeout_min, request_timeout_max);
       !valid)
@@ -87,6 +115,21 @@ failure_or<done> check_options(const durable_options& options) {
                             + ", but must be from 1 to 100");
   return check_duration("durable_options::key_retention", options.key_retention, std::chrono::seconds{1},
                         std::chrono::years{10});
+}
+
+/// A client awaits a workflow by sending its read, so it needs the permission for that too.
+failure_or<done> check_continuations(const std::vector<detail::durable_type>& types, const durable_options& options) {
+  for (const auto& type : types) {
+    auto is_offered = [&](std::string_view message) {
+      return std::ranges::any_of(options.offers, [&](auto& x) { return x.type == type.name && x.message == message; });
+    };
+    for (const auto& each : type.handlers)
+      if (each.continuation != nullptr && is_offered(each.message) && !is_offered(each.continuation))
+        return invalid_argument("the message " + each.message + " of " + type.name
+                                + " is offered, but its callers wait for " + each.continuation
+                                + ", which is not: offer that read too");
+  }
+  return done{};
 }
 
 /// Returns an empty string unless the request changes the cluster metadata.
@@ -199,6 +242,12 @@ durable_client::durable_client(const feed_source& to, std::chrono::milliseconds 
   batcher_ = durable::spawn_batcher(to, timeout_, seed);
 }
 
+durable_client durable_client::with_wait(std::chrono::milliseconds limit) const {
+  auto copy = *this;
+  copy.batcher_ = durable::with_wait_limit(batcher_, limit);
+  return copy;
+}
+
 durable_inspector durable_client::inspector() const {
   return durable::spawn_inspector(source_, timeout_);
 }
@@ -213,17 +262,19 @@ failure_or<std::unique_ptr<detail::durable_parts>> detail::open_durable(caf::act
                                                                         const durable_setup& setup) {
   if (auto valid = durable::check_types(types); !valid)
     return valid.error();
-  if (auto valid = durable::check_options(options); !valid)
+  if (auto valid = durable::check_options(options, types); !valid)
+    return valid.error();
+  if (auto valid = durable::check_continuations(types, options); !valid)
     return valid.error();
   auto release = durable::prepare_release(types, options, setup.directory);
   if (!release)
     return release.error();
   if (options.release.empty())
     options.release = to_hex(durable::encode_number(durable::fingerprint(release->own))).substr(0, 8);
-  auto app = std::make_shared<const durable::application>(durable::application{
-    std::move(types), std::exchange(options.effects, {}), options.key_retention, options.effect_shapes,
-    std::make_shared<durable::supervisor>(
-      durable::supervision_limits{options.handler_timeout, options.suspension_threshold})});
+  auto app = std::make_shared<const durable::application>(
+    durable::application{std::move(types), std::exchange(options.effects, {}), options.key_retention,
+                         std::make_shared<durable::supervisor>(
+                           durable::supervision_limits{options.handler_timeout, options.suspension_threshold})});
   app->release->close({status::no_worker, "partition 0 has not confirmed the release's schema yet"}, "");
   auto schema = std::make_shared<client_schema>(client_schema{encode(release->own)});
   auto target = std::make_shared<durable::route_target>();

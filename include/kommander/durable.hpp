@@ -32,6 +32,7 @@
 #include "kommander/client.hpp"
 #include "kommander/detail/durable_handle.hpp"
 #include "kommander/detail/durable_type.hpp"
+#include "kommander/detail/effect_handler.hpp"
 #include "kommander/detail/needs_rocksdb.hpp"
 #include "kommander/encoding.hpp"
 #include "kommander/raft.hpp"
@@ -41,12 +42,14 @@
 ///
 /// Each message needs a public `on(const Message&)` or `on(const Message&, kommander::context&)`, which returns the
 /// response. A `const` handler with no context or a `const` one is a *read* and appends no entry. To reject a message,
-/// `throw rejection{reason}`. Any exception rolls the actor back.
+/// `throw rejection{reason}`. Any exception rolls the actor back. Handlers for `completed`, `rejected` and `unknown`
+/// are found without being listed.
 ///
 /// Actors run in parallel. A handler may run several times for a message, so use `context::emit` for side effects.
 #define KOMMANDER_DURABLE(type, ...)                                                                                   \
   [[maybe_unused]] inline ::kommander::detail::message_list<__VA_ARGS__> kommander_durable_messages(                   \
     ::kommander::detail::fields_of<type>) noexcept {                                                                   \
+    ::kommander::detail::find_outcome_handlers<type>();                                                                \
     ::kommander::detail::report_definition<type __VA_OPT__(, ) __VA_ARGS__>();                                         \
     return {};                                                                                                         \
   }
@@ -62,6 +65,8 @@ inline constexpr std::size_t durable_type_name_bytes_max = 128;
 inline constexpr std::size_t durable_requests_max = 65'536;
 /// Limit on the total size of those requests.
 inline constexpr std::size_t durable_request_bytes_max = std::size_t{64} << 20;
+/// Limit on the waits and watches of a `durable_client`. Their reads may take another `durable_request_bytes_max`.
+inline constexpr std::size_t durable_waits_max = 32'768;
 /// Maximum encoded size of a message, response, effect or table value.
 inline constexpr std::size_t durable_message_bytes_max = std::size_t{512} << 10;
 /// Maximum encoded size of an actor, excluding its table rows.
@@ -72,6 +77,8 @@ inline constexpr std::size_t durable_outcome_bytes_max = std::size_t{3} << 19;
 inline constexpr std::size_t outbox_messages_max = 10'000;
 /// The corresponding limit on the total size of an actor's undelivered messages.
 inline constexpr std::size_t outbox_bytes_max = std::size_t{64} << 20;
+/// Limit on the asks that wait at one actor for a read. Further ones are rejected before they have any effect.
+inline constexpr std::size_t waiting_asks_max = 256;
 
 // -- within a handler -------------------------------------------------------------------------------------------------
 
@@ -97,13 +104,46 @@ struct ref {
   }
 };
 
-/// Returned to the sender when the receiver (`context::sender`) rejects a message or throws. Handle it with `on(const
-/// rejected<Message>&)`, which `KOMMANDER_DURABLE` need not list. If unhandled, it becomes a dead letter.
+/// The outcome of a successful `context::ask` or effect. `Value` is the return type of the receiver's handler or of the
+/// effect's function. An actor that handles it must also handle `rejected<Message>`.
+template <class Message, class Value>
+struct completed {
+  Message message; ///< The original message or effect.
+  Value value;     ///< What the call has returned.
+};
+
+/// The outcome of a successful call that returns nothing, or whose value the actor does not need.
+template <class Message>
+struct completed<Message, void> {
+  Message message; ///< The original message or effect.
+};
+
+/// The outcome of a message whose receiver (`context::sender`) has thrown, or of an effect whose function has thrown a
+/// `rejection`. If unhandled, it becomes a dead letter.
 template <class Message>
 struct rejected {
   Message message;     ///< The original message.
   std::string reason;  ///< The exception's message, up to 1,024 bytes.
   bool is_bug = false; ///< True if the receiver's handler failed unexpectedly, rather than throwing a `rejection`.
+};
+
+/// The outcome of a call that may or may not have taken effect: an effect that was cancelled or has used up its attempts,
+/// or an asked workflow that was destroyed before it had a result. If unhandled, it becomes a dead letter.
+template <class Message>
+struct unknown {
+  Message message;    ///< The original message or effect.
+  std::string reason; ///< Why the call has ended, up to 1,024 bytes.
+  std::string id; ///< The `effect_info::id` of all attempts, by which to look them up or undo them. Empty for an ask.
+};
+
+/// Throw this in a read to make the caller wait. The read runs again after the actor has changed. In any other handler it
+/// is a bug.
+struct not_yet {};
+
+/// The result of `context::wait_for`, for a handler to return.
+template <class Read>
+struct [[nodiscard]] deferred {
+  Read read; ///< The read whose result the caller receives.
 };
 
 /// Everything a handler can do besides changing its object. These actions commit atomically with the state change.
@@ -126,13 +166,18 @@ public:
     return invocation_.now();
   }
 
-  /// Returns the durable actor that sent this message, or nothing for an external request or a timer.
+  /// Returns `now()` as a time point, for `send_at` and calendar arithmetic.
+  [[nodiscard]] std::chrono::sys_time<std::chrono::milliseconds> time() const {
+    return std::chrono::sys_time<std::chrono::milliseconds>{now()};
+  }
+
+  /// Returns the durable actor that sent this message or outcome. Unset for an external request, a timer or an effect.
   [[nodiscard]] const std::optional<durable_id>& sender() const noexcept {
     return invocation_.sender();
   }
 
   /// Sends a message to an actor in any partition. Delivery is exactly once, and in order per sender and receiver. The
-  /// handler's result is discarded, so the receiver must use `reply`. `T` must be listed in `spawn_durable`.
+  /// handler's result is discarded, so use `ask` to receive it. `T` must be listed in `spawn_durable`.
   template <class T, class Message>
   void send(std::string_view name, const Message& message) {
     if constexpr (detail::check_message<T, Message>())
@@ -143,6 +188,29 @@ public:
   template <class T, class Message>
   void send(const ref<T>& to, const Message& message) {
     send<T>(to.name, message);
+  }
+
+  /// Like `send`, but this actor later receives exactly one outcome: `completed<Message, Value>` with the handler's result,
+  /// or `rejected<Message>`. It must handle both. If it is destroyed first, the outcome becomes a dead letter.
+  template <class T, class Message>
+  void ask(std::string_view name, const Message& message) {
+    if constexpr (detail::check_message<T, Message>()) {
+      detail::report_ask<Message, detail::handler_result<T, Message>>();
+      invocation_.ask({detail::name_of<T>(), std::string{name}}, detail::pack(message));
+    }
+  }
+
+  /// Asks the referenced actor.
+  template <class T, class Message>
+  void ask(const ref<T>& to, const Message& message) {
+    ask<T>(to.name, message);
+  }
+
+  /// Return this from a handler to commit now, and to respond later with the result of `read`, which throws `not_yet` until
+  /// then. If the wait fails, the caller gets `status::accepted`, and nothing is cancelled.
+  template <class Read>
+  deferred<Read> wait_for(Read read) {
+    return {std::move(read)};
   }
 
   /// Sends a message to `sender()`. Throws if there is none, or if its type has no handler for the message.
@@ -156,28 +224,56 @@ public:
   /// and is capped at 10,000 years.
   template <class Message>
   void send_after(std::string_view timer, std::chrono::duration<double, std::milli> delay, const Message& message) {
-    invocation_.set_timer(timer, detail::bounded_delay(delay), detail::pack(message), typeid(Message));
+    set_timer(timer, detail::timer_schedule::form::delay, delay, message);
   }
 
-  /// Cancels a timer, if it exists. Its message will not arrive, even if it is already due.
-  void cancel(std::string_view timer) {
-    invocation_.cancel_timer(timer);
+  /// Like `send_after`, but fires once the log clock has reached `date`, any `system_clock` time point. A past one fires at once.
+  template <class Message>
+  void send_at(std::string_view timer, std::chrono::sys_time<std::chrono::duration<double, std::milli>> date,
+               const Message& message) {
+    set_timer(timer, detail::timer_schedule::form::date, date.time_since_epoch(), message);
   }
 
-  /// Schedules an external side effect, such as an email. After the commit, the handler registered with
-  /// `durable_options::on_effect` receives it at least once. Throws if this node has no such handler.
+  /// Like `send_after`, but fires at each multiple of `period` from now, until it is cancelled or replaced. `period` is at
+  /// least 10 ms. Ticks that are missed, as in an outage, merge into one. A failing handler does not stop the timer.
+  template <class Message>
+  void send_every(std::string_view timer, std::chrono::duration<double, std::milli> period, const Message& message) {
+    set_timer(timer, detail::timer_schedule::form::period, period, message);
+  }
+
+  /// Cancels the timer or pending effect with this name, if there is one. A timer's message will not arrive, even if it is
+  /// already due. An effect starts no further attempt, and ends in `unknown` after this handler.
+  void cancel(std::string_view name) {
+    invocation_.cancel(name);
+  }
+
+  /// Schedules an external call, such as a payment, which the handler from `durable_options::on_effect` makes after the
+  /// commit. It ends in one `completed`, `rejected` or `unknown`. Throws if this node has no such handler, or if that
+  /// returns a value and this actor does not handle `completed`.
   template <class Effect>
   void emit(const Effect& effect) {
-    invocation_.emit(detail::pack(effect), typeid(Effect));
+    invocation_.emit(std::nullopt, detail::pack(effect), typeid(Effect));
+  }
+
+  /// Emits an effect with a name for `cancel`. Throws if a timer or a pending effect has that name, or if the effect is ordered.
+  template <class Effect>
+  void emit(std::string_view name, const Effect& effect) {
+    invocation_.emit(name, detail::pack(effect), typeid(Effect));
   }
 
   /// Deletes the state, tables and timers when the handler returns. The next message finds a default-constructed
-  /// object. Sent messages, effects and idempotency keys are kept. A later `send_after` or `table::put` throws.
+  /// object. Sent messages, effects and idempotency keys are kept. A later timer, `ask` or `table::put` throws.
   void destroy() {
     invocation_.destroy();
   }
 
 private:
+  template <class Message>
+  void set_timer(std::string_view name, detail::timer_schedule::form is, std::chrono::duration<double, std::milli> when,
+                 const Message& message) {
+    invocation_.set_timer(name, {is, detail::bounded_delay(when)}, detail::pack(message), typeid(Message));
+  }
+
   detail::invocation& invocation_;
 };
 
@@ -407,13 +503,6 @@ using durable_inspector = cafx::typed<actor_page(list_actors), actor_details(sho
 
 // -- nodes and clients ------------------------------------------------------------------------------------------------
 
-/// Metadata passed to an effect handler.
-struct effect_info {
-  std::string id;             ///< Stable id of 32 hex digits. Pass it to the external service for deduplication.
-  durable_id actor;           ///< The actor that emitted the effect.
-  std::uint64_t failures = 0; ///< Number of recorded failures so far.
-};
-
 /// Options of `spawn_durable`, in addition to the node settings.
 struct durable_options {
   /// Memory budget for caches and unflushed changes, independent of the number of actors. At least 8 MiB.
@@ -426,10 +515,8 @@ struct durable_options {
   std::vector<http_route> http_routes = {};   ///< Application routes for the HTTP port.
   std::vector<event_listener> listeners = {}; ///< Subscribed before the node starts, so they miss no event.
   /// Effect handlers by type name. Set through `on_effect`.
-  std::map<std::string, std::function<void(const bytes&, const effect_info&)>, std::less<>> effects = {};
-  std::vector<detail::http_offer> offers = {}; ///< Messages open to clients. Set through `offer` or `offer_http`.
-  /// Effect types by name. Set through `on_effect`.
-  std::map<std::string, detail::shape_source, std::less<>> effect_shapes = {};
+  std::map<std::string, detail::effect_handler, std::less<>> effects = {};
+  std::vector<detail::http_offer> offers = {};     ///< Messages open to clients. Set through `offer` or `offer_http`.
   std::function<application_report()> report = {}; ///< Extends the library's report; see `raft_parts::report`.
   /// A handler that runs longer suspends its actor, 100 ms to 25 s. Time in a paused process does not count.
   std::chrono::milliseconds handler_timeout{20'000};
@@ -444,24 +531,16 @@ struct durable_options {
   /// Actor types ("coupon"), messages ("account.close") and effects ("mail") that this release drops on purpose.
   std::set<std::string> retired = {};
 
-  /// Registers an effect handler: `on_effect<mail>([](const mail&, const effect_info&) { … })`. Returning confirms the
-  /// effect; throwing retries it with a backoff of 0.5 s to 5 min. It may block, and runs on up to 8 threads at once.
+  /// Registers the handler of an effect (include/reference/durable-effects.md): a thread-safe function, which may block, or a
+  /// typed CAF actor. Either takes `(const Effect&, const effect_info&)`, and its result reaches the emitter as `completed`.
+  /// A `rejection` (from an actor: the error `status::rejected`) asserts that no attempt with this id has succeeded, and
+  /// becomes `rejected`. Any other exception or error is retried as `policy` says.
   template <class Effect, class Handler>
-  durable_options& on_effect(Handler handler) {
-    constexpr bool fits = std::is_invocable_v<const Handler&, const Effect&, const effect_info&>;
-    static_assert(fits,
-                  "the handler of an effect takes (const Effect&, const kommander::effect_info&), and is not mutable");
-    if constexpr (fits) {
-      static_assert(std::is_void_v<std::invoke_result_t<const Handler&, const Effect&, const effect_info&>>,
-                    "the handler of an effect returns nothing: it reports a failure by throwing");
-      effect_shapes[detail::name_of<Effect>()] = detail::shape_of<Effect>;
-      auto [slot, is_new] =
-        effects.try_emplace(detail::name_of<Effect>(), [handler](const bytes& payload, const effect_info& info) {
-          handler(detail::value_or_throw(decode<Effect>(payload)), info);
-        });
-      if (!is_new)
-        slot->second = nullptr; // `spawn_durable` reports it
-    }
+  durable_options& on_effect(Handler handler, const effect_policy& policy = {}) {
+    auto [slot, is_new] =
+      effects.try_emplace(detail::name_of<Effect>(), detail::make_effect_handler<Effect>(std::move(handler), policy));
+    if (!is_new)
+      slot->second.start = nullptr; // `spawn_durable` reports it
     return *this;
   }
 
@@ -500,6 +579,9 @@ struct idempotency_key {
   std::string text; ///< The key, 1 to `durable_name_bytes_max` bytes.
 };
 
+/// A running watch. Destroying the last copy cancels it, and waits for a listener call on another thread to return.
+using durable_watch = std::shared_ptr<void>;
+
 /// Thread-safe client for a cluster's durable actors. Copies share their state. Unlike actor handles, they keep the
 /// underlying node or client alive.
 class durable_client {
@@ -519,6 +601,29 @@ public:
   template <class T>
   [[nodiscard]] durable_handle<T> actor(const ref<T>& to, std::optional<idempotency_key> key = {}) const {
     return actor<T>(to.name, std::move(key));
+  }
+
+  /// Returns a copy whose handles wait up to `limit` for a read that throws `not_yet` or for a workflow, counted from the
+  /// request. It is clamped to between 0, which does not wait, and 24 h. The default is the request timeout.
+  [[nodiscard]] durable_client with_wait(std::chrono::milliseconds limit) const;
+
+  /// Passes the current result of `read` to `listener`, and then each changed one (include/reference/durable-waiting.md). A
+  /// watch may skip or repeat results, never goes backwards, and outlasts outages. An error ends it. Does not block.
+  ///
+  /// The listener takes a `failure_or<Result>`, runs on a shared actor thread and must not block. If it also takes a
+  /// `std::function<void()> more`, the next result comes only after it has called that, from any thread.
+  template <class T, class Read, class Listener>
+  [[nodiscard]] durable_watch watch(std::string_view name, const Read& read, Listener listener) const {
+    if constexpr (detail::check_message<T, Read>()) {
+      using value = detail::handler_result<T, Read>;
+      constexpr bool fits = detail::reads<T, Read> && !detail::defers<T, Read> && !std::is_void_v<value>;
+      static_assert(fits, "watch takes a read with a result: give this message a const handler that returns a value");
+      if constexpr (fits)
+        return detail::watch_packed(batcher_, {detail::name_of<T>(), std::string{name}}, detail::pack(read),
+                                    detail::decoding_listener<value>(std::move(listener)),
+                                    {.schema = detail::handle_of<T>::schema()});
+    }
+    return {};
   }
 
   /// Returns the actor that serves `list_actors`, `list_problems` and other admin requests, each within the timeout.

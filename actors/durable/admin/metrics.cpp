@@ -96,7 +96,7 @@ void add_backlog(const host_metrics::snapshot& live, const type_counts& stored, 
   add(due_queue::timers, "Timer backlog of ",
       "Resolve other findings first. Then shorten the actor's handlers, set fewer timers, or add nodes.");
   add(due_queue::effects, "Effect backlog of ",
-      "Check the service that the effect handler calls, and give those calls a timeout.");
+      "Check the service that the effect handler calls. If it is healthy, raise effect_policy::concurrency.");
 }
 
 void add_suspended_actors(const host_metrics::snapshot& live, const type_counts& stored,
@@ -204,6 +204,14 @@ application_report build_report(const application& app, const host_metrics::snap
     if (now - failed.at < handler_failure_window)
       report.problems.push_back({"Failing handlers of " + type, "A handler has a bug. Recent failure: " + failed.reason,
                                  "Fix the handler. To reject a message on purpose, throw kommander::rejection."});
+  for (const auto& [effect, calls] : live.hung)
+    if (calls.count > 0)
+      report.problems.push_back({"Hung calls of the effect " + effect,
+                                 "Calls that have timed out and still occupy a thread: " + std::to_string(calls.count)
+                                   + ". The oldest belongs to " + describe_actor(calls.oldest) + ". From "
+                                   + std::to_string(hung_calls_max) + " on, all attempts of this type fail.",
+                                 "Give the function's own calls a timeout, or raise effect_policy::timeout. A restart "
+                                 "of this node frees the threads."});
   if (auto others = rows.find(""); others != rows.end())
     report.problems.push_back(
       {"Durable actor metrics",

@@ -166,21 +166,23 @@ struct inspection_reader {
         found.reason = "the leader cannot read the row: " + content.error().message;
       return content ? std::optional{std::move(content).value()} : std::nullopt;
     };
-    auto describe = [&](const packed& message, std::string reason, std::uint64_t attempts, millis time) {
+    auto describe = [&](const packed& message, std::string reason, std::uint64_t attempts, millis time,
+                        bool is_effect = false) {
       found.message = message.type;
       found.reason = std::move(reason);
       found.attempts = attempts;
       found.time = time;
-      found.content = render_content(found, message);
+      found.content = render_content(found, message, is_effect);
     };
     if (*kind == row_kind::dead_letter) {
       if (auto dead = read(stored.value, std::type_identity<dead_letter>{})) {
         found.receiver = dead->receiver;
-        describe(dead->message, dead->reason, 0, dead->time);
+        describe(dead->message, dead->reason, 0, dead->time, dead->is_effect);
+        found.message = describe_input(found.message, dead->outcome.value_or(call_outcome{}).kind);
       }
     } else if (*kind == row_kind::effect) {
       if (auto effect = read(stored.value, std::type_identity<effect_row>{}))
-        describe(effect->effect, effect->last_error, effect->failures, effect->time);
+        describe(effect->effect, effect->last_error, effect->failures, effect->time, true);
     } else if (*kind == row_kind::timer) {
       if (auto timer = read(stored.value, std::type_identity<timer_row>{}))
         describe(timer->message, timer->last_error, timer->attempts, timer->due);
@@ -209,10 +211,10 @@ struct inspection_reader {
     return found;
   }
 
-  detail::shape_source shape_for(const actor_problem& problem) const {
-    if (problem.kind == problem_kind::failing_effect) {
-      auto known = app.effect_shapes.find(problem.message);
-      return known != app.effect_shapes.end() ? known->second : nullptr;
+  detail::shape_source shape_for(const actor_problem& problem, bool is_effect) const {
+    if (is_effect) {
+      const auto* known = app.find_effect(problem.message);
+      return known != nullptr ? known->shape : nullptr;
     }
     for (const auto* actor : {&problem.receiver, &problem.actor}) // a bounced message may be known only to its sender
       if (const auto* type = app.find(actor->type))
@@ -221,8 +223,8 @@ struct inspection_reader {
     return nullptr;
   }
 
-  std::string render_content(const actor_problem& problem, const packed& message) const {
-    auto type = shape_for(problem);
+  std::string render_content(const actor_problem& problem, const packed& message, bool is_effect) const {
+    auto type = shape_for(problem, is_effect);
     if (type == nullptr || message.payload.size() > content_bytes_max || !app.release->is_open())
       return {};
     auto text = json_of_shape(type, message.payload);

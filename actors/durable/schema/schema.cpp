@@ -164,12 +164,15 @@ failure_or<schema> schema_of(const std::vector<detail::durable_type>& types, con
   for (const auto& type : types) {
     roots["actor " + type.name] = {{"state", type.state_shape}};
     for (const auto& x : type.handlers)
-      if (!x.is_rejection) // the receiver's type lists that message
+      if (x.kind == detail::handler_kind::message) // the receiver or the effect defines an outcome
         roots["message " + type.name + "." + x.message] = {{"request", x.message_shape},
                                                            {"response", x.response_shape}};
   }
-  for (const auto& [name, source] : options.effect_shapes)
-    roots["effect " + name] = {{"request", source}};
+  for (const auto& [name, handler] : options.effects) {
+    auto& members = roots["effect " + name] = {{"request", handler.shape}};
+    if (handler.result_shape != nullptr) // like an appended field, so an effect can gain a result
+      members.push_back({"response", handler.result_shape});
+  }
   return describe_roots(roots, options.retired);
 }
 

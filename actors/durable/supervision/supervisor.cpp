@@ -113,7 +113,7 @@ supervisor::snapshot supervisor::read() const {
   std::scoped_lock lock{mutex_};
   snapshot result{.abandoned = abandoned_};
   for (const auto& each : slots_)
-    if (each.is_timed())
+    if (each.is_active() && !each.is_effect)
       result.running.emplace_back(each.record.describe(), each.ticks * tick_interval);
   for (const auto& each : pending_)
     result.pending.push_back(each.content);
@@ -124,7 +124,7 @@ bool supervisor::await_tick() {
   std::unique_lock lock{mutex_};
   wakeup_.wait(lock, [&] { return needs_tick_ || stopped_for_; });
   return !wakeup_.wait_for(lock, tick_interval,
-                           [&] { return stopped_for_ && std::ranges::none_of(slots_, &slot::is_timed); });
+                           [&] { return stopped_for_ && std::ranges::none_of(slots_, &slot::is_active); });
 }
 
 std::vector<incident> supervisor::tick(const std::function<void(std::thread::id)>& abandon) {
@@ -133,15 +133,15 @@ std::vector<incident> supervisor::tick(const std::function<void(std::thread::id)
   std::vector<run_record> saved;
   needs_tick_ = !pending_.empty();
   for (auto& each : slots_) {
-    if (each.record.state != run_record::phase::running || each.is_abandoned)
+    if (!each.is_active())
       continue;
     needs_tick_ = true;
     auto events = each.disk_events.load();
     each.ticks += std::exchange(each.seen_disk_events, events) == events && events % 2 == 1 ? 0 : 1;
     if (each.ticks > 1 && !stopped_for_) // the OOM killer leaves no time for a signal handler
       saved.push_back(each.record);
-    auto has_timed_out = (each.ticks - 1) * tick_interval >= limits.handler_timeout;
-    if (each.is_effect || !(has_timed_out || is_shutdown))
+    auto has_timed_out = !each.is_effect && (each.ticks - 1) * tick_interval >= limits.handler_timeout;
+    if (!has_timed_out && !is_shutdown)
       continue;
     each.is_abandoned = true;
     ++abandoned_;

@@ -79,7 +79,7 @@ public:
 
   // -- for the watchdog -------------------------------------------------------------------------------------------------
 
-  /// Blocks until a tick is due, which takes forever on an idle node. Returns false once stopped and free of handlers.
+  /// Blocks until a tick is due, which takes forever on an idle node. Returns false once stopped and free of running code.
   bool await_tick();
 
   /// Calls `abandon` for each thread that exceeds its time, while it is still in its scope. Returns the incidents to
@@ -87,7 +87,7 @@ public:
   std::vector<incident> tick(const std::function<void(std::thread::id)>& abandon);
   void on_reported(const incident& reported, bool is_committed);
 
-  /// Starts no more code. Running handlers get another second, and are then abandoned without an incident.
+  /// Starts no more code. Running handlers and effects get another second, and are then abandoned without an incident.
   void stop();
 
   const supervision_limits limits;
@@ -101,8 +101,8 @@ private:
     std::uint64_t seen_disk_events = 0;
     bool is_effect = false;
 
-    [[nodiscard]] bool is_timed() const noexcept {
-      return record.state == run_record::phase::running && !is_effect && !is_abandoned;
+    [[nodiscard]] bool is_active() const noexcept {
+      return record.state == run_record::phase::running && !is_abandoned;
     }
   };
 

@@ -48,17 +48,22 @@ void report_incident(caf::event_based_actor* self, const raft_actor& node,
 } // namespace
 
 std::shared_ptr<void> start_watchdog(const raft_actor& node, std::shared_ptr<supervisor> supervision,
-                                     std::shared_ptr<blocking_pool> handlers) {
+                                     std::vector<std::shared_ptr<blocking_pool>> pools) {
   auto& system = *caf::actor_cast<caf::strong_actor_ptr>(node)->home_system;
-  system.spawn<caf::detached>([&system, supervision, handlers, address = node.address()](caf::blocking_actor*) {
+  system.spawn<caf::detached>([&system, supervision, pools, address = node.address()](caf::blocking_actor*) {
     defer_log_lines_of_this_thread();
+    auto abandon = [&](std::thread::id thread) {
+      for (const auto& pool : pools)
+        pool->abandon(thread);
+    };
     for (auto continues = true; continues;) {
       continues = supervision->await_tick();
-      for (const auto& each : supervision->tick([&](std::thread::id thread) { handlers->abandon(thread); }))
+      for (const auto& each : supervision->tick(abandon))
         if (auto alive = caf::actor_cast<raft_actor>(address))
           system.spawn([=](caf::event_based_actor* self) { report_incident(self, alive, supervision, each); });
     }
-    handlers->finish();
+    for (const auto& pool : pools)
+      pool->finish();
   });
   return {nullptr, [supervision](void*) { supervision->stop(); }};
 }

@@ -6,9 +6,9 @@
 
 namespace kommander::durable {
 
-/// Runs until the result is released, and then joins the threads of `handlers`. The actor system awaits the watchdog, and
-/// therefore every handler except the abandoned ones.
+/// Runs until the result is released, and then joins the threads of `pools`. The actor system awaits the watchdog, and
+/// therefore every handler and effect except the abandoned ones.
 [[nodiscard]] std::shared_ptr<void> start_watchdog(const raft_actor& node, std::shared_ptr<supervisor> supervision,
-                                                   std::shared_ptr<blocking_pool> handlers);
+                                                   std::vector<std::shared_ptr<blocking_pool>> pools);
 
 } // namespace kommander::durable

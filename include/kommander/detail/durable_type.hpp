@@ -12,14 +12,13 @@
 #include <utility>
 #include <vector>
 
+#include "kommander/detail/outcome_handlers.hpp"
 #include "kommander/detail/shape.hpp"
 
 namespace kommander {
 
-class context;
-
-template <class Message>
-struct rejected;
+template <class Read>
+struct deferred;
 
 /// Identifies a durable actor.
 struct durable_id {
@@ -46,6 +45,13 @@ using table_rows = std::vector<std::pair<std::string, bytes>>;
 /// Rounds up and clamps the delay to between 0 and 10,000 years.
 std::chrono::milliseconds bounded_delay(std::chrono::duration<double, std::milli> delay) noexcept;
 
+struct timer_schedule {
+  enum class form : std::uint8_t { delay, date, period };
+
+  form is;
+  std::chrono::milliseconds time; ///< For a date, the time since 1970.
+};
+
 /// The runtime's side of one handler invocation. Invalid arguments throw.
 class invocation {
 public:
@@ -53,11 +59,12 @@ public:
   [[nodiscard]] virtual const std::optional<durable_id>& sender() const noexcept = 0;
   virtual std::chrono::milliseconds now() = 0;
   virtual void send(durable_id to, packed message) = 0;
+  virtual void ask(durable_id to, packed message) = 0;
   virtual void reply(packed message, const std::type_info& identity) = 0;
-  virtual void set_timer(std::string_view name, std::chrono::milliseconds delay, packed message,
+  virtual void set_timer(std::string_view name, timer_schedule schedule, packed message,
                          const std::type_info& identity) = 0;
-  virtual void cancel_timer(std::string_view name) = 0;
-  virtual void emit(packed effect, const std::type_info& identity) = 0;
+  virtual void cancel(std::string_view name) = 0;
+  virtual void emit(std::optional<std::string_view> name, packed effect, const std::type_info& identity) = 0;
   virtual void destroy() = 0;
 
   /// Allocates the number of a new, empty table; never 0.
@@ -295,10 +302,29 @@ auto call_handler(T& object, const Message& message, Context& ctx) {
     return target.on(message, static_cast<std::conditional_t<reads<T, Message>, const Context&, Context&>>(ctx));
 }
 
-/// Result of a handler; may be `void`.
 template <class T, class Message>
-using handler_result =
+using returned_by =
   decltype(detail::call_handler(std::declval<T&>(), std::declval<const Message&>(), std::declval<context&>()));
+
+/// True if the handler returns the result of `context::wait_for`.
+template <class T, class Message>
+concept defers = is_instance<returned_by<T, Message>, deferred>;
+
+template <class T, class Message>
+auto responding_message() {
+  if constexpr (defers<T, Message>)
+    return std::type_identity<decltype(returned_by<T, Message>::read)>{};
+  else
+    return std::type_identity<Message>{};
+}
+
+/// The read that a handler waits for, or else the message itself.
+template <class T, class Message>
+using continuation_of = typename decltype(responding_message<T, Message>())::type;
+
+/// What the caller receives; may be `void`.
+template <class T, class Message>
+using handler_result = returned_by<T, continuation_of<T, Message>>;
 
 /// The first error in a message or its handler. Later ones may be mere consequences.
 enum class handler_error { none, no_fields, has_table, no_handler, two_handlers, wrong_response };
@@ -362,6 +388,32 @@ void report_conversion() {
                   "this message converts to another one, whose handler would run: add on(const Message&) for it");
 }
 
+template <class T, class Message, class... Listed>
+void report_continuation() {
+  static_assert(
+    !defers<T, Message> || (reads<T, continuation_of<T, Message>> && one_of<continuation_of<T, Message>, Listed...>),
+    "wait_for takes a read of this actor: give it a const handler, and list it in KOMMANDER_DURABLE");
+}
+
+template <class T, class Outcome>
+void report_outcome(std::type_identity<Outcome>) {
+  using parts = outcome_traits<Outcome>;
+  static_assert(handles<T, Outcome>, "the handler of an outcome is public and takes a const reference: "
+                                     "on(const kommander::rejected<Message>&)");
+  static_assert(!handles_without_context<T, Outcome> || !handles_with_context<T, Outcome>,
+                "this outcome has a handler with a context and one without: remove one");
+  static_assert(parts::kind != handler_kind::completed || accepts_argument<T, rejected<typename parts::message>&>,
+                "a call that can complete can also be rejected: add on(const kommander::rejected<Message>&)");
+}
+
+/// A context does not know its actor's type, so this checks that some actor has the handler. The rest is checked at run time.
+template <class Message, class Value>
+void report_ask() {
+  static_assert(is_filled<type_slot<completed<Message, Value>>> || is_filled<type_slot<completed<Message>>>,
+                "ask needs on(const kommander::completed<Message, Value>&) in the asking actor, where Value is the "
+                "receiver's return type; or use send");
+}
+
 template <class T, class... Messages>
 void report_definition() {
   static_assert(has_fields<T>, "this actor needs KOMMANDER_FIELDS(type, members...) before KOMMANDER_DURABLE");
@@ -370,6 +422,10 @@ void report_definition() {
   static_assert(sizeof...(Messages) > 0, "list the messages of the actor: KOMMANDER_DURABLE(account, deposit, ...)");
   (report_handler<T, Messages>(), ...);
   (report_conversion<T, Messages, Messages...>(), ...);
+  (report_continuation<T, Messages, Messages...>(), ...);
+  static_assert(!handles<T, completed<packed>> && !handles<T, rejected<packed>> && !handles<T, unknown<packed>>,
+                "a template cannot handle outcomes: write a handler for each message, or constrain the template");
+  for_each_outcome<T>([](auto outcome) { detail::report_outcome<T>(outcome); });
 }
 
 template <class T>
@@ -417,20 +473,27 @@ public:
   [[nodiscard]] virtual bytes save() const = 0;
 };
 
-/// The parts of a `rejected` besides its message.
-struct rejection_info {
+/// The parts of a `completed`, `rejected` or `unknown` besides its message.
+struct call_outcome {
+  handler_kind kind = handler_kind::message; ///< The default stands for an ordinary message.
   std::string reason = {};
   bool is_bug = false;
+  bytes value = {};
+  std::string id = {};
+  std::int64_t sequence = 0; ///< Of an effect, so that the retry of its dead letter can keep it.
 };
+KOMMANDER_FIELDS(call_outcome, kind, reason, is_bug, value, id, sequence)
 
 struct durable_handler {
-  std::string message;       ///< Stable type name.
-  bool is_rejection = false; ///< True if the handler takes `rejected<Message>`.
+  std::string message; ///< Stable type name.
+  handler_kind kind = handler_kind::message;
   bool is_read = false;
-  /// Runs the handler and returns its encoded response, empty for `void`. `reason` is for `rejected` handlers.
-  bytes (*run)(durable_object& object, const bytes& payload, const rejection_info& reason, invocation& in) = nullptr;
+  /// Runs the handler and returns its encoded response, empty for `void`. With a continuation, it returns that as a `packed`.
+  bytes (*run)(durable_object& object, const bytes& payload, const call_outcome& outcome, invocation& in) = nullptr;
   shape_source message_shape = nullptr;
-  shape_source response_shape = nullptr; ///< Null if the handler returns nothing.
+  shape_source response_shape = nullptr; ///< Of `handler_result`, or of `completed::value`. Null for `void`.
+  const std::type_info* response_type = &typeid(void); ///< The type of that shape.
+  const char* continuation = nullptr;                  ///< Name of the read that the handler passes to `wait_for`.
 };
 
 struct durable_type {
@@ -441,7 +504,8 @@ struct durable_type {
   std::vector<durable_handler> handlers = {};
 
   /// Returns null if there is no such handler.
-  [[nodiscard]] const durable_handler* find(std::string_view message, bool is_rejection = false) const noexcept;
+  [[nodiscard]] const durable_handler* find(std::string_view message,
+                                            handler_kind kind = handler_kind::message) const noexcept;
 };
 
 /// A message that is offered to clients.
@@ -479,21 +543,33 @@ public:
   }
 
   template <class Message, class Context = context>
-  static bytes run(durable_object& object, const bytes& payload, const rejection_info&, invocation& in) {
+  static bytes run(durable_object& object, const bytes& payload, const call_outcome&, invocation& in) {
     Context ctx{in};
     auto& own = static_cast<object_of&>(object).stored.object;
-    if constexpr (std::is_void_v<handler_result<T, Message>>)
+    if constexpr (defers<T, Message>)
+      return encode(detail::pack(detail::call_handler(own, unpack<Message>(payload, in), ctx).read));
+    else if constexpr (std::is_void_v<handler_result<T, Message>>)
       return detail::call_handler(own, unpack<Message>(payload, in), ctx), bytes{};
     else
       return detail::encode_trimmed(detail::call_handler(own, unpack<Message>(payload, in), ctx));
   }
 
-  template <class Message, class Context = context>
-  static bytes run_rejection(durable_object& object, const bytes& payload, const rejection_info& reason,
-                             invocation& in) {
-    Context ctx{in};
-    detail::call_handler(static_cast<object_of&>(object).stored.object,
-                         rejected<Message>{unpack<Message>(payload, in), reason.reason, reason.is_bug}, ctx);
+  template <class Outcome, class Context = context>
+  static bytes run_outcome(durable_object& object, const bytes& payload, const call_outcome& outcome, invocation& in) {
+    using parts = outcome_traits<Outcome>;
+    auto call = [&](auto... rest) {
+      Context ctx{in};
+      detail::call_handler(static_cast<object_of&>(object).stored.object,
+                           Outcome{unpack<typename parts::message>(payload, in), std::move(rest)...}, ctx);
+    };
+    if constexpr (parts::kind == handler_kind::rejected)
+      call(outcome.reason, outcome.is_bug);
+    else if constexpr (parts::kind == handler_kind::unknown)
+      call(outcome.reason, outcome.id);
+    else if constexpr (std::is_void_v<typename parts::value>)
+      call();
+    else
+      call(unpack<typename parts::value>(outcome.value, in));
     return {};
   }
 
@@ -501,36 +577,19 @@ public:
 };
 
 template <class T, class... Messages>
-void add_handlers(durable_type& to, message_list<Messages...>) {
-  (to.handlers.push_back({name_of<Messages>(), false, reads<T, Messages>, object_of<T>::template run<Messages>,
-                          shape_of<Messages>, response_shape_of<handler_result<T, Messages>>}),
-   ...);
-}
-
-template <class T, class... Messages>
-void add_rejections(durable_type& to, message_list<Messages...>) {
-  auto add = [&]<class Message>(std::type_identity<Message>) {
-    static_assert(
-      handles<
-        T, rejected<Message>> || !(accepts_argument<T, rejected<Message>&> || accepts_argument<T, rejected<Message>&&>),
-      "the handler of a rejection takes a const reference: on(const kommander::rejected<Message>&)");
-    if constexpr (handles<T, rejected<Message>>) {
-      durable_handler next{name_of<Message>(),          true,
-                           reads<T, rejected<Message>>, object_of<T>::template run_rejection<Message>,
-                           shape_of<Message>,           nullptr};
-      if (std::ranges::count(to.handlers, next.run, &durable_handler::run) == 0) // several types may take the message
-        to.handlers.push_back(std::move(next));
-    }
-  };
-  (add(std::type_identity<Messages>{}), ...);
-}
-
-/// `Receivers` are the types that `T` may send to.
-template <class T, class... Receivers>
-durable_type describe() {
+durable_type describe(message_list<Messages...>) {
   durable_type type{name_of<T>(), object_of<T>::load, shape_of<stored_actor<T>>};
-  add_handlers<T>(type, messages_of<T>{});
-  (add_rejections<T>(type, messages_of<Receivers>{}), ...);
+  (type.handlers.push_back({name_of<Messages>(), handler_kind::message, reads<T, Messages>,
+                            object_of<T>::template run<Messages>, shape_of<Messages>,
+                            response_shape_of<handler_result<T, Messages>>, &typeid(handler_result<T, Messages>),
+                            defers<T, Messages> ? name_of<continuation_of<T, Messages>>() : nullptr}),
+   ...);
+  for_each_outcome<T>([&]<class Outcome>(std::type_identity<Outcome>) {
+    using parts = outcome_traits<Outcome>;
+    type.handlers.push_back({name_of<typename parts::message>(), parts::kind, reads<T, Outcome>,
+                             object_of<T>::template run_outcome<Outcome>, shape_of<typename parts::message>,
+                             response_shape_of<typename parts::value>, &typeid(typename parts::value)});
+  });
   return type;
 }
 
@@ -538,7 +597,7 @@ template <class... Types>
 std::vector<durable_type> describe_all() {
   static_assert(sizeof...(Types) > 0, "name the types of the durable actors: spawn_durable<account>(...)");
   if constexpr ((check_actor<Types>() && ...))
-    return {describe<Types, Types...>()...};
+    return {detail::describe<Types>(messages_of<Types>{})...};
   else
     return {};
 }

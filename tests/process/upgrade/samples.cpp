@@ -153,8 +153,30 @@ named_samples orders_of_fields() {
 }
 
 /// Fields that no node writes before all members can read them. They keep their defaults, which old samples must decode to.
-const std::set<std::string> appended_fields{"actor_record.state_version", "actor_record.is_suspended",
-                                            "request_batch.schema_digest", "request_batch.schema"};
+const std::set<std::string> appended_fields{"actor_record.named_effects",
+                                            "effect_result.attempt",
+                                            "effect_result.is_skipped",
+                                            "effect_result.outcome",
+                                            "effect_row.name",
+                                            "effect_row.incarnation",
+                                            "effect_row.sequence",
+                                            "effect_row.is_awaited",
+                                            "effect_row.needs_value",
+                                            "effect_row.is_dispatched",
+                                            "effect_row.outcome",
+                                            "actor_record.state_version",
+                                            "actor_record.is_suspended",
+                                            "actor_record.waiting_asks",
+                                            "envelope.ask",
+                                            "envelope.outcome",
+                                            "timer_row.period",
+                                            "timer_row.failed_ticks",
+                                            "dead_letter.outcome",
+                                            "dead_letter.incarnation",
+                                            "dead_letter.is_effect",
+                                            "request_batch.schema_digest",
+                                            "request_batch.schema",
+                                            "request_batch.subscription"};
 
 /// Gives each field a value that follows from its name, so that two fields cannot change places unnoticed.
 template <class T>
@@ -270,12 +292,12 @@ named_samples samples_of_the_client_port(caf::actor_system& system) {
 
 named_samples samples_of_services() {
   using namespace durable;
-  return filled_samples<write_set, actor_record, request_receipt, idempotency_row, channel_row, inbox_receipt,
-                        timer_row, effect_row, dead_letter, garbage_row, detail::table_head, host_task,
-                        request_batch_result, push_result, store_query, receipt_check, bundle_result, cleanup_entry,
-                        inspection_query, list_response, count_response, actor_summary, actor_details, repair_result,
-                        kv::wire::command, kv::wire::receipt, kv::wire::read_query, kv::wire::list_response,
-                        kv::lease_info, guarded_value>();
+  return filled_samples<
+    write_set, actor_record, request_receipt, idempotency_row, channel_row, inbox_receipt, timer_row, effect_row,
+    dead_letter, garbage_row, ask_row, waiting_ask, call_outcome, detail::table_head, host_task, request_batch_result,
+    continuation, change_list, push_result, store_query, receipt_check, bundle_result, cleanup_entry, inspection_query,
+    list_response, count_response, actor_summary, actor_details, repair_result, kv::wire::command, kv::wire::receipt,
+    kv::wire::read_query, kv::wire::list_response, kv::lease_info, guarded_value>();
 }
 
 named_samples samples_of_small_formats() {

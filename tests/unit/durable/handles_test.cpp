@@ -121,6 +121,14 @@ struct account {
 KOMMANDER_FIELDS(account, balance, written)
 KOMMANDER_DURABLE(account, deposit, note, notes, last_note, own_name, echo, invoice, block, stall)
 
+struct courier {
+  void on(const note& next, context& here) {
+    here.emit(next);
+  }
+};
+KOMMANDER_FIELDS(courier)
+KOMMANDER_DURABLE(courier, note)
+
 } // namespace shop
 
 CAF_BEGIN_TYPE_ID_BLOCK(shop_types, caf::first_custom_type_id)
@@ -444,6 +452,35 @@ CAF_TEST(handlers that hang cost a node its leadership and may return after its 
   }
   release.set_value();
   CAF_CHECK(test::eventually([&] { return threads == 0; }));
+}
+
+CAF_TEST(hung effects block neither others nor a shutdown) {
+  std::promise<void> release;
+  auto calls = std::make_shared<std::array<std::atomic<int>, 2>>();
+  {
+    shop_config own_settings;
+    caf::actor_system own{own_settings};
+    durable_options options;
+    options.on_effect<note>(
+      [calls, released = release.get_future().share()](const note& x, const effect_info&) {
+        ++calls->at(x.code.empty() ? 0 : 1);
+        if (!x.code.empty())
+          released.wait();
+      },
+      {.timeout = 50ms, .backoff = 10ms, .concurrency = 1});
+    auto post = spawn_durable<courier>(own, config, options).value();
+    auto reports = [&](const char* words) {
+      auto found = call(post.node(), get_status{}).value().application.problems;
+      return std::ranges::any_of(found, [&](const auto& each) { return test::contains(each.text, words); });
+    };
+    CAF_CHECK(call(post.actor<courier>("ann"), note{"hangs", ""}).ok());
+    CAF_CHECK(test::eventually([&] { return reports("still hang") && calls->at(1) == 3; }));
+    CAF_CHECK(reports("a thread: 3. The oldest belongs to courier \"ann\""));
+    CAF_CHECK(call(post.actor<courier>("bob"), note{}).ok());
+    CAF_CHECK(test::eventually([&] { return calls->at(0) > 0; }));
+  }
+  release.set_value();
+  CAF_CHECK(test::eventually([&] { return calls.use_count() == 1; }));
 }
 
 CAF_TEST(a node that stops responds to its pending requests) {

@@ -72,7 +72,7 @@ durable::schema schema_with(const placed& shapes, std::size_t at = in_message) {
                            .message_shape = at == in_message ? shapes[at] : shape_of<crate>,
                            .response_shape = at == in_response ? shapes[at] : nullptr});
   durable_options options;
-  options.effect_shapes["mail"] = at == in_effect ? shapes[at] : shape_of<crate>;
+  options.effects["mail"].shape = at == in_effect ? shapes[at] : shape_of<crate>;
   return durable::schema_of({type}, options).value();
 }
 
@@ -370,9 +370,9 @@ CAF_TEST(a schema file gives the same verdicts without a cluster) {
   test::temporary_directory directory;
   auto path = directory / "bank.schema";
   CAF_CHECK(check_schema<old_vault>(path).error().code == status::not_found);
-  CAF_CHECK(check_schema<old_vault>(path, {.effect_shapes = {{"mail", shape_of<one>}}}, schema_file::update).ok());
+  CAF_CHECK(check_schema<old_vault>(path, {.effects = {{"mail", {shape_of<one>}}}}, schema_file::update).ok());
   CAF_CHECK(contains(test::read_file(path), "\n  rows: table<tuple<time_point<int64, 1 s>, int8>, struct box>\n"));
-  const durable_options next{.effect_shapes = {{"mail", shape_of<preset>}}};
+  const durable_options next{.effects = {{"mail", {shape_of<preset>}}}};
   auto report = check_schema<new_vault>(path, next).value();
   CAF_CHECK(report.is_outdated && report.warnings.size() == 1
             && contains(report.warnings.at(0), "box.b has a default"));

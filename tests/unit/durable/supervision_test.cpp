@@ -125,7 +125,7 @@ CAF_TEST(a stalled disk and a slow effect and a shutdown suspend nothing) {
   supervisor::scope handler{supervision(), ann, "add", now};
   supervision().stop();
   tick_for(2s);
-  CAF_CHECK(abandoned == 2 && !supervision().await_tick() && !supervision().find_suspension(ann, "add"));
+  CAF_CHECK(abandoned == 3 && !supervision().await_tick() && !supervision().find_suspension(ann, "add"));
 }
 
 CAF_TEST(an incident outlives its process until it is committed) {

@@ -1,0 +1,388 @@
+/// Effects end in exactly one outcome, and follow their policy.
+#define CAF_SUITE durable_effects
+
+#include "tests/support/text.hpp"
+#include "tests/unit/durable/inspected_cluster.hpp"
+
+#include <caf/test/unit_test.hpp>
+
+using namespace durable_test;
+
+namespace {
+
+struct bill {
+  std::string text;
+};
+KOMMANDER_FIELDS(bill, text)
+
+/// Has no outcome handlers.
+struct fax {
+  std::string text;
+};
+KOMMANDER_FIELDS(fax, text)
+
+struct act {};
+KOMMANDER_FIELDS(act)
+
+struct history {};
+KOMMANDER_FIELDS(history)
+
+std::function<void(context&)> next_action;
+bool rejects_receipts = false;
+
+struct payer {
+  std::string seen;
+
+  void on(const act&, context& here) {
+    next_action(here);
+  }
+
+  [[nodiscard]] std::string on(const history&) const {
+    return seen;
+  }
+
+  void on(const completed<bill, std::string>& x) {
+    if (rejects_receipts)
+      throw rejection{"not now"};
+    seen += x.message.text + "=" + x.value + ";";
+  }
+
+  void on(const rejected<bill>& x) {
+    seen += x.message.text + "!" + x.reason + ";";
+  }
+
+  void on(const unknown<bill>& x) {
+    seen += x.message.text + "?;";
+  }
+};
+KOMMANDER_FIELDS(payer, seen)
+KOMMANDER_DURABLE(payer, act, history)
+
+/// The release before `bill` had a result.
+struct old_payer {
+  std::string seen;
+
+  void on(const act&, context& here) {
+    next_action(here);
+  }
+
+  [[nodiscard]] std::string on(const history&) const {
+    return seen;
+  }
+};
+KOMMANDER_FIELDS_AS(old_payer, "payer", seen)
+KOMMANDER_DURABLE(old_payer, act, history)
+
+/// Records each attempt, and responds only when told to.
+struct provider {
+  struct attempt {
+    std::string text;
+    effect_info info;
+    detail::effect_callback end;
+  };
+
+  template <class Result = std::string>
+  durable_options options_with(const effect_policy& policy) {
+    durable_options result{.effects = {{"bill", detail::describe_effect<bill, Result>(policy)},
+                                       {"fax", detail::describe_effect<fax, void>(policy)}}};
+    for (auto& each : result.effects)
+      each.second.start = [this](auto*, const bytes& payload, const effect_info& info, detail::effect_callback end) {
+        attempts.push_back({must(decode<bill>(payload)).text, info, std::move(end)});
+      };
+    return result;
+  }
+
+  [[nodiscard]] std::string started() const {
+    std::string text;
+    for (const auto& each : attempts)
+      text += each.text;
+    return text;
+  }
+
+  std::vector<attempt> attempts;
+};
+
+const bytes paid = encode(std::string{"ok"});
+const failure outage{status::errored, "down"}, declined{status::rejected, "no"};
+
+struct billing : provider, inspected_cluster {
+  explicit billing(const effect_policy& policy = {})
+    : inspected_cluster{testing::release_of<payer>(options_with(policy))} {}
+
+  explicit billing(const std::function<testing::durable_release(provider&)>& make) : inspected_cluster{make(*this)} {}
+
+  failure_or<done> run(std::function<void(context&)> action, const std::string& name = "ann") {
+    next_action = std::move(action);
+    auto result = call<payer>(name, act{});
+    run_for(100ms);
+    return result;
+  }
+
+  /// Emits a bill for each letter.
+  void emit(const std::string& letters, bool is_named = false) {
+    must(run([&](context& here) {
+      for (auto each : letters)
+        is_named ? here.emit(std::string{each}, bill{{each}}) : here.emit(bill{{each}});
+    }));
+  }
+
+  void respond(std::size_t number, failure_or<bytes> result) {
+    attempts.at(number).end(std::move(result));
+    run_for(100ms);
+  }
+
+  std::string seen() {
+    return must(call<payer>("ann", history{}));
+  }
+
+  std::uint64_t entries() {
+    return status_of(leader_of<payer>("ann"), partition_of<payer>("ann")).last.value();
+  }
+
+  void transfer() {
+    move_leader(partition_of<payer>("ann"), leader_of<payer>("ann") % 3 + 1);
+  }
+};
+
+} // namespace
+
+CAF_TEST(only a rejection rejects and used up attempts are unknown) {
+  billing x{{.timeout = 5s, .attempts = 2, .backoff = 3s}};
+  x.emit("abcd");
+  x.respond(0, paid);
+  x.respond(0, declined);
+  x.respond(1, declined);
+  x.respond(2, outage);
+  x.run_for(2s);
+  CAF_CHECK_EQUAL(x.started(), "abcd");
+  x.run_for(4s);
+  x.respond(3, declined); // after its timeout
+  x.wait_until_idle();
+  CAF_CHECK_EQUAL(x.started(), "abcdcd");
+  CAF_CHECK_EQUAL(x.seen(), "a=ok;b!no;c?;d?;");
+}
+
+CAF_TEST(an unhandled outcome is a dead letter whose retry keeps the id) {
+  billing x{{.attempts = 1}};
+  must(x.run([](context& here) { here.emit(fax{"f"}), here.destroy(); }));
+  x.respond(0, outage);
+  auto dead = x.problems().at(0);
+  CAF_CHECK(dead.message == "unknown<fax>" && dead.content == R"({"text":"f"})");
+  must(x.retry(dead));
+  x.run_for(1s);
+  x.respond(1, bytes{});
+  CAF_CHECK(x.attempts[0].info.id == x.attempts[1].info.id
+            && x.attempts[0].info.sequence == x.attempts[1].info.sequence);
+  CAF_CHECK_EQUAL(x.rows_after_retention(""), "");
+}
+
+CAF_TEST(the retry of a failed outcome handler does not repeat the effect) {
+  billing x;
+  x.emit("a");
+  rejects_receipts = true;
+  x.respond(0, paid);
+  rejects_receipts = false;
+  must(x.retry(x.problems().at(0)));
+  x.wait_until_idle();
+  CAF_CHECK_EQUAL(x.started() + x.seen(), "aa=ok;");
+}
+
+CAF_TEST(names and outcomes belong to an incarnation) {
+  billing x;
+  x.emit("a", true);
+  CAF_CHECK(says(x.run([](context& here) { here.emit("a", fax{}); }), "has the name \"a\""));
+  CAF_CHECK(says(x.run([](context& here) { here.send_after("a", 1s, act{}); }), "has the name"));
+  CAF_CHECK(says(x.run([](context& here) { here.send_after("t", 1s, act{}), here.emit("t", fax{}); }), "has the name"));
+  must(x.run([](context& here) { here.destroy(); }));
+  x.emit("a", true);
+  x.respond(0, paid);
+  x.respond(1, declined);
+  CAF_CHECK_EQUAL(x.seen(), "a!no;");
+  CAF_CHECK(says(x.retry(x.problems().at(0)), "destroyed"));
+  CAF_CHECK_EQUAL(x.rows_after_retention("a1 d1"), "a1 d1");
+}
+
+CAF_TEST(a cancelled effect starts no attempt and awaits the running one) {
+  billing x{{.backoff = 5s, .concurrency = 1}};
+  x.emit("abcd", true);
+  x.respond(0, outage);
+  CAF_CHECK(!x.run([](context& here) { here.cancel("d"), throw rejection{"rolled back"}; }).ok());
+  must(x.run([](context& here) {
+    here.emit("e", bill{"e"});
+    for (const auto* name : {"a", "b", "c", "e"}) // in its backoff, running, queued, uncommitted
+      here.cancel(name);
+  }));
+  x.run_for(10s);
+  CAF_CHECK_EQUAL(x.seen(), "a?;c?;e?;");
+  x.respond(1, paid);
+  x.respond(2, paid);
+  x.wait_until_idle();
+  CAF_CHECK_EQUAL(x.started(), "abd");
+  CAF_CHECK_EQUAL(x.seen(), "a?;c?;e?;b?;d=ok;");
+}
+
+CAF_TEST(queued and running effects use no attempts and no entries) {
+  billing x{{.timeout = 10min, .attempts = 2, .concurrency = 1}};
+  x.emit("ab");
+  x.run_for(2min);
+  auto before = x.entries();
+  x.run_for(7min);
+  CAF_CHECK_EQUAL(x.entries(), before);
+  x.respond(0, paid);
+  x.run_for(2min);
+  x.respond(1, paid);
+  CAF_CHECK_EQUAL(x.started() + x.seen(), "aba=ok;b=ok;");
+}
+
+CAF_TEST(a crash uses up an attempt but a leader transfer does not ) {
+  billing x{{.attempts = 1, .concurrency = 1}};
+  x.emit("ab");
+  x.transfer();
+  x.run_for(10s);
+  x.respond(0, paid);
+  x.run_for(10s);
+  x.crash(x.leader_of<payer>("ann"));
+  x.wait_until_idle();
+  CAF_CHECK_EQUAL(x.started() + x.seen(), "aba=ok;b?;");
+}
+
+CAF_TEST(a split does not use up attempts that have long been queued) {
+  billing x{{.timeout = 5s, .attempts = 1, .concurrency = 1}};
+  x.emit("abcde");
+  for (std::size_t i = 0; i < 5; ++i) {
+    if (i == 3)
+      x.split_at<payer>("ann");
+    x.run_for(3s);
+    x.respond(i, paid);
+  }
+  CAF_CHECK_EQUAL(x.seen(), "a=ok;b=ok;c=ok;d=ok;e=ok;");
+}
+
+CAF_TEST(the rejection of a superseded attempt is ignored) {
+  billing x;
+  x.emit("a");
+  x.transfer();
+  x.run_for(5s);
+  x.respond(0, declined);
+  x.respond(1, paid);
+  CAF_CHECK_EQUAL(x.seen(), "a=ok;");
+}
+
+CAF_TEST(an outcome and a queued effect wait through a suspension) {
+  billing x{{.attempts = 1, .concurrency = 1}};
+  x.emit("ab");
+  must(x.repair({{"payer", "ann"}, repair_kind::suspend}));
+  x.respond(0, paid);
+  x.crash(x.leader_of<payer>("ann"));
+  x.run_for(1min);
+  CAF_CHECK_EQUAL(x.started(), "a");
+  must(x.repair({{"payer", "ann"}, repair_kind::resume}));
+  x.run_for(1s);
+  CAF_CHECK_EQUAL(x.started() + x.seen(), "aba=ok;");
+}
+
+CAF_TEST(an effect gains a result and waits during a rollback) {
+  auto older = [](provider& with) { return testing::release_of<old_payer>(with.options_with<void>({.timeout = 1h})); };
+  billing x{older};
+  auto partition = x.partition_of<payer>("ann");
+  x.install(1, testing::release_of<payer>(x.options_with({.timeout = 1h, .concurrency = 1})));
+  x.move_leader(partition, 1);
+  x.emit("ab");
+  x.move_leader(partition, 2);
+  x.run_for(5s);
+  x.respond(0, paid);
+  CAF_CHECK_EQUAL(x.problems().size(), 2U);
+  CAF_CHECK_EQUAL(x.started(), "a");
+  x.move_leader(partition, 1);
+  x.run_for(1min);
+  CAF_CHECK_EQUAL(x.started() + x.seen(), "aba=ok;");
+  auto retyped = testing::release_of<old_payer>(x.options_with<std::int64_t>({}));
+  CAF_CHECK(says(x.try_install(2, retyped), "bill.response"));
+}
+
+CAF_TEST(an oversized result and a deletion give unknown) {
+  billing x{{.backoff = 1min}};
+  x.emit("ab");
+  x.respond(0, encode(std::string(durable_message_bytes_max, 'x')));
+  x.respond(1, outage);
+  must(x.discard(x.problems().at(0)));
+  x.wait_until_idle();
+  CAF_CHECK_EQUAL(x.started() + x.seen(), "aba?;b?;");
+}
+
+CAF_TEST(an ordered effect waits for the certain end of its predecessor) {
+  billing x{{.ordered = true}};
+  x.emit("abc");
+  CAF_CHECK(says(x.run([](context& here) { here.emit("name", bill{}); }), "is ordered"));
+  x.transfer();
+  x.run_for(5s);
+  x.respond(0, paid); // the deposed leader's, while the new one's still runs
+  x.run_for(30s);
+  must(x.run([](context& here) { here.emit(bill{"X"}); }, "bob"));
+  CAF_CHECK_EQUAL(x.started(), "aaaX");
+  x.respond(2, paid);
+  x.respond(3, paid);
+  x.respond(4, declined);
+  x.respond(5, paid);
+  CAF_CHECK_EQUAL(x.seen(), "a=ok;b!no;c=ok;");
+  must(x.run([](context& here) { here.destroy(); }));
+  CAF_CHECK_EQUAL(x.rows_after_retention("a1"), "a1");
+  x.emit("d");
+  auto sequence = [&](std::size_t number) { return x.attempts.at(number).info.sequence; };
+  CAF_CHECK(0 < sequence(0) && sequence(0) == sequence(2) && sequence(2) < sequence(4));
+  CAF_CHECK(sequence(4) < sequence(5) && sequence(5) < sequence(6));
+}
+
+CAF_TEST(a long ordered queue costs no entries and causes backpressure) {
+  billing x{{.backoff = 1h, .backoff_max = 1h, .ordered = true}};
+  for (auto i = 0; i < 2; ++i)
+    x.emit(std::string(5000, 'a'));
+  x.respond(0, outage);
+  x.run_for(2min);
+  auto before = x.entries();
+  x.run_for(2min);
+  CAF_CHECK_EQUAL(x.entries(), before);
+  CAF_CHECK(says(x.run([](context& here) { here.emit(bill{}); }), "10000 ordered effects of the type bill"));
+  CAF_CHECK(x.run([](context& here) { here.emit(bill{}); }, "bob").ok());
+}
+
+CAF_TEST(an actor serves a thousand effects at once and its end is a failure) {
+  using server = cafx::typed<std::string(bill, effect_info), void(fax, effect_info)>;
+  billing x;
+  auto open = std::make_shared<std::vector<caf::typed_response_promise<std::string>>>();
+  auto serving = x.system->spawn([open](server::pointer self) -> server::behavior_type {
+    return {
+      [=](const bill&, const effect_info&) { return open->emplace_back(self->make_response_promise<std::string>()); },
+      [=](const fax&, const effect_info&) {
+        for (auto& each : *open)
+          &each == &open->front() ? void(each.deliver(error_of(declined))) : void(each.deliver(std::string{}));
+        open->clear();
+      }};
+  });
+  x.install(testing::release_of<payer>(
+    durable_options{}.on_effect<bill>(serving, {.concurrency = 1000}).on_effect<fax>(serving)));
+  x.emit(std::string(1001, 'a'));
+  CAF_CHECK_EQUAL(open->size(), 1000U);
+  for (auto i = 0; i < 2; ++i)
+    must(x.run([](context& here) { here.emit(fax{}); }));
+  x.wait_until_idle();
+  auto seen = x.seen();
+  CAF_CHECK(std::ranges::count(seen, '=') == 999 && std::ranges::count(seen, '!') == 2);
+  caf::anon_send_exit(serving, caf::exit_reason::user_shutdown);
+  x.run_for(1s);
+  x.emit("b");
+  CAF_CHECK(test::contains(x.problems().at(0).reason, "has terminated"));
+}
+
+CAF_TEST(a wrong policy or result type fails the start) {
+  billing x{[](provider& with) { return testing::release_of<old_payer>(with.options_with({})); }};
+  CAF_CHECK(says(x.run([](context& here) { here.emit(bill{}); }), "needs on(const kommander::completed<bill"));
+  auto fails = [&](durable_options options, const char* words) {
+    return says(detail::open_durable(*x.system, detail::describe_all<payer>(), std::move(options), {}), words);
+  };
+  CAF_CHECK(fails(x.options_with({.timeout = 0s}), "bill, effect_policy::timeout is 0"));
+  CAF_CHECK(fails(x.options_with({.backoff = 1h}), "backoff_max"));
+  CAF_CHECK(fails(x.options_with({.concurrency = 0}), "concurrency is 0"));
+  CAF_CHECK(fails(x.options_with({.attempts = 3, .ordered = true}), "an ordered effect"));
+  CAF_CHECK(fails(x.options_with<void>({}), "does not return this Value"));
+}
