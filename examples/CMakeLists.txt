@@ -16,7 +16,7 @@ endfunction()
 # The guide's chapters. Readers build them in their own project, so here they are only built for their tests.
 add_custom_target(guide)
 foreach(chapter 1_one_node 2_three_nodes 3_durable_actors 4_timers_and_messages 5_testing 6_state_machine 7_partitions
-        8_second_release 9_production)
+        8_second_release 9_production 10_workflows 12_live_data)
   add_executable(${chapter} EXCLUDE_FROM_ALL guide/${chapter}.cpp)
   target_link_libraries(${chapter} PRIVATE kommander_flags kommander::testing)
   kommander_compile_as(${chapter} actor_test)
@@ -25,9 +25,17 @@ endforeach()
 
 kommander_example(bank durable/bank.cpp COLD LINK kommander_allocator)
 
+kommander_example(kommander-chat durable/chat.cpp COLD LINK kommander_allocator)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS durable/chat.html)
+file(READ durable/chat.html chat_page)
+file(CONFIGURE OUTPUT chat_page.inc CONTENT [[R"page(@chat_page@)page"]] @ONLY)
+target_include_directories(kommander-chat PRIVATE "${CMAKE_CURRENT_BINARY_DIR}")
+
 if(NOT KOMMANDER_SERVER)
   return()
 endif()
+
+kommander_example(shop durable/shop.cpp COLD LINK CppHttplib::CppHttplib SQLite::SQLite3 nlohmann_json::nlohmann_json)
 
 kommander_example(kommanderctl ctl/main.cpp ctl/options.cpp ctl/declarations.cpp ctl/help.cpp
                   ctl/configuration.cpp ctl/session.cpp ctl/cluster_snapshot.cpp

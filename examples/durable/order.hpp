@@ -1,5 +1,4 @@
-/// A saga: an order reserves goods, books a van and charges a wallet. If a step fails, the earlier ones are
-/// compensated.
+/// A workflow: an order takes goods from the stock, waits for a human approval, and charges a card at a payment provider.
 #pragma once
 
 #include <kommander/durable.hpp>
@@ -11,119 +10,111 @@
 namespace example::shop {
 
 // clang-format off
-struct fill { std::uint32_t amount = 0; };     KOMMANDER_FIELDS(fill, amount)
-struct take { std::uint32_t amount = 0; };     KOMMANDER_FIELDS(take, amount)
-struct put_back { std::uint32_t amount = 0; }; KOMMANDER_FIELDS(put_back, amount)
-/// Reply to `take` and `put_back`.
-struct confirmed {};                           KOMMANDER_FIELDS(confirmed)
-struct get_amount {};                          KOMMANDER_FIELDS(get_amount)
+struct fill { std::uint32_t pieces = 0, cents_each = 0; }; KOMMANDER_FIELDS(fill, pieces, cents_each)
+struct take { std::uint32_t pieces = 0; };                 KOMMANDER_FIELDS(take, pieces)
+struct put_back { std::uint32_t pieces = 0; };             KOMMANDER_FIELDS(put_back, pieces)
+struct get_pieces {};                                      KOMMANDER_FIELDS(get_pieces)
 // clang-format on
 
-/// A countable resource: items in stock, slots in a van, or cents in a wallet.
-struct supply {
-  std::uint64_t amount = 0;
+/// The stock of one article.
+struct stock {
+  std::uint64_t pieces = 0, cents_each = 0;
 
-  void on(const fill& message) {
-    amount += message.amount;
+  void on(const fill& x) {
+    pieces += x.pieces;
+    cents_each = x.cents_each;
   }
-
-  void on(const take& message, kommander::context& here) {
-    if (message.amount > amount)
-      throw kommander::rejection{here.name() + " has too little"}; // the sender gets `rejected<take>`
-    amount -= message.amount;
-    here.reply(confirmed{});
+  /// Returns the price.
+  std::uint64_t on(const take& x) {
+    if (x.pieces > pieces)
+      throw kommander::rejection{"out of stock"};
+    pieces -= x.pieces;
+    return x.pieces * cents_each;
   }
-
-  void on(const put_back& message, kommander::context& here) {
-    amount += message.amount;
-    here.reply(confirmed{});
+  void on(const put_back& x) {
+    pieces += x.pieces;
   }
-
-  std::uint64_t on(const get_amount&) const {
-    return amount;
+  std::uint64_t on(const get_pieces&) const {
+    return pieces;
   }
 };
-KOMMANDER_FIELDS(supply, amount)
-KOMMANDER_DURABLE(supply, fill, take, put_back, get_amount)
-
-using source = kommander::ref<supply>;
+KOMMANDER_FIELDS(stock, pieces, cents_each)
+KOMMANDER_DURABLE(stock, fill, take, put_back, get_pieces)
 
 // clang-format off
-enum class phase : std::uint8_t { empty, taking_goods, booking_van, unpaid, charging, paid, // happy path
-                                  freeing_van, returning_goods, cancelled };                // compensation
-struct place { source article, van; std::uint32_t pieces = 0, cents = 0; std::uint16_t seconds_to_pay = 900; };
-KOMMANDER_FIELDS(place, article, van, pieces, cents, seconds_to_pay)
-struct pay { source wallet; }; KOMMANDER_FIELDS(pay, wallet)
-struct overdue {};             KOMMANDER_FIELDS(overdue)
-struct get_progress {};        KOMMANDER_FIELDS(get_progress)
-struct progress { phase now = phase::empty; std::string why_cancelled = {}; };
-KOMMANDER_FIELDS(progress, now, why_cancelled)
-// clang-format on
+struct place { std::string article; std::uint32_t pieces = 0; std::string card; std::uint32_t timeout_seconds = 900; };
+KOMMANDER_FIELDS(place, article, pieces, card, timeout_seconds)
+struct approve {};                     KOMMANDER_FIELDS(approve)
+struct cancel { std::string reason; }; KOMMANDER_FIELDS(cancel, reason)
+struct get_price {};                   KOMMANDER_FIELDS(get_price)
+struct get_progress {};                KOMMANDER_FIELDS(get_progress)
+struct get_outcome {};                 KOMMANDER_FIELDS(get_outcome)
 
-/// Each message arrives exactly once, so no step needs a timeout, a retry, or a check for duplicates.
+// The effects. A charge returns its receipt number. A refund also voids a charge that has yet to reach the provider.
+struct charge { std::string card; std::uint64_t cents = 0; }; KOMMANDER_FIELDS(charge, card, cents)
+struct refund { std::string charge_id; };                     KOMMANDER_FIELDS(refund, charge_id)
+
+enum class phase : std::uint8_t { empty, reserving, unapproved, charging, refunding,
+                                  delivered, cancelled, refunded, unknown }; // the four ends
+KOMMANDER_ENUM(phase, empty, reserving, unapproved, charging, refunding, delivered, cancelled, refunded, unknown)
+/// `detail` is the receipt number if delivered, the reason if cancelled, and the charge's id from `refunding` on.
+struct progress { phase now = phase::empty; std::string detail = {}; };
+KOMMANDER_FIELDS(progress, now, detail)
+
+using kommander::completed, kommander::rejected, kommander::unknown;
+using kommander::context, kommander::not_yet, kommander::rejection;
+
 struct order {
   place wanted;
+  std::uint64_t cents = 0;
   progress state;
 
-  void on(const place& message, kommander::context& here) {
-    if (state.now != phase::empty)
-      throw kommander::rejection{"the order exists"};
-    if (!message.van.is_valid()) // a later step would throw, and leave the order half done
-      throw kommander::rejection{"the van has no valid name"};
-    wanted = message;
-    begin(phase::taking_goods, wanted.article, take{wanted.pieces}, here);
+  auto on(const place& x, context& here) {
+    step(phase::empty, phase::reserving, "the order exists");
+    wanted = x;
+    here.ask<stock>(x.article, take{x.pieces});
+    return here.wait_for(get_outcome{});
   }
-
-  void on(const pay& message, kommander::context& here) {
-    if (state.now != phase::unpaid)
-      throw kommander::rejection{"the order does not wait for a payment"};
-    here.cancel("payment");
-    begin(phase::charging, message.wallet, take{wanted.cents}, here);
+  void on(const rejected<take>& x) { state = {phase::cancelled, x.reason}; }
+  void on(const completed<take, std::uint64_t>& x, context& here) {
+    cents = x.value;
+    state = {phase::unapproved};
+    here.send_after("deadline", std::chrono::seconds{wanted.timeout_seconds}, cancel{"timed out"});
   }
-
-  void on(const confirmed&, kommander::context& here) {
-    switch (state.now) {
-      case phase::taking_goods: return begin(phase::booking_van, wanted.van, take{1}, here);
-      case phase::booking_van:
-        state.now = phase::unpaid;
-        return here.send_after("payment", std::chrono::seconds{wanted.seconds_to_pay}, overdue{});
-      case phase::charging: state.now = phase::paid; return;
-      case phase::freeing_van: return begin(phase::returning_goods, wanted.article, put_back{wanted.pieces}, here);
-      case phase::returning_goods: state.now = phase::cancelled; return;
-      default: throw kommander::rejection{"the order waits for no confirmation"};
-    }
+  void on(const approve&, context& here) {
+    step(phase::unapproved, phase::charging, "the order is not waiting for approval");
+    here.emit("payment", charge{wanted.card, cents});
   }
-
-  void on(const kommander::rejected<take>& step, kommander::context& here) {
-    undo(step.reason, here);
+  void on(const cancel& x, context& here) {
+    if (state.now == phase::charging) return here.cancel("payment"); // continues with unknown<charge>
+    if (state.now != phase::unapproved) throw rejection{"the order cannot be cancelled now"};
+    settle({phase::cancelled, x.reason}, here);
   }
-
-  void on(const overdue&, kommander::context& here) {
-    undo("the payment is overdue", here);
+  void on(const completed<charge, std::string>& x, context& here) { settle({phase::delivered, x.value}, here); }
+  void on(const rejected<charge>& x, context& here) { settle({phase::cancelled, x.reason}, here); }
+  void on(const unknown<charge>& x, context& here) {
+    settle({phase::refunding, x.id}, here);
+    here.emit(refund{x.id});
   }
-
-  progress on(const get_progress&) const {
-    return state;
+  void on(const completed<refund>&) { state.now = phase::refunded; }
+  void on(const rejected<refund>&) { state.now = phase::unknown; }
+  void on(const unknown<refund>&) { state.now = phase::unknown; }
+  std::uint64_t on(const get_price&) const {
+    if (state.now == phase::cancelled) throw rejection{state.detail};
+    return state.now > phase::reserving ? cents : throw not_yet{};
   }
+  progress on(const get_progress&) const { return state; }
+  progress on(const get_outcome&) const { return state.now >= phase::delivered ? state : throw not_yet{}; }
 
-private:
-  template <class Message>
-  void begin(phase next, const source& to, const Message& message, kommander::context& here) {
-    state.now = next;
-    here.send(to, message);
-  }
-
-  void undo(const std::string& reason, kommander::context& here) {
-    state.why_cancelled = reason;
-    if (state.now == phase::taking_goods)
-      state.now = phase::cancelled;
-    else if (state.now == phase::booking_van)
-      begin(phase::returning_goods, wanted.article, put_back{wanted.pieces}, here);
-    else
-      begin(phase::freeing_van, wanted.van, put_back{1}, here);
+  void step(phase from, phase to, const char* error) { state.now = state.now == from ? to : throw rejection{error}; }
+  void settle(const progress& next, context& here) {
+    state = next;
+    here.cancel("deadline");
+    if (state.now != phase::delivered) here.send<stock>(wanted.article, put_back{wanted.pieces});
   }
 };
-KOMMANDER_FIELDS(order, wanted, state)
-KOMMANDER_DURABLE(order, place, pay, confirmed, overdue, get_progress)
+// clang-format on
+KOMMANDER_FIELDS(order, wanted, cents, state)
+KOMMANDER_DURABLE(order, place, approve, cancel, get_price, get_progress, get_outcome)
 
 } // namespace example::shop

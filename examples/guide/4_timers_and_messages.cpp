@@ -14,7 +14,7 @@ void print_ticket(const mail& ticket, const kommander::effect_info& info) {
 
 void run(kommander::service& app) {
   kommander::durable_options options;
-  options.offer_http<concert, reserve, pay, get_seat>();
+  options.offer_http<concert, reserve, pay, get_seat, await_seat>();
   options.offer_http<wallet, deposit, get_balance>();
   options.on_effect<mail>(print_ticket);
   app.start_durable<concert, wallet>(options);

@@ -21,6 +21,8 @@ void a_reservation_expires() {
   check(jazz.call(reserve{7, "bob"}).ok(), "the seat is free after 10 minutes");
   jazz.call(pay{7});
   check(jazz.sent<charge>().at(0).to.name == "bob", "bob gets the bill");
+  jazz.reject<charge>("not enough money");
+  check(*jazz.call(get_seat{7}) == "free", "an unpaid seat is released");
   std::cout << "a reservation expires" << std::endl;
 }
 
@@ -37,7 +39,7 @@ void a_sale_survives_a_crash(std::uint64_t seed) {
   auto payment = shop.call_async<concert>("jazz", pay{7});
   shop.run_for(seed * 10ms); // each seed crashes at a different point in the sale
   shop.crash(leader);
-  check(shop.await(payment).ok(), "the payment is accepted");
+  check(shop.await(payment).ok(), "the payment ends");
   shop.start_all();
   shop.wait_until_idle();
 
@@ -47,8 +49,22 @@ void a_sale_survives_a_crash(std::uint64_t seed) {
   shop.check_replicas();
 }
 
+void a_mail_is_retried() {
+  kommander::durable_options options;
+  options.on_effect<mail>([](const mail&, const kommander::effect_info&) {}, {.timeout = 5s});
+  testing::durable_cluster<concert, wallet> shop{{}, options};
+  auto mailer = shop.script<mail>();
+  mailer.fail("502").hang().complete();
+  shop.call<wallet>("ann", deposit{3000});
+  shop.call<concert>("jazz", reserve{7, "ann"});
+  shop.call<concert>("jazz", pay{7});
+  shop.wait_until_idle();
+  check(mailer.attempts().size() == 3, "the third attempt succeeds");
+}
+
 int main() try {
   a_reservation_expires();
+  a_mail_is_retried();
   for (std::uint64_t seed = 1; seed <= 10; ++seed) {
     std::cout << "seed " << seed << (seed < 10 ? ", " : ": ") << std::flush;
     a_sale_survives_a_crash(seed);

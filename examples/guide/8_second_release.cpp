@@ -22,11 +22,10 @@ struct wallet {
     return balance += order.cents;
   }
 
-  void on(const charge& order, kommander::context& ctx) {
+  void on(const charge& order) {
     require(order.cents <= balance, "not enough money");
     balance -= order.cents;
     points += order.cents / 100;
-    ctx.reply(charged{order.seat});
   }
 
   std::int64_t on(const get_balance&) const {
@@ -70,11 +69,10 @@ struct wallet {
     return funds ? funds->cents : balance;
   }
 
-  void on(const charge& order, kommander::context& ctx) {
+  void on(const charge& order) {
     require(order.cents <= migrated().cents, "not enough money");
     funds->cents -= order.cents;
     points += order.cents / 100;
-    ctx.reply(charged{order.seat});
   }
 
   std::int64_t on(const second::get_points&) const {

@@ -36,7 +36,7 @@ void write_ticket(const std::filesystem::path& directory, const mail& ticket, co
 
 void run(kommander::service& app) {
   kommander::durable_options options;
-  options.offer_http<concert, reserve, pay, get_seat>();
+  options.offer_http<concert, reserve, pay, get_seat, await_seat>();
   options.offer_http<wallet, deposit, get_balance>();
   options.on_effect<mail>(std::bind_front(write_ticket, app.option("mail-dir")));
   app.start_durable<concert, wallet>(options);

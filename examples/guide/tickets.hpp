@@ -19,10 +19,10 @@ struct reserve { int seat = 0; std::string customer; int seconds = 600; };
 KOMMANDER_FIELDS(reserve, seat, customer, seconds)
 struct pay { int seat = 0; };                           KOMMANDER_FIELDS(pay, seat)
 struct get_seat { int seat = 0; };                      KOMMANDER_FIELDS(get_seat, seat)
+struct await_seat { int seat = 0; };                    KOMMANDER_FIELDS(await_seat, seat)
 // From timers and other actors
 struct expire { int seat = 0; };                        KOMMANDER_FIELDS(expire, seat)
 struct charge { int seat = 0; int cents = 0; };         KOMMANDER_FIELDS(charge, seat, cents)
-struct charged { int seat = 0; };                       KOMMANDER_FIELDS(charged, seat)
 // An effect
 struct mail { int seat = 0; std::string customer; };    KOMMANDER_FIELDS(mail, seat, customer)
 // A row of a table
@@ -42,10 +42,9 @@ struct wallet {
     return balance += order.cents;
   }
 
-  void on(const charge& order, kommander::context& ctx) {
+  void on(const charge& order) {
     require(order.cents <= balance, "not enough money");
     balance -= order.cents;
-    ctx.reply(charged{order.seat});
   }
 
   std::int64_t on(const get_balance&) const {
@@ -70,30 +69,37 @@ struct concert {
     seats.erase(timer.seat);
   }
 
-  void on(const pay& order, kommander::context& ctx) {
+  auto on(const pay& order, kommander::context& ctx) {
     auto found = seats.get(order.seat);
     require(found && found->state == "reserved", "the seat is not reserved");
     seats.put(order.seat, {found->customer, "paying"});
     ctx.cancel(std::to_string(order.seat));
-    ctx.send<wallet>(found->customer, charge{order.seat, price});
+    ctx.ask<wallet>(found->customer, charge{order.seat, price});
+    return ctx.wait_for(await_seat{order.seat});
   }
 
-  void on(const charged& receipt, kommander::context& ctx) {
-    auto customer = seats.get(receipt.seat).value().customer;
-    seats.put(receipt.seat, {customer, "sold"});
-    ctx.emit(mail{receipt.seat, customer});
+  void on(const kommander::completed<charge>& paid, kommander::context& ctx) {
+    auto customer = seats.get(paid.message.seat).value().customer;
+    seats.put(paid.message.seat, {customer, "sold"});
+    ctx.emit(mail{paid.message.seat, customer});
   }
 
-  void on(const kommander::rejected<charge>& bounced) {
-    seats.erase(bounced.message.seat);
+  void on(const kommander::rejected<charge>& failed) {
+    seats.erase(failed.message.seat);
   }
 
   std::string on(const get_seat& request) const {
     auto found = seats.get(request.seat);
     return found ? found->state + ": " + found->customer : "free";
   }
+
+  std::string on(const await_seat& request) const {
+    if (auto found = seats.get(request.seat); found && found->state != "sold")
+      throw kommander::not_yet{};
+    return on(get_seat{request.seat});
+  }
 };
 KOMMANDER_FIELDS(concert, seats)
-KOMMANDER_DURABLE(concert, reserve, expire, pay, charged, get_seat)
+KOMMANDER_DURABLE(concert, reserve, expire, pay, get_seat, await_seat)
 
 } // namespace tickets

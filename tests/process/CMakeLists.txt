@@ -31,8 +31,8 @@ kommander_tests(process SOURCES identity_test.cpp network_test.cpp eviction_test
                 linearizability_test.cpp store_history_test.cpp io_faults_test.cpp full_disk_test.cpp members_test.cpp disks_test.cpp split_test.cpp
                 counter_test.cpp rejections_test.cpp recover_test.cpp backup_test.cpp reseed_test.cpp erasure_test.cpp page_test.cpp harness/browser.cpp security_test.cpp
                 "${PROJECT_SOURCE_DIR}/tests/support/certificates.cpp" placement_test.cpp discovery_test.cpp
-                store_test.cpp data_dir_test.cpp bank_test.cpp
-                LINK process_harness kommander kommander_linearizability OpenSSL::SSL CppHttplib::CppHttplib)
+                store_test.cpp data_dir_test.cpp bank_test.cpp shop_test.cpp chat_test.cpp
+                LINK process_harness kommander kommander_linearizability OpenSSL::SSL SQLite::SQLite3 CppHttplib::CppHttplib)
 add_executable(counter-node counter_node.cpp)
 target_link_libraries(counter-node PRIVATE kommander_flags kommander)
 target_include_directories(counter-node PRIVATE "${PROJECT_SOURCE_DIR}")
@@ -45,6 +45,8 @@ foreach(release next faulty)
   target_include_directories(${release}-bank PRIVATE "${PROJECT_SOURCE_DIR}")
   kommander_compile_as(${release}-bank actor_test)
 endforeach()
-add_dependencies(test-process bank next-bank faulty-bank)
-target_compile_definitions(test-process PRIVATE KOMMANDER_BANK="$<TARGET_FILE:bank>"
+add_dependencies(test-process shop bank next-bank faulty-bank)
+target_compile_definitions(test-process PRIVATE KOMMANDER_BANK="$<TARGET_FILE:bank>" KOMMANDER_SHOP="$<TARGET_FILE:shop>"
                            KOMMANDER_FAULTY_BANK="$<TARGET_FILE:faulty-bank>" KOMMANDER_NEXT_BANK="$<TARGET_FILE:next-bank>")
+add_dependencies(test-process kommander-chat)
+target_compile_definitions(test-process PRIVATE KOMMANDER_CHAT="$<TARGET_FILE:kommander-chat>")

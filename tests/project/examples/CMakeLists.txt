@@ -31,7 +31,7 @@ test_pages(http_routes_example http_routes_test.cpp http-routes)
 target_link_libraries(test-http_routes_example PRIVATE CppHttplib::CppHttplib nlohmann_json::nlohmann_json)
 test_pages(time_examples time_test.cpp time encoding)
 test_pages(durable_pages durable_pages_test.cpp durable-actors)
-foreach(page messages releases) # each has another struct `account`
+foreach(page waiting workflows messages releases) # each has another struct `account`
   code_of_pages("${CMAKE_CURRENT_BINARY_DIR}/durable_${page}_page.inc" durable-${page})
   target_sources(test-durable_pages PRIVATE "${CMAKE_CURRENT_BINARY_DIR}/durable_${page}_page.inc")
 endforeach()
@@ -41,7 +41,7 @@ if(NOT TARGET kommander-server)
   kommander_skip(guide "it runs the examples, which KOMMANDER_EXAMPLES=ON builds")
   return()
 endif()
-test_pages(durable_http durable_http_test.cpp durable-http durable-operations)
+test_pages(durable_http durable_http_test.cpp durable-http durable-http-waiting durable-operations)
 target_link_libraries(test-durable_http PRIVATE CppHttplib::CppHttplib nlohmann_json::nlohmann_json)
 add_dependencies(test-durable_http kommanderctl)
 target_compile_definitions(test-durable_http PRIVATE PROGRAMS="$<TARGET_FILE_DIR:kommanderctl>"
@@ -52,7 +52,7 @@ target_link_libraries(first-program PRIVATE kommander_flags kommander::kommander
 kommander_compile_as(first-program cold)
 set_target_properties(first-program PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/examples")
 kommander_tests(server_program SOURCES program_test.cpp guide_test.cpp LINK kommander_flags REAL_TIME READS_CHECKOUT)
-add_dependencies(test-server_program ledger-node first-program guide replicate kommander-server kommanderctl)
+add_dependencies(test-server_program ledger-node first-program guide shop replicate kommander-server kommanderctl)
 target_compile_definitions(test-server_program PRIVATE PROGRAMS="$<TARGET_FILE_DIR:kommander-server>")
 kommander_tests(service SOURCES service_test.cpp "${PROJECT_SOURCE_DIR}/tests/support/child.cpp"
                 LINK kommander_flags nlohmann_json::nlohmann_json REAL_TIME)

@@ -31,7 +31,7 @@ trap 'kill -s KILL $(jobs -p) 2>/dev/null' EXIT
 cmake() {
   mkdir -p build
   for copy in *.cpp; do
-    for source in "$GUIDE"/*.cpp; do
+    for source in "$GUIDE"/*.cpp "$GUIDE"/../durable/*.cpp; do
       if cmp -s $copy "$source"; then ln -sf "$PROGRAMS/$(basename "$source" .cpp)" build/${copy%.cpp}; fi
     done
   done
@@ -56,8 +56,11 @@ std::string without_indentation(const std::string& text) {
 
 void check_code(const std::string& chapter) {
   auto page = read_file(guide + chapter + ".md");
-  auto files = without_indentation(read_file(guide + chapter + ".cpp") + read_file(guide + "tickets.hpp")
-                                   + read_file(guide + "nodes.sh"));
+  auto files = fs::exists(guide + chapter + ".cpp") ? read_file(guide + chapter + ".cpp") : "";
+  for (const auto* name :
+       {"tickets.hpp", "nodes.sh", "../durable/order.hpp", "../durable/cart.hpp", "../durable/shop.cpp"})
+    files += read_file(guide + name);
+  files = without_indentation(files);
   auto blocks = blocks_in(page, "cpp");
   CAF_CHECK(!blocks.empty());
   std::ranges::copy(blocks_in(page, "sh nodes.sh"), std::back_inserter(blocks));
@@ -70,6 +73,7 @@ void check_code(const std::string& chapter) {
 shell_result run_commands(const std::vector<shown_command>& commands, const temporary_directory& dir) {
   fs::create_directory(dir / "project");
   fs::copy(guide, dir / "guide");
+  fs::copy(guide + "../durable", dir / "durable");
   std::ofstream{dir / "guide/nodes.sh"} << at_own_address(read_file(guide + "nodes.sh"));
   std::ofstream script{dir / "script"};
   script << "cd '" << dir / "project"
@@ -137,6 +141,18 @@ CAF_TEST(a second release reads the wallets of the first) {
 
 CAF_TEST(a secure cluster serves through a kill and a rolling restart) {
   follow("9_production");
+}
+
+CAF_TEST(the caller of a payment learns that the account is closed) {
+  follow("10_workflows");
+}
+
+CAF_TEST(an order is delivered or cancelled or refunded) {
+  follow("11_external_services");
+}
+
+CAF_TEST(a chat reaches its listeners) {
+  follow("12_live_data");
 }
 
 CAF_TEST(the service exits with status 1 if its node cannot start) {

@@ -10,6 +10,7 @@
 
 #include "examples/durable/bank.hpp"
 #include "examples/durable/order.hpp"
+#include "examples/durable/payment_books.hpp"
 #include "examples/durable/queue.hpp"
 
 using namespace kommander;
@@ -302,78 +303,94 @@ struct queue_run {
 struct order_run {
   struct record {
     shop::place wanted;
-    std::string wallet = {}; ///< Empty: the order has accepted no payment.
+    testing::pending_ptr<failure_or<shop::progress>> response;
+    bool is_approved = false;
   };
 
   std::set<std::string> seen;
-  std::map<std::string, std::int64_t> amounts{{"apples", 200},  {"pears", 5},   {"large van", 40},
-                                              {"small van", 1}, {"rich", 5000}, {"poor", 60}};
+  std::map<std::string, std::uint32_t> pieces{{"apples", 200}, {"pears", 5}};
   std::map<std::string, record> records;
-  std::vector<std::string> unpaid;
+  std::vector<std::string> unapproved;
+  shop::payment_books books;
   rough_cluster nodes;
 
-  explicit order_run(std::uint64_t seed) : nodes{testing::release_of<shop::order, shop::supply>(), seed} {}
+  explicit order_run(std::uint64_t seed) : nodes{testing::release_of<shop::order, shop::stock>(provider()), seed} {}
+
+  durable_options provider() {
+    auto charge = [this](const shop::charge& x, const effect_info& info) {
+      auto receipt = books.charge(info.id, info.actor.name, x.card, x.cents);
+      if (x.card == "silent")
+        throw std::runtime_error{"no response"};
+      return receipt ? *receipt : throw rejection{"declined"};
+    };
+    durable_options options;
+    options.on_effect<shop::charge>(charge, {.attempts = 3});
+    options.on_effect<shop::refund>([this](const shop::refund& x, const effect_info&) { books.refund(x.charge_id); });
+    return options;
+  }
 
   const char* usually(const char* usual, const char* rare) {
     return nodes.below(3) != 0 ? usual : rare;
   }
 
   void begin_place(const std::string& name) {
-    shop::place wanted{{usually("apples", "pears")}, {usually("large van", "small van")}, 1 + nodes.below(4), 50, 5};
-    records.emplace(name, record{wanted});
-    nodes.begin<shop::order>(name, wanted, [=, this](const auto& response) {
-      require(response.ok(), "an order is rejected");
-      if (nodes.below(5) != 0)
-        unpaid.push_back(name);
-    });
+    shop::place wanted{usually("apples", "pears"), 1 + nodes.below(4), usually("good", usually("declined", "silent")),
+                       5};
+    records.emplace(name, record{wanted, nodes.call_async<shop::order>(name, wanted, {.key = "place"})});
+    if (nodes.below(5) != 0)
+      unapproved.push_back(name);
   }
 
-  void begin_pay(const std::string& name) {
-    std::string wallet = usually("rich", "poor");
-    nodes.begin<shop::order>(name, shop::pay{{wallet}}, [=, this](const auto& response) {
+  void begin_approve(const std::string& name) {
+    nodes.begin<shop::order>(name, shop::approve{}, [=, this](const auto& response) {
       if (response)
-        records[name].wallet = wallet;
+        records[name].is_approved = true;
       else
-        unpaid.push_back(name); // it may be too early
+        unapproved.push_back(name); // it may be too early
     });
   }
 
   void book(const std::string& name, const record& known) {
-    auto found = nodes.call<shop::order>(name, shop::get_progress{});
-    require(found && (found->now == shop::phase::paid || found->now == shop::phase::cancelled),
-            name + " has not ended");
-    if (found->now == shop::phase::cancelled) {
-      seen.insert(found->why_cancelled);
-      return require(known.wallet.empty() || found->why_cancelled == known.wallet + " has too little",
-                     name + " has lost its payment");
-    }
-    seen.insert("paid");
-    require(!known.wallet.empty(), name + " is paid without a payment");
-    amounts[known.wanted.article.name] -= known.wanted.pieces;
-    amounts[known.wanted.van.name] -= 1;
-    amounts[known.wallet] -= known.wanted.cents;
+    auto first = nodes.await(known.response);
+    auto end = nodes.call<shop::order>(name, known.wanted, {.key = "place"});
+    require(end && (!first || first->now == end->now), name + " has no outcome, or two");
+    auto sold = end->now == shop::phase::delivered ? known.wanted.pieces : 0;
+    std::uint64_t held = 0;
+    for (const auto& [id, payment] : books.payments)
+      held += payment.order == name ? payment.cents : 0;
+    require(held == sold * 50, name + " does not fit the books");
+    require(known.is_approved == (end->now != shop::phase::cancelled || end->detail == "declined"),
+            name + " has lost its approval, or is charged without one");
+    pieces[known.wanted.article] -= sold;
+    seen.insert(sold != 0 ? "delivered" : end->now == shop::phase::refunded ? "refunded" : end->detail);
   }
 
   void play() {
-    for (const auto& [name, amount] : amounts)
-      require(nodes.call<shop::supply>(name, shop::fill{static_cast<std::uint32_t>(amount)}).ok(), "a fill fails");
+    for (const auto& [name, amount] : pieces)
+      require(nodes.call<shop::stock>(name, shop::fill{amount, 50}).ok(), "a fill fails");
     for (auto round = 0; round < 10; ++round) {
-      for (const auto& name : std::exchange(unpaid, {}))
-        begin_pay(name);
+      for (const auto& name : std::exchange(unapproved, {}))
+        begin_approve(name);
       for (auto i = 0; i < 4; ++i)
         begin_place("order-" + std::to_string(records.size()));
-      nodes.suffer<shop::supply>(usually("apples", "rich"));
+      nodes.suffer<shop::stock>(usually("apples", "pears"));
     }
     nodes.settle();
-    nodes.settle(); // a late confirmation starts a timer
+    nodes.settle(); // a late reservation starts a timer
     for (const auto& [name, known] : records)
       book(name, known);
-    for (const auto& [name, amount] : amounts) {
-      auto found = nodes.call<shop::supply>(name, shop::get_amount{});
-      require(found && std::cmp_equal(*found, amount), name + " does not fit the paid orders");
+    for (const auto& [name, amount] : pieces) {
+      auto found = nodes.call<shop::stock>(name, shop::get_pieces{});
+      require(found && *found == amount, name + " does not fit the delivered orders");
     }
   }
 };
+
+void start_charge(testing::standalone_actor<shop::order>& order) {
+  CAF_CHECK(order.call(shop::place{"apples", 3, "card"}).error().code == status::accepted);
+  CAF_CHECK(order.complete<shop::take>(std::uint64_t{150}).ok());
+  CAF_CHECK(order.call(shop::approve{}).ok());
+}
 
 } // namespace
 
@@ -385,26 +402,33 @@ CAF_TEST(each job of the queue is finished once or fails after its last attempt)
   run_seeds<queue_run>({"finished", "finished in a retry", "too late", "failed"});
 }
 
-CAF_TEST(only paid orders keep their goods and their van and their money) {
-  run_seeds<order_run>(
-    {"paid", "pears has too little", "small van has too little", "poor has too little", "the payment is overdue"});
+CAF_TEST(only delivered orders keep their goods and their money) {
+  run_seeds<order_run>({"delivered", "refunded", "out of stock", "declined", "timed out"});
 }
 
-CAF_TEST(an order with a rejected payment frees the van and then returns the goods) {
+CAF_TEST(an order with a rejected payment returns the goods) {
   testing::standalone_actor<shop::order> order;
-  auto supply = testing::id_of_actor<shop::supply>;
-  CAF_CHECK(!order.call(shop::place{{"apples"}, {""}, 3, 50}));
-  CAF_CHECK(order.call(shop::place{{"apples"}, {"van"}, 3, 50}).ok());
-  CAF_CHECK(order.call(shop::confirmed{}, supply("apples")).ok());
-  CAF_CHECK(order.call(shop::confirmed{}, supply("van")).ok());
-  CAF_CHECK(order.call(shop::pay{{"ann"}}).ok());
+  CAF_CHECK(!order.call(shop::place{"", 3, "card"}) && !order.exists());
+  start_charge(order);
+  CAF_CHECK(order.reject<shop::charge>("no money").ok());
   CAF_CHECK(order.timers().empty());
-  CAF_CHECK(order.reject(supply("ann"), shop::take{50}, "no money").ok());
-  for (const auto& [name, amount] : {std::pair{"van", 1u}, std::pair{"apples", 3u}}) {
-    auto sent = order.sent<shop::put_back>();
-    CAF_REQUIRE_EQUAL(sent.size(), 1u);
-    CAF_CHECK(sent[0].to == supply(name) && sent[0].message.amount == amount);
-    CAF_CHECK(order.call(shop::confirmed{}, sent[0].to).ok());
-  }
-  CAF_CHECK(order.state().state.now == shop::phase::cancelled);
+  auto sent = order.sent<shop::put_back>();
+  CAF_CHECK(sent.size() == 1 && sent[0].to.name == "apples" && sent[0].message.pieces == 3);
+  CAF_CHECK(order.call(shop::get_outcome{}).value().now == shop::phase::cancelled);
+}
+
+CAF_TEST(an order that times out in its charge and cannot refund it shows the id) {
+  testing::standalone_actor<shop::order> order;
+  start_charge(order);
+  order.run_for(15min);
+  auto id = order.pending_calls<shop::refund>().at(0).message.charge_id;
+  CAF_CHECK(order.give_up<shop::refund>().ok());
+  auto end = order.call(shop::get_outcome{}).value();
+  CAF_CHECK(end.now == shop::phase::unknown && end.detail == id && !id.empty());
+}
+
+CAF_TEST(the provider declines a charge that arrives after its refund) {
+  shop::payment_books books;
+  books.refund("id");
+  CAF_CHECK(!books.charge("id", "order", "card", 5) && books.payments.at("id").cents == 0);
 }

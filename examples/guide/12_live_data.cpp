@@ -1,0 +1,37 @@
+/// Chapter 12: a chat room, with a waiting read for its lines and a watch for their number.
+#include <kommander/service.hpp>
+
+#include <cstdint>
+#include <iostream>
+#include <string>
+
+// clang-format off
+struct say { std::string text; };              KOMMANDER_FIELDS(say, text)
+struct get_lines { std::uint64_t after = 0; }; KOMMANDER_FIELDS(get_lines, after)
+struct get_count {};                           KOMMANDER_FIELDS(get_count)
+
+struct room {
+  kommander::table<std::uint64_t, std::string> lines;
+
+  void on(const say& x) { lines.put(lines.size() + 1, x.text); }
+  std::uint64_t on(const get_count&) const { return lines.size(); }
+  auto on(const get_lines& x) const {
+    if (x.after >= lines.size()) throw kommander::not_yet{};
+    return lines.list(100, x.after + 1);
+  }
+};
+KOMMANDER_FIELDS(room, lines)
+KOMMANDER_DURABLE(room, say, get_lines, get_count)
+// clang-format on
+
+void run(kommander::service& app) {
+  kommander::durable_options options;
+  options.offer_http<room, say, get_lines, get_count>();
+  auto chat = app.start_durable<room>(options);
+  auto watch = chat.watch<room>("lobby", get_count{}, [](const kommander::failure_or<std::uint64_t>& count) {
+    std::cout << (count ? std::to_string(*count) + " lines" : count.error().message) << std::endl;
+  });
+  app.serve();
+}
+
+KOMMANDER_MAIN(run)
