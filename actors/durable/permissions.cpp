@@ -65,7 +65,9 @@ failure_or<bytes> confine_task(const caller& sender, const bytes& payload,
       return *denied;
     // This field makes even a read write a receipt. A reader has no earlier writes to order, and must not fill the disk.
     auto is_changed = sender.permission < access_level::write && std::exchange(batch->unknown_until, {}) != millis{0};
-    return is_changed ? encode(*task) : payload;
+    if (batch->subscription)
+      batch->subscription->caller = sender.name;
+    return is_changed || batch->subscription ? encode(*task) : payload;
   }
   if (!task || is_bundled)
     return raw_access_error(sender);
@@ -78,6 +80,9 @@ failure_or<bytes> confine_task(const caller& sender, const bytes& payload,
     }
     return encode(*task);
   }
+  // Only a permitted read yields a token, and a poll names no actors but those of such reads.
+  if (const auto* poll = std::get_if<change_poll>(&*task); poll != nullptr && poll->cancelled.size() <= poll_actors_max)
+    return payload;
   if (std::holds_alternative<repair_actor>(*task))
     return permission_error(sender, "a repair", "administer: use another credential");
   const auto* resolution = std::get_if<resolve_request>(&*task);
@@ -163,7 +168,12 @@ key_confinement confinement(std::vector<detail::http_offer> offers) {
       return confine_query(sender, request.payload);
     return raw_access_error(sender);
   };
-  return {std::move(check), true};
+  key_confinement result{std::move(check), true};
+  result.is_long_poll = [](const worker_request& request) noexcept {
+    static const auto alternative = encode(host_task{change_poll{}}).view().front();
+    return request.name == host_name && request.payload.view().starts_with(alternative);
+  };
+  return result;
 }
 
 } // namespace kommander::durable

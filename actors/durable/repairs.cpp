@@ -88,7 +88,7 @@ failure_or<repair_result> actor_batch::replace_state(const detail::durable_type&
     return failure{status::version_conflict, describe_actor(input.actor) + " does not have the version "
                                                + std::to_string(*input.version)
                                                + "; show it again, and suspend it if it keeps changing"};
-  if (!is_set && !record_.state)
+  if (!is_set && !record_.state && record_.waiting_asks == 0)
     return failure{status::not_found, describe_actor(input.actor) + " has no state to destroy; check its name"};
   // A corrupt state may be destroyed, but not one with data that only a newer release can show.
   auto state = patch_state(type, record_.state, is_set ? input.content : "{}");
@@ -97,6 +97,7 @@ failure_or<repair_result> actor_batch::replace_state(const detail::durable_type&
   if (auto error = is_set ? check_size("the state", state->size(), durable_state_bytes_max) : std::nullopt)
     return *error;
   handlers_.set_state(is_set ? std::optional{*state} : std::nullopt);
+  recheck_asks();
   if (job_.follows_fence) // only then, because the row keeps the name of a destroyed actor
     overrule_incidents();
   return repair_result{};
@@ -112,7 +113,12 @@ failure_or<repair_result> actor_batch::send_as_operator(const detail::durable_ty
   auto payload = message_from_json(*handler, input.content.empty() ? "{}" : input.content);
   if (!payload)
     return payload.error();
-  auto response = deduplicate_and_run({{handler->message, *payload}, input.key});
+  auto response = try_continuation(deduplicate_and_run({{handler->message, *payload}, input.key}));
+  if (response.code == status::accepted)
+    return failure{status::accepted, "the message is applied, but a repair does not wait for its workflow; send the "
+                                     "workflow's read to get the result"};
+  if (response.code == status::not_yet)
+    return failure{status::not_yet, "the read has no result yet, and a repair does not wait; send it again later"};
   if (response.code != status::success)
     return failure{response.code, std::string{response.payload.view()}
                                     + (response.code == status::suspended ? "; resume it, or force the message" : "")};
@@ -136,13 +142,15 @@ failure_or<repair_result> actor_batch::purge(const repair_actor& input) {
   auto collect = [&](const std::string& name, const bytes& value) {
     if (result.has_more = names.size() == input.limit || size >= inspection_page_bytes; result.has_more)
       return false;
-    auto [position, message, rejection, is_bug] = decode_row<envelope>(name, value);
+    auto sent = decode_row<envelope>(name, value);
+    const auto& message = sent.message;
+    auto kind = sent.effective_outcome().kind;
     auto receiver = parse_name(names.emplace_back(name))->peer();
-    const auto* type = context_.app->find(rejection ? input.actor.type : receiver.type);
+    const auto* type = context_.app->find(kind != handler_kind::message ? input.actor.type : receiver.type);
     const auto* handler = type != nullptr ? type->find(message.type) : nullptr;
     auto json = handler != nullptr ? message_to_json(*handler, message.payload) : failure{};
-    result.purged.push_back({receiver, rejection ? "rejected<" + message.type + ">" : message.type,
-                             json && json->size() <= purged_content_bytes_max ? *json : ""});
+    result.purged.push_back(
+      {receiver, describe_input(message.type, kind), json && json->size() <= purged_content_bytes_max ? *json : ""});
     size += name.size() + value.size() + result.purged.back().content.size();
     return true;
   };

@@ -17,6 +17,8 @@ using client_schema_ptr = std::shared_ptr<const client_schema>;
 
 namespace kommander::durable {
 
+using detail::call_outcome;
+using detail::handler_kind;
 using detail::packed;
 
 /// Log time since 1970, or a duration.
@@ -58,6 +60,21 @@ inline constexpr std::size_t batch_requests_max = 1024, batch_bytes_max = std::s
 /// How far a deadline may be ahead of the host's clock: the longest timeout plus clock skew.
 inline constexpr millis deadline_lead_max = std::chrono::hours{3};
 
+/// The payload of an `accepted` response to a client.
+struct continuation {
+  packed read;
+  std::uint64_t incarnation = 0; ///< Tells the actor from its successors of the same name. Never 0.
+};
+KOMMANDER_FIELDS(continuation, read, incarnation)
+
+/// Marks a batch of waiting reads, which needs no deadline and writes no receipt. Its client learns of the actor's next
+/// change. An extra, last response has the token for its `change_poll`, or an error.
+struct subscription_request {
+  std::uint64_t incarnation = 0; ///< That of the reads' `continuation`, or 0 for any.
+  std::string caller = {};       ///< The credential, as set by the client port.
+};
+KOMMANDER_FIELDS(subscription_request, incarnation, caller)
+
 /// Requests from one client to one actor. A client has one outstanding batch per actor, and retries it unchanged.
 struct request_batch {
   durable_id actor;
@@ -70,11 +87,14 @@ struct request_batch {
   std::vector<actor_request> requests = {};
   std::uint64_t schema_digest = 0; ///< The `hash64` of the client's schema, or 0 for no check.
   bytes schema = {};               ///< That schema: in a client's first batch, and in a retry after `not_found`.
+  std::optional<subscription_request> subscription = {};
 };
-KOMMANDER_FIELDS(request_batch, actor, client_id, number, deadline, unknown_until, requests, schema_digest, schema)
+KOMMANDER_FIELDS(request_batch, actor, client_id, number, deadline, unknown_until, requests, schema_digest, schema,
+                 subscription)
 
 struct actor_response {
-  /// `rejected` or `handler_failed` if the handler threw. No error has changed the actor.
+  /// `rejected` or `handler_failed` if the handler threw. No error has changed the actor, except `accepted`,
+  /// whose payload is the read to wait for: `packed` from a handler, and a `continuation` for a client.
   status code = status::success;
   bytes payload = {}; ///< The encoded response or the error message.
 };
@@ -94,5 +114,29 @@ struct request_batch_result {
   actor_response error = {};
 };
 KOMMANDER_FIELDS(request_batch_result, code, now, responses, error)
+
+// -- change notifications ---------------------------------------------------------------------------------------------
+
+/// A host holds a poll for at most this long, so that its client notices a silent failure.
+inline constexpr millis poll_time_max{4000};
+
+/// Limit on the cancellations in a poll.
+inline constexpr std::size_t poll_actors_max = 512;
+
+/// A long poll for all of a client's subscriptions at one host. The response is a `change_list`.
+struct change_poll {
+  std::uint64_t client_id = 0;
+  std::uint64_t token = 0;
+  std::uint64_t received = 0; ///< From the last `change_list`, which it acknowledges.
+  std::vector<durable_id> cancelled = {};
+};
+KOMMANDER_FIELDS(change_poll, client_id, token, received, cancelled)
+
+struct change_list {
+  std::vector<durable_id> actors = {}; ///< Their subscriptions have ended.
+  std::uint64_t received = 0;
+  bool is_lost = false; ///< The host does not know the token, so any actor may have changed.
+};
+KOMMANDER_FIELDS(change_list, actors, received, is_lost)
 
 } // namespace kommander::durable

@@ -225,7 +225,8 @@ private:
   }
 
   void start(worker_id id, const worker_scope& scope) {
-    worker_context context{id.partition, scope.term, scope.keys.current, scope.keys.range, {}, parts_.node};
+    worker_context context{id.partition, scope.term,  scope.keys.current, scope.keys.range,
+                           {},           parts_.node, parts_.timeout};
     request(starters_.at(id.registration), caf::infinite, start_worker{std::move(context)})
       .then([this, id](worker_spawn_result& result) { on_spawned(id, std::move(result)); },
             [this, id](const caf::error& error) {

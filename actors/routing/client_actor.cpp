@@ -23,7 +23,9 @@ namespace kommander {
 namespace {
 
 /// Timer message: tick the core.
-struct client_tick {};
+struct client_tick {
+  bool is_slow = false;
+};
 
 /// Timer message: reconnect to a node.
 struct client_reconnect {
@@ -50,8 +52,8 @@ namespace {
 
 using std::chrono::milliseconds;
 
-/// Maximum interval between core ticks.
-constexpr milliseconds tick_interval{5};
+/// Maximum interval between core ticks. The slow one keeps long polls from costing CPU time.
+constexpr milliseconds tick_interval{5}, slow_tick_interval{100};
 
 /// Fixed overhead of a request, in bytes.
 constexpr std::size_t request_overhead_bytes = 128;
@@ -191,8 +193,8 @@ public:
       [this](const get_partition_map&) { return core_.map() ? *core_.map() : partition_map{}; },
       [this](const read_applied& x) { return on_feed_read(x); },
       [this](const client_node& x) { on_node(x); },
-      [this](const client_tick&) {
-        tick_scheduled_ = false;
+      [this](const client_tick& tick) {
+        tick_scheduled_[tick.is_slow] = false;
         core_.tick(now());
         process_outputs();
       },
@@ -458,8 +460,10 @@ private:
       fetch_map(*node);
     for (auto& completion : core_.take_completions())
       deliver(completion);
-    if (!core_.is_idle() && !std::exchange(tick_scheduled_, true))
-      delayed_send(this, tick_interval, client_tick{});
+    if (core_.is_idle() || tick_scheduled_[false])
+      return;
+    if (auto is_slow = core_.only_awaits_workers(slow_tick_interval); !std::exchange(tick_scheduled_[is_slow], true))
+      delayed_send(this, is_slow ? slow_tick_interval : tick_interval, client_tick{is_slow});
   }
 
   void send_attempt(const client_send& attempt) {
@@ -625,10 +629,10 @@ private:
   client_calls<client_read, client_read_result> reads_;
   client_calls<client_query, client_query_result> queries_;
   client_calls<worker_request, worker_result> worker_calls_;
-  roster_timer timer_;            ///< Null while no node is connected.
-  roster_version roster_version_; ///< Highest version seen.
-  raft_id last_polled_node_;      ///< Node polled last.
-  bool tick_scheduled_ = false;
+  roster_timer timer_;                   ///< Null while no node is connected.
+  roster_version roster_version_;        ///< Highest version seen.
+  raft_id last_polled_node_;             ///< Node polled last.
+  std::array<bool, 2> tick_scheduled_{}; ///< By `client_tick::is_slow`.
   std::map<std::uint64_t, std::pair<raft_id, caf::typed_response_promise<applied_page>>> feed_reads_;
   std::uint64_t last_feed_read_id_ = 0;
   std::shared_ptr<detail::overload_counter> rejections_ = detail::client_overload_counter(&system());

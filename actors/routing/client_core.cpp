@@ -87,6 +87,14 @@ request_number client_core::add(const client_request& request, time_point deadli
   return number;
 }
 
+bool client_core::only_awaits_workers(time_span margin) const {
+  return !refresh_.is_needed && std::all_of(requests_.rbegin(), requests_.rend(), [&](const auto& each) {
+    const auto& request = each.second;
+    return request.spec.is_for_worker && request.node && request.sent_at + margin <= now_
+           && now_ + margin < request.deadline;
+  });
+}
+
 bool client_core::is_full_for(const client_request& request) const noexcept {
   return requests_.size() >= options_.open_requests_max
          || (pending_bytes_ > 0 && pending_bytes_ + request.bytes > options_.open_bytes_max);

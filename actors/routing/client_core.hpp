@@ -148,6 +148,9 @@ public:
   /// Returns the requests that close the sessions on shutdown.
   std::vector<client_send> session_close_requests();
 
+  /// True if all requests have been at their workers for `margin`, and have that much time left, as long polls do.
+  [[nodiscard]] bool only_awaits_workers(time_span margin) const;
+
   /// True if no request is pending.
   [[nodiscard]] bool is_idle() const noexcept {
     return requests_.empty();

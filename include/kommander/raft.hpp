@@ -192,6 +192,9 @@ public:
   /// should accept only the service's own requests. Everything else requires `administer`, including manual proposals,
   /// partition 0 and the log's HTTP routes. Worker requests arrive with just `read`, so check `sender.permission`.
   bool is_exclusive = false;
+
+  /// Selects worker requests that wait for an event and have a small response. The client port reserves no memory while they wait.
+  bool (*is_long_poll)(const worker_request& request) noexcept = nullptr;
 };
 
 /// Describes a client port worker request for the audit log, or returns an empty string to skip it. It runs

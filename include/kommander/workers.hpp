@@ -31,8 +31,9 @@ struct worker_context {
   generation current;     ///< Generation of the partition.
   /// Key hashes that the partition serves, excluding those moving out in a split. Unset if it is unrouted.
   std::optional<hash_range> keys;
-  fenced_log log;               ///< Receiver of the worker's proposals and reads.
-  caf::weak_actor_ptr own_node; ///< Weak reference to the node; use `node()`.
+  fenced_log log;                            ///< Receiver of the worker's proposals and reads.
+  caf::weak_actor_ptr own_node;              ///< Weak reference to the node; use `node()`.
+  std::chrono::milliseconds task_timeout{0}; ///< Time for responding to a task: the node's `proposal_timeout`.
 
   /// True if `key` is in `keys` or the partition is unrouted.
   [[nodiscard]] bool serves(const request_key& key) const noexcept {

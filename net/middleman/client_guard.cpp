@@ -477,6 +477,9 @@ private:
 
   void forward(admitted_request next, std::shared_ptr<admission_control::read_permit> permit) {
     auto what = std::move(next.what);
+    if (auto is_long_poll = rules_->confine.is_long_poll;
+        permit && is_long_poll && what.match_elements<worker_request>() && is_long_poll(what.get_as<worker_request>(0)))
+      permit->finish({}); // or a dozen of them would delay the credential's other requests
     auto on_response = [this, open = std::move(next), permit](cafx::message_content* response,
                                                               const caf::error& cause) mutable {
       auto reply = open.then(response, cause);

@@ -4,7 +4,7 @@
 #include <random>
 
 #include "actors/durable/bundler.hpp"
-#include "actors/durable/client/batcher_core.hpp"
+#include "actors/durable/client/wait_core.hpp"
 #include "actors/durable/schema/schema.hpp"
 #include "kommander/detail/caf/relay.hpp"
 #include "kommander/detail/overload_counter.hpp"
@@ -31,18 +31,29 @@ struct handle_registry {
   std::map<caf::actor_id, caf::weak_actor_ptr> handles;
 };
 
+/// Links a caller to its wait, which starts only after the first response.
+struct wait_link {
+  std::uint64_t id = 0;       ///< In the `wait_core`. Only the batcher uses it.
+  std::recursive_mutex mutex; ///< Held while a listener runs, which may cancel its own watch.
+  bool is_cancelled = false;
+};
+
+/// Cancels a wait, or resumes a watch.
+struct wait_signal {
+  std::shared_ptr<wait_link> link;
+  bool cancels = false;
+};
+
 /// CAF silently drops the messages of a terminated actor, so a request that is destroyed unread fails itself.
 struct submission {
   ~submission() {
-    if (callback)
-      callback(client_stopped_error());
+    if (wait.callback)
+      wait.callback(client_stopped_error());
   }
 
   std::shared_ptr<handle_registry> registry;
-  durable_id actor;
-  actor_request content;
-  request_callback callback;
-  detail::client_schema_ptr schema;
+  wait_request wait;
+  std::shared_ptr<wait_link> link; ///< Null if the caller cannot cancel.
 };
 
 struct submit_request {
@@ -64,15 +75,18 @@ struct batcher_timer {
 KOMMANDER_LOCAL_MESSAGE(20'880, kommander::durable::flush_requests)
 KOMMANDER_LOCAL_MESSAGE(20'885, kommander::durable::submit_request)
 KOMMANDER_LOCAL_MESSAGE(20'886, kommander::durable::batcher_timer)
+KOMMANDER_LOCAL_MESSAGE(20'910, kommander::durable::wait_signal)
 
 namespace kommander::durable {
 
 namespace {
 
-using batcher_handle = cafx::typed<void(submit_request), void(flush_requests), void(batcher_timer)>;
+using batcher_handle = cafx::typed<void(submit_request), void(flush_requests), void(batcher_timer), void(wait_signal)>;
 
 /// Timers are kept short because CAF cannot cancel them, and a pending one keeps an idle batcher alive.
 constexpr millis timer_delay_max{100};
+
+constexpr millis wait_limit_max = std::chrono::hours{24};
 
 /// With this many bundles in flight, new requests wait up to a millisecond for others to share theirs.
 constexpr std::size_t eager_bundles_max = 8;
@@ -84,7 +98,8 @@ public:
     : batcher_handle::base{config},
       source_{std::move(source)},
       registry_{std::move(registry)},
-      core_{options} {}
+      core_{options},
+      waits_{{.id = ~options.id, .requests_max = durable_waits_max, .bytes_max = durable_request_bytes_max}} {}
 
   const char* name() const override {
     return "kommander.durable.batcher";
@@ -98,14 +113,17 @@ public:
     else
       send(this, flush_requests{}); // makes the actor quit
     return {
-      [this](const submit_request& message) { on_request(*message.request); },
+      [this](const submit_request& message) { on_request(message.request); },
+      [this](const wait_signal& signal) {
+        signal.cancels ? waits_.cancel(signal.link->id) : waits_.resume(signal.link->id);
+        schedule_flush();
+      },
       [this](const flush_requests&) {
         is_flush_pending_ = false;
         advance();
       },
       [this](const batcher_timer& timer) {
-        if (timer_at_ == timer.at)
-          timer_at_.reset();
+        timers_.erase(timer.at);
         advance();
       },
     };
@@ -113,6 +131,7 @@ public:
 
   void on_exit() override {
     core_.stop();
+    waits_.stop();
     registry_.reset();
     if (auto source = caf::actor_cast<caf::strong_actor_ptr>(std::exchange(source_, {})))
       demonitor(source->address()); // otherwise the source pins this actor's memory until it terminates
@@ -127,12 +146,27 @@ private:
   }
 
   /// A lone request leaves at once. A burst is collected first, so that it can share a batch.
-  void on_request(submission& next) {
+  void on_request(const std::shared_ptr<submission>& next) {
     if (!running_source())
       return quit();
-    if (auto at = now();
-        !core_.add(next.actor, std::move(next.content), std::exchange(next.callback, {}), at, std::move(next.schema)))
+    auto at = now();
+    auto on_first = [this, next, at](failure_or<bytes> first) {
+      auto id = waits_.add(std::exchange(next->wait, {}), std::move(first), at, now());
+      if (!next->link)
+        return;
+      next->link->id = id;
+      if (std::unique_lock lock{next->link->mutex}; next->link->is_cancelled)
+        lock.unlock(), waits_.cancel(id);
+    };
+    // A watch over HTTP follows no earlier request. In the queue, it would escape its caller's limit and cancellation.
+    if (!next->wait.limit && !next->wait.caller.empty())
+      on_first(failure{status::not_yet, {}});
+    else if (!core_.add(next->wait.actor, next->wait.content, std::move(on_first), at, next->wait.schema))
       rejections_->record(at);
+    schedule_flush();
+  }
+
+  void schedule_flush() {
     if (bundles_in_flight_ >= eager_bundles_max)
       set_timer(now() + millis{1});
     else if (cafx::mailbox_is_empty(this))
@@ -147,19 +181,28 @@ private:
       return quit();
     for (auto& attempt : core_.take_attempts(now()))
       bundler_.add(hash_of(attempt.actor), attempt.payload, attempt, attempt.is_retry);
+    for (auto& attempt : waits_.take_attempts(now()))
+      bundler_.add(hash_of(attempt.actor), attempt.payload, attempt);
+    for (auto& poll : waits_.take_polls(now()))
+      send_task(source, poll.key_hash, poll.content, poll_time_max + std::chrono::seconds{2},
+                [this, sent = poll.content](const failure_or<bytes>& reply) {
+                  waits_.on_poll_response(sent, reply, now());
+                  advance();
+                });
     for (auto& each : bundler_.take())
       send_bundle(source, std::move(each));
     if (auto due = core_.next_due())
       set_timer(*due);
+    if (auto due = waits_.next_due())
+      set_timer(*due, poll_time_max);
   }
 
-  void set_timer(time_point due) {
-    if (timer_at_ && *timer_at_ <= due)
+  void set_timer(time_point due, millis delay_max = timer_delay_max) {
+    if (!timers_.empty() && *timers_.begin() <= due)
       return;
     auto at = now();
-    auto delay = std::clamp(std::chrono::ceil<millis>(due - at), millis{0}, timer_delay_max);
-    timer_at_ = std::min<time_point>(due, at + delay);
-    delayed_send(this, delay, batcher_timer{*timer_at_});
+    auto delay = std::clamp(std::chrono::ceil<millis>(due - at), millis{0}, delay_max);
+    delayed_send(this, delay, batcher_timer{*timers_.insert(std::min<time_point>(due, at + delay)).first});
   }
 
   void on_response(const attempt_group& sent, failure_or<bytes> response) {
@@ -174,21 +217,29 @@ private:
       response = upgrade_error();
     bundler_.on_response(sent, response,
                          [this, at = now()](const batch_attempt& attempt, const failure_or<bytes>& item) {
-                           core_.on_response(attempt.actor, attempt.id, item, at);
+                           attempt.id != 0 ? core_.on_response(attempt.actor, attempt.id, item, at)
+                                           : waits_.on_response(attempt.actor, item, at);
                          });
     advance();
   }
 
   void send_bundle(const caf::strong_actor_ptr& source, attempt_group next) {
     ++bundles_in_flight_;
-    worker_request task{.name = host_name,
-                        .payload = encode(host_task{std::exchange(next.content, {})}),
-                        .key = request_key::of_hash(next.key_hash),
-                        .timeout = std::ranges::min_element(next.tags, {}, &batch_attempt::timeout)->timeout};
-    auto callback = [this, sent = std::move(next)](cafx::message_content* content, const caf::error& error) {
+    host_task content{std::exchange(next.content, {})};
+    auto key_hash = next.key_hash;
+    auto timeout = std::ranges::min_element(next.tags, {}, &batch_attempt::timeout)->timeout;
+    send_task(source, key_hash, content, timeout,
+              [this, sent = std::move(next)](failure_or<bytes> reply) { on_response(sent, std::move(reply)); });
+  }
+
+  void send_task(const caf::strong_actor_ptr& source, std::uint32_t key_hash, const host_task& what, millis timeout,
+                 request_callback on_reply) {
+    worker_request task{
+      .name = host_name, .payload = encode(what), .key = request_key::of_hash(key_hash), .timeout = timeout};
+    auto callback = [then = std::move(on_reply)](cafx::message_content* content, const caf::error& error) {
       auto result = content != nullptr ? cafx::take<worker_result>(*content) : std::nullopt;
       auto reply = result ? checked(*std::move(result)) : failure_or<worker_result>{failure_of(error)};
-      on_response(sent, reply ? failure_or<bytes>{std::move(reply->response)} : reply.error());
+      then(reply ? failure_or<bytes>{std::move(reply->response)} : reply.error());
     };
     // A remote node's process may be paused, so we cannot rely on its timeout alone.
     auto limit = source->node() == node() ? millis{0} : task.timeout + std::chrono::seconds{1};
@@ -202,9 +253,10 @@ private:
   caf::weak_actor_ptr source_;
   std::shared_ptr<handle_registry> registry_;
   batcher_core core_;
+  wait_core waits_;
   bundler<batch_attempt> bundler_;
   std::size_t bundles_in_flight_ = 0;
-  std::optional<time_point> timer_at_;
+  std::set<time_point> timers_;
   bool is_flush_pending_ = false;
   std::shared_ptr<detail::overload_counter> rejections_ = detail::client_overload_counter(&system());
 };
@@ -218,14 +270,16 @@ namespace kommander::detail {
 class request_batcher : public std::enable_shared_from_this<request_batcher> {
 public:
   request_batcher(caf::actor_system& home, std::weak_ptr<durable::handle_registry> handles,
-                  durable::batcher_handle running)
+                  durable::batcher_handle running, durable::millis wait)
     : system{home},
       registry{std::move(handles)},
-      actor{std::move(running)} {}
+      actor{std::move(running)},
+      wait_limit{wait} {}
 
   caf::actor_system& system;
   std::weak_ptr<durable::handle_registry> registry;
   durable::batcher_handle actor;
+  durable::millis wait_limit;
 };
 
 namespace {
@@ -244,6 +298,46 @@ std::optional<failure> validate_request(const durable_id& to, const durable::act
     return durable::check_size("the message " + content.message.type, content.message.payload.size(),
                                durable_message_bytes_max);
   return std::nullopt;
+}
+
+void submit(const batcher_ptr& batcher, durable::wait_request next, std::shared_ptr<durable::wait_link> link = {}) {
+  if (auto allowed = cafx::may_send("a message through a handle"); !allowed)
+    return next.callback(allowed.error());
+  if (next.schema && !next.schema->content)
+    return next.callback(next.schema->content.error());
+  if (auto error = validate_request(next.actor, next.content))
+    return next.callback(*std::move(error));
+  if (cafx::has_ended(caf::actor_cast<caf::strong_actor_ptr>(batcher->actor))) // or busy senders would pin the registry
+    return next.callback(durable::client_stopped_error());
+  if (next.limit)
+    next.limit = std::clamp(*next.limit, durable::millis{0}, durable::wait_limit_max);
+  std::shared_ptr<durable::submission> request{
+    new durable::submission{batcher->registry.lock(), std::move(next), std::move(link)}};
+  caf::anon_send(batcher->actor, durable::submit_request{std::move(request)});
+}
+
+void signal_wait(const caf::actor_addr& batcher, const std::shared_ptr<durable::wait_link>& link, bool cancels) {
+  if (cancels) {
+    std::lock_guard guard{link->mutex};
+    link->is_cancelled = true;
+  }
+  if (auto alive = caf::actor_cast<durable::batcher_handle>(batcher))
+    caf::anon_send(alive, durable::wait_signal{link, cancels});
+}
+
+std::shared_ptr<void> cancel_on_drop(const batcher_ptr& batcher, const std::shared_ptr<durable::wait_link>& link) {
+  return {link.get(), [to = batcher->actor, link](void*) { signal_wait(to.address(), link, true); }};
+}
+
+/// Returns the exception message if the listener throws.
+std::optional<std::string> call_listener(const packed_listener& listener, failure_or<bytes> next,
+                                         std::function<void()> more) try {
+  listener(std::move(next), std::move(more));
+  return std::nullopt;
+} catch (const std::exception& error) {
+  return error.what();
+} catch (...) {
+  return "an exception of an unknown type";
 }
 
 /// State of one handle, shared by its pending requests.
@@ -288,18 +382,30 @@ public:
       if (cafx::has_ended(reply_to.relay))
         fail(kind, reply_to, durable::client_stopped_error());
       else
-        send_packed(
-          batcher_, to_, {kind.name(), *std::move(payload)}, key_,
-          [self = shared_from_this(), &kind, reply_to](failure_or<bytes> result) {
-            self->forward_result(kind, reply_to, result);
-          },
-          schema_);
+        submit(batcher_, request_for(kind, *std::move(payload), reply_to));
       return true;
     }
     return false;
   }
 
 private:
+  durable::wait_request request_for(const handle_message& kind, bytes payload,
+                                    const cafx::reply_route& reply_to) const {
+    auto waits = reply_to.sender && reply_to.id.is_request();
+    auto callback = [self = shared_from_this(), &kind, reply_to, waits](const failure_or<bytes>& result) {
+      if (waits || result || result.error().code != status::accepted)
+        self->forward_result(kind, reply_to, result);
+    };
+    return {.actor = to_,
+            .content = {{kind.name(), std::move(payload)}, key_},
+            .callback = std::move(callback),
+            .schema = schema_,
+            .limit = waits ? batcher_->wait_limit : durable::millis{0},
+            .is_abandoned = [sender = reply_to.sender.get()] {
+              return cafx::has_ended(caf::strong_actor_ptr{sender});
+            }}; // the callback owns it
+  }
+
   void forward_result(const handle_message& kind, const cafx::reply_route& reply_to,
                       const failure_or<bytes>& result) const {
     if (!result)
@@ -310,7 +416,7 @@ private:
     if (response)
       return reply_to.respond(std::move(response).value());
     fail(kind, reply_to,
-         {status::result_lost,
+         {kind.is_workflow ? status::accepted : status::result_lost,
           "the actor has handled the message, but this release cannot read the response: " + response.error().message});
   }
 
@@ -341,18 +447,52 @@ private:
 
 void send_packed(const batcher_ptr& batcher, durable_id to, packed message, std::optional<std::string> key,
                  std::function<void(failure_or<bytes>)> callback, client_schema_ptr schema) {
-  if (auto allowed = cafx::may_send("a message through a handle"); !allowed)
-    return callback(allowed.error());
-  if (schema && !schema->content)
-    return callback(schema->content.error());
-  durable::actor_request content{std::move(message), std::move(key)};
-  if (auto error = validate_request(to, content))
-    return callback(*std::move(error));
-  if (cafx::has_ended(caf::actor_cast<caf::strong_actor_ptr>(batcher->actor))) // or busy senders would pin the registry
-    return callback(durable::client_stopped_error());
-  std::shared_ptr<durable::submission> request{new durable::submission{
-    batcher->registry.lock(), std::move(to), std::move(content), std::move(callback), std::move(schema)}};
-  caf::anon_send(batcher->actor, durable::submit_request{std::move(request)});
+  submit(
+    batcher,
+    {std::move(to), {std::move(message), std::move(key)}, std::move(callback), std::move(schema), batcher->wait_limit});
+}
+
+std::shared_ptr<void> send_and_await(const batcher_ptr& batcher, durable_id to, packed message,
+                                     std::optional<std::string> key, std::function<void(failure_or<bytes>)> callback,
+                                     wait_options options) {
+  auto link = std::make_shared<durable::wait_link>();
+  submit(batcher,
+         {std::move(to),
+          {std::move(message), std::move(key)},
+          std::move(callback),
+          std::move(options.schema),
+          options.limit.value_or(batcher->wait_limit),
+          std::move(options.caller),
+          std::move(options.on_waiting)},
+         link);
+  return cancel_on_drop(batcher, link);
+}
+
+std::shared_ptr<void> watch_packed(const batcher_ptr& batcher, durable_id to, packed read, packed_listener listener,
+                                   wait_options options) {
+  auto link = std::make_shared<durable::wait_link>();
+  auto callback = [link, address = batcher->actor.address(), own = std::move(listener)](const failure_or<bytes>& next) {
+    std::lock_guard guard{link->mutex};
+    if (link->is_cancelled)
+      return;
+    auto thrown = call_listener(own, next, [link, address] { signal_wait(address, link, false); });
+    if (!thrown || !next || link->is_cancelled)
+      return;
+    call_listener(
+      own, failure{status::result_lost, "the watch cannot read a result, or its listener has thrown: " + *thrown},
+      [] {});
+    signal_wait(address, link, true);
+  };
+  submit(batcher,
+         {std::move(to),
+          {std::move(read)},
+          std::move(callback),
+          std::move(options.schema),
+          std::nullopt,
+          std::move(options.caller),
+          std::move(options.on_waiting)},
+         link);
+  return cancel_on_drop(batcher, link);
 }
 
 client_schema_ptr make_client_schema(const char* type, std::span<const handle_message> messages) {
@@ -391,7 +531,13 @@ detail::batcher_ptr spawn_batcher(const feed_source& to, millis timeout, std::ui
                           std::chrono::duration_cast<time_span>(offset)};
   auto registry = std::make_shared<handle_registry>();
   batcher_handle actor = system.spawn<batcher_impl>(caf::weak_actor_ptr{source.get()}, registry, options);
-  return std::make_shared<detail::request_batcher>(system, registry, std::move(actor));
+  return std::make_shared<detail::request_batcher>(system, registry, std::move(actor), timeout);
+}
+
+detail::batcher_ptr with_wait_limit(detail::batcher_ptr batcher, millis limit) {
+  auto copy = std::make_shared<detail::request_batcher>(batcher->system, batcher->registry, batcher->actor, limit);
+  return {std::make_shared<std::array<detail::batcher_ptr, 2>>(std::array{batcher, copy}),
+          copy.get()}; // keeps an owned client
 }
 
 detail::batcher_ptr with_owned_client(detail::batcher_ptr batcher, client_actor client) {

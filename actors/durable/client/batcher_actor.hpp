@@ -14,6 +14,9 @@ inline constexpr millis request_timeout_min{10}, request_timeout_max = std::chro
 detail::batcher_ptr spawn_batcher(const feed_source& to, millis timeout, std::uint64_t seed,
                                   std::optional<millis> log_time = {});
 
+/// Returns the same batcher with another default for `wait_options::limit`.
+detail::batcher_ptr with_wait_limit(detail::batcher_ptr batcher, millis limit);
+
 /// Wraps `batcher` so that its last copy stops `client`. A client that is still connecting never stops by itself.
 detail::batcher_ptr with_owned_client(detail::batcher_ptr batcher, client_actor client);
 

@@ -34,8 +34,8 @@ using request_callback = std::function<void(failure_or<bytes>)>;
 /// One item to send in a `bundle`.
 struct batch_attempt {
   durable_id actor;
-  std::uint64_t id = 0;
-  bytes payload = {}; ///< A `host_task` with the batch.
+  std::uint64_t id = 0; ///< 0 for an attempt of the `wait_core`.
+  bytes payload = {};   ///< A `host_task` with the batch.
   millis timeout = {};
   bool is_retry = false; ///< True if an earlier attempt may have reached the actor.
 };

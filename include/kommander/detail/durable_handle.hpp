@@ -21,6 +21,26 @@ using client_schema_ptr = std::shared_ptr<const client_schema>;
 void send_packed(const batcher_ptr& through, durable_id to, packed message, std::optional<std::string> key,
                  std::function<void(failure_or<bytes>)> on_response, client_schema_ptr schema = {});
 
+struct wait_options {
+  /// How long a request may wait, from now; 0 does not wait. Default: the client's. A watch ignores it.
+  std::optional<std::chrono::milliseconds> limit = {};
+  std::string caller = {}; ///< Callers that share a client each get only a part of its capacity for waits.
+  client_schema_ptr schema = {};
+  std::function<void()> on_waiting = {}; ///< Called once, if a wait or a watch starts without a result.
+};
+
+/// Like `send_packed`. Dropping the result ends the wait, but not the request; `on_response` is still called once.
+[[nodiscard]] std::shared_ptr<void> send_and_await(const batcher_ptr& through, durable_id to, packed message,
+                                                   std::optional<std::string> key,
+                                                   std::function<void(failure_or<bytes>)> on_response,
+                                                   wait_options options);
+
+using packed_listener = std::function<void(failure_or<bytes> next, std::function<void()> more)>;
+
+/// Implements `durable_client::watch`. If the listener throws, it is called once more, with the error that ends the watch.
+[[nodiscard]] std::shared_ptr<void> watch_packed(const batcher_ptr& through, durable_id to, packed read,
+                                                 packed_listener listener, wait_options options = {});
+
 /// Type-erased codec for one message of a handle.
 struct handle_message {
   const char* (*name)() noexcept;
@@ -28,6 +48,7 @@ struct handle_message {
   failure_or<caf::message> (*response)(const bytes& data);
   shape_source message_shape;
   shape_source response_shape; ///< Null for `void`.
+  bool is_workflow = false;
 };
 
 template <class Message>
@@ -82,7 +103,7 @@ struct handle_of<T, message_list<Messages...>> {
 
   static constexpr std::array<handle_message, sizeof...(Messages)> messages{
     handle_message{name_of<Messages>, encoded_content<Messages>, decoded_response<handler_result<T, Messages>>,
-                   shape_of<Messages>, response_shape_of<handler_result<T, Messages>>}...};
+                   shape_of<Messages>, response_shape_of<handler_result<T, Messages>>, defers<T, Messages>}...};
 
   static const client_schema_ptr& schema() {
     static const auto once = make_client_schema(name_of<T>(), messages);
@@ -94,6 +115,17 @@ struct handle_of<T, message_list<Messages...>> {
       spawn_handle(through, {name_of<T>(), std::string{name}}, std::move(key), messages, schema()));
   }
 };
+
+template <class Value, class Listener>
+packed_listener decoding_listener(Listener listener) {
+  return [listener = std::move(listener)](const failure_or<bytes>& next, std::function<void()> more) mutable {
+    auto value = next ? failure_or<Value>{value_or_throw(decode<Value>(*next))} : failure_or<Value>{next.error()};
+    if constexpr (std::is_invocable_v<Listener&, failure_or<Value>>)
+      listener(std::move(value)), more();
+    else
+      listener(std::move(value), std::move(more));
+  };
+}
 
 // -- call and ask ---------------------------------------------------------------------------------------------------
 

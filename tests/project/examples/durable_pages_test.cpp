@@ -25,6 +25,14 @@ namespace messages_page {
 #include "durable_messages_page.inc"
 } // namespace messages_page
 
+namespace workflows_page {
+#include "durable_workflows_page.inc"
+} // namespace workflows_page
+
+namespace waiting_page {
+#include "durable_waiting_page.inc"
+} // namespace waiting_page
+
 namespace releases_page {
 #include "durable_releases_page.inc"
 } // namespace releases_page
@@ -116,6 +124,16 @@ CAF_TEST(the second release reads the old accounts and an old leader keeps its n
   bank.check_replicas();
 }
 
+CAF_TEST(the caller of a payment learns that the account is closed) {
+  using namespace workflows_page;
+  durable_cluster<account, payment> bank{{.partitions = 2}};
+  CAF_CHECK_EQUAL(response_in(bank.call<payment>("1", pay{"bob", 5})), 5);
+  response_in(bank.call<account>("bob", close_account{}));
+  auto second = bank.call<payment>("2", pay{"bob", 5});
+  CAF_REQUIRE(ends_with(status::rejected, second));
+  CAF_CHECK_EQUAL(second.error().message, "the account is closed");
+}
+
 CAF_TEST_FIXTURE_SCOPE(messages_page_tests, full_bank)
 
 CAF_TEST(a transfer arrives through a failover and a rejected one returns) {
@@ -159,3 +177,16 @@ CAF_TEST(an account closes after the reply to its last transfer) {
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()
+
+CAF_TEST(the auction is awaited and watched) {
+  using namespace waiting_page;
+  std::ostringstream out;
+  durable_cluster<auction> house;
+  auto watch = show_bids(house.client(), "vase", out);
+  auto bids = house.call_async<auction>("vase", bids_from{});
+  CAF_CHECK(house.call<auction>("vase", bid{"ann"}).ok());
+  CAF_CHECK_EQUAL(response_in(house.await(bids)).size(), 1U);
+  auto winner = house.ask<std::string>(house.client().with_wait(5min).actor<auction>("vase"), start{});
+  CAF_CHECK_EQUAL(house.await(winner), "ann");
+  CAF_CHECK_EQUAL(out.str(), "0 bids\n1 bids\n");
+}

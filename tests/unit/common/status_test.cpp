@@ -20,7 +20,7 @@ struct retry_row {
 const std::map<retry, retry_row> retry_rows{
   {retry::never,
    {"never", "success payload_too_large invalid_argument unauthorized rejected result_lost term_changed worker_failed "
-             "not_found handler_failed key_conflict schema_conflict version_conflict"}},
+             "not_found handler_failed key_conflict schema_conflict version_conflict accepted"}},
   {retry::same_node, {"same_node", "transfer_in_progress no_worker"}},
   {retry::after_backoff, {"after_backoff", "proposal_queue_full follower_wal_saturated"}},
   {retry::other_node,
@@ -28,9 +28,9 @@ const std::map<retry, retry_row> retry_rows{
                   "restore_in_progress not_hosted stopping"}},
   {retry::after_new_map, {"after_new_map", "partition_moved unknown_partition"}},
   {retry::after_change,
-   {"after_change",
-    "active_proposal proposal_not_found stale_membership concurrent_membership_change "
-    "insufficient_voters log_mismatch snapshot_required member_not_found drain_in_progress disk_full suspended"}},
+   {"after_change", "active_proposal proposal_not_found stale_membership concurrent_membership_change "
+                    "insufficient_voters log_mismatch snapshot_required member_not_found drain_in_progress disk_full "
+                    "suspended not_yet"}},
   {retry::see_reason, {"see_reason", "errored unknown_fields"}},
   {retry::only_with_session,
    {"only_with_session",
@@ -58,7 +58,7 @@ CAF_TEST(an unknown outcome or an unknown number never allows a retry without a 
                     || code == status::key_conflict; // no retry shows the outcome
     CAF_CHECK((needs_session || is_final) == (outcome(code) == proposal_outcome::unknown));
     CAF_CHECK(needs_session || is_valid(code));
-    CAF_CHECK((code == status::success) == (outcome(code) == proposal_outcome::applied));
+    CAF_CHECK((code == status::success || code == status::accepted) == (outcome(code) == proposal_outcome::applied));
   }
 }
 

@@ -266,3 +266,21 @@ CAF_TEST(a limited credential reaches and lists only its actors and their proble
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()
+
+CAF_TEST(a reader in another process can watch only offered reads) {
+  guarded_vaults x;
+  std::atomic<std::int64_t> latest = 0;
+  std::atomic<status> error = status::success;
+  auto listener = [&](const failure_or<std::int64_t>& next) {
+    next ? latest.store(*next) : error.store(next.error().code);
+  };
+  auto reader = x.client_of("read");
+  auto watch = reader.watch<vault>("ann", peek{}, listener);
+  for (auto i = 0; i < 5; ++i) {
+    auto sum = call(x.bank->actor<vault>("ann"), add{}).value();
+    CAF_CHECK(test::eventually([&] { return latest == sum; }));
+  }
+  CAF_CHECK(x.audit->rejections(access_port::client).forbidden == 0);
+  watch = reader.watch<vault>("ann", audit_sum{}, listener);
+  CAF_CHECK(test::eventually([&] { return error == status::unauthorized; }));
+}
