@@ -12,7 +12,7 @@ set(slow_suites
     http_permissions process_growth cluster_faults headers process_identity cluster_clocks mistakes process_network
     process_faults guide process_disks process_security process_bank process_store cluster_counter http_load overload
     damage_matrix durable_bugs identity_sim kv_histories store_history coordinator_sim roster_sim
-    net_flood net_replay net_caf_settings net_following)
+    net_flood net_replay net_caf_settings net_following durable_orders)
 
 # Suites with actors that CI repeats under the sanitizers: see sanitizers.md.
 set(sanitize_suites cluster_threads cluster_call cluster_worker_threads application_threads store_threads store_disk
@@ -25,6 +25,7 @@ set(packages_of_alerts prometheus)
 set(packages_of_headers doxygen)
 set(packages_of_models spin)
 set(packages_of_packages adduser lintian prometheus)
+set(packages_of_process_chat chromium)
 set(packages_of_process_page chromium)
 set(packages_of_tidy clang-format)
 

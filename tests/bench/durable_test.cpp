@@ -8,7 +8,7 @@ using namespace kommander;
 // If PostgreSQL is installed, it runs beside the first row.
 CAF_TEST(each kind of row prints its results and passes its audit) {
   auto run = test::run_bench({"--mode", "durable", "--actors", "50", "--trials", "1", "--row", "single-transfer", "hop",
-                              "http", "overload", "idle", "many"});
+                              "http", "overload", "idle", "many", "waits", "effects"});
   auto& rows = run.rows;
   CAF_REQUIRE(run.end == test::ending{});
   for (const auto* name : {"single-transfer", "hop", "http", "overload", "overload-interval"})
@@ -18,5 +18,7 @@ CAF_TEST(each kind of row prints its results and passes its audit) {
   CAF_CHECK(rows["http"].at("per_second").get<double>() > 0);
   CAF_CHECK(rows["overload"].at("partitions").get<int>() >= 2);
   CAF_CHECK(rows["idle"].at("timers").get<int>() == 50);
+  CAF_CHECK(rows["waits"].at("woken").get<int>() == 50);
+  CAF_CHECK(rows["effects"].at("peak_in_flight").get<int>() > 0);
   CAF_CHECK(rows["many"].at("peak_resident_mebibytes").get<double>() > 0);
 }

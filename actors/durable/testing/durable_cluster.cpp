@@ -7,6 +7,7 @@
 #include <cstdlib>
 #include <filesystem>
 #include <random>
+#include <typeindex>
 
 #include "actors/durable/client/batcher_actor.hpp"
 
@@ -58,6 +59,16 @@ void set_clock(caf::event_based_actor* self, const raft_actor& node, std::chrono
   ask(self, node, get_clock{}, advance, [](const caf::error&) {});
 }
 
+using action_map = std::map<std::uint64_t, std::function<void()>>;
+
+caf::behavior action_runner(caf::event_based_actor* self, action_map* actions) {
+  return {[self](std::uint64_t id, caf::timespan delay) { self->delayed_send(self, delay, id); },
+          [actions](std::uint64_t id) {
+            if (auto due = actions->extract(id))
+              due.mapped()();
+          }};
+}
+
 template <class Request>
 failure_or<response_of<Request>> inspect_sync(basic_durable_cluster& nodes, Request request) {
   auto inspector = nodes.client().inspector();
@@ -102,11 +113,37 @@ struct basic_durable_cluster::state {
     clients.emplace(number, std::move(accessor));
   }
 
+  void rethrow_action_error() {
+    if (action_error)
+      std::rethrow_exception(std::exchange(action_error, nullptr));
+  }
+
+  void allow_script(const std::string& name, detail::effect_handler& handler) {
+    if (!handler.start) // `open_durable` reports it
+      return;
+    effect_results.emplace(name, *handler.result_type);
+    handler.start = [this, name, original = handler](auto* self, const bytes& payload, const effect_info& info,
+                                                     detail::effect_callback respond) {
+      auto server = servers.find(name);
+      if (server == servers.end())
+        return original.start(self, payload, info, std::move(respond));
+      if (!server->second)
+        return;
+      if (original.blocks) // or the executor would count a hung thread, and hold back retries
+        nodes->run_after(info.timeout + std::chrono::milliseconds{1}, [respond] {
+          respond(failure{status::errored, "timed out"});
+        });
+      server->second(payload, info, std::move(respond));
+    };
+  }
+
   machine_handle open(caf::actor_system& in, std::size_t number) {
     starting.reset();
     clients.erase(number);
     auto release = release_of_node(number);
     release.options.memory_bytes = std::size_t{8} << 20;
+    for (auto& [name, handler] : release.options.effects)
+      allow_script(name, handler);
     auto opened = detail::open_durable(in, std::move(release.types), std::move(release.options),
                                        {directory_of(number).string(), false, random() | 1});
     open_error = opened ? std::nullopt : std::optional{opened.error()};
@@ -162,7 +199,7 @@ struct basic_durable_cluster::state {
   std::mt19937_64 random; ///< Seeds every node start.
   const fs::path root = make_directory();
   const std::chrono::milliseconds begin = std::chrono::milliseconds{wall_milliseconds()} + wall_clock_lead;
-  cluster* nodes = nullptr;
+  basic_durable_cluster* nodes = nullptr;
   std::map<std::size_t, durable_release> installed;
   std::unique_ptr<detail::durable_parts> starting;
   std::map<std::size_t, caf::actor_addr> machines; ///< A handle would keep the store open.
@@ -170,6 +207,14 @@ struct basic_durable_cluster::state {
   std::map<std::size_t, std::function<std::optional<failure>()>> blockers;
   std::optional<failure> open_error; ///< Of the last start.
   client_actor client;
+  std::set<std::pair<std::string, std::type_index>> effect_results; ///< Of all releases.
+  std::map<std::string, effect_server> servers;
+  std::uint64_t last_id = 0;
+  action_map actions;
+  std::exception_ptr action_error;
+  caf::actor runner;
+  std::map<std::uint64_t, std::shared_ptr<void>> waits; ///< Of the requests without a response.
+  std::set<std::uint64_t> unhandled;                    ///< Those that do not wait for a read yet.
 };
 
 // -- construction -----------------------------------------------------------------------------------------------------
@@ -196,6 +241,12 @@ basic_durable_cluster::basic_durable_cluster(durable_release release, cluster_op
 }
 
 basic_durable_cluster::~basic_durable_cluster() {
+  for (auto& each : state_->servers) // neither the test's servers nor the handlers that they replace may run now
+    each.second = nullptr;
+  state_->actions.clear();
+  if (state_->runner)
+    caf::anon_send_exit(std::exchange(state_->runner, {}), caf::exit_reason::kill);
+  std::exchange(state_->waits, {}).clear();
   state_->starting.reset();
   state_->clients.clear();
   state_->machines.clear();
@@ -216,8 +267,42 @@ durable_client basic_durable_cluster::client(std::size_t number) const {
 void basic_durable_cluster::call_packed(durable_id to, detail::packed message, call_options options,
                                         std::function<void(failure_or<bytes>)> callback,
                                         detail::client_schema_ptr schema) {
-  detail::send_packed(client_accessor{client(options.node)}.batcher_, std::move(to), std::move(message),
-                      std::move(options.key), std::move(callback), std::move(schema));
+  state_->rethrow_action_error();
+  auto batcher = client_accessor{client(options.node)}.batcher_;
+  auto id = ++state_->last_id;
+  auto on_waiting = [own = state_.get(), id] { own->unhandled.erase(id); };
+  auto on_response = [own = state_.get(), id, callback = std::move(callback)](failure_or<bytes> result) {
+    own->unhandled.erase(id);
+    auto ended = own->waits.extract(id);
+    callback(std::move(result));
+  };
+  state_->unhandled.insert(id);
+  auto wait = detail::send_and_await(batcher, std::move(to), std::move(message), std::move(options.key), on_response,
+                                     {.limit = options.wait, .schema = std::move(schema), .on_waiting = on_waiting});
+  if (state_->unhandled.contains(id))
+    state_->waits.emplace(id, std::move(wait));
+}
+
+void basic_durable_cluster::serve_packed(const std::string& effect, const std::type_info& result,
+                                         effect_server server) {
+  if (!state_->effect_results.contains({effect, result}))
+    throw cluster_failure{"the effect " + effect
+                          + " has no handler with this result type; pass the options with its "
+                            "on_effect to the cluster, and name the handler's return type in script<Effect, Value>"};
+  state_->servers[effect] = std::move(server);
+}
+
+void basic_durable_cluster::run_after(std::chrono::milliseconds delay, std::function<void()> action) {
+  if (!state_->runner)
+    state_->runner = system->spawn(action_runner, &state_->actions);
+  state_->actions.emplace(++state_->last_id, [own = state_.get(), action = std::move(action)] {
+    try {
+      action();
+    } catch (...) { // it would end the runner, and never reach the test
+      own->action_error = own->action_error ? own->action_error : std::current_exception();
+    }
+  });
+  caf::anon_send(state_->runner, state_->last_id, caf::timespan{delay});
 }
 
 void basic_durable_cluster::wait_until_idle(std::chrono::seconds limit) {
@@ -225,13 +310,16 @@ void basic_durable_cluster::wait_until_idle(std::chrono::seconds limit) {
   auto quiet = 0;
   for (auto end = now() + limit; quiet < 2; run_for(poll_interval)) {
     auto found = inspect_sync(*this, count_actors{});
+    state_->rethrow_action_error();
     auto is_idle = [](const type_counts& each) { return each.outbox + each.effects == 0; };
-    quiet = found && std::ranges::all_of(found->types, is_idle) ? quiet + 1 : 0;
+    quiet = found && state_->unhandled.empty() && std::ranges::all_of(found->types, is_idle) ? quiet + 1 : 0;
     if (quiet > 0 || now() < end)
       continue;
     auto pending = counts();
     auto text = "after " + std::to_string(limit.count()) + " s, " + std::to_string(pending.outbox) + " messages and "
                 + std::to_string(pending.effects) + " effects remain";
+    if (!state_->unhandled.empty())
+      text += ", and " + std::to_string(state_->unhandled.size()) + " requests have not been handled";
     for (const auto& each : problems())
       text += "\n" + std::string{to_string(each.kind)} + " " + each.message + " of "
               + durable::describe_actor(each.actor) + ": " + each.reason;

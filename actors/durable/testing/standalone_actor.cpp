@@ -14,6 +14,15 @@ public:
     detail::packed content;
   };
 
+  struct open_call {
+    detail::packed content;
+    std::string name;
+    std::uint64_t incarnation;
+    std::optional<durable_id> callee; ///< Unset for an effect.
+    std::string row;
+    std::string id = {};
+  };
+
   implementation(detail::durable_type descriptor, std::string name)
     : app_{std::make_shared<durable::application>(durable::application{{std::move(descriptor)}})},
       rows_{*this, {type().name, std::move(name)}} {
@@ -23,19 +32,43 @@ public:
   }
 
   failure_or<bytes> run(const detail::durable_handler& handler, const bytes& payload, std::optional<durable_id> from,
-                        const detail::rejection_info& reason) {
+                        const detail::call_outcome& reason) {
     if (auto error = durable::check_size("the message " + handler.message, payload.size(), durable_message_bytes_max))
       return *error;
-    if (type().find(handler.message, handler.is_rejection) == nullptr) // the rejection of another type's message
-      type().handlers.push_back(handler);
     object_.reset();
-    auto response = invoker_.emplace(context_, rows_, record, post_commit_)
-                      .run({handler.message, payload}, std::move(from),
-                           handler.is_rejection ? std::optional{reason} : std::nullopt, nullptr);
-    if (response.code != status::success)
+    auto response =
+      invoker_.emplace(context_, rows_, record, post_commit_).run({handler.message, payload}, from, reason, nullptr);
+    if (!durable::is_applied(response))
       return failure{response.code, std::string{response.payload.view()}};
     commit();
-    return std::move(response.payload);
+    end_cancelled_effects();
+    if (handler.continuation == nullptr)
+      return std::move(response.payload);
+    auto read = decode<detail::packed>(response.payload).value();
+    auto result = run(*type().find(read.type), read.payload, from, {});
+    if (result || result.error().code == status::rejected)
+      return result;
+    return failure{status::accepted, handler.message + " has been applied, but " + result.error().message};
+  }
+
+  /// Fails where a cluster would store a dead letter.
+  failure_or<done> end_call(open_call call, detail::call_outcome outcome) {
+    std::erase_if(calls, [&](const open_call& each) { return each.row == call.row; });
+    object_.reset();
+    if (call.callee)
+      rows_.erase(call.row);
+    else
+      invoker_->remove_effect(call.row, *rows_.load<durable::effect_row>(call.row));
+    commit();
+    outcome.id = call.id;
+    const auto* handler = type().find(call.content.type, outcome.kind);
+    if (handler == nullptr && outcome.kind == detail::handler_kind::completed)
+      return done{};
+    if (handler == nullptr || call.incarnation != record.incarnation)
+      return failure{status::not_found, durable::describe_input(call.content.type, outcome.kind)
+                                          + " is a dead letter, because the actor "
+                                          + (handler == nullptr ? "has no handler for it" : "was destroyed")};
+    return decoded_response<done>(run(*handler, call.content.payload, call.callee, outcome));
   }
 
   detail::durable_type& type() {
@@ -66,6 +99,7 @@ public:
   std::map<std::string, durable::timer_row> timers;
   std::vector<output> sent;
   std::vector<output> effects;
+  std::vector<open_call> calls;
 
 private:
   [[nodiscard]] std::optional<row> get(std::string_view name) const override {
@@ -79,13 +113,35 @@ private:
         return;
   }
 
+  void end_cancelled_effects() {
+    while (!cancelled_.empty()) {
+      auto next = cancelled_.extract(cancelled_.begin());
+      auto call = *std::ranges::find(calls, next.key(), &open_call::row);
+      if (auto result = end_call(call, next.mapped()); !result)
+        throw cluster_failure{"after the cancellation of the effect \"" + call.name + "\": " + result.error().message};
+    }
+  }
+
+  void record_effect(const std::string& name, const durable::effect_row& effect) {
+    if (!stored_.contains(name)) {
+      calls.push_back({effect.effect, effect.name, effect.incarnation, std::nullopt, name, effect.id});
+      if (!effect.outcome)
+        effects.push_back({rows_.actor(), effect.effect});
+    }
+    if (effect.outcome)
+      cancelled_.emplace(name, *effect.outcome);
+  }
+
   void commit() {
-    std::map<std::uint64_t, output> posted; // in sending order, whereas the rows are sorted by receiver
+    std::map<std::uint64_t, std::pair<output, std::uint64_t>>
+      posted; // in sending order, whereas the rows are sorted by receiver
     for (auto& change : rows_.take_changes()) {
       auto name = *durable::parse_name(change.name);
       if (name.kind == durable::row_kind::outbox) {
         auto next = durable::decode_row<durable::envelope>(change.name, *change.value);
-        posted.emplace(next.position.number, output{name.peer(), std::move(next.message)});
+        posted.emplace(next.position.number, std::pair{output{name.peer(), std::move(next.message)}, next.ask});
+      } else if (name.kind == durable::row_kind::effect && change.value) {
+        record_effect(change.name, durable::decode_row<durable::effect_row>(change.name, *change.value));
       } else if (name.kind == durable::row_kind::timer) {
         auto timer = name.suffix.substr(sizeof record.incarnation);
         timers.erase(timer);
@@ -96,10 +152,15 @@ private:
       if (change.value)
         stored_.emplace(change.name, *std::move(change.value));
     }
-    for (auto& each : posted)
-      sent.push_back(std::move(each.second));
-    for (auto& each : std::exchange(post_commit_, {}).effects)
-      effects.push_back({rows_.actor(), std::move(each.second.effect)});
+    for (auto& each : posted) {
+      auto& [message, ask] = each.second;
+      if (ask != 0)
+        calls.push_back(
+          {message.content, message.to.name, incarnation_, message.to, rows_.ask_row_name(incarnation_, ask)});
+      sent.push_back(std::move(message));
+    }
+    post_commit_ = {};
+    incarnation_ = record.incarnation;
     if (!record.state) // `destroy` leaves all but a few to a garbage row
       timers.clear();
   }
@@ -114,6 +175,8 @@ private:
                                  .uncertainty = [] { return std::chrono::milliseconds{0}; },
                                  .is_standalone = true};
   std::map<std::string, bytes, std::less<>> stored_;
+  std::map<std::string, detail::call_outcome> cancelled_; ///< By row.
+  std::uint64_t incarnation_ = 0;                         ///< As of the last commit.
   durable::actor_rows rows_;
   durable::post_commit_actions post_commit_;
   std::optional<durable::handler_invoker> invoker_;
@@ -142,9 +205,14 @@ void basic_standalone_actor::run_for(std::chrono::milliseconds time) {
     firings = fired.due == now() ? firings + 1 : 0;
     if (firings > firings_max)
       throw cluster_failure{"the timer \"" + name + "\" fires endlessly, and no time passes: give it a delay"};
-    own_->timers.erase(next);
+    if (fired.period.count() > 0)
+      next->second.due += fired.period;
+    else
+      own_->timers.erase(next);
     own_->advance(fired.due);
-    if (auto response = run(handler_of(fired.message.type.c_str()), fired.message.payload, {}); !response)
+    auto handler = handler_of(fired.message.type.c_str());
+    handler.continuation = nullptr; // nobody awaits the result
+    if (auto response = run(handler, fired.message.payload, {}); !response)
       throw cluster_failure{"the timer \"" + name + "\" has failed: " + response.error().message};
   }
   own_->advance(end);
@@ -162,12 +230,29 @@ bool basic_standalone_actor::exists() const noexcept {
 }
 
 failure_or<bytes> basic_standalone_actor::run(const detail::durable_handler& handler, const bytes& payload,
-                                              std::optional<durable_id> sender, const detail::rejection_info& reason) {
+                                              std::optional<durable_id> sender, const detail::call_outcome& reason) {
   return own_->run(handler, payload, std::move(sender), reason);
 }
 
 const detail::durable_handler& basic_standalone_actor::handler_of(const char* message) const {
   return *own_->type().find(message); // the compiler and `set_timer` have checked it
+}
+
+std::vector<pending_call<bytes>> basic_standalone_actor::calls_of(const char* message) const {
+  std::vector<pending_call<bytes>> found;
+  for (const auto& each : own_->calls)
+    if (each.content.type == message)
+      found.push_back({each.name, each.content.payload, each.id});
+  return found;
+}
+
+failure_or<done> basic_standalone_actor::end_call(const char* message, std::string_view name,
+                                                  detail::call_outcome outcome) {
+  for (const auto& each : own_->calls)
+    if (each.content.type == message && (name.empty() || each.name == name))
+      return own_->end_call(each, std::move(outcome));
+  throw cluster_failure{std::string{"no ask or effect "} + message + (name.empty() ? "" : " named ") + std::string{name}
+                        + " is pending, and a call has only one outcome; see pending_calls"};
 }
 
 const detail::durable_object& basic_standalone_actor::object() {

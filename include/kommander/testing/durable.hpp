@@ -17,6 +17,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -69,10 +70,93 @@ durable_release release_of(durable_options options = {}) {
 struct call_options {
   std::optional<std::string> key = {}; ///< Idempotency key.
   std::size_t node = 0;                ///< Running node to send from, or 0 for a client that outlives all nodes.
+  /// How long a read or workflow may wait for its result; see `durable_client::with_wait`. Default: the request timeout.
+  std::optional<std::chrono::milliseconds> wait = {};
+};
+
+/// Scripts the attempts of one effect type, across all actors and nodes. Each attempt takes the next step, and the last step
+/// repeats until more are added. Without a step, attempts hang. Delays are in virtual time. Copies share their state.
+template <class Effect, class Value = done>
+class effect_script {
+public:
+  /// A call that the effect's handler would have received.
+  struct attempt {
+    Effect effect;                  ///< What the actor has emitted.
+    effect_info info;               ///< Its id, actor and failures so far.
+    std::chrono::milliseconds time; ///< The cluster's `now()` when the attempt started.
+  };
+
+  /// Adds a step that returns `value`. With a `delay` beyond the policy's timeout, it is a late response.
+  effect_script& complete(const Value& value = {}, std::chrono::milliseconds delay = {}) {
+    if constexpr (std::is_same_v<Value, done>)
+      return static_cast<void>(value), add({bytes{}, delay});
+    else
+      return add({detail::encode_trimmed(value), delay});
+  }
+
+  /// Adds a step that throws a `rejection`.
+  effect_script& reject(std::string reason, std::chrono::milliseconds delay = {}) {
+    return add({failure{status::rejected, std::move(reason)}, delay});
+  }
+
+  /// Adds a step that throws another exception, so that the policy decides whether to retry.
+  effect_script& fail(std::string reason, std::chrono::milliseconds delay = {}) {
+    return add({failure{status::errored, std::move(reason)}, delay});
+  }
+
+  /// Adds a step that never responds.
+  effect_script& hang() {
+    return add({});
+  }
+
+  /// Returns all attempts so far, oldest first.
+  [[nodiscard]] const std::vector<attempt>& attempts() const noexcept {
+    return state_->attempts;
+  }
+
+private:
+  friend class basic_durable_cluster;
+
+  struct step {
+    std::optional<failure_or<bytes>> result;
+    std::chrono::milliseconds delay;
+  };
+
+  struct state {
+    std::vector<attempt> attempts;
+    std::deque<step> steps;
+    step current = {};
+  };
+
+  effect_script() = default;
+
+  effect_script& add(step next) {
+    state_->steps.push_back(std::move(next));
+    return *this;
+  }
+
+  step take_step(attempt next) const {
+    state_->attempts.push_back(std::move(next));
+    if (!state_->steps.empty()) {
+      state_->current = std::move(state_->steps.front());
+      state_->steps.pop_front();
+    }
+    return state_->current;
+  }
+
+  std::shared_ptr<state> state_ = std::make_shared<state>();
+};
+
+/// What a watch has received so far.
+template <class Value>
+struct watched {
+  std::vector<Value> values;    ///< The results, oldest first.
+  std::optional<failure> error; ///< Why the watch has ended, if it has.
+  durable_watch handle;         ///< Reset it to cancel the watch.
 };
 
 /// A `cluster` that hosts durable actors, with each node's store in a temporary directory. Handlers and effects run on
-/// the test's thread and must not block. Drop all clients and handles before destroying the cluster.
+/// the test's thread and must not block. Drop all clients, handles and watches before destroying the cluster.
 class basic_durable_cluster : public cluster {
 public:
   /// Starts all nodes with this release. Throws if a node cannot start.
@@ -109,6 +193,39 @@ public:
   /// Returns a client for test actors in `system`: that of node `number`, or for 0 one that outlives all nodes.
   [[nodiscard]] durable_client client(std::size_t number = 0) const;
 
+  /// Watches a read through `client(number)`, and records its results while the cluster runs.
+  template <class T, class Read, class Value = response_to_message<T, Read>>
+  [[nodiscard]] std::shared_ptr<watched<Value>> watch(std::string_view name, const Read& read, std::size_t number = 0) {
+    auto seen = std::make_shared<watched<Value>>();
+    seen->handle = client(number).template watch<T>(name, read, [to = seen.get()](failure_or<Value> next) {
+      next ? to->values.push_back(std::move(next).value()) : void(to->error = next.error());
+    });
+    return seen;
+  }
+
+  // -- effects --------------------------------------------------------------------------------------------------------
+
+  /// Replaces the application's handler of `Effect` by a script, but keeps its policy. `Value` is the handler's return type.
+  /// Throws if no release has such a handler.
+  template <class Effect, class Value = done>
+  effect_script<Effect, Value> script() {
+    effect_script<Effect, Value> steps;
+    serve_packed(detail::name_of<Effect>(), std::is_same_v<Value, done> ? typeid(void) : typeid(Value),
+                 [this, steps](const bytes& payload, const effect_info& info, detail::effect_callback respond) {
+                   auto next = steps.take_step({detail::value_or_throw(decode<Effect>(payload)), info, now()});
+                   if (next.result)
+                     run_after(next.delay, [respond, next] { respond(*next.result); });
+                 });
+    return steps;
+  }
+
+  /// Receives an encoded effect, and calls `respond` now, later or never.
+  using effect_server =
+    std::function<void(const bytes& payload, const effect_info& info, detail::effect_callback respond)>;
+
+  /// Like `script`, but passes each attempt of the effect with this type name to `server`.
+  void serve_packed(const std::string& effect, const std::type_info& result, effect_server server);
+
   // -- time -----------------------------------------------------------------------------------------------------------
 
   /// Runs the cluster for this much virtual time.
@@ -116,8 +233,11 @@ public:
     scheduler.run_for(time);
   }
 
-  /// Runs until all messages between actors are handled and all effects are confirmed, ignoring timers. After `limit`
-  /// of virtual time, throws with a list of the problems.
+  /// Calls `action` once the cluster has run for `delay`. It may use `call_async`, but must not wait or throw.
+  void run_after(std::chrono::milliseconds delay, std::function<void()> action);
+
+  /// Runs until all requests have been handled, all messages and outcomes delivered, and all effects have ended. It ignores
+  /// timers and whatever waits for a read. After `limit` of virtual time, throws with a list of the problems.
   void wait_until_idle(std::chrono::seconds limit = std::chrono::minutes{2});
 
   // -- nodes ----------------------------------------------------------------------------------------------------------
@@ -199,7 +319,7 @@ protected:
 private:
   struct state;
 
-  static constexpr std::chrono::hours call_timeout{2};
+  static constexpr std::chrono::hours call_timeout{26}; // beyond the longest wait
 
   basic_durable_cluster(std::shared_ptr<state> own, cluster_options options);
 
@@ -226,6 +346,14 @@ struct sent_message {
   Message message; ///< Content of the message.
 };
 
+/// An ask or effect that has no outcome yet.
+template <class Message>
+struct pending_call {
+  std::string name; ///< Name of the asked actor, or of the effect if it has one.
+  Message message;  ///< The message or effect.
+  std::string id;   ///< The `effect_info::id`. Empty for an ask.
+};
+
 /// The type-erased base of `standalone_actor`.
 class basic_standalone_actor {
 public:
@@ -239,7 +367,7 @@ public:
   /// Returns the time that handlers see. It starts on 1 January 2030 and advances only in `run_for`.
   [[nodiscard]] std::chrono::milliseconds now() const noexcept;
 
-  /// Advances time and fires timers as they come due. If a timer's handler fails, drops that timer and throws.
+  /// Advances time and fires timers as they come due. If a timer's handler fails, drops that tick and throws.
   void run_for(std::chrono::milliseconds time);
 
   /// Returns the timers by name, each with the time until it fires.
@@ -254,10 +382,16 @@ protected:
 
   /// Runs a handler and returns its encoded response. `reason` is for `rejected` handlers.
   failure_or<bytes> run(const detail::durable_handler& handler, const bytes& payload, std::optional<durable_id> sender,
-                        const detail::rejection_info& reason = {});
+                        const detail::call_outcome& reason = {});
 
   /// Returns the handler for this message type name.
   [[nodiscard]] const detail::durable_handler& handler_of(const char* message) const;
+
+  /// Returns the pending asks and effects with this type name.
+  [[nodiscard]] std::vector<pending_call<bytes>> calls_of(const char* message) const;
+
+  /// Ends the oldest of these, or the oldest with this `name`, and runs the outcome's handler.
+  failure_or<done> end_call(const char* message, std::string_view name, detail::call_outcome outcome);
 
   /// Returns the object with its current state.
   [[nodiscard]] const detail::durable_object& object();
@@ -283,7 +417,9 @@ public:
   explicit standalone_actor(std::string name = "test")
     : basic_standalone_actor{detail::describe_all<T>().at(0), std::move(name)} {}
 
-  /// Runs a message's handler, with `sender` for `context::sender` and `reply`. Fails as a real handle would.
+  /// Runs a message's handler, with `sender` for `context::sender` and `reply`. Fails as a real handle would, but never
+  /// waits: a read without a result gives `not_yet`, and an unfinished workflow `accepted`. An effect that a handler cancels ends
+  /// as `unknown` right after it; if that would leave a dead letter, this throws.
   template <class Message, class Response = response_to_message<T, Message>>
   call_result<Response> call(const Message& message, std::optional<durable_id> sender = {}) {
     if constexpr (detail::check_message<T, Message>())
@@ -293,14 +429,53 @@ public:
       return failure_or<Response>{failure{}};
   }
 
-  /// Runs the handler of `rejected<Message>`, as if `receiver` had rejected the message.
+  /// Runs the handler of `rejected<Message>`, as if `receiver` had rejected a message from `context::send`.
   template <class Message>
   call_result<done> reject(durable_id receiver, const Message& message, const std::string& reason,
                            bool is_bug = false) {
     static_assert(detail::handles<T, rejected<Message>>, "the actor has no handler on(const rejected<Message>&)");
-    detail::durable_handler handler{detail::name_of<Message>(), true, detail::reads<T, rejected<Message>>,
-                                    detail::object_of<T>::template run_rejection<Message>};
-    return decoded_response<done>(run(handler, encode(message), std::move(receiver), {reason, is_bug}));
+    detail::durable_handler handler{detail::name_of<Message>(), detail::handler_kind::rejected,
+                                    detail::reads<T, rejected<Message>>,
+                                    detail::object_of<T>::template run_outcome<rejected<Message>>};
+    return decoded_response<done>(
+      run(handler, encode(message), std::move(receiver), {detail::handler_kind::rejected, reason, is_bug}));
+  }
+
+  /// Returns the asks and effects of this type that have no outcome yet, oldest first.
+  template <class Message>
+  [[nodiscard]] std::vector<pending_call<Message>> pending_calls() const {
+    std::vector<pending_call<Message>> found;
+    for (const auto& each : calls_of(detail::name_of<Message>()))
+      found.push_back({each.name, detail::value_or_throw(decode<Message>(each.message)), each.id});
+    return found;
+  }
+
+  /// Ends the oldest pending call of this type, or the oldest with this `pending_call::name`, with `completed`. Throws if
+  /// there is none. Fails if a cluster would store a dead letter, for example because the outcome's handler throws.
+  template <class Message, class Value = done>
+  call_result<done> complete(const Value& value = {}, std::string_view name = {}) {
+    detail::call_outcome outcome{detail::handler_kind::completed};
+    detail::for_each_outcome<T>([&]<class Outcome>(std::type_identity<Outcome>) {
+      using expected = typename detail::outcome_traits<Outcome>::value;
+      if constexpr (std::is_same_v<Outcome, completed<Message, expected>> && !std::is_void_v<expected>) {
+        static_assert(std::is_convertible_v<const Value&, expected>,
+                      "pass the Value that the actor's on(const completed<Message, Value>&) takes");
+        outcome.value = detail::encode_trimmed(static_cast<expected>(value));
+      }
+    });
+    return end_call(detail::name_of<Message>(), name, std::move(outcome));
+  }
+
+  /// Like `complete`, but ends the call with `rejected`.
+  template <class Message>
+  call_result<done> reject(std::string reason, std::string_view name = {}) {
+    return end_call(detail::name_of<Message>(), name, {detail::handler_kind::rejected, std::move(reason)});
+  }
+
+  /// Like `complete`, but ends the call with `unknown`, as if an effect had used up its attempts.
+  template <class Message>
+  call_result<done> give_up(std::string_view name = {}) {
+    return end_call(detail::name_of<Message>(), name, {detail::handler_kind::unknown, "the test has given up"});
   }
 
   /// Returns the object, including readable tables. Valid until the next handler runs.
@@ -308,7 +483,7 @@ public:
     return static_cast<const detail::object_of<T>&>(object()).stored.object;
   }
 
-  /// Removes and returns the sent messages of this type, oldest first.
+  /// Removes and returns the sent and asked messages of this type, oldest first.
   template <class Message>
   std::vector<sent_message<Message>> sent() {
     std::vector<sent_message<Message>> found;
@@ -317,7 +492,7 @@ public:
     return found;
   }
 
-  /// Removes and returns the effects of this type, oldest first.
+  /// Removes and returns the effects of this type, oldest first. They remain in `pending_calls`.
   template <class Effect>
   std::vector<Effect> emitted() {
     std::vector<Effect> found;

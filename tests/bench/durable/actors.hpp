@@ -40,6 +40,9 @@ KOMMANDER_FIELDS(remind)
 struct get_statement {};
 KOMMANDER_FIELDS(get_statement)
 
+struct await_deposit {};
+KOMMANDER_FIELDS(await_deposit)
+
 struct statement {
   std::int64_t deposited = 0, sent = 0, received = 0;
 };
@@ -71,12 +74,16 @@ struct account {
     return deposited;
   }
 
+  std::int64_t on(const await_deposit&) const {
+    return deposited > 0 ? deposited : throw not_yet{};
+  }
+
   statement on(const get_statement&) const {
     return {deposited, sent, received};
   }
 };
 KOMMANDER_FIELDS(account, deposited, sent, received)
-KOMMANDER_DURABLE(account, deposit, slow_deposit, transfer, credit, remind, get_statement)
+KOMMANDER_DURABLE(account, deposit, slow_deposit, transfer, credit, remind, await_deposit, get_statement)
 
 inline std::string account_name(std::uint64_t number) {
   return "account" + std::to_string(number);
@@ -151,5 +158,52 @@ struct probe {
 };
 KOMMANDER_FIELDS(probe, due, samples)
 KOMMANDER_DURABLE(probe, start_ticks, timer_tick, baton, get_delays)
+
+// -- effects ----------------------------------------------------------------------------------------------------------
+
+inline constexpr auto lookup_time = 500ms;
+inline constexpr std::size_t lookup_concurrency = 1000;
+
+/// An effect that repeats until `to`, and counts from `from`. Its result is its service's peak of calls in flight.
+struct lookup {
+  std::int64_t from = 0, to = 0;
+};
+KOMMANDER_FIELDS(lookup, from, to)
+
+struct await_lookups {};
+KOMMANDER_FIELDS(await_lookups)
+
+struct lookup_totals {
+  std::uint64_t pending = 0, counted = 0, peak = 0;
+};
+KOMMANDER_FIELDS(lookup_totals, pending, counted, peak)
+
+struct crawler {
+  lookup_totals totals;
+
+  /// The second effect waits at the executor, and takes the place of one whose result is being committed.
+  std::uint64_t on(const lookup& first, context& here) {
+    for (; totals.pending < 2; ++totals.pending)
+      here.emit(first);
+    return totals.pending;
+  }
+
+  void on(const completed<lookup, std::uint64_t>& last, context& here) {
+    const auto now = now_microseconds();
+    totals.peak = std::max(totals.peak, last.value);
+    totals.counted += now >= last.message.from && now < last.message.to ? 1 : 0;
+    now < last.message.to ? here.emit(last.message) : void(--totals.pending);
+  }
+
+  void on(const rejected<lookup>&) {
+    --totals.pending;
+  }
+
+  lookup_totals on(const await_lookups&) const {
+    return totals.pending == 0 ? totals : throw not_yet{};
+  }
+};
+KOMMANDER_FIELDS(crawler, totals)
+KOMMANDER_DURABLE(crawler, lookup, await_lookups)
 
 } // namespace kommander::bench::bank

@@ -4,6 +4,7 @@
 
 #include <caf/io/all.hpp>
 #include <cstdio>
+#include <deque>
 #include <filesystem>
 
 #include "kommander/testing/durable.hpp"
@@ -17,6 +18,23 @@ namespace {
 constexpr const char* node_host = "127.0.0.1";
 constexpr const char* relay_host = "127.0.0.2";
 
+using lookup_actor = cafx::typed<std::uint64_t(lookup, effect_info), void(timer_tick)>;
+
+/// Stands in for an asynchronous client of a slow service.
+lookup_actor::behavior_type lookup_service(lookup_actor::pointer self) {
+  auto open = std::make_shared<std::deque<caf::typed_response_promise<std::uint64_t>>>();
+  auto peak = std::make_shared<std::uint64_t>();
+  return {[=](const lookup&, const effect_info&) -> caf::result<std::uint64_t> {
+            self->delayed_send(self, lookup_time, timer_tick{});
+            *peak = std::max<std::uint64_t>(*peak, open->size() + 1);
+            return open->emplace_back(self->make_response_promise<std::uint64_t>());
+          },
+          [=](const timer_tick&) {
+            open->front().deliver(*peak);
+            open->pop_front();
+          }};
+}
+
 durable_node start_accounts(caf::actor_system& system, raft_config config, const bench_options& options) {
   config.node_id = 0; // the names in `initial_members` give the ids
   config.data_dir = options.directory + "/node" + std::to_string(options.node);
@@ -27,7 +45,9 @@ durable_node start_accounts(caf::actor_system& system, raft_config config, const
     config.initial_members += (i > 0 ? ",node" : "node") + std::to_string(i + 1) + "@" + config.advertised_host + ":"
                               + std::to_string(options.ports[i]);
   durable_options settings{.key_retention = 10s}; // so that keys expire within a run
-  return spawn_durable<account, probe>(system, std::move(config), settings.offer_http<account, deposit>()).value();
+  settings.on_effect<lookup>(system.spawn(lookup_service), {.concurrency = lookup_concurrency});
+  return spawn_durable<account, crawler, probe>(system, std::move(config), settings.offer_http<account, deposit>())
+    .value();
 }
 
 } // namespace

@@ -33,6 +33,7 @@ struct durable_row {
   double warm_up_seconds = past_expiry_seconds;
   double seconds = 10;
   bool by_default = true;
+  void (*print)(const bench_options&) = nullptr; ///< Replaces `measure` in a row with fields of its own.
 };
 
 const std::vector<durable_row>& durable_rows() {
@@ -67,8 +68,15 @@ const std::vector<durable_row>& durable_rows() {
      .partitions = 1,
      .seconds = 600,
      .by_default = false},
-    {.name = "idle", .measure = nullptr, .seconds = 3, .by_default = false},
-    {.name = "many", .measure = nullptr, .actors = UINT64_MAX, .by_default = false},
+    {.name = "idle", .seconds = 3, .by_default = false, .print = measure_idle_actors},
+    {.name = "many", .actors = UINT64_MAX, .by_default = false, .print = measure_size},
+    {.name = "waits", .seconds = 30, .by_default = false, .print = measure_waits},
+    {.name = "effects",
+     .actors = lookup_concurrency,
+     .partitions = 1,
+     .warm_up_seconds = 3,
+     .by_default = false,
+     .print = measure_effects},
   };
   return all;
 }
@@ -247,8 +255,8 @@ void run_row(const durable_row& row, const bench_options& options) {
   const auto with_postgres = options.postgres != "skip" && row.script != nullptr && !find_postgres().empty();
   if (!with_own && !with_postgres)
     return;
-  if (row.measure == nullptr)
-    return row.name == "many" ? measure_size(options) : measure_idle_actors(options);
+  if (row.print != nullptr)
+    return row.print(options);
   json_line line;
   line.add("bench", "durable")
     .add("row", row.name)

@@ -1,7 +1,6 @@
 #include "tests/unit/durable/bank_run.hpp"
 
 #include <fstream>
-#include <random>
 #include <set>
 
 #include "actors/caf/copy_messages.hpp"
@@ -9,7 +8,7 @@
 #include "tests/support/linearizability/checker.hpp"
 #include "tests/support/temporary_directory.hpp"
 #include "tests/unit/durable/bank_actors.hpp"
-#include "tests/unit/durable/inspected_cluster.hpp"
+#include "tests/unit/durable/faulty_cluster.hpp"
 
 namespace durable_test::bank {
 
@@ -21,11 +20,6 @@ constexpr std::size_t accounts = 4;
 
 /// Longer than any retry of a request with a key, but shorter than the large jumps of the clock.
 constexpr auto key_retention = 35s;
-
-void expect(bool condition, const std::string& otherwise) {
-  if (!condition)
-    throw testing::cluster_failure{otherwise};
-}
 
 /// One attempt of a request, as its sender sees it.
 struct attempt {
@@ -146,12 +140,10 @@ private:
 
 // -- the bank ---------------------------------------------------------------------------------------------------------
 
-class bank_cluster : public observations, public inspected_cluster {
+class bank_cluster : public observations, public faulty_cluster {
 public:
   bank_cluster(testing::cluster_options options, millis timeout, bank_stats& run_stats)
-    : inspected_cluster{release(timeout), options},
-      sum{run_stats},
-      random_{options.seed} {
+    : faulty_cluster{release(timeout), options, run_stats} {
     for (std::size_t i = 0; i < accounts; ++i)
       names.push_back("account" + std::to_string(draw(250) * accounts + i));
     virtual_now = [this] { return now(); };
@@ -159,52 +151,10 @@ public:
     present = this;
   }
 
-  std::uint64_t draw(std::uint64_t below) {
-    return random_() % below;
-  }
-
-  template <class T>
-  T any_of(const std::vector<T>& all) {
-    return all.at(draw(all.size()));
-  }
-
-  /// Sends requests, with pauses of up to `pause`. No time passes if it is 0.
-  void load(int requests, millis pause) {
-    for (; requests > 0; --requests) {
-      send_request();
-      if (pause > 0ms && draw(3) != 0)
-        run_for(1ms * draw(static_cast<std::uint64_t>(pause.count())));
-    }
-  }
-
-  void start_node(std::size_t number) {
-    must(start(number));
-    ++starts_[number];
-  }
-
-  void advance_clock(std::size_t number, millis by) {
-    auto clock = must(call(number, get_clock{}));
-    auto later = clock.now();
-    later.time += static_cast<std::uint64_t>(by.count()) << hlc_timestamp::counter_bits;
-    must(detail::follow_peer_clock(clock, later));
-    has_jumped = true;
-  }
-
   /// Runs until no message, timer and effect remains, and returns the books.
   std::vector<books> close_books() {
     wait_until([this] { return open == 0; }, "each request ends");
-    leader_of(system_partition);
-    run_for(2s); // a merge that has waited for this leader must be in the map before it counts as settled
-    auto is_settled = [this] {
-      auto known = map();
-      return std::ranges::all_of(known.operations, [](const auto& each) { return is_over(each.phase); })
-             && std::ranges::all_of(known.partitions, [](const auto& each) {
-                  return each.state == partition_state::removed || each.placement.phase == placement_phase::settled;
-                });
-    };
-    wait_until(is_settled, "each split, merge and move ends", 3min);
-    for (const auto& each : owners())
-      leader_of(each.id);
+    await_partitions();
     wait_until_idle();
     for (auto end = now() + 1min; counts().timers != 0; run_for(1s))
       expect(now() < end, "a timer does not fire");
@@ -221,9 +171,6 @@ public:
   }
 
   std::vector<std::string> names;
-  bank_stats& sum;
-  bool has_jumped = false; ///< True if a log clock has jumped.
-  bool jumps_far = false;  ///< True if the clock may jump beyond the retention of keys.
 
 private:
   static inline bank_cluster* present = nullptr;
@@ -256,12 +203,18 @@ private:
     return {draw(accounts), content, is_read, !is_read && draw(4) == 0, 0, now()};
   }
 
-  void send_request() {
-    auto running = up();
-    running.push_back(0);
-    auto through = any_of(running);
+  durable_id any_actor() override {
+    return testing::id_of_actor<account>(any_of(names));
+  }
+
+  std::string suspended_type() override {
+    return "account";
+  }
+
+  void send_request() override {
+    auto through = any_client();
     auto& next = attempts.emplace_back(next_attempt());
-    next.gateway = starts_[through] * 100 + through;
+    next.gateway = starts[through] * 100 + through;
     next.invoked = ++moment;
     ++open;
     auto ended = [seen = static_cast<observations*>(this), at = attempts.size() - 1](const failure_or<bytes>& found) {
@@ -275,9 +228,6 @@ private:
                 next.is_read ? detail::pack(last_order{}) : detail::pack(next.content),
                 {next.has_key ? std::optional{std::to_string(next.content.id)} : std::nullopt, through}, ended);
   }
-
-  std::mt19937_64 random_;
-  std::map<std::size_t, std::uint64_t> starts_;
 };
 
 // -- faults -----------------------------------------------------------------------------------------------------------
@@ -290,83 +240,13 @@ public:
   }
 
   void run(bool has_operator = false) {
-    for (auto round = 0; round < 7; ++round) {
-      network->set_faults(draw(3) == 0 ? network_faults{0, 0, 0, 1ms, 5ms} : network_faults{0.02, 0.1, 0.1, 0ms, 30ms});
-      load(3, 30ms);
-      if (draw(2) == 0)
-        change_cluster();
-      load(3, 30ms);
-      if (has_operator)
-        operate();
-      break_something();
-      load(4, 400ms); // a former leader must not respond to these
-      resolve(draw(3) != 0);
-    }
-    network->set_faults({});
-    resolve(true);
+    run_faults(7, has_operator);
     if (has_operator)
       finish_operating();
     check();
   }
 
 private:
-  static testing::cluster_options options_of(std::uint64_t seed) {
-    auto adjust = [seed](raft_config& config) {
-      config.proposal_timeout = seed % 3 == 0 ? 300ms : 1500ms;
-      config.learner_promotion_stable_window = 200ms;
-      if (seed % 5 < 2) { // replicas that lag need snapshots
-        config.compact_every_operations = 20;
-        config.log_tail_grace = 100ms;
-      }
-    };
-    return {.partitions = seed % 7 == 0 ? 1U : 2U, .seed = seed, .adjust = adjust};
-  }
-
-  /// Returns the leader of an account according to some node, or else any running node.
-  std::size_t likely_leader(partition_id partition) {
-    auto known = call(any_of(up()), get_leader{partition});
-    return known && known->leader.id && is_up(known->leader.id) ? std::size_t{testing::node_number{known->leader.id}}
-                                                                : any_of(up());
-  }
-
-  durable_id any_account() {
-    return testing::id_of_actor<account>(any_of(names));
-  }
-
-  /// Does not wait for the change, and ignores its rejection.
-  void change_cluster() {
-    auto all = owners();
-    if (all.empty())
-      return;
-    auto key_hash = key_hash_of(any_account());
-    auto at = draw(all.size());
-    change_partitions request = split_partition{all[at].id};
-    for (const auto& each : all)
-      if (each.range.contains(key_hash) && each.range.first != key_hash)
-        request = split_partition{each.id, key_hash};
-    if (auto choice = draw(8); choice == 0) {
-      request = set_replication_factor(static_cast<std::uint32_t>(2 + draw(2)));
-      if (nodes_ == 3 && draw(2) == 0)
-        start_node(nodes_ = add_node());
-    } else if (all.size() > 1 && (choice < 4 || all.size() > 3)) {
-      at = draw(all.size() - 1);
-      auto side = draw(2);
-      request = merge_partitions{all[at + side].id, all[at + 1 - side].id};
-    }
-    ask<change_result>(node(any_of(up())), request);
-  }
-
-  /// Waits for nothing, so that these requests meet running batches and the next fault.
-  void operate() {
-    for (auto kind : {repair_kind::suspend, repair_kind::resume, repair_kind::resume}) {
-      load(2, 0ms);
-      ask<repair_result>(client().inspector(),
-                         repair_actor{draw(6) == 0 ? durable_id{"account", ""} : any_account(), kind});
-    }
-    if (draw(3) == 0)
-      ask<operation_result>(node(any_of(up())), erase_deleted{10s});
-  }
-
   /// Ends with a power failure after an erasure, when the logs can no longer make up for the stores.
   void finish_operating() {
     run_for(15s); // beyond the timeouts of earlier requests
@@ -380,51 +260,6 @@ private:
     cut_all_power();
     leader_of(system_partition);
     has_repair_rows_ = true;
-  }
-
-  void break_something() {
-    auto all = owners();
-    auto partition = all.empty() ? partition_id{1} : any_of(all).id;
-    auto victim = draw(4) != 0 ? likely_leader(partition) : any_of(up());
-    auto may_end = up().size() > 2;
-    load(2, 4ms); // the fault meets pending write sets
-    switch (draw(11)) {
-      case 0: return may_end ? crash(victim) : void();
-      case 1: return may_end ? cut_power(victim) : void();
-      case 2: return isolate(victim);
-      case 3: return silence(victim);
-      case 4: return cut(any_of(up()), victim);
-      case 5: ask<operation_result>(node(victim), transfer_leadership{partition, raft_id{any_of(up())}}); return;
-      case 6: return advance_clock(victim, 1ms * draw(jumps_far ? 100'000 : 2000));
-      case 7: return lose<node_response>();
-      case 8: return lose<append_request>();
-      case 9: return stall_and_crash_hosts();
-      default: return draw(3) == 0 ? cut_all_power() : lose<node_call>();
-    }
-  }
-
-  void stall_and_crash_hosts() {
-    lose<append_request>();
-    for (auto i = 0; i < 3; ++i) {
-      load(2, 10ms);
-      load(2, 0ms);
-      sum["hosts crashed"] += crash_host(20ms) ? 1 : 0;
-    }
-  }
-
-  void cut_all_power() {
-    for (auto number : up())
-      cut_power(number);
-    resolve(true);
-  }
-
-  void resolve(bool wholly) {
-    lose<>();
-    if (wholly || draw(2) == 0)
-      heal();
-    for (std::size_t number = 1; wholly && number <= nodes_; ++number)
-      if (!is_up(number))
-        start_node(number), ++sum["restarts"];
   }
 
   void check() {
@@ -444,15 +279,9 @@ private:
             : each.code == status::suspended                  ? "suspended requests"
             : outcome(each.code) == proposal_outcome::unknown ? "unknown outcomes"
                                                               : "other errors"];
-    auto known = map();
-    for (const auto& each : known.operations)
-      sum[std::string{to_string(each.kind)} + "s"] += each.phase == operation_phase::done ? 1 : 0;
-    for (const auto& each : owners())
-      sum["partitions with moved replicas"] += each.placement.is_placed() ? 1 : 0;
-    sum["joins"] += known.roster.members.size() - 3;
+    count_changes();
   }
 
-  std::size_t nodes_ = 3;
   bool has_repair_rows_ = false;
 };
 

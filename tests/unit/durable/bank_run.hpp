@@ -1,4 +1,4 @@
-/// A bank of durable actors under random faults. A run throws `cluster_failure` if a promise of durable actors is broken.
+/// A bank and a shop under random faults. A run throws `cluster_failure` if a promise of durable actors is broken.
 #pragma once
 
 #include <cstdint>
@@ -18,5 +18,8 @@ void run_bank_with_operator(std::uint64_t seed, bank_stats& sum);
 
 /// A backup under load with skewed clocks. Then the checks in a cluster that is restored from it.
 void run_bank_backup(std::uint64_t seed, bank_stats& sum);
+
+/// Workflows, effects, waits and watches under the same faults. Then the orders must agree with the provider's books.
+void run_orders(std::uint64_t seed, bank_stats& sum);
 
 } // namespace durable_test

@@ -1,4 +1,4 @@
-/// The bank of bank_run.hpp finds each bug of durable.bugs. This program has copies of the host and the store with these bugs.
+/// The runs of bank_run.hpp find each bug of durable.bugs. This program has copies of the host and the store with these bugs.
 #define CAF_SUITE durable_bugs
 
 #include "tests/unit/durable/bank_run.hpp"
@@ -53,6 +53,16 @@ CAF_TEST(the bank finds a timer that has not moved) {
 
 CAF_TEST(a backup finds a message with an earlier time than its cause) {
   CAF_CHECK_NOT_EQUAL(first_complaint("effect-before-its-cause", 100, durable_test::run_bank_backup), "");
+}
+
+CAF_TEST(the orders find bugs in effects and waits) {
+  auto finds = [](const char* bug, const char* words) {
+    return first_complaint(bug, 40, durable_test::run_orders).find(words) != std::string::npos;
+  };
+  CAF_CHECK(finds("used-up-attempts-reject", "but the provider holds"));
+  CAF_CHECK(finds("waiting-ask-not-rechecked", "has no outcome"));
+  CAF_CHECK(finds("ordered-effect-starts-early", "before its predecessor"));
+  CAF_CHECK_NOT_EQUAL(first_complaint("lost-wakeup", 200, durable_test::run_orders), "");
 }
 
 /// It also shows that the copies are sound without a bug.

@@ -8,6 +8,7 @@
 #include <thread>
 
 #include "durable_testing.inc"
+#include "examples/durable/order.hpp"
 
 using namespace durable_test;
 
@@ -58,6 +59,8 @@ KOMMANDER_FIELDS(mail, number)
 CAF_TEST(the examples of the page pass) {
   CAF_CHECK_EQUAL(complaint_of(kit_page::test_payment), "no complaint");
   CAF_CHECK_EQUAL(complaint_of(kit_page::test_payment_through_faults), "no complaint");
+  CAF_CHECK_EQUAL(complaint_of(kit_page::test_invoice), "no complaint");
+  CAF_CHECK_EQUAL(complaint_of(kit_page::test_unreliable_provider), "no complaint");
 }
 
 // -- one actor alone --------------------------------------------------------------------------------------------------
@@ -136,6 +139,46 @@ CAF_TEST(a lone actor is destroyed and has the limits of a cluster) {
   CAF_CHECK(!x.exists() && x.timers().empty() && x.state().rows.empty());
 }
 
+CAF_TEST(a lone actor fires periodic timers and timers at a date) {
+  lone_probe x;
+  must(x.run([](probe&, context& here) {
+    here.send_every("tick", 1h, note{"tick"});
+    here.send_at("date", here.time() + 90min, note{"date"});
+  }));
+  x.run_for(150min);
+  CAF_CHECK(x.notes() == "tick date tick" && x.timers().at("tick") == 30min);
+  must(x.run([](probe&, context& here) { here.cancel("tick"); }));
+  CAF_CHECK(x.timers().empty());
+}
+
+CAF_TEST(each call of a lone actor has one outcome and a cancelled one is unknown) {
+  namespace app = example::shop;
+  testing::standalone_actor<app::order> x;
+  CAF_CHECK(code_of(x.call(app::place{"tea", 2, "visa"})) == status::accepted);
+  CAF_CHECK(code_of(x.call(app::get_outcome{})) == status::not_yet);
+  CAF_CHECK(
+    complaint_of([&] { x.complete<app::take>(6, "coffee"); }).starts_with("no ask or effect take named coffee"));
+  must(x.complete<app::take>(6, "tea"));
+  CAF_CHECK(complaint_of([&] { x.reject<app::take>("no"); }).starts_with("no ask or effect"));
+  must(x.call(app::approve{}));
+  auto payment = x.pending_calls<app::charge>().at(0);
+  CAF_CHECK(payment.name == "payment" && payment.message.cents == 6);
+  x.run_for(1h);
+  CAF_CHECK(x.pending_calls<app::charge>().empty() && x.emitted<app::charge>().size() == 1);
+  CAF_CHECK(x.emitted<app::refund>().at(0).charge_id == payment.id);
+  must(x.give_up<app::refund>());
+  CAF_CHECK(must(x.call(app::get_outcome{})).now == app::phase::unknown);
+}
+
+CAF_TEST(an outcome frees the name of its effect and a lone actor reports dead letters) {
+  lone_probe x;
+  auto emit = [&] { return x.run([](probe&, context& here) { here.emit("m", mail{}); }); };
+  CAF_CHECK(emit() && !emit() && x.complete<mail>() && emit());
+  CAF_CHECK(says(x.reject<mail>("no"), "rejected<mail> is a dead letter") && emit());
+  auto cancel = [&] { must(x.run([](probe&, context& here) { here.cancel("m"); })); };
+  CAF_CHECK(complaint_of(cancel).find("unknown<mail> is a dead letter") != std::string::npos);
+}
+
 // -- a cluster --------------------------------------------------------------------------------------------------------
 
 CAF_TEST(a mistake fails its handler at once and changes nothing) {
@@ -199,6 +242,25 @@ CAF_TEST(a cluster that does not become quiet names its problems) {
   must(x.run(x.ann, [](probe&, context& here) { here.emit(mail{"bad"}); }));
   CAF_CHECK_EQUAL(complaint_of([&] { x.wait_until_idle(2s); }),
                   "after 2 s, 0 messages and 1 effects remain\nfailing_effect mail of probe \"" + x.ann + "\": no bad");
+}
+
+CAF_TEST(an idle cluster has finished its scripted effects but may have waiting reads) {
+  using kit_page::charge, kit_page::invoice, kit_page::get_result;
+  durable_options options;
+  options.on_effect<charge>(cafx::typed<std::string(charge, effect_info)>{}, {.timeout = 2s});
+  testing::durable_cluster<invoice> x{{}, options};
+  CAF_CHECK(complaint_of([&] { x.script<charge>(); }).find("result type") != std::string::npos);
+  auto provider = x.script<charge, std::string>().hang().complete("paid", 1s);
+  auto seen = x.watch<invoice>("1", get_result{});
+  auto paid = x.call_async<invoice>("1", kit_page::pay{"bob", 5});
+  auto unpaid = x.call_async<invoice>("2", get_result{}, {.wait = 1h});
+  x.wait_until_idle();
+  CAF_CHECK(paid->done() && !unpaid->done() && seen->values == std::vector<std::string>{"paid"});
+  const auto &first = provider.attempts().at(0), &second = provider.attempts().at(1);
+  CAF_CHECK(first.info.id == second.info.id && second.effect.cents == 5 && second.time >= first.time + 2500ms);
+  CAF_CHECK(code_of(x.call<invoice>("2", get_result{}, {.wait = 0s})) == status::not_yet);
+  x.run_after(1ms, [] { throw testing::cluster_failure{"from an action"}; });
+  CAF_CHECK_EQUAL(complaint_of([&] { x.wait_until_idle(); }), "from an action");
 }
 
 CAF_TEST(a node with another disk and an added node get their actors from the others) {

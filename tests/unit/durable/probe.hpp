@@ -133,7 +133,7 @@ public:
   }
 
   /// Returns a message that runs `handler`.
-  script script_of(std::function<void(probe&, context&)> handler) {
+  durable_test::script script_of(std::function<void(probe&, context&)> handler) {
     scripts.push_back(std::move(handler));
     return {scripts.size() - 1};
   }

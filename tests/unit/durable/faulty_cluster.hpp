@@ -1,0 +1,238 @@
+/// The seeded fault schedule that the bank and the orders share.
+#pragma once
+
+#include <array>
+#include <random>
+
+#include "tests/unit/durable/bank_run.hpp"
+#include "tests/unit/durable/inspected_cluster.hpp"
+
+namespace durable_test {
+
+inline void expect(bool condition, const std::string& otherwise) {
+  if (!condition)
+    throw testing::cluster_failure{otherwise};
+}
+
+class faulty_cluster : public inspected_cluster {
+public:
+  using millis = std::chrono::milliseconds;
+
+  faulty_cluster(testing::durable_release code, const testing::cluster_options& options, bank_stats& run_stats)
+    : inspected_cluster{std::move(code), options},
+      sum{run_stats},
+      random_{options.seed} {}
+
+  static testing::cluster_options options_of(std::uint64_t seed) {
+    auto adjust = [seed](raft_config& config) {
+      config.proposal_timeout = seed % 3 == 0 ? 300ms : 1500ms;
+      config.learner_promotion_stable_window = 200ms;
+      if (seed % 5 < 2) { // replicas that lag need snapshots
+        config.compact_every_operations = 20;
+        config.log_tail_grace = 100ms;
+      }
+    };
+    return {.partitions = seed % 7 == 0 ? 1U : 2U, .seed = seed, .adjust = adjust};
+  }
+
+  std::uint64_t draw(std::uint64_t below) {
+    return random_() % below;
+  }
+
+  template <class T>
+  T any_of(const std::vector<T>& all) {
+    return all.at(draw(all.size()));
+  }
+
+  /// Sends requests, with pauses of up to `pause`. No time passes if it is 0.
+  void load(int requests, millis pause) {
+    for (; requests > 0; --requests) {
+      send_request();
+      if (pause > 0ms && draw(3) != 0)
+        run_for(1ms * draw(static_cast<std::uint64_t>(pause.count())));
+    }
+  }
+
+  void start_node(std::size_t number) {
+    must(start(number));
+    ++starts[number];
+  }
+
+  void advance_clock(std::size_t number, millis by) {
+    auto clock = must(call(number, get_clock{}));
+    auto later = clock.now();
+    later.time += static_cast<std::uint64_t>(by.count()) << hlc_timestamp::counter_bits;
+    must(detail::follow_peer_clock(clock, later));
+    has_jumped = true;
+  }
+
+  /// Returns a running node, or 0 for the client that outlives them.
+  std::size_t any_client() {
+    auto running = up();
+    running.push_back(0);
+    return any_of(running);
+  }
+
+  /// Each round has load and one fault. Afterwards all nodes run and the network works, but suspensions remain.
+  void run_faults(int rounds, bool has_operator) {
+    for (auto round = 0; round < rounds; ++round) {
+      network->set_faults(draw(3) == 0 ? network_faults{0, 0, 0, 1ms, 5ms} : network_faults{0.02, 0.1, 0.1, 0ms, 30ms});
+      load(3, 30ms);
+      if (draw(2) == 0)
+        change_cluster();
+      load(3, 30ms);
+      if (has_operator)
+        operate();
+      break_something();
+      load(4, 400ms); // a former leader must not respond to these
+      resolve(draw(3) != 0);
+    }
+    network->set_faults({});
+    resolve(true);
+  }
+
+  void cut_all_power() {
+    for (auto number : up())
+      cut_power(number);
+    resolve(true);
+  }
+
+  /// Runs until the partitions have stopped changing and have leaders.
+  void await_partitions() {
+    leader_of(system_partition);
+    run_for(2s); // a merge that has waited for this leader must be in the map before it counts as settled
+    auto is_settled = [this] {
+      auto known = map();
+      return std::ranges::all_of(known.operations, [](const auto& each) { return is_over(each.phase); })
+             && std::ranges::all_of(known.partitions, [](const auto& each) {
+                  return each.state == partition_state::removed || each.placement.phase == placement_phase::settled;
+                });
+    };
+    wait_until(is_settled, "each split, merge and move ends", 3min);
+    await_leaders();
+  }
+
+  void await_leaders() {
+    for (const auto& each : owners())
+      leader_of(each.id);
+  }
+
+  void count_changes() {
+    auto known = map();
+    for (const auto& each : known.operations)
+      sum[std::string{to_string(each.kind)} + "s"] += each.phase == operation_phase::done ? 1 : 0;
+    for (const auto& each : owners())
+      sum["partitions with moved replicas"] += each.placement.is_placed() ? 1 : 0;
+    sum["joins"] += known.roster.members.size() - 3;
+  }
+
+  bank_stats& sum;
+  bool has_jumped = false;                     ///< True if a log clock has jumped.
+  bool jumps_far = false;                      ///< True if the clock may jump beyond the retention of keys.
+  std::map<std::size_t, std::uint64_t> starts; ///< By node.
+
+private:
+  virtual void send_request() = 0;
+
+  /// Returns an actor to move or to suspend.
+  virtual durable_id any_actor() = 0;
+  virtual std::string suspended_type() = 0;
+
+  /// Returns the leader of a partition according to some node, or else any running node.
+  std::size_t likely_leader(partition_id partition) {
+    auto known = call(any_of(up()), get_leader{partition});
+    return known && known->leader.id && is_up(known->leader.id) ? std::size_t{testing::node_number{known->leader.id}}
+                                                                : any_of(up());
+  }
+
+  /// Does not wait for the change, and ignores its rejection.
+  void change_cluster() {
+    auto all = owners();
+    if (all.empty())
+      return;
+    auto key_hash = key_hash_of(any_actor());
+    auto at = draw(all.size());
+    change_partitions request = split_partition{all[at].id};
+    for (const auto& each : all)
+      if (each.range.contains(key_hash) && each.range.first != key_hash)
+        request = split_partition{each.id, key_hash};
+    if (auto choice = draw(8); choice == 0) {
+      request = set_replication_factor(static_cast<std::uint32_t>(2 + draw(2)));
+      if (nodes_ == 3 && draw(2) == 0)
+        start_node(nodes_ = add_node());
+    } else if (all.size() > 1 && (choice < 4 || all.size() > 3)) {
+      at = draw(all.size() - 1);
+      auto side = draw(2);
+      request = merge_partitions{all[at + side].id, all[at + 1 - side].id};
+    }
+    ask<change_result>(node(any_of(up())), request);
+  }
+
+  /// Waits for nothing, so that these requests meet running batches and the next fault.
+  void operate() {
+    for (auto kind : {repair_kind::suspend, repair_kind::resume, repair_kind::resume}) {
+      load(2, 0ms);
+      ask<repair_result>(client().inspector(),
+                         repair_actor{draw(6) == 0 ? durable_id{suspended_type(), ""} : any_actor(), kind});
+    }
+    if (draw(3) == 0)
+      ask<operation_result>(node(any_of(up())), erase_deleted{10s});
+  }
+
+  void break_something() {
+    auto all = owners();
+    auto partition = all.empty() ? partition_id{1} : any_of(all).id;
+    auto victim = draw(4) != 0 ? likely_leader(partition) : any_of(up());
+    auto may_end = up().size() > 2;
+    load(2, 4ms); // the fault meets pending write sets
+    constexpr std::array names{"crashes",
+                               "power cuts",
+                               "isolations",
+                               "silences",
+                               "cut links",
+                               "leader transfers",
+                               "clock jumps",
+                               "lost responses",
+                               "lost appends",
+                               "stalls",
+                               "blackouts or lost calls"};
+    auto fault = draw(names.size());
+    sum[names[fault]] += fault > 1 || may_end ? 1 : 0;
+    switch (fault) {
+      case 0: return may_end ? crash(victim) : void();
+      case 1: return may_end ? cut_power(victim) : void();
+      case 2: return isolate(victim);
+      case 3: return silence(victim);
+      case 4: return cut(any_of(up()), victim);
+      case 5: ask<operation_result>(node(victim), transfer_leadership{partition, raft_id{any_of(up())}}); return;
+      case 6: return advance_clock(victim, 1ms * draw(jumps_far ? 100'000 : 2000));
+      case 7: return lose<node_response>();
+      case 8: return lose<append_request>();
+      case 9: return stall_and_crash_hosts();
+      default: return draw(3) == 0 ? cut_all_power() : lose<node_call>();
+    }
+  }
+
+  void stall_and_crash_hosts() {
+    lose<append_request>();
+    for (auto i = 0; i < 3; ++i) {
+      load(2, 10ms);
+      load(2, 0ms);
+      sum["hosts crashed"] += crash_host(20ms) ? 1 : 0;
+    }
+  }
+
+  void resolve(bool wholly) {
+    lose<>();
+    if (wholly || draw(2) == 0)
+      heal();
+    for (std::size_t number = 1; wholly && number <= nodes_; ++number)
+      if (!is_up(number))
+        start_node(number), ++sum["restarts"];
+  }
+
+  std::mt19937_64 random_;
+  std::size_t nodes_ = 3;
+};
+
+} // namespace durable_test
