@@ -18,7 +18,7 @@ struct resource_info {
 constexpr resource_info resource_infos[] = {
   {"connections", "connections",
    "Close connections, or raise client_connections_max together with the open file limit (ulimit -Hn)."},
-  {"streams", "streams", "Close watches and other streams, or raise client_connections_max."},
+  {"streams", "streams", "Close watches, waiting requests and other streams, or raise client_connections_max."},
   {"copies", "copies", "Finish a log or state download, or use another node."},
   {"requests", "request slots", "Keep fewer requests open, and check for partitions without a leader."},
   {"response_bytes", "response memory", "Read responses promptly, and request fewer large values at a time."},

@@ -22,7 +22,7 @@ namespace kommander {
 
 enum class client_resource : std::uint8_t {
   connections,
-  streams,        ///< HTTP streams and client feeds.
+  streams,        ///< HTTP streams and waits, and client feeds.
   copies,         ///< Log and state downloads, and backup holds. Each occupies a thread.
   requests,       ///< Queue slots for queries, forwarded requests, waits and status reports.
   response_bytes, ///< Responses that have not reached the kernel yet.

@@ -59,10 +59,12 @@ public:
         continue;
       auto response =
         is_write ? node_->change(method, path, write.body, opts_.store.idempotency_key) : node_->get(path);
-      if (response.ok() || (write.allows_missing && response.code == "not_found"))
+      if (response.ok() || response.code == "accepted" || (write.allows_missing && response.code == "not_found"))
         return response.content;
       if (response.code == "key_conflict") // a retry cannot help
         check(what, {status::key_conflict, response.reason});
+      if (response.code == "not_yet")
+        throw command_exit{exit_status::rejected, response.reason};
       auto problem = actor_json::parse(response.content, nullptr, false);
       if (is_write && (!problem.is_object() || problem.value("outcome", "unknown") == "unknown"))
         throw command_exit{exit_status::outcome_unknown,
@@ -157,6 +159,14 @@ void print_repaired(const options& opts, const char* verb, const std::string& ta
     screen{}.write_json({{"repair", opts.actors.repair}, {"target", target}});
   else
     std::cout << verb << " " << target << std::endl;
+}
+
+void print_sent(const options& opts, const std::string& body) {
+  auto result = nlohmann::json::parse(body);
+  if (opts.json || result.contains("response"))
+    std::cout << escaped_json(opts.json ? body : result.at("response").dump(2) + "\n");
+  else
+    std::cerr << "Accepted: " << one_line(result.at("reason")) << '\n';
 }
 
 /// Lists the actors first, because one that fails again is suspended again.
@@ -254,7 +264,7 @@ void run_repair(const options& opts) {
       return post();
     });
   if (auto result = post(); args.repair == "send")
-    std::cout << escaped_json(opts.json ? result : nlohmann::json::parse(result).at("response").dump(2) + "\n");
+    print_sent(opts, result);
   else
     print_repaired(opts, wording.done, target);
   if (args.resumes_all)

@@ -36,7 +36,7 @@ struct http_response {
 };
 
 /// Formats an error as `application/problem+json` (RFC 9457). A `status` of 0 is derived from `error.code`; any other
-/// value below 400 becomes 500.
+/// value below 400 becomes 500. `status::accepted` gives 202.
 http_response http_error(const failure& error, int status = 0);
 
 /// Sends the response to one request. Thread-safe and non-blocking. Dropping the last reference ends a stream, or sends
@@ -48,6 +48,11 @@ public:
   /// Sends the response; later calls are ignored. If a stream has begun, aborts it so that the client sees it is
   /// incomplete. An invalid status or header results in 500.
   virtual void send(http_response response) = 0;
+
+  /// Declares that the response awaits an event, as in a long poll. The request then counts as a stream instead of a
+  /// running read, and ends as soon as the client closes its side. If there are too many streams, `on_limit` runs on a
+  /// server thread, and must `send` a response.
+  virtual void begin_wait(std::function<void(const failure&)> on_limit) = 0;
 
   /// Starts a streaming response, such as `text/event-stream`, with `head.body` as the first chunk. Idle event streams
   /// get keep-alive comments. If there are too many streams, the client gets 503 and the stream counts as closed.

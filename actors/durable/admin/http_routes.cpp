@@ -5,6 +5,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "actors/caf/blocking_pool.hpp"
+#include "actors/common/admission.hpp"
 #include "actors/common/strings.hpp"
 #include "actors/durable/admin/inspection.hpp"
 #include "actors/durable/admin/json.hpp"
@@ -19,6 +21,9 @@ using reply_ptr = std::shared_ptr<http_reply>;
 
 /// Timeout for an operator's request.
 constexpr millis inspection_timeout = std::chrono::seconds{20};
+
+/// Limit on `wait_ms`. A wait sends no bytes, so only its end frees the connection of a client that has vanished.
+constexpr std::uint32_t http_wait_ms_max = 3'600'000;
 
 /// JSON spells out names and digits, so it is larger than the encoded message.
 constexpr std::size_t message_body_bytes_max = 4 * durable_message_bytes_max;
@@ -219,6 +224,7 @@ struct route_call {
   http_request request;
   reply_ptr reply;
   http_target target;
+  std::weak_ptr<blocking_pool> renderers;
 
   [[nodiscard]] std::string parameter(const std::string& name) const {
     auto found = request.query.find(name);
@@ -273,23 +279,99 @@ repair_actor repair_request(const repair_route& repair, const route_call& route)
   return message;
 }
 
-void serve_message(const route_call& route, const detail::http_offer& offer, const std::string& name) {
+/// Checks the caller's access, and converts the message from JSON.
+detail::packed admit_message(const route_call& route, const detail::http_offer& offer, const std::string& name,
+                             std::string_view json) {
   if (auto denied =
         check_message_access(route.request.sender, offer, name, route.request.headers.contains("idempotency-key")))
     throw *denied;
-  std::string_view body = route.request.body;
-  auto payload = encode_from_json(offer.message_shape, body.empty() ? "{}" : body, durable_message_bytes_max);
+  auto payload = encode_from_json(offer.message_shape, json.empty() ? "{}" : json, durable_message_bytes_max);
   if (!payload)
     throw payload.error();
-  auto key = route.request.headers.find("idempotency-key");
-  detail::send_packed(
-    route.target.batcher, {offer.type, name}, {offer.message, std::move(payload).value()},
-    key != route.request.headers.end() ? std::optional{key->second} : std::nullopt,
-    [to = route.reply, offer](failure_or<bytes> result) { to->send(to_http_response(offer, result)); },
-    route.target.schema);
+  return {offer.message, std::move(payload).value()};
 }
 
-/// Fallback route. The request is either a mistake or for an offer whose name needs percent-encoding.
+detail::wait_options wait_options_of(const route_call& route) {
+  detail::wait_options options{.caller = consumer_of(route.request.sender, access_level::read).name,
+                               .schema = route.target.schema};
+  if (route.request.query.contains("wait_ms")) {
+    auto number = parse_number<std::uint32_t>(route.parameter("wait_ms")).value_or(UINT32_MAX);
+    if (number > http_wait_ms_max)
+      throw invalid_argument("the parameter wait_ms is \"" + route.parameter("wait_ms").substr(0, 60)
+                             + "\", but must be a number from 0 to " + std::to_string(http_wait_ms_max)
+                             + ": watch the read to wait longer");
+    options.limit = millis{number};
+  }
+  return options;
+}
+
+/// A write waits only after its commit, so a limit must not report it as not applied.
+http_response wait_limit_error(bool is_read, const failure& limit) {
+  constexpr auto* applied =
+    "the request is applied, but cannot wait for its result; attach again by its idempotency key or by the read: ";
+  return http_error(is_read ? limit : failure{status::accepted, applied + limit.message});
+}
+
+/// One change can wake thousands of callers. Converting all their results to JSON would stall the node's only batcher, so
+/// credentials take turns on a pool. Queued results count as response memory.
+auto pooled_renderer(const route_call& route, const detail::http_offer& offer) {
+  return
+    [offer, weak = route.renderers, client = consumer_of(route.request.sender, access_level::read),
+     system = caf::actor_cast<caf::strong_actor_ptr>(route.target.node)->home_system,
+     node = route.target.node.id()](const failure_or<bytes>& result, const std::function<void(http_response)>& send) {
+      auto memory =
+        std::make_shared<admission_control::claim>(admission_of(system, node), client_resource::response_bytes, client);
+      if (auto taken = memory->try_resize(result ? result->size() : 0); !taken)
+        return send(wait_limit_error(offer.is_read, taken.error()));
+      auto render = [offer, result, send, memory] { send(to_http_response(offer, result)); };
+      if (auto pool = weak.lock(); pool && !pool->submit({client.name, render, [weak] { return !weak.expired(); }}))
+        render();
+    };
+}
+
+void serve_message(const route_call& route, const detail::http_offer& offer, const std::string& name) {
+  auto message = admit_message(route, offer, name, route.request.body);
+  const auto& headers = route.request.headers;
+  auto key = headers.contains("idempotency-key") ? std::optional{headers.at("idempotency-key")} : std::nullopt;
+  auto options = wait_options_of(route);
+  auto has_waited = std::make_shared<bool>(false); // only the batcher uses it
+  options.on_waiting = [to = route.reply, is_read = offer.is_read, has_waited] {
+    *has_waited = true;
+    to->begin_wait([to, is_read](const failure& limit) { to->send(wait_limit_error(is_read, limit)); });
+  };
+  auto respond = [to = route.reply, offer, has_waited,
+                  render = pooled_renderer(route, offer)](failure_or<bytes> result) {
+    auto send = [to](http_response response) { to->send(std::move(response)); };
+    *has_waited ? render(result, send) : send(to_http_response(offer, result));
+  };
+  auto wait = detail::send_and_await(route.target.batcher, {offer.type, name}, std::move(message), std::move(key),
+                                     std::move(respond), std::move(options));
+  route.reply->on_close([wait]() mutable { wait.reset(); });
+}
+
+/// Starts the stream before the first result, because a browser's EventSource gives up after any status but 200. Asks for
+/// the next result only when the last one is sent, so a slow client skips states and queues nothing.
+void serve_watch(const route_call& route, const detail::http_offer& offer, const std::string& name) {
+  if (!offer.is_read)
+    throw invalid_argument("the message " + offer.message
+                           + " changes the actor, but only a read can be watched: send it with POST");
+  auto read = admit_message(route, offer, name, route.parameter("fields"));
+  route.reply->begin_stream({200, {}, "text/event-stream", {{"X-Accel-Buffering", "no"}}});
+  auto send_event = [to = route.reply, render = pooled_renderer(route, offer)](failure_or<bytes> next,
+                                                                               std::function<void()> more) {
+    render(next, [to, more](const http_response& response) { // its body is one line
+      if (response.status == 200)
+        return to->write("data: " + response.body + "\n", more);
+      to->write("event: error\ndata: " + response.body + "\n");
+      to->end_stream();
+    });
+  };
+  auto watch =
+    detail::watch_packed(route.target.batcher, {offer.type, name}, std::move(read), send_event, wait_options_of(route));
+  route.reply->on_close([watch]() mutable { watch.reset(); });
+}
+
+/// Serves watches, and messages without a route of their own: mistakes, and offers whose name needs percent-encoding.
 void serve_any_message(const route_call& route, const std::vector<detail::http_offer>& offers) {
   const auto& path = route.request.path;
   std::set<std::string> others, types;
@@ -298,7 +380,7 @@ void serve_any_message(const route_call& route, const std::vector<detail::http_o
     if (offer.type != path[0])
       continue;
     if (offer.message == path[2])
-      return serve_message(route, offer, path[1]);
+      return (route.request.method == "POST" ? serve_message : serve_watch)(route, offer, path[1]);
     others.insert(offer.message);
   }
   throw failure{status::not_found,
@@ -330,10 +412,27 @@ openapi message_operation(const std::string& summary, const detail::http_offer& 
   auto response = schema.empty() ? json_object({}) : json_object({{"response", raw_json({}, schema.c_str())}});
   auto key = openapi_parameter("header", "Idempotency-Key",
                                "A retry with this key gets the original response and has no effect.");
-  auto operation = openapi_operation(summary, response, openapi::array({key}));
+  auto wait = openapi_parameter("query", "wait_ms", "How long a read or a workflow may wait for its result.",
+                                {{"type", "integer"}, {"minimum", 0}, {"maximum", http_wait_ms_max}});
+  auto operation = openapi_operation(summary, response, openapi::array({key, wait}));
   operation["requestBody"]["content"]["application/json"]["schema"] =
     openapi::parse(offer.message_shape != nullptr ? schema_of_shape(offer.message_shape, schema_use::request)
                                                   : R"({"type":"object"})");
+  if (!offer.is_read) {
+    auto& accepted = operation["responses"]["202"];
+    accepted["description"] = "Applied, but the workflow has no result yet. Attach again with the same key.";
+    accepted["content"]["application/problem+json"]["schema"]["$ref"] = "#/components/schemas/Problem";
+  }
+  return operation;
+}
+
+openapi watch_operation() {
+  auto fields = openapi_parameter("query", "fields", "The read as JSON. Default: {}.");
+  auto operation =
+    openapi_operation("Watches a read that the application offers", json_object({}), openapi::array({fields}));
+  auto& success = operation["responses"]["200"] = openapi::object();
+  success["description"] = "Each event has the body of the read's response. A final `error` event has a Problem.";
+  success["content"]["text/event-stream"]["schema"]["type"] = "string";
   return operation;
 }
 
@@ -345,13 +444,14 @@ public:
 
   http_route& add(const char* method, std::string path, access_level permission, const openapi& operation,
                   std::function<void(const route_call&)> serve) {
-    auto handle = [target = target_, serve = std::move(serve)](http_request request, reply_ptr reply) {
+    auto handle = [target = target_, pool = renderers_, serve = std::move(serve)](http_request request,
+                                                                                  reply_ptr reply) {
       try {
         auto running = target();
         if (!running)
           throw failure{status::stopping, "the durable actors of this node are starting, or have stopped: retry the "
                                           "request, or send it to another node"};
-        serve({std::move(request), reply, *std::move(running)});
+        serve({std::move(request), reply, *std::move(running), pool});
       } catch (const failure& error) {
         reply->send(http_error(error));
       }
@@ -450,9 +550,10 @@ public:
             [offer](const route_call& route) { serve_message(route, offer, route.request.path[0]); })
           .body_bytes_max = message_body_bytes_max;
     }
+    auto serve_any = [offers](const route_call& route) { serve_any_message(route, offers); };
+    add("GET", "/v1/actors/{type}/{name}/{message}/watch", access_level::read, watch_operation(), serve_any);
     add("POST", "/v1/actors/{type}/{name}/{message}", access_level::read,
-        message_operation("Sends a message that the application offers; any other gets 404", {}),
-        [offers](const route_call& route) { serve_any_message(route, offers); })
+        message_operation("Sends a message that the application offers; any other gets 404", {}), serve_any)
       .body_bytes_max = message_body_bytes_max;
   }
 
@@ -460,6 +561,7 @@ public:
 
 private:
   std::function<std::optional<http_target>()> target_;
+  std::shared_ptr<blocking_pool> renderers_ = std::make_shared<blocking_pool>();
 };
 
 } // namespace

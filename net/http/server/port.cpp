@@ -197,8 +197,8 @@ public:
     admission admitted;
     std::shared_ptr<exchange> open;
     consumer client;
-    callback handler; ///< Set while a read waits for response memory.
-    std::optional<admission_control::claim> stream;
+    callback handler;                               ///< Set while a read waits for response memory.
+    std::optional<admission_control::claim> stream; ///< Set for a stream or a wait.
     std::size_t head_bytes = 0;
     std::size_t body_bytes = 0;
     clock::time_point min_rate_met_at{}; ///< When the upload last met the minimum rate.
@@ -216,6 +216,7 @@ public:
 
   // Implementation of `http_reply`.
   void respond(http_response response);
+  void begin_wait(const std::function<void(const failure&)>& on_limit);
   void begin_stream(http_response head);
   void write(std::string piece, callback sent);
   void end_stream();
@@ -260,6 +261,7 @@ private:
   bool read_head();
   void dispatch();
   void start_handler();
+  failure_or<done> claim_stream();
   bool is_still_authorized(clock::time_point now);
   void reject(const problem& cause);
   void end_exchange();
@@ -392,6 +394,11 @@ public:
     post_to_connection([response = std::move(response)](connection& to) mutable { to.respond(std::move(response)); });
   }
 
+  void begin_wait(std::function<void(const failure&)> on_limit) override {
+    exchange_->finish_read({});
+    post_to_connection([on_limit = std::move(on_limit)](connection& to) { to.begin_wait(on_limit); });
+  }
+
   void begin_stream(http_response head) override {
     is_stream_ = true;
     exchange_->finish_read(head);
@@ -480,7 +487,7 @@ void connection::enter(phase next) {
 void connection::step() {
   if ((stage == phase::head && !is_handshake_offloaded_ && turn_ == turn::granted) || stage == phase::body)
     read_request();
-  if (stage == phase::stream && has_eof_)
+  if (has_eof_ && request_ && request_->stream)
     close();
   if (stage != phase::closed && !awaits_writable_ && !out.is_empty())
     write_socket();
@@ -797,14 +804,23 @@ void connection::respond(http_response response) {
   enter(phase::flushing);
 }
 
+failure_or<done> connection::claim_stream() {
+  return request_->stream.emplace(port_.parts.resources, client_resource::streams, request_->client).try_resize(1);
+}
+
+/// Only the handler knows whether the request has had an effect, so it words the error.
+void connection::begin_wait(const std::function<void(const failure&)>& on_limit) {
+  request_->body_bytes = 0; // or waiting requests would pause all large uploads
+  if (auto taken = claim_stream(); !taken)
+    port_.run_callback([on_limit, error = taken.error()] { on_limit(error); });
+}
+
 void connection::begin_stream(http_response head) {
   if (stage != phase::handler)
     return;
   if (!validate_response(head).empty())
     return respond(std::move(head));
-  if (auto taken =
-        request_->stream.emplace(port_.parts.resources, client_resource::streams, request_->client).try_resize(1);
-      !taken)
+  if (auto taken = claim_stream(); !taken)
     return respond(http_error(taken.error()));
   auto& framing = request_->head.framing;
   framing.keep_alive = framing.keep_alive && framing.supports_chunked;

@@ -9,6 +9,7 @@ namespace kommander::net {
 int http_status_of(status code) noexcept {
   switch (code) {
     case status::success: return 200;
+    case status::accepted: return 202;
     case status::invalid_argument: return 400;
     case status::unauthorized: return 403;
     case status::unknown_partition:
@@ -34,6 +35,7 @@ int http_status_of(status code) noexcept {
     case status::key_conflict:
     case status::schema_conflict:
     case status::version_conflict:
+    case status::not_yet: // not 504, which proxies count as a fault, nor 408, which browsers retry silently
     case status::drain_in_progress: return 409;
     case status::node_is_not_leader:
     case status::leader_in_old_term:
@@ -95,7 +97,8 @@ namespace kommander {
 
 http_response http_error(const failure& cause, int status) {
   auto chosen = status != 0 ? status : net::http_status_of(cause.code);
-  return net::problem_response({chosen >= 400 ? chosen : 500, cause.code, cause.message, 0, {}, cause.retry_after});
+  auto is_valid = chosen >= 400 || (chosen == 202 && cause.code == kommander::status::accepted);
+  return net::problem_response({is_valid ? chosen : 500, cause.code, cause.message, 0, {}, cause.retry_after});
 }
 
 } // namespace kommander

@@ -47,7 +47,7 @@ browser::browser(const std::string& address) {
                  + scratch_ / "profile" + (::geteuid() == 0 ? "' --no-sandbox" : "'") + " 3<'" + requests
                  + "' 4>&1 >/dev/null 2>&1";
   responses_.reset(popen(command.c_str(), "re"));
-  requests_.open(requests);
+  requests_.reset(fopen(requests.c_str(), "we"));
   auto target = string_in(ask("Target.createTarget", R"("url":"about:blank")"), "targetId");
   auto session =
     string_in(ask("Target.attachToTarget", R"("flatten":true,"targetId":)" + literal_of(target)), "sessionId");
@@ -135,8 +135,9 @@ void browser::emulate(int width, const std::string& scheme) {
 
 /// Each message is JSON, and ends with a zero byte.
 std::string browser::ask(const std::string& method, const std::string& fields) {
-  requests_ << R"({"id":1,"method":")" << method << R"(","params":{)" << fields << '}' << session_ << '}' << '\0'
-            << std::flush;
+  auto request = R"({"id":1,"method":")" + method + R"(","params":{)" + fields + '}' + session_ + '}';
+  fwrite(request.c_str(), 1, request.size() + 1, requests_.get());
+  fflush(requests_.get());
   std::string message;
   for (auto c = fgetc(responses_.get()); c != EOF; c = fgetc(responses_.get())) {
     if (c != 0) {

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <cstdio>
-#include <fstream>
 #include <memory>
 #include <string>
 
@@ -54,7 +53,8 @@ private:
 
   temporary_directory scratch_;
   std::unique_ptr<FILE, int (*)(FILE*)> responses_{nullptr, pclose};
-  std::ofstream requests_; ///< The browser ends when this stream closes.
+  /// The browser ends when this stream closes, so no other child process may inherit it.
+  std::unique_ptr<FILE, int (*)(FILE*)> requests_{nullptr, fclose};
   std::string session_;
   std::string errors_;
 };

@@ -433,6 +433,7 @@ CAF_TEST(each route returns 503 until the node has started) {
     void send(kommander::http_response response) override {
       responses.push_back(std::move(response));
     }
+    void begin_wait(std::function<void(const kommander::failure&)>) override {}
     void begin_stream(kommander::http_response head) override {
       send(std::move(head));
     }

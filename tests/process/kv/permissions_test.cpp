@@ -140,6 +140,7 @@ const route_rows durable_rows{
   {"GET /v1/actor-problems", reads},
   {"POST /v1/actors/tally/{name}/add", writes},
   {"POST /v1/actors/{type}/{name}/{message}", reads},
+  {"GET /v1/actors/{type}/{name}/{message}/watch", reads},
   {"POST /v1/actors/tally/{name}/total", reads},
   {"POST /v1/actor-problems/{id}/retry", writes, trait::audited},
   {"DELETE /v1/actor-problems/{id}", writes, trait::audited},

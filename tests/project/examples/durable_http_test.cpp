@@ -10,7 +10,7 @@
 #include "tests/support/openapi.hpp"
 #include "tests/support/shell.hpp"
 #include "tests/support/skip.hpp"
-#include "tests/unit/net/http/support.hpp"
+#include "tests/unit/net/http/raw_http_client.hpp"
 
 #include "durable_http.inc"
 
@@ -145,6 +145,53 @@ bool fails(const web_response& response, int status, const std::string& outcome,
   return response.status == status && response.content.at("outcome") == outcome && test::contains(response.text, words);
 }
 
+/// One node with the approvals of the page on waiting, and few connections.
+struct approvals : bank_node {
+  approvals() {
+    settings = raft_config::quick();
+    settings.node_name = "n1";
+    settings.data_dir = directory / "data";
+    settings.http_port = port;
+    settings.client_port = free_port();
+    settings.security.credentials_file = allow("administer");
+    node = start_approvals(system, settings).value().node();
+    resources = admission_of(&system, node.id());
+    resources->set_limit(client_resource::connections, 128);
+    CAF_REQUIRE(test::eventually([&] { return post("x/get_stage").status == 200; }));
+  }
+
+  std::string allow(const std::string& permission, const std::string& limits = {}) {
+    return test::write_credentials(directory / "credentials",
+                                   "* write\n" + test::credential_line("app", permission, token, limits));
+  }
+
+  raw_http_client& open(const std::string& method, const std::string& path, const std::string& headers = {},
+                        const std::string& body = {}) {
+    clients.emplace_back(port).send(request_text(method + " /v1/actors/approval/" + path, headers, body));
+    return clients.back();
+  }
+
+  raw_response post(const std::string& path, const std::string& body = {}, const std::string& headers = {}) {
+    return raw_http_client{port}.ask("POST /v1/actors/approval/" + path, headers, body);
+  }
+
+  bool uses(client_resource resource, std::uint64_t amount) {
+    return test::eventually([&] { return resources->usage()[static_cast<std::size_t>(resource)].used == amount; });
+  }
+
+  const std::uint16_t port = free_port();
+  admission_ptr resources;
+  raw_http_clients clients;
+};
+
+/// Skips heartbeats and repeated states.
+bool reaches_event(raw_http_client& watch, const std::string& start) {
+  for (auto chunk = watch.chunk(); chunk && !chunk->empty(); chunk = watch.chunk())
+    if (chunk->starts_with(start))
+      return true;
+  return false;
+}
+
 struct stranger {
   void on(const freeze&) {}
 };
@@ -180,6 +227,107 @@ CAF_TEST(the liveness probe fails while the report asks for a restart) {
     }));
   }
 }
+
+CAF_TEST_FIXTURE_SCOPE(with_approvals, approvals)
+
+CAF_TEST(the commands of the page on waiting work and kommanderctl does not wait) {
+  if (test::skipped(test::missing_program("curl")))
+    return;
+  for (const auto& each : test::commands_in(KOMMANDER_SOURCE_DIR "/include/reference/durable-http-waiting.md"))
+    if (auto done = test::run_shell("APPROVALS=http://127.0.0.1:" + std::to_string(port) + "/v1/actors/approval\n"
+                                    + each.command);
+        !test::fits(each.output, done.output))
+      CAF_ERROR(each.command << " prints " << done.output << " instead of " << each.output);
+  auto ends = [&](int status, const std::string& words, const std::string& message) {
+    auto done = test::run_shell("'" PROGRAMS "/kommanderctl' --node 127.0.0.1:" + std::to_string(settings.client_port)
+                                + " --token-file '" + test::write_credentials(directory / "token", token)
+                                + "' actor send approval a " + message);
+    CAF_MESSAGE(done.output);
+    return WEXITSTATUS(done.status) == status && done.says(words);
+  };
+  CAF_CHECK(ends(0, "Accepted: ", "submit --idempotency-key 1"));
+  CAF_CHECK(ends(0, R"("outcome":"applied")", "submit --idempotency-key 1 --json"));
+  CAF_CHECK(ends(1, "no result yet", "get_verdict --idempotency-key 2"));
+  CAF_CHECK_EQUAL(post("a/decide").status, 200);
+  CAF_CHECK(ends(0, "approved", "get_verdict --idempotency-key 2"));
+}
+
+CAF_TEST(waits leave connections for others and a workflow beyond the limit is applied) {
+  constexpr std::size_t share = 79; // of the 120 streams
+  const std::string key = "Idempotency-Key: k\r\n", approved = "{\"response\":\"approved\"}\n";
+  for (std::size_t i = 0; i < share; ++i) {
+    i % 2 == 0 ? open("POST", "a/submit?wait_ms=600000", key) : open("POST", "a/get_verdict?wait_ms=600000");
+    CAF_REQUIRE(uses(client_resource::streams, i + 1));
+  }
+  CAF_CHECK(uses(client_resource::requests, 0));
+  test::openapi described{raw_http_client{port}.ask("GET /openapi.json").body};
+  for (auto [path, expected] : {std::pair{"b/get_verdict", 503}, {"b/submit", 202}}) {
+    auto full = post(path);
+    CAF_CHECK(full.status == expected && test::contains(full.body, "streams: it holds 79"));
+    CAF_CHECK_EQUAL(described.check("POST", std::string{"/v1/actors/approval/"} + path, full.status,
+                                    "application/problem+json", full.body),
+                    "");
+  }
+  CAF_CHECK(test::contains(post("b/get_stage").body, "submitted"));
+  CAF_CHECK_EQUAL(raw_http_client{port}.ask("GET /livez").status, 200);
+  clients.front().end_sending();
+  CAF_CHECK(uses(client_resource::streams, share - 1));
+  clients.pop_front();
+  CAF_CHECK_EQUAL(post("a/decide").status, 200);
+  for (auto& each : clients)
+    CAF_CHECK_EQUAL(each.response().body, approved);
+  CAF_CHECK(uses(client_resource::streams, 0));
+  for (std::string wrong : {"", "-1", "1s", "3600001"})
+    CAF_CHECK_EQUAL(post("c/submit?wait_ms=" + wrong).status, 400);
+}
+
+CAF_TEST(results that exceed the response memory end their waits) {
+  auto& workflow = open("POST", "a/submit?wait_ms=600000");
+  auto& watch = open("GET", "a/get_verdict/watch");
+  CAF_REQUIRE(watch.head().status == 200 && uses(client_resource::streams, 2));
+  resources->set_limit(client_resource::response_bytes, 0);
+  CAF_CHECK_EQUAL(post("a/decide").status, 200);
+  auto full = workflow.response();
+  CAF_CHECK(full.status == 202 && test::contains(full.body, "response memory"));
+  CAF_CHECK(reaches_event(watch, "event: error\ndata: {\"status\":503,"));
+}
+
+CAF_TEST(a committed workflow is never reported as not applied) {
+  CAF_CHECK_EQUAL(post("a/submit?wait_ms=1").status, 202);
+  auto& suspended = open("POST", "b/submit?wait_ms=2000");
+  auto& stopped = open("POST", "c/submit?wait_ms=600000");
+  for (std::string name : {"b", "c"})
+    CAF_REQUIRE(test::eventually([&] { return test::contains(post(name + "/get_stage").body, "submitted"); }));
+  CAF_CHECK_EQUAL(raw_http_client{port}.ask("POST /v1/actor-repairs/suspend/approval/b").status, 200);
+  CAF_CHECK_EQUAL(suspended.response().status, 202);
+  stop_now();
+  auto last = stopped.response();
+  CAF_CHECK(last.status == 0 || last.status == 202);
+}
+
+CAF_TEST(a watch follows its read until an error or a disconnect or the loss of its permission) {
+  CAF_CHECK_EQUAL(open("GET", "a/submit/watch").response().status, 400);
+  CAF_CHECK_EQUAL(open("GET", "a/other/watch").response().status, 404);
+  CAF_CHECK(test::contains(open("GET", "a/get_stage/watch?fields=%7B%22x%22:1%7D").response().body, "unknown field"));
+  auto& stage = open("GET", "a/get_stage/watch");
+  auto& verdict = open("GET", "a/get_verdict/watch");
+  auto& leaving = open("GET", "b/get_verdict/watch");
+  for (auto* each : {&stage, &verdict, &leaving})
+    CAF_REQUIRE(each->head().has("Content-Type: text/event-stream"));
+  CAF_CHECK(reaches_event(stage, "data: {\"response\":\"new\"}\n\n"));
+  CAF_CHECK_EQUAL(post("a/decide", R"({"approves":false})").status, 200);
+  CAF_CHECK(reaches_event(stage, "data: {\"response\":\"denied\"}\n\n"));
+  CAF_CHECK(reaches_event(verdict, "event: error\ndata: {\"status\":422,") && verdict.chunk() == "");
+  leaving.end_sending();
+  CAF_CHECK(uses(client_resource::streams, 1));
+  allow("read", "actor=approval/b");
+  CAF_REQUIRE(uses(client_resource::streams, 0));
+  CAF_CHECK(stage.rest().has_value());
+  CAF_CHECK_EQUAL(open("GET", "a/get_stage/watch").head().status, 403);
+  CAF_CHECK_EQUAL(open("GET", "b/get_stage/watch").head().status, 200);
+}
+
+CAF_TEST_FIXTURE_SCOPE_END()
 
 CAF_TEST_FIXTURE_SCOPE(with_banks, three_banks)
 
