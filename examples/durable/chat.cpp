@@ -48,7 +48,8 @@ void run(kommander::service& app) {
   options.http_routes.push_back({.method = "GET",
                                  .path = "/chat",
                                  .permission = kommander::access_level::none,
-                                 .openapi = R"({"responses": {"200": {"description": "The chat page."}}})",
+                                 .openapi = R"({"parameters": [{"name": "room", "in": "query", "schema": {}}],
+                                                "responses": {"200": {"description": "The chat page."}}})",
                                  .handle = serve_page});
   app.start_durable<room>(options);
   app.serve();
