@@ -58,6 +58,8 @@ status_row row_of(status code) noexcept {
     case status::key_conflict: return {"key_conflict", retry::never};
     case status::schema_conflict: return {"schema_conflict", retry::never};
     case status::version_conflict: return {"version_conflict", retry::never};
+    case status::accepted: return {"accepted", retry::never};
+    case status::not_yet: return {"not_yet", retry::after_change};
   }
   return {"invalid", retry::only_with_session};
 }
@@ -77,7 +79,7 @@ retry retry_of(status code) noexcept {
 }
 
 proposal_outcome outcome(status code) noexcept {
-  if (code == status::success)
+  if (code == status::success || code == status::accepted)
     return proposal_outcome::applied;
   if (code == status::rejected)
     return proposal_outcome::rejected;

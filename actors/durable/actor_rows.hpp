@@ -49,6 +49,10 @@ public:
     return name(row_kind::outbox, encode_id(receiver) + encode_number(number));
   }
 
+  [[nodiscard]] std::string ask_row_name(std::uint64_t incarnation, std::uint64_t number) const {
+    return name(row_kind::ask, encode_number(incarnation) + encode_number(number));
+  }
+
   /// If the row exists, the result has a value.
   [[nodiscard]] std::optional<row_change> get(const std::string& name) const;
 

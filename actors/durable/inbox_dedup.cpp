@@ -27,39 +27,57 @@ input_result actor_batch::handle(const inbox_input& input) {
   return result;
 }
 
-void actor_batch::post(const durable_id& to, packed message, const std::optional<detail::rejection_info>& rejection) {
-  handlers_.post(to, std::move(message), rejection);
+void actor_batch::post(const durable_id& to, packed message, std::uint64_t ask, std::optional<call_outcome> outcome) {
+  handlers_.post(to, std::move(message), ask, std::move(outcome));
   outcome_.post_commit.receivers.insert(to);
 }
 
 /// Returns why the message must wait, or an empty string if it was handled.
 std::string actor_batch::deliver(const durable_id& sender, const envelope& next) {
-  if (!next.rejection) {
-    auto result = run_handler(next.message, sender);
-    if (result.code == status::unknown_fields || result.code == status::suspended)
-      return std::string{result.payload.view()};
-    if (result.code != status::success)
-      post(sender, next.message, {{std::string{result.payload.view()}, result.code != status::rejected}});
-    return {};
-  }
-  const auto* type = context_.app->find(rows_.actor().type);
-  const auto* rejecter = context_.app->find(sender.type);
-  const auto* original = rejecter != nullptr ? rejecter->find(next.message.type) : nullptr;
-  if (record_.state && (type == nullptr || original == nullptr))
-    return "the leader's release lacks the type " + rows_.actor().type + " or the rejected message " + sender.type + "."
-           + next.message.type + "; upgrade the nodes to a release that has both";
-  const auto* handler = record_.state ? type->find(next.message.type, true) : nullptr;
-  // The handler may be for another struct with the same name.
-  if (handler == nullptr || *handler->message_shape().identity != *original->message_shape().identity) {
-    add_dead_letter(sender, next.message, *next.rejection);
-    return {};
-  }
-  auto result = run_handler(next.message, sender, {{*next.rejection, next.is_bug}});
-  if (result.code == status::unknown_fields || result.code == status::suspended)
+  if (next.rejection || next.outcome)
+    return deliver_returned(sender, next);
+  if (next.ask != 0)
+    return serve_ask(sender, next);
+  auto result = run_handler(next.message, sender);
+  if (is_blocked(result))
     return std::string{result.payload.view()};
-  if (result.code != status::success)
-    add_dead_letter(sender, next.message,
-                    *next.rejection + "; then, at its sender: " + std::string{result.payload.view()});
+  if (!is_applied(result))
+    post(sender, next.message, 0, outcome_of(result));
+  return {};
+}
+
+/// Delivers the outcome of an ask, or the rejection of a sent message.
+std::string actor_batch::deliver_returned(const durable_id& callee, const envelope& next) {
+  auto outcome = next.effective_outcome();
+  auto ask = rows_.ask_row_name(record_.incarnation, next.ask);
+  if (next.ask != 0 && !rows_.get(ask))
+    return deliver_outcome(callee, next.message, outcome, std::nullopt);
+  const auto* type = context_.app->find(rows_.actor().type);
+  const auto* callee_type = context_.app->find(callee.type);
+  const auto* original = callee_type != nullptr ? callee_type->find(next.message.type) : nullptr;
+  if (record_.state && (type == nullptr || original == nullptr))
+    return "the leader's release lacks the type " + rows_.actor().type + " or the returned message " + callee.type + "."
+           + next.message.type + "; upgrade the nodes to a release that has both";
+  const auto* handler = record_.state ? type->find(next.message.type, outcome.kind) : nullptr;
+  auto is_handled = handler != nullptr && takes_outcome(handler, original->message_shape, *original->response_type);
+  if (next.ask != 0) {
+    // The release that asked had these handlers, so this one is probably older.
+    if (!is_handled && (handler != nullptr || outcome.kind != handler_kind::unknown))
+      return "the leader's release has no handler for " + describe_input(next.message.type, outcome.kind) + " in "
+             + rows_.actor().type + "; upgrade the nodes to a release that has one";
+    auto blocker = deliver_outcome(callee, next.message, outcome, record_.incarnation);
+    if (blocker.empty())
+      rows_.erase(std::move(ask));
+    return blocker;
+  }
+  if (!is_handled)
+    return add_dead_letter({callee, next.message, outcome.reason}), std::string{};
+  auto result = run_handler(next.message, callee, outcome);
+  if (is_blocked(result))
+    return std::string{result.payload.view()};
+  if (!is_applied(result))
+    add_dead_letter(
+      {callee, next.message, outcome.reason + "; then, at its sender: " + std::string{result.payload.view()}});
   return {};
 }
 

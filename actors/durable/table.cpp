@@ -117,9 +117,9 @@ void table_base::clear() {
   head_ = {};
 }
 
-const durable_handler* durable_type::find(std::string_view message, bool is_rejection) const noexcept {
-  auto found = std::ranges::find_if(
-    handlers, [&](const durable_handler& x) { return x.message == message && x.is_rejection == is_rejection; });
+const durable_handler* durable_type::find(std::string_view message, handler_kind kind) const noexcept {
+  auto found =
+    std::ranges::find_if(handlers, [&](const durable_handler& x) { return x.message == message && x.kind == kind; });
   return found == handlers.end() ? nullptr : &*found;
 }
 

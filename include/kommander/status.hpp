@@ -77,6 +77,10 @@ enum class status : std::uint8_t {
   schema_conflict = 62,
   /// The value no longer has the expected version. Nothing has changed.
   version_conflict = 63,
+  /// The request is applied, but the wait for its workflow's result has ended. Attach again by its idempotency key.
+  accepted = 64,
+  /// A waiting read has had no result within its timeout. Nothing has changed.
+  not_yet = 65,
 };
 
 /// What happened to a proposed entry.

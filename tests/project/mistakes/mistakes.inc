@@ -86,6 +86,11 @@ ACTOR(bare_response, deposit, invoice on(const deposit&);)                      
 ACTOR(bare_element, deposit, std::vector<char> on(const deposit&);)                // has no encoding
 ACTOR(table_in_message, with_table, void on(const with_table&);)                   // a table must be a direct member
 ACTOR(no_default, deposit, no_default(int); void on(const deposit&);)              // needs a default constructor
+ACTOR(optimist, deposit, void on(const deposit&); void on(const completed<deposit, bool>&);) // can also be rejected
+ACTOR(hidden, deposit, void on(const deposit&); private : void on(const unknown<deposit>&);) // takes a const reference
+ACTOR(generic, deposit, void on(const deposit&); template <class M> void on(const rejected<M>&);) // cannot handle outcomes
+ACTOR(deaf, deposit, void on(const deposit& x, context& here) { here.ask<good>("a", x); })   // ask needs on
+ACTOR(awaits_write, deposit, deferred<withdraw> on(const deposit&, context&);)               // wait_for takes a read
 
 struct bare_actor {
   void on(const deposit&);

@@ -55,6 +55,10 @@ CAF_TEST(each wrong request or event gives one readable error) {
                             "this is a failure_or",
                             "takes a const reference",
                             "has a mutable member",
+                            "can also be rejected",
+                            "cannot handle outcomes",
+                            "ask needs on",
+                            "wait_for takes a read",
                             "converts to another one"}) {
     auto mistakes = lines_with(test::read_file(path), " // ", words);
     CAF_CHECK(mistakes > 0);

@@ -57,6 +57,54 @@ CAF_TEST(a timer fires after a restart of all nodes) {
   });
 }
 
+CAF_TEST(a timer fires at its date or at once if that has passed) {
+  probe_cluster x;
+  std::chrono::system_clock::time_point date, fired;
+  auto tick = x.script_of([&](probe&, context& here) { fired = here.time(); });
+  must(x.run(x.ann, [&](probe&, context& here) {
+    here.send_at("date", date = here.time() + 30s + 1us, tick);
+    here.send_at("past", std::chrono::sys_days::min(), note{"past"});
+    here.send_at("never", std::chrono::sys_days::max(), note{"never"});
+  }));
+  x.fail_over(x.ann);
+  x.run_for(1min);
+  CAF_CHECK(fired >= date && fired < date + 1s);
+  CAF_CHECK_EQUAL(x.notes(x.ann), "past");
+}
+
+CAF_TEST(a periodic timer keeps its phase and merges missed ticks until it is cancelled) {
+  probe_cluster x;
+  std::chrono::milliseconds start{0};
+  auto tick = x.script_of([&](probe& self, context& here) {
+    if (self.add(std::to_string((here.now() - start) / 1s)) == 5)
+      here.cancel("t");
+  });
+  auto begin = x.now();
+  must(x.run(x.ann, [&](probe&, context& here) { start = here.now(), here.send_every("t", 20s, tick); }));
+  x.run_for(21s);
+  x.fail_over(x.ann);
+  x.run_for(begin + 45s - x.now());
+  must(x.repair({testing::id_of_actor<probe>(x.ann), repair_kind::suspend}));
+  x.run_for(begin + 110'500ms - x.now());
+  must(x.repair({testing::id_of_actor<probe>(x.ann), repair_kind::resume}));
+  x.run_for(80s);
+  CAF_CHECK_EQUAL(x.notes(x.ann), "20 40 110 120 140");
+  CAF_CHECK_EQUAL(x.counts().timers, 0U);
+}
+
+CAF_TEST(a failing periodic timer continues and leaves a bounded number of dead letters) {
+  probe_cluster x;
+  CAF_CHECK(code_of(x.run(x.ann, [](probe&, context& here) { here.send_every("t", 0s, note{"tick"}); }))
+            == status::invalid_argument);
+  x.failing.insert("tick");
+  must(x.run(x.ann, [](probe&, context& here) { here.send_every("t", 1s, note{"tick"}); }));
+  x.run_for(20'500ms);
+  x.failing.clear();
+  x.run_for(2s);
+  CAF_CHECK_EQUAL(x.notes(x.ann), "tick tick");
+  CAF_CHECK_EQUAL(x.counts().dead_letters, 16U);
+}
+
 CAF_TEST(a timer moves in a split) {
   check_timer([](probe_cluster& x) { x.split_at<probe>(x.ann); });
 }

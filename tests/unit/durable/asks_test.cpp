@@ -1,0 +1,270 @@
+/// An ask ends in exactly one outcome, which reaches only the actor that asked.
+#define CAF_SUITE durable_asks
+
+#include "tests/unit/durable/inspected_cluster.hpp"
+
+#include <caf/test/unit_test.hpp>
+
+namespace asks_test {
+
+using namespace durable_test;
+
+// clang-format off
+struct add { std::int64_t amount = 0; };                       KOMMANDER_FIELDS(add, amount)
+struct reach { std::int64_t goal = 0; std::uint32_t pad = 0; }; KOMMANDER_FIELDS(reach, goal, pad)
+struct enter { std::int64_t goal = 0; };                       KOMMANDER_FIELDS(enter, goal)
+struct finish {};                                              KOMMANDER_FIELDS(finish)
+struct act {};                                                 KOMMANDER_FIELDS(act)
+struct get_log {};                                             KOMMANDER_FIELDS(get_log)
+// clang-format on
+
+struct switches {
+  std::function<void(context&)> action;
+  bool fails_outcome = false, fails_read = false;
+} control;
+
+struct counter {
+  std::int64_t total = 0;
+
+  std::int64_t on(const add& x) {
+    total += x.amount;
+    if (x.amount == -1)
+      throw rejection{"negative"};
+    if (x.amount == -2)
+      throw not_yet{}; // a bug, because this is no read
+    return total;
+  }
+
+  std::string on(const reach& x) const {
+    if (control.fails_read)
+      throw std::out_of_range{"read"};
+    if (total < x.goal)
+      throw not_yet{};
+    if (total == 13)
+      throw rejection{"unlucky"};
+    return std::to_string(total) + std::string(x.pad, ' ');
+  }
+
+  auto on(const enter& x, context& here) {
+    ++total;
+    return here.wait_for(reach{x.goal});
+  }
+
+  void on(const act&, context& here) {
+    control.action(here);
+  }
+
+  void on(const finish&, context& here) {
+    here.destroy();
+  }
+};
+KOMMANDER_FIELDS(counter, total)
+KOMMANDER_DURABLE(counter, add, reach, enter, act, finish)
+
+struct asker {
+  std::string log;
+
+  void record(const std::string& text) {
+    log += text + ";";
+    if (control.fails_outcome)
+      throw std::out_of_range{"outcome"};
+  }
+
+  // clang-format off
+  void on(const act&, context& here) { control.action(here); }
+  void on(const finish&, context& here) { here.destroy(); }
+  std::string on(const get_log&) const { return log; }
+  void on(const completed<add, std::int64_t>& x, context& here) {
+    record(here.sender()->name + "+" + std::to_string(x.message.amount) + "=" + std::to_string(x.value));
+  }
+  void on(const rejected<add>& x) { record(x.is_bug ? "bug" : x.reason); }
+  void on(const completed<reach>&) { record("reached"); }
+  void on(const rejected<reach>&) { record("unreached"); }
+  void on(const completed<enter, std::string>& x) { record("left at " + x.value); }
+  void on(const rejected<enter>& x) { record(x.reason); }
+  void on(const unknown<enter>&) { record("unknown"); }
+  // clang-format on
+};
+KOMMANDER_FIELDS(asker, log)
+KOMMANDER_DURABLE(asker, act, finish, get_log)
+
+namespace older {
+
+struct asker {
+  std::string log;
+
+  // clang-format off
+  void on(const act&) {}
+  void on(const finish&) {}
+  std::string on(const get_log&) const { return log; }
+  // clang-format on
+};
+KOMMANDER_FIELDS(asker, log)
+KOMMANDER_DURABLE(asker, act, finish, get_log)
+
+} // namespace older
+
+struct ask_fixture {
+  ask_fixture() {
+    control = {};
+  }
+
+  template <class Message>
+  void start(Message message, std::size_t times = 1) {
+    control.action = [=](context& here) {
+      for (std::size_t i = 0; i < times; ++i)
+        here.ask<counter>("c", message);
+    };
+    must(x.call<asker>("a", act{}));
+  }
+
+  std::string log() {
+    x.run_for(2s);
+    x.wait_until_idle();
+    return must(x.call<asker>("a", get_log{}));
+  }
+
+  std::int64_t raise(std::int64_t amount) {
+    return must(x.call<counter>("c", add{amount}));
+  }
+
+  actor_problem dead_letter() {
+    x.wait_until_idle();
+    auto found = x.problems();
+    CAF_REQUIRE(found.size() == 1 && found[0].kind == problem_kind::dead_letter);
+    return found[0];
+  }
+
+  template <class T>
+  void fail_over(const std::string& name) {
+    x.cut_power(x.leader_of<T>(name));
+    x.leader_of<T>(name);
+    x.start_all();
+  }
+
+  inspected_cluster x{testing::release_of<asker, counter>(), {.partitions = 2}};
+};
+
+CAF_TEST_FIXTURE_SCOPE(ask_tests, ask_fixture)
+
+CAF_TEST(each ask has one outcome through failovers and splits) {
+  x.network->set_faults({0.02, 0.1, 0.2, 0ms, 20ms});
+  start(add{1});
+  fail_over<asker>("a");
+  start(add{-1});
+  fail_over<counter>("c");
+  start(add{-2});
+  x.split_at<asker>("a");
+  start(add{2}, 2);
+  x.split_at<counter>("c");
+  CAF_CHECK_EQUAL(log(), "c+1=1;negative;bug;c+2=3;c+2=5;");
+  CAF_CHECK(x.problems().empty());
+  x.check_replicas();
+}
+
+CAF_TEST(an ask fails at once in an actor without a handler for its outcome) {
+  control.action = [](context& here) { here.ask<counter>("c", add{1}); };
+  auto result = x.call<counter>("other", act{});
+  CAF_REQUIRE(code_of(result) == status::handler_failed);
+  CAF_CHECK(result.error().message.find("completed<add, Value>&) in counter") != std::string::npos);
+  x.wait_until_idle();
+  CAF_CHECK_EQUAL(raise(0), 0);
+}
+
+CAF_TEST(the retry of a failed outcome handler does not repeat the request) {
+  control.fails_outcome = true;
+  start(add{5});
+  CAF_CHECK_EQUAL(dead_letter().message, "completed<add>");
+  must(x.retry(dead_letter())); // fails again, and is kept
+  control.fails_outcome = false;
+  must(x.retry(dead_letter()));
+  CAF_CHECK_EQUAL(log(), "c+5=5;");
+  CAF_CHECK_EQUAL(raise(0), 5);
+  CAF_CHECK(x.problems().empty());
+}
+
+CAF_TEST(an outcome never reaches the successor of a destroyed actor) {
+  start(reach{1});
+  must(x.call<asker>("a", finish{}));
+  x.run_for(3min); // the record expires, so the successor's numbering starts over
+  start(reach{2});
+  raise(1);
+  CAF_CHECK(dead_letter().reason.find("destroyed") != std::string::npos);
+  CAF_CHECK(code_of(x.retry(dead_letter())) == status::invalid_argument);
+  CAF_CHECK_EQUAL(log(), "");
+  raise(1);
+  CAF_CHECK_EQUAL(log(), "reached;");
+}
+
+CAF_TEST(an outcome waits for a release that handles it) {
+  start(reach{1});
+  x.install(testing::release_of<older::asker, counter>());
+  raise(1);
+  x.run_for(10s);
+  auto found = x.problems();
+  CAF_CHECK(found.size() == 1 && found[0].kind == problem_kind::waiting_message);
+  x.install(testing::release_of<asker, counter>());
+  CAF_CHECK_EQUAL(log(), "reached;");
+}
+
+CAF_TEST(an asked workflow responds at its end and blocks no later message) {
+  start(enter{5});
+  start(enter{13});
+  start(add{1});
+  CAF_CHECK_EQUAL(log(), "c+1=3;");
+  fail_over<counter>("c");
+  x.split_at<counter>("c");
+  raise(2);
+  raise(8);
+  raise(1);
+  start(enter{0});
+  CAF_CHECK_EQUAL(log(), "c+1=3;left at 5;unlucky;left at 15;");
+}
+
+CAF_TEST(a waiting ask sees a result that the same batch destroys) {
+  control.action = [](context& here) {
+    here.ask<counter>("c", enter{5});
+    for (std::size_t i = 0; i < waiting_asks_max + 1; ++i) // these need not wait, so they do not count
+      here.ask<counter>("c", enter{0});
+    here.send<counter>("c", finish{});
+  };
+  must(x.call<asker>("a", act{}));
+  CAF_CHECK(log().starts_with("left at 2;left at 3;left at 4;left at 5;left at 5;"));
+  CAF_CHECK(log().ends_with("left at 258;"));
+}
+
+CAF_TEST(a bug in the awaited read does not reject an applied message) {
+  control.fails_read = true;
+  start(enter{0});
+  CAF_CHECK_EQUAL(log(), "");
+  control.fails_read = false;
+  x.run_for(10s);
+  CAF_CHECK_EQUAL(log(), "left at 1;");
+}
+
+CAF_TEST(destroying the receiver ends its waiting asks) {
+  start(enter{5});
+  start(reach{5});
+  x.wait_until_idle();
+  must(x.call<counter>("c", finish{}));
+  start(reach{5});
+  x.wait_until_idle();
+  must(x.repair({testing::id_of_actor<counter>("c"), repair_kind::destroy}));
+  raise(5);
+  CAF_CHECK_EQUAL(log(), "unknown;unreached;unreached;");
+}
+
+CAF_TEST(waiting asks are bounded and their results may fill several write sets) {
+  start(reach{1, 20'000}, waiting_asks_max + 1);
+  start(enter{0});
+  auto rejections = log();
+  CAF_CHECK_EQUAL(rejections, "unreached;counter \"c\" has 256 waiting asks, which is the limit; ask again later;");
+  CAF_CHECK_EQUAL(raise(1), 1);
+  CAF_CHECK_EQUAL(log().size(), rejections.size() + waiting_asks_max * std::string{"reached;"}.size());
+  start(enter{0});
+  CAF_CHECK(log().ends_with("left at 2;"));
+}
+
+CAF_TEST_FIXTURE_SCOPE_END()
+
+} // namespace asks_test
