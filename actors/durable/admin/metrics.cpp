@@ -137,7 +137,8 @@ void add_supervision(const supervisor& supervision, application_report& to) {
     to.restart_reason = "too many handlers hang, so the node runs no more of them and gives up its leaderships";
   if (abandoned > 0)
     to.problems.push_back({supervision.is_exhausted() ? "No durable actors run" : "Abandoned threads",
-                           "Threads in handlers that have not returned: " + std::to_string(abandoned) + ". From "
+                           "Threads in handlers that have not returned: " + std::to_string(abandoned)
+                             + ". An effect whose own calls keep hanging is not called again until one returns. From "
                              + std::to_string(supervision.limits.abandoned_threads_max)
                              + " on, the node runs no handlers.",
                            "Restart this node, preferably with a fix."});
@@ -148,7 +149,9 @@ std::string describe_error(const row_name& name, const bytes& value) {
   auto of = " of " + describe_actor(name.actor);
   if (name.kind == row_kind::dead_letter)
     if (auto dead = decode<dead_letter>(value))
-      return "the message " + dead->message.type + of + " to " + describe_actor(dead->receiver) + ": " + dead->reason;
+      return (dead->outcome ? "the outcome " + describe_input(dead->message.type, dead->outcome->kind) + of
+                            : "the message " + dead->message.type + of + " to " + describe_actor(dead->receiver))
+             + ": " + dead->reason;
   if (name.kind == row_kind::effect)
     if (auto effect = decode<effect_row>(value))
       return "the effect " + effect->effect.type + of + ": " + effect->last_error;
