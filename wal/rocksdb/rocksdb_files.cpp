@@ -337,6 +337,22 @@ private:
 
 } // namespace
 
+failure_or<done> remove_replayed_log_files(const std::string& directory, rocksdb::Env& env) {
+  std::error_code error;
+  auto files = log_files_in(directory, error);
+  if (!error && files.size() < 2)
+    return done{};
+  auto result = error ? rocksdb::Status::IOError(error.message()) : rocksdb::Status::OK();
+  for (std::size_t i = 0; result.ok() && i + 1 < files.size(); ++i)
+    result = env.DeleteFile(files[i]);
+  if (std::unique_ptr<rocksdb::Directory> parent; result.ok() && (result = env.NewDirectory(directory, &parent)).ok())
+    result = parent->Fsync();
+  if (!result.ok())
+    return failure{status::storage_failed,
+                   "the old log files in '" + directory + "' cannot be removed: " + result.ToString()};
+  return done{};
+}
+
 failure_or<done> check_log_files(const std::string& directory) {
   std::error_code error;
   auto files = log_files_in(directory, error);

@@ -24,4 +24,10 @@ std::shared_ptr<rocksdb::FileSystem> preallocate_log_files(std::shared_ptr<rocks
 /// Also rejects a manifest, or removes a torn last write, that would make RocksDB hang (rocksdb_records.hpp).
 failure_or<done> check_log_files(const std::string& directory);
 
+/// Durably removes all log files but the newest. Call it right after `DB::Open`, which has flushed their content.
+///
+/// If they had no intact write, RocksDB keeps them until its next flush. A torn write in them would then precede intact ones,
+/// and look like damage.
+failure_or<done> remove_replayed_log_files(const std::string& directory, rocksdb::Env& env);
+
 } // namespace kommander

@@ -117,6 +117,7 @@ rocksdb::Options database_options(const std::string& path, const rocksdb_wal_opt
   // would drop data after a damaged length in a file's last block. Log files are not recycled, because their old
   // content looks like damage.
   all.wal_recovery_mode = rocksdb::WALRecoveryMode::kPointInTimeRecovery;
+  all.avoid_flush_during_recovery = false; // `remove_replayed_log_files` relies on that flush
   all.info_log = std::make_shared<forwarding_logger>(path);
   all.info_log_level = rocksdb::WARN_LEVEL;
   all.listeners.push_back(std::make_shared<manifest_recorder>());
@@ -157,6 +158,8 @@ failure_or<std::unique_ptr<wal>> rocksdb_log::open(const std::string& path, cons
     std::unique_ptr<rocksdb::DB> database{opened};
     if (!open_status.ok())
       return failure{status::storage_failed, "the log in '" + path + "' cannot be opened: " + open_status.ToString()};
+    if (auto removed = remove_replayed_log_files(path, *env); !removed)
+      return removed.error();
     std::unique_ptr<rocksdb_log> log{new rocksdb_log{path, std::move(retrying), std::move(env), std::move(limiter),
                                                      std::move(database), options.sync_writes}};
     if (auto checked = log->check_format(); !checked)

@@ -123,6 +123,24 @@ CAF_TEST(the log recovers from a crash while it deletes two old log files) {
   }
 }
 
+CAF_TEST(a torn first write in the only log file is not taken for damage at the second restart) {
+  quiet logs;
+  temporary_directory directory{true};
+  auto path = directory / "log";
+  auto run = [&](std::size_t first, std::size_t end) {
+    auto log = open(rocksdb_wal(path, small_files));
+    CAF_REQUIRE(content_of(*log) == script().after(first));
+    CAF_REQUIRE_EQUAL(make_calls(*log, first, end), end);
+  };
+  run(0, 2);
+  run(2, 2); // flushes
+  auto files = image_of(path);
+  files[newest_log_file(files)] = "an incomplete first write";
+  restore(path, files);
+  run(2, 4);
+  run(4, 4);
+}
+
 CAF_TEST(a disk that fails or is full at each call) {
   quiet logs;
   temporary_directory directory{true};
