@@ -114,6 +114,7 @@ public:
     }
     expect(pieces == initial_pieces, "stock and deliveries add up to " + std::to_string(pieces) + " pieces");
     check_cart();
+    check_last_write_of_burst();
     auto rest = rows();
     for (auto kind :
          {row_kind::record, row_kind::key, row_kind::receipt, row_kind::inbox, row_kind::channel, row_kind::repair})
@@ -387,6 +388,22 @@ private:
       expect(x.error->code == status::suspended ? has_operator_ : has_restarted && x.error->code == status::stopping,
              "a watch has ended: " + x.error->message);
     ++sum[x.error ? "watches ended by a crash or suspension" : "watches converged"];
+  }
+
+  /// While one write commits, a watch's read and the last write queue up and share a batch. The random load rarely ends so.
+  void check_last_write_of_burst() {
+    network->set_faults({0, 0, 0, 5ms, 5ms});
+    auto leader = leader_of<shop::stock>(name_);
+    auto seen = watch<shop::stock>(name_, shop::get_pieces{}, leader);
+    run_for(100ms);
+    std::vector<response<done>> writes;
+    for (auto number : up()) {
+      writes.push_back(call_async<shop::stock>(name_, shop::put_back{1}, {.node = number}));
+      run_for(1ms * draw(12));
+    }
+    for (const auto& each : writes)
+      wait_until([&] { return each->done(); }, "a write ends", 30s);
+    check_watch(*seen, false, read<shop::stock>(name_, shop::get_pieces{}), std::identity{});
   }
 
   void check_cart() {
