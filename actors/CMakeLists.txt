@@ -92,10 +92,10 @@ kommander_module(durable USES common
          durable/actor_batch.cpp durable/requests.cpp durable/outbox.cpp durable/inbox_dedup.cpp durable/timers.cpp
          durable/asks.cpp durable/effects.cpp durable/effect_executor.cpp durable/dead_letters.cpp durable/backlog.cpp durable/cleanup.cpp durable/due_scanner.cpp
          durable/host_context.cpp durable/inbox.cpp durable/pending_tasks.cpp durable/job_runner.cpp
-         durable/repairs.cpp durable/supervision/crash_log.cpp durable/supervision/supervisor.cpp
+         durable/history.cpp durable/repairs.cpp durable/supervision/crash_log.cpp durable/supervision/supervisor.cpp
          durable/supervision/type_suspensions.cpp durable/supervision/watchdog.cpp
          durable/host_state.cpp durable/host_actor.cpp durable/runtime.cpp durable/cluster_metadata.cpp
-         durable/release_gate.cpp durable/subscriptions.cpp)
+         durable/release_gate.cpp durable/tracer.cpp durable/subscriptions.cpp)
 kommander_module(durable_http USES common COLD
   ACTORS durable/admin/http_routes.cpp durable/admin/json.cpp)
 target_link_libraries(kommander_durable_http PRIVATE nlohmann_json::nlohmann_json)
@@ -105,7 +105,7 @@ kommander_module(durable_access USES common
 kommander_module(durable_schema USES common COLD
   ACTORS durable/schema/schema.cpp durable/schema/compatibility.cpp)
 kommander_module(durable_ops USES durable COLD
-  ACTORS durable/admin/inspector_actor.cpp durable/permissions.cpp durable/admin/queries.cpp
+  ACTORS durable/admin/inspector_actor.cpp durable/permissions.cpp durable/admin/queries.cpp durable/admin/actor_view.cpp
          durable/admin/metrics.cpp durable/admin/scans.cpp durable/release_watcher.cpp)
 kommander_module(durable_kit USES durable FOR_TESTS COLD
   ACTORS durable/testing/durable_cluster.cpp durable/testing/standalone_actor.cpp)

@@ -87,6 +87,7 @@ function(kommander_install target)
   install(FILES "${generated}/kommanderConfig.cmake" "${generated}/kommanderConfigVersion.cmake"
           "${PROJECT_SOURCE_DIR}/cmake/FindCAF.cmake" "${PROJECT_SOURCE_DIR}/cmake/FindxxHash.cmake"
           DESTINATION "${kommander_package_dir}" ${component})
+  install(DIRECTORY "${PROJECT_SOURCE_DIR}/net/opentelemetry" DESTINATION "${kommander_package_dir}" ${component})
   install(DIRECTORY "${PROJECT_SOURCE_DIR}/include/kommander" DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}"
           ${component} FILES_MATCHING PATTERN "*.hpp")
 endfunction()

@@ -36,6 +36,9 @@ if(NOT KOMMANDER_SERVER)
 endif()
 
 kommander_example(shop durable/shop.cpp COLD LINK CppHttplib::CppHttplib SQLite::SQLite3 nlohmann_json::nlohmann_json)
+if(KOMMANDER_OPENTELEMETRY)
+  target_link_libraries(shop PRIVATE kommander::opentelemetry)
+endif()
 
 kommander_example(kommanderctl ctl/main.cpp ctl/options.cpp ctl/declarations.cpp ctl/help.cpp
                   ctl/configuration.cpp ctl/session.cpp ctl/cluster_snapshot.cpp

@@ -37,3 +37,20 @@ jobs:
         with:
           name: test-logs
           path: build/*/test-logs
+
+  opentelemetry:
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    container:
+      image: debian:12
+      options: --privileged --init
+    steps:
+      - name: Install opentelemetry-cpp from the backports
+        run: |
+          echo 'deb http://deb.debian.org/debian bookworm-backports main' >/etc/apt/sources.list.d/backports.list
+          apt-get -q update
+          apt-get -q -y install --no-install-recommends ca-certificates git \
+            opentelemetry-cpp-dev libgrpc++-dev libprotobuf-dev protobuf-compiler-grpc
+      - uses: actions/checkout@v4
+      - run: root=$PWD sh -c '. cmake/prepare.sh && install_packages && configure release -DKOMMANDER_OPENTELEMETRY=ON'
+      - run: sh tests/run.sh process_tracing

@@ -15,6 +15,16 @@ static_assert(write_set_bytes_target + durable_outcome_bytes_max + durable_state
 /// A batch starts no more handlers after this time, so that its write set meets its deadline.
 constexpr millis batch_time_max = std::chrono::seconds{1};
 
+static_assert(handler_source_names.size() == static_cast<std::size_t>(history_source::event));
+
+/// A handler that misuses the API fails with the status of its mistake, such as `payload_too_large`.
+metric_outcome outcome_of_run(const actor_response& result) {
+  if (is_blocked(result) || result.code == status::proposal_queue_full)
+    return metric_outcome::not_applied;
+  auto usual = metric_outcome_of(result.code);
+  return usual == metric_outcome::not_applied || usual == metric_outcome::unknown ? metric_outcome::failed : usual;
+}
+
 /// Enters the store for each access rather than for a whole batch, so that a handler that hangs does not keep it open.
 class transient_rows final : public key_rows {
 public:
@@ -99,19 +109,49 @@ bool actor_batch::is_full(std::size_t more) const noexcept {
   return is_time_budget_spent_ || rows_.size() + more >= write_set_bytes_target;
 }
 
-actor_response actor_batch::run_handler(const packed& message, std::optional<durable_id> sender,
+actor_response actor_batch::run_handler(history_source source, const packed& message, std::optional<durable_id> sender,
                                         const call_outcome& outcome, const backlog* admission) {
   if (job_.is_fenced)
     throw run_aborted{"the batch has been fenced"};
-  if (auto reason = find_suspension(message.type))
+  auto span = handlers_.trace() ? begin_span(source, message.type, outcome.kind) : nullptr;
+  if (auto reason = find_suspension(message.type)) {
+    keep_span(std::move(span), {status::suspended});
     return {status::suspended, bytes{*reason}};
+  }
   job_.has_run_handler = true;
   auto version = record_.state_version;
-  auto result = handlers_.run(message, std::move(sender), outcome, admission);
+  auto& measured = context_.counters->operations->of(rows_.actor().type, message.type, static_cast<int>(outcome.kind));
+  auto start = std::chrono::steady_clock::now();
+  auto result = handlers_.run(message, sender, outcome, admission);
+  measured.handler_runs.at(static_cast<std::size_t>(source))
+    .record(outcome_of_run(result),
+            std::chrono::round<std::chrono::microseconds>(std::chrono::steady_clock::now() - start));
+  keep_span(std::move(span), result);
+  record_input(source, message, sender, outcome, result);
   is_time_budget_spent_ = now() > started_at_ + batch_time_max;
   if (record_.state_version != version) // now, because the next handler may destroy the result
     recheck_asks();
   return result;
+}
+
+/// The span is the parent for the rest of the `trace_scope`, which includes the input's outcome and dead letter.
+span_ptr actor_batch::begin_span(history_source source, const std::string& message, handler_kind kind) {
+  ++handlers_.trace().depth;
+  if (!context_.app->tracing)
+    return nullptr;
+  auto cause = source == history_source::request ? span_kind::request
+               : source == history_source::timer ? span_kind::timer
+                                                 : span_kind::message;
+  return context_.app->tracing->begin(handlers_.trace(), cause, rows_.actor(), describe_input(message, kind),
+                                      started_at_);
+}
+
+/// A blocked message or timer is retried without limit, so it gets its span only when it runs.
+void actor_batch::keep_span(span_ptr span, const actor_response& result) {
+  if (!span || (is_blocked(result) && span->kind != span_kind::request))
+    return;
+  span->outcome = to_string(result.code);
+  outcome_.spans.push_back(std::move(span));
 }
 
 /// Keeps a deadline that is still some way off, so that the deadline index rarely changes for a busy actor.

@@ -46,6 +46,7 @@ struct batch_outcome {
   bool is_removal = false;                         ///< True if the write set may use the disk reserve.
   std::uint64_t stamp_before = 0, stamp_after = 0; ///< They differ if the batch may have changed the result of a read.
   bool is_suspended = false;                       ///< Of the actor, after this batch.
+  std::vector<span_ptr> spans = {}; ///< They stay open until the host knows whether the batch has committed.
 };
 
 /// Handles inputs from the front until the write set is large. Throws on a disk error.
@@ -67,8 +68,10 @@ private:
 
   [[nodiscard]] millis now() const;
   [[nodiscard]] bool is_full(std::size_t more = 0) const noexcept;
-  actor_response run_handler(const packed& message, std::optional<durable_id> sender = {},
+  actor_response run_handler(history_source source, const packed& message, std::optional<durable_id> sender = {},
                              const call_outcome& outcome = {}, const backlog* admission = nullptr);
+  span_ptr begin_span(history_source source, const std::string& message, handler_kind kind);
+  void keep_span(span_ptr span, const actor_response& result);
   void put_receipt(std::string name, bytes value, const std::optional<row_change>& stored, millis deadline);
   [[nodiscard]] bool is_removal(const std::optional<bytes>& state_before) const;
   void write_record();
@@ -117,6 +120,12 @@ private:
   actor_response retry_dead_letter(const std::string& name, dead_letter dead);
   input_result handle(const resolve_request& input);
 
+  // history.cpp
+  void record_input(history_source source, const packed& message, const std::optional<durable_id>& sender,
+                    const call_outcome& outcome, const actor_response& result);
+  void append_history(history_entry entry);
+  bool merge_with_last(history_entry& entry) const;
+
   // repairs.cpp
   [[nodiscard]] std::optional<std::string> find_suspension(const std::string& handler) const;
   void suspend(const incident& cause);
@@ -139,7 +148,9 @@ private:
   handler_invoker handlers_;
   millis request_deadline_ = millis::max(); ///< Earliest deadline of the request batches in the write set.
   const repair_actor* repair_ = nullptr;
+  bool is_serving_ask_ = false;
   bool is_outbox_counted_ = false;
+  std::optional<std::string> last_dead_letter_reason_; ///< Tells a retry that it has failed again.
   bool is_time_budget_spent_ = false;
 };
 

@@ -21,9 +21,11 @@ std::string actor_batch::serve_ask(const durable_id& asker, const envelope& next
   const auto* type = context_.app->find(rows_.actor().type);
   const auto* handler = type != nullptr ? type->find(next.message.type) : nullptr;
   auto is_at_limit = record_.waiting_asks >= waiting_asks_max;
+  is_serving_ask_ = true;
   auto result = is_at_limit && handler != nullptr && handler->continuation != nullptr
                   ? actor_response{status::not_yet}
-                  : run_handler(next.message, asker);
+                  : run_handler(history_source::actor, next.message, asker);
+  is_serving_ask_ = false;
   if (is_blocked(result))
     return std::string{result.payload.view()};
   if (is_at_limit && result.code == status::not_yet)
@@ -31,7 +33,7 @@ std::string actor_batch::serve_ask(const durable_id& asker, const envelope& next
                                       + " waiting asks, which is the limit; ask again later"}};
   if (result.code != status::not_yet && result.code != status::accepted)
     return post(asker, next.message, next.ask, outcome_of(result)), std::string{};
-  waiting_ask waiting{next.message, {}, next.ask, record_.incarnation};
+  waiting_ask waiting{next.message, {}, next.ask, record_.incarnation, handlers_.trace()};
   if (result.code == status::accepted)
     waiting.continuation = decode<packed>(result.payload).value();
   auto name = rows_.name(row_kind::waiting_ask, encode_id(asker) + encode_number(next.ask));
@@ -65,8 +67,10 @@ void actor_batch::recheck_ask(const std::string& name) {
   call_outcome outcome{waiting.continuation ? handler_kind::unknown : handler_kind::rejected,
                        describe_actor(rows_.actor()) + " was destroyed before it had a result"};
   if (waiting.incarnation == record_.incarnation) {
+    trace_scope untraced{handlers_.trace(), {}}; // the read repeats, and is no part of the trace that has woken it
     auto read = waiting.continuation.value_or(waiting.message);
-    auto result = is_read({read}) ? run_handler(read, asker) : actor_response{status::unknown_fields};
+    auto result =
+      is_read({read}) ? run_handler(history_source::actor, read, asker) : actor_response{status::unknown_fields};
     if (result.code == status::not_yet)
       return stored.deadline ? rows_.change({name, stored.value}) : void();
     if (result.code == status::unknown_fields)
@@ -80,6 +84,7 @@ void actor_batch::recheck_ask(const std::string& name) {
   }
   rows_.erase(name);
   --record_.waiting_asks;
+  trace_scope traced{handlers_.trace(), waiting.trace};
   post(asker, std::move(waiting.message), waiting.ask, std::move(outcome));
 }
 
@@ -91,7 +96,9 @@ std::string actor_batch::deliver_outcome(const std::optional<durable_id>& callee
     error = "the actor was destroyed before this outcome arrived";
   } else if (type != nullptr && type->find(message.type, outcome.kind) == nullptr) {
     error = "the actor has no handler for " + describe_input(message.type, outcome.kind);
-  } else if (auto result = run_handler(message, callee, outcome); is_applied(result)) {
+  } else if (auto result =
+               run_handler(callee ? history_source::actor : history_source::effect, message, callee, outcome);
+             is_applied(result)) {
     return {};
   } else if (error = result.payload.view(); is_blocked(result)) {
     return error;

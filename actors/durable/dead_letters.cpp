@@ -4,16 +4,33 @@
 
 namespace kommander::durable {
 
+namespace {
+
+std::string describe_problem_row(const row_name& row) {
+  switch (row.kind) {
+    case row_kind::channel: return "a message to " + describe_actor(row.peer());
+    case row_kind::effect: return "an effect";
+    case row_kind::timer: return "a timer";
+    default: return "a dead letter";
+  }
+}
+
+} // namespace
+
 /// The row name includes the time, because an actor's numbering may restart.
 void actor_batch::add_dead_letter(dead_letter content) {
   content.time = now();
+  content.trace = handlers_.trace();
   auto rest = encode_number(static_cast<std::uint64_t>(content.time.count())) + encode_number(++record_.last_number);
   rows_.change({rows_.name(row_kind::dead_letter, rest), encode(content), true});
+  last_dead_letter_reason_ = std::move(content.reason);
 }
 
 actor_response actor_batch::retry_dead_letter(const std::string& name, dead_letter dead) {
+  trace_scope traced{handlers_.trace(), dead.trace};
   if (try_emit_again(dead))
     return rows_.erase(name), actor_response{};
+  last_dead_letter_reason_.reset();
   if (!dead.outcome) {
     post(dead.receiver, std::move(dead.message));
   } else if (dead.incarnation != record_.incarnation) {
@@ -26,6 +43,9 @@ actor_response actor_batch::retry_dead_letter(const std::string& name, dead_lett
     return {find_suspension(dead.message.type) ? status::suspended : status::unknown_fields, bytes{blocker}};
   }
   rows_.erase(name);
+  if (last_dead_letter_reason_)
+    return {status::handler_failed,
+            bytes{"it has failed again, and is now a dead letter with a new id: " + *last_dead_letter_reason_}};
   return {};
 }
 
@@ -47,6 +67,8 @@ input_result actor_batch::handle(const resolve_request& input) {
       bytes{describe_actor(rows_.actor()) + " does not have this problem any longer; list the problems again"}};
   if (parts.kind == row_kind::suspension && discard)
     return actor_response{status::invalid_argument, bytes{"a suspension cannot be deleted; resume the actor instead"}};
+  if (discard)
+    append_history({.source = history_source::event, .message = "discard", .reason = describe_problem_row(parts)});
   if (parts.kind == row_kind::suspension) {
     resume();
   } else if (parts.kind == row_kind::channel && discard) {

@@ -109,6 +109,7 @@ private:
     effect_job job;
     caf::actor_addr host;
     caf::actor_clock::time_point deadline = {};
+    span_ptr span = {};
 
     [[nodiscard]] std::size_t weight() const noexcept {
       return job.content.effect.payload.size() + effect_overhead_bytes;
@@ -159,11 +160,19 @@ private:
     auto content = next.job.content;
     auto own =
       std::ranges::count_if(type.hung, [&](const auto& each) { return each.second.job.content.id == content.id; });
-    if (own >= (policy.ordered ? 1 : hung_calls_per_effect_max) || type.hung.size() >= hung_calls_max)
+    if (own >= (policy.ordered ? 1 : hung_calls_per_effect_max) || type.hung.size() >= hung_calls_max) {
+      auto& measured = counters_->operations->effects.at(content.effect.type);
+      measured.outcomes[static_cast<std::size_t>(metric_outcome::not_applied)].add(); // it has no latency
       return report_result(
         next, failure{status::errored,
                       "earlier calls have timed out and still hang; give them a timeout, or restart the node"});
+    }
+    if (content.attempts > traced_attempts_max)
+      content.trace.flags &= trace_context::random_flag;
+    if (const auto& tracing = next.job.context->app->tracing)
+      next.span = tracing->begin(content.trace, span_kind::effect, next.job.actor, content.effect.type, *now);
     effect_info info{content.id, next.job.actor, content.failures, content.sequence, policy.timeout};
+    info.traceparent = content.trace.traceparent();
     next.deadline = clock().now() + policy.timeout;
     type.running.emplace(++last_call_, std::move(next));
     detail::effect_callback on_done = [this, owner = &type, port = port_,
@@ -183,10 +192,16 @@ private:
   }
 
   void finish_attempt(effect_type& type, std::uint64_t call, const failure_or<bytes>& result) {
-    if (auto ended = type.running.extract(call))
+    if (auto ended = type.running.extract(call)) {
+      auto is_rejected = !result && result.error().code == status::rejected;
+      measure(type, ended.mapped(),
+              result        ? metric_outcome::success
+              : is_rejected ? metric_outcome::rejected
+                            : metric_outcome::failed);
       report_result(ended.mapped(), result);
-    else if (auto late = type.hung.extract(call))
+    } else if (auto late = type.hung.extract(call)) {
       publish_hung(type, late.mapped().job.content.effect.type);
+    }
     advance(type);
   }
 
@@ -201,6 +216,7 @@ private:
     });
     while (!type.running.empty() && type.running.begin()->second.deadline <= clock().now()) {
       auto late = type.running.extract(type.running.begin());
+      measure(type, late.mapped(), metric_outcome::unknown);
       report_result(late.mapped(),
                     failure{status::errored, "the attempt has exceeded its timeout of "
                                                + std::to_string(type.handler->policy.timeout.count()) + " ms"});
@@ -208,6 +224,11 @@ private:
         publish_hung(type, type.hung.insert(std::move(late)).position->second.job.content.effect.type);
     }
     advance(type);
+  }
+
+  void measure(const effect_type& type, const attempt& ended, metric_outcome result) {
+    auto started_at = ended.deadline - type.handler->policy.timeout;
+    counters_->operations->effects.at(ended.job.content.effect.type).record(result, clock().now() - started_at);
   }
 
   void publish_hung(const effect_type& type, const std::string& effect) {
@@ -223,7 +244,12 @@ private:
                                        : drop_report(unused.host, report);
   }
 
-  void report_result(const attempt& ended, const failure_or<bytes>& result) {
+  void report_result(attempt& ended, const failure_or<bytes>& result) {
+    if (auto span = std::move(ended.span)) {
+      auto is_rejected = !result && result.error().code == status::rejected;
+      span->outcome = to_string(result ? status::success : is_rejected ? status::rejected : status::errored);
+      ended.job.context->app->tracing->finish(std::move(span));
+    }
     effect_result report{.row = ended.job.row, .id = ended.job.content.id, .attempt = ended.job.content.attempts};
     if (!result && result.error().code == status::rejected)
       report.outcome = {handler_kind::rejected, truncate_reason(result.error().message)};

@@ -159,6 +159,7 @@ input_result actor_batch::handle(const effect_result& input) {
 }
 
 void actor_batch::deliver_effect(const std::string& name, effect_row effect) {
+  trace_scope traced{handlers_.trace(), effect.trace};
   auto kind = effect.outcome->kind;
   if (kind == handler_kind::message || (kind == handler_kind::completed && !effect.is_awaited))
     return handlers_.remove_effect(name, std::move(effect));
@@ -177,6 +178,7 @@ void actor_batch::deliver_effect(const std::string& name, effect_row effect) {
 }
 
 void actor_batch::discard_effect(const std::string& name, effect_row effect) {
+  trace_scope traced{handlers_.trace(), effect.trace};
   if (effect.outcome) { // it has ended after all, and its actor may still need the outcome
     add_dead_letter({rows_.actor(),
                      effect.effect,
@@ -205,7 +207,8 @@ bool actor_batch::try_emit_again(const dead_letter& dead) {
                         .id = dead.outcome->id,
                         .time = now(),
                         .incarnation = dead.incarnation.value_or(0),
-                        .sequence = dead.outcome->sequence},
+                        .sequence = dead.outcome->sequence,
+                        .trace = dead.trace},
                        outcome_.post_commit);
   return true;
 }

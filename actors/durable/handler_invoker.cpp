@@ -99,10 +99,11 @@ actor_response handler_invoker::run(const packed& message, std::optional<durable
   decode_error_.reset();
   admission_ = admission;
   congestion_.reset();
+  outputs_ = {};
+  traced_outputs_ = 0;
   is_destroyed_ = has_thrown_ = false;
   auto before = record_;
   rows_.set_savepoint();
-  auto start = std::chrono::steady_clock::now();
   supervisor::scope supervised{*context_.app->supervision, self(), message_type_ = message.type, now()};
   cafx::callback_scope scope{cafx::callback_scope::kind::durable_handler};
   auto result = invoke_handler(*type, *handler, message.payload, outcome);
@@ -113,7 +114,8 @@ actor_response handler_invoker::run(const packed& message, std::optional<durable
       "another thread has used its context or a table, which are not thread-safe; pass copies to threads";
   if (!scope.violation.empty())
     result = handler_failure(*handler, status::handler_failed, scope.violation);
-  context_.counters->record_run(self().type, start, has_thrown_ && !decode_error_ ? result.payload.view() : "");
+  if (has_thrown_ && !decode_error_)
+    context_.counters->record_handler_failure(self(), result.payload.view());
   if (decode_error_ && decode_error_->code != status::unknown_fields
       && is_well_formed(handler->message_shape(), message.payload.view())
       && (!before.state || is_well_formed(type->state_shape(), before.state->view()))) // messages and timers must wait
@@ -123,6 +125,7 @@ actor_response handler_invoker::run(const packed& message, std::optional<durable
                                                      + " at " + describe_actor(self()) + ": " + decode_error_->message);
   else if (congestion_ && is_applied(result))
     result = failure_response(status::proposal_queue_full, *congestion_);
+  traced_outputs_ = 0; // for the outcome of an ask
   auto staged = std::exchange(staged_post_commit_, {});
   if (is_applied(result)) {
     post_commit_.receivers.merge(staged.receivers);
@@ -192,6 +195,7 @@ void handler_invoker::set_state(std::optional<bytes> state) {
     for (auto kind : {row_kind::timer, row_kind::ask})
       erase_lazily(rows_.name(kind, encode_number(record_.incarnation)),
                    rows_.name(kind, encode_number(record_.incarnation + 1)));
+    trim_history(0);
     ++record_.incarnation;
     object_.reset();
   }
@@ -210,8 +214,17 @@ void handler_invoker::erase_lazily(const std::string& first, const std::string& 
 /// Called before each change, so that the call has no effect if the handler catches the exception.
 void handler_invoker::require_capacity(std::size_t extra_bytes) {
   check_thread();
-  throw_if_error(check_size("the sum of its rows, messages, timers and effects",
-                            rows_.size_since_savepoint() + extra_bytes, durable_outcome_bytes_max));
+  auto size = rows_.size_since_savepoint() + extra_bytes;
+  if (traced_outputs_ != 0) // a handler must not fail only because it is traced
+    size -= std::min(size, traced_outputs_ * encode(trace_).size());
+  throw_if_error(check_size("the sum of its rows, messages, timers and effects", size, durable_outcome_bytes_max));
+}
+
+trace_context handler_invoker::pass_trace() {
+  if (!trace_ || traced_outputs_ == traced_outputs_max)
+    return {};
+  ++traced_outputs_;
+  return trace_;
 }
 
 void handler_invoker::require_alive(const char* function) const {
@@ -247,7 +260,8 @@ millis handler_invoker::now() {
 void handler_invoker::post(const durable_id& to, packed message, std::uint64_t ask,
                            std::optional<call_outcome> outcome) {
   auto number = context_.now().time; // unlike a counter, it also rises across the removal of the record
-  auto value = encode(envelope{{number, context_.random()}, std::move(message), {}, ask, std::move(outcome)});
+  auto value =
+    encode(envelope{{number, context_.random()}, std::move(message), {}, ask, std::move(outcome), pass_trace()});
   ++record_.outbox_messages;
   record_.outbox_bytes += value.size();
   rows_.put(rows_.envelope_row_name(to, number), std::move(value), now() + push_retry_delay);
@@ -281,6 +295,7 @@ void handler_invoker::validate_and_post(durable_id to, packed message, std::uint
   throw_if_error(check_name("the name of the receiver", to.name));
   require_message_size("the message ", message);
   require_capacity(message.payload.size());
+  record_output(ask != 0 ? output_kind::ask : output_kind::send, message.type, &to);
   post(to, std::move(message), ask);
   check_backlog(due_queue::messages, to);
   staged_post_commit_.receivers.insert(std::move(to));
@@ -327,10 +342,14 @@ void handler_invoker::set_timer(std::string_view name, detail::timer_schedule sc
   if (find_effect(name))
     throw std::logic_error{"a pending effect has the name \"" + std::string{name} + "\"; give the timer another one"};
   check_backlog(due_queue::timers, self());
-  put_timer(
-    timer_row_name(name),
-    {.message = std::move(message), .due = date + delay, .period = schedule.is == form::period ? delay : millis{0}},
-    schedule.is != form::date);
+  auto row = timer_row_name(name);
+  record_output(output_kind::timer, message.type);
+  put_timer(std::move(row),
+            {.message = std::move(message),
+             .due = date + delay,
+             .period = schedule.is == form::period ? delay : millis{0},
+             .trace = pass_trace()},
+            schedule.is != form::date);
 }
 
 /// A log clock that is behind will jump when it is corrected, and that jump must not count as elapsed time.
@@ -383,11 +402,13 @@ void handler_invoker::emit(std::optional<std::string_view> name, packed effect, 
   if (admission_ != nullptr && admission_->full_effect_queues.contains({self(), effect.type}))
     congestion_ = describe_actor(self()) + " has reached the limit of " + std::to_string(ordered_effects_max)
                   + " ordered effects of the type " + effect.type + "; retry once the oldest have ended";
+  record_output(output_kind::effect, effect.type);
   effect_row added{.effect = std::move(effect),
                    .id = effect_id(context_.random),
                    .time = now(),
                    .name = std::string{name.value_or("")},
-                   .incarnation = record_.incarnation};
+                   .incarnation = record_.incarnation,
+                   .trace = pass_trace()};
   // Halved to fit a signed integer. It still rises, because this is the effect's second tick of the clock.
   added.sequence = static_cast<std::int64_t>(context_.now().time / 2);
   add_effect(std::move(added), staged_post_commit_);

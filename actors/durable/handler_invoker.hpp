@@ -56,11 +56,32 @@ public:
     return type.load(record_.state, *this);
   }
 
+  /// Returns the trace of the current input, which new messages, timers and effects inherit. Set it with a `trace_scope`.
+  trace_context& trace() noexcept {
+    return trace_;
+  }
+
   /// Puts a message into the outbox.
   void post(const durable_id& to, packed message, std::uint64_t ask = 0, std::optional<call_outcome> outcome = {});
 
   /// `is_relative` protects the remaining time against a correction of the log clock.
   void put_timer(std::string row, const timer_row& timer, bool is_relative);
+
+  // history.cpp
+  /// 0 if the actor's type keeps no history.
+  [[nodiscard]] std::size_t history_size() const noexcept {
+    return history_size_;
+  }
+
+  /// Returns those of the last run, if the type keeps a history.
+  [[nodiscard]] const history_outputs& outputs() const noexcept {
+    return outputs_;
+  }
+
+  void record_output(output_kind kind, const std::string& message, const durable_id* receiver = nullptr);
+
+  /// Removes all but the newest `kept` entries.
+  void trim_history(std::uint64_t kept);
 
   // effects.cpp
   /// Stores a new effect, and dispatches it unless it must wait for its predecessor.
@@ -105,6 +126,7 @@ private:
   void erase_lazily(const std::string& first, const std::string& end);
   void require_capacity(std::size_t extra_bytes);
   void require_alive(const char* function) const;
+  trace_context pass_trace();
   void check_thread();
   [[nodiscard]] std::string table_row_name(std::uint64_t table, std::string_view key = {}) const;
   [[nodiscard]] std::string timer_row_name(std::string_view name) const;
@@ -118,7 +140,11 @@ private:
   post_commit_actions& post_commit_;
   std::unique_ptr<detail::durable_object> object_; ///< Null until loaded, and after a failed run.
   const std::thread::id thread_ = std::this_thread::get_id();
+  const std::size_t history_size_ = context_.app->history_size(rows_.actor().type);
+  trace_context trace_;
   // State of the current run:
+  std::size_t traced_outputs_ = 0;
+  history_outputs outputs_;
   std::string message_type_;
   std::atomic<bool> has_left_thread_ = false;
   std::optional<durable_id> sender_;

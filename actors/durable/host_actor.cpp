@@ -2,6 +2,7 @@
 #include <atomic>
 #include <random>
 
+#include "actors/common/node_local.hpp"
 #include "actors/durable/cluster_metadata.hpp"
 #include "actors/durable/effect_executor.hpp"
 #include "actors/durable/host_state.hpp"
@@ -53,6 +54,7 @@ struct host_resources {
   blocking_pool internal;
   std::shared_ptr<const application> handler_app = {}; ///< Without the effect functions, which may hold actor handles.
   std::shared_ptr<void> watchdog = {};
+  std::shared_ptr<void> span_thread = {};
 };
 
 /// The parts of the node that jobs use. The pool owns them on a job's behalf, because an abandoned thread must not delay a
@@ -319,6 +321,7 @@ private:
 failure_or<done> start_hosts(const raft_actor& node, const row_store& store, std::shared_ptr<const application> app,
                              std::shared_ptr<host_metrics> counters, const detail::durable_setup& setup) {
   auto& home = *caf::actor_cast<caf::strong_actor_ptr>(node)->home_system;
+  node_local(&home, node.id(), counters->operations); // for the node's clients and its metrics
   // Only threads outside the actor system can be abandoned.
   auto pool_of = [&](std::size_t threads, bool may_hang, std::size_t queued = SIZE_MAX) {
     return blocking_pool{{.threads_max = threads,
@@ -335,6 +338,12 @@ failure_or<done> start_hosts(const raft_actor& node, const row_store& store, std
   if (const auto& supervision = resources->app->supervision; setup.dedicated_threads) {
     supervision->open(setup.directory + ".handlers");
     resources->watchdog = start_watchdog(node, supervision, {handlers, effects});
+  }
+  if (app->tracing && setup.dedicated_threads) {
+    auto thread = app->tracing->start_thread();
+    if (!thread)
+      return thread.error();
+    resources->span_thread = *std::move(thread);
   }
   auto handler_app = std::make_shared<application>(*resources->app);
   for (auto& each : handler_app->effects)

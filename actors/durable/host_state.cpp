@@ -29,6 +29,11 @@ constexpr std::size_t queued_expiry_bytes_max = std::size_t{512} << 10;
 /// How long a task waits for its actors. Operators and clients of release 0.9.0 get longer, because they see an error.
 constexpr millis task_wait{1000};
 
+/// For the metrics of an attempt that ends without a result.
+request_batch_result unknown_batch_result() {
+  return {.error = {status::pending}};
+}
+
 constexpr int batch_retries_max = 3;
 
 /// Limits for one actor. A fenced handler runs again after the repair, so one that hangs takes another thread each time.
@@ -106,16 +111,14 @@ host_state::host_state(host_context context) : io_{std::make_shared<host_context
 host_state::~host_state() {
   for (const auto& each : running_effects_)
     *each.second.is_claimed = true;
-  for (const auto& [actor, state] : actors_) {
-    adjust_active_count(actor, -1);
+  for (auto& [actor, state] : actors_) {
+    finish_spans(state, proposal_outcome::unknown); // the next leader may commit the write set
+    io_.context->counters->adjust_gauges(actor.type, {.active = -1});
+    for (const auto& each : state.inputs)
+      measure_requests(each, unknown_batch_result());
     if (state.running)
       state.running->is_fenced = true;
   }
-}
-
-void host_state::adjust_active_count(const durable_id& actor, int delta) {
-  if (io_.context->app->find(actor.type) != nullptr)
-    io_.context->counters->add_active(actor.type, delta);
 }
 
 void host_state::set_rules_version(std::uint32_t version) {
@@ -263,7 +266,23 @@ void host_state::start_effects(const durable_id& actor, batch_outcome& batch) {
     *next->second.is_claimed = true;
 }
 
+/// Leaves out the repetitions of a waiting read, and the requests that did not fit and will come again.
+void host_state::measure_requests(const queued_input& input, const request_batch_result& result) {
+  const auto* batch = std::get_if<request_batch>(input.content.get());
+  if (batch == nullptr || batch->subscription || input.slot.task == 0) // without a slot, it has counted as unknown
+    return;
+  auto is_handled = result.code == request_batch_status::handled;
+  auto otherwise = result.error.code == status::pending ? metric_outcome::unknown : metric_outcome::not_applied;
+  auto elapsed = std::chrono::steady_clock::now() - input.arrived_at;
+  for (std::size_t i = 0; i < batch->requests.size() && (!is_handled || i < result.responses.size()); ++i) {
+    auto& measured = io_.context->counters->operations->of(batch->actor.type, batch->requests[i].message.type);
+    measured.at_leader.record(is_handled ? metric_outcome_of(result.responses[i].code) : otherwise, elapsed);
+  }
+}
+
 void host_state::respond(const queued_input& input, input_result& result) {
+  if (const auto* batch = std::get_if<request_batch_result>(&result))
+    measure_requests(input, *batch);
   if (auto* pushed = std::get_if<push_result>(&result))
     pushed->time = io_.context->now();
   auto response = std::visit([](const auto& each) { return encode(each); }, result);
@@ -274,6 +293,7 @@ void host_state::respond(const queued_input& input, input_result& result) {
 }
 
 void host_state::reject(const queued_input& input, const failure& error) {
+  measure_requests(input, {request_batch_status::failed});
   actor_response response{error.code, bytes{error.message}};
   if (std::holds_alternative<request_batch>(*input.content))
     response = {status::success, encode(request_batch_result{request_batch_status::failed, io_.now(), {}, response})};
@@ -354,7 +374,7 @@ host_state::activation& host_state::enqueue(const durable_id& actor, queued_inpu
   input_bytes_ += input.size;
   (is_urgent ? state.repairs : state.inputs).push_back(std::move(input));
   if (is_new)
-    adjust_active_count(actor, 1);
+    io_.context->counters->adjust_gauges(actor.type, {.active = 1});
   if (is_promoted)
     queue_for(state.kind).waiting.erase(*state.position);
   if (is_new || is_promoted)
@@ -486,6 +506,16 @@ void host_state::confirm_read(actor_ptr it, const failure& barrier) {
   });
 }
 
+/// Other inputs than requests are retried without limit, as on a full disk, so their discarded runs leave no span.
+void host_state::finish_spans(activation& state, proposal_outcome commit) {
+  for (auto& span : std::exchange(state.pending.spans, {})) {
+    if (commit != proposal_outcome::applied)
+      span->outcome = commit == proposal_outcome::unknown ? "unknown" : "not_applied";
+    if (commit != proposal_outcome::not_applied || span->kind == span_kind::request)
+      io_.context->app->tracing->finish(std::move(span));
+  }
+}
+
 batch_outcome host_state::release_batch(actor_ptr it) {
   --queue_for(it->second.kind).in_flight;
   pending_bytes_ -= it->second.pending.payload.size();
@@ -494,9 +524,12 @@ batch_outcome host_state::release_batch(actor_ptr it) {
 
 void host_state::retry_batch(actor_ptr it, const failure& error) {
   auto& state = it->second;
+  finish_spans(state, state.is_uncertain ? proposal_outcome::unknown : proposal_outcome::not_applied);
   // An earlier proposal may have been applied before a cleanup removed the record, so nobody may be told "not applied".
-  for (auto next = state.inputs.begin(); state.is_uncertain && next != state.inputs.end(); ++next)
+  for (auto next = state.inputs.begin(); state.is_uncertain && next != state.inputs.end(); ++next) {
+    measure_requests(*next, unknown_batch_result());
     tasks_.complete(std::exchange(next->slot, {}), {status::pending});
+  }
   if (++state.rejections > batch_retries_max || (state.is_uncertain && state.kind == job_kind::internal))
     return finish_batch(it, failure{status::errored, error.message});
   scanner_.on_commit(release_batch(it).deadlines); // a crashed host may have committed the same changes
@@ -506,6 +539,7 @@ void host_state::retry_batch(actor_ptr it, const failure& error) {
 /// If `error` is set, the batch has had no effect and never will.
 void host_state::finish_batch(actor_ptr it, const std::optional<failure>& error) {
   auto& [actor, state] = *it;
+  finish_spans(state, error ? proposal_outcome::not_applied : proposal_outcome::applied);
   auto finished = release_batch(it);
   state.rejections = 0;
   for (auto& result : finished.results) {
@@ -534,7 +568,7 @@ void host_state::finish_batch(actor_ptr it, const std::optional<failure>& error)
   }
   if (!state.inputs.empty() || !state.repairs.empty())
     return make_runnable(it);
-  adjust_active_count(actor, -1);
+  io_.context->counters->adjust_gauges(actor.type, {.active = -1});
   actors_.erase(actors_.find(actor));
 }
 

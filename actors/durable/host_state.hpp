@@ -35,6 +35,7 @@ private:
     std::shared_ptr<const actor_input> content;
     task_slot slot = {};
     std::size_t size = 0;
+    std::chrono::steady_clock::time_point arrived_at = std::chrono::steady_clock::now(); ///< Only for metrics.
   };
 
   struct activation;
@@ -81,6 +82,7 @@ private:
   void propose_write_set(actor_ptr it);
   void on_write_set_result(actor_ptr it, const failure& result);
   void confirm_read(actor_ptr it, const failure& barrier);
+  void finish_spans(activation& state, proposal_outcome commit);
   batch_outcome release_batch(actor_ptr it);
   void retry_batch(actor_ptr it, const failure& error);
   void finish_batch(actor_ptr it, const std::optional<failure>& error);
@@ -88,7 +90,7 @@ private:
   void reject(const queued_input& input, const failure& error);
   void revoke_settled_effects(const batch_outcome& batch);
   void start_effects(const durable_id& actor, batch_outcome& batch);
-  void adjust_active_count(const durable_id& actor, int delta);
+  void measure_requests(const queued_input& input, const request_batch_result& result);
 
   host_io io_;
   pending_tasks tasks_{io_};

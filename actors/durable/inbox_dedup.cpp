@@ -34,11 +34,12 @@ void actor_batch::post(const durable_id& to, packed message, std::uint64_t ask, 
 
 /// Returns why the message must wait, or an empty string if it was handled.
 std::string actor_batch::deliver(const durable_id& sender, const envelope& next) {
+  trace_scope traced{handlers_.trace(), next.trace};
   if (next.rejection || next.outcome)
     return deliver_returned(sender, next);
   if (next.ask != 0)
     return serve_ask(sender, next);
-  auto result = run_handler(next.message, sender);
+  auto result = run_handler(history_source::actor, next.message, sender);
   if (is_blocked(result))
     return std::string{result.payload.view()};
   if (!is_applied(result))
@@ -72,7 +73,7 @@ std::string actor_batch::deliver_returned(const durable_id& callee, const envelo
   }
   if (!is_handled)
     return add_dead_letter({callee, next.message, outcome.reason}), std::string{};
-  auto result = run_handler(next.message, callee, outcome);
+  auto result = run_handler(history_source::actor, next.message, callee, outcome);
   if (is_blocked(result))
     return std::string{result.payload.view()};
   if (!is_applied(result))

@@ -49,8 +49,9 @@ struct envelope {
   [[nodiscard]] call_outcome effective_outcome() const {
     return rejection ? call_outcome{handler_kind::rejected, *rejection} : outcome.value_or(call_outcome{});
   }
+  trace_context trace = {};
 };
-KOMMANDER_FIELDS(envelope, position, message, rejection, ask, outcome)
+KOMMANDER_FIELDS_AND_TRACE(envelope, position, message, rejection, ask, outcome)
 
 /// Returns the type that a handler takes, such as "take" or "rejected<take>".
 std::string describe_input(const std::string& message, handler_kind kind);

@@ -1,6 +1,7 @@
 /// The part of protocol.hpp that the client's core needs. Free of CAF.
 #pragma once
 
+#include "actors/durable/trace_context.hpp"
 #include "kommander/detail/durable_type.hpp"
 
 namespace kommander::detail {
@@ -51,8 +52,9 @@ std::string describe_actor(const durable_id& actor);
 struct actor_request {
   packed message;
   std::optional<std::string> key = {}; ///< Idempotency key.
+  trace_context trace = {};
 };
-KOMMANDER_FIELDS(actor_request, message, key)
+KOMMANDER_FIELDS_AND_TRACE(actor_request, message, key)
 
 /// Limits for a request batch. A single request may exceed the byte limit.
 inline constexpr std::size_t batch_requests_max = 1024, batch_bytes_max = std::size_t{512} << 10;

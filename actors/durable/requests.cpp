@@ -123,10 +123,11 @@ bool actor_batch::is_outbox_full() {
 }
 
 actor_response actor_batch::admit(const actor_request& request) {
+  trace_scope traced{handlers_.trace(), request.trace};
   if (repair_ != nullptr)
-    return run_handler(request.message);
+    return run_handler(history_source::repair, request.message);
   if (is_read(request) || !is_outbox_full() || find_suspension(request.message.type))
-    return run_handler(request.message, {}, {}, job_.admission.get());
+    return run_handler(history_source::request, request.message, {}, {}, job_.admission.get());
   return {status::proposal_queue_full,
           bytes{"the outbox of " + describe_actor(rows_.actor()) + " has at least "
                 + std::to_string(record_.outbox_messages) + " messages with " + std::to_string(record_.outbox_bytes)

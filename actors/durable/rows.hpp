@@ -18,6 +18,7 @@ enum class row_kind : char {
   effect = 'e',       ///< Number and, if ordered, queue position: `effect_row`. Listed after a failure.
   effect_queue = 'f', ///< Effect type: the row name of the last ordered effect.
   garbage = 'g',      ///< Number: `garbage_row`.
+  history = 'h',      ///< Number: `history_entry`.
   inbox = 'i',        ///< Sender: `inbox_receipt`.
   key = 'k',          ///< Idempotency key: `idempotency_row`.
   channel = 'l',      ///< Receiver: `channel_row`. Listed while it has an error.
@@ -112,9 +113,11 @@ struct actor_record {
   bool is_suspended = false;       ///< True while there is a suspension row, which saves each batch a read.
   std::uint64_t waiting_asks = 0;  ///< Number of these rows.
   std::uint64_t named_effects = 0; ///< Number of name rows, which saves most timers a read.
+  std::uint64_t history_first = 0; ///< History rows with lower numbers are garbage.
+  std::uint64_t history_end = 0;   ///< Number of the next history row.
 };
 KOMMANDER_FIELDS(actor_record, version, state, last_number, incarnation, outbox_messages, outbox_bytes, keep_until,
-                 layout, state_version, is_suspended, waiting_asks, named_effects)
+                 layout, state_version, is_suspended, waiting_asks, named_effects, history_first, history_end)
 
 /// A client's last request batch, for deduplicating retries.
 struct request_receipt {
@@ -154,8 +157,9 @@ struct timer_row {
   std::string last_error = {};
   millis period = {};             ///< 0 for a timer that fires once.
   std::uint64_t failed_ticks = 0; ///< Since the last one that succeeded.
+  trace_context trace = {};
 };
-KOMMANDER_FIELDS(timer_row, message, due, attempts, last_error, period, failed_ticks)
+KOMMANDER_FIELDS_AND_TRACE(timer_row, message, due, attempts, last_error, period, failed_ticks)
 
 /// An ask without an outcome yet. `destroy` removes it, so that the outcome cannot reach a successor.
 struct ask_row {
@@ -170,8 +174,9 @@ struct waiting_ask {
   std::optional<packed> continuation = {}; ///< If set, the message has been applied. Otherwise it is itself the read.
   std::uint64_t ask = 0;
   std::uint64_t incarnation = 0; ///< Of the receiver.
+  trace_context trace = {};
 };
-KOMMANDER_FIELDS(waiting_ask, message, continuation, ask, incarnation)
+KOMMANDER_FIELDS_AND_TRACE(waiting_ask, message, continuation, ask, incarnation)
 
 struct effect_row {
   packed effect;
@@ -188,9 +193,10 @@ struct effect_row {
   bool needs_value = false;                 ///< That handler takes a value.
   bool is_dispatched = false;               ///< The latest attempt may have started, and has no result yet.
   std::optional<call_outcome> outcome = {}; ///< If set, only its delivery remains. The default kind delivers nothing.
+  trace_context trace = {};
 };
-KOMMANDER_FIELDS(effect_row, effect, id, time, attempts, failures, last_error, name, incarnation, sequence, is_awaited,
-                 needs_value, is_dispatched, outcome)
+KOMMANDER_FIELDS_AND_TRACE(effect_row, effect, id, time, attempts, failures, last_error, name, incarnation, sequence,
+                           is_awaited, needs_value, is_dispatched, outcome)
 
 /// A failed message from this actor or one of its timers. A retry sends it to `receiver` again.
 struct dead_letter {
@@ -201,8 +207,45 @@ struct dead_letter {
   std::optional<call_outcome> outcome = {}; ///< If set, a retry delivers only this outcome, and never repeats the call.
   std::optional<std::uint64_t> incarnation = {}; ///< The one that made that call. Unset if it is gone.
   bool is_effect = false;
+  trace_context trace = {};
 };
-KOMMANDER_FIELDS(dead_letter, receiver, message, reason, time, outcome, incarnation, is_effect)
+KOMMANDER_FIELDS_AND_TRACE(dead_letter, receiver, message, reason, time, outcome, incarnation, is_effect)
+
+inline constexpr std::size_t history_size_max = 1000, history_content_bytes_max = 512, history_outputs_max = 8;
+
+/// `repair` is a message from an operator. An `event` has no handler: it is "suspend", "resume", "set", "purge" or "discard".
+enum class history_source : std::uint8_t { request, actor, timer, effect, repair, event };
+
+enum class output_kind : std::uint8_t { send, ask, timer, effect };
+
+struct history_output {
+  output_kind kind = {};
+  std::string message = {}; ///< Type name.
+  std::optional<durable_id> receiver = {};
+};
+KOMMANDER_FIELDS(history_output, kind, message, receiver)
+
+/// What one handler run has started.
+struct history_outputs {
+  std::vector<history_output> first = {}; ///< At most `history_outputs_max`.
+  std::uint64_t total = 0;
+};
+KOMMANDER_FIELDS(history_outputs, first, total)
+
+struct history_entry {
+  millis time = {}; ///< In log time.
+  history_source source = {};
+  std::optional<durable_id> sender = {};
+  std::string message = {}; ///< Type name. For an outcome, that of the effect, or of the message to `sender`.
+  handler_kind kind = handler_kind::message;
+  std::optional<bytes> content = {}; ///< Unset for an event, or above `history_content_bytes_max`.
+  status code = status::success;     ///< The handler's result.
+  std::string reason = {};           ///< Why the handler failed, or else the reason of the outcome or event.
+  history_outputs outputs = {};
+  std::uint64_t count = 1;   ///< Identical consecutive timer runs or failures share an entry, with the last one's time.
+  std::string trace_id = {}; ///< In hexadecimal. Empty if the input was not traced.
+};
+KOMMANDER_FIELDS(history_entry, time, source, sender, message, kind, content, code, reason, outputs, count, trace_id)
 
 /// Orphaned rows with names in [`first`, `end`). Some are removed each time this row is due.
 struct garbage_row {

@@ -9,8 +9,10 @@
 #include <string>
 #include <vector>
 
+#include "actors/common/actor_metrics.hpp"
 #include "actors/durable/backlog.hpp"
 #include "actors/durable/release_gate.hpp"
+#include "actors/durable/tracer.hpp"
 #include "kommander/durable.hpp"
 #include "kommander/store.hpp"
 
@@ -28,10 +30,18 @@ struct application {
   millis key_retention = std::chrono::hours{24};
   std::shared_ptr<supervisor> supervision = make_supervisor(); ///< This node's; never null.
   std::shared_ptr<release_gate> release = std::make_shared<release_gate>();
+  decltype(durable_options::history_sizes) history_sizes = {};
+  std::shared_ptr<tracer> tracing = {}; ///< Null without a span sink.
 
   /// Returns null if this release does not know the type.
   [[nodiscard]] const detail::durable_type* find(std::string_view type) const noexcept;
   [[nodiscard]] const detail::effect_handler* find_effect(std::string_view type) const noexcept;
+
+  /// Returns 0 if the type keeps no history.
+  [[nodiscard]] std::size_t history_size(std::string_view type) const noexcept {
+    auto found = history_sizes.find(type);
+    return found != history_sizes.end() ? found->second : 0;
+  }
 
   /// Returns the default policy if this release does not know the effect.
   [[nodiscard]] effect_policy policy_of(std::string_view effect) const noexcept;
@@ -46,22 +56,25 @@ struct hung_calls {
 /// With this many, a node no longer calls the function.
 inline constexpr std::size_t hung_calls_max = 256;
 
-/// One node's metrics for one actor type, since startup.
-struct type_metrics {
-  std::int64_t active = 0;    ///< Actors with messages in memory or a pending write set.
-  std::uint64_t messages = 0; ///< Handler runs.
-  std::uint64_t failures = 0; ///< Handler runs that threw, excluding rejections.
-  std::chrono::nanoseconds handler_time{0};
+/// One node's gauges for one actor type.
+template <class Number>
+struct type_gauges {
+  Number active = 0;        ///< Actors with messages in memory or a pending write set.
+  Number subscriptions = 0; ///< Pairs of an actor and a client that waits for its next change.
 };
+
+using type_metrics = type_gauges<std::int64_t>;
 
 /// A failure that leaves no row behind, so a finding reports it for a while.
 struct recent_failure {
   std::string reason;
   std::chrono::steady_clock::time_point at;
+  durable_id actor = {};
+  std::uint64_t count = 0; ///< Of a type's handler failures since startup.
 };
 
-/// Last error message by row kind and actor type.
-using last_error_map = std::map<std::pair<row_kind, std::string>, std::string>;
+/// Last failing actor and its error message, by row kind and actor type.
+using last_error_map = std::map<std::pair<row_kind, std::string>, std::pair<durable_id, std::string>>;
 
 /// Metrics shared by a node's hosts. Thread-safe.
 class host_metrics {
@@ -77,13 +90,19 @@ public:
     std::map<std::string, hung_calls> hung = {}; ///< By effect type.
   };
 
+  explicit host_metrics(const application& app);
+
+  const std::shared_ptr<actor_metrics> operations = std::make_shared<actor_metrics>();
+
   [[nodiscard]] snapshot read() const;
 
   void add_host(partition_id partition, int delta);
-  void add_active(const std::string& type, std::int64_t delta);
 
-  /// Counts a handler run that has just ended. `error` is empty unless the handler has a bug, which is also logged.
-  void record_run(const std::string& type, std::chrono::steady_clock::time_point start, std::string_view error);
+  /// Takes no lock, and ignores a type that this release does not know.
+  void adjust_gauges(const std::string& type, type_metrics delta);
+
+  /// Logs a bug in a handler, and keeps it for the finding.
+  void record_handler_failure(const durable_id& actor, std::string_view error);
 
   void set_backlog(partition_id partition, std::shared_ptr<const backlog> latest);
   void set_hung_calls(const std::string& effect, hung_calls latest);
@@ -98,8 +117,8 @@ public:
   [[nodiscard]] last_error_map last_errors() const;
 
 private:
+  std::map<std::string, type_gauges<std::atomic<std::int64_t>>> types_; ///< Its keys never change.
   mutable std::mutex mutex_;
-  std::map<std::string, type_metrics> types_;
   std::map<partition_id, int> hosts_;
   std::map<partition_id, recent_failure> unknown_requests_;
   std::map<std::string, recent_failure> handler_failures_;

@@ -113,6 +113,14 @@ failure_or<done> check_options(const durable_options& options, const std::vector
   if (options.suspension_threshold < 1 || options.suspension_threshold > 100)
     return invalid_argument("durable_options::suspension_threshold is " + std::to_string(options.suspension_threshold)
                             + ", but must be from 1 to 100");
+  for (const auto& [type, size] : options.history_sizes) {
+    if (std::ranges::find(types, type, &detail::durable_type::name) == types.end())
+      return invalid_argument("keep_history names the type " + type + ", which is not in spawn_durable; add it there");
+    if (size > history_size_max)
+      return invalid_argument("the history of " + type + " has " + std::to_string(size)
+                              + " entries, but the maximum is " + std::to_string(history_size_max)
+                              + "; keep a longer record in a table");
+  }
   return check_duration("durable_options::key_retention", options.key_retention, std::chrono::seconds{1},
                         std::chrono::years{10});
 }
@@ -223,7 +231,7 @@ public:
 private:
   row_store store_;
   std::shared_ptr<const application> app_;
-  std::shared_ptr<host_metrics> counters_ = std::make_shared<host_metrics>();
+  std::shared_ptr<host_metrics> counters_ = std::make_shared<host_metrics>(*app_);
   std::shared_ptr<route_target> target_;
   durable_options options_; ///< Includes the library's routes; the effects have been moved out.
   detail::durable_setup setup_;
@@ -245,6 +253,12 @@ durable_client::durable_client(const feed_source& to, std::chrono::milliseconds 
 durable_client durable_client::with_wait(std::chrono::milliseconds limit) const {
   auto copy = *this;
   copy.batcher_ = durable::with_wait_limit(batcher_, limit);
+  return copy;
+}
+
+durable_client durable_client::with_trace(std::string_view traceparent) const {
+  auto copy = *this;
+  copy.batcher_ = durable::with_trace(batcher_, traceparent);
   return copy;
 }
 
@@ -271,10 +285,13 @@ failure_or<std::unique_ptr<detail::durable_parts>> detail::open_durable(caf::act
     return release.error();
   if (options.release.empty())
     options.release = to_hex(durable::encode_number(durable::fingerprint(release->own))).substr(0, 8);
-  auto app = std::make_shared<const durable::application>(
+  auto app = std::make_shared<durable::application>(
     durable::application{std::move(types), std::exchange(options.effects, {}), options.key_retention,
                          std::make_shared<durable::supervisor>(
                            durable::supervision_limits{options.handler_timeout, options.suspension_threshold})});
+  app->history_sizes = options.history_sizes;
+  if (options.on_spans)
+    app->tracing = std::make_shared<durable::tracer>(std::exchange(options.on_spans, {}), setup.node_name);
   app->release->close({status::no_worker, "partition 0 has not confirmed the release's schema yet"}, "");
   auto schema = std::make_shared<client_schema>(client_schema{encode(release->own)});
   auto target = std::make_shared<durable::route_target>();
@@ -309,7 +326,8 @@ static failure_or<durable_node> spawn_durable_from(caf::actor_system& system, ra
   if (auto valid = config.validate(); !valid) // before the store creates its directory
     return valid.error();
   auto directory = std::filesystem::path{config.data_dir} / "store";
-  auto opened = detail::open_durable(system, std::move(types), std::move(options), {.directory = directory.string()});
+  auto opened = detail::open_durable(system, std::move(types), std::move(options),
+                                     {.directory = directory.string(), .node_name = config.effective_node_name()});
   if (!opened)
     return opened.error();
   (*opened)->complete(parts);

@@ -44,13 +44,14 @@ void actor_batch::on_due(const row_name& parts, const std::string& name, const b
 void actor_batch::fire_timer(const std::string& name, timer_row timer) {
   if (find_suspension(timer.message.type)) // it stays due, and so keeps its order
     return;
+  trace_scope traced{handlers_.trace(), timer.trace}; // `next` has none, or the trace would never end
   timer_row next{.message = timer.message, .due = timer.due, .period = timer.period};
   auto is_periodic = timer.period.count() > 0;
   if (is_periodic)
     next.due += (std::max(now() - timer.due, millis{0}) / timer.period + 1) * timer.period;
   is_periodic ? handlers_.put_timer(name, next, true)
               : rows_.erase(name); // first, because the handler may set or cancel it
-  auto result = run_handler(timer.message);
+  auto result = run_handler(history_source::timer, timer.message);
   if (result.code == status::suspended) {
     rows_.put(name, encode(timer), timer.due);
   } else if (result.code == status::unknown_fields) {

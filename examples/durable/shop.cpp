@@ -24,6 +24,8 @@ std::string post(const std::string& url, const char* path, const httplib::Params
   httplib::Client client{url};
   client.set_connection_timeout(call.timeout / 3); // the policy cannot interrupt a blocking call
   client.set_read_timeout(call.timeout / 3);
+  if (!call.traceparent.empty())
+    client.set_default_headers({{"traceparent", call.traceparent}});
   auto response = client.Post(path, form);
   if (response && response->status == 200)
     return response->body;
@@ -63,9 +65,13 @@ void serve_shop(kommander::service& app) {
   options.on_effect<charge>(charge_card, {.timeout = 5s, .attempts = 3, .concurrency = 32});
   options.on_effect<refund>(refund_card, {.timeout = 5s, .attempts = 1000, .backoff_max = 5s});
   options.on_effect<cart_changed>(std::bind_front(store_cart, app.option("database")), {.ordered = true});
+  options.keep_history<order>().keep_history<stock>();
   options.offer_http<order, place, approve, cancel, get_price, get_progress, get_outcome>();
   options.offer_http<stock, fill, get_pieces>();
   options.offer_http<cart, set_item, check_out>();
+#ifdef KOMMANDER_WITH_OPENTELEMETRY
+  options.on_spans = kommander::opentelemetry_sink();
+#endif
   app.start_durable<order, stock, cart>(options);
   app.serve();
 }

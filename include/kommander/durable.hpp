@@ -347,20 +347,63 @@ struct actor_page {
   std::optional<std::string> next = {}; ///< Pass as `after` to get the next page. Unset on the last page.
 };
 
-/// Returns an actor's latest acknowledged state without running a handler. Fails with `not_found` if it has neither a
-/// state nor a suspension, `invalid_argument` for an unknown type, and `unknown_fields` if a newer release wrote it.
+/// Returns an actor's latest acknowledged state, pending work, history and table rows, without running a handler
+/// (include/reference/durable-view.md). Fails with `not_found` if it has no state, suspension, pending work or dead
+/// letter, and with `invalid_argument` for an unknown type or section.
 struct show_actor {
-  durable_id actor; ///< Type and name of the actor.
+  durable_id actor;         ///< Type and name of the actor.
+  std::string section = {}; ///< An `actor_section::name`. Empty returns the first page of each.
+  std::string after = {};   ///< That section's previous `next`. Empty starts at its first item.
+  std::uint64_t limit = 20; ///< Page size of each section, 1 to `inspection_page_max`.
+};
+
+/// A message, timer or effect that a handler has started.
+struct actor_output {
+  std::string kind;                    ///< "send", "ask", "timer" or "effect".
+  std::string message;                 ///< Type name of the message or effect.
+  std::optional<durable_id> peer = {}; ///< The receiver of a message.
+};
+
+/// One element of an `actor_section`. Fields that do not apply are empty or 0. Times are log times since 1970.
+struct actor_item {
+  std::string name = {}; ///< Name of a timer or effect, scope of a suspension, or source of a history entry.
+  std::string key = {};  ///< The key of a table row as JSON.
+  std::optional<durable_id> peer = {}; ///< The other actor: a receiver, an asker or, in the history, a sender.
+  std::string message = {};            ///< Type name of the message or effect, such as `take` or `rejected<take>`.
+  std::string content = {};            ///< The message, effect or table value as JSON.
+  std::string content_error = {};      ///< Why `content` is missing: it is too large, or the leader cannot decode it.
+  std::string status = {};             ///< The phase of an effect or waiting ask, or the result of a history entry.
+  std::string error = {};              ///< The last error or the reason, or why the row is unreadable.
+  std::uint64_t attempts = 0;          ///< Failed attempts, or the number of runs that share a history entry.
+  std::chrono::milliseconds time{0};   ///< When it began or happened.
+  std::chrono::milliseconds due{0};    ///< When a timer fires, or the next attempt starts.
+  std::chrono::milliseconds period{0}; ///< The interval of a periodic timer.
+  std::string id = {};                 ///< The `effect_info::id`, or the trace id of a history entry.
+  std::string problem = {};            ///< If it is a problem, the id for `retry_problem` and `delete_problem`.
+  std::vector<actor_output> outputs = {}; ///< The first outputs of a history entry.
+  std::uint64_t outputs_total = 0;        ///< The number of all its outputs.
+};
+
+/// A page of one kind of item.
+struct actor_section {
+  /// "suspensions", "dead_letters", "effects", "asks", "waiting_asks", "outbox", "timers", "history", or "table:" and a
+  /// field name. The section "messages" has the default value of each message, and is returned only on request.
+  std::string name;
+  std::vector<actor_item> items = {};   ///< The history starts with its newest entry, and a table with its lowest key.
+  std::optional<std::string> next = {}; ///< Pass as `after` to get the next page. Unset on the last page.
 };
 
 /// Response to `show_actor`.
 struct actor_details {
-  std::string state;             ///< The state as JSON, without table rows. `null` if a suspended actor has none.
+  std::string state;             ///< The state as JSON, without table rows. `null` if it is absent or unreadable.
   std::uint64_t state_bytes = 0; ///< Encoded size, which counts against `durable_state_bytes_max`.
   std::uint64_t outbox = 0;      ///< Unacknowledged messages. Counting stops at `outbox_messages_max` or after 8 MiB.
   std::uint64_t timers = 0;      ///< Pending timers. Counting stops at `inspection_page_max` or after 8 MiB.
   std::uint64_t version = 0;     ///< Changes with the state, in no order; 0 without one. For `repair_actor::version`.
   std::optional<std::string> suspension = {}; ///< The reason, if the actor or its whole type is suspended.
+  std::string state_error = {};               ///< Why the state is unreadable, as when a newer release wrote it.
+  std::uint64_t history_max = 0;              ///< The size given to `keep_history`; 0 if the type keeps no history.
+  std::vector<actor_section> sections = {};   ///< The requested sections, including empty ones.
 };
 
 /// Kind of an `actor_problem`.
@@ -394,7 +437,7 @@ struct actor_problem {
   std::string content;
   std::string reason;         ///< The last error message.
   std::uint64_t attempts = 0; ///< Failures of an effect, or retries of a message or timer. 0 for a dead letter.
-  /// Log time since 1970 when the message failed, the effect was emitted or the timer was due. 0 for a waiting message.
+  /// Log time since 1970 when the message failed or was sent, the effect was emitted or the timer was due.
   std::chrono::milliseconds time{0};
 };
 
@@ -405,7 +448,8 @@ struct problem_page {
 };
 
 /// Redelivers a dead letter, or retries an effect, message or timer immediately. Fails with `not_found` once the
-/// problem is gone, so the request is safe to retry after any error.
+/// problem is gone, so the request is safe to retry after any error. Success means that the retry has started. Only an
+/// outcome is redelivered within the request, which fails with `handler_failed` if it becomes a dead letter again.
 struct retry_problem {
   std::string id; ///< The `actor_problem::id` from a listing.
 };
@@ -501,6 +545,41 @@ using durable_inspector = cafx::typed<actor_page(list_actors), actor_details(sho
                                       operation_result(retry_problem), operation_result(delete_problem),
                                       actor_counts(count_actors), repair_result(repair_actor)>;
 
+// -- tracing ----------------------------------------------------------------------------------------------------------
+
+/// What a `trace_span` covers.
+enum class span_kind : std::uint8_t {
+  request, ///< The handler of a request from outside.
+  message, ///< The handler of another actor's message, or of the outcome of an ask or effect.
+  timer,   ///< The handler of a timer.
+  effect,  ///< One attempt of an effect.
+};
+
+/// One handler run until its commit, or one attempt of an effect (include/reference/durable-tracing.md). It has no
+/// payloads and no error messages.
+struct trace_span {
+  std::string trace_id = {};           ///< 32 hex digits.
+  std::string span_id = {};            ///< 16 hex digits.
+  std::string parent_id = {};          ///< The `span_id` of its cause, or the caller's from the `traceparent`.
+  span_kind kind = span_kind::request; ///< What has run.
+  std::string node = {};               ///< Name of the node that has run it.
+  durable_id actor = {};               ///< The actor that has handled the message, or emitted the effect.
+  std::string message = {};            ///< Type of the message or effect, such as "take" or "rejected<take>".
+  /// The name of a `status`, such as "success" or "rejected". Without a commit, "not_applied" or "unknown".
+  std::string outcome = {};
+  bool is_truncated = false; ///< True if the trace has reached its depth limit, and omits the following handlers.
+  std::chrono::system_clock::time_point start = {}; ///< On the node's wall clock.
+  std::chrono::system_clock::time_point end = {};   ///< Never before `start`.
+};
+
+/// Receives up to 512 finished spans at a time, on a thread of its own for each node. It may block or throw, which
+/// loses only spans. A stopping node waits 2 s for it, and then abandons the call.
+using span_sink = std::function<void(const std::vector<trace_span>&)>;
+
+/// Returns a sink that sends spans over OTLP/HTTP, as the standard `OTEL_*` environment variables say. It is defined in
+/// the optional CMake target `kommander::opentelemetry`, which needs opentelemetry-cpp.
+span_sink opentelemetry_sink();
+
 // -- nodes and clients ------------------------------------------------------------------------------------------------
 
 /// Options of `spawn_durable`, in addition to the node settings.
@@ -530,6 +609,18 @@ struct durable_options {
   std::uint64_t replace_schema = 0;
   /// Actor types ("coupon"), messages ("account.close") and effects ("mail") that this release drops on purpose.
   std::set<std::string> retired = {};
+  /// History entries per actor, by type name. Set through `keep_history`.
+  std::map<std::string, std::size_t, std::less<>> history_sizes = {};
+  /// Receives the spans of traced requests; usually `opentelemetry_sink()`. Without it, a node only passes traces on.
+  span_sink on_spans = {};
+
+  /// Records the last `entries` inputs of each actor of `T` with their time, sender, content and outcome
+  /// (include/reference/durable-history.md). 0 to 1,000, or `spawn_durable` fails. By default, a type keeps no history.
+  template <class T>
+  durable_options& keep_history(std::size_t entries = 32) {
+    history_sizes[detail::name_of<T>()] = entries;
+    return *this;
+  }
 
   /// Registers the handler of an effect (include/reference/durable-effects.md): a thread-safe function, which may block, or a
   /// typed CAF actor. Either takes `(const Effect&, const effect_info&)`, and its result reaches the emitter as `completed`.
@@ -607,6 +698,10 @@ public:
   /// request. It is clamped to between 0, which does not wait, and 24 h. The default is the request timeout.
   [[nodiscard]] durable_client with_wait(std::chrono::milliseconds limit) const;
 
+  /// Returns a copy whose handles add their requests to a trace (include/reference/durable-tracing.md). `traceparent` is
+  /// the value of that W3C header. If it is empty or malformed, the requests are not traced.
+  [[nodiscard]] durable_client with_trace(std::string_view traceparent) const;
+
   /// Passes the current result of `read` to `listener`, and then each changed one (include/reference/durable-waiting.md). A
   /// watch may skip or repeat results, never goes backwards, and outlasts outages. An error ends it. Does not block.
   ///
@@ -677,6 +772,7 @@ struct durable_setup {
   std::string directory = {};    ///< Directory of the store.
   bool dedicated_threads = true; ///< If false, the store, handlers and effects run on CAF's scheduler.
   std::uint64_t seed = 0;        ///< Seed for all random ids; must be unique per start. 0 picks a random one.
+  std::string node_name = {};    ///< For spans.
 };
 
 /// The components of a durable node after its store has opened and before its raft actor starts.

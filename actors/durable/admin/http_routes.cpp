@@ -10,6 +10,7 @@
 #include "actors/common/strings.hpp"
 #include "actors/durable/admin/inspection.hpp"
 #include "actors/durable/admin/json.hpp"
+#include "actors/durable/client/batcher_actor.hpp"
 #include "actors/durable/permissions.hpp"
 #include "kommander/text_encoding.hpp"
 
@@ -31,6 +32,7 @@ constexpr std::size_t message_body_bytes_max = 4 * durable_message_bytes_max;
 /// Options are query parameters, which the audit line records. Application data are the body, which it never does.
 struct repair_route {
   repair_kind kind;
+  const char* id; ///< The OpenAPI `operationId`.
   const char* summary;
   std::map<std::string, const char*> parameters = {};
   const char* body = nullptr;
@@ -39,22 +41,33 @@ struct repair_route {
 
 std::vector<repair_route> repair_routes() {
   constexpr auto* version = "The actor's expected `version`; 0 if it has no state. `set` requires it.";
-  return {
-    {repair_kind::suspend,
-     "Suspends an actor",
-     {{"reason", "Shown to callers and in findings."}},
-     nullptr,
-     "Suspends all actors of a type"},
-    {repair_kind::resume, "Resumes an actor", {}, nullptr, "Resumes a type and its handlers, but not single actors"},
-    {repair_kind::set, "Overwrites fields of an actor's state", {{"version", version}}, "The fields to overwrite."},
-    {repair_kind::send,
-     "Runs a handler ahead of the actor's queue",
-     {{"message", "Type name of the message. Required."}, {"force", "`true` runs it despite a suspension."}},
-     "The message."},
-    {repair_kind::destroy, "Deletes an actor's state, tables and timers", {{"version", version}}},
-    {repair_kind::purge,
-     "Discards an actor's outgoing messages, each of which is possibly delivered",
-     {{"receiver", "Only the messages to TYPE/NAME."}, {"limit", "Maximum number, 1 to 1000. Default: 100."}}}};
+  return {{repair_kind::suspend,
+           "suspendActor",
+           "Suspends an actor",
+           {{"reason", "Shown to callers and in findings."}},
+           nullptr,
+           "Suspends all actors of a type"},
+          {repair_kind::resume,
+           "resumeActor",
+           "Resumes an actor",
+           {},
+           nullptr,
+           "Resumes a type and its handlers, but not single actors"},
+          {repair_kind::set,
+           "setActorState",
+           "Overwrites fields of an actor's state",
+           {{"version", version}},
+           "The fields to overwrite."},
+          {repair_kind::send,
+           "sendRepairMessage",
+           "Runs a handler ahead of the actor's queue",
+           {{"message", "Type name of the message. Required."}, {"force", "`true` runs it despite a suspension."}},
+           "The message."},
+          {repair_kind::destroy, "destroyActor", "Deletes an actor's state, tables and timers", {{"version", version}}},
+          {repair_kind::purge,
+           "purgeActorOutbox",
+           "Discards an actor's outgoing messages, each of which is possibly delivered",
+           {{"receiver", "Only the messages to TYPE/NAME."}, {"limit", "Maximum number, 1 to 1000. Default: 100."}}}};
 }
 
 // -- building JSON ----------------------------------------------------------------------------------------------------
@@ -89,6 +102,11 @@ typed_json json_bytes(std::string_view text) {
 /// An object of the application, or null if `text` is empty.
 typed_json json_content(const std::string& text) {
   return raw_json(text.empty() ? "null" : text, R"({"type":"object","nullable":true})");
+}
+
+/// Any value of the application, or null if `text` is empty.
+typed_json json_value(const std::string& text) {
+  return raw_json(text.empty() ? "null" : text, R"({"nullable":true})");
 }
 
 template <class T, class Function>
@@ -152,6 +170,37 @@ typed_json json_of_id(const durable_id& actor) {
   return json_object({{"type", json_text(actor.type)}, {"name", json_bytes(actor.name)}});
 }
 
+typed_json json_of_peer(const std::optional<durable_id>& actor) {
+  return {actor ? json_of_id(*actor).text : "null", [] {
+            auto schema = json_of_id({}).schema();
+            schema["nullable"] = true;
+            return schema;
+          }};
+}
+
+typed_json json_of_output(const actor_output& x) {
+  return json_object({{"kind", json_text(x.kind)}, {"message", json_text(x.message)}, {"peer", json_of_peer(x.peer)}});
+}
+
+typed_json json_of_item(const actor_item& x) {
+  return json_object({{"name", json_bytes(x.name)},
+                      {"key", json_value(x.key)},
+                      {"peer", json_of_peer(x.peer)},
+                      {"message", json_text(x.message)},
+                      {"content", json_value(x.content)},
+                      {"content_error", json_bytes(x.content_error)},
+                      {"status", json_bytes(x.status)},
+                      {"error", json_bytes(x.error)},
+                      {"attempts", json_number(x.attempts)},
+                      {"time_ms", json_number(x.time.count())},
+                      {"due_ms", json_number(x.due.count())},
+                      {"period_ms", json_number(x.period.count())},
+                      {"id", json_text(x.id)},
+                      {"problem", json_text(x.problem)},
+                      {"outputs", json_array(x.outputs, json_of_output)},
+                      {"outputs_total", json_number(x.outputs_total)}});
+}
+
 typed_json json_of_problem(const actor_problem& x) {
   return json_object({{"id", json_text(x.id)},
                       {"kind", {json_string(to_string(x.kind)), problem_kind_schema}},
@@ -174,6 +223,14 @@ typed_json response_body(const http_request& request, const actor_page& found) {
 }
 
 typed_json response_body(const http_request& request, const actor_details& found) {
+  auto path = "/v1/actors/" + url_encode(request.path[0]) + "/" + url_encode(request.path[1]);
+  auto section = [path, query = request.query](const actor_section& x) {
+    auto parameters = query;
+    parameters["section"] = x.name;
+    return json_object({{"name", json_text(x.name)},
+                        {"items", json_array(x.items, json_of_item)},
+                        {"next", next_page(path, parameters, x.next)}});
+  };
   return json_object({{"type", json_text(request.path[0])},
                       {"name", json_bytes(request.path[1])},
                       {"state", json_content(found.state)},
@@ -182,7 +239,10 @@ typed_json response_body(const http_request& request, const actor_details& found
                       {"timers", json_number(found.timers)},
                       {"version", json_text(std::to_string(found.version))},
                       {"suspension", raw_json(found.suspension ? json_string(escaped(*found.suspension)) : "null",
-                                              R"({"type":"string","nullable":true})")}});
+                                              R"({"type":"string","nullable":true})")},
+                      {"state_error", json_bytes(found.state_error)},
+                      {"history_max", json_number(found.history_max)},
+                      {"sections", json_array(found.sections, section)}});
 }
 
 typed_json response_body(const http_request& request, const problem_page& found) {
@@ -199,7 +259,7 @@ typed_json response_body(const http_request&, const repair_result& found) {
     return json_object(
       {{"receiver", json_of_id(x.receiver)}, {"message", json_text(x.message)}, {"content", json_content(x.content)}});
   };
-  return json_object({{"response", raw_json(found.response.empty() ? "null" : found.response, R"({"nullable":true})")},
+  return json_object({{"response", json_value(found.response)},
                       {"possibly_delivered", json_array(found.purged, purged)},
                       {"has_more", raw_json(found.has_more ? "true" : "false", R"({"type":"boolean"})")}});
 }
@@ -231,8 +291,8 @@ struct route_call {
     return found != request.query.end() ? found->second : std::string{};
   }
 
-  [[nodiscard]] std::size_t limit() const {
-    auto text = request.query.contains("limit") ? parameter("limit") : std::to_string(list_actors{}.limit);
+  [[nodiscard]] std::size_t limit(std::size_t fallback = list_actors{}.limit) const {
+    auto text = request.query.contains("limit") ? parameter("limit") : std::to_string(fallback);
     auto number = parse_number<std::size_t>(text).value_or(0);
     if (number < 1 || number > inspection_page_max)
       throw invalid_argument("the parameter limit is \"" + text.substr(0, 60) + "\", but must be a number from 1 to "
@@ -344,7 +404,9 @@ void serve_message(const route_call& route, const detail::http_offer& offer, con
     auto send = [to](http_response response) { to->send(std::move(response)); };
     *has_waited ? render(result, send) : send(to_http_response(offer, result));
   };
-  auto wait = detail::send_and_await(route.target.batcher, {offer.type, name}, std::move(message), std::move(key),
+  auto trace = headers.find("traceparent");
+  auto batcher = trace != headers.end() ? with_trace(route.target.batcher, trace->second) : route.target.batcher;
+  auto wait = detail::send_and_await(batcher, {offer.type, name}, std::move(message), std::move(key),
                                      std::move(respond), std::move(options));
   route.reply->on_close([wait]() mutable { wait.reset(); });
 }
@@ -398,8 +460,12 @@ openapi openapi_parameter(const char* location, const char* name, const char* de
   return {{"name", name}, {"in", location}, {"description", description}, {"schema", schema}};
 }
 
-openapi openapi_operation(const std::string& summary, const typed_json& response, const openapi& parameters) {
-  openapi operation{{"summary", summary}, {"tags", openapi::array({"durable actors"})}, {"parameters", parameters}};
+openapi openapi_operation(const std::string& id, const std::string& summary, const typed_json& response,
+                          const openapi& parameters) {
+  openapi operation{{"operationId", id},
+                    {"summary", summary},
+                    {"tags", openapi::array({"durable actors"})},
+                    {"parameters", parameters}};
   operation["responses"]["200"]["description"] = "Success.";
   operation["responses"]["200"]["content"]["application/json"]["schema"] = response.schema();
   operation["responses"]["default"]["$ref"] = "#/components/responses/Problem";
@@ -414,7 +480,9 @@ openapi message_operation(const std::string& summary, const detail::http_offer& 
                                "A retry with this key gets the original response and has no effect.");
   auto wait = openapi_parameter("query", "wait_ms", "How long a read or a workflow may wait for its result.",
                                 {{"type", "integer"}, {"minimum", 0}, {"maximum", http_wait_ms_max}});
-  auto operation = openapi_operation(summary, response, openapi::array({key, wait}));
+  // No name contains a dot, so the id is unique and independent of other offers. Generators treat it as a word break.
+  auto id = offer.type.empty() ? "sendActorMessage" : offer.type + "." + offer.message;
+  auto operation = openapi_operation(id, summary, response, openapi::array({key, wait}));
   operation["requestBody"]["content"]["application/json"]["schema"] =
     openapi::parse(offer.message_shape != nullptr ? schema_of_shape(offer.message_shape, schema_use::request)
                                                   : R"({"type":"object"})");
@@ -428,8 +496,8 @@ openapi message_operation(const std::string& summary, const detail::http_offer& 
 
 openapi watch_operation() {
   auto fields = openapi_parameter("query", "fields", "The read as JSON. Default: {}.");
-  auto operation =
-    openapi_operation("Watches a read that the application offers", json_object({}), openapi::array({fields}));
+  auto operation = openapi_operation("watchActor", "Watches a read that the application offers", json_object({}),
+                                     openapi::array({fields}));
   auto& success = operation["responses"]["200"] = openapi::object();
   success["description"] = "Each event has the body of the read's response. A final `error` event has a Problem.";
   success["content"]["text/event-stream"]["schema"]["type"] = "string";
@@ -466,8 +534,8 @@ public:
 
   /// Adds a route that sends the result of `make_request` to an inspector.
   template <class Make>
-  void add_inspector_route(const char* method, const std::string& path, access_level permission, const char* summary,
-                           Make make_request, const openapi& parameters = openapi::array(),
+  void add_inspector_route(const std::string& id, const char* method, const std::string& path, access_level permission,
+                           const char* summary, Make make_request, const openapi& parameters = openapi::array(),
                            const char* body = nullptr) {
     using message = std::invoke_result_t<Make, route_call>;
     auto serve = [make_request](const route_call& route) {
@@ -480,7 +548,7 @@ public:
     };
     http_request sample;
     sample.path.resize(2);
-    auto operation = openapi_operation(summary, response_body(sample, response_of<message>{}), parameters);
+    auto operation = openapi_operation(id, summary, response_body(sample, response_of<message>{}), parameters);
     if (body != nullptr)
       operation["requestBody"]["content"]["application/json"]["schema"] = {{"type", "object"}, {"description", body}};
     auto& added = add(method, path, permission, operation, serve);
@@ -494,28 +562,37 @@ public:
       openapi::array({openapi_parameter("query", "after", "Cursor after which the page starts; see `next`."),
                       openapi_parameter("query", "limit", "Maximum length of the page. Default: 100.",
                                         {{"type", "integer"}, {"minimum", 1}, {"maximum", inspection_page_max}})});
-    add_inspector_route("GET", "/v1/actors", access_level::monitor,
+    add_inspector_route("countActors", "GET", "/v1/actors", access_level::monitor,
                         "Counts the durable actors of each type, in the whole cluster",
                         [](const route_call&) { return count_actors{}; });
     add_inspector_route(
-      "GET", "/v1/actors/{type}", access_level::read, "Lists the actors of a type",
+      "listActors", "GET", "/v1/actors/{type}", access_level::read, "Lists the actors of a type",
       [](const route_call& x) {
         return list_actors{x.request.path[0], x.parameter("after"), x.limit()};
       },
       parameters);
-    add_inspector_route("GET", "/v1/actors/{type}/{name}", access_level::read,
-                        "Shows the state of an actor, as the release of its leader reads it", [](const route_call& x) {
-                          return show_actor{{x.request.path[0], x.request.path[1]}};
-                        });
+    auto of_view = parameters;
+    of_view[1]["description"] = "Maximum length of each section's page. Default: 20.";
+    of_view.push_back(openapi_parameter("query", "section", "Only the section with this name."));
+    add_inspector_route(
+      "showActor", "GET", "/v1/actors/{type}/{name}", access_level::read,
+      "Shows an actor's state, pending work, history and table rows",
+      [](const route_call& x) {
+        return show_actor{{x.request.path[0], x.request.path[1]},
+                          x.parameter("section"),
+                          x.parameter("after"),
+                          x.limit(show_actor{}.limit)};
+      },
+      of_view);
     parameters.push_back(openapi_parameter("query", "type", "Only problems of actors of this type."));
     parameters.push_back(openapi_parameter("query", "kind", "Only problems of this kind.", problem_kind_schema()));
-    add_inspector_route("GET", "/v1/actor-problems", access_level::read,
+    add_inspector_route("listActorProblems", "GET", "/v1/actor-problems", access_level::read,
                         "Lists dead letters, failing effects, waiting messages and timers, and suspended actors",
                         problems_request, parameters);
-    add_inspector_route("POST", "/v1/actor-problems/{id}/retry", access_level::write,
-                        "Retries a message, timer or effect now",
+    add_inspector_route("retryActorProblem", "POST", "/v1/actor-problems/{id}/retry", access_level::write,
+                        "Starts a retry of a message, timer or effect",
                         [](const route_call& x) { return retry_problem{x.request.path[0]}; });
-    add_inspector_route("DELETE", "/v1/actor-problems/{id}", access_level::write,
+    add_inspector_route("deleteActorProblem", "DELETE", "/v1/actor-problems/{id}", access_level::write,
                         "Permanently deletes a message, timer or effect",
                         [](const route_call& x) { return delete_problem{x.request.path[0]}; });
   }
@@ -527,12 +604,14 @@ public:
         parameters.push_back(openapi_parameter("query", name.c_str(), description));
       if (repair.kind == repair_kind::send)
         parameters.push_back(openapi_parameter("header", "Idempotency-Key", "Makes a retry safe. Required."));
-      auto path = "/v1/actor-repairs/" + std::string{to_string(repair.kind)} + "/{type}";
+      std::string verb{to_string(repair.kind)};
+      auto path = "/v1/actor-repairs/" + verb + "/{type}";
       auto parse = [repair](const route_call& x) { return repair_request(repair, x); };
-      add_inspector_route("POST", path + "/{name}", access_level::administer, repair.summary, parse, parameters,
-                          repair.body);
+      add_inspector_route(repair.id, "POST", path + "/{name}", access_level::administer, repair.summary, parse,
+                          parameters, repair.body);
       if (repair.type_summary != nullptr)
-        add_inspector_route("POST", path, access_level::administer, repair.type_summary, parse, parameters);
+        add_inspector_route(verb + "ActorType", "POST", path, access_level::administer, repair.type_summary, parse,
+                            parameters);
     }
   }
 

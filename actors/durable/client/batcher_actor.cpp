@@ -3,6 +3,8 @@
 #include <mutex>
 #include <random>
 
+#include "actors/common/actor_metrics.hpp"
+#include "actors/common/node_local.hpp"
 #include "actors/durable/bundler.hpp"
 #include "actors/durable/client/wait_core.hpp"
 #include "actors/durable/schema/schema.hpp"
@@ -54,6 +56,7 @@ struct submission {
   std::shared_ptr<handle_registry> registry;
   wait_request wait;
   std::shared_ptr<wait_link> link; ///< Null if the caller cannot cancel.
+  caf::actor_clock::time_point submitted_at = {};
 };
 
 struct submit_request {
@@ -108,6 +111,8 @@ public:
   behavior_type make_behavior() override {
     cafx::use_library_handlers(this);
     set_down_handler([this](const caf::down_msg&) { quit(); });
+    if (auto source = running_source(); source && source->node() == node())
+      metrics_ = node_local<actor_metrics>(&system(), source->id());
     if (auto source = running_source())
       monitor(source);
     else
@@ -151,6 +156,10 @@ private:
       return quit();
     auto at = now();
     auto on_first = [this, next, at](failure_or<bytes> first) {
+      if (metrics_ && next->wait.limit) // a watch has no latency
+        metrics_->of(next->wait.actor.type, next->wait.content.message.type)
+          .at_caller.record(metric_outcome_of(first ? status::success : first.error().code),
+                            clock().now() - next->submitted_at);
       auto id = waits_.add(std::exchange(next->wait, {}), std::move(first), at, now());
       if (!next->link)
         return;
@@ -252,6 +261,7 @@ private:
 
   caf::weak_actor_ptr source_;
   std::shared_ptr<handle_registry> registry_;
+  std::shared_ptr<actor_metrics> metrics_; ///< Exported if the source is a node in this process.
   batcher_core core_;
   wait_core waits_;
   bundler<batch_attempt> bundler_;
@@ -280,6 +290,9 @@ public:
   std::weak_ptr<durable::handle_registry> registry;
   durable::batcher_handle actor;
   durable::millis wait_limit;
+  durable::trace_context trace;
+  std::weak_ptr<request_batcher>
+    original; ///< Of a copy. Copies own it rather than each other, so that they form no chain.
 };
 
 namespace {
@@ -311,8 +324,10 @@ void submit(const batcher_ptr& batcher, durable::wait_request next, std::shared_
     return next.callback(durable::client_stopped_error());
   if (next.limit)
     next.limit = std::clamp(*next.limit, durable::millis{0}, durable::wait_limit_max);
+  next.content.trace = batcher->trace;
   std::shared_ptr<durable::submission> request{
     new durable::submission{batcher->registry.lock(), std::move(next), std::move(link)}};
+  request->submitted_at = batcher->system.clock().now();
   caf::anon_send(batcher->actor, durable::submit_request{std::move(request)});
 }
 
@@ -534,10 +549,26 @@ detail::batcher_ptr spawn_batcher(const feed_source& to, millis timeout, std::ui
   return std::make_shared<detail::request_batcher>(system, registry, std::move(actor), timeout);
 }
 
-detail::batcher_ptr with_wait_limit(detail::batcher_ptr batcher, millis limit) {
-  auto copy = std::make_shared<detail::request_batcher>(batcher->system, batcher->registry, batcher->actor, limit);
-  return {std::make_shared<std::array<detail::batcher_ptr, 2>>(std::array{batcher, copy}),
+static detail::batcher_ptr copy_of(const detail::batcher_ptr& batcher) {
+  auto copy = std::make_shared<detail::request_batcher>(*batcher);
+  if (copy->original.expired())
+    copy->original = batcher;
+  return {std::make_shared<std::array<detail::batcher_ptr, 2>>(std::array{copy->original.lock(), copy}),
           copy.get()}; // keeps an owned client
+}
+
+detail::batcher_ptr with_wait_limit(detail::batcher_ptr batcher, millis limit) {
+  batcher = copy_of(batcher);
+  batcher->wait_limit = limit;
+  return batcher;
+}
+
+detail::batcher_ptr with_trace(detail::batcher_ptr batcher, std::string_view traceparent) {
+  if (auto trace = trace_context::parse(traceparent); trace || batcher->trace) {
+    batcher = copy_of(batcher);
+    batcher->trace = trace;
+  }
+  return batcher;
 }
 
 detail::batcher_ptr with_owned_client(detail::batcher_ptr batcher, client_actor client) {

@@ -17,6 +17,9 @@ detail::batcher_ptr spawn_batcher(const feed_source& to, millis timeout, std::ui
 /// Returns the same batcher with another default for `wait_options::limit`.
 detail::batcher_ptr with_wait_limit(detail::batcher_ptr batcher, millis limit);
 
+/// Returns the same batcher with another trace for its requests, or with none if the header is malformed.
+detail::batcher_ptr with_trace(detail::batcher_ptr batcher, std::string_view traceparent);
+
 /// Wraps `batcher` so that its last copy stops `client`. A client that is still connecting never stops by itself.
 detail::batcher_ptr with_owned_client(detail::batcher_ptr batcher, client_actor client);
 

@@ -57,7 +57,7 @@ batcher_core::batcher_core(batcher_options options)
 bool batcher_core::add(const durable_id& actor, actor_request request, request_callback callback, time_point now,
                        detail::client_schema_ptr schema) {
   auto size = request_overhead_bytes + request.message.type.size() + request.message.payload.size()
-              + (request.key ? request.key->size() : 0);
+              + (request.key ? request.key->size() : 0) + (request.trace ? sizeof request.trace : 0);
   auto known = queues_.find(actor);
   auto is_backlogged = known != queues_.end() && known->second.requests.size() >= backlogged_requests_min;
   auto gate_key = is_backlogged ? ~std::uint64_t{hash_of(actor)} : detail::flow_of_key(hash_of(actor));

@@ -54,6 +54,7 @@ std::uint64_t wait_core::add(wait_request request, failure_or<bytes> first, time
   if (request.limit ? code != status::not_yet && code != status::accepted : !first && is_permanent(code))
     return request.callback(std::move(first)), 0;
   waiter next{std::move(request)};
+  next.content.trace = {}; // waiters share their rereads, which repeat without limit
   if (code == status::accepted) {
     auto rest = decode<continuation>(bytes{first.error().message});
     if (!rest)

@@ -145,7 +145,7 @@ struct basic_durable_cluster::state {
     for (auto& [name, handler] : release.options.effects)
       allow_script(name, handler);
     auto opened = detail::open_durable(in, std::move(release.types), std::move(release.options),
-                                       {directory_of(number).string(), false, random() | 1});
+                                       {directory_of(number).string(), false, random() | 1, std::to_string(number)});
     open_error = opened ? std::nullopt : std::optional{opened.error()};
     starting = value_of(std::move(opened), "the start of node " + std::to_string(number));
     blockers[number] = starting->release_blocker();

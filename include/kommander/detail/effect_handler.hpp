@@ -14,8 +14,9 @@ struct effect_info {
   /// receiver can drop stale ones. Positive, except that it is 0 for an effect from Kommander 0.9.
   std::int64_t sequence = 0;
   std::chrono::milliseconds timeout = {}; ///< The policy's timeout. Give the external call a shorter one.
+  std::string traceparent = {}; ///< The W3C header for the external call. Empty unless a traced request led here.
 };
-KOMMANDER_FIELDS(effect_info, id, actor, failures, sequence, timeout)
+KOMMANDER_FIELDS(effect_info, id, actor, failures, sequence, timeout, traceparent)
 
 /// How the effects of one type run (include/reference/durable-effects.md). `spawn_durable` fails for an invalid value.
 struct effect_policy {

@@ -154,6 +154,8 @@ named_samples orders_of_fields() {
 
 /// Fields that no node writes before all members can read them. They keep their defaults, which old samples must decode to.
 const std::set<std::string> appended_fields{"actor_record.named_effects",
+                                            "actor_record.history_first",
+                                            "actor_record.history_end",
                                             "effect_result.attempt",
                                             "effect_result.is_skipped",
                                             "effect_result.outcome",
@@ -174,6 +176,11 @@ const std::set<std::string> appended_fields{"actor_record.named_effects",
                                             "dead_letter.outcome",
                                             "dead_letter.incarnation",
                                             "dead_letter.is_effect",
+                                            "actor_request.trace",
+                                            "envelope.trace",
+                                            "timer_row.trace",
+                                            "effect_row.trace",
+                                            "dead_letter.trace",
                                             "request_batch.schema_digest",
                                             "request_batch.schema",
                                             "request_batch.subscription"};
@@ -292,12 +299,13 @@ named_samples samples_of_the_client_port(caf::actor_system& system) {
 
 named_samples samples_of_services() {
   using namespace durable;
-  return filled_samples<
-    write_set, actor_record, request_receipt, idempotency_row, channel_row, inbox_receipt, timer_row, effect_row,
-    dead_letter, garbage_row, ask_row, waiting_ask, call_outcome, detail::table_head, host_task, request_batch_result,
-    continuation, change_list, push_result, store_query, receipt_check, bundle_result, cleanup_entry, inspection_query,
-    list_response, count_response, actor_summary, actor_details, repair_result, kv::wire::command, kv::wire::receipt,
-    kv::wire::read_query, kv::wire::list_response, kv::lease_info, guarded_value>();
+  return filled_samples<write_set, actor_record, request_receipt, idempotency_row, channel_row, inbox_receipt,
+                        timer_row, effect_row, dead_letter, garbage_row, ask_row, history_entry, waiting_ask,
+                        call_outcome, detail::table_head, host_task, request_batch_result, continuation, change_list,
+                        push_result, store_query, receipt_check, bundle_result, cleanup_entry, inspection_query,
+                        list_response, count_response, actor_summary, actor_details, repair_result, kv::wire::command,
+                        kv::wire::receipt, kv::wire::read_query, kv::wire::list_response, kv::lease_info,
+                        guarded_value>();
 }
 
 named_samples samples_of_small_formats() {

@@ -209,6 +209,26 @@ CAF_TEST(exposing a type that the node does not host is rejected at startup) {
   CAF_CHECK(!started && test::contains(started.error().message, "offer_http names the type stranger"));
 }
 
+CAF_TEST(a traceparent header gives a span and a malformed one is ignored) {
+  static std::atomic<std::size_t> spans;
+  bank_node alone;
+  auto settings = raft_config::quick();
+  settings.node_name = "n1";
+  settings.data_dir = alone.directory / "data";
+  settings.http_port = free_port();
+  durable_options options{.on_spans = [](const auto& more) { spans += more.size(); }};
+  alone.node = spawn_durable<account>(alone.system, settings, options.offer_http<account, freeze>()).value().node();
+  httplib::Client client{"127.0.0.1", settings.http_port};
+  client.set_read_timeout(std::chrono::minutes{1});
+  for (const auto* header : {"nonsense", "00-5b8aa5a2d2c872e8321cf37308d69df2-051581bf3cb55c13-01"})
+    CAF_CHECK_EQUAL(
+      read_response(client.Post("/v1/actors/account/ann/freeze", {{"Traceparent", header}}, "{}", "application/json"))
+        .status,
+      200);
+  alone.stop_now();
+  CAF_CHECK(test::eventually([] { return spans == 1; }));
+}
+
 CAF_TEST(the liveness probe fails while the report asks for a restart) {
   static std::atomic<bool> is_stuck;
   bank_node alone;
@@ -395,6 +415,16 @@ CAF_TEST(pages and kommanderctl reach names with any bytes) {
   CAF_CHECK(ends(1, "vault", "list vault"));
 }
 
+CAF_TEST(each operation has its own name) {
+  std::set<std::string> names;
+  auto document = json::parse(request(1, "GET", "/openapi.json").text);
+  for (const auto& path : document.at("paths").items())
+    for (const auto& operation : path.value())
+      CAF_CHECK(!path.key().starts_with("/v1/actor")
+                || names.insert(operation.at("operationId").get<std::string>()).second);
+  CAF_CHECK(names.contains("account.deposit") && names.contains("showActor"));
+}
+
 CAF_TEST(each route needs its permission and a credential with prefixes gets only the counts) {
   CAF_REQUIRE(send("ann/deposit", R"({"cents":1})").status == 200);
   for (std::string name : {"monitor", "read", "write", "shop"}) {
@@ -412,6 +442,10 @@ CAF_TEST(each route needs its permission and a credential with prefixes gets onl
 
 CAF_TEST(only a writer retries or deletes a dead letter and each id works once) {
   auto ids = make_dead_letters(5);
+  auto next = request(2, "GET", "/v1/actors/account/ann?limit=3").content["sections"][1]["next"].get<std::string>();
+  CAF_CHECK(request(1, "GET", next).content["sections"][0]["items"][0]["problem"] == ids[3]);
+  CAF_CHECK(ends(0, "--section dead_letters", "show account ann --count 3"));
+  CAF_CHECK(ends(0, "problem:  " + ids[4], "show account ann --section dead_letters"));
   const std::string path = "/v1/actor-problems/";
   CAF_CHECK(fails(request(2, "POST", path + ids[0] + "/retry", {}, as("read")), 403, "not_applied", "write"));
   CAF_CHECK(fails(request(2, "DELETE", path + ids[0], {}, as("read")), 403, "not_applied", "write"));
@@ -422,7 +456,7 @@ CAF_TEST(only a writer retries or deletes a dead letter and each id works once) 
   CAF_CHECK(ends(0, R"({"deleted":")" + ids[1], "delete --yes --json " + ids[1]));
   CAF_CHECK_EQUAL(request(0, "POST", path + ids[2] + "/retry").status, 200);
   CAF_CHECK_EQUAL(request(1, "POST", path + ids[2] + "/retry").status, 404);
-  CAF_CHECK(ends(1, "Retried " + ids[3], "retry " + ids[3] + " " + ids[0]));
+  CAF_CHECK(ends(1, "Started a retry of " + ids[3], "retry " + ids[3] + " " + ids[0]));
   CAF_CHECK(has_audit_line("success", "DELETE " + path + ids[0]) && has_audit_line("success", ids[2] + "/retry"));
   test::middleman_config own_config;
   caf::actor_system own{own_config};
@@ -486,7 +520,7 @@ CAF_TEST(each view shows dead letters and the code of the page retries them afte
   }));
   CAF_CHECK(request(1, "GET", "/v1/status").content["metrics"][0]["rows"][0]["key"] == "account");
   CAF_CHECK(test::eventually(
-    [&] { return request(1, "GET", "/v1/cluster").content["metrics"][0]["rows"][0]["values"][11] == 3; }));
+    [&] { return request(1, "GET", "/v1/cluster").content["metrics"][0]["rows"][0]["values"][9] == 3; }));
   CAF_REQUIRE(request(1, "POST", "/v1/actors/account/bob/freeze", R"({"on":false})").status == 200);
   CAF_CHECK((retry_dead_letters({nodes[2].node, std::chrono::seconds{30}}).value() == 3));
   CAF_CHECK(
