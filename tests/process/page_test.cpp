@@ -4,6 +4,7 @@
 #include "kommander/kommander.hpp"
 
 #include <caf/test/unit_test.hpp>
+#include <httplib.h>
 
 #include <filesystem>
 
@@ -23,12 +24,15 @@ namespace office {
 struct forward { std::string to; };  KOMMANDER_FIELDS(forward, to)
 struct letter { std::string text; }; KOMMANDER_FIELDS(letter, text)
 struct open_up {};                   KOMMANDER_FIELDS(open_up)
+struct file_away { std::string text; }; KOMMANDER_FIELDS(file_away, text)
+struct await_open {};                KOMMANDER_FIELDS(await_open)
 // clang-format on
 
 /// A letter to a closed desk becomes a dead letter.
 struct desk {
   bool is_open = false;
   std::int64_t letters = 9'007'199'254'740'992; ///< JavaScript would round the next number.
+  table<std::string, letter> files;
 
   void on(const forward& order, context& here) {
     here.send<desk>(order.to, letter{"for " + order.to});
@@ -43,9 +47,30 @@ struct desk {
   void on(const open_up&) {
     is_open = true;
   }
+
+  /// Puts the text into each kind of row, also as a name that is not UTF-8.
+  void on(const file_away& x, context& here);
+
+  void on(const await_open&) const {
+    if (!is_open)
+      throw not_yet{};
+  }
+
+  void on(const completed<await_open>&) {}
+  void on(const rejected<await_open>&) {}
 };
-KOMMANDER_FIELDS(desk, is_open, letters)
-KOMMANDER_DURABLE(desk, forward, letter, open_up)
+KOMMANDER_FIELDS(desk, is_open, letters, files)
+KOMMANDER_DURABLE(desk, forward, letter, open_up, file_away, await_open)
+
+void desk::on(const file_away& x, context& here) {
+  for (auto i = 10; i < 35; ++i)
+    files.put(std::to_string(i) + x.text, letter{x.text + std::string(300, 'x')});
+  for (const auto& name : {x.text, std::string{"\xFF"}}) {
+    here.send_after(name, std::chrono::hours{5}, letter{name});
+    here.send<desk>("closed" + name, letter{name});
+    here.ask<desk>("closed" + name, await_open{});
+  }
+}
 
 } // namespace office
 
@@ -81,13 +106,17 @@ std::string console_of(const cluster& servers, std::size_t node) {
   return "http://" + to_string(servers.http_address(node)) + "/";
 }
 
-/// Confirms the action in the dialog, waits for its report, and closes the dialog.
-void confirm(browser& page, const std::string& verb, const std::string& report) {
+/// Confirms the action in the dialog, and waits for its report.
+void submit(browser& page, const std::string& verb, const std::string& report) {
   page.click("dialog button", verb);
   // The first click does nothing if the risk has grown meanwhile.
   page.await("all('dialog .note').some(x => /^(Done|Failed|Outcome unknown)/.test(text(x))) "
              "|| void all('dialog button.main:enabled')[0]?.click()");
   page.await_text("dialog", report);
+}
+
+void confirm(browser& page, const std::string& verb, const std::string& report) {
+  submit(page, verb, report);
   page.click("dialog button", "Close");
 }
 
@@ -104,12 +133,16 @@ void open_destructive(browser& page, const std::string& where, const std::string
 }
 
 /// Checks on the screen of a small phone that the view needs no scrolling to the side.
-void check_phone(browser& page) {
+void check_phone(browser& page, const std::string& picture = {}) {
   page.emulate(360, "dark");
   page.await("innerWidth === 360 && !text(document.body).includes('Loading')");
   page.await("all('html, nav, .card, .scroll, dialog').every(x => x.scrollWidth <= x.clientWidth)");
   CAF_CHECK_EQUAL(page.value_of("getComputedStyle(document.body).backgroundColor"), "rgb(15, 19, 25)");
+  if (!picture.empty())
+    page.screenshot(picture + "-phone");
   page.emulate(1280, "light");
+  if (!picture.empty())
+    page.screenshot(picture);
 }
 
 void check_no_errors(browser& page) {
@@ -505,17 +538,17 @@ static void repair_desks(browser& page) {
   page.click("#actions button", "Suspend");
   page.type("dialog [name=reason]", "<b>a&b</b>");
   confirm(page, "Suspend", "Done.");
-  page.await_text("#view .note", "<b>a&b</b>");
+  page.await_text("#waits", "<b>a&b</b>");
   page.await_text("#actor", "The actor has no state");
-  open_destructive(page, "#actions", "Set", "set");
+  open_destructive(page, "#actions", "Set the state", "set");
   page.type("dialog [name=body]", R"({"letters": 9007199254740995})");
   confirm(page, "Set", "Done.");
   page.await_text("#actor", "9007199254740995");
   check_phone(page);
 
   open_actor("front");
-  page.click("#actions button", "Send");
-  page.type("dialog [name=message]", "forward");
+  page.click("#actions button", "Send a message");
+  page.select("dialog select", "forward");
   page.type("dialog [name=body]", R"({"to": "new<img src=x onerror=\"alert(1)\">&amp;#?%2F"})");
   confirm(page, "Send", "Done. The handler has run");
   open_destructive(page, "#actions", "Purge", "purge");
@@ -538,6 +571,27 @@ static void repair_desks(browser& page) {
   page.await("all('#view .note').length === 0");
 }
 
+static void browse_hostile_rows(browser& page) {
+  page.click("nav a", "Overview");
+  page.click("#findings a", "desk clerk" + hostile);
+  page.await_text("#waits", "the desk is <b>closed</b>");
+  page.await_text("#waits", "The result of await_open from desk closed" + hostile);
+  page.await_text("#timers", hostile);
+  page.await_text("#timers", "base64 /w==");
+  page.await_text("#history", "letter to desk closed" + hostile);
+  page.await("all('#table-files tbody tr').length === 20 && all('#dead_letters tbody tr').length === 2");
+  page.click("#table-files a", "Next");
+  page.await("all('#table-files tbody tr').map(x => text(x).slice(1, 3)).join() === '30,31,32,33,34'");
+  check_phone(page, "hostile");
+  check_no_errors(page);
+  page.click("#dead_letters button", "Delete");
+  page.type("dialog [name=confirm]", "delete");
+  confirm(page, "Delete", "Done.");
+  page.await("all('#dead_letters tbody tr').length === 1");
+  page.click("#asks a", "desk closed" + hostile);
+  page.await_text("#waiting_asks", "desk clerk" + hostile);
+}
+
 CAF_TEST(the console shows and repairs durable actors and retries and deletes dead letters) {
   if (lacks_browser())
     return;
@@ -550,7 +604,7 @@ CAF_TEST(the console shows and repairs durable actors and retries and deletes de
   settings.port = next_port();
   settings.http_port = next_port();
   settings.data_dir = directory / "data";
-  auto desks = spawn_durable<office::desk>(system, settings).value();
+  auto desks = spawn_durable<office::desk>(system, settings, durable_options{}.keep_history<office::desk>()).value();
   try {
     CAF_CHECK(static_cast<bool>(call(desks.actor<office::desk>("front"), office::forward{hostile})));
     browser page{"http://" + settings.host + ":" + std::to_string(settings.http_port) + "/"};
@@ -577,13 +631,141 @@ CAF_TEST(the console shows and repairs durable actors and retries and deletes de
     };
     CAF_CHECK(eventually(has_problems));
     page.go("/actors?kind=dead_letter");
-    open_destructive(page, "#problems", "Delete", "delete");
+    page.click("#problems button", "Delete");
+    page.type("dialog [name=confirm]", "delete");
     confirm(page, "Delete", "Done. The dead letter is deleted");
     CAF_CHECK(!has_problems());
     repair_desks(page);
+    CAF_CHECK(call(desks.actor<office::desk>("clerk" + hostile), office::file_away{hostile}).ok());
+    browse_hostile_rows(page);
     check_no_errors(page);
   } catch (const std::exception& x) {
     CAF_ERROR(x.what());
   }
   call(desks.node(), stop{});
+}
+
+// -- three stuck orders (examples/server/handbook/stuck-actor.md) -----------------------------------------------------
+
+namespace {
+
+/// Sends a request to n1 until its response has this text, and restarts crashed nodes as systemd would.
+void await_shop(cluster& servers, const std::string& path, const std::string& body, const std::string& text) {
+  httplib::Client shop{"http://" + to_string(servers.http_address(0))};
+  auto has_text = [&] {
+    for (std::size_t i = 0; i < servers.size(); ++i)
+      if (!servers.process(i).alive())
+        servers.kill(i), servers.start(i);
+    auto response = body.empty()
+                      ? shop.Get("/v1/actors/" + path)
+                      : shop.Post("/v1/actors/" + path, {{"Idempotency-Key", "1"}}, body, "application/json");
+    return response && response->status == 200 && contains(response->body, text);
+  };
+  if (!eventually(has_text))
+    throw test_failure{path + " never responds with " + text + "\n" + servers.describe()};
+}
+
+void place_stuck_orders(cluster& servers) {
+  await_shop(servers, "stock/tea/fill", R"({"pieces": 10})", "{}");
+  await_shop(servers, "order/17/place", R"({"article": "lamp", "pieces": 3})", "{}");
+  await_shop(servers, "stock/lamp", "", R"("rows":1)");
+  await_shop(servers, "stock/lamp/fill", R"({"pieces": 10})", "{}");
+  await_shop(servers, "order/19/place", R"({"article": "tea", "instalments": 0})", "{}");
+  await_shop(servers, "order/19", "", "SIGFPE");
+  await_shop(servers, "order/18/place", R"({"article": "tea", "provider": "oldpay"})", "{}");
+}
+
+void compose(browser& page, const std::string& choice, const std::string& expected, const std::string& json) {
+  page.select("dialog select", choice);
+  page.await("all('dialog textarea')[0].value.includes('" + expected + "')");
+  page.type("dialog textarea", json);
+}
+
+void repair_forgotten_reply(browser& page) {
+  page.click("#metrics-durable a", "order"); // nothing has failed, so there is no finding
+  page.click("#names a", "17");
+  page.await_text("#waits", "It sent reserve to stock lamp");
+  page.await_text("#actor", R"("phase": "reserving")");
+  page.await_text("#timers", "reminder remind");
+  check_phone(page, "forgotten-reply");
+  page.click("#waits a", "stock lamp");
+  page.await_text("#table-backorders", R"("17" {"pieces": 3})");
+  page.await("/a client fill .* nothing .* order 17 reserve .* nothing$/.test(text(all('#history')[0]))");
+  check_phone(page, "forgotten-reply-stock");
+  page.click("#waits button", "Send a message");
+  compose(page, "serve_backorder", R"("order": "")", R"({"order": "71"})");
+  submit(page, "Send", "no such backorder");
+  page.click("dialog button", "Back");
+  page.type("dialog textarea", R"({"order": "17"})");
+  check_phone(page, "send");
+  confirm(page, "Send", "Done.");
+  page.await_text("#history", "reserved to order 17");
+  page.await_text("#actor", R"("pieces": 7)");
+  page.click("#history a", "order 17");
+}
+
+void repair_failing_provider(browser& page) {
+  page.click("#findings a", "order 18");
+  page.await_text("#waits", "oldpay: 503 Service Unavailable");
+  page.await_text("#effects", R"(charge {"provider": "oldpay", "cents": 500})");
+  check_phone(page, "failing-provider");
+  page.click("#waits button", "Retry");
+  confirm(page, "Retry", "Done.");
+  page.click("#waits button", "Give up");
+  page.await_text("dialog", "An earlier attempt may have succeeded");
+  page.type("dialog [name=confirm]", "give up");
+  confirm(page, "Give up", "Done.");
+  page.await_text("#history", "unknown<charge>");
+  page.click("#waits button", "Send a message");
+  compose(page, "pay", R"("provider": "")", R"({"provider": "newpay"})");
+  // The response is lost. A second dialog must reuse the key, or the order would reject the second payment.
+  page.await("window.fetch = (real => (path, how) => how.method !== 'POST' ? real(path, how) "
+             ": real(path, how).then(() => { window.fetch = real; throw 0; }))(fetch)");
+  confirm(page, "Send", "Outcome unknown.");
+  page.click("#actions button", "Send a message");
+  compose(page, "pay", R"("provider": "")", R"({"provider": "newpay"})");
+  confirm(page, "Send", "Done.");
+}
+
+void repair_crashed_handler(browser& page) {
+  page.click("#findings a", "order 19");
+  page.await_text("#waits", "reserved crashed with SIGFPE");
+  page.await_text("#actor", R"("instalments": 0)");
+  check_phone(page, "crashed-handler");
+  page.click("#history a", "stock tea");
+  page.await_text("#outbox", R"(order 19 reserved {"cents": 500})");
+  page.click("#waits a", "order 19");
+  page.click("#waits button", "Set the state");
+  compose(page, "wanted", R"("instalments": 0)", R"({"wanted": {"instalments": 1}})");
+  page.type("dialog [name=confirm]", "set");
+  confirm(page, "Set", "Done.");
+  page.click("#waits button", "Resume");
+  confirm(page, "Resume", "Done.");
+}
+
+} // namespace
+
+CAF_TEST(an operator finds out why three orders are stuck and repairs them with the console alone) {
+  if (lacks_browser())
+    return;
+  auto options = with_http(2);
+  options.application = KOMMANDER_FAULTY_SHOP;
+  options.arguments = {"--enable-leader-balancer=false", "--disk-stall-timeout=30s"};
+  with_cluster(options, [](cluster& servers, client& user) {
+    place_stuck_orders(servers);
+    user.await_all_ready();
+    browser page{console_of(servers, 0)};
+    page.await_text("#findings a", "order 18");
+    check_phone(page, "overview");
+    for (auto repair : {repair_crashed_handler, repair_forgotten_reply, repair_failing_provider}) {
+      repair(page);
+      page.await_text("#actor", R"("phase": "delivered")");
+      page.await_text("#waits", "No effect, ask or outgoing message is pending");
+      page.screenshot("repaired");
+      page.click("nav a", "Overview");
+    }
+    page.await("all('#verdict').length === 1 && all('#findings a[href*=actors]').length === 0");
+    CAF_CHECK_EQUAL(servers.running().size(), 3u);
+    check_no_errors(page);
+  });
 }

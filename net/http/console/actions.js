@@ -2,7 +2,7 @@
 //
 // An action is an object:
 //   title, verb   the heading of the dialog, and the text of its button
-//   fields        optional inputs: {name, label, value, and options, type or lines}
+//   fields        optional inputs: {name, label, value, and options, type or lines}. `fills(value)` returns new values of other fields
 //   risk(values)  the response of /v1/risk, or an object of this form
 //   run(values, progress)  returns the report, or throws. Lines after the first are shown verbatim
 //   after(values) optional; runs after a success
@@ -255,10 +255,12 @@ function assessment({risk, error, hasChanged}) {
   ];
 }
 
-function field(attempt, {name, label, options, type, lines}) {
+function field(attempt, {name, label, options, type, lines, fills}) {
   const change = value => {
     attempt.values[name] = value;
-    if (!lines) restart(attempt, 250); // multi-line content does not affect the risk
+    Object.assign(attempt.values, fills?.(value));
+    if (lines) draw(); // multi-line content does not affect the risk
+    else restart(attempt, 250);
   };
   const common = {
     name,

@@ -1,5 +1,5 @@
 // Shared components. A tone (good, notice, warning, critical, unknown) is a colour, always with a shape and a label.
-import {state} from './api.js';
+import {actorPatterns, mayRead, state} from './api.js';
 import {address, setQuery, h, linkTo} from './dom.js';
 import * as format from './format.js';
 
@@ -108,14 +108,14 @@ export function paged(rows) {
 }
 
 /** Pager for a server-paginated list. `after` is the cursor of the next page, or null on the last one. */
-export function cursorPager(after) {
+export function cursorPager(after, parameter = 'after') {
   const {parts, query} = address();
   return (
-    (after || query.after) &&
+    (after || query[parameter]) &&
     h(
       '.pager',
-      query.after && h('a.button', {href: linkTo(parts, {...query, after: null})}, 'First page'),
-      after && h('a.button', {href: linkTo(parts, {...query, after})}, 'Next'),
+      query[parameter] && h('a.button', {href: linkTo(parts, {...query, [parameter]: null})}, 'First page'),
+      after && h('a.button', {href: linkTo(parts, {...query, [parameter]: after})}, 'Next'),
     )
   );
 }
@@ -132,6 +132,12 @@ export function loaded({data, error}, draw) {
 export const nameOf = member => member.name || String(member.id);
 export const nodeLink = name => (name ? h('a', {href: linkTo(['nodes', name])}, name) : '–');
 export const partitionLink = (id, text = id) => h('a', {href: linkTo(['partitions', id])}, text);
+/** For a string of the application, which arrives as an object if it is not UTF-8. */
+export const textOf = value => (typeof value === 'string' ? value : `base64 ${value.base64}`);
+const mayReadType = type => mayRead(actorPatterns().filter(x => x.split('/')[0] === type));
+export const typeLink = type => (mayReadType(type) ? h('a', {href: linkTo(['actors', type])}, type) : type);
+export const actorLink = ({type, name}, text = `${type} ${textOf(name)}`) =>
+  typeof name === 'string' && mayReadType(type) ? h('a', {href: linkTo(['actors', type, name])}, text) : text;
 export const consoleLink = (member, text) =>
   h('a', {href: `${location.protocol}//${member.http_address}/${location.hash}`}, text);
 export const since = ms => `since ${format.dateTime(ms)} (${format.duration(state.cluster.time_ms - ms)})`;
@@ -178,6 +184,7 @@ export const findingList = findings =>
           h('p', withCommands(x.remedy)),
           h(
             'p.links',
+            x.actor_name && h('strong', actorLink({type: x.actor_type, name: x.actor_name})),
             x.node && h('a', {href: linkTo(['nodes', x.node])}, 'Node ', x.node),
             x.partitions.length === 1 && partitionLink(x.partitions[0], 'Partition ' + x.partitions[0]),
             x.partitions.length > 1 &&

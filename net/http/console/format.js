@@ -20,6 +20,19 @@ export const latency = known(us => scaled(us, 1000, [' µs', ' ms', ' s']));
 export const pluralize = (count, noun, plural = noun + 's') => `${number(count)} ${count === 1 ? noun : plural}`;
 export const words = name => name[0].toUpperCase() + name.slice(1).replaceAll('_', ' ');
 
+export const anyOf = texts => new Intl.ListFormat('en', {type: 'disjunction'}).format(texts);
+
+/** Indented JSON, in which a value of up to `width` characters stays on one line. */
+export function json(value, width = 60) {
+  if (value === null || typeof value !== 'object') return JSON.stringify(value);
+  const [open, close] = Array.isArray(value) ? '[]' : '{}';
+  const parts = Object.entries(value).map(
+    ([key, x]) => (open === '{' ? JSON.stringify(key) + ': ' : '') + json(x, width),
+  );
+  const line = parts.join(', ');
+  return open + (line.length <= width ? line : ('\n' + parts.join(',\n')).replaceAll('\n', '\n  ') + '\n') + close;
+}
+
 export const duration = known(ms => {
   const seconds = Math.max(0, Math.floor(ms / 1000)),
     minutes = Math.floor(seconds / 60),

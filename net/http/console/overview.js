@@ -6,7 +6,7 @@ import * as format from './format.js';
 import {gridCard} from './grid.js';
 import {nodeTable} from './nodes.js';
 import {operationCard} from './partitions.js';
-import {card, findingList, icon, table} from './components.js';
+import {card, findingList, icon, table, typeLink} from './components.js';
 
 const clusterStates = {
   healthy: ['good', 'Healthy'],
@@ -104,7 +104,7 @@ function metricsCard({name, label, columns, rows}) {
     table(
       'stacked',
       [
-        {title: format.words(label), class: 'name', cell: row => row.key},
+        {title: format.words(label), class: 'name', cell: row => (name === 'durable' ? typeLink(row.key) : row.key)},
         ...columns.map((x, i) => ({
           title: format.words(x.name.replace(/_total$/, '')),
           help: x.help,

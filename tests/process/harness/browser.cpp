@@ -3,8 +3,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <cstdlib>
+#include <fstream>
 #include <map>
 
+#include "kommander/text_encoding.hpp"
 #include "tests/process/harness/cluster.hpp"
 
 namespace process_test {
@@ -131,6 +134,13 @@ void browser::emulate(int width, const std::string& scheme) {
       R"("height":800,"deviceScaleFactor":1,"mobile":false,"width":)" + std::to_string(width));
   ask("Emulation.setEmulatedMedia",
       R"("features":[{"name":"prefers-color-scheme","value":)" + literal_of(scheme) + "}]");
+}
+
+void browser::screenshot(const std::string& name) {
+  if (const auto* directory = std::getenv("KOMMANDER_SCREENSHOTS")) {
+    auto picture = string_in(ask("Page.captureScreenshot", R"("captureBeyondViewport":true)"), "data");
+    std::ofstream{directory + ("/" + name) + ".png"} << kommander::from_base64(picture).value();
+  }
 }
 
 /// Each message is JSON, and ends with a zero byte.

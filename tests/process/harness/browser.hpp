@@ -43,6 +43,9 @@ public:
   /// `scheme`: "light" or "dark".
   void emulate(int width, const std::string& scheme);
 
+  /// Saves the whole page as NAME.png, if the environment has a directory in KOMMANDER_SCREENSHOTS.
+  void screenshot(const std::string& name);
+
   /// Returns the uncaught exceptions of scripts and the violations of the security policy, one in each line.
   [[nodiscard]] const std::string& errors() const noexcept {
     return errors_;
