@@ -63,7 +63,8 @@ constexpr setting_info node[] = {
 constexpr setting_info cluster[] = {
   {MEMBER(cluster_id), {1, 64}, "Name of the cluster. Nodes of another cluster are rejected."},
   {MEMBER(initial_members), any,
-   "All initial members of a new cluster: name@host:port,... Defaults to this node alone."},
+   "All initial members of a new cluster: name@host:port,... Defaults to this node alone. A node that the list does "
+   "not name joins."},
   {MEMBER(join), any, "Members of an existing cluster to join through: name@host:port,..."},
   {MEMBER(read_only), any,
    "Join as a member that replicates everything and serves reads, but never votes or leads. Fixed at the first "

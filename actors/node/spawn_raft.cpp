@@ -11,6 +11,7 @@
 #include "actors/common/log_metadata.hpp"
 #include "actors/common/times.hpp"
 #include "actors/coordinator/members/member_actor.hpp"
+#include "actors/node/configured_members.hpp"
 #include "actors/node/log_guard.hpp"
 #include "actors/node/node_log.hpp"
 #include "actors/node/partition_settings.hpp"
@@ -50,6 +51,20 @@ void ensure_descriptor_limit(const raft_config& config) {
 
 // -- members ------------------------------------------------------------------------------------------------------
 
+/// Parses a member list setting: name@host:port,...
+failure_or<std::vector<named_node>> parse_member_list(const std::string& setting, std::string_view text) {
+  std::vector<named_node> members;
+  while (!text.empty()) {
+    auto end = std::min(text.find(','), text.size());
+    auto member = parse_member(text.substr(0, end));
+    if (!member)
+      return invalid_argument(setting + ": " + member.error().message);
+    members.push_back(*member);
+    text.remove_prefix(std::min(end + 1, text.size()));
+  }
+  return members;
+}
+
 std::string listed_name(raft_id id, const node_names& names) {
   auto named = names.find(id);
   return named != names.end() ? named->second : "node " + to_string(id);
@@ -67,8 +82,7 @@ failure_or<done> check_addresses(const std::vector<node_info>& nodes, const std:
 }
 
 /// Returns the members in `bootstrap` plus this node, sorted and without disk numbers.
-failure_or<std::vector<node_info>> nodes_of(const node_info& self, const static_discovery& bootstrap,
-                                            bool has_discovery) {
+failure_or<std::vector<node_info>> nodes_of(const node_info& self, const static_discovery& bootstrap) {
   auto nodes = bootstrap.members;
   for (auto& node : nodes)
     node.id = without_disk(node.id);
@@ -85,8 +99,6 @@ failure_or<std::vector<node_info>> nodes_of(const node_info& self, const static_
   // A joining node may reuse the address of a lost member that is still listed.
   if (auto checked = check_addresses(bootstrap.join ? bootstrap.members : nodes, bootstrap.names); !checked)
     return checked.error();
-  if (bootstrap.join && nodes.size() == 1 && !has_discovery)
-    return invalid_argument("join is set, but the list of members has no other member: name one, or set a discovery");
   return nodes;
 }
 
@@ -162,6 +174,36 @@ failure_or<done> check_read_only(wal& log, const raft_config& config, bool is_fi
     + ". To change the role, let the node leave its cluster, and join with empty directories");
 }
 
+/// Returns partition 0's last logged configuration, or else the initial members.
+group_configuration stored_members(const node_parts& node) {
+  auto first = group_configuration::of(initial_member_ids(node));
+  return configuration_history{std::move(first), node.recovered.at(system_partition).configs}.current();
+}
+
+/// An initial member may share the settings of nodes that join its cluster. Settings that point elsewhere show a
+/// mistake, typically an earlier start without any members, and the node would go on serving a cluster of its own.
+bool joins_own_cluster(const node_parts& node) {
+  auto members = stored_members(node).members();
+  std::ranges::copy(initial_member_ids(node), std::back_inserter(members));
+  auto is_contact = [&](raft_id id) {
+    return node.contacts.empty() ? !is_same_node(id, node.self.id) // a discovery names nobody
+                                 : std::ranges::count(node.contacts, without_disk(id), &node_info::id) > 0;
+  };
+  auto names_self = [&](const std::string& text) {
+    auto list = parse_member_list({}, text);
+    return list && std::ranges::any_of(*list, [&](const auto& x) { return is_same_node(x.node.id, node.self.id); });
+  };
+  if (std::ranges::any_of(members, is_contact))
+    return true;
+  // A single member that is about to grow cannot be told from that mistake.
+  auto is_listed = names_self(node.config.initial_members) && names_self(node.config.join);
+  if (is_listed && !node.contacts.empty())
+    component_logger("membership")
+      ->warn("join names no other member of this node's cluster, which it continues to serve. If the node should join "
+             "another cluster, start it with an empty log");
+  return is_listed;
+}
+
 /// Chooses restart, join or bootstrap. Sets `initial_members`, or `bootstrap_members` if they must agree.
 failure_or<done> choose_start_mode(node_parts& node, const static_discovery& bootstrap,
                                    const std::vector<node_info>& nodes) {
@@ -178,25 +220,40 @@ failure_or<done> choose_start_mode(node_parts& node, const static_discovery& boo
     return stored.error();
   if (auto same = check_read_only(log, node.config, stored->empty()); !same)
     return same;
+  const auto& system = node.recovered.at(system_partition);
+  auto has_joined = system.state.current_term || system.last;
+  auto is_new = stored->empty() || (*stored == not_initial_member && node.identity->identity().cluster == 0);
+  auto polls_members = nodes.size() > 1 && !node.config.disk_number;
+  if (is_new && !has_joined && bootstrap.join) {
+    if (nodes.size() == 1 && !node.discovery)
+      return invalid_argument("join is set, but the list of members has no other member: name one, or set a discovery");
+    component_logger("membership")
+      ->info("this node waits until a running cluster admits it. It never begins a new one, because {}",
+             node.config.join.empty() ? "it is not among the initial members" : "join is set");
+  } else if (is_new && !has_joined && !stored->empty() && polls_members && !node.config.read_only) {
+    // The node has waited in vain, and is now an initial member. The others could never bootstrap without it.
+    if (auto written = log.set_metadata(initial_members_key, {}); !written)
+      return written;
+    stored->clear();
+  }
   if (!stored->empty()) {
     auto ids = parse_initial_members(*stored);
     if (!ids)
       return ids.error();
-    if (bootstrap.join && !ids->empty())
-      return invalid_argument("join is set, but the log already belongs to an initial member of cluster "
-                              + format_cluster_id(node.identity->identity().cluster)
-                              + ": start the node without it, or with an empty log to join another cluster");
     node.initial_members = with_addresses(*ids, nodes);
+    if (bootstrap.join && !ids->empty() && !joins_own_cluster(node))
+      return invalid_argument("the log belongs to an initial member of cluster "
+                              + format_cluster_id(node.identity->identity().cluster)
+                              + ", but the settings make this node join nodes outside of it: start it with its former "
+                                "settings, or with an empty log to join another cluster");
     return done{};
   }
-  const auto& system = node.recovered.at(system_partition);
-  auto has_joined = system.state.current_term || system.last;
   if (bootstrap.join || has_joined)
     return log.set_metadata(initial_members_key, std::string{not_initial_member});
   if (node.config.read_only)
     return invalid_argument("read_only is set, but this node is an initial member, and those vote. Begin the cluster "
                             "without it, and then start it with join");
-  if (nodes.size() > 1 && !node.config.disk_number) {
+  if (polls_members) {
     node.bootstrap_members = nodes;
     node.identity->set_initial_members(nodes);
     node.identity->set_cluster(0); // a crash may have left a cluster id without its members
@@ -212,12 +269,6 @@ failure_or<done> choose_start_mode(node_parts& node, const static_discovery& boo
     node.identity->set_cluster(cluster);
   }
   return log.set_metadata(initial_members_key, format_node_list(initial_member_ids(node)));
-}
-
-/// Returns partition 0's last logged configuration, or else the initial members.
-group_configuration stored_members(const node_parts& node) {
-  auto first = group_configuration::of(initial_member_ids(node));
-  return configuration_history{std::move(first), node.recovered.at(system_partition).configs}.current();
 }
 
 /// Reads partition 0 and all partitions that this node still hosts.
@@ -430,7 +481,7 @@ failure_or<node_parts> prepare(caf::actor_system& system, const raft_config& con
   node.report = std::move(parts.report);
   if (node.discovery && parts.bootstrap.members.empty())
     parts.bootstrap.join = true; // new nodes that only discover each other must not bootstrap a cluster
-  auto nodes = nodes_of(node.self, parts.bootstrap, node.discovery != nullptr);
+  auto nodes = nodes_of(node.self, parts.bootstrap);
   if (!nodes)
     return nodes.error();
   node.contacts = *nodes;
@@ -511,38 +562,22 @@ failure_or<raft_actor> spawn_raft(caf::actor_system& system, const raft_config& 
   return spawn_raft(system, config, std::move(parts), [held = std::move(machine)](partition_id) { return held; });
 }
 
-/// Parses a member list setting: name@host:port,...
-static failure_or<done> read_members(const std::string& setting, std::string_view text, static_discovery& into) {
-  while (!text.empty()) {
-    auto end = std::min(text.find(','), text.size());
-    auto member = parse_member(text.substr(0, end));
-    if (!member)
-      return invalid_argument(setting + ": " + member.error().message);
-    into.names.emplace(member->node.id, member->name);
-    into.members.push_back(member->node);
-    text.remove_prefix(std::min(end + 1, text.size()));
-  }
-  return done{};
-}
-
 failure_or<raft_parts> default_parts(raft_config& config) {
-  if (!config.initial_members.empty() && !config.join.empty())
-    return invalid_argument("join and initial_members are both set: use join only for an existing cluster");
   raft_parts parts;
   auto directory = log_directory_of(config.data_dir);
   if (!directory)
     return directory.error();
   parts.wal = wal_by_name("auto", *directory);
   parts.transport = middleman_transport();
-  parts.bootstrap.join = !config.join.empty();
-  auto read = parts.bootstrap.join ? read_members("join", config.join, parts.bootstrap)
-                                   : read_members("initial_members", config.initial_members, parts.bootstrap);
-  if (!read)
-    return read.error();
+  auto initial = parse_member_list("initial_members", config.initial_members);
+  auto join = parse_member_list("join", config.join);
+  if (!initial || !join)
+    return initial ? join.error() : initial.error();
+  auto members = configured_members(config, *initial, *join);
+  if (!members)
+    return members.error();
+  parts.bootstrap = *members;
   auto own = std::ranges::find(parts.bootstrap.members, config.effective_node_id(), &node_info::id);
-  if (!config.initial_members.empty() && own == parts.bootstrap.members.end())
-    return invalid_argument("initial_members does not name this node, " + config.effective_node_name()
-                            + ": add it, or set node_name to one of the names");
   if (own != parts.bootstrap.members.end() && config.port == 0) {
     config.port = own->address.port;
     if (config.host == raft_config{}.host)

@@ -6,6 +6,8 @@
 #include <fstream>
 #include <sstream>
 
+#include "actors/node/configured_members.hpp"
+
 namespace kommander::server {
 
 namespace {
@@ -34,31 +36,29 @@ std::vector<named_node> read_members(const option_value& value) {
   return members;
 }
 
-/// Sets the members. Without --join, the list includes this node and provides its address.
+/// Sets the members. If --initial-members names this node, it provides the default address.
 void apply_members(const option_values& values, options& out) {
   if (out.raft.node_id != 0 && out.raft.node_name.empty()) // several hosts may have the same name
     out.raft.node_name = "node-" + std::to_string(out.raft.node_id);
-  auto has_port = values.contains("port");
-  out.join = values.contains("join");
-  if (out.join && values.contains("initial-members"))
-    reject("--join and --initial-members exclude each other: use --join to join an existing cluster");
-  if (out.join && !has_port)
-    reject("--join needs --port (and --host beyond this machine), where other nodes reach this one");
-  if (!out.join && !values.contains("initial-members"))
-    return;
-  auto self = out.raft.effective_node_id();
-  const auto& list = values.at(out.join ? "join" : "initial-members");
-  for (const auto& [name, node] : read_members({out.join ? out.raft.join : out.raft.initial_members, list.source})) {
-    if (!out.join && node.id == self && !values.contains("host"))
+  auto list = [&](const char* option, const std::string& text) {
+    return values.contains(option) ? read_members({text, values.at(option).source}) : std::vector<named_node>{};
+  };
+  auto initial = list("initial-members", out.raft.initial_members);
+  for (const auto& [name, node] : initial) {
+    if (node.id == out.raft.effective_node_id() && !values.contains("host"))
       out.raft.host = node.address.host;
-    if (!out.join && node.id == self && !has_port)
+    if (node.id == out.raft.effective_node_id() && !values.contains("port"))
       out.raft.port = node.address.port;
-    out.names.emplace(node.id, name == to_string(node.id) ? "node-" + name : name);
-    out.members.push_back(node);
   }
-  if (!out.join && !out.names.contains(self))
-    reject(list.source + " does not name this node, \"" + out.raft.effective_node_name()
-           + "\"; give its name or number as --node-name or --node-id");
+  if (values.contains("join") && !values.contains("port") && out.raft.port == 0)
+    reject("--join needs --port (and --host beyond this machine), where other nodes reach this one");
+  auto found = configured_members(out.raft, initial, list("join", out.raft.join));
+  if (!found)
+    reject(with_option_names(found.error().message));
+  out.members = found->members;
+  out.join = found->join;
+  for (const auto& [id, name] : found->names)
+    out.names.emplace(id, name == to_string(id) ? "node-" + name : name);
 }
 
 void apply_discovery(const option_values& values, const command_line& line, options& out) {

@@ -135,9 +135,11 @@ certificate_authority::certificate_authority(const key_pair& files, const std::s
     throw command_exit{exit_status::rejected, "authority.pem has no certificate for authority.key: restore both files"};
 }
 
-key_pair certificate_authority::for_node(const std::string& name, const std::string& host) const {
-  auto host_entry = (kommander::is_numeric_address(host) ? "IP:" : "DNS:") + host;
-  return issue(name, "URI:kommander:name:" + name + "," + host_entry, "serverAuth,clientAuth");
+key_pair certificate_authority::for_node(const std::string& name, const std::vector<std::string>& hosts) const {
+  auto names = "URI:kommander:name:" + name;
+  for (const auto& host : hosts)
+    names += (kommander::is_numeric_address(host) ? ",IP:" : ",DNS:") + host;
+  return issue(name, names, "serverAuth,clientAuth");
 }
 
 key_pair certificate_authority::for_client(const std::string& name) const {

@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include <openssl/types.h>
 
@@ -27,8 +28,9 @@ public:
   /// `files.certificate` may also contain older CAs. The one that matches the key signs.
   certificate_authority(const key_pair& files, const std::string& password);
 
-  /// `host`: the address or host name at which others reach the node.
-  [[nodiscard]] key_pair for_node(const std::string& name, const std::string& host) const;
+  /// `hosts`: the addresses and host names at which others reach the node, its own first. Nodes may share some of
+  /// them, because only `name` identifies a node.
+  [[nodiscard]] key_pair for_node(const std::string& name, const std::vector<std::string>& hosts) const;
 
   [[nodiscard]] key_pair for_client(const std::string& name) const;
 

@@ -107,6 +107,7 @@ cluster_directory::cluster_directory(const directory_options& args, bool is_new)
   lock_ = ::open(path_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   if (lock_ < 0 || ::flock(lock_, LOCK_EX) != 0)
     throw_file_error("open the directory", path_);
+  has_secret_ = args.writes_secret || has("secret/credentials");
   if (!is_new)
     load();
   else if (!std::filesystem::is_empty(path_))
@@ -138,9 +139,13 @@ void cluster_directory::load() {
     auto content = nlohmann::json::parse(read("cluster.json"));
     content.at("name").get_to(cluster);
     content.at("nodes").get_to(nodes);
+    host_names = content.value("host_names", host_names);
   } catch (const nlohmann::json::exception& error) {
     throw command_exit{exit_status::rejected, path_of("cluster.json") + " is damaged: " + error.what()};
   }
+  for (const auto& node : nodes)
+    if (!has("nodes/" + node.name))
+      deleted_nodes_.push_back(node.name);
   std::erase_if(nodes, [this](const planned_node& node) { return !has("nodes/" + node.name); });
 }
 
@@ -176,7 +181,7 @@ void cluster_directory::distribute_shared_files() {
   write("credentials", format_rows(rows));
   if (cluster.empty())
     return;
-  write("cluster.json", nlohmann::json{{"name", cluster}, {"nodes", nodes}}.dump(2) + '\n');
+  write("cluster.json", nlohmann::json{{"name", cluster}, {"nodes", nodes}, {"host_names", host_names}}.dump(2) + '\n');
   for (const auto& node : nodes)
     for (std::string name : {"credentials", "authority.pem"})
       write("nodes/" + node.name + "/" + name, read(name));
@@ -184,6 +189,25 @@ void cluster_directory::distribute_shared_files() {
     if (auto home = row.words.empty() || row.is_revoked() ? "" : directory_of(row.words[0]) + "/";
         !home.empty() && (has(home + "client.pem") || has(home + "token")))
       write(home + "authority.pem", read("authority.pem"));
+  if (has_secret_)
+    write_secret();
+}
+
+/// A Kubernetes Secret has no subdirectories, so the files of each node begin with its name.
+void cluster_directory::write_secret() {
+  for (std::string name : {"credentials", "authority.pem"})
+    write("secret/" + name, read(name));
+  for (const auto& node : nodes) {
+    if (node.name == "authority" || node.name.ends_with(".client"))
+      throw command_exit{exit_status::rejected, "the files of the node " + node.name + " would replace others in "
+                                                  + path_of("secret") + ": choose another name"};
+    auto stem = "secret/" + node.name;
+    for (std::string name : {"node.pem", "node.key", "client.pem", "client.key"})
+      if (auto source = "nodes/" + node.name + "/" + name; has(source))
+        write(stem + (name.starts_with("node") ? name.substr(name.find('.')) : "." + name), read(source),
+              file_mode::owner);
+    write(stem + ".conf", client_settings(root_credential_name(node), node.name + ".client"));
+  }
 }
 
 /// Writes and syncs a temporary file next to its destination.
@@ -228,6 +252,10 @@ void cluster_directory::finish(const options& opts, const std::string& steps) {
       ::unlink((path_ / home / name).c_str());
     ::rmdir((path_ / home).c_str());
   }
+  for (const auto& name : deleted_nodes_)
+    if (has_secret_ && !has("nodes/" + name))
+      for (const auto* suffix : {".pem", ".key", ".client.pem", ".client.key", ".conf"})
+        ::unlink(path_of("secret/" + name + suffix).c_str());
   if (opts.json)
     screen{}.write_json({{"written", value::array(written)}});
   else
@@ -286,18 +314,21 @@ void cluster_directory::issue_certificate(credential_row& row) {
   write(home + "/client", signer().for_client(name), file_mode::owner);
   if (!row.accepts_certificate())
     row.words.insert(row.words.begin() + 2, "certificate");
-  if (has(home + "/kommanderctl.conf"))
-    return;
+  if (!has(home + "/kommanderctl.conf"))
+    write(home + "/kommanderctl.conf", client_settings(name, "client"));
+}
+
+/// `stem` names the files of the certificate and its key.
+std::string cluster_directory::client_settings(const std::string& name, const std::string& stem) const {
   auto sorted = nodes;
   std::ranges::stable_partition(sorted, [&](const planned_node& x) { return root_credential_name(x) == name; });
   std::string ports;
   for (const auto& node : sorted)
     ports += (ports.empty() ? "" : ",") + address_at(node, node.client_port);
-  write(home + "/kommanderctl.conf", "# Settings of kommanderctl, with the credential " + name + ".\n"
-                                       + (ports.empty() ? "" : setting_line("node", ports))
-                                       + setting_line("cluster-id", cluster)
-                                       + "certificate = client.pem\nprivate-key = client.key\n"
-                                         "ca-file = authority.pem\n");
+  return "# Settings of kommanderctl, with the credential " + name + ".\n"
+         + (ports.empty() ? "" : setting_line("node", ports)) + setting_line("cluster-id", cluster)
+         + setting_line("certificate", stem + ".pem") + setting_line("private-key", stem + ".key")
+         + "ca-file = authority.pem\n";
 }
 
 void cluster_directory::issue_token(credential_row& row) {
@@ -310,7 +341,18 @@ bool cluster_directory::is_local() const {
   return !nodes.empty() && std::ranges::all_of(nodes, kommander::is_loopback, &planned_node::host);
 }
 
+std::string cluster_directory::secret_step() const {
+  if (!has_secret_)
+    return {};
+  // `kubectl apply` would copy the keys into an annotation.
+  return "Give the nodes their Secret. They reload it without a restart:\n  kubectl create secret generic NAME "
+         "--from-file="
+         + path_of("secret") + "\nIf it exists, append: --dry-run=client -o yaml | kubectl replace -f -\n";
+}
+
 std::string cluster_directory::credentials_step() const {
+  if (has_secret_)
+    return secret_step();
   if (is_local())
     return "The nodes in " + path_of("nodes") + " use the new credentials within a second.\n";
   return "Copy the credentials to each node, which uses them within a second:\n  scp " + path_of("credentials")

@@ -43,8 +43,9 @@ public:
   ~cluster_directory();
   cluster_directory(const cluster_directory&) = delete;
 
-  std::string cluster;             ///< Cluster name. Empty if `init` did not create this directory.
-  std::vector<planned_node> nodes; ///< The nodes whose directory still exists.
+  std::string cluster;                 ///< Cluster name. Empty if `init` did not create this directory.
+  std::vector<planned_node> nodes;     ///< The nodes whose directory still exists.
+  std::vector<std::string> host_names; ///< Further names for all node certificates, which may contain "{node}".
   std::vector<credential_row> rows;
 
   // -- files, by relative path ----------------------------------------------------------------------------------------
@@ -89,6 +90,9 @@ public:
   /// True if all nodes run on this machine and therefore read their files from this directory.
   [[nodiscard]] bool is_local() const;
 
+  /// Returns instructions for deploying secret/, or an empty string if this directory does not keep one.
+  [[nodiscard]] std::string secret_step() const;
+
   /// Returns instructions for deploying the credentials file to the nodes.
   [[nodiscard]] std::string credentials_step() const;
 
@@ -100,14 +104,18 @@ private:
 
   void load();
   void distribute_shared_files();
+  void write_secret();
+  [[nodiscard]] std::string client_settings(const std::string& name, const std::string& stem) const;
   void store(const std::string& name, const pending_file& file) const;
 
   std::filesystem::path path_;
   std::string password_;
+  bool has_secret_ = false; ///< True if secret/ has a flat copy of all that the nodes need.
   int lock_ = -1;
   bool created_ = false; ///< True if this object has created the directory.
   std::map<std::string, pending_file> changes_;
   std::vector<std::string> removed_;
+  std::vector<std::string> deleted_nodes_; ///< Still in cluster.json, but without a directory.
 };
 
 /// Rejects names unfit for a directory or certificate. `others` lists the allowed non-alphanumeric characters.

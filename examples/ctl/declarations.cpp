@@ -188,6 +188,13 @@ private:
     init.add_flag("--renew", args.renews, "Issue new certificates for the named nodes, or for all nodes and clients");
     init.add_flag("--add-ca", args.adds_ca, "Create a new CA, which signs from now on");
     init.add_flag("--remove-old-cas", args.removes_old, "Trust only the newest CA");
+    init
+      .add_option("--host-name", args.host_names,
+                  "Another name for all node certificates. May contain {node}. Repeatable")
+      ->delimiter(',')
+      ->allow_extra_args(false)
+      ->option_text("NAME");
+    init.add_flag("--secret", args.writes_secret, "Also keep the files for a Kubernetes Secret in DIRECTORY/secret");
     init.add_option("--client-port", args.client_port, "Client port of a host's first node (default: 7101)")
       ->check(CLI::Range(1, 65'535))
       ->option_text("PORT");
@@ -501,7 +508,7 @@ private:
     add(actor, "types", "Count the actors, timers and problems of each type", show_actor_types, access_level::monitor);
     auto& list_command =
       add(actor, "list", "Print the names of the actors of a type", list_actor_names, access_level::read);
-    auto& show_command = add(actor, "show", "Print the state of an actor. Exit status 1: it has none", show_actor_state,
+    auto& show_command = add(actor, "show", "Show an actor's state, pending work, history and tables", show_actor_state,
                              access_level::read);
     for (auto* command : {&list_command, &show_command})
       command->add_option("TYPE", args.type, "Type, from: kommanderctl actor types")->required()->check(not_empty_);
@@ -514,8 +521,10 @@ private:
       .add_option("--kind", args.kind, "dead_letter, failing_effect, waiting_message, waiting_timer or suspended_actor")
       ->check(CLI::IsMember({"dead_letter", "failing_effect", "waiting_message", "waiting_timer", "suspended_actor"}))
       ->option_text("KIND");
-    add_count(list_command);
-    add_count(problems);
+    show_command.add_option("--section", args.section, "Print one section in full, such as timers or table:FIELD")
+      ->option_text("NAME");
+    for (auto* command : {&list_command, &show_command, &problems})
+      add_count(*command);
     for (auto* command :
          {&add(actor, "retry", "Retry messages, timers or effects now", retry_actor_problems, access_level::write),
           &add(actor, "delete", "Remove messages, timers or effects permanently", delete_actor_problems,

@@ -11,6 +11,11 @@ namespace {
 
 constexpr std::uint16_t default_raft_port = 4000;
 
+void validate_host(const std::string& what, const std::string& host) {
+  if (!kommander::is_numeric_address(host) || host.find('%') != std::string::npos)
+    validate_name(what, host, "-.", 253);
+}
+
 /// Parses "name@host" or "name@host:port". A missing port is 0.
 planned_node parse_node(const std::string& text) {
   auto at = text.find('@');
@@ -29,8 +34,7 @@ planned_node parse_node(const std::string& text) {
     node.host = address->host;
     node.port = has_port ? address->port : 0;
   }
-  if (!kommander::is_numeric_address(node.host) || node.host.find('%') != std::string::npos)
-    validate_name("the host of " + node.name, node.host, "-.", 253);
+  validate_host("the host of " + node.name, node.host);
   if (node.host == "0.0.0.0" || node.host == "::")
     throw command_exit{exit_status::wrong_usage, text + ": write the address at which the other nodes reach this one"};
   return node;
@@ -69,6 +73,19 @@ bool is_service(const cluster_directory& directory, const planned_node& node) {
   return !kommander::is_loopback(node.host) && std::ranges::count(directory.nodes, node.host, &planned_node::host) == 1;
 }
 
+void issue_node_certificate(cluster_directory& directory, const planned_node& node) {
+  constexpr std::string_view placeholder = "{node}";
+  std::vector hosts{node.host};
+  for (auto host : directory.host_names) {
+    if (auto at = host.find(placeholder); at != std::string::npos)
+      host.replace(at, placeholder.size(), node.name);
+    validate_host("a --host-name of " + node.name, host);
+    if (std::ranges::count(hosts, host) == 0)
+      hosts.push_back(host);
+  }
+  directory.write("nodes/" + node.name + "/node", directory.signer().for_node(node.name, hosts), file_mode::group);
+}
+
 /// `membership` has the settings that create the cluster, or the `join` line.
 void write_node(cluster_directory& directory, const planned_node& node, const std::string& membership) {
   // A machine often resolves its own name to a loopback address.
@@ -85,7 +102,7 @@ void write_node(cluster_directory& directory, const planned_node& node, const st
                     + setting_line("data-dir", is_service(directory, node) ? "/var/lib/kommander" : "data")
                     + "\nauth-mode = mutual-tls\ncertificate = node.pem\nprivate-key = node.key\n"
                       "ca-file = authority.pem\ncredentials-file = credentials\n");
-  directory.write(home + "/node", directory.signer().for_node(node.name, node.host), file_mode::group);
+  issue_node_certificate(directory, node);
   directory.issue_certificate(directory.add(root_credential_name(node), "administer"));
 }
 
@@ -107,6 +124,8 @@ std::vector<planned_node> plan_nodes(cluster_directory& directory, const directo
 }
 
 std::string start_steps(const cluster_directory& directory, const std::vector<planned_node>& nodes) {
+  if (auto step = directory.secret_step(); !step.empty())
+    return "\n" + step;
   std::string copies, starts, manual_starts;
   for (const auto& node : nodes) {
     auto home = directory.path_of("nodes/" + node.name);
@@ -153,7 +172,7 @@ std::string create_cluster(cluster_directory& directory, const directory_options
   for (const auto& node : nodes)
     write_node(directory, node, setting_line("initial-members", members_text(nodes)) + "replication-factor = 3\n");
   // Five nodes are often chosen in order to survive two failures.
-  const auto* tolerance = nodes.size() < 5
+  const auto* tolerance = nodes.size() < 5 || args.writes_secret // pods do not use server.conf
                             ? ""
                             : "\nEach partition has 3 replicas, so the cluster tolerates one failed node at a time.\n"
                               "To tolerate two, run this once it is up: kommanderctl partition replication 5\n";
@@ -180,11 +199,18 @@ std::string add_nodes(cluster_directory& directory, const directory_options& arg
     write_node(directory, node, members);
     targets.push_back(address_at(node, node.http_port));
   }
+  if (auto step = directory.secret_step(); !step.empty())
+    return step;
   return directory.credentials_step() + start_steps(directory, added) + "\nAdd " + join_names(targets)
-         + " to the targets of Prometheus.\n";
+         + " to the targets of Prometheus.\n\nInitial members that have all lost their disks would begin a second "
+           "cluster. To prevent that,\n"
+           "set this in their server.conf once the cluster runs. It needs no restart:\n  "
+         + setting_line("initial-members", members_text(directory.nodes));
 }
 
 std::string reload_steps(const cluster_directory& directory) {
+  if (auto step = directory.secret_step(); !step.empty())
+    return step;
   if (directory.is_local())
     return "Send SIGHUP to each server, so that it reads the new files.\n";
   return "Copy the files to each node, and let it read them. No node restarts:\n  scp "
@@ -203,7 +229,7 @@ std::string renew_node(cluster_directory& directory, const std::string& text) {
   auto moves = requested.host != node->host || (requested.port != 0 && requested.port != node->port);
   node->host = requested.host;
   node->port = requested.port != 0 ? requested.port : node->port;
-  directory.write("nodes/" + name + "/node", directory.signer().for_node(name, node->host), file_mode::group);
+  issue_node_certificate(directory, *node);
   if (auto* row = directory.find(root_credential_name(*node));
       row != nullptr && row->accepts_certificate() && !row->is_revoked())
     directory.issue_certificate(*row);
@@ -278,6 +304,15 @@ void init_cluster(const options& opts) {
   if (tasks > 0 && directory.cluster.empty())
     throw command_exit{exit_status::rejected,
                        directory.path_of("cluster.json") + " does not exist: name the directory that init has written"};
+  for (const auto& name : args.host_names) {
+    if (std::ranges::count(directory.host_names, name) > 0)
+      continue;
+    if (tasks > 0 && !(args.renews && args.nodes.empty()))
+      throw command_exit{exit_status::wrong_usage,
+                         "--host-name " + name
+                           + " is new, and all nodes need it: add it with --renew, and name no node"};
+    directory.host_names.push_back(name);
+  }
   directory.finish(opts, args.adds          ? add_nodes(directory, args)
                          : args.renews      ? renew_certificates(directory, args)
                          : args.adds_ca     ? add_ca(directory, args)

@@ -32,6 +32,7 @@ struct actor_options {
   std::string type;                              ///< Empty: all types.
   std::string name;                              ///< The actor. List: the name to start after.
   std::string kind;                              ///< Problem kind to list. Empty: all kinds.
+  std::string section;                           ///< Section to show in full. Empty: the first page of each.
   std::vector<std::string> problems;             ///< Ids to retry or to delete.
   std::string repair;                            ///< Name of the repair.
   std::map<std::string, std::string> parameters; ///< Query parameters of the repair.
@@ -41,15 +42,17 @@ struct actor_options {
 /// Options of `init` and `credential`, which work on the cluster directory.
 struct directory_options {
   std::string path;
-  std::vector<std::string> nodes;   ///< Each is "name@host", "name@host:port" or, for a renewal, "name".
-  std::uint16_t client_port = 7101; ///< Client port of the first node on each host.
-  std::uint16_t http_port = 8080;   ///< HTTP port of the first node on each host.
-  std::string password_file;        ///< Password file for the CA key. Empty: the key is unencrypted.
-  bool adds = false;                ///< True to add the nodes to an existing cluster.
-  bool renews = false;              ///< True to reissue the certificates or tokens of existing nodes or credentials.
-  bool adds_ca = false;             ///< True to create a new CA, which signs from now on.
-  bool removes_old = false;         ///< True to keep only the newest CA or token.
-  std::string name;                 ///< Name of a credential.
+  std::vector<std::string> nodes;      ///< Each is "name@host", "name@host:port" or, for a renewal, "name".
+  std::vector<std::string> host_names; ///< Further names for all node certificates.
+  bool writes_secret = false;          ///< True to create the directory for a Kubernetes Secret.
+  std::uint16_t client_port = 7101;    ///< Client port of the first node on each host.
+  std::uint16_t http_port = 8080;      ///< HTTP port of the first node on each host.
+  std::string password_file;           ///< Password file for the CA key. Empty: the key is unencrypted.
+  bool adds = false;                   ///< True to add the nodes to an existing cluster.
+  bool renews = false;                 ///< True to reissue the certificates or tokens of existing nodes or credentials.
+  bool adds_ca = false;                ///< True to create a new CA, which signs from now on.
+  bool removes_old = false;            ///< True to keep only the newest CA or token.
+  std::string name;                    ///< Name of a credential.
   std::string permission;
   std::vector<std::string> proofs; ///< "certificate" and "token".
   std::vector<std::string> prefixes;

@@ -77,7 +77,7 @@ failure_or<certificate_name> read_name(const X509& certificate) {
   for (int i = 0; i < count; ++i) {
     const auto& name = *sk_GENERAL_NAME_value(names.get(), i);
     if (name.type == GEN_DNS || name.type == GEN_IPADD)
-      out.hosts.emplace(content_of(name.type == GEN_DNS ? name.d.dNSName : name.d.iPAddress));
+      out.hosts.emplace_back(content_of(name.type == GEN_DNS ? name.d.dNSName : name.d.iPAddress));
     auto uri = name.type == GEN_URI ? content_of(name.d.uniformResourceIdentifier) : std::string_view{};
     if (!uri.starts_with(scheme))
       continue;

@@ -2,9 +2,9 @@
 #pragma once
 
 #include <array>
-#include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "kommander/status.hpp"
 #include "kommander/types.hpp"
@@ -16,10 +16,10 @@ namespace kommander::net {
 struct certificate_name {
   raft_id node;
   bool client = false;
-  std::string label;           ///< Display name: the node's name, or "node" and its id.
-  std::string subject;         ///< For log lines. At most 200 bytes, without control characters.
-  std::string common_name;     ///< In UTF-8. Empty if the subject has none, several, or one with a null byte.
-  std::set<std::string> hosts; ///< Host names and raw address bytes. Only for comparisons.
+  std::string label;              ///< Display name: the node's name, or "node" and its id.
+  std::string subject;            ///< For log lines. At most 200 bytes, without control characters.
+  std::string common_name;        ///< In UTF-8. Empty if the subject has none, several, or one with a null byte.
+  std::vector<std::string> hosts; ///< Host names and raw address bytes. Only for comparisons.
 };
 
 /// Returns an error if the certificate names several nodes or clients, or has an invalid name.

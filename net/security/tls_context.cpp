@@ -194,9 +194,10 @@ std::string tls_context::check_replacement(const tls_context& previous, bool mut
   auto named = [](const certificate_name& x) { return x.node ? x.label : x.client ? "a client" : "no node"; };
   if (own_name_.client != before.client || (before.node && own_name_.node != before.node && (own_name_.node || mutual)))
     return "it names " + named(own_name_) + ", but the previous one names " + named(before);
-  auto is_kept = [this](const std::string& host) { return own_name_.hosts.contains(host); };
-  if (!before.client && rules_.pins.empty() && !before.hosts.empty() && std::ranges::none_of(before.hosts, is_kept))
-    return "it has no address and no host name of the previous one: a node at another address needs a restart";
+  // Further names, such as a load balancer's, may be shared by all nodes, and so say nothing about this one's address.
+  if (!before.client && rules_.pins.empty() && !before.hosts.empty()
+      && std::ranges::count(own_name_.hosts, before.hosts.front()) == 0)
+    return "it lacks the first address or host name of the previous one: a node at another address needs a restart";
   for (auto purpose : {X509_PURPOSE_SSL_SERVER, X509_PURPOSE_SSL_CLIENT}) {
     auto is_needed = purpose == X509_PURPOSE_SSL_SERVER ? !before.client : mutual;
     if (!is_needed || !previous.trust_error(previous, purpose, false).empty())

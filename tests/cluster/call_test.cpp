@@ -211,8 +211,8 @@ CAF_TEST(errors have the outcome of their status) {
 
 CAF_TEST(wrong members in the settings are rejected by name) {
   auto says = [](const std::string& error, const std::string& words) { return error.find(words) != std::string::npos; };
-  CAF_CHECK(says(rejection("n1@127.0.0.1:7001", "n2@127.0.0.1:7002"), "join and initial_members"));
-  CAF_CHECK(says(rejection("n2@127.0.0.1:7002,n3@127.0.0.1:7003", ""), "does not name this node, n1"));
+  CAF_CHECK(says(rejection("n1@127.0.0.1:7001", "n1@127.0.0.1:7001"), "no other member"));
+  CAF_CHECK(says(rejection("n2@127.0.0.1:7002,n3@127.0.0.1:7003", ""), "does not name this node, \"n1\""));
   CAF_CHECK(says(rejection("n1@127.0.0.1", ""), "initial_members: "));
   CAF_CHECK(says(rejection("", "127.0.0.1:7002,x"), "join: "));
   CAF_CHECK(says(rejection("n1@127.0.0.1:7001,n1@127.0.0.1:7002", ""), "has n1 twice"));
@@ -234,6 +234,57 @@ CAF_TEST(a request to join ends with a reason if an initial member is missing) {
   CAF_CHECK(fails_with(call(*node, wait_for_leader{p, {}, settings.join_timeout}), "n2 at 127.0.0.1"));
   CAF_CHECK(fails_with(call(*node, checkpoint{p, false}), "n2 at 127.0.0.1"));
   call(*node, stop{});
+}
+
+CAF_TEST(a waiting node follows its current settings and says what it waits for) {
+  raft_config settings;
+  settings.node_name = "n1";
+  settings.port = test::raw_listener{}.where().port;
+  settings.data_dir = directory / "data";
+  settings.initial_members = "n2@127.0.0.1:2,n3@127.0.0.1:3";
+  auto parts = default_parts(settings);
+  CAF_REQUIRE(parts && parts->bootstrap.join);
+  auto waits_with = [&](bool joins, const std::string& words) {
+    parts->bootstrap.join = joins;
+    parts->transport = middleman_transport();
+    settings.port = 0;
+    app_config own;
+    caf::actor_system process{own};
+    auto node = spawn_raft(process, settings, *parts, process.spawn(accept_all));
+    CAF_REQUIRE(node);
+    auto response = call(*node, checkpoint{p, false});
+    call(*node, stop{});
+    return fails_with(response, words);
+  };
+  CAF_CHECK(waits_with(true, "asks to join through"));
+  CAF_CHECK(waits_with(true, "asks to join through"));
+  // Unlike the setting, the parts of an initial member may list only the other ones.
+  CAF_CHECK(waits_with(false, "a new cluster begins"));
+}
+
+CAF_TEST(an initial member accepts settings that join its own cluster and no others) {
+  auto run = [&](const std::string& initial_members, const std::string& join) {
+    raft_config settings;
+    settings.node_name = "n1";
+    settings.port = test::raw_listener{}.where().port;
+    settings.data_dir = directory / "data";
+    auto own = "n1@127.0.0.1:" + std::to_string(settings.port);
+    settings.initial_members = initial_members == "n1" ? own : initial_members;
+    settings.join = join == "n1" ? own : join;
+    app_config own_config;
+    caf::actor_system process{own_config};
+    auto node = spawn_raft(process, settings, process.spawn(accept_all));
+    if (!node)
+      return node.error().message;
+    CAF_CHECK(call(*node, propose{p, "T", "x"}));
+    call(*node, stop{});
+    return std::string{};
+  };
+  const std::string others = "n2@127.0.0.1:2,n3@127.0.0.1:3";
+  CAF_CHECK_EQUAL(run("n1", ""), "");
+  for (const auto& error : {run(others, ""), run("", others), run("n1", others)})
+    CAF_CHECK(error.starts_with("the log belongs to an initial member"));
+  CAF_CHECK_EQUAL(run("n1", "n1"), "");
 }
 
 CAF_TEST(a listener from before the start receives the first event) {

@@ -53,6 +53,15 @@ struct site {
     servers[node] = child{{more, scratch / (node + ".log")}};
   }
 
+  /// Waits until the output of a server contains `text`.
+  bool logs(const std::string& node, const std::string& text) const {
+    std::string output;
+    auto is_seen = eventually([&] { return contains(output = read_file(scratch / (node + ".log")), text); });
+    if (!is_seen)
+      CAF_ERROR(node << " does not log \"" << text << "\":\n" << output);
+    return is_seen;
+  }
+
   void found() {
     tool({"init", directory, "n1@" + host, "n2@" + host, "n3@" + host});
     for (const auto* node : {"n1", "n2", "n3"})
@@ -76,9 +85,9 @@ struct site {
     }
   }
 
-  /// Returns the status of a request to the HTTP port of n1.
-  int ask(const std::string& path, const std::string& token) const {
-    httplib::SSLClient client{host, 8080};
+  /// Returns the status of a request to an HTTP port, by default that of n1.
+  int ask(const std::string& path, const std::string& token, int port = 8080) const {
+    httplib::SSLClient client{host, port};
     client.set_ca_cert_path(directory + "/authority.pem");
     client.set_bearer_token_auth(token.substr(0, token.find('\n')));
     auto response = client.Get(path);
@@ -157,6 +166,100 @@ CAF_TEST(init protects the keys and keeps the CA off the nodes) {
   CAF_CHECK(lines && lines->at(0).value == "[fd00::3]:7101,10.0.0.1:7101,ledger-2.example:7101");
   tool({"init", directory, "--renew", "n1@10.0.0.9"});
   CAF_CHECK(verifies("-verify_ip 10.0.0.9 nodes/n1/node.pem"));
+}
+
+CAF_TEST(host names and the secret follow later nodes and renewals) {
+  auto verifies = [&](const std::string& name, const std::string& node) {
+    return run_shell("cd " + directory
+                     + "/secret && openssl verify -x509_strict -CAfile authority.pem -verify_hostname " + name + " "
+                     + node + ".pem")
+             .status
+           == 0;
+  };
+  tool({"init", directory, "--host-name=a,URI:kommander:name:n2", "n1@n1.peers"}, 2);
+  tool({"init", directory, "--secret", "authority@n1.peers"}, 1);
+  tool({"init", directory, "--secret", "--host-name", "ledger,{node}.peers.prod", "n1@n1.peers"});
+  tool({"init", directory, "--add", "n2@n2.peers", "--host-name=ledger.prod"}, 2);
+  CAF_CHECK(contains(tool({"init", directory, "--add", "n2@n2.peers"}), "kubectl create secret"));
+  CAF_CHECK(verifies("ledger", "n1") && verifies("ledger", "n2"));
+  tool({"init", directory, "--renew", "--host-name=ledger.prod"});
+  tool({"init", directory, "--renew", "n2"});
+  for (const auto* name : {"n2.peers", "n2.peers.prod", "ledger", "ledger.prod"})
+    CAF_CHECK(verifies(name, "n2"));
+  CAF_CHECK(!verifies("n1.peers.prod", "n2"));
+  CAF_CHECK_EQUAL(file("secret/n2.key"), file("nodes/n2/node.key"));
+  std::filesystem::remove_all(directory + "/nodes/n1");
+  tool({"credential", "remove", directory, "root@n1", "--yes"});
+  CAF_CHECK_EQUAL(file("secret/credentials"), file("credentials"));
+  CAF_CHECK_EQUAL(run_shell("cd " + directory + "/secret && LC_ALL=C ls | xargs").output,
+                  "authority.pem credentials n2.client.key n2.client.pem n2.conf n2.key n2.pem\n");
+}
+
+CAF_TEST(a shared host name does not hide that a certificate is for another node or address) {
+  tool({"init", directory, "--host-name=ledger", "n1@" + host});
+  tool({"init", directory, "--add", "n2@" + host});
+  start("n1");
+  CAF_REQUIRE(logs("n1", "is up"));
+  tool({"init", directory, "--renew", "n1@10.0.0.9"});
+  servers["n1"].signal(SIGHUP);
+  CAF_CHECK(logs("n1", "a node at another address needs a restart"));
+  run_shell("cd " + directory + "/nodes && cp n2/node.* n1");
+  servers["n1"].signal(SIGHUP);
+  CAF_CHECK(logs("n1", "names n2"));
+}
+
+CAF_TEST(one member list serves all nodes through growth and lost disks) {
+  const words first{"n1", "n2", "n3"}, later{"n4", "n5"};
+  tool({"init", directory, "--secret", "n1@" + host, "n2@" + host, "n3@" + host, "n4@" + host, "n5@" + host});
+  const auto three = "n1@" + host + ":4000,n2@" + host + ":4001,n3@" + host + ":4002";
+  words shared{"--heartbeat-interval=100",    "--check-leader-interval=50", "--start-election-timeout=500",
+               "--end-election-timeout=1000", "--initial-partitions=1",     "--initial-members=" + three};
+  enum class disk { kept, lost };
+  auto restart = [&](const words& nodes, disk data, const std::string& line) {
+    for (const auto& node : nodes) {
+      servers.erase(node);
+      std::filesystem::remove(scratch / (node + ".log"));
+      if (data == disk::lost)
+        std::filesystem::remove_all(directory + "/nodes/" + node + "/data");
+    }
+    for (const auto& node : nodes)
+      start(node, shared);
+    for (const auto& node : nodes)
+      CAF_REQUIRE(logs(node, line));
+  };
+  auto all_vote = [&] {
+    for (auto port = 8080; port < 8085; ++port)
+      CAF_REQUIRE(eventually([&] { return ask("/readyz", file("clients/admin/token"), port) == 200; }));
+  };
+  restart(later, disk::lost, "it is not among the initial members");
+  restart(first, disk::lost, "is bootstrapped, with 3 members");
+  all_vote();
+  tool({"--config=" + directory + "/secret/n5.conf", "put", "key", "precious"});
+  restart({"n4"}, disk::kept, "is up");
+  restart({"n5"}, disk::lost, "is up");
+  all_vote();
+  shared.push_back("--join=" + three);
+  restart({"n1"}, disk::kept, "is up");
+  shared.pop_back();
+  all_vote();
+
+  CAF_MESSAGE("a removed node returns");
+  tool({"--config=" + directory + "/secret/n1.conf", "member", "remove", "n5", "--yes"});
+  restart({"n5"}, disk::kept, "admit");
+  restart({"n5"}, disk::lost, "the cluster does not accept this node");
+  tool({"--config=" + directory + "/secret/n1.conf", "member", "admit", "n5"});
+  all_vote();
+
+  CAF_MESSAGE("the list grows to the five nodes in server.conf");
+  shared.pop_back();
+  restart({"n2"}, disk::lost, "exists already");
+  all_vote();
+  CAF_CHECK(sees("nodes/n2", {"get", "key"}, "precious"));
+  servers.clear();
+  restart(first, disk::lost, "waiting for n4");
+  restart(later, disk::kept, "is up");
+  for (const auto& node : first)
+    CAF_CHECK(logs(node, "exists already"));
 }
 
 CAF_TEST(a rejected command changes no file) {

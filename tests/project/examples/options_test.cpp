@@ -1,6 +1,8 @@
 /// Command line of kommander-server: the resulting settings, and the message for each invalid value.
 #include "actors/service/options.hpp"
 #include "examples/server/definition.hpp"
+#include "tests/support/shell.hpp"
+#include "tests/support/skip.hpp"
 
 #define CAF_SUITE server_options
 #include <caf/test/unit_test.hpp>
@@ -149,6 +151,22 @@ CAF_TEST(an invalid member is rejected by name) {
   for (const auto* option : {"--initial-cluster", "--join"})
     rejected({option, "n1@127.0.0.1:1,n2@127.0.0.1:2,n3@127.0.0.1:1", "--raft-nodename", "n1", "--raft-port", "1"},
              {option, "n1", "n3", "127.0.0.1:1", "same address"});
+}
+
+CAF_TEST(a node joins if the initial members do not name it) {
+  const auto list = "--initial-members=" + three;
+  auto later = accepted({list, "--node-name=n4", "--port=4004"});
+  CAF_CHECK(later.join && later.members.size() == 3 && later.raft.port == 4004);
+  // Only the name counts, however the address is spelled.
+  CAF_CHECK(!accepted({list, "--node-name=n1", "--host=localhost", "--port=4001"}).join);
+  rejected({list, "--node-name=n4"}, {"n4", "port"});
+  rejected({list, "--node-name=N2", "--port=4002"}, {"N2", "n2", "at its address", "--node-name"});
+  rejected({"--initial-members=n1@127.0.0.1:4001", "--node-name=n2", "--port=4002"}, {"n2", "second cluster"});
+}
+
+CAF_TEST(join keeps an initial member from bootstrapping) {
+  auto x = accepted({"--initial-members", three, "--join=n2@127.0.0.1:4002,n4@127.0.0.1:4004", "--node-name=n1"});
+  CAF_CHECK(x.join && x.members.size() == 4 && x.raft.port == 4001);
 }
 
 CAF_TEST(blanks around a member are ignored) {
@@ -612,14 +630,36 @@ CAF_TEST(the server and an application read the file of the reference alike) {
   rejected({"--config", section.path()}, {":1: ", "no sections"});
 }
 
-CAF_TEST(the server accepts the arguments of the Kubernetes example) {
-  std::istringstream lines{content_of(KOMMANDER_SOURCE_DIR "/examples/server/deploy/kubernetes.yml")};
+CAF_TEST(the server accepts the arguments of the Helm chart) {
+  std::istringstream lines{content_of(KOMMANDER_SOURCE_DIR "/examples/server/deploy/chart/templates/statefulset.yaml")};
   std::vector<std::string> arguments;
   for (std::string line; std::getline(lines, line);)
     if (auto begin = line.find("- --"); begin != std::string::npos)
-      arguments.push_back(std::regex_replace(line.substr(begin + 2), std::regex{R"(\$\(HOSTNAME\))"}, "kommander-0"));
+      arguments.push_back(line.substr(begin + 2));
+  for (auto& each : arguments) {
+    each = std::regex_replace(each, std::regex{R"(\$\(MEMBERS\))"}, "a@a:4000,b@b:4000,c@c:4000");
+    each = std::regex_replace(each, std::regex{R"(\$\((POD|POD_HOST|CLUSTER)\))"}, "a");
+  }
   auto x = accepted(arguments);
   CAF_CHECK_EQUAL(x.members.size(), 3u);
   CAF_CHECK_EQUAL(x.raft.port, 4000u);
   CAF_CHECK_EQUAL(x.raft.client_port, 7101u);
+}
+
+CAF_TEST(the Helm chart passes lint and scales without changing its pods) {
+  using kommander::test::run_shell;
+  if (kommander::test::skipped(kommander::test::missing_program("helm")))
+    return;
+  const std::string chart =
+    " '" KOMMANDER_SOURCE_DIR "/examples/server/deploy/chart' --kube-version 1.30.0 --set image=x";
+  CAF_CHECK_EQUAL(run_shell("helm lint --strict" + chart).status, 0);
+  auto render = [&](const std::string& options) {
+    return run_shell("helm template ledger -n books" + chart + options);
+  };
+  auto before = render(" -s templates/statefulset.yaml");
+  CAF_CHECK(before.says("replicas: 3"));
+  CAF_CHECK_EQUAL(std::regex_replace(before.output, std::regex{"replicas: 3"}, "replicas: 5"),
+                  render(",replicas=5 -s templates/statefulset.yaml").output);
+  CAF_CHECK(render(",replicas=5").says(",ledger-4@ledger-4.ledger.books.svc:4000"));
+  CAF_CHECK(render(",replicas=0").says("1 to 64 members"));
 }

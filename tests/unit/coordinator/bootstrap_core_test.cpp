@@ -142,6 +142,22 @@ CAF_TEST(initial members join the cluster of a node outside of their list) {
     CAF_CHECK((all.decision(number) == cluster_record{77, {}}));
 }
 
+CAF_TEST(a list that has grown with the cluster never bootstraps a second one) {
+  // New nodes, all initial members with new disks, and a single one with a new disk.
+  for (const auto& empty : {ids({4, 5}), ids({1, 2, 3}), ids({1})}) {
+    neighbours all;
+    for (auto node : empty)
+      all.start(node.value(), ids({1, 2, 3, 4, 5}), 2);
+    all.pass(seconds{10}); // the nodes with data are down
+    CAF_CHECK(all.is_undecided());
+    all.others[all.members.contains(1) ? 5 : 1] = {77, {}};
+    all.pass(seconds{1});
+    CAF_CHECK(all.sent.empty());
+    for (auto node : empty)
+      CAF_CHECK((all.decision(node.value()) == cluster_record{77, {}}));
+  }
+}
+
 CAF_TEST(a member returns to its cluster with its disk and joins it with another one) {
   const cluster_record record{77, ids({1, 2, 3}, 1)};
   for (std::uint64_t disk : {1, 2}) {

@@ -142,8 +142,7 @@ CAF_TEST(a certificate that peers would reject does not replace a good one) {
   CAF_CHECK(contains(rejection_of(changed([](auto& x) { x.begin = 1h; })), "is not valid before"));
   CAF_CHECK(contains(rejection_of(changed([](auto& x) { x.usage = "serverAuth"; })), "purpose"));
   CAF_CHECK(contains(rejection_of(changed([](auto& x) { x.usage = "clientAuth"; })), "purpose"));
-  CAF_CHECK(
-    contains(rejection_of(changed([](auto& x) { x.names[0] = "IP:10.0.0.9"; })), "no address and no host name"));
+  CAF_CHECK(contains(rejection_of(changed([](auto& x) { x.names[0] = "IP:10.0.0.9"; })), "lacks the first address"));
   CAF_CHECK(
     contains(rejection_of(issue(node_request(4), &test_ca)), "names node 4, but the previous one names node 1"));
   CAF_CHECK(contains(rejection_of(issue(dialing.request, &other_ca)), "no CA in ca_file"));
