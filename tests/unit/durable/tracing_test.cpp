@@ -172,18 +172,15 @@ CAF_TEST(the retry of a dead letter continues its trace) {
   CAF_CHECK_EQUAL(nodes.tree(), "ann.hop(bob.hop:rejected(bob.hop()))");
 }
 
-CAF_TEST(without the sampled flag or a sink a trace is only passed on and a seed gives the same ids) {
-  std::set<std::string> ids;
+CAF_TEST(without the sampled flag or a sink a trace is only passed on) {
   for (const auto& [has_sink, header] : {std::pair{true, sampled}, {true, unsampled}, {false, sampled}, {true, ""}}) {
     traced_cluster nodes{has_sink};
     auto parcels = nodes.script<parcel>().complete();
     nodes.walk([](context& here) { here.emit(parcel{}); }, header);
     const auto& call = parcels.attempts().at(0).info;
-    ids.insert(call.id + std::to_string(call.sequence));
     CAF_CHECK_EQUAL(nodes.spans.size(), has_sink && header == sampled ? 3U : 0U);
     CAF_CHECK_EQUAL(call.traceparent == header, nodes.spans.empty());
   }
-  CAF_CHECK_EQUAL(ids.size(), 1U);
 }
 
 CAF_TEST(endless work has a finite trace) {
@@ -233,6 +230,14 @@ CAF_TEST(a trace does not leak within a batch and its id is in the history) {
     if (parse_name(name)->kind == row_kind::history)
       ids.push_back(must(decode<history_entry>(each.value)).trace_id);
   CAF_CHECK_EQUAL(ids, (std::vector<std::string>{trace_id, "", "", "", trace_id, ""}));
+}
+
+CAF_TEST(spans draw no random number and do not tick the log clock) {
+  traced_partition with, without;
+  with.run(with.traced(pass{"bob"}));
+  without.run(without.batch_of(ann, pass{"bob"}));
+  CAF_CHECK_EQUAL(with.spans.size(), 2U);
+  CAF_CHECK_EQUAL(with.numbers, without.numbers);
 }
 
 CAF_TEST(an idempotency key ignores the trace) {
