@@ -190,7 +190,7 @@ void publish_metrics(caf::actor_system& system, const std::string& node, const s
   for (std::string line, help; std::getline(lines, line);) {
     if (line.starts_with(help_mark))
       help = line.substr(line.find(' ', help_mark.size()) + 1);
-    if (line.starts_with('#'))
+    if (!line.starts_with("kommander_")) // CAF has process metrics of its own
       continue;
     sample parsed{line};
     std::vector<caf::telemetry::label_view> labels{{"node", node}};

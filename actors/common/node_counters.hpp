@@ -80,6 +80,13 @@ private:
   std::atomic<std::size_t> next_slot_{0};
 };
 
+/// How long RocksDB has delayed writes. Per process, because a database is opened before its node exists.
+inline event_counter log_stall_micros, store_stall_micros;
+
+struct http_counters {
+  std::array<event_counter, 600> responses; ///< By status code.
+};
+
 struct node_counters {
   std::array<event_counter, 4> proposals; ///< Entries by `proposal_outcome`.
   time_histogram commits;                 ///< From the proposal to the response.

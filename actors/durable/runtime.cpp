@@ -21,9 +21,25 @@ effect_policy application::policy_of(std::string_view effect) const noexcept {
   return handler != nullptr ? handler->policy : effect_policy{};
 }
 
+host_metrics::host_metrics(const application& app) {
+  static_assert(handler_kind::message == handler_kind{});
+  for (const auto& type : app.types) {
+    types_.try_emplace(type.name);
+    for (const auto& handler : type.handlers) {
+      auto& added = operations->messages[{type.name, handler.message, static_cast<int>(handler.kind)}];
+      added.type = type.name;
+      added.message = describe_input(handler.message, handler.kind);
+    }
+  }
+  for (const auto& each : app.effects)
+    operations->effects.try_emplace(each.first);
+}
+
 host_metrics::snapshot host_metrics::read() const {
   std::scoped_lock lock{mutex_};
-  snapshot result{types_, {}, unknown_requests_, handler_failures_, backlogs_};
+  snapshot result{{}, {}, unknown_requests_, handler_failures_, backlogs_};
+  for (const auto& [type, gauges] : types_)
+    result.types[type] = {gauges.active, gauges.subscriptions};
   result.hung = hung_;
   result.newer_states = newer_states_.size();
   if (!newer_states_.empty())
@@ -65,25 +81,21 @@ void host_metrics::record_newer_state(partition_id partition, const durable_id& 
     newer_states_.insert_or_assign(actor, partition);
 }
 
-void host_metrics::add_active(const std::string& type, std::int64_t delta) {
-  std::scoped_lock lock{mutex_};
-  types_[type].active += delta;
+void host_metrics::adjust_gauges(const std::string& type, type_metrics delta) {
+  if (auto found = types_.find(type); found != types_.end()) {
+    found->second.active += delta.active;
+    found->second.subscriptions += delta.subscriptions;
+  }
 }
 
-void host_metrics::record_run(const std::string& type, std::chrono::steady_clock::time_point start,
-                              std::string_view error) {
+void host_metrics::record_handler_failure(const durable_id& actor, std::string_view error) {
   constexpr std::chrono::seconds log_interval{10};
   auto now = std::chrono::steady_clock::now();
   std::unique_lock lock{mutex_};
-  auto& totals = types_[type];
-  ++totals.messages;
-  totals.handler_time += now - start;
-  if (error.empty())
+  auto failures = ++handler_failures_[actor.type].count;
+  if (failures > 1 && now < handler_failures_[actor.type].at + log_interval)
     return;
-  auto failures = ++totals.failures;
-  if (failures > 1 && now < handler_failures_[type].at + log_interval)
-    return;
-  handler_failures_[type] = {std::string{error}, now};
+  handler_failures_[actor.type] = {std::string{error}, now, actor, failures};
   lock.unlock();
   component_logger("durable")->error("{} (failure {} of this type; at most one is logged every {} s)", error, failures,
                                      log_interval.count());

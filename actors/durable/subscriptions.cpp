@@ -19,6 +19,11 @@ std::size_t subscription_bytes(const durable_id& actor) {
 
 } // namespace
 
+subscriptions::~subscriptions() {
+  for (const auto& [actor, each] : topics_)
+    io_.context->counters->adjust_gauges(actor.type, {.subscriptions = -std::ssize(each.clients)});
+}
+
 actor_response subscriptions::subscribe(const request_batch& batch, std::uint64_t stamp) {
   auto found = sessions_.find(batch.client_id);
   auto is_new = found == sessions_.end();
@@ -50,6 +55,7 @@ actor_response subscriptions::subscribe(const request_batch& batch, std::uint64_
   topics_.try_emplace(batch.actor, topic{stamp}).first->second.clients.insert(batch.client_id);
   usage_[caller].size += size;
   size_ += size;
+  io_.context->counters->adjust_gauges(batch.actor.type, {.subscriptions = 1});
   return {status::success, encode(found->second.token)};
 }
 
@@ -65,6 +71,7 @@ void subscriptions::notify(std::uint64_t client, const durable_id& actor) {
   auto subscribed = to.actors.extract(actor);
   if (!subscribed)
     return;
+  io_.context->counters->adjust_gauges(actor.type, {.subscriptions = -1});
   if (auto found = topics_.find(actor); found->second.clients.erase(client), found->second.clients.empty())
     topics_.erase(found);
   to.changed.push_back(std::move(subscribed.value()));

@@ -14,6 +14,7 @@ public:
   static constexpr std::size_t sessions_max = 512, bytes_max = std::size_t{64} << 20;
 
   explicit subscriptions(host_io& io) : io_{io} {}
+  ~subscriptions();
 
   /// Subscribes the client of a handled batch to the first change from `stamp`. Returns its session token or an error.
   actor_response subscribe(const request_batch& batch, std::uint64_t stamp);

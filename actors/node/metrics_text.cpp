@@ -1,6 +1,10 @@
 #include "actors/node/metrics_text.hpp"
 
+#include <unistd.h>
+
 #include <algorithm>
+#include <ctime>
+#include <fstream>
 #include <map>
 
 #include <fmt/format.h>
@@ -98,6 +102,24 @@ constexpr metric_info metrics[] = {
   {"kommander_link_dropped_messages_total", "counter",
    "Messages to `peer` dropped for lack of a connection or buffer space. If rising while connected, the network or "
    "the peer is too slow."},
+  {"kommander_http_responses_total", "counter",
+   "HTTP responses by status `code`, including those to probes and scrapes."},
+  {"kommander_rocksdb_stall_seconds_total", "counter",
+   "Time for which RocksDB has delayed this process's writes, by `database`: log or store. A delay counts once it "
+   "ends. If rising, flushes and compactions need a faster disk."},
+  {"process_resident_memory_bytes", "gauge", "Resident memory of the process."},
+  {"process_virtual_memory_bytes", "gauge", "Virtual memory of the process."},
+  {"process_cpu_seconds_total", "counter", "User and system CPU time of the process."},
+  {"kommander_actor_request_seconds", "histogram",
+   "Latency of requests to durable actors, including queueing and the commit, by `type` and `message`. Measured `at` "
+   "the caller (with retries) and at the leader (each attempt)."},
+  {"kommander_actor_requests_total", "counter",
+   "Requests to durable actors, by `type`, `message`, `at` and `outcome`."},
+  {"kommander_actor_handler_seconds", "histogram",
+   "Duration of handler runs, by `type`, `message` and `source`: request, actor, timer, effect or repair."},
+  {"kommander_actor_handler_runs_total", "counter", "Handler runs, by `type`, `message`, `source` and `outcome`."},
+  {"kommander_actor_effect_seconds", "histogram", "Duration of effect attempts, by `effect`."},
+  {"kommander_actor_effect_attempts_total", "counter", "Effect attempts, by `effect` and `outcome`."},
 };
 
 /// Appends each metric's HELP and TYPE lines, followed by its samples.
@@ -113,27 +135,27 @@ public:
   }
 
   template <class Number>
-  void add(Number value, const std::string& labels = {}) {
+  void add(const Number& value, const std::string& labels = {}) {
     out_ += fmt::format("{}{} {}\n", name_, labels.empty() ? "" : "{" + labels + "}", value);
   }
 
   template <class Number>
-  void one(std::string_view name, Number value) {
+  void one(std::string_view name, const Number& value) {
     begin(name);
     add(value);
   }
 
-  void histogram(std::string_view name, const time_histogram& from) {
-    begin(name);
+  void add(const time_histogram& from, const std::string& labels = {}) {
     std::uint64_t sum = 0;
     for (std::size_t i = 0; i <= time_histogram::bounds.size(); ++i) {
       sum += from.count(i);
       auto bound = i < time_histogram::bounds.size()
                      ? fmt::format("{}", static_cast<double>(time_histogram::bounds[i]) / 1e6)
                      : std::string{"+Inf"};
-      out_ += fmt::format("{}_bucket{{le=\"{}\"}} {}\n", name, bound, sum);
+      out_ += fmt::format("{}_bucket{{{}{}le=\"{}\"}} {}\n", name_, labels, labels.empty() ? "" : ",", bound, sum);
     }
-    out_ += fmt::format("{}_sum {}\n{}_count {}\n", name, static_cast<double>(from.sum()) / 1e6, name, sum);
+    out_ += fmt::format("{0}_sum{1} {2}\n{0}_count{1} {3}\n", name_, labels.empty() ? "" : "{" + labels + "}",
+                        static_cast<double>(from.sum()) / 1e6, sum);
   }
 
 private:
@@ -249,6 +271,59 @@ void write_admission(sample_writer& out, const metric_sources& from) {
   each("kommander_admission_rejections_total", &resource_usage::rejections);
 }
 
+void write_http(sample_writer& out, const http_counters& from) {
+  out.begin("kommander_http_responses_total");
+  for (std::size_t code = 0; code < from.responses.size(); ++code) // `rate` misses the first event of a new series
+    if (auto count = from.responses[code].value(); count > 0 || code == 200 || code == 500 || code == 503)
+      out.add(count, label("code", std::to_string(code)));
+}
+
+void write_process(sample_writer& out) {
+  out.begin("kommander_rocksdb_stall_seconds_total");
+  out.add(static_cast<double>(log_stall_micros.value()) / 1e6, label("database", "log"));
+  out.add(static_cast<double>(store_stall_micros.value()) / 1e6, label("database", "store"));
+  if (std::int64_t mapped = 0, resident = 0;
+      std::ifstream{"/proc/self/statm"} >> mapped >> resident) { // no disk access
+    out.one("process_resident_memory_bytes", resident * ::sysconf(_SC_PAGESIZE));
+    out.one("process_virtual_memory_bytes", mapped * ::sysconf(_SC_PAGESIZE));
+  }
+  out.one("process_cpu_seconds_total", static_cast<double>(std::clock()) / CLOCKS_PER_SEC);
+}
+
+using labeled_operations = std::vector<std::pair<std::string, const operation_metrics*>>;
+
+void write_operations(sample_writer& out, std::string_view histogram, std::string_view counter,
+                      const labeled_operations& all) {
+  out.begin(histogram);
+  for (const auto& [labels, each] : all)
+    if (each->total() > 0)
+      out.add(each->latency, labels);
+  out.begin(counter);
+  for (const auto& [labels, each] : all)
+    for (std::size_t i = 0; i < each->outcomes.size(); ++i)
+      out.add(each->outcomes[i].value(), labels + "," + label("outcome", metric_outcome_names[i]));
+}
+
+void write_actors(sample_writer& out, const actor_metrics& from) {
+  labeled_operations requests, runs, effects;
+  for (const auto& [key, each] : from.messages) {
+    auto labels = label("type", each.type) + "," + label("message", each.message) + ",";
+    auto takes_requests = &each != &from.undeclared && std::get<int>(key) == 0;
+    if (takes_requests || each.at_caller.total() + each.at_leader.total() > 0) {
+      requests.emplace_back(labels + label("at", "caller"), &each.at_caller);
+      requests.emplace_back(labels + label("at", "leader"), &each.at_leader);
+    }
+    for (std::size_t i = 0; i < each.handler_runs.size(); ++i)
+      if (each.handler_runs[i].total() > 0) // most combinations never occur
+        runs.emplace_back(labels + label("source", handler_source_names[i]), &each.handler_runs[i]);
+  }
+  for (const auto& [name, each] : from.effects)
+    effects.emplace_back(label("effect", name), &each);
+  write_operations(out, "kommander_actor_request_seconds", "kommander_actor_requests_total", requests);
+  write_operations(out, "kommander_actor_handler_seconds", "kommander_actor_handler_runs_total", runs);
+  write_operations(out, "kommander_actor_effect_seconds", "kommander_actor_effect_attempts_total", effects);
+}
+
 void write_application(std::string& out, const metric_table& table) {
   for (std::size_t i = 0; i < table.columns.size(); ++i) {
     auto name = metric_name_of(table, table.columns[i]);
@@ -282,9 +357,9 @@ std::string metrics_text(const metric_sources& from) {
   out.add(counters.overload.count(), label("by", "node"));
   out.add(from.rejected_by_clients, label("by", "client"));
   out.one("kommander_failed_forwards_total", counters.unanswered_forwards.value());
-  out.histogram("kommander_commit_seconds", counters.commits);
-  out.histogram("kommander_apply_seconds", counters.applies);
-  out.histogram("kommander_wal_write_seconds", from.writers.times);
+  out.one("kommander_commit_seconds", counters.commits);
+  out.one("kommander_apply_seconds", counters.applies);
+  out.one("kommander_wal_write_seconds", from.writers.times);
   out.one("kommander_wal_sync_seconds_total", std::chrono::duration<double>{from.sync_time}.count());
   out.one("kommander_wal_group_writes_total", from.writers.group_writes.load());
   out.one("kommander_wal_partition_writes_total", from.writers.writes.load());
@@ -308,6 +383,9 @@ std::string metrics_text(const metric_sources& from) {
   out.add(from.dead, label("state", "dead"));
   out.add(from.read_only, label("state", "read_only"));
   write_links(out, from);
+  write_http(out, *from.http);
+  write_process(out);
+  write_actors(out, *from.actors);
   for (const auto& table : from.status.application.tables)
     write_application(result, table);
   return result;

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "actors/common/actor_metrics.hpp"
 #include "actors/common/admission.hpp"
 #include "actors/common/audit.hpp"
 #include "actors/common/node_counters.hpp"
@@ -42,6 +43,8 @@ struct metric_sources {
   std::uint64_t rejected_by_clients = 0;               ///< Requests shed by in-process clients under overload.
   access_rejections client_rejections{}, http_rejections{};
   std::vector<resource_usage> client_resources{};
+  std::shared_ptr<const http_counters> http = std::make_shared<http_counters>();
+  std::shared_ptr<const actor_metrics> actors = std::make_shared<actor_metrics>();
 };
 
 std::string metrics_text(const metric_sources& from);

@@ -1,6 +1,7 @@
 #include "actors/node/status.hpp"
 
 #include "actors/common/descriptors.hpp"
+#include "actors/common/node_local.hpp"
 #include "actors/common/real_time.hpp"
 #include "actors/node/metrics_text.hpp"
 #include "actors/node/status_encoding.hpp"
@@ -373,6 +374,8 @@ caf::result<node_metrics> status_collector::on_get_metrics() {
       from.client_rejections = audit_->rejections(access_port::client);
       from.http_rejections = audit_->rejections(access_port::http);
       from.client_resources = admission_->usage();
+      from.http = node_local<http_counters>(&node_.system(), node_.actor->id());
+      from.actors = node_local<actor_metrics>(&node_.system(), node_.actor->id());
       from.read_only = sources_.members.roster().read_only_members().size();
       std::ranges::copy(*sources_.helpers.findings, from.findings.begin());
       (*charge)->close();

@@ -17,6 +17,7 @@
 #include <system_error>
 #include <thread>
 
+#include "actors/common/stall_statistics.hpp"
 #include "actors/store/records.hpp"
 #include "kommander/detail/rocksdb_records.hpp"
 
@@ -194,6 +195,7 @@ rocksdb::Options options_for(rocksdb::Env& env, const store_options& options) {
   db_options.max_bgerror_resume_count = 0;
   db_options.file_checksum_gen_factory = rocksdb::GetFileChecksumGenCrc32cFactory(); // for the scrub
   db_options.info_log = std::make_shared<null_logger>();
+  db_options.statistics = std::make_shared<stall_statistics>(store_stall_micros);
   db_options.stats_dump_period_sec = db_options.stats_persist_period_sec = 0;
   db_options.max_manifest_file_size = manifest_bytes_max;
   db_options.enable_write_thread_adaptive_yield = false; // a library does not spin

@@ -5,6 +5,7 @@
 
 #include <thread>
 
+#include "actors/common/node_local.hpp"
 #include "net/discovery/resolve.hpp"
 #include "net/http/api/routes.hpp"
 #include "net/log.hpp"
@@ -131,6 +132,7 @@ failure_or<endpoint> open_http_port(caf::actor_system& system, const raft_actor&
   if (!socket)
     return socket.error();
   parts.resources = server->copies.admission = admission_of(&system, node.id());
+  parts.counters = node_local<http_counters>(&system, node.id());
   parts.socket = *socket;
   parts.admit = [&all = *server](net::request_head& head, net::presented_credentials proof) {
     return all.routes.admit(head, all.rules, std::move(proof));

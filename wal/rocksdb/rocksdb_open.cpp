@@ -10,6 +10,7 @@
 
 #include "actors/common/descriptors.hpp"
 #include "actors/common/log.hpp"
+#include "actors/common/stall_statistics.hpp"
 #include "kommander/detail/checked_iterator.hpp"
 #include "kommander/detail/rocksdb_records.hpp"
 #include "wal/directory.hpp"
@@ -121,6 +122,7 @@ rocksdb::Options database_options(const std::string& path, const rocksdb_wal_opt
   all.info_log = std::make_shared<forwarding_logger>(path);
   all.info_log_level = rocksdb::WARN_LEVEL;
   all.listeners.push_back(std::make_shared<manifest_recorder>());
+  all.statistics = std::make_shared<stall_statistics>(log_stall_micros);
   tune(all, options);
   return all;
 }

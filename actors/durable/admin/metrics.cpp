@@ -20,9 +20,7 @@ metric_table empty_metric_table() {
           "type",
           {{"actors", "Actors with a state, in the partitions that this node leads."},
            {"active", "Actors with messages in memory or a pending write."},
-           {"messages_total", "Handler runs on this node."},
-           {"failures_total", "Handler runs that threw, excluding rejections."},
-           {"handler_seconds_total", "Time in handlers on this node."},
+           {"subscriptions", "Pairs of an actor and a client with waiting reads or watches."},
            {"outbox", "Sent messages that no receiver has acknowledged yet."},
            {"waiting_messages", "Pairs of actors with a message that its receiver cannot take."},
            {"timers", "Timers that are set."},
@@ -38,8 +36,7 @@ metric_table empty_metric_table() {
 
 metric_row make_metric_row(const type_counts& stored, const type_metrics& live) {
   auto as_doubles = [](auto... values) { return std::vector<double>{static_cast<double>(values)...}; };
-  return {stored.type, as_doubles(stored.actors, live.active, live.messages, live.failures,
-                                  std::chrono::duration<double>{live.handler_time}.count(), stored.outbox,
+  return {stored.type, as_doubles(stored.actors, live.active, live.subscriptions, stored.outbox,
                                   stored.waiting_messages, stored.timers, stored.waiting_timers, stored.effects,
                                   stored.failing_effects, stored.dead_letters, stored.suspended)};
 }
@@ -51,9 +48,12 @@ void add_stored_problems(const type_counts& stored, const last_error_map& last_e
     if (number == 0)
       return;
     auto text = std::to_string(number) + " " + (number == 1 ? singular : plural) + ".";
-    if (auto last = last_errors.find({row_kind_of(kind), stored.type}); last != last_errors.end())
-      text += " Last failure: " + last->second;
-    to.push_back({subject + (" of " + stored.type), std::move(text), remedy});
+    durable_id actor;
+    if (auto last = last_errors.find({row_kind_of(kind), stored.type}); last != last_errors.end()) {
+      actor = last->second.first;
+      text += " Last failure: " + last->second.second;
+    }
+    to.push_back({subject + (" of " + stored.type), std::move(text), remedy, actor.type, actor.name});
   };
   add(problem_kind::dead_letter, stored.dead_letters, "Dead letters", "message has failed permanently",
       "messages have failed permanently",
@@ -88,7 +88,7 @@ void add_backlog(const host_metrics::snapshot& live, const type_counts& stored, 
       to.problems.push_back({subject + type,
                              "The oldest has waited for " + std::to_string(oldest.age / std::chrono::seconds{1})
                                + " s. It belongs to " + describe_actor(oldest.owner) + detail + ".",
-                             remedy});
+                             remedy, oldest.owner.type, oldest.owner.name});
   };
   add(due_queue::messages, "Message backlog of ",
       "Resolve other findings first. If the receiver is too slow, shorten its handlers or spread its work over more "
@@ -104,13 +104,17 @@ void add_suspended_actors(const host_metrics::snapshot& live, const type_counts&
   if (stored.suspended == 0)
     return;
   auto text = std::to_string(stored.suspended) + (stored.suspended == 1 ? " actor is" : " actors are") + " suspended.";
+  durable_id first;
   for (const auto& [partition, each] : live.backlogs)
     for (const auto& cause : each->suspended)
-      if (cause.actor.type == stored.type && text.size() < application_report::text_bytes_max / 2)
+      if (cause.actor.type == stored.type && text.size() < application_report::text_bytes_max / 2) {
         text += " " + describe_actor(cause.actor) + ": " + cause.reason + ".";
+        first = first.name.empty() ? cause.actor : first;
+      }
   to.push_back({"Suspended actors of " + stored.type, text,
                 "Deploy a fix, or repair the state. Then: kommanderctl actor resume " + stored.type
-                  + " NAME. To list them all: kommanderctl actor problems --kind suspended_actor"});
+                  + " NAME. To list them all: kommanderctl actor problems --kind suspended_actor",
+                first.type, first.name});
 }
 
 void add_supervision(const supervisor& supervision, application_report& to) {
@@ -121,11 +125,13 @@ void add_supervision(const supervisor& supervision, application_report& to) {
                            describe_actor(slowest->first.actor) + " has been handling " + slowest->first.handler
                              + " for " + std::to_string(slowest->second / std::chrono::seconds{1})
                              + " s, and its other messages wait.",
-                           "Move blocking work into an effect. At its time limit, the actor will be suspended."});
+                           "Move blocking work into an effect. At its time limit, the actor will be suspended.",
+                           slowest->first.actor.type, slowest->first.actor.name});
   if (!pending.empty())
     to.problems.push_back({"Uncommitted suspensions",
                            "On this node only, " + describe_suspension(pending.front()) + ".",
-                           "Resolve other findings, so that the actor's partition and partition 0 accept entries."});
+                           "Resolve other findings, so that the actor's partition and partition 0 accept entries.",
+                           pending.front().actor.type, pending.front().actor.name});
   auto suspended = supervision.suspended_types();
   for (const auto& [type, content] : suspended->types)
     for (const auto& [handler, reason] : content.reasons)
@@ -172,7 +178,7 @@ void host_metrics::record_error(const row_change& change) {
   auto name = parse_name(change.name);
   if (auto text = name ? describe_error(*name, *change.value) : std::string{}; !text.empty()) {
     std::lock_guard guard{mutex_};
-    last_errors_[{name->kind, name->actor.type}] = std::move(text);
+    last_errors_[{name->kind, name->actor.type}] = {name->actor, std::move(text)};
   }
 }
 
@@ -197,7 +203,7 @@ application_report build_report(const application& app, const host_metrics::snap
        "Their states use a field that this node's release lacks, so it does not serve them. It has met "
          + std::to_string(live.newer_states) + (live.newer_states < host_metrics::newer_states_max ? "" : " or more")
          + ", such as " + describe_actor(live.newer_state_sample) + ".",
-       "Start a release that has the field on all nodes."});
+       "Start a release that has the field on all nodes.", live.newer_state_sample.type, live.newer_state_sample.name});
   auto last = std::ranges::max_element(live.unknown_requests, {}, [](const auto& each) { return each.second.at; });
   if (last != live.unknown_requests.end() && now - last->second.at < unknown_request_window)
     report.problems.push_back({"Unknown requests",
@@ -206,7 +212,8 @@ application_report build_report(const application& app, const host_metrics::snap
   for (const auto& [type, failed] : live.handler_failures)
     if (now - failed.at < handler_failure_window)
       report.problems.push_back({"Failing handlers of " + type, "A handler has a bug. Recent failure: " + failed.reason,
-                                 "Fix the handler. To reject a message on purpose, throw kommander::rejection."});
+                                 "Fix the handler. To reject a message on purpose, throw kommander::rejection.",
+                                 failed.actor.type, failed.actor.name});
   for (const auto& [effect, calls] : live.hung)
     if (calls.count > 0)
       report.problems.push_back({"Hung calls of the effect " + effect,
@@ -214,7 +221,8 @@ application_report build_report(const application& app, const host_metrics::snap
                                    + ". The oldest belongs to " + describe_actor(calls.oldest) + ". From "
                                    + std::to_string(hung_calls_max) + " on, all attempts of this type fail.",
                                  "Give the function's own calls a timeout, or raise effect_policy::timeout. A restart "
-                                 "of this node frees the threads."});
+                                 "of this node frees the threads.",
+                                 calls.oldest.type, calls.oldest.name});
   if (auto others = rows.find(""); others != rows.end())
     report.problems.push_back(
       {"Durable actor metrics",

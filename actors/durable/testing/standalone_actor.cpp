@@ -169,7 +169,7 @@ private:
   durable::host_context context_{.partition = {},
                                  .keys = {},
                                  .app = app_,
-                                 .counters = std::make_shared<durable::host_metrics>(),
+                                 .counters = std::make_shared<durable::host_metrics>(*app_),
                                  .now = [this] { return hlc_timestamp{++clock.time}; },
                                  .random = [this] { return ++clock.time; },
                                  .uncertainty = [] { return std::chrono::milliseconds{0}; },

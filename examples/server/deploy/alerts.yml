@@ -56,6 +56,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "WAL writes on {{ $labels.instance }} take {{ $value | humanizeDuration }}"
+      - alert: KommanderWriteStalls
+        expr: rate(kommander_rocksdb_stall_seconds_total[5m]) > 0.1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "RocksDB keeps delaying writes to the {{ $labels.database }} on {{ $labels.instance }}"
       - alert: KommanderManyElections
         expr: rate(kommander_elections_total[10m]) * 600 > 10
         for: 10m

@@ -796,6 +796,7 @@ void connection::respond(http_response response) {
     if (request_->admitted.context)
       request_->admitted.context->record_response(response);
     had_small_response_ = response.body.size() <= admission_control::small_response_bytes;
+    port_.parts.counters->responses.at(static_cast<std::size_t>(response.status)).add();
     out.add({serialize_head(response, request_->head.framing, false)});
     if (sends_body(response.status, request_->head.framing))
       out.add({std::move(response.body)});
@@ -824,6 +825,7 @@ void connection::begin_stream(http_response head) {
     return respond(http_error(taken.error()));
   auto& framing = request_->head.framing;
   framing.keep_alive = framing.keep_alive && framing.supports_chunked;
+  port_.parts.counters->responses.at(static_cast<std::size_t>(head.status)).add();
   out.add({serialize_head(head, framing, true)});
   if (head.status >= 300 || !sends_body(head.status, framing))
     request_->admitted.context->record_response(head);

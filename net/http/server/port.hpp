@@ -9,6 +9,7 @@
 
 #include "actors/caf/blocking_pool.hpp"
 #include "actors/common/admission.hpp"
+#include "actors/common/node_counters.hpp"
 #include "kommander/http.hpp"
 #include "net/http/server/access.hpp"
 #include "net/http/server/wire.hpp"
@@ -45,6 +46,7 @@ struct port_parts {
   std::function<void(const std::string&)> warn; ///< Logs a line, from any thread of the port.
   http_limits limits = {};
   admission_ptr resources = std::make_shared<admission_control>();
+  std::shared_ptr<http_counters> counters = std::make_shared<http_counters>();
 };
 
 class http_port {

@@ -65,7 +65,7 @@ CAF_TEST(the handbook has a remedy for each alert) {
 
 CAF_TEST(each dashboard query selects one cluster) {
   for (const auto& query : dashboard_queries()) {
-    auto selectors = matches_in(query, R"(\b((kommander_\w+|up)\b(\{[^}]*\})?))");
+    auto selectors = matches_in(query, R"(\b((kommander_\w+|process_\w+|up)\b(\{[^}]*\})?))");
     CAF_CHECK(!selectors.empty());
     for (const auto& selector : selectors)
       CAF_CHECK_EQUAL(selector.find("cluster=\"$cluster\"") != std::string::npos ? "" : selector, "");
@@ -83,4 +83,11 @@ CAF_TEST(Prometheus accepts each dashboard query) {
   temporary_directory directory;
   std::ofstream{directory / "rules.yml"} << R"({"groups": [)" << group << "]}";
   CAF_CHECK_EQUAL(promtool("check rules '" + directory.path() + "/rules.yml'"), "");
+}
+
+CAF_TEST(the reference has each metric of the dashboard) {
+  auto pages = project_file("include/reference/metrics.md") + project_file("include/reference/durable-metrics.md");
+  for (const auto& query : dashboard_queries())
+    for (const auto& name : matches_in(query, R"((?:kommander_app_durable_)?(\w+?)(?:_bucket)?\{)"))
+      CAF_CHECK_EQUAL(name == "up" || pages.find("`" + name + "`") != std::string::npos ? "" : name, "");
 }

@@ -94,3 +94,15 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, cluster: shop, instance: s1, port: http, reason: unknown}
             exp_annotations: {summary: "s1 rejects 4 requests per minute: the audit lines identify the callers"}
+
+  - name: only sustained write stalls fire an alert
+    interval: 1m
+    input_series:
+      - {series: 'kommander_rocksdb_stall_seconds_total{instance="s1", database="store"}', values: "0+20x20"}
+      - {series: 'kommander_rocksdb_stall_seconds_total{instance="s2", database="log"}', values: "0x15 60x5"}
+    alert_rule_test:
+      - eval_time: 19m
+        alertname: KommanderWriteStalls
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: s1, database: store}
+            exp_annotations: {summary: "RocksDB keeps delaying writes to the store on s1"}

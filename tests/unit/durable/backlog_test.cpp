@@ -45,7 +45,7 @@ CAF_TEST(a bundle does not wait for a slow actor and the retry joins the origina
   task = give(bundle{{for_bob}});
   slow.run(), slow.on_done();
   CAF_CHECK(result_of<bundle_result>(task).responses.at(0).code == status::success);
-  CAF_CHECK(counters->read().types.at("tally").messages == 3U);
+  CAF_CHECK(handler_runs() == 3U);
 }
 
 CAF_TEST(a read that finishes before its retry arrives does not run again) {
@@ -56,7 +56,39 @@ CAF_TEST(a read that finishes before its retry arrives does not run again) {
   slow.run(), slow.on_done();
   commit();
   CAF_CHECK(result_of<bundle_result>(give(read)).responses.at(0).code == status::success);
-  CAF_CHECK(counters->read().types.at("tally").messages == 2U);
+  CAF_CHECK(handler_runs() == 2U);
+}
+
+CAF_TEST(a request is measured after its commit and unknown names add no series) {
+  auto& all = *counters->operations;
+  auto series = all.messages.size();
+  give(batch_of(ann, add{1}, add{2}));
+  CAF_CHECK(handler_runs() == 2U && all.of("tally", "add").at_leader.total() == 0U);
+  commit();
+  give(batch_of(ann, add{3}));
+  restart();
+  const auto& outcomes = all.of("tally", "add").at_leader.outcomes;
+  CAF_CHECK(outcomes.front().value() == 2U && outcomes.back().value() == 1U); // success and unknown
+  auto strange = batch_of(ann, add{1});
+  strange.requests[0].message.type = "strange";
+  run(strange);
+  run(batch_of({"strange", "ann"}, add{1}));
+  CAF_CHECK(all.undeclared.at_leader.total() == 2U && all.messages.size() == series);
+  CAF_CHECK(counters->read().types.size() == 1U);
+}
+
+CAF_TEST(a subscription counts until its actor changes or its host ends) {
+  auto count = [&] { return counters->read().types.at("tally").subscriptions; };
+  for (const auto& actor : {ann, ann, bob}) {
+    auto read = batch_of(actor, look{});
+    read.subscription = subscription_request{};
+    run(read);
+  }
+  CAF_CHECK(count() == 2);
+  run(batch_of(ann, add{1}));
+  CAF_CHECK(count() == 1);
+  restart();
+  CAF_CHECK(count() == 0);
 }
 
 CAF_TEST(the effect results of a stuck actor do not wait for their commit) {

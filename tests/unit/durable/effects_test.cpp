@@ -160,6 +160,10 @@ CAF_TEST(only a rejection rejects and used up attempts are unknown) {
   x.wait_until_idle();
   CAF_CHECK_EQUAL(x.started(), "abcdcd");
   CAF_CHECK_EQUAL(x.seen(), "a=ok;b!no;c?;d?;");
+  auto metrics = must(x.call(x.leader_of<payer>("ann"), get_metrics{})).text;
+  for (std::string count : {"success\"} 1", "rejected\"} 1", "failed\"} 1", "unknown\"} 3"})
+    CAF_CHECK(metrics.find("attempts_total{effect=\"bill\",outcome=\"" + count) != std::string::npos);
+  CAF_CHECK(metrics.find(R"(message="unknown<bill>",source="effect",outcome="success"} 2)") != std::string::npos);
 }
 
 CAF_TEST(an unhandled outcome is a dead letter whose retry keeps the id) {

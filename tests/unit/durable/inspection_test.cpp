@@ -5,6 +5,7 @@
 
 #include <caf/test/unit_test.hpp>
 
+#include "actors/durable/admin/json.hpp"
 #include "tests/unit/durable/probe.hpp"
 
 using namespace durable_test;
@@ -148,6 +149,18 @@ std::vector<std::string> all_names(inspected_cluster& x, std::size_t limit, std:
   return names;
 }
 
+std::vector<actor_item> all_items(inspected_cluster& x, const durable_id& actor, const std::string& section,
+                                  std::size_t limit = 2) {
+  std::vector<actor_item> items;
+  for (std::optional<std::string> after{std::in_place}; after;) {
+    auto page = must(inspect_at(x, show_actor{actor, section, *after, limit})).sections.at(0);
+    CAF_REQUIRE(page.items.size() <= limit && (after->empty() || !page.items.empty()));
+    items.insert(items.end(), page.items.begin(), page.items.end());
+    after = page.next;
+  }
+  return items;
+}
+
 std::vector<std::string> make_probes(probe_cluster& x, int count) {
   std::vector<std::string> names{"p", "p\x01", "p/1", "\xff"};
   for (auto i = 4; i < count; ++i)
@@ -168,7 +181,7 @@ std::string stats_of(inspected_cluster& x, const std::string& type) {
   CAF_REQUIRE(row != sum[0].rows.end());
   std::string text;
   for (std::size_t i = 0; i < row->values.size(); ++i)
-    if (auto name = sum[0].columns[i].name; row->values[i] != 0 && name != "handler_seconds_total")
+    if (auto name = sum[0].columns[i].name; row->values[i] != 0)
       text += (text.empty() ? "" : ", ") + name + " " + std::to_string(static_cast<int>(row->values[i]));
   return text;
 }
@@ -283,6 +296,85 @@ CAF_TEST(an actor shows its state and its open work) {
   CAF_CHECK_EQUAL(x.entries(x.first), entries);
 }
 
+CAF_TEST(the view describes pending work and history and outlives the state) {
+  probe_cluster x{{}, durable_options{}.keep_history<probe>(5)};
+  const durable_id ann{"probe", x.ann}, bob{"probe", x.bob};
+  make_problems(x);
+  x.run_for(10s);
+  auto dead = all_items(x, ann, "dead_letters").at(0), effect = all_items(x, ann, "effects").at(0);
+  CAF_CHECK(dead.peer == bob && dead.error == "no bad" && dead.problem == x.problems().at(0).id);
+  CAF_CHECK(effect.id == x.mails.at(0).about.id && effect.attempts > 0 && mentions(effect.error, "no bad"));
+  CAF_CHECK(effect.status == "retrying" && effect.due > effect.time && !effect.peer);
+  auto timer = all_items(x, ann, "timers").at(0), first = all_items(x, ann, "history").back();
+  CAF_CHECK(timer.name == "far" && mentions(timer.content, "far") && timer.problem.empty());
+  CAF_CHECK(std::chrono::abs(timer.due - first.time - 24h) < 1s);
+  CAF_CHECK(first.name == "request" && first.status == "success" && first.outputs.at(0).peer == bob);
+  for (auto node : x.up()) {
+    auto findings = must(x.call(node, get_diagnosis{})).findings;
+    CAF_CHECK(std::ranges::count(findings, x.ann, &finding::actor_name) >= 2);
+  }
+  for (const auto* text : {"1", "2", "3", "4", "5", "bad"})
+    static_cast<void>(x.call<probe>(x.ann, note{text}));
+  auto history = all_items(x, ann, "history");
+  CAF_REQUIRE_EQUAL(history.size(), 5u);
+  CAF_CHECK(history[0].status == "rejected" && mentions(history[1].content, "5") && mentions(history[4].content, "2"));
+  must(x.repair({ann, repair_kind::destroy}));
+  auto shown = must(inspect_at(x, show_actor{ann}));
+  CAF_CHECK(shown.state == "null" && shown.state_error.empty() && shown.history_max == 5);
+  for (const auto& each : shown.sections)
+    CAF_CHECK_EQUAL(each.items.size(), each.name == "dead_letters" || each.name == "effects" ? 1u : 0u);
+  CAF_CHECK(all_items(x, bob, "messages", 100).at(0).content == R"({"number":0})");
+}
+
+CAF_TEST(sections have bounded pages and omit the rows of earlier incarnations) {
+  probe_cluster x{{.nodes = 1}};
+  const durable_id ann{"probe", x.ann};
+  must(x.run(x.ann, [](probe& self, context& here) {
+    for (auto i = -1000; i < 1000; ++i) {
+      self.rows.put(i, "v");
+      here.send_after(std::to_string(i), 1h, note{});
+    }
+  }));
+  auto rows = all_items(x, ann, "table:rows", 1000);
+  CAF_CHECK(rows.size() == 2000 && rows[0].key == "-1000" && rows[1000].key == "0" && rows[0].content == "\"v\"");
+  CAF_CHECK_EQUAL(all_items(x, ann, "timers", 700).size(), 2000u);
+  must(x.repair({ann, repair_kind::suspend})); // so that the garbage stays
+  must(x.repair({ann, repair_kind::destroy}));
+  CAF_CHECK(all_items(x, ann, "timers").empty() && all_items(x, ann, "table:rows").empty());
+  must(inspect_at(x, retry_problem{all_items(x, ann, "suspensions").at(0).problem}));
+  for (auto i = 0; i < 9; ++i)
+    must(x.run(x.ann, [i](probe& self, context&) { self.rows.put(i, std::string(256 << 10, 'x')); }));
+  auto page = must(inspect_at(x, show_actor{ann})).sections.back();
+  CAF_CHECK(page.items.size() == 1 && page.next && mentions(page.items[0].content_error, "section alone"));
+  CAF_CHECK((must(inspect_at(x, show_actor{ann, "table:rows"})).sections.at(0).items.size() == 4));
+  rows = all_items(x, ann, "table:rows", 1000);
+  CAF_CHECK(rows.size() == 9 && rows[8].content.size() == (256 << 10) + 2);
+  CAF_CHECK((says(inspect_at(x, show_actor{ann, "rows"}), "history, table:rows")));
+  CAF_CHECK((says(inspect_at(x, show_actor{ann, "timers", "z"}), "`after`")));
+}
+
+CAF_TEST(a damaged row costs only its own item) {
+  struct damaged_rows final : key_rows {
+    std::optional<row> get(std::string_view name) const override {
+      return row{std::string{name}, bytes{"\xff"}};
+    }
+
+    void scan(const name_range& names, const row_visitor& visit) const override {
+      visit(*get(names.prefix));
+    }
+  };
+  durable::application app{detail::describe_all<probe>()};
+  auto shown = must(durable::read_actor_view(app, damaged_rows{}, {{"probe", "a"}}, false));
+  CAF_CHECK(shown.state == "null" && !shown.state_error.empty());
+  for (const auto& each : shown.sections)
+    CAF_CHECK(each.name == "history" || mentions(each.items.at(0).error, "cannot read"));
+  using key = std::tuple<std::string, std::uint8_t, std::chrono::seconds>;
+  auto stored = detail::ordered(key{std::string{"a\0", 2}, 7, -3s});
+  CAF_CHECK_EQUAL(must(durable::json_of_key(detail::shape_of<key>, stored)), R"(["a\u0000",7,-3])");
+  CAF_CHECK(!durable::json_of_key(detail::shape_of<key>, stored + "x")
+            && !durable::json_of_key(detail::shape_of<key>, "a"));
+}
+
 CAF_TEST(wrong requests get a clear error) {
   probe_cluster x;
   auto is_invalid = [&](auto request, const char* words) {
@@ -360,6 +452,7 @@ CAF_TEST(a mistake of a receiver is a finding although its sender handles the re
   auto findings = findings_of(x);
   CAF_CHECK(mentions(findings, "Failing handlers of supplier on n") && mentions(findings, "on_effect"));
   CAF_CHECK(x.problems().empty());
+  CAF_CHECK_EQUAL(std::ranges::count(must(x.call(1, get_diagnosis{})).findings, "s", &finding::actor_name), 1);
 }
 
 CAF_TEST(large problems make short pages and none is lost) {
@@ -401,7 +494,7 @@ CAF_TEST(the metrics of the nodes add up and wake no partition) {
   must(x.call<probe>(x.bob, note{"a"}));
   x.run_for(5min);
   CAF_REQUIRE(x.is_quiescent(x.first) && x.is_quiescent(x.second));
-  CAF_CHECK_EQUAL(stats_of(x, "probe"), "actors 2, messages_total 3, timers 1, dead_letters 1");
+  CAF_CHECK_EQUAL(stats_of(x, "probe"), "actors 2, timers 1, dead_letters 1");
   auto metrics = must(x.call(x.leader_of(x.first), get_metrics{})).text;
   CAF_CHECK(mentions(metrics, "kommander_app_durable_dead_letters{type=\"probe\"} 1"));
   CAF_CHECK(mentions(findings_of(x), "1 message has failed"));
@@ -411,6 +504,22 @@ CAF_TEST(the metrics of the nodes add up and wake no partition) {
   x.run_for(1min);
   auto moved = stats_of(x, "probe");
   CAF_CHECK(moved.starts_with("actors 2, ") && moved.ends_with("timers 1, dead_letters 1"));
+}
+
+CAF_TEST(the metrics have every source and survive a leader change) {
+  probe_cluster x;
+  make_problems(x);
+  must(x.run(x.ann, [](probe&, context& here) { here.send_after("near", 1s, note{"near"}); }));
+  must(x.call<probe>(x.ann, note{"a"}, {.node = 1}));
+  x.run_for(5s);
+  x.move_leader(x.first, x.leader_of(x.first) % 3 + 1);
+  std::string text;
+  for (auto number : x.up())
+    text += must(x.call(number, get_metrics{})).text;
+  for (std::string rest :
+       {R"(at="caller",outcome="success")", R"(at="leader",outcome="success")", R"(at="caller",le="+Inf")",
+        R"(source="timer",outcome="success")", R"(source="actor",outcome="rejected")"})
+    CAF_CHECK_EQUAL(mentions(text, R"({type="probe",message="note",)" + rest + "} 1\n") ? "" : rest, "");
 }
 
 CAF_TEST(an older leader names what waits and a duplicate deletion spares the next message) {
@@ -432,12 +541,17 @@ CAF_TEST(an older leader names what waits and a duplicate deletion spares the ne
   CAF_CHECK(oldest.kind == problem_kind::waiting_message && oldest.receiver.name == "m");
   CAF_CHECK_EQUAL(oldest.content, R"({"by":1})");
   CAF_CHECK((must(inspect_at(x, show_actor{{"fragile", sender}})).outbox == 3u));
+  auto outbox = all_items(x, {"fragile", sender}, "outbox");
+  CAF_CHECK(outbox.at(0).problem == oldest.id && outbox[0].error == oldest.reason && outbox[0].peer == oldest.receiver);
+  CAF_CHECK(outbox.at(2).content == R"({"by":100})" && outbox[1].problem.empty() && outbox[2].problem.empty());
   must(x.discard(oldest));
   await_problems(x, 1);
   CAF_CHECK(code_of(x.discard(oldest)) == status::not_found);
 
   x.move_leader(x.partition_of<second::fragile>(sender), 3);
-  CAF_CHECK((code_of(inspect_at(x, show_actor{{"fragile", sender}})) == status::unknown_fields));
+  auto shown = must(inspect_at(x, show_actor{{"fragile", sender}, "timers"}));
+  CAF_CHECK(shown.state == "null" && mentions(shown.state_error, "cannot show the state"));
+  CAF_CHECK(mentions(shown.sections.at(0).items.at(0).content_error, "does not know"));
   await_problems(x, 2);
   x.run_for(1min);
   auto findings = findings_of(x);
@@ -458,7 +572,7 @@ CAF_TEST(a constructor that throws costs one query) {
   fragile::throws = true;
   auto shown = inspect_at(x, show_actor{{"fragile", "f"}});
   fragile::throws = false;
-  CAF_CHECK(says(shown, "no object today"));
+  CAF_CHECK(mentions(must(shown).state_error, "no object today"));
   CAF_CHECK((must(inspect_at(x, show_actor{{"fragile", "f"}})).state == R"({"ticks":1})"));
 }
 

@@ -205,7 +205,7 @@ struct rows_in_memory final : row_storage::partition_writer, row_storage::deadli
 /// A second host stands for the successor of one that has crashed. Both have the same fence.
 struct manual_partition {
   std::shared_ptr<application> code = std::make_shared<application>(application{detail::describe_all<tally>()});
-  std::shared_ptr<host_metrics> counters = std::make_shared<host_metrics>();
+  std::shared_ptr<host_metrics> counters = std::make_shared<host_metrics>(*code);
   store_rules rules = make_rules(code);
   rows_in_memory rows;
   partition_id partition{1};
@@ -225,6 +225,14 @@ struct manual_partition {
 
   hlc_timestamp time() {
     return {static_cast<std::uint64_t>(now.count()) << hlc_timestamp::counter_bits | ++numbers, 1};
+  }
+
+  std::uint64_t handler_runs() const {
+    std::uint64_t sum = 0;
+    for (const auto& [key, message] : counters->operations->messages)
+      for (const auto& each : message.handler_runs)
+        sum += each.total();
+    return sum;
   }
 
   void restart() {

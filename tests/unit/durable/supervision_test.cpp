@@ -198,9 +198,9 @@ CAF_TEST(a repair fences a running handler and its request runs again) {
   must(repair({ann}));
   CAF_CHECK(result_of(2).responses.at(0).code == status::suspended);
   must(repair({ann, repair_kind::resume}));
-  auto runs = counters->read().types["tally"].messages;
+  auto runs = handler_runs();
   late.run(), late.on_done();
-  CAF_CHECK(counters->read().types["tally"].messages == runs);
+  CAF_CHECK(handler_runs() == runs);
   CAF_CHECK_EQUAL(sum_of(ann), 105);
 }
 
@@ -208,9 +208,9 @@ CAF_TEST(a fenced handler does not see the rows that a repair has changed) {
   run(batch_of(ann, fill{3, 1}));
   auto late = start(batch_of(ann, guess{}), 1);
   rows.before_table_read = [&] { must(repair({ann, repair_kind::destroy})); };
-  auto runs = counters->read().types["tally"].messages;
+  auto runs = handler_runs();
   late.run(), late.on_done();
-  CAF_CHECK(counters->read().types["tally"].messages == runs + 1); // only the second run has ended
+  CAF_CHECK(handler_runs() == runs + 1); // only the second run has ended
 }
 
 CAF_TEST(messages for a suspended handler congest no other message) {

@@ -9,6 +9,7 @@
 #include <future>
 #include <mutex>
 
+#include "actors/common/node_counters.hpp"
 #include "tests/unit/wal/support.hpp"
 #include "wal/rocksdb/flush_rate_limiter.hpp"
 #include "wal/rocksdb/rocksdb_wal.hpp"
@@ -205,6 +206,23 @@ CAF_TEST(a flush writes its table file piece by piece) {
   }
   log->reset();
   CAF_CHECK_LESS_OR_EQUAL(sizes.largest(), static_cast<std::size_t>(piece));
+}
+
+CAF_TEST(writes that outrun the flushes count as a stall) {
+  temporary_directory directory;
+  rocksdb_wal_options options;
+  options.write_buffer_bytes = std::size_t{256} << 10;
+  options.sync_writes = false;
+  auto log = rocksdb_log::open(directory.path(), options, nullptr);
+  CAF_REQUIRE(log.ok());
+  auto before = log_stall_micros.value();
+  for (std::uint64_t i = 1; i < 2000 && log_stall_micros.value() == before; ++i) {
+    partition_write x;
+    x.partition = partition_id{1};
+    x.entries.push_back({log_index{i}, raft_term{1}, {}, entry_kind::command, "t", bytes{std::string(300'000, 'x')}});
+    CAF_REQUIRE((*log)->write({&x, 1}).ok());
+  }
+  CAF_CHECK_GREATER(log_stall_micros.value(), before);
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()

@@ -30,8 +30,12 @@ CAF_TEST(probes and metrics respond in text) {
   auto verbose = get(client, "/readyz?verbose").text;
   CAF_MESSAGE(verbose);
   CAF_CHECK(verbose.find("[+] partition 1 ok") != std::string::npos);
+  for (const auto* path : {"/missing", "/absent"})
+    get(client, path);
   auto metrics = get(client, "/metrics");
   CAF_CHECK_EQUAL(metrics.status, 200);
+  CAF_CHECK(metrics.text.find("kommander_http_responses_total{code=\"404\"} 2\n") != std::string::npos);
+  CAF_CHECK(metrics.text.find("\nprocess_resident_memory_bytes ") != std::string::npos);
   CAF_CHECK(metrics.text.find("kommander_partitions{state=\"leading\"} 2") != std::string::npos);
 }
 
