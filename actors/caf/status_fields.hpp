@@ -88,7 +88,8 @@ KOMMANDER_STATUS(worker_problem, "WorkerProblem", (), x.partition, x.text)
 KOMMANDER_STATUS(blocked_resize, "BlockedResize", (), x.partition, x.text, x.remedy)
 KOMMANDER_STATUS(quiesced_replica, "QuiescedReplica", (), x.partition, x.leader, x.log_bytes, x.state_bytes,
                  x.machine_version, x.basis)
-KOMMANDER_STATUS(reported_problem, "ReportedProblem", (), x.subject, x.text, x.remedy)
+KOMMANDER_STATUS(reported_problem, "ReportedProblem", (since<2>(x.actor_type), since<2>(x.actor_name)), x.subject,
+                 x.text, x.remedy)
 KOMMANDER_STATUS(peer_status, "Peer", (hidden(x.name)), x.peer, x.match, hidden(x.next), x.recently_active,
                  x.silent_for, x.lag, x.state, x.snapshot, x.snapshot_bytes, x.problem, x.quarantined, x.votes,
                  x.stalled_for)
@@ -121,7 +122,8 @@ KOMMANDER_STATUS(node_status, "Status",
                  hidden(x.available_bytes), hidden(x.blocked_resizes), x.machine_name, hidden(x.application),
                  hidden(x.overloaded_for), x.uptime, x.http_port, hidden(x.http_encrypted), x.disk_reserve_bytes,
                  hidden(x.credentials_problem), hidden(x.credentials_digest), hidden(x.audit))
-KOMMANDER_STATUS(finding, "Finding", (), x.code, x.severity, x.node, x.partitions, x.text, x.remedy)
+KOMMANDER_STATUS(finding, "Finding", (x.actor_type, x.actor_name), x.code, x.severity, x.node, x.partitions, x.text,
+                 x.remedy)
 KOMMANDER_STATUS(stop_verdict, "Verdict", (), named("can_stop", x.safe), x.partitions, x.reason)
 
 } // namespace kommander::detail

@@ -96,7 +96,11 @@ application_report sanitize_report(const application_report& report) {
     if (rejects("problem", each.subject,
                 check_limit(result.problems.size(), application_report::problems_max, "problems")))
       break;
-    result.problems.push_back({sanitize_line(each.subject), sanitize_line(each.text), sanitize_line(each.remedy)});
+    // A sanitized name would refer to another actor.
+    auto keeps_actor =
+      sanitize_line(each.actor_type) == each.actor_type && sanitize_line(each.actor_name) == each.actor_name;
+    result.problems.push_back({sanitize_line(each.subject), sanitize_line(each.text), sanitize_line(each.remedy),
+                               keeps_actor ? each.actor_type : "", keeps_actor ? each.actor_name : ""});
   }
   if (!first_error.empty())
     result.problems.push_back(

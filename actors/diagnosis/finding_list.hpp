@@ -15,7 +15,8 @@ public:
   /// Limit on findings with the same code and node. The last one absorbs partitions with further causes.
   static constexpr std::size_t causes_max = 4;
 
-  void add(finding_code code, raft_id node, std::string text, std::string remedy);
+  void add(finding_code code, raft_id node, std::string text, std::string remedy, std::string actor_type = {},
+           std::string actor_name = {});
 
   /// The finding's text is its partition list followed by `text`, in which "{has|have}" selects the singular or plural
   /// form.

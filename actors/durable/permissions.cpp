@@ -104,7 +104,7 @@ failure_or<bytes> confine_query(const caller& sender, const bytes& payload) {
   std::optional<failure> denied;
   if (const auto* lookup = std::get_if<actor_query>(&*decoded))
     denied = check_actor_access(sender, lookup->actor);
-  else if (const auto* details = std::get_if<details_query>(&*decoded))
+  else if (const auto* details = std::get_if<show_actor>(&*decoded))
     denied = check_actor_access(sender, details->actor);
   else if (auto* listing = std::get_if<list_query>(&*decoded))
     denied = narrow_listing(sender, *listing);

@@ -18,6 +18,7 @@ using namespace kommander;
 namespace {
 
 using actor_json = nlohmann::ordered_json;
+using view_json = nlohmann::json; ///< `ordered_json` would take quadratic time for a large map.
 
 /// Formats a name or reason as one line. Strings with control characters or invalid UTF-8 stay JSON-encoded.
 std::string one_line(const actor_json& text) {
@@ -78,11 +79,14 @@ public:
   }
 
   /// Calls `on_element` for each element of a paginated list, up to `--count`. Returns the number of elements.
+  template <class Json = actor_json>
   std::uint64_t read_pages(const std::string& what, const std::string& first, const char* field,
-                           const std::function<void(const actor_json&)>& on_element) {
+                           const auto& on_element) {
     std::uint64_t count = 0;
-    for (actor_json path = first; path.is_string() && std::cout.good();) {
-      auto page = actor_json::parse(request(what, "GET", path.get<std::string>()));
+    for (Json path = first; path.is_string() && std::cout.good();) {
+      auto page = Json::parse(request(what, "GET", path.template get<std::string>()));
+      if (page.contains("sections"))
+        page = Json(page.at("sections").at(0));
       for (const auto& element : page.at(field)) {
         on_element(element);
         if (++count == opts_.lines)
@@ -119,6 +123,59 @@ private:
   command_exit failure_{exit_status::rejected, {}};
 };
 
+std::string utc_time(std::time_t milliseconds) {
+  return fmt::format("{:%Y-%m-%d %H:%M:%S} UTC", fmt::gmtime(milliseconds / 1000));
+}
+
+/// Prints a headline, and below it the details that the item has.
+void print_item(const std::string& section, const view_json& item) {
+  auto is_history = section == "history";
+  auto part = [&](const char* before, const char* field, const char* after = "") {
+    const auto& x = item.at(field);
+    return x.is_null() || x == "" || x == 0 ? "" : before + one_line(x) + after;
+  };
+  auto data = [&](const char* field) { return " " + escaped_json(item.at(field).dump()); };
+  auto time = [&](const char* before, const char* field) {
+    return item.at(field) == 0 ? "" : before + utc_time(item.at(field).get<std::time_t>());
+  };
+  auto peer = [](const char* before, const view_json& x) {
+    return x.at("peer").is_null() ? "" : before + actor_label(x.at("peer"));
+  };
+  auto is_row = section.starts_with("table:");
+  auto has_content = item.at("content_error") == "" && (is_row || !item.at("content").is_null());
+  std::cout << " " << (is_history ? time(" ", "time_ms") : "") << (is_row ? data("key") + ":" : part(" ", "name", ":"))
+            << part(" ", "message") << (has_content ? data("content") : "")
+            << peer(is_history || section == "waiting_asks" ? " from " : " to ", item) << part(" (", "status", ")")
+            << part("\n    omitted:  ", "content_error") << part("\n    reason:   ", "error");
+  if (is_history)
+    std::cout << (item.at("attempts") == 1 ? "" : part("\n    runs:     ", "attempts"))
+              << part("\n    trace:    ", "id");
+  else
+    std::cout << time("\n    since:    ", "time_ms") << part("\n    failures: ", "attempts")
+              << time("\n    due:      ", "due_ms") << part("\n    period:   ", "period_ms", " ms")
+              << part("\n    effect:   ", "id") << part("\n    problem:  ", "problem");
+  for (const auto& each : item.at("outputs"))
+    std::cout << "\n    -> " << one_line(each.at("kind")) << " " << one_line(each.at("message")) << peer(" to ", each);
+  std::cout << (item.at("outputs_total") > item.at("outputs").size() ? part("\n    -> ", "outputs_total", " in all")
+                                                                     : "")
+            << '\n';
+}
+
+void print_sections(const view_json& actor) {
+  std::cout << "Version: " << one_line(actor.at("version")) << (actor.at("version") == "0" ? " (no state)\n" : "\n");
+  for (const auto& section : actor.at("sections")) {
+    auto name = one_line(section.at("name"));
+    if (name == "history" && actor.at("history_max") == 0)
+      std::cout << "history is off for this type; see durable_options::keep_history\n";
+    else if (!section.at("items").empty())
+      std::cout << name << '\n';
+    for (const auto& item : section.at("items"))
+      print_item(name, item);
+    if (!section.at("next").is_null())
+      std::cout << "  ... for all, add: --section " << name << '\n';
+  }
+}
+
 void print_problem(const actor_json& problem) {
   auto message = one_line(problem.at("message"));
   // Not a table, because a terminal would truncate the id.
@@ -129,8 +186,8 @@ void print_problem(const actor_json& problem) {
   std::cout << "\n  reason:   " << one_line(problem.at("reason"));
   if (!problem.at("content").is_null())
     std::cout << "\n  content:  " << problem.at("content").dump();
-  if (auto seconds = problem.at("time_ms").get<std::time_t>() / 1000; seconds != 0)
-    std::cout << fmt::format("\n  since:    {:%Y-%m-%d %H:%M:%S} UTC", fmt::gmtime(seconds));
+  if (problem.at("time_ms") != 0)
+    std::cout << "\n  since:    " << utc_time(problem.at("time_ms").get<std::time_t>());
   if (problem.at("attempts") != 0)
     std::cout << "\n  attempts: " << problem.at("attempts").dump();
   std::cout << "\n  id:       " << one_line(problem.at("id")) << '\n';
@@ -150,8 +207,10 @@ void resolve_problems(const options& opts, bool deletes) {
     if (opts.json)
       screen{}.write_json({{deletes ? "deleted" : "retried", id}});
     else
-      std::cout << (deletes ? "Deleted " : "Retried ") << id << std::endl;
+      std::cout << (deletes ? "Deleted " : "Started a retry of ") << id << std::endl;
   }
+  if (!deletes && !opts.json)
+    std::cerr << "A retry can still fail. To check: kommanderctl actor problems\n";
 }
 
 void print_repaired(const options& opts, const char* verb, const std::string& target) {
@@ -312,14 +371,29 @@ void list_actor_names(const options& opts) {
 }
 
 void show_actor_state(const options& opts) {
-  auto text = actor_api_client{opts}.request(
-    "reading the actor", "GET", "/v1/actors/" + url_encode(opts.actors.type) + "/" + url_encode(opts.actors.name));
-  auto actor = nlohmann::json::parse(text); // `ordered_json` would take quadratic time for a large map
-  std::cout << escaped_json(opts.json ? text : actor.at("state").dump(2) + "\n") << std::flush;
-  if (!opts.json && actor.contains("version"))
-    std::cerr << "Version: " << one_line(actor["version"]) << (actor["state"].is_null() ? " (no state)\n" : "\n");
-  if (!opts.json && !actor["suspension"].is_null())
-    std::cerr << "Suspended: " << one_line(actor["suspension"]) << '\n';
+  const auto& args = opts.actors;
+  actor_api_client api{opts};
+  auto path = "/v1/actors/" + url_encode(args.type) + "/" + url_encode(args.name);
+  if (!args.section.empty()) {
+    api.read_pages<view_json>("reading the actor", path + "?limit=1000&section=" + url_encode(args.section), "items",
+                              [&](const view_json& x) {
+                                if (opts.json)
+                                  std::cout << escaped_json(x.dump()) << '\n';
+                                else
+                                  print_item(args.section, x);
+                              });
+    return;
+  }
+  auto text =
+    api.request("reading the actor", "GET", path + (opts.lines != 0 ? "?limit=" + std::to_string(opts.lines) : ""));
+  const auto actor = view_json::parse(text);
+  std::cout << escaped_json(opts.json ? text : actor.at("state").dump(2) + "\n");
+  if (!actor.contains("sections")) // a node of release 0.9.0
+    return;
+  if (!opts.json)
+    print_sections(actor);
+  if (std::cout.flush(); actor.at("state_error") != "") // a script must not take the null for an absent state
+    throw command_exit{exit_status::rejected, one_line(actor.at("state_error"))};
 }
 
 void list_actor_problems(const options& opts) {

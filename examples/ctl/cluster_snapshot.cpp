@@ -70,7 +70,9 @@ value findings_json(session& cluster, const std::vector<finding>& findings) {
                                     {"node", x.node ? cluster.name_of(x.node) : ""},
                                     {"partitions", value::array(partitions)},
                                     {"text", x.text},
-                                    {"remedy", x.remedy}}));
+                                    {"remedy", x.remedy},
+                                    {"actor_type", x.actor_type},
+                                    {"actor_name", x.actor_name}}));
   }
   return value::array(result);
 }

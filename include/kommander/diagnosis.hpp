@@ -200,9 +200,11 @@ struct metric_table {
 
 /// A problem to show as a finding. In an `application_report`, it gets the code `application_problem`.
 struct reported_problem {
-  std::string subject; ///< Short title that stays the same while the problem lasts, such as "Unpaid orders".
-  std::string text;    ///< Human-readable details and cause.
-  std::string remedy;  ///< Suggested next step.
+  std::string subject;         ///< Short title that stays the same while the problem lasts, such as "Unpaid orders".
+  std::string text;            ///< Human-readable details and cause.
+  std::string remedy;          ///< Suggested next step.
+  std::string actor_type = {}; ///< Type of a durable actor that has the problem, or empty.
+  std::string actor_name = {}; ///< Its name. The node drops both unless they are single lines of UTF-8.
 };
 
 /// The application's contribution to its node's status, metrics and diagnosis; see `raft_parts::report`. The node drops
@@ -376,6 +378,8 @@ struct finding {
   std::vector<partition_id> partitions; ///< Affected partitions, sorted. Empty if not partition-specific.
   std::string text;                     ///< Human-readable description and cause.
   std::string remedy;                   ///< Suggested next step.
+  std::string actor_type = {};          ///< Type of the durable actor that `text` names first, or empty.
+  std::string actor_name = {};          ///< Name of that actor, or empty.
 };
 
 /// A member's health, as seen by the diagnosing node.

@@ -198,13 +198,13 @@ private:
   }
 
   void serve(const show_actor& message, deadline end, result_callback<actor_details> finish) {
-    if (auto error = check_name("the name of a type", message.actor.type))
+    if (auto error = check_page_request(&message.actor.type, message.limit))
       return finish(*error);
     if (auto error = check_name("the name of an actor", message.actor.name))
       return finish(*error);
     if (auto denied = check_actor_access(sender_, message.actor))
       return finish(*denied);
-    query_store(hash_of(message.actor), details_query{message.actor}, end,
+    query_store(hash_of(message.actor), message, end,
                 [finish](failure_or<bytes> found) { finish(found ? decode<actor_details>(*found) : found.error()); });
   }
 

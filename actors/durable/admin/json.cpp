@@ -202,6 +202,18 @@ private:
   detail::value_reader in_;
 };
 
+/// Converts a table key from the encoding of `put_ordered` to that of `encode`.
+void transcode_key(const shape& type, std::string_view& key, std::string& out) {
+  if (type.is == form::text)
+    out += encode(detail::take_ordered_text(key)).view();
+  else if (type.is == form::integer && type.min < 0)
+    out += encode(detail::take_ordered<std::int64_t>(key)).view();
+  else if (type.is == form::integer)
+    out += encode(detail::take_ordered_number(key)).view();
+  for (const auto& part : type.parts)
+    transcode_key(part.source(), key, out);
+}
+
 // -- from JSON to bytes -----------------------------------------------------------------------------------------------
 
 /// Shortens request input for an error message.
@@ -703,6 +715,29 @@ failure_or<bytes> encode_from_json(shape_source type, std::string_view text, std
 failure_or<std::string> json_of_shape(shape_source type, const bytes& data) {
   return try_convert(status::errored, [&] {
     return type != nullptr ? json_printer{with_all_fields(type(), data.view()).view()}.print(type) : "null";
+  });
+}
+
+failure_or<std::string> json_of_key(shape_source type, std::string_view key) {
+  auto encoded = try_convert(status::errored, [&] {
+    std::string out;
+    transcode_key(type(), key, out);
+    return bytes{out.append(key)}; // any surplus fails to decode
+  });
+  return encoded ? json_of_shape(type, *encoded) : encoded.error();
+}
+
+failure_or<std::vector<stored_table>> tables_of(const detail::durable_type& type, const bytes& state) {
+  return try_convert(status::errored, [&] {
+    std::vector<stored_table> found;
+    auto full = with_all_fields(type.state_shape(), state.view());
+    json_printer fields{full.view().substr(1)};
+    for (const auto& [name, source] : type.state_shape().parts) {
+      if (detail::value_reader in{fields.rest()}; source().is == form::table)
+        detail::get_value(in, found.emplace_back(stored_table{name, &source()}).head);
+      fields.print(source);
+    }
+    return found;
   });
 }
 

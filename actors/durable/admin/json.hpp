@@ -17,6 +17,18 @@ failure_or<bytes> encode_from_json(detail::shape_source type, std::string_view t
 /// Converts encoded data to JSON. Fails like `decode`. A null `type` stands for `void`, and gives "null".
 failure_or<std::string> json_of_shape(detail::shape_source type, const bytes& data);
 
+/// Converts the order-preserving encoding of a table key to JSON.
+failure_or<std::string> json_of_key(detail::shape_source type, std::string_view key);
+
+struct stored_table {
+  std::string name; ///< Of the field.
+  const detail::shape* type;
+  detail::table_head head = {};
+};
+
+/// Returns the tables in an actor's state. Fails like `json_of_shape`.
+failure_or<std::vector<stored_table>> tables_of(const detail::durable_type& type, const bytes& state);
+
 /// Overwrites the fields that the JSON object names, also in nested structs. It may name a table only with its current size.
 failure_or<bytes> patch_state(const detail::durable_type& type, const std::optional<bytes>& current,
                               std::string_view text);

@@ -4,7 +4,6 @@
 #include <algorithm>
 
 #include "actors/common/strings.hpp"
-#include "actors/durable/admin/json.hpp"
 #include "actors/durable/supervision/supervisor.hpp"
 #include "kommander/text_encoding.hpp"
 
@@ -31,12 +30,6 @@ namespace {
 constexpr row_kind problem_row_kinds[] = {row_kind::dead_letter, row_kind::effect, row_kind::channel, row_kind::timer,
                                           row_kind::suspension};
 
-/// Maximum size of `actor_problem::content`.
-constexpr std::size_t content_bytes_max = std::size_t{64} << 10;
-
-/// A scan reads whole values, so it stops after this many bytes to avoid delaying the partition's entries.
-constexpr std::size_t scanned_bytes_max = std::size_t{8} << 20;
-
 struct inspection_reader {
   const application& app;
   const machine_query& context;
@@ -62,56 +55,26 @@ struct inspection_reader {
   }
 
   failure_or<bytes> operator()(const actor_query& request) const {
-    auto found = details_of(request.actor);
+    auto found = details_of({request.actor, "suspensions"}, true);
     if (!found)
       return found.error();
     return encode(actor_summary{found->state, found->state_bytes, found->outbox, found->timers});
   }
 
-  failure_or<bytes> operator()(const details_query& request) const {
-    auto found = details_of(request.actor);
+  failure_or<bytes> operator()(const show_actor& request) const {
+    auto found = details_of(request, false);
     return found ? failure_or<bytes>{encode(*found)} : found.error();
   }
 
-  failure_or<actor_details> details_of(const durable_id& actor) const {
+  failure_or<actor_details> details_of(const show_actor& request, bool needs_state) const {
+    const auto& actor = request.actor;
     if (!context.keys || !context.keys->contains(hash_of(actor)))
       return wrong_partition_error();
     if (auto error = check_name("the name of an actor", actor.name))
       return *error;
     if (auto blocker = app.release->blocker())
       return failure{status::no_worker, "the leader shows no state, because " + blocker->message};
-    const auto* type = app.find(actor.type);
-    if (type == nullptr)
-      return unknown_type_error(actor.type, type_names(app));
-    const auto& actor_data = rows.of(request_key::of_hash(hash_of(actor)));
-    auto stored = actor_data.get(name_of(row_kind::record, actor));
-    auto record = stored ? decode<actor_record>(stored->value) : actor_record{};
-    auto suspension = actor_data.get(name_of(row_kind::suspension, actor));
-    if (record && !record->state && !suspension)
-      return failure{status::not_found,
-                     describe_actor(actor) + " does not exist: no message has changed it, or it was destroyed"};
-    auto state = !record         ? record.error()
-                 : record->state ? json_of_shape(type->state_shape, *record->state)
-                                 : std::string{"null"};
-    if (!state)
-      return failure{state.error().code,
-                     "the leader cannot show the state of " + describe_actor(actor) + ": " + state.error().message};
-    actor_details found{std::move(state).value(), record->state ? record->state->size() : 0};
-    found.version = record->state ? record->state_version : 0;
-    found.suspension = app.supervision->suspended_types()->find(actor.type, {});
-    if (suspension) {
-      auto cause = decode<incident>(suspension->value);
-      found.suspension = cause ? cause->reason : cause.error().message;
-    }
-    std::size_t scanned = 0;
-    actor_data.scan({name_of(row_kind::outbox, actor)}, [&](const row& each) {
-      return ++found.outbox < outbox_messages_max && (scanned += each.value.size()) < scanned_bytes_max;
-    });
-    scanned = 0;
-    actor_data.scan({name_of(row_kind::timer, actor, encode_number(record->incarnation))}, [&](const row& each) {
-      return ++found.timers < inspection_page_max && (scanned += each.value.size()) < scanned_bytes_max;
-    });
-    return found;
+    return read_actor_view(app, rows.of(request_key::of_hash(hash_of(actor))), request, needs_state);
   }
 
   failure_or<bytes> operator()(const list_query& request) const {
@@ -156,79 +119,16 @@ struct inspection_reader {
     const auto* kind = name ? std::ranges::find(problem_row_kinds, name->kind) : std::end(problem_row_kinds);
     if (kind == std::end(problem_row_kinds))
       return std::nullopt;
-    actor_problem found;
-    found.kind = static_cast<problem_kind>(kind - problem_row_kinds);
-    found.actor = found.receiver = name->actor;
-    auto fingerprinted = stored.value;
-    auto read = [&]<class Row>(const bytes& value, std::type_identity<Row>) {
-      auto content = decode<Row>(value);
-      if (!content)
-        found.reason = "the leader cannot read the row: " + content.error().message;
-      return content ? std::optional{std::move(content).value()} : std::nullopt;
-    };
-    auto describe = [&](const packed& message, std::string reason, std::uint64_t attempts, millis time,
-                        bool is_effect = false) {
-      found.message = message.type;
-      found.reason = std::move(reason);
-      found.attempts = attempts;
-      found.time = time;
-      found.content = render_content(found, message, is_effect);
-    };
-    if (*kind == row_kind::dead_letter) {
-      if (auto dead = read(stored.value, std::type_identity<dead_letter>{})) {
-        found.receiver = dead->receiver;
-        describe(dead->message, dead->reason, 0, dead->time, dead->is_effect);
-        found.message = describe_input(found.message, dead->outcome.value_or(call_outcome{}).kind);
-      }
-    } else if (*kind == row_kind::effect) {
-      if (auto effect = read(stored.value, std::type_identity<effect_row>{}))
-        describe(effect->effect, effect->last_error, effect->failures, effect->time, true);
-    } else if (*kind == row_kind::timer) {
-      if (auto timer = read(stored.value, std::type_identity<timer_row>{}))
-        describe(timer->message, timer->last_error, timer->attempts, timer->due);
-    } else if (*kind == row_kind::suspension) {
-      if (auto cause = read(stored.value, std::type_identity<incident>{}))
-        std::tie(found.message, found.reason, found.time) = std::tie(cause->handler, cause->reason, cause->time);
-    } else if (auto channel = read(stored.value, std::type_identity<channel_row>{})) {
-      found.receiver = name->peer();
-      fingerprinted = oldest_envelope(*name, channel->first);
-      scanned += fingerprinted.size();
-      if (auto oldest = read(fingerprinted, std::type_identity<envelope>{}))
-        describe(oldest->message, channel->last_error, channel->attempts, {});
-    }
-    found.id = problem_id_of(stored.name, fingerprint_of(*kind, fingerprinted));
-    return found;
-  }
-
-  bytes oldest_envelope(const row_name& channel, std::uint64_t first) const {
-    bytes found;
-    auto prefix = name_of(row_kind::outbox, channel.actor, channel.suffix);
-    rows.of(request_key::of_hash(hash_of(channel.actor)))
-      .scan({prefix, prefix + encode_number(first)}, [&](const row& each) {
-        found = each.value;
-        return false;
-      });
-    return found;
-  }
-
-  detail::shape_source shape_for(const actor_problem& problem, bool is_effect) const {
-    if (is_effect) {
-      const auto* known = app.find_effect(problem.message);
-      return known != nullptr ? known->shape : nullptr;
-    }
-    for (const auto* actor : {&problem.receiver, &problem.actor}) // a bounced message may be known only to its sender
-      if (const auto* type = app.find(actor->type))
-        if (const auto* handler = type->find(problem.message))
-          return handler->message_shape;
-    return nullptr;
-  }
-
-  std::string render_content(const actor_problem& problem, const packed& message, bool is_effect) const {
-    auto type = shape_for(problem, is_effect);
-    if (type == nullptr || message.payload.size() > content_bytes_max || !app.release->is_open())
-      return {};
-    auto text = json_of_shape(type, message.payload);
-    return text && text->size() <= content_bytes_max ? std::move(text).value() : std::string{};
+    auto item = describe_problem(app, rows.of(request_key::of_hash(hash_of(name->actor))), stored, scanned);
+    return actor_problem{.id = item.problem,
+                         .kind = static_cast<problem_kind>(kind - problem_row_kinds),
+                         .actor = name->actor,
+                         .receiver = item.peer.value_or(name->actor),
+                         .message = item.message,
+                         .content = item.content,
+                         .reason = item.error,
+                         .attempts = item.attempts,
+                         .time = *kind == row_kind::timer ? item.due : item.time};
   }
 };
 

@@ -18,7 +18,13 @@ struct actor_summary {
   std::uint64_t state_bytes = 0, outbox = 0, timers = 0;
 };
 KOMMANDER_FIELDS(actor_summary, state, state_bytes, outbox, timers)
-KOMMANDER_FIELDS(actor_details, state, state_bytes, outbox, timers, version, suspension)
+KOMMANDER_FIELDS(show_actor, actor, section, after, limit)
+KOMMANDER_FIELDS(actor_output, kind, message, peer)
+KOMMANDER_FIELDS(actor_item, name, key, peer, message, content, content_error, status, error, attempts, time, due,
+                 period, id, problem, outputs, outputs_total)
+KOMMANDER_FIELDS(actor_section, name, items, next)
+KOMMANDER_FIELDS(actor_details, state, state_bytes, outbox, timers, version, suspension, state_error, history_max,
+                 sections)
 KOMMANDER_FIELDS(actor_problem, id, kind, actor, receiver, message, content, reason, attempts, time)
 
 } // namespace kommander
@@ -27,6 +33,9 @@ namespace kommander::durable {
 
 /// A page, and each partition's share of it, accepts no more rows beyond this size.
 inline constexpr std::size_t inspection_page_bytes = std::size_t{1} << 20;
+
+/// A scan reads whole values, so it stops after this many bytes to avoid delaying the partition's entries.
+inline constexpr std::size_t scanned_bytes_max = std::size_t{8} << 20;
 
 inline constexpr problem_kind problem_kinds[] = {problem_kind::dead_letter, problem_kind::failing_effect,
                                                  problem_kind::waiting_message, problem_kind::waiting_timer,
@@ -79,12 +88,6 @@ struct count_response {
 };
 KOMMANDER_FIELDS(count_response, first_hash, last_hash, rows, types)
 
-/// The response is an `actor_details`.
-struct details_query {
-  durable_id actor;
-};
-KOMMANDER_FIELDS(details_query, actor)
-
 /// The response is a `types_response`.
 struct types_query {};
 KOMMANDER_FIELDS(types_query)
@@ -92,7 +95,14 @@ KOMMANDER_FIELDS(types_query)
 /// `type_counts::suspended_handlers` of each type that this leader knows or that has a suspension.
 using types_response = std::map<std::string, std::map<std::string, std::string>>;
 
-using inspection_query = std::variant<list_query, actor_query, count_query, details_query, types_query>;
+using inspection_query = std::variant<list_query, actor_query, count_query, show_actor, types_query>;
+
+/// Serves `show_actor`. With `needs_state`, an absent or unreadable state is an error, as a client of 0.9.0 expects.
+failure_or<actor_details> read_actor_view(const application& app, const key_rows& rows, const show_actor& request,
+                                          bool needs_state);
+
+/// Describes a listed row. Adds the size of any other row that it reads to `scanned`.
+actor_item describe_problem(const application& app, const key_rows& rows, const row& stored, std::size_t& scanned);
 
 /// Returns the size of a row in a page.
 std::size_t size_in_page(const listed_row& listed);

@@ -175,12 +175,28 @@ CAF_TEST(the retry of a failed outcome handler does not repeat the request) {
   control.fails_outcome = true;
   start(add{5});
   CAF_CHECK_EQUAL(dead_letter().message, "completed<add>");
-  must(x.retry(dead_letter())); // fails again, and is kept
+  CAF_CHECK(code_of(x.retry(dead_letter())) == status::handler_failed); // and it is kept
   control.fails_outcome = false;
   must(x.retry(dead_letter()));
   CAF_CHECK_EQUAL(log(), "c+5=5;");
   CAF_CHECK_EQUAL(raise(0), 5);
   CAF_CHECK(x.problems().empty());
+}
+
+CAF_TEST(both actors show an open ask) {
+  auto items = [&](const show_actor& request) {
+    x.run_for(2s);
+    auto shown = x.ask<actor_details>(x.client().inspector(), request);
+    x.wait_until([&] { return shown->done(); }, "the inspector responds");
+    return shown->value.value().sections.at(0).items;
+  };
+  start(reach{1}); // a read, so the counter has no state
+  auto open = items({{"asker", "a"}, "asks"}).at(0), waiting = items({{"counter", "c"}, "waiting_asks"}).at(0);
+  CAF_CHECK(open.peer.value().name == "c" && open.message == "reach" && open.time > 0ms && open.time == waiting.time);
+  CAF_CHECK(waiting.peer.value().name == "a" && waiting.status == "waits for reach");
+  CAF_CHECK_EQUAL(waiting.content, R"({"goal":1,"pad":0})");
+  raise(1);
+  CAF_CHECK((items({{"asker", "a"}, "asks"}).empty() && items({{"counter", "c"}, "waiting_asks"}).empty()));
 }
 
 CAF_TEST(an outcome never reaches the successor of a destroyed actor) {
