@@ -60,10 +60,8 @@ const itemsOf = (actor, section) => actor.sections.find(x => x.name === section)
 const code = text => h('code', textOf(text));
 const dim = (...content) => h('p.dim', content);
 
-function relative(ms) {
-  const age = state.cluster.time_ms - ms;
-  return age > -1000 ? format.duration(age) + ' ago' : 'in ' + format.duration(-age);
-}
+const ago = ms => format.duration(state.cluster.time_ms - ms) + ' ago';
+const due = ms => (ms > state.cluster.time_ms ? 'in ' + format.duration(ms - state.cluster.time_ms) : ago(ms));
 
 // -- what it is waiting for -------------------------------------------------------------------------------------------
 
@@ -87,14 +85,14 @@ const waits = {
   ],
   timers: x => [
     x.problem ? 'Blocked timer' : 'Timer',
-    ['The timer ', code(x.name), ', due ', relative(x.due_ms), ' with the message ', code(x.message)],
+    ['The timer ', code(x.name), ', due ', due(x.due_ms), ' with the message ', code(x.message)],
   ],
 };
 
 const waitItem = (tone, label, time, headline, ...details) =>
   h(
     'li',
-    h('.kind', badge(tone, label), time > 0 && h('span.dim', `${format.dateTime(time)} (${relative(time)})`)),
+    h('.kind', badge(tone, label), time > 0 && h('span.dim', `${format.dateTime(time)} (${ago(time)})`)),
     h('div', h('p.problem', headline), details),
   );
 
@@ -149,7 +147,13 @@ function suspensionItem({name: scope, message, error, time_ms: time}, type, repa
     time,
     ['An operator to resume ', subject],
     [
-      h('p', 'It is suspended because ', textOf(error), '.'),
+      h(
+        'p',
+        'It is suspended because ',
+        textOf(error),
+        '.',
+        /SIGFPE/.test(textOf(error)) && ' That is usually a division by zero.',
+      ),
       dim(
         'Messages, timers and effects wait, and nothing is lost.',
         message && ' Correct the state or deploy a fix first, or the handler will fail again.',
@@ -176,21 +180,19 @@ function unansweredSends(history) {
 }
 
 function idleItem(actor, repair) {
-  const silent = unansweredSends(itemsOf(actor, 'history'));
+  const history = itemsOf(actor, 'history'),
+    silent = unansweredSends(history);
+  const isResumed = history.some(
+    x => x.name === 'event' && x.message === 'resume' && state.cluster.time_ms - x.time_ms < 15_000,
+  );
   return waitItem('unknown', 'Idle', 0, 'Its next message', [
+    isResumed && note('notice', 'It has just been resumed. Messages that waited for it arrive within 10 s.'),
     silent
       .slice(0, waitsPerSection)
       .map(x =>
         h(
           'p',
-          [
-            x.isReply ? 'It replied with ' : 'It sent ',
-            code(x.message),
-            ' to ',
-            actorLink(x.peer),
-            ' ',
-            relative(x.time),
-          ],
+          [x.isReply ? 'It replied with ' : 'It sent ', code(x.message), ' to ', actorLink(x.peer), ' ', ago(x.time)],
           ', and has received nothing from there since.',
         ),
       ),
@@ -211,7 +213,11 @@ function idleItem(actor, repair) {
 const json = value => h('.json', format.json(value, Infinity));
 const column = (title, cell, width = 'short') => ({title, cell, class: width});
 const timeColumn = (title, field) =>
-  column(title, x => x[field] > 0 && [format.dateTime(x[field]), dim(relative(x[field]))], 'time');
+  column(
+    title,
+    x => x[field] > 0 && [format.dateTime(x[field]), dim((field === 'due_ms' ? due : ago)(x[field]))],
+    'time',
+  );
 const peerColumn = title => column(title, x => x.peer && actorLink(x.peer));
 const contentOf = x => (x.content_error ? dim(textOf(x.content_error)) : json(x.content));
 const hasContent = x => x.content_error || Object.keys(x.content ?? {}).length > 0;
@@ -224,16 +230,23 @@ const messageColumn = (title, idName = 'id') =>
 const statusColumn = title =>
   column(title, x => [x.status && h('p', x.status), x.error && h('p', textOf(x.error))], 'text');
 
-const sources = {request: 'a client', timer: 'a timer', effect: 'an effect', repair: 'an operator', event: '–'};
+const sources = {
+  request: 'a client',
+  timer: 'a timer',
+  effect: 'an effect',
+  repair: 'an operator',
+  event: 'an operator',
+};
+const sourceOf = x => (x.name === 'event' && x.message === 'suspend' ? '–' : (sources[x.name] ?? x.name)); // its reason says who
 
 // "Success" would mislead next to an input such as rejected<charge>.
-const outcomeOf = ({name, status, error}) => [
+const outcomeOf = ({name, message, status, error}) => [
   name !== 'event' &&
     h(
       'p',
       ['success', 'accepted'].includes(status) ? 'Handled' : badge('warning', format.words(status || 'unreadable')),
     ),
-  error && dim(textOf(error)),
+  error && dim(name === 'event' && message === 'discard' && 'discarded ', textOf(error)),
 ];
 
 const outputsOf = ({outputs, outputs_total: total}) => [
@@ -292,10 +305,7 @@ const sections = {
     title: 'History, newest first',
     columns: [
       timeColumn('Time', 'time_ms'),
-      column('From', x => [
-        x.peer ? actorLink(x.peer) : (sources[x.name] ?? x.name),
-        x.attempts > 1 && dim(`${x.attempts} times`),
-      ]),
+      column('From', x => [x.peer ? actorLink(x.peer) : sourceOf(x), x.attempts > 1 && dim(`${x.attempts} times`)]),
       messageColumn('Message', 'trace'),
       column('Outcome', outcomeOf, 'text'),
       column('Sent', outputsOf, 'text'),
