@@ -213,7 +213,8 @@ CAF_TEST(one member list serves all nodes through growth and lost disks) {
   tool({"init", directory, "--secret", "n1@" + host, "n2@" + host, "n3@" + host, "n4@" + host, "n5@" + host});
   const auto three = "n1@" + host + ":4000,n2@" + host + ":4001,n3@" + host + ":4002";
   words shared{"--heartbeat-interval=100",    "--check-leader-interval=50", "--start-election-timeout=500",
-               "--end-election-timeout=1000", "--initial-partitions=1",     "--initial-members=" + three};
+               "--end-election-timeout=1000", "--initial-partitions=1",     "--learner-promotion-stable-window=200",
+               "--suspicion-timeout=1500",    "--initial-members=" + three};
   enum class disk { kept, lost };
   auto restart = [&](const words& nodes, disk data, const std::string& line) {
     for (const auto& node : nodes) {
