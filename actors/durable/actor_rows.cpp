@@ -111,14 +111,16 @@ std::optional<std::string> actor_rows::erase_range_limited(const std::string& fi
 }
 
 bool actor_rows::frees_space(bool state_has_shrunk) const {
-  if (!state_has_shrunk
-      && std::ranges::all_of(changes_, [](const auto& each) { return each.second.value.has_value(); }))
-    return false;
   // Every request needs a receipt, which soon expires, and a garbage row stands for rows about to be removed.
+  // The history is bounded, and must not keep a handler from freeing space.
   auto is_counted = [](const row_change& x) {
     auto kind = static_cast<row_kind>(x.name.front());
-    return !x.value || (kind != row_kind::receipt && kind != row_kind::inbox && kind != row_kind::garbage);
+    return kind != row_kind::history
+           && (!x.value || (kind != row_kind::receipt && kind != row_kind::inbox && kind != row_kind::garbage));
   };
+  if (!state_has_shrunk
+      && std::ranges::none_of(changes_, [&](const auto& x) { return !x.second.value && is_counted(x.second); }))
+    return false;
   std::size_t freed = 0, needed = change_overhead_bytes; // a number with fewer digits is not a removal
   for (const auto& [name, each] : changes_)
     needed += each.value && is_counted(each) ? size_of(each) : 0;

@@ -24,14 +24,17 @@ std::optional<std::string> actor_batch::find_suspension(const std::string& handl
 /// The deadline never triggers anything. It puts the row into an index from which the audit reads it.
 void actor_batch::suspend(const incident& cause) {
   auto name = rows_.name(row_kind::suspension);
-  if (auto earlier = rows_.load<incident>(name); !earlier || (earlier->handler.empty() && !cause.handler.empty()))
+  if (auto earlier = rows_.load<incident>(name); !earlier || (earlier->handler.empty() && !cause.handler.empty())) {
     rows_.put(name, encode(cause), now(), true);
+    append_history({.source = history_source::event, .message = "suspend", .reason = cause.reason});
+  }
   record_.is_suspended = true;
   outcome_.is_removal = true; // a flood must be stoppable after it has filled the disk
 }
 
 void actor_batch::resume() {
-  record_.is_suspended = false;
+  if (std::exchange(record_.is_suspended, false))
+    append_history({.source = history_source::event, .message = "resume"});
   rows_.erase(rows_.name(row_kind::suspension));
   overrule_incidents();
   outcome_.deadlines = earliest_deadlines::after_resume();
@@ -97,6 +100,7 @@ failure_or<repair_result> actor_batch::replace_state(const detail::durable_type&
   if (auto error = is_set ? check_size("the state", state->size(), durable_state_bytes_max) : std::nullopt)
     return *error;
   handlers_.set_state(is_set ? std::optional{*state} : std::nullopt);
+  append_history({.source = history_source::event, .message = "set"});
   recheck_asks();
   if (job_.follows_fence) // only then, because the row keeps the name of a destroyed actor
     overrule_incidents();
@@ -113,7 +117,11 @@ failure_or<repair_result> actor_batch::send_as_operator(const detail::durable_ty
   auto payload = message_from_json(*handler, input.content.empty() ? "{}" : input.content);
   if (!payload)
     return payload.error();
-  auto response = try_continuation(deduplicate_and_run({{handler->message, *payload}, input.key}));
+  auto first = deduplicate_and_run({{handler->message, *payload}, input.key});
+  auto response = try_continuation(first);
+  if (first.code == status::accepted && response.code == status::rejected) // the operator must not send it again
+    return failure{status::accepted,
+                   "the message is applied, but its workflow has failed: " + std::string{response.payload.view()}};
   if (response.code == status::accepted)
     return failure{status::accepted, "the message is applied, but a repair does not wait for its workflow; send the "
                                      "workflow's read to get the result"};
@@ -160,6 +168,10 @@ failure_or<repair_result> actor_batch::purge(const repair_actor& input) {
     if (auto channel = rows_.channel_row_name(result.purged[i].receiver); rows_.get(channel))
       rows_.put(channel, encode(channel_row{}), now());
   }
+  if (!names.empty())
+    append_history({.source = history_source::event,
+                    .message = "purge",
+                    .reason = "outgoing messages: " + std::to_string(names.size())});
   outcome_.is_removal = true;
   return result;
 }

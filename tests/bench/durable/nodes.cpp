@@ -45,6 +45,7 @@ durable_node start_accounts(caf::actor_system& system, raft_config config, const
     config.initial_members += (i > 0 ? ",node" : "node") + std::to_string(i + 1) + "@" + config.advertised_host + ":"
                               + std::to_string(options.ports[i]);
   durable_options settings{.key_retention = 10s}; // so that keys expire within a run
+  settings.keep_history<account>(options.history);
   settings.on_effect<lookup>(system.spawn(lookup_service), {.concurrency = lookup_concurrency});
   return spawn_durable<account, crawler, probe>(system, std::move(config), settings.offer_http<account, deposit>())
     .value();
@@ -118,6 +119,7 @@ void remote_nodes::start(std::size_t i) {
   own.client_port = reach.nodes[i].address.port;
   own.http_port = i == 0 ? options_.http_port : std::uint16_t{0};
   auto arguments = node_arguments(own, static_cast<std::uint32_t>(i + 1), own.partitions.front(), true);
+  arguments.push_back("--history=" + std::to_string(own.history));
   if (own.relayed)
     arguments.emplace_back("--relayed");
   processes[i] = start_copy(std::move(arguments));

@@ -116,6 +116,8 @@ public:
     check_cart();
     check_last_write_of_burst();
     auto rest = rows();
+    expect(rest[row_kind::history] <= 3 * rest[row_kind::record], "the histories exceed their limit");
+    rest.erase(row_kind::history);
     for (auto kind :
          {row_kind::record, row_kind::key, row_kind::receipt, row_kind::inbox, row_kind::channel, row_kind::repair})
       rest.erase(kind);
@@ -146,6 +148,8 @@ private:
     options.on_effect<save_cart>([](const save_cart&, const effect_info&) {}, policy);
     for (auto& each : options.effects) // as for a function, or for an actor
       each.second.blocks = seed % 17 < 6;
+    if (seed % 2 == 1)
+      options.keep_history<shop::order>(3).keep_history<shop::stock>(3).keep_history<cart>(3);
     return testing::release_of<shop::order, shop::stock, buyer, cart>(std::move(options));
   }
 
