@@ -37,6 +37,7 @@ install(FILES "${documents}/kommanderctl" DESTINATION "${CMAKE_INSTALL_DATADIR}/
 install(FILES examples/server/deploy/kommander-server.service DESTINATION lib/systemd/system ${server} EXCLUDE_FROM_ALL)
 install(FILES examples/server/deploy/server.conf DESTINATION /etc/kommander ${server} EXCLUDE_FROM_ALL)
 kommander_pkg_config(kommander "lib/${CMAKE_LIBRARY_ARCHITECTURE}/pkgconfig" EXCLUDE_FROM_ALL) # as Debian demands
+install(DIRECTORY examples/server/deploy/chart DESTINATION "${doc}/kommander-server/deploy" ${server})
 install(DIRECTORY "${documents}/handbook/" DESTINATION "${doc}/kommander-server" ${server})
 
 # Extracts the terms of an MIT licence file, indented as a Debian control field, and its copyright line.

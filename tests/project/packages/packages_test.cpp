@@ -95,6 +95,7 @@ CAF_TEST(the installed handbook has no dead link and the copyright file names th
         CAF_ERROR(file.path().string() << " has a dead link to " << next->str(1));
   }
   CAF_CHECK_GREATER(links, 100u);
+  CAF_CHECK(fs::exists(directory / "deploy/chart/templates/statefulset.yaml"));
   for (const auto& page : fs::directory_iterator{KOMMANDER_SOURCE_DIR "/examples/server/handbook"})
     CAF_CHECK(fs::exists(directory / "handbook" / page.path().filename()));
   for (const auto* part : {"uPlot", "Leon Sorokin", "the Kommander for CAF authors", "Permission is hereby granted"})
@@ -109,6 +110,6 @@ CAF_TEST(the commands of the handbook work) {
   run_on_machines("handbook.sh");
 }
 
-CAF_TEST(the Kubernetes example bootstraps a cluster) {
+CAF_TEST(the pods of the Helm chart bootstrap a cluster and its check protects the members) {
   run_on_machines("pods.sh");
 }
