@@ -6,10 +6,13 @@ namespace kommander::durable {
 
 namespace {
 
-std::string describe_problem_row(const row_name& row) {
+std::string describe_problem_row(const row_name& row, const bytes& value) {
   switch (row.kind) {
     case row_kind::channel: return "a message to " + describe_actor(row.peer());
-    case row_kind::effect: return "an effect";
+    case row_kind::effect: { // the operator needs its id to rule out that an attempt has succeeded
+      auto effect = decode<effect_row>(value);
+      return effect ? "the effect " + effect->effect.type + " with the id " + effect->id : "an effect";
+    }
     case row_kind::timer: return "a timer";
     default: return "a dead letter";
   }
@@ -68,7 +71,8 @@ input_result actor_batch::handle(const resolve_request& input) {
   if (parts.kind == row_kind::suspension && discard)
     return actor_response{status::invalid_argument, bytes{"a suspension cannot be deleted; resume the actor instead"}};
   if (discard)
-    append_history({.source = history_source::event, .message = "discard", .reason = describe_problem_row(parts)});
+    append_history(
+      {.source = history_source::event, .message = "discard", .reason = describe_problem_row(parts, *stored->value)});
   if (parts.kind == row_kind::suspension) {
     resume();
   } else if (parts.kind == row_kind::channel && discard) {

@@ -100,7 +100,7 @@ failure_or<repair_result> actor_batch::replace_state(const detail::durable_type&
   if (auto error = is_set ? check_size("the state", state->size(), durable_state_bytes_max) : std::nullopt)
     return *error;
   handlers_.set_state(is_set ? std::optional{*state} : std::nullopt);
-  append_history({.source = history_source::event, .message = "set"});
+  append_history({.source = history_source::event, .message = "set", .reason = input.content});
   recheck_asks();
   if (job_.follows_fence) // only then, because the row keeps the name of a destroyed actor
     overrule_incidents();

@@ -695,6 +695,8 @@ void repair_forgotten_reply(browser& page) {
   page.click("#waits button", "Send a message");
   compose(page, "serve_backorder", R"("order": "")", R"({"order": "71"})");
   submit(page, "Send", "no such backorder");
+  page.await("all('dialog button').every(x => x.dispatchEvent(new MouseEvent('click', {detail: 2})))");
+  page.await_text("dialog", "no such backorder"); // a double click does not dismiss it
   page.click("dialog button", "Back");
   page.type("dialog textarea", R"({"order": "17"})");
   check_phone(page, "send");
@@ -716,6 +718,7 @@ void repair_failing_provider(browser& page) {
   page.type("dialog [name=confirm]", "give up");
   confirm(page, "Give up", "Done.");
   page.await_text("#history", "unknown<charge>");
+  page.await_text("#history", "the effect charge with the id");
   page.click("#waits button", "Send a message");
   compose(page, "pay", R"("provider": "")", R"({"provider": "newpay"})");
   // The response is lost. A second dialog must reuse the key, or the order would reject the second payment.

@@ -168,6 +168,13 @@ dialog.addEventListener('close', () => {
   draw();
 });
 
+// The second click of a double click would hit the button that has replaced the first, and dismiss the outcome.
+dialog.addEventListener(
+  'click',
+  event => event.detail > 1 && event.target.matches('button[type=button]') && event.stopPropagation(),
+  {capture: true},
+);
+
 function draw() {
   render(dialog, current && form(current));
   render(

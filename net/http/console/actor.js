@@ -41,7 +41,7 @@ export function actorPage(type, name, query) {
     actor && waitCard(actor, repair),
     card('actor', 'State', actor && repair('set'), loaded({data, error}, stateOf)),
     actor && sectionCards(actor, path, query),
-    (data || error) && repairCard(repairs),
+    (data || (error && error.status !== 400)) && repairCard(repairs),
   ];
 }
 
@@ -156,7 +156,7 @@ function suspensionItem({name: scope, message, error, time_ms: time}, type, repa
       ),
       dim(
         'Messages, timers and effects wait, and nothing is lost.',
-        message && ' Correct the state or deploy a fix first, or the handler will fail again.',
+        message && ' Unless you have corrected the state or deployed a fix, the handler will fail again.',
       ),
       scope === 'actor' && h('.tools', repair('set'), repair('resume')),
     ],

@@ -99,6 +99,7 @@ const repairs = (isType, actor, key) => ({
 /** Returns the actions by kind. `target`: [type] or [type, name]. `actor`: the view on display, and `messages`. */
 export function repairActions(target, actor = {}) {
   const id = target.map(encodeURIComponent).join('/');
+  const absence = actor.version === '0' ? ['This actor does not exist, and a change creates it. Check its name.'] : [];
   const action = (kind, {effect, fields, query, risks, warnings, report, label = format.words(kind)}) => {
     let rejected = null;
     const run = async values => {
@@ -126,7 +127,7 @@ export function repairActions(target, actor = {}) {
     };
     const risk = async ({message}) => {
       if (message === '') throw new Error('Choose a message.');
-      return riskOfWrite(effect, risks ? kind : null, risks || warnings);
+      return riskOfWrite(effect, risks ? kind : null, [...absence, ...(risks || warnings || [])]);
     };
     const title = `${label}: ${target.join(' ')}`;
     return {title, verb: format.words(kind), fields, risk, run, label, effect, isDestructive: Boolean(risks)};
