@@ -320,7 +320,8 @@ effect_submitter spawn_effect_executor(const raft_actor& node, const application
                                        std::shared_ptr<host_metrics> counters, std::shared_ptr<blocking_pool> threads) {
   auto port = std::make_shared<executor_port>();
   auto& system = *caf::actor_cast<caf::strong_actor_ptr>(node)->home_system;
-  port->receiver = system.spawn<effect_executor>(node.address(), &app, std::move(counters), std::move(threads), port);
+  port->receiver =
+    executor_actor{system.spawn<effect_executor>(node.address(), &app, std::move(counters), std::move(threads), port)};
   std::shared_ptr<void> lifetime{nullptr, [port](void*) { port->post([port] { port->self->quit(); }, true); }};
   return [port, lifetime](effect_job job, caf::actor_addr host) {
     port->post([port, job = std::move(job), host = std::move(host)]() mutable {
