@@ -53,8 +53,10 @@ void apply_members(const option_values& values, options& out) {
   if (values.contains("join") && !values.contains("port") && out.raft.port == 0)
     reject("--join needs --port (and --host beyond this machine), where other nodes reach this one");
   auto found = configured_members(out.raft, initial, list("join", out.raft.join));
-  if (!found)
-    reject(with_option_names(found.error().message));
+  if (!found) { // the message begins with the setting, which may come from an alias, a variable or a file
+    const auto& message = found.error().message;
+    reject(values.at("initial-members").source + with_option_names(message.substr(message.find(' '))));
+  }
   out.members = found->members;
   out.join = found->join;
   for (const auto& [id, name] : found->names)
