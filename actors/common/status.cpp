@@ -64,7 +64,26 @@ status_row row_of(status code) noexcept {
   return {"invalid", retry::only_with_session};
 }
 
+class missing_value : public std::bad_variant_access {
+public:
+  explicit missing_value(std::string message) : message_{std::move(message)} {
+    // nop
+  }
+
+  const char* what() const noexcept override {
+    return message_.c_str();
+  }
+
+private:
+  std::string message_;
+};
+
 } // namespace
+
+void detail::throw_missing_value(const failure& reason) {
+  throw missing_value{"the result has no value, but the error " + std::string{to_string(reason.code)} + ": "
+                      + reason.message + ". Check ok() before using the value"};
+}
 
 std::string_view to_string(status code) noexcept {
   return row_of(code).name;

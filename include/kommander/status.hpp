@@ -130,6 +130,13 @@ inline failure invalid_argument(std::string message) {
   return {status::invalid_argument, std::move(message)};
 }
 
+namespace detail {
+
+/// Throws a `std::bad_variant_access` whose `what()` names `reason`.
+[[noreturn]] void throw_missing_value(const failure& reason);
+
+} // namespace detail
+
 /// Holds a `T` or a `failure`.
 template <class T>
 class [[nodiscard]] failure_or {
@@ -154,19 +161,23 @@ public:
     return ok();
   }
 
-  /// Returns the value. Throws `std::bad_variant_access` if there is none.
+  /// Returns the value. Without one, throws a `std::bad_variant_access` that names the error's status and message.
   T& value() & {
+    if (!ok())
+      detail::throw_missing_value(error());
     return std::get<0>(content_);
   }
 
-  /// Returns the value. Throws `std::bad_variant_access` if there is none.
+  /// Returns the value, or throws like `value()`.
   const T& value() const& {
+    if (!ok())
+      detail::throw_missing_value(error());
     return std::get<0>(content_);
   }
 
-  /// Returns the value for moving. Throws `std::bad_variant_access` if there is none.
+  /// Returns the value for moving, or throws like `value()`.
   T&& value() && {
-    return std::get<0>(std::move(content_));
+    return std::move(value());
   }
 
   /// Returns the value, or throws like `value()`.

@@ -73,3 +73,19 @@ CAF_TEST(the reference has the retry of each status that the library sends) {
         CAF_ERROR("the reference lacks " << row);
     }
 }
+
+CAF_TEST(every access to the value of a failed result names the error) {
+  failure_or<std::string> result = failure{status::rejected, "the balance is too low"};
+  auto names_error = [](auto access) {
+    try {
+      access();
+    } catch (const std::bad_variant_access& error) {
+      return test::contains(error.what(), "rejected: the balance is too low");
+    }
+    return false;
+  };
+  CAF_CHECK(names_error([&] { return *result; }));
+  CAF_CHECK(names_error([&] { return result->size(); }));
+  CAF_CHECK(names_error([&] { return *std::as_const(result); }));
+  CAF_CHECK(names_error([&] { return std::move(result).value(); }));
+}
