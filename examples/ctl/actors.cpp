@@ -399,7 +399,7 @@ void list_actor_problems(const options& opts) {
       print_problem(x);
   });
   if (count == 0 && !opts.json)
-    std::cout << "There is no such problem.\n";
+    std::cout << "There is no such problem. For failing handlers and other faults: kommanderctl health\n";
 }
 
 void retry_actor_problems(const options& opts) {
