@@ -3,6 +3,7 @@
 
 #include <spdlog/fmt/fmt.h>
 
+#include "actors/common/strings.hpp"
 #include "actors/diagnosis/finding_list.hpp"
 #include "actors/replicated/map_state.hpp"
 
@@ -167,7 +168,7 @@ void check_credential_files(const cluster_view& view, finding_list& out) {
     names.insert(view.names_of(nodes));
   out.add(
     credentials_differ, {},
-    fmt::format("The members have {} different lists of credentials: on {}.", groups.size(), fmt::join(names, "; on ")),
+    fmt::format("The members have {} different lists of credentials: on {}.", groups.size(), join_with(names, "; on ")),
     "Copy the right credentials file to all nodes. Until then, a revoked credential may still work.");
 }
 

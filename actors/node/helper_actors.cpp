@@ -1,6 +1,7 @@
 #include "actors/node/helper_actors.hpp"
 
 #include "actors/common/log_metadata.hpp"
+#include "actors/common/strings.hpp"
 #include "actors/node/partition_settings.hpp"
 #include "actors/replicated/map_fields.hpp"
 
@@ -43,7 +44,7 @@ void helper_actors::start_bootstrap() {
     parts.options.addresses.push_back(to_string(first.address));
     names.insert(node_.links->short_name(first.id) + " at " + to_string(first.address));
   }
-  parts.options.initial_member_names = fmt::to_string(fmt::join(names, ", "));
+  parts.options.initial_member_names = join_with(names, ", ");
   parts.options.random = node_.identity->identity().start_values.front();
   parts.caller = caller;
   parts.links = node_.links;

@@ -4,6 +4,8 @@
 #include <fstream>
 #include <functional>
 
+#include <unistd.h>
+
 #define CAF_SUITE process_checker
 #include <caf/test/unit_test.hpp>
 

@@ -2,7 +2,7 @@
 
 #include "actors/kv/messages.hpp"
 
-#include <spdlog/fmt/fmt.h>
+#include <spdlog/fmt/ranges.h>
 
 #include <signal.h>
 

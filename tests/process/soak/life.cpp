@@ -1,6 +1,6 @@
 #include "tests/process/soak/life.hpp"
 
-#include <spdlog/fmt/fmt.h>
+#include <spdlog/fmt/ranges.h>
 
 #include <sys/resource.h>
 

@@ -1,6 +1,7 @@
 #include "tests/process/soak/observer.hpp"
 
 #include <spdlog/fmt/chrono.h>
+#include <spdlog/fmt/ranges.h>
 
 #include <iostream>
 
