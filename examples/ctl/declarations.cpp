@@ -118,6 +118,7 @@ void declare_connection(CLI::App& app, raw_options& raw, options& out) {
 }
 
 void declare_common(CLI::App& app, options& out) {
+  app.option_defaults()->group("Options"); // the default heading depends on the release of CLI11
   app.set_help_flag("-h,--help", "Print the help of the program, an object or a command");
   app.set_version_flag("--version", "kommanderctl " KOMMANDER_VERSION, "Print the version");
   app.add_flag("--json", out.json, "Print JSON for scripts");

@@ -74,8 +74,13 @@ std::string label_of(const CLI::Option& option) {
   return text + " " + (option.get_option_text().empty() ? "VALUE" : option.get_option_text());
 }
 
+/// Returns a command's own options. Newer releases of CLI11 also list those that it inherits.
 std::vector<const CLI::Option*> named_options_of(const CLI::App& command) {
-  return command.get_options([](const CLI::Option* x) { return x->nonpositional() && !x->get_group().empty(); });
+  auto own = command.get_options([](const CLI::Option* x) { return x->nonpositional() && !x->get_group().empty(); });
+  if (const auto* parent = command.get_parent())
+    for (const auto* inherited : parent->get_options())
+      std::erase(own, inherited);
+  return own;
 }
 
 /// Returns a command's long options, each preceded by a space.

@@ -35,12 +35,20 @@ struct web_response : httplib::Response {
   }
 };
 
+/// The setter's name depends on the release of cpp-httplib.
+void disable_path_encoding(auto& client) {
+  if constexpr (requires { client.set_path_encode(false); })
+    client.set_path_encode(false);
+  else
+    client.set_url_encode(false);
+}
+
 class web_user {
 public:
   web_user(const cluster& servers, std::size_t node)
     : port_{servers.http_address(node).host, servers.http_address(node).port} {
     await_http_ports(servers);
-    port_.set_url_encode(false);
+    disable_path_encoding(port_);
     port_.set_read_timeout(timeout.count());
     auto described = port_.Get("/openapi.json");
     if (!described)

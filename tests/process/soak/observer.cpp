@@ -36,7 +36,7 @@ subject replica_of(kommander::partition_id partition, std::size_t node) {
 }
 
 std::string time_of_day() {
-  return fmt::format("{:%H:%M:%S}", fmt::localtime(std::time(nullptr)));
+  return fmt::format("{:%H:%M:%S} UTC", fmt::gmtime(std::time(nullptr)));
 }
 
 } // namespace
