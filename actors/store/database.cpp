@@ -47,6 +47,10 @@ constexpr std::size_t manifest_bytes_max = 2 * mebibyte;
 
 constexpr std::string_view format_prefix = "kommander.store 1 ";
 
+/// From 8.6 on, RocksDB drops the flush requests that were queued before `Resume`. It also discards the request of
+/// `Resume` itself as their duplicate, and then waits forever. Atomic flushes are never deduplicated.
+constexpr bool resume_drops_queued_flushes = std::pair{ROCKSDB_MAJOR, ROCKSDB_MINOR} >= std::pair{8, 6};
+
 bool is_resource_exhausted(const rocksdb::Status& outcome) {
   auto text = outcome.ToString();
   auto names = [&text](int code) { return text.find(std::generic_category().message(code)) != std::string::npos; };
@@ -202,6 +206,7 @@ rocksdb::Options options_for(rocksdb::Env& env, const store_options& options) {
   db_options.create_if_missing = true;
   db_options.allow_fallocate = false;
   db_options.max_bgerror_resume_count = 0;
+  db_options.atomic_flush = resume_drops_queued_flushes;
   db_options.file_checksum_gen_factory = rocksdb::GetFileChecksumGenCrc32cFactory(); // for the scrub
   db_options.info_log = std::make_shared<null_logger>();
   db_options.statistics = std::make_shared<stall_statistics>(store_stall_micros);
@@ -515,7 +520,8 @@ void database::resume() {
   await_compactions(); // the error is then in effect: RocksDB rejects writes and starts no jobs
   require_running();
   // This only seals the write buffer. If `Resume` did that, it would start an already queued flush ahead of its own.
-  db_->Flush(immediate_flush()).PermitUncheckedError();
+  if (!resume_drops_queued_flushes)
+    db_->Flush(immediate_flush()).PermitUncheckedError();
   std::lock_guard guard{resume_mutex_};
   has_resumed_ = true;
   flush_gate_.reset(db_.get()); // beforehand, because `Resume` ends by starting compactions, which may fail again

@@ -45,6 +45,25 @@ struct holding_env final : hasty_env {
   std::map<Priority, std::function<void()>> held;
 };
 
+/// Runs `before_next_file` once, on the thread that creates the file.
+struct intercepting_disk final : rocksdb::FileSystemWrapper {
+  using FileSystemWrapper::FileSystemWrapper;
+
+  const char* Name() const override {
+    return "intercepting_disk";
+  }
+
+  rocksdb::IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
+                                    std::unique_ptr<rocksdb::FSWritableFile>* file,
+                                    rocksdb::IODebugContext* debug) override {
+    if (before_next_file)
+      std::exchange(before_next_file, {})();
+    return target()->NewWritableFile(path, options, file, debug);
+  }
+
+  std::function<void()> before_next_file;
+};
+
 std::shared_ptr<wal_test::fault_plan> plan_of(disk_fault kind) {
   auto plan = std::make_shared<wal_test::fault_plan>();
   plan->kind = kind;
@@ -174,6 +193,33 @@ CAF_TEST(a flush survives a compaction that fails before it starts) {
   CAF_CHECK(compaction.wait_for(200ms) == std::future_status::timeout); // it cannot end before the flush
   std::async(std::launch::async, env.held[rocksdb::Env::HIGH]).get();
   compaction.get();
+  plan->fails_from = UINT64_MAX;
+  x.shared->db.sync();
+  plan->fails_from = 0;
+  x.restart();
+  CAF_CHECK(x.open().index == log_index{written});
+}
+
+CAF_TEST(the store resumes with a flush queued behind the one that has failed) {
+  auto plan = plan_of(disk_fault::full);
+  auto disk = std::make_shared<intercepting_disk>(std::make_shared<wal_test::failing_disk>(plan));
+  holding_env env{disk};
+  direct_store x;
+  x.shared.reset();
+  x.shared = std::make_shared<row_storage::shared_store>(
+    store_options{x.directory / "store", least_memory, false, &env}, script_rules());
+  std::uint64_t written = 0;
+  env.is_holding = true;
+  while (!env.held.contains(rocksdb::Env::HIGH))
+    x.at().handle(numbered(++written));
+  env.is_holding = false;
+  disk->before_next_file = [&] {
+    for (auto last = written * 5 / 2; written < last;) // fills a second buffer during the flush of the first
+      x.at().handle(numbered(++written));
+    plan->fails_from = 0;
+  };
+  std::async(std::launch::async, env.held[rocksdb::Env::HIGH]).get();
+  CAF_CHECK(contains(thrown_by([&] { x.shared->db.sync(); }), "waits for space"));
   plan->fails_from = UINT64_MAX;
   x.shared->db.sync();
   plan->fails_from = 0;
