@@ -159,14 +159,19 @@ std::optional<request_head> request_reader::read_head(std::string& input) {
 }
 
 bool request_reader::read_body(std::string& input, std::size_t bytes_max) {
-  constexpr std::size_t last_chunk_bytes = 5; // Beast fails an assertion if it gets a part of "0\r\n\r\n" twice
-  if (!parser_->is_done() && input.size() >= (parser_->chunked() ? last_chunk_bytes : 1)) {
+  // Older releases of Beast fail an assertion if they get a part of "0\r\n\r\n" twice. Other short input must not wait:
+  // newer releases consume the last chunk early, and then need only the final "\r\n".
+  auto may_be_partial_last_chunk = parser_->chunked() && input.starts_with('0') && input.size() < 5;
+  if (!parser_->is_done() && !input.empty() && !may_be_partial_last_chunk) {
     beast::error_code error;
     input.erase(0, parser_->put(boost::asio::const_buffer{input.data(), input.size()}, error));
-    if (error && error != http::error::need_more)
+    auto exceeds_parser_limit = // only newer releases have these limits
+      error == http::error::header_limit
+      || (error == http::error::bad_chunk_extension && input.find('\n', 2) == std::string::npos);
+    if (error && error != http::error::need_more && !exceeds_parser_limit)
       throw bad_input("the chunks of the body cannot be read: " + error.message());
     const auto& trailers = parser_->get();
-    if ((!parser_->is_done() && input.size() >= head_bytes_max)
+    if (exceeds_parser_limit || (!parser_->is_done() && input.size() >= head_bytes_max)
         || std::cmp_greater(std::distance(trailers.begin(), trailers.end()), headers_max))
       throw bad_input("the head of a chunk or the trailer is too long", 431);
   }

@@ -79,7 +79,8 @@ CAF_TEST(a valid head is passed on with its values unchanged) {
 }
 
 CAF_TEST(a request may arrive byte by byte) {
-  const std::pair<std::string, std::string> bodies[] = {{"0\r\n\r\n", ""}, {"1\r\na\r\n0\r\n\r\n", "a"}};
+  const std::pair<std::string, std::string> bodies[] = {
+    {"0\r\n\r\n", ""}, {"1\r\na\r\n0\r\n\r\n", "a"}, {"01\r\n0\r\n00\r\n\r\n", "0"}, {"0\r\nA: b\r\n\r\n", ""}};
   for (const auto& [chunks, body] : bodies) {
     net::request_reader reader;
     std::string input;
