@@ -70,5 +70,5 @@ CAF_TEST(each wrong request or event gives one readable error) {
   auto copies = lines_with(test::read_file(path), " // ", "changes a copy");
   CAF_CHECK(lines_with(said, " error: ", "read-only") + lines_with(said, " error: ", "cannot assign") == copies);
   all += copies;
-  CAF_CHECK(lines_with(said, " error: ", "") == all + 1);
+  CAF_CHECK(lines_with(said, ": error: ", "") == all + 1); // GCC 16 nests errors without a location in its explanations
 }
