@@ -106,7 +106,10 @@ CAF_TEST(a subdirectory changes no setting of its parent and adds no tests or ex
   CAF_CHECK_EQUAL(there.settings(), before);
   CAF_CHECK(!fs::exists(there.path("run/compile_commands.json")));
   auto own_flags = there.run("grep -E '^CXX_(FLAGS|DEFINES)' CMakeFiles/app.dir/flags.make");
-  CAF_CHECK(contains(own_flags, "++20"));
+  // CMake passes no -std flag to a compiler that defaults to C++20.
+  auto standard = there.run("echo __cplusplus | '" CXX_COMPILER
+                            "' $(sed -n 's/^CXX_FLAGS =//p' CMakeFiles/app.dir/flags.make) -x c++ -E -P -");
+  CAF_CHECK_GREATER_OR_EQUAL(std::stol(standard), 202002L);
   for (const auto* flag : {"NDEBUG", " -O", " -W", " -f"})
     CAF_CHECK(!contains(own_flags, flag));
   auto rules = " --include=flags.make --include=build.make --include=link.txt .";
