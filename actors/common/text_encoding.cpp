@@ -88,8 +88,9 @@ std::string escaped(std::string_view text) {
   std::string safe;
   safe.reserve(text.size());
   for (char32_t code = 0; !text.empty();) {
-    auto size = decode_utf8(text, code);
-    auto is_safe = size > 0 && !is_unsafe_char(code);
+    auto ascii = std::ranges::find_if(text, [](char c) { return c < ' ' || c > '~'; }) - text.begin();
+    auto size = ascii > 0 ? static_cast<std::size_t>(ascii) : decode_utf8(text, code);
+    auto is_safe = ascii > 0 || (size > 0 && !is_unsafe_char(code));
     is_safe ? safe.append(text, 0, size) : safe.append("\\x" + to_hex(text.substr(0, 1)));
     text.remove_prefix(is_safe ? size : 1);
   }
