@@ -46,6 +46,8 @@ foreach(program next-bank faulty-bank faulty-shop)
   target_include_directories(${program} PRIVATE "${PROJECT_SOURCE_DIR}")
   kommander_compile_as(${program} actor_test)
 endforeach()
+target_sources(faulty-bank PRIVATE deliberate_crashes.cpp)
+target_sources(faulty-shop PRIVATE deliberate_crashes.cpp)
 add_dependencies(test-process shop bank next-bank faulty-bank faulty-shop)
 target_compile_definitions(test-process PRIVATE KOMMANDER_BANK="$<TARGET_FILE:bank>" KOMMANDER_SHOP="$<TARGET_FILE:shop>"
                            KOMMANDER_FAULTY_BANK="$<TARGET_FILE:faulty-bank>" KOMMANDER_NEXT_BANK="$<TARGET_FILE:next-bank>"
