@@ -63,6 +63,26 @@ void group_changes::handle(const group_request& request, const responder<group_r
   replica_.step(change_configuration_input{id, next.voters, next.learners, next.placed});
 }
 
+/// A learner gets half an election timeout to acknowledge an entry. With only a tick, a node with a longer round trip
+/// would never be promoted under steady load.
+bool group_changes::tick() {
+  const auto& core = replica_.core();
+  last_index_at_previous_tick_ = std::exchange(last_index_at_tick_, core.log().last());
+  if (core.is_ready() && !core.configurations().current().learners.empty()) {
+    samples_.push_back({replica_.now() + core.options().start_election_timeout / 2, last_index_at_tick_});
+    samples_.erase(samples_.begin(), due_sample());
+  } else {
+    samples_.clear();
+  }
+  return last_index_at_tick_ == last_index_at_previous_tick_;
+}
+
+/// Returns the newest sample that is due, or the oldest if none is.
+std::vector<group_changes::log_sample>::const_iterator group_changes::due_sample() const {
+  auto later = std::ranges::upper_bound(samples_, replica_.now(), {}, &log_sample::due);
+  return later == samples_.begin() ? later : later - 1;
+}
+
 group_report group_changes::describe(status code) const {
   const auto& core = replica_.core();
   const auto& groups = core.configurations();
@@ -75,11 +95,13 @@ group_report group_changes::describe(status code) const {
   result.learners = groups.current().learners;
   // Newer entries are still in flight. Under load, counting them would look like permanent lag.
   auto end = std::min(last_index_at_previous_tick_, core.log().last());
+  auto learner_end = samples_.empty() ? end : std::min(end, due_sample()->last);
   // A member without the current configuration could still act on an older map and delete its log (hosting_core.hpp).
   if (const auto* self = std::get_if<leader>(&core.role()))
     for (const auto& [id, peer] : self->peers)
       result.peers.push_back(
-        {id, distance(peer.match(), end), self->is_healthy(peer) && peer.match() >= groups.index()});
+        {id, distance(peer.match(), std::ranges::binary_search(result.learners, id) ? learner_end : end),
+         self->is_healthy(peer) && peer.match() >= groups.index()});
   return result;
 }
 

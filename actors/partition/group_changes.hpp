@@ -25,12 +25,15 @@ public:
   void handle(const step_down& request, responder<operation_result> reply_to);
 
   /// Samples the last log index. True if it has not changed since the previous tick.
-  bool tick() noexcept {
-    last_index_at_previous_tick_ = std::exchange(last_index_at_tick_, replica_.core().log().last());
-    return last_index_at_tick_ == last_index_at_previous_tick_;
-  }
+  bool tick();
 
 private:
+  struct log_sample {
+    time_point due; ///< From this time on, a learner that lacks these entries lags.
+    log_index last;
+  };
+
+  [[nodiscard]] std::vector<log_sample>::const_iterator due_sample() const;
   [[nodiscard]] group_report describe(status code) const;
   [[nodiscard]] std::string check_transfer_target(raft_id target) const;
   [[nodiscard]] std::optional<operation_result> check_transfer(raft_id target) const;
@@ -45,6 +48,7 @@ private:
   stale_target_filter target_filter_;
   log_index last_index_at_tick_;          ///< Last log index at the latest tick …
   log_index last_index_at_previous_tick_; ///< … and at the one before.
+  std::vector<log_sample> samples_; ///< Of recent ticks, oldest first. Empty unless this is a leader with learners.
 };
 
 } // namespace kommander

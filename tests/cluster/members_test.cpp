@@ -24,6 +24,28 @@ CAF_TEST(a node that joins under writes becomes a voter that holds everything) {
   }
 }
 
+CAF_TEST(a node joins under steady writes although a round trip takes longer than a tick) {
+  auto default_timing = [](raft_config& config) {
+    using duration_setting = std::chrono::milliseconds raft_config::*;
+    for (auto setting : std::vector<duration_setting>{
+           &raft_config::heartbeat_interval, &raft_config::check_leader_interval, &raft_config::start_election_timeout,
+           &raft_config::end_election_timeout, &raft_config::ping_interval, &raft_config::ping_timeout,
+           &raft_config::suspicion_timeout})
+      config.*setting = raft_config{}.*setting;
+  };
+  keyed_cluster x{{.nodes = 1, .partitions = 1, .seed = 1, .adjust = default_timing}};
+  x.network->set_faults({.delay_min = 220ms, .delay_max = 220ms});
+  auto number = x.add_node();
+  CAF_REQUIRE(x.start(number).ok());
+  auto joined = x.ask<operation_result>(x.node(number), wait_for_join{});
+  for (auto i = 0; i < 10'000 && !joined->done(); ++i) {
+    x.ask<propose_result>(x.node(1), propose{.type = "put", .payloads = bytes{"k=" + std::to_string(i)}, .key = "k"});
+    x.scheduler.run_for(2ms);
+  }
+  CAF_REQUIRE(joined->value.has_value());
+  CAF_CHECK(joined->value->code == status::success);
+}
+
 CAF_TEST(a new voter counts for majorities after an old one is gone) {
   keyed_cluster x{{.nodes = 1, .partitions = 2, .seed = 5}};
   x.begin_writer("a");
