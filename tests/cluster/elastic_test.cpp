@@ -1,6 +1,7 @@
 // Whole nodes in virtual time, under all faults at once, while partitions are created, split, merged, removed and
 // operations cancelled at random, and clients write. One seed decides everything.
 #include "tests/support/cluster/keyed_cluster.hpp"
+#include "tests/support/seeds.hpp"
 
 #include <cstdlib>
 #include <random>
@@ -14,7 +15,7 @@ using namespace std::chrono_literals;
 
 namespace {
 
-constexpr std::uint64_t seeds = 60;
+const auto seeds = kommander::test::seeds_of(60);
 constexpr int steps = 60;
 
 /// Checks the invariants of each version of the map.

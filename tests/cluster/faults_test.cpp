@@ -3,6 +3,7 @@
 #include <caf/test/unit_test.hpp>
 
 #include "tests/cluster/test.hpp"
+#include "tests/support/seeds.hpp"
 
 using namespace cluster_test;
 
@@ -149,7 +150,7 @@ CAF_TEST(another node replaces a leader that steps down) {
 }
 
 CAF_TEST(no acknowledged entry is lost on a network with loss and duplication and delay and reordering) {
-  for (std::uint64_t seed = 1; seed <= 150; ++seed) {
+  for (std::uint64_t seed = 1; seed <= kommander::test::seeds_of(150); ++seed) {
     cluster_options options = with(seed);
     options.nodes = seed % 2 == 0 ? 3 : 5;
     options.partitions = 2;
@@ -173,7 +174,7 @@ CAF_TEST(no acknowledged entry is lost on a network with loss and duplication an
 }
 
 CAF_TEST(no acknowledged entry is lost while nodes are killed restarted and cut off under load) {
-  for (std::uint64_t seed = 1; seed <= 150; ++seed) {
+  for (std::uint64_t seed = 1; seed <= kommander::test::seeds_of(150); ++seed) {
     virtual_cluster cluster{with(seed)};
     cluster.start_all();
     std::mt19937_64 random{seed};

@@ -7,6 +7,7 @@
 
 #include "tests/cluster/test.hpp"
 #include "tests/support/linearizability/checker.hpp"
+#include "tests/support/seeds.hpp"
 
 using namespace cluster_test;
 namespace lin = linearizability;
@@ -207,13 +208,13 @@ told run_registers(std::uint64_t seeds, bool repeat) {
 } // namespace
 
 CAF_TEST(responses are linearizable while nodes are killed restarted and cut off) {
-  auto sum = run_registers(300, false);
-  CAF_CHECK(sum.responded > 5000);
-  CAF_CHECK(sum.open > 100);
+  auto sum = run_registers(kommander::test::seeds_of(300), false);
+  CAF_CHECK(sum.responded > kommander::test::seeds_of(5000));
+  CAF_CHECK(sum.open > kommander::test::seeds_of(100));
 }
 
 CAF_TEST(an operation that is retried until success is applied once) {
-  auto sum = run_registers(150, true);
-  CAF_CHECK(sum.responded > 5000);
-  CAF_CHECK(sum.repeated > 5000);
+  auto sum = run_registers(kommander::test::seeds_of(150), true);
+  CAF_CHECK(sum.responded > kommander::test::seeds_of(5000));
+  CAF_CHECK(sum.repeated > kommander::test::seeds_of(5000));
 }

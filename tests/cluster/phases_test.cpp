@@ -1,6 +1,7 @@
 // Every fault at every involved node and every step of an operation: directly before the step's entry is in the log of
 // partition 0, and directly after. Keys change behind the cursor of the copy.
 #include "tests/support/cluster/keyed_cluster.hpp"
+#include "tests/support/seeds.hpp"
 
 #define CAF_SUITE cluster_phases
 #include <caf/test/unit_test.hpp>
@@ -204,7 +205,7 @@ const char* text(fault x) {
   return names[static_cast<int>(x)];
 }
 
-/// The number of cases.
+/// Returns the number of cases. With KOMMANDER_FEW_SEEDS, only every fifth one runs.
 std::size_t check_all(const deed& what) {
   std::size_t cases = 0;
   for (auto how : faults)
@@ -212,10 +213,11 @@ std::size_t check_all(const deed& what) {
       // Before the first node has applied the entry, when it has, and when the others have too.
       for (auto at : {steps - 40, steps - 12, steps, steps + 12})
         for (auto role : victims) {
+          if (cases++ % 5 >= kommander::test::seeds_of(5))
+            continue;
           check_case(what, at, role, how,
                      std::string{what.name} + ", " + std::string{to_string(phase)} + ", step " + std::to_string(at)
                        + ", " + text(how) + " of the " + text(role));
-          ++cases;
         }
   return cases;
 }
