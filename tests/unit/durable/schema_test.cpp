@@ -287,13 +287,13 @@ CAF_TEST(an older release serves what a newer one wrote without using its change
   auto lead = [&](std::size_t node) { nodes.move_leader(nodes.partition_of<old_vault>("ann"), node); };
   nodes.install(1, testing::release_of<new_vault>(newer));
   lead(1);
-  CAF_CHECK_EQUAL(nodes.call<old_vault>("ann", one{9}, {.key = "k"}).value().a, 9);
+  CAF_CHECK(nodes.call<old_vault>("ann", one{9}, {.key = "k"}).value().a == 9);
   CAF_CHECK(nodes.call<new_vault>("bob", two{300}).ok());
   CAF_CHECK(nodes.call<new_vault>("cy", two{-1, 7}).ok()); // only a row uses the new field
   lead(2);
-  CAF_CHECK_EQUAL(nodes.call<new_vault>("ann", two{5}).value().a, 9);
-  CAF_CHECK_EQUAL(nodes.call<new_vault>("ann", two{10}).value().a, 10);
-  CAF_CHECK_EQUAL(nodes.call<new_vault>("ann", two{9}, {.key = "k"}).value().a, 9);
+  CAF_CHECK(nodes.call<new_vault>("ann", two{5}).value().a == 9);
+  CAF_CHECK(nodes.call<new_vault>("ann", two{10}).value().a == 10);
+  CAF_CHECK(nodes.call<new_vault>("ann", two{9}, {.key = "k"}).value().a == 9);
   CAF_CHECK(nodes.call<new_vault>("ann", two{8}, {.key = "k"}).error().code == status::key_conflict);
   CAF_CHECK(nodes.call<old_vault>("bob", one{1}).error().code == status::unknown_fields); // the key 300 is too wide
   CAF_CHECK(nodes.call<old_vault>("cy", one{-1}).error().code == status::unknown_fields);
@@ -331,7 +331,7 @@ CAF_TEST(a timer with a widened integer waits for the newer release) {
   CAF_CHECK_EQUAL(nodes.counts().waiting_timers, 1U);
   lead(1);
   nodes.run_for(std::chrono::seconds{40});
-  CAF_CHECK_EQUAL(nodes.call<meter<int64_t>>("ann", one{}).value(), 3'000'000'000);
+  CAF_CHECK(nodes.call<meter<int64_t>>("ann", one{}).value() == 3'000'000'000);
 }
 
 struct payer {

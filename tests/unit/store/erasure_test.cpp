@@ -249,5 +249,5 @@ CAF_TEST(a destroyed actor and a cleared table leave neither rows nor receipts n
   for (auto node : x.up())
     x.cut_power(node);
   x.start_all();
-  CAF_CHECK_EQUAL(x.call<customer>("bob", forget{}).value(), "gone");
+  CAF_CHECK(x.call<customer>("bob", forget{}).value() == "gone");
 }
