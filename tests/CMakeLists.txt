@@ -142,7 +142,7 @@ function(kommander_tests name)
   elseif(NOT "kommander" IN_LIST tests_LINK AND tests_LINK MATCHES "kommander_(core|sim|channel|linearizability)(;|$)")
     set(kind core)
   endif()
-  if(KOMMANDER_SANITIZE AND NOT kind STREQUAL "core") # actors then take fifteen times as long
+  if(KOMMANDER_SANITIZE AND kind STREQUAL "shared") # clusters in virtual time then take fifteen times as long
     math(EXPR tests_TIMEOUT "${tests_TIMEOUT} * 6")
   endif()
   math(EXPR ctest_timeout "${tests_TIMEOUT} * 2")
