@@ -38,12 +38,18 @@ CAF_TEST(a node joins under steady writes although a round trip takes longer tha
   auto number = x.add_node();
   CAF_REQUIRE(x.start(number).ok());
   auto joined = x.ask<operation_result>(x.node(number), wait_for_join{});
-  for (auto i = 0; i < 10'000 && !joined->done(); ++i) {
-    x.ask<propose_result>(x.node(1), propose{.type = "put", .payloads = bytes{"k=" + std::to_string(i)}, .key = "k"});
+  auto write = [&x] {
+    return x.ask<propose_result>(x.node(1), propose{.type = "put", .payloads = bytes{"k=v"}, .key = "k"});
+  };
+  auto writes = std::vector{write()};
+  while (writes.size() < 10'000 && !joined->done()) {
+    writes.push_back(write());
     x.scheduler.run_for(2ms);
   }
   CAF_REQUIRE(joined->value.has_value());
   CAF_CHECK(joined->value->code == status::success);
+  for (const auto& response : writes)
+    CAF_REQUIRE_EQUAL(x.await(response).code, status::success);
 }
 
 CAF_TEST(a new voter counts for majorities after an old one is gone) {
