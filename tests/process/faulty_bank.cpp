@@ -27,8 +27,11 @@ void fail(const std::string& name) {
     std::raise(SIGFPE); // not every CPU traps on a division by zero
   if (name == "overflow")
     recurse("");
-  if (name == "exit")
+  if (name == "exit") {
+    // Other threads keep running while `exit` destroys static objects, so one of them may crash.
+    std::atexit([] { std::thread{[] { std::abort(); }}.join(); });
     std::exit(3);
+  }
   if (name.starts_with("abort"))
     std::abort();
   while (name.starts_with("hang") && is_endless)

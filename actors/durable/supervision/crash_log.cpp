@@ -53,6 +53,17 @@ private:
   std::unique_ptr<char[]> memory_;
 };
 
+/// Records a call of `exit`, which destroys the caller's thread-local objects first. An `atexit` function would run too
+/// late: by then, another thread may have crashed on a destroyed static object.
+struct exit_guard {
+  ~exit_guard() {
+    if (thread_entry == nullptr)
+      return;
+    crash_log::record_crash(0, true);
+    handling_process = 0; // such a crash is not the fault of the actor that suffers it
+  }
+};
+
 /// Bypasses the logger, which is not async-signal-safe. A full pipe must not keep the process from dying.
 void announce_crash() noexcept {
   constexpr std::string_view line = "a durable actor has crashed this process; the next start names and suspends it\n";
@@ -146,6 +157,7 @@ void crash_log::add(entry& added) noexcept {
 void crash_log::attribute_to(entry* current) const {
   if (handling_process != 0) {
     thread_local signal_stack stack;
+    thread_local exit_guard guard;
   }
   thread_crash_log = this;
   thread_entry = current;
@@ -176,8 +188,4 @@ void kommander::install_crash_handler() {
   action.sa_flags = SA_SIGINFO | SA_ONSTACK;
   for (const auto& [signal, name] : durable::fatal_signals)
     ::sigaction(signal, &action, &durable::previous_actions[signal]);
-  std::atexit([] {
-    if (durable::thread_entry != nullptr)
-      durable::crash_log::record_crash(0, true);
-  });
 }
