@@ -192,7 +192,8 @@ CAF_TEST(without a majority a node is not ready and says why) {
   CAF_CHECK(get_from(0, "/v1/risk?action=split&partition=1").content["verdict"] == "impossible");
   CAF_CHECK(seen["findings"][0]["text"].get<std::string>().find("n2 and n3") != std::string::npos);
   CAF_CHECK(get_from(0, "/v1/partitions/1").content["events"][0]["text"] == "There is no leader.");
-  auto rejected = post_to(0, "/v1/partitions/1/propose", {{"payload", "x"}, {"key", "k"}, {"timeout_ms", 300}});
+  // Partition 3 owns the key. Any other one may reject it without a majority.
+  auto rejected = post_to(0, "/v1/partitions/3/propose", {{"payload", "x"}, {"key", "k"}, {"timeout_ms", 300}});
   CAF_MESSAGE(rejected.text);
   CAF_CHECK(rejected.status == 503 || rejected.status == 504);
 }
