@@ -27,7 +27,7 @@ if(KOMMANDER_CCACHE) # for the applications that the suites compile
   set_property(TEST subproject PROPERTY ENVIRONMENT "CMAKE_CXX_COMPILER_LAUNCHER=${KOMMANDER_CCACHE}"
                "CCACHE_BASEDIR=${PROJECT_BINARY_DIR}" CCACHE_NOHASHDIR=1 CCACHE_SLOPPINESS=${sloppiness})
 endif()
-if(CMAKE_CXX_COMPILER_LAUNCHER MATCHES CCACHE_BASEDIR AND NOT CMAKE_DISABLE_PRECOMPILE_HEADERS)
+if(kommander_header_launcher MATCHES CCACHE_BASEDIR AND NOT CMAKE_DISABLE_PRECOMPILE_HEADERS)
   list(JOIN kommander_header_launcher "' '" launcher)
   target_compile_definitions(test-install PRIVATE CXX_LAUNCHER="'${launcher}'")
 endif()
