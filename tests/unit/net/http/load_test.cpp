@@ -124,6 +124,11 @@ CAF_TEST(changes that wait for a majority fill only their own thread pool) {
   CAF_REQUIRE(nodes[0]->is_up());
   nodes[1]->stop_now();
   nodes[2]->stop_now();
+  // A leader fails its open changes when it steps down, which would make room in the pool.
+  CAF_REQUIRE(test::eventually([&] {
+    auto state = call(nodes[0]->node, get_partition_status{partition_id{0}});
+    return state && state->role != raft_role::leader;
+  }));
   raw_http_clients slow;
   while (slow.size() < 300)
     slow.emplace_back(nodes[0]->port).send(request_text("POST /v1/partitions", json_type, R"({"timeout_ms": 60000})"));
