@@ -16,7 +16,6 @@
 
 #include "tests/support/eventually.hpp"
 #include "tests/support/ports.hpp"
-#include "tests/support/skip.hpp"
 #include "tests/support/temporary_directory.hpp"
 #include "tests/support/text.hpp"
 
@@ -271,8 +270,6 @@ CAF_TEST(a server continues when its output has no reader) {
 }
 
 CAF_TEST(a server ends after a signal although its output is a full pipe from the start) {
-  if (std::string{SANITIZERS} == "thread")
-    return kommander::test::skip("the thread sanitizer defers a signal while its thread is blocked in a write");
   temporary_directory dir;
   auto port = std::to_string(free_port());
   program server{server_words(dir, port), R"(head -c 65536 /dev/zero; exec "$@")"}; // the size of a pipe on Linux
