@@ -74,10 +74,10 @@ void sim_node::start_partition(partition_id partition) {
 void sim_node::stop_partition(partition_id partition) {
   auto& x = replica_of(partition);
   x.restart_at = 0;
+  context_.facts.lets_go(id_, partition); // a failed replica has no core, but loses its log too
   if (!x.core)
     return;
   disk_.forget(partition);
-  context_.facts.lets_go(id_, partition);
   stop(x);
 }
 
