@@ -228,12 +228,16 @@ void roster_manager::on_group_report(const request_context& request, const group
   if (report.code != status::success || !report.settled || !is_as_requested) {
     if (report.code == status::success && request.what == request_kind::reconfigure)
       set_settled(reporter, false);
-    // Another leader has already removed the leaving nodes from partition 0's group.
-    only_system_group_pending_ =
-      only_system_group_pending_ || (report.code == status::stale_membership && request.what == request_kind::interim);
     clear_caught_up(reporter);
-    return set_due(request.partition, reporter,
-                   now_ + exponential_backoff(options_.backoff_min, options_.backoff_max, reporter.failures++));
+    set_due(request.partition, reporter,
+            now_ + exponential_backoff(options_.backoff_min, options_.backoff_max, reporter.failures++));
+    // Another leader may have sent the final target, so the interim one must not hold up the other groups. But the
+    // cause may also be a newer roster, so the leaving nodes still leave partition 0 last.
+    if (report.code == status::stale_membership && request.what == request_kind::interim) {
+      others_may_change_ = true;
+      maybe_finish_system_group();
+    }
+    return;
   }
   update_learners(request.partition, reporter, report);
   if (request.what == request_kind::inspect) {

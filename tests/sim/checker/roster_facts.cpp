@@ -63,6 +63,8 @@ void roster_facts::follow_roster(const cluster_roster& before, const partition_m
     dose_.returns += was == nullptr && !is_new ? 1 : 0;
     if (was != nullptr && was->role != member_role::leaving && x.role == member_role::leaving)
       ++(x.evicted ? dose_.evictions : dose_.leaves);
+    if (x.role == member_role::leaving)
+      check_leaving(x.id, next);
   }
   for (const auto& x : before.members)
     dose_.removals += next.roster.find(x.id) == nullptr ? 1 : 0;
@@ -83,6 +85,14 @@ void roster_facts::check_promotion(raft_id node, const partition_map& map) const
       throw violation{name(node) + " is promoted, and has not caught up in " + name(x.id)};
   if (!is_near({partition_id{0}, node}))
     throw violation{name(node) + " is promoted, and has not caught up in partition 0"};
+}
+
+void roster_facts::check_leaving(raft_id node, const partition_map& map) const {
+  if (std::ranges::binary_search(groups_.committed_group(partition_id{0}).members(), node))
+    return;
+  for (const auto& x : map.partitions)
+    if (x.state != partition_state::removed && x.placement.is_placed() && x.placement.hosts(node))
+      throw violation{name(node) + " has left partition 0, and still has a replica of " + name(x.id)};
 }
 
 void roster_facts::mark(replica_key x) {

@@ -6,6 +6,8 @@
 ///    roster. A partition changes its replicas only when each new one has nearly all entries that were committed when
 ///    it was named.
 ///  - If the map says that the replicas are settled, the group has committed exactly these voters.
+///  - A leaving member stays in partition 0 while it has placed replicas. With an outdated roster, it would reject the
+///    requests that move them.
 ///  - A node starts a partition only if the map has named it, with the initial voters of the map. It drops a partition
 ///    only if the map has placed it on other nodes.
 ///
@@ -45,6 +47,7 @@ private:
   void follow_roster(const cluster_roster& before, const partition_map& next);
   void joins(raft_id node, const partition_map& map);
   void check_promotion(raft_id node, const partition_map& map) const;
+  void check_leaving(raft_id node, const partition_map& map) const;
   void follow_placement(const partition_info& before, const partition_info& next);
   void check_switch(const partition_info& before, const partition_info& next) const;
   void check_settled(const partition_info& x) const;

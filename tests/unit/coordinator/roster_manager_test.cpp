@@ -402,12 +402,34 @@ CAF_TEST(partition 0 is not asked to undo the change of another leader) {
   x.grant("look");
   CAF_CHECK_EQUAL(x.asked(), "0: 1 2 3 + 4");
   x.reject("0", status::stale_membership);
-  x.pass(milliseconds{50});
-  CAF_CHECK_EQUAL(x.asked(), "0: 1 2 + 4");
-  x.grant("0");
   CAF_CHECK_EQUAL(x.asked(), "1: 1 2 + 4");
   x.grant("1");
+  CAF_CHECK_EQUAL(x.asked(), "0: 1 2 + 4");
+  x.grant("0");
   CAF_CHECK_EQUAL(x.asked(), "remove 3");
+}
+
+CAF_TEST(a leaving node stays in partition 0 when a new roster overtakes a request) {
+  auto x = joined(1);
+  x.commit(step_of(step::leave, 3));
+  x.asked();
+  x.grant("0");
+  x.asked();
+  x.grant("look");
+  CAF_CHECK_EQUAL(x.asked(), "1: 1 2 + 4");
+  x.pass(seconds{1});
+  CAF_CHECK_EQUAL(x.asked(), "0: 1 2 3 + 4"); // polls the learner
+  x.story.commit(joining(2, "rack 1"));       // the group sees this roster before the manager does
+  x.reject("0", status::stale_membership);
+  x.pass(milliseconds{50});
+  CAF_CHECK_EQUAL(x.asked(), "0: 1 2 3 + 4");
+  x.show();
+  x.reject("0", status::stale_membership);
+  x.pass(seconds{1});
+  CAF_CHECK_EQUAL(x.asked(), "0: 1 2 3 + 4");
+  x.grant("0");
+  x.grant("1");
+  CAF_CHECK_EQUAL(x.grant_all(), "0: 1 2 + 4, remove 3");
 }
 
 CAF_TEST(a member is removed only from a roster that partition 0 has followed) {
