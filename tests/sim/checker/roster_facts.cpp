@@ -91,8 +91,9 @@ void roster_facts::check_leaving(raft_id node, const partition_map& map) const {
   if (std::ranges::binary_search(groups_.committed_group(partition_id{0}).members(), node))
     return;
   for (const auto& x : map.partitions)
-    if (x.state != partition_state::removed && x.placement.is_placed() && x.placement.hosts(node))
-      throw violation{name(node) + " has left partition 0, and still has a replica of " + name(x.id)};
+    if (x.state != partition_state::removed && x.placement.is_placed() && x.placement.hosts(node)
+        && groups_.committed_group(x.id).is_voter(node))
+      throw violation{name(node) + " has left partition 0, and still votes in " + name(x.id)};
 }
 
 void roster_facts::mark(replica_key x) {

@@ -6,8 +6,8 @@
 ///    roster. A partition changes its replicas only when each new one has nearly all entries that were committed when
 ///    it was named.
 ///  - If the map says that the replicas are settled, the group has committed exactly these voters.
-///  - A leaving member stays in partition 0 while it has placed replicas. With an outdated roster, it would reject the
-///    requests that move them.
+///  - A leaving member stays in partition 0 while it votes in a placed partition. With an outdated roster, it would
+///    reject the requests that move its replica.
 ///  - A node starts a partition only if the map has named it, with the initial voters of the map. It drops a partition
 ///    only if the map has placed it on other nodes.
 ///

@@ -432,6 +432,23 @@ CAF_TEST(a leaving node stays in partition 0 when a new roster overtakes a reque
   CAF_CHECK_EQUAL(x.grant_all(), "0: 1 2 + 4, remove 3");
 }
 
+CAF_TEST(a leave ends when the other groups settle during a retry of the interim target) {
+  stage x{1, 4};
+  x.groups[partition_id{0}] = {ids({1, 2, 3}), ids({4})}; // just promoted, so no learner is polled
+  x.commit(step_of(step::leave, 3));
+  x.lead();
+  x.asked();
+  x.grant("look");
+  CAF_CHECK_EQUAL(x.asked(), "0: 1 2 3 4");
+  x.commit(joining(2, "rack 1"));
+  x.reject("0", status::stale_membership);
+  x.pass(milliseconds{50});
+  CAF_CHECK_EQUAL(x.asked(), "1: 1 2 4, 0: 1 2 3 4");
+  x.grant("1");
+  x.grant("0");
+  CAF_CHECK_EQUAL(x.grant_all(), "0: 1 2 4, remove 3");
+}
+
 CAF_TEST(a member is removed only from a roster that partition 0 has followed) {
   stage x{1};
   x.lead();
