@@ -252,8 +252,8 @@ void roster_manager::on_group_report(const request_context& request, const group
         set_settled(reporter, true);
       else
         set_due(system_partition, reporter, now_); // see `sync_roster`
-    } else if (only_system_group_pending_) { // the others have settled while this request was in flight
-      set_due(system_partition, reporter, now_);
+    } else if (only_system_group_pending_) {
+      set_due(system_partition, reporter, now_); // the others have settled while this request was in flight
     }
   }
   maybe_finish_system_group();
