@@ -6,6 +6,7 @@
 
 #include <csignal>
 #include <cstring>
+#include <thread>
 
 #include "actors/common/log.hpp"
 #include "actors/durable/rows.hpp"
@@ -104,6 +105,14 @@ incident run_record::describe() const {
   return {*actor, handler, millis{time}, "the handler of " + handler + " " + cause};
 }
 
+void crash_log::entry::start(const durable_id& actor, std::string_view handler, millis now) noexcept {
+  // A reader that arrives after this loop finds the entry idle, or its record complete.
+  while (readers_ > 0)
+    std::this_thread::yield();
+  record_.start(actor, handler, now);
+  is_running_ = true;
+}
+
 crash_log::~crash_log() {
   const auto* self = this;
   latest_crash_log.compare_exchange_strong(self, nullptr);
@@ -129,7 +138,7 @@ std::vector<run_record> crash_log::open(const std::string& path) {
   // Writing all of it reserves the space, so that a crash is recorded even on a full disk.
   auto content = saved_ = failed;
   content.resize(saved_records_max);
-  content.resize(std::max(count, 2 * saved_records_max));
+  content.resize(std::max(count, 3 * saved_records_max));
   if (file_ < 0 || !write(0, content.data(), content.size()))
     log->warn("cannot write {}: {}. Until the next start, a crashing handler may not be suspended", path,
               std::strerror(errno));
@@ -149,8 +158,9 @@ bool crash_log::write(std::size_t index, const run_record* first, std::size_t co
 }
 
 void crash_log::add(entry& added) noexcept {
-  added.next = entries_;
-  added.index = added.next != nullptr ? added.next->index + 1 : saved_records_max;
+  added.next_ = entries_;
+  added.crashed_index_ = added.next_ != nullptr ? added.next_->running_index_ + 1 : saved_records_max;
+  added.running_index_ = added.crashed_index_ + 1;
   entries_ = &added;
 }
 
@@ -168,14 +178,19 @@ void crash_log::record_crash(int signal, bool is_own) noexcept {
   if (log == nullptr || handling_process != ::getpid())
     return;
   if (thread_entry != nullptr && is_own && !thread_entry->is_abandoned) {
-    thread_entry->record.detail = signal;
-    thread_entry->record.state = run_record::phase::crashed;
-    log->write(thread_entry->index, &thread_entry->record, 1); // first, in case the list is corrupt
+    auto crashed = thread_entry->record_; // a copy, because other threads may be reading it
+    crashed.detail = signal;
+    crashed.state = run_record::phase::crashed;
+    thread_entry->finish();
+    log->write(thread_entry->crashed_index_, &crashed, 1); // first, in case the list is corrupt
     announce_crash();
   }
-  for (const auto* next = log->entries_.load(); next != nullptr; next = next->next)
-    if (next->record.state == run_record::phase::running)
-      log->write(next->index, &next->record, 1);
+  for (const auto* next = log->entries_.load(); next != nullptr; next = next->next_) {
+    ++next->readers_;
+    if (next->is_running_)
+      log->write(next->running_index_, &next->record_, 1);
+    --next->readers_;
+  }
 }
 
 } // namespace kommander::durable

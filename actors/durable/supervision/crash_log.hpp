@@ -33,11 +33,37 @@ struct run_record {
 class crash_log {
 public:
   /// An element of an append-only list, which the signal handler walks without a lock.
-  struct entry {
-    run_record record;
-    const entry* next = nullptr;
-    std::size_t index = 0;
+  class entry {
+  public:
+    /// Requires that the previous run has finished. Waits for a signal handler that still reads its record.
+    void start(const durable_id& actor, std::string_view handler, millis now) noexcept;
+
+    void finish() noexcept {
+      is_running_ = false;
+    }
+
+    [[nodiscard]] bool is_running() const noexcept {
+      return is_running_;
+    }
+
+    /// Constant until the next `start`.
+    [[nodiscard]] const run_record& record() const noexcept {
+      return record_;
+    }
+
     std::atomic<bool> is_abandoned = false; ///< Its crash may come from the shutdown around it, so it blames no actor.
+
+  private:
+    friend crash_log;
+
+    run_record record_;
+    std::atomic<bool> is_running_ = false;
+    mutable std::atomic<int> readers_ = 0; ///< Signal handlers, which cannot wait for a lock.
+    const entry* next_ = nullptr;
+
+    /// Two positions in the file, so that a thread that crashes at the same time cannot overwrite this run's crash.
+    std::size_t crashed_index_ = 0;
+    std::size_t running_index_ = 0;
   };
 
   static constexpr std::size_t saved_records_max = 256;

@@ -28,7 +28,7 @@ supervisor::scope::scope(supervisor& owner, const durable_id& actor, std::string
   }
   current_ = slot_ = owner.free_.back();
   owner.free_.pop_back();
-  slot_->record.start(actor, handler, now);
+  slot_->start(actor, handler, now);
   slot_->thread = std::this_thread::get_id();
   slot_->kernel_thread = kernel_thread;
   slot_->ticks = 0;
@@ -53,7 +53,7 @@ bool supervisor::scope::release() noexcept {
   std::scoped_lock lock{owner_.mutex_};
   auto was_abandoned = slot_->is_abandoned.exchange(false);
   owner_.abandoned_ -= was_abandoned ? 1 : 0;
-  slot_->record.state = run_record::phase::idle;
+  slot_->finish();
   owner_.free_.push_back(std::exchange(slot_, nullptr));
   return !was_abandoned;
 }
@@ -114,7 +114,7 @@ supervisor::snapshot supervisor::read() const {
   snapshot result{.abandoned = abandoned_};
   for (const auto& each : slots_)
     if (each.is_active() && !each.is_effect)
-      result.running.emplace_back(each.record.describe(), each.ticks * tick_interval);
+      result.running.emplace_back(each.record().describe(), each.ticks * tick_interval);
   for (const auto& each : pending_)
     result.pending.push_back(each.content);
   return result;
@@ -139,7 +139,7 @@ std::vector<incident> supervisor::tick(const std::function<void(std::thread::id)
     auto events = each.disk_events.load();
     each.ticks += std::exchange(each.seen_disk_events, events) == events && events % 2 == 1 ? 0 : 1;
     if (each.ticks > 1 && !stopped_for_) // the OOM killer leaves no time for a signal handler
-      saved.push_back(each.record);
+      saved.push_back(each.record());
     auto has_timed_out = !each.is_effect && (each.ticks - 1) * tick_interval >= limits.handler_timeout;
     if (!has_timed_out && !is_shutdown)
       continue;
@@ -150,7 +150,7 @@ std::vector<incident> supervisor::tick(const std::function<void(std::thread::id)
       ::setpriority(PRIO_PROCESS, static_cast<id_t>(each.kernel_thread), 19);
     if (has_timed_out)
       add_incident({run_record::phase::timed_out, static_cast<std::int32_t>(limits.handler_timeout.count()),
-                    each.record.time, each.record.names});
+                    each.record().time, each.record().names});
   }
   // Reports go out in rounds, because overlapping retries would keep a node alive after its last handle is gone.
   auto starts_round = !stopped_for_ && std::ranges::none_of(pending_, &pending_incident::is_in_flight);

@@ -102,7 +102,7 @@ private:
     bool is_effect = false;
 
     [[nodiscard]] bool is_active() const noexcept {
-      return record.state == run_record::phase::running && !is_abandoned;
+      return is_running() && !is_abandoned;
     }
   };
 
