@@ -161,12 +161,14 @@ endfunction()
 kommander_library(kommander)
 add_library(kommander::kommander ALIAS kommander)
 
-# The test kit for applications: in-process clusters, a network without sockets, conformance cases for logs.
-get_property(testing_objects GLOBAL PROPERTY kommander_testing_objects)
-add_library(kommander_testing STATIC ${testing_objects})
-set_target_properties(kommander_testing PROPERTIES EXPORT_NAME testing)
-target_link_libraries(kommander_testing PUBLIC kommander PRIVATE spdlog::spdlog xxHash::xxhash)
-add_library(kommander::testing ALIAS kommander_testing)
+# Libraries that only some applications need: the key-value store with its client, and the test kit.
+foreach(name kv testing)
+  get_property(objects GLOBAL PROPERTY kommander_${name}_objects)
+  add_library(kommander_${name} STATIC ${objects})
+  set_target_properties(kommander_${name} PROPERTIES EXPORT_NAME ${name})
+  target_link_libraries(kommander_${name} PUBLIC kommander PRIVATE spdlog::spdlog xxHash::xxhash)
+  add_library(kommander::${name} ALIAS kommander_${name})
+endforeach()
 
 if(KOMMANDER_OPENTELEMETRY)
   include(net/opentelemetry/target.cmake)

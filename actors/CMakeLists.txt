@@ -68,14 +68,14 @@ kommander_module(store_records USES common # also without RocksDB, to check back
 kommander_module(offline USES node COLD
   ACTORS offline/backup_files.cpp offline/backup_directory.cpp offline/copy.cpp offline/recover.cpp offline/restore.cpp)
 target_link_libraries(kommander_offline PRIVATE nlohmann_json::nlohmann_json)
-kommander_module(cluster_for_tests USES node FOR_TESTS COLD
+kommander_module(cluster_for_tests USES node PART_OF testing COLD
   ACTORS testing/cluster.cpp testing/machine_conformance.cpp caf/virtual_scheduler.cpp
          caf/virtual_time_${kommander_caf}.cpp)
 
-kommander_module(kv USES common # the client works without RocksDB
+kommander_module(kv_common USES common PART_OF kv # the client works without RocksDB
   ACTORS kv/client.cpp kv/confinement.cpp kv/http.cpp kv/json.cpp kv/messages.cpp kv/openapi.cpp kv/rejections.cpp
          kv/rules.cpp kv/watch.cpp)
-target_link_libraries(kommander_kv PRIVATE nlohmann_json::nlohmann_json)
+target_link_libraries(kommander_kv_common PRIVATE nlohmann_json::nlohmann_json)
 
 if(NOT KOMMANDER_ROCKSDB) # all that follows needs it
   return()
@@ -85,7 +85,7 @@ kommander_module(store USES common LINK ${kommander_rocksdb}
          store/slot.cpp
          store/open_partitions.cpp store/partition_store.cpp store/row_changes.cpp store/size_histogram.cpp
          store/store_actor.cpp store/store_directory.cpp store/scrub.cpp)
-kommander_module(kv_node USES common COLD
+kommander_module(kv_node USES common PART_OF kv COLD
   ACTORS kv/spawn_node.cpp)
 kommander_module(durable USES common
   ACTORS durable/rows.cpp durable/rules.cpp durable/table.cpp durable/actor_rows.cpp durable/handler_invoker.cpp
@@ -107,5 +107,5 @@ kommander_module(durable_schema USES common COLD
 kommander_module(durable_ops USES durable COLD
   ACTORS durable/admin/inspector_actor.cpp durable/permissions.cpp durable/admin/queries.cpp durable/admin/actor_view.cpp
          durable/admin/metrics.cpp durable/admin/scans.cpp durable/release_watcher.cpp)
-kommander_module(durable_kit USES durable FOR_TESTS COLD
+kommander_module(durable_kit USES durable PART_OF testing COLD
   ACTORS durable/testing/durable_cluster.cpp durable/testing/standalone_actor.cpp)

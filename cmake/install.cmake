@@ -16,7 +16,7 @@ function(kommander_pkg_config target directory)
   cmake_path(RELATIVE_PATH CMAKE_INSTALL_FULL_INCLUDEDIR BASE_DIRECTORY "${CMAKE_INSTALL_PREFIX}" OUTPUT_VARIABLE includedir)
   set(cflags "")
   set(libs "")
-  set(requires spdlog libxxhash) # for the test kit, which is always static
+  set(requires spdlog libxxhash) # for the key-value store and the test kit, which are always static
   get_target_property(caf_is_installed CAF::core IMPORTED)
   if(kommander_bundles_caf)
     set(caf "\${libdir}/${kommander_caf_dir}")
@@ -56,7 +56,7 @@ function(kommander_pkg_config target directory)
   install(FILES "${file}" DESTINATION "${directory}" ${ARGN})
 endfunction()
 
-# kommander_install(<target> [<component>] [<testing>]): installs <target> and its package, and the library <testing> with it.
+# kommander_install(<target> [<component>] [<libraries>]): installs <target> and its package, with this list of static libraries.
 # With a component it is left out of a plain `cmake --install`.
 function(kommander_install target)
   set(component "")
@@ -70,9 +70,9 @@ function(kommander_install target)
   if(type STREQUAL "STATIC_LIBRARY")
     set(kommander_is_static TRUE)
   endif()
-  set(kommander_has_testing FALSE)
+  set(kommander_has_static_parts FALSE)
   if(ARGC GREATER 2)
-    set(kommander_has_testing TRUE)
+    set(kommander_has_static_parts TRUE)
   endif()
   if(kommander_bundles_caf)
     install(DIRECTORY "${CAF_DIR}/" DESTINATION "${CMAKE_INSTALL_LIBDIR}/${kommander_caf_dir}" ${component})
@@ -101,4 +101,4 @@ function(kommander_install target)
           ${component} FILES_MATCHING PATTERN "*.hpp")
 endfunction()
 
-kommander_install(kommander "" kommander_testing)
+kommander_install(kommander "" "kommander_kv;kommander_testing")

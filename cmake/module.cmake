@@ -1,9 +1,9 @@
-# kommander_module(<name> [USES <module>...] [LINK <library>...] [CORES <file>...] [ACTORS <file>...] [COLD] [FOR_TESTS])
+# kommander_module(<name> [USES <module>...] [LINK <library>...] [CORES <file>...] [ACTORS <file>...] [COLD] [PART_OF <library>])
 # Builds a module's sources as separate libraries: kommander_<name>_core for those without CAF, kommander_<name> for the
-# rest. kommander.a contains all of them; FOR_TESTS puts them into kommander::testing instead.
+# rest. kommander.a contains all of them; PART_OF puts them into kommander::testing or kommander::kv instead.
 # COLD: see precompiled.cmake. It applies to the actors, because the simulator needs fast cores.
 function(kommander_module name)
-  cmake_parse_arguments(PARSE_ARGV 1 module "COLD;FOR_TESTS" "" "USES;LINK;CORES;ACTORS")
+  cmake_parse_arguments(PARSE_ARGV 1 module "COLD" "PART_OF" "USES;LINK;CORES;ACTORS")
   set(used ${module_USES})
   list(TRANSFORM used REPLACE "(.+)" "kommander_\\1_core")
   set(objects "")
@@ -32,8 +32,8 @@ function(kommander_module name)
     kommander_compile_together(kommander_${name} MOST 20)
     list(APPEND objects $<TARGET_OBJECTS:kommander_${name}>)
   endif()
-  if(module_FOR_TESTS)
-    set_property(GLOBAL APPEND PROPERTY kommander_testing_objects ${objects})
+  if(module_PART_OF)
+    set_property(GLOBAL APPEND PROPERTY kommander_${module_PART_OF}_objects ${objects})
   elseif(module_COLD)
     set_property(GLOBAL APPEND PROPERTY kommander_cold_objects ${objects})
   else()

@@ -17,7 +17,7 @@ kommander_module(discovery USES net COLD
   ACTORS discovery/dns.cpp discovery/feed.cpp discovery/fixed.cpp discovery/multicast.cpp
          discovery/multicast_core.cpp discovery/multicast_socket.cpp discovery/packet.cpp discovery/resolve.cpp
          discovery/worker.cpp middleman/client_port.cpp client/find_listening.cpp client/https_client.cpp client/rejected_connections.cpp)
-kommander_module(in_process USES net FOR_TESTS COLD
+kommander_module(in_process USES net PART_OF testing COLD
   ACTORS in_process/link_actor.cpp in_process/network.cpp)
 
 if(NOT KOMMANDER_HTTP)

@@ -15,7 +15,7 @@ kommander_module(wal USES common LINK ${kommander_databases}
         segment/segment_disk.cpp segment/segment_files.cpp segment/segment_format.cpp segment/segment_index.cpp
         segment/segment_open.cpp segment/segment_read.cpp segment/segment_scan.cpp segment/segment_store.cpp
         segment/segment_wal.cpp ${sqlite_files})
-kommander_module(wal_conformance USES wal FOR_TESTS
+kommander_module(wal_conformance USES wal PART_OF testing
   CORES testing/compaction_cases.cpp testing/crash_cases.cpp testing/truncation_cases.cpp testing/partition_cases.cpp
         testing/random_cases.cpp testing/reading_cases.cpp testing/rejection_cases.cpp testing/snapshot_cases.cpp
         testing/subject.cpp testing/writing_cases.cpp)

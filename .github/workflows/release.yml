@@ -35,7 +35,7 @@ jobs:
       - name: Build the packages from the same binaries
         run: |
           docker run --rm -v "$PWD/dist:/dist" -w /source/build/release kommander-build \
-            sh -c 'cmake --build . --target kommander kommander_testing && cpack && cp packages/*.deb /dist'
+            sh -c 'cmake --build . --target kommander kommander_kv kommander_testing && cpack && cp packages/*.deb /dist'
       - name: Install the packages on a fresh system
         run: |
           docker run --rm -v "$PWD/dist:/dist:ro" -e DEBIAN_FRONTEND=noninteractive debian:12 \

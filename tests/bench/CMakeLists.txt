@@ -10,7 +10,7 @@ add_executable(kommander-bench EXCLUDE_FROM_ALL main.cpp cases.cpp cluster.cpp d
                store/grpc.cpp store/http.cpp store/library.cpp store/relay.cpp store/rows.cpp store/sockets.cpp store/systems.cpp
                store/traffic.cpp
                ../support/certificates.cpp ../support/child.cpp)
-target_link_libraries(kommander-bench PRIVATE kommander_flags kommander_allocator kommander kommander_testing CLI11::CLI11 OpenSSL::SSL
+target_link_libraries(kommander-bench PRIVATE kommander_flags kommander_allocator kommander_kv kommander_testing CLI11::CLI11 OpenSSL::SSL
                       growth_runs RocksDB::rocksdb-shared nlohmann_json::nlohmann_json CppHttplib::CppHttplib nghttp2)
 target_include_directories(kommander-bench PRIVATE "${PROJECT_SOURCE_DIR}")
 kommander_compile_as(kommander-bench actor)

@@ -16,7 +16,7 @@ endif()
 add_library(process_harness OBJECT ../support/child.cpp harness/client.cpp harness/cluster.cpp harness/history.cpp
             harness/load.cpp harness/network.cpp harness/port.cpp harness/program.cpp harness/registers.cpp
             harness/silent_port.cpp harness/small_disk.cpp)
-target_link_libraries(process_harness PRIVATE kommander_flags PUBLIC kommander kommander_linearizability)
+target_link_libraries(process_harness PRIVATE kommander_flags PUBLIC kommander_kv kommander_linearizability)
 target_include_directories(process_harness PUBLIC "${PROJECT_SOURCE_DIR}")
 target_compile_definitions(process_harness PRIVATE KOMMANDER_SERVER="$<TARGET_FILE:kommander-server>"
                            KOMMANDER_CTL="$<TARGET_FILE:kommanderctl>" KOMMANDER_LEDGER="$<TARGET_FILE:ledger-node>")

@@ -1,7 +1,7 @@
 # From one release to the next. `formats` compares all formats with samples of this release. `upgrade` runs servers of this
 # release and of the next one, which next_release.patches makes from the current sources. `stored_data` starts nodes with
 # the files of a release.
-kommander_tests(formats SOURCES formats_test.cpp samples.cpp READS_CHECKOUT)
+kommander_tests(formats SOURCES formats_test.cpp samples.cpp LINK kommander_kv kommander READS_CHECKOUT)
 
 if(NOT TARGET kommander-server)
   kommander_skip(upgrade "it runs kommander-server, which KOMMANDER_EXAMPLES=ON builds")

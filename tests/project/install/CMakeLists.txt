@@ -5,7 +5,7 @@ kommander_install(kommander_shared shared)
 kommander_tests(install SOURCES install_test.cpp LINK kommander_flags TIMEOUT 600 READS_CHECKOUT)
 # It compiles the library again, with a low priority and beside all other suites.
 kommander_tests(subproject SOURCES subproject_test.cpp LINK kommander_flags TIMEOUT 4800 READS_CHECKOUT)
-add_dependencies(test-install kommander kommander_testing kommander_shared)
+add_dependencies(test-install kommander kommander_kv kommander_testing kommander_shared)
 foreach(program test-install test-subproject)
   target_compile_definitions(${program} PRIVATE CMAKE_PROGRAM="${CMAKE_COMMAND}" CXX_COMPILER="${CMAKE_CXX_COMPILER}"
                              SCRATCH_DIR="${CMAKE_CURRENT_BINARY_DIR}/scratch" KOMMANDER_VERSION="${PROJECT_VERSION}"
@@ -16,7 +16,7 @@ if(TARGET kommander_documents)
   add_dependencies(test-install kommander_documents)
   target_compile_definitions(test-install PRIVATE INSTALLS_PROGRAMS)
   kommander_tests(starter SOURCES starter_test.cpp LINK kommander_flags TIMEOUT 900 READS_CHECKOUT REAL_TIME)
-  add_dependencies(test-starter kommander kommander_testing kommander_documents)
+  add_dependencies(test-starter kommander kommander_kv kommander_testing kommander_documents)
   target_compile_definitions(test-starter PRIVATE CMAKE_PROGRAM="${CMAKE_COMMAND}" CXX_COMPILER="${CMAKE_CXX_COMPILER}"
                              BUILT_TREE="${PROJECT_BINARY_DIR}")
   set(starter starter)

@@ -8,6 +8,6 @@ if(NOT kommander_caf STREQUAL "v0_17" OR kommander_bundles_caf)
 endif()
 get_filename_component(cmake_directory "${CMAKE_COMMAND}" DIRECTORY)
 kommander_tests(packages SOURCES packages_test.cpp LINK kommander_flags REAL_TIME READS_CHECKOUT)
-add_dependencies(test-packages kommander kommander_testing kommander_documents)
+add_dependencies(test-packages kommander kommander_kv kommander_testing kommander_documents)
 target_compile_definitions(test-packages PRIVATE BUILT_TREE="${PROJECT_BINARY_DIR}" CPACK="${cmake_directory}/cpack"
                            IS_RELEASE=$<CONFIG:Release>)
