@@ -99,10 +99,8 @@ bytes encode(detail::without_encoding) {
 ///  - `invalid_argument`: the data is corrupt or of a different type.
 template <class T>
 failure_or<T> decode(std::string_view data) {
-  detail::value_reader in{data};
   T value{};
-  detail::get_value(in, value);
-  if (auto error = in.finish())
+  if (auto error = detail::decode_into(data, value))
     return std::move(*error);
   return value;
 }

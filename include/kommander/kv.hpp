@@ -1,5 +1,5 @@
 /// A replicated key-value store with transactions, leases and watches: `spawn_node` serves it, and `store` is its
-/// client. include/reference/kv.md explains its ordering and atomicity guarantees.
+/// client. include/reference/kv.md explains its ordering and atomicity guarantees. Link `kommander::kv`.
 #pragma once
 
 #include <chrono>

@@ -143,23 +143,20 @@ std::conditional_t<std::is_void_v<Response>, done, Response> only_response(cafx:
 
 template <class Handle, class Message>
 auto handle_response_type() {
-  if constexpr (!is_durable_handle<Handle>) // Clang 19 also instantiates the overload that it will not choose
+  if constexpr (!is_durable_handle<Handle>) { // Clang 19 also instantiates the overload that it will not choose
     return std::type_identity<done>{};
-  else if constexpr (cafx::accepts<Handle, Message>)
+  } else if constexpr (cafx::accepts<Handle, Message>) {
     return std::type_identity<decltype(detail::only_response(
       typename caf::response_type_unbox<typename Handle::signatures, cafx::type_list<Message>>::type{}))>{};
-  else
+  } else {
+    report_message<Handle, Message, cafx::accepts<Handle, error_placeholder>>();
     return std::type_identity<done>{};
+  }
 }
 
 /// Result of the handler, or `done`.
 template <class Handle, class Message>
 using handle_response = typename decltype(handle_response_type<Handle, Message>())::type;
-
-template <class Handle, class Message>
-void report_request() {
-  report_message<Handle, Message, cafx::accepts<Handle, error_placeholder>>();
-}
 
 /// Returns nothing on a type mismatch.
 template <class Response>
@@ -181,9 +178,7 @@ requires detail::is_durable_handle<Handle> call_result<detail::handle_response<H
   const Handle& receiver, Request request, std::chrono::milliseconds limit = {}) {
   using response = detail::handle_response<Handle, Request>;
   failure_or<response> received{failure{status::result_lost, "the receiver has sent a response of another type"}};
-  if constexpr (!cafx::accepts<Handle, Request>) {
-    detail::report_request<Handle, Request>();
-  } else {
+  if constexpr (cafx::accepts<Handle, Request>) {
     auto receive = [&](cafx::message_content& content) {
       if (auto found = detail::take_response<response>(content))
         received = failure_or<response>{*std::move(found)};
@@ -202,9 +197,7 @@ template <class Self, class Handle, class Request, class OnSuccess, class OnErro
 requires detail::is_durable_handle<Handle>
 void ask(Self* self, const Handle& receiver, Request request, OnSuccess on_success, OnError on_error) {
   using response = detail::handle_response<Handle, Request>;
-  if constexpr (!cafx::accepts<Handle, Request>)
-    detail::report_request<Handle, Request>();
-  else
+  if constexpr (cafx::accepts<Handle, Request>)
     detail::send_request(*self, caf::actor_cast<caf::strong_actor_ptr>(receiver), caf::make_message(std::move(request)),
                          [=](cafx::message_content* received, const caf::error& error) mutable {
                            auto found = received != nullptr ? detail::take_response<response>(*received) : std::nullopt;

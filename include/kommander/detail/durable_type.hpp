@@ -109,10 +109,12 @@ T value_or_throw(failure_or<T> found) {
 
 template <class T>
 T unpack(const bytes& data, invocation& in) {
-  auto found = decode<T>(data);
-  if (!found)
-    in.record_decode_error(found.error());
-  return value_or_throw(std::move(found));
+  T value{};
+  if (auto error = detail::decode_into(data.view(), value)) {
+    in.record_decode_error(*error);
+    throw std::runtime_error{error->message};
+  }
+  return value;
 }
 
 // -- tables ---------------------------------------------------------------------------------------------------------
@@ -346,8 +348,9 @@ constexpr handler_error handler_error_of() {
 }
 
 // Only the `report_…` functions assert. No type or constant depends on them, so a failure causes no follow-up errors.
+// Those that return `auto` are instantiated at once, so that their error precedes any in the calling function.
 template <class T, class Message, handler_error Found = handler_error_of<T, Message>()>
-void report_handler() {
+auto report_handler() {
   static_assert(Found != handler_error::no_fields,
                 "this message needs KOMMANDER_FIELDS(type, members...) before KOMMANDER_DURABLE");
   static_assert(Found != handler_error::has_table,
@@ -415,7 +418,7 @@ void report_ask() {
 }
 
 template <class T, class... Messages>
-void report_definition() {
+auto report_definition() {
   static_assert(has_fields<T>, "this actor needs KOMMANDER_FIELDS(type, members...) before KOMMANDER_DURABLE");
   static_assert(std::is_default_constructible_v<T>,
                 "this actor needs a default constructor: the first message to a name finds a default object");
@@ -429,13 +432,13 @@ void report_definition() {
 }
 
 template <class T>
-void report_actor() {
+auto report_actor() {
   static_assert(durable_struct<T>,
                 "this type is not a durable actor: write KOMMANDER_DURABLE(type, messages...) after it");
 }
 
 template <class Receiver, class Message, bool IsListed>
-void report_message() {
+auto report_message() {
   static_assert(IsListed, "the actor does not take this message: add a handler, and list it in KOMMANDER_DURABLE");
 }
 

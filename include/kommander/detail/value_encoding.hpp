@@ -467,4 +467,12 @@ void get_value(value_reader& in, T& value) {
   }
 }
 
+/// `decode` without a `failure_or<T>`, which is slow to compile for each message type. `value` must have its defaults.
+template <class T>
+std::optional<failure> decode_into(std::string_view data, T& value) {
+  value_reader in{data};
+  detail::get_value(in, value);
+  return in.finish();
+}
+
 } // namespace kommander::detail

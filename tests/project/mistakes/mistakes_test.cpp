@@ -3,9 +3,11 @@
 
 #include <caf/test/unit_test.hpp>
 
+#include <fstream>
 #include <sstream>
 
 #include "tests/support/shell.hpp"
+#include "tests/support/temporary_directory.hpp"
 #include "tests/support/text.hpp"
 
 using namespace kommander;
@@ -26,7 +28,53 @@ std::size_t lines_with(const std::string& text, const std::string& mark, const s
   return found;
 }
 
+/// A small application that sends the message `refund`.
+struct application {
+  explicit application(const std::string& listed_messages) {
+    std::ofstream{directory / "app.cpp"} << "#define LISTED " << listed_messages << R"(
+      #include <iostream>
+      #include <kommander/service.hpp>
+      struct payment { std::int64_t cents = 0; std::string note; };
+      KOMMANDER_FIELDS(payment, cents, note)
+      struct refund { std::int64_t cents = 0; std::string note; };
+      KOMMANDER_FIELDS(refund, cents, note)
+      struct account {
+        std::int64_t balance = 0;
+        std::int64_t on(const payment& order) { return balance += order.cents; }
+        std::int64_t on(const refund& order) { return balance -= order.cents; }
+      };
+      KOMMANDER_FIELDS(account, balance)
+      KOMMANDER_DURABLE(account, LISTED)
+      void run(kommander::service& app) {
+        auto ann = app.start_durable<account>().actor<account>("ann");
+        std::cout << kommander::or_throw(kommander::call(ann, refund{}));
+      }
+    )";
+  }
+
+  /// `rest` continues the shell command.
+  test::shell_result compile(const std::string& rest) const {
+    return test::run_shell("cd '" + directory.path() + "' && LC_ALL=C '" CXX_COMPILER "' '@" FLAGS_FILE "' app.cpp "
+                           + rest);
+  }
+
+  test::temporary_directory directory;
+};
+
 } // namespace
+
+CAF_TEST(the error for an unlisted message precedes those about its result) {
+  auto first = application{"payment"}.compile("-fsyntax-only 2>&1 | grep -m 1 ' error: '");
+  CAF_MESSAGE(first.output);
+  CAF_CHECK(first.says("list it in KOMMANDER_DURABLE"));
+}
+
+CAF_TEST(a message type adds few functions to an application) {
+  auto counted = application{"payment, refund"}.compile("-w -c && nm app.o | grep ' [WT] .*refund' | grep -vc payment");
+  CAF_MESSAGE(counted.output);
+  CAF_REQUIRE_EQUAL(counted.status, 0);
+  CAF_CHECK_LESS(std::stoi(counted.output), 150); // 370 with CAF 0.17's own containers
+}
 
 CAF_TEST(each wrong request or event gives one readable error) {
   std::string path = KOMMANDER_SOURCE_DIR "/tests/project/mistakes/mistakes.inc";

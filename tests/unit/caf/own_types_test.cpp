@@ -11,6 +11,14 @@
 #define CAF_SUITE own_types
 #include <caf/test/unit_test.hpp>
 
+// host.cpp sends this type too, but does not see its fields. Both files must agree on the layout of its messages.
+namespace my_app {
+KOMMANDER_FIELDS(greeting, text, number)
+}
+#ifndef CAF_VERSION_MAJOR
+static_assert(!kommander::cafx::declared_message<my_app::greeting>);
+#endif
+
 using namespace kommander;
 
 namespace {

@@ -101,12 +101,15 @@ template <class T>
 concept gets_inspect = (detail::has_fields<T> && !std::is_empty_v<T>)
                        || detail::is_instance<T, std::optional> || detail::is_instance<T, std::variant>;
 
+template <class Inspector>
+concept real_inspector = !std::is_same_v<Inspector, inspect_probe&>;
+
 } // namespace kommander::cafx
 
 namespace caf {
 
 /// Found by ADL on the inspector. The `&&` makes every other `inspect` overload more specialized.
-template <class Inspector, kommander::cafx::gets_inspect T>
+template <kommander::cafx::real_inspector Inspector, kommander::cafx::gets_inspect T>
 typename std::decay_t<Inspector>::result_type inspect(Inspector&& f, T& x) {
   if constexpr (std::is_same_v<Inspector, detail::stringification_inspector&>) {
     return f(meta::type_name(kommander::cafx::printable_type_name<T>())); // contents stay out of logs
@@ -114,10 +117,8 @@ typename std::decay_t<Inspector>::result_type inspect(Inspector&& f, T& x) {
     std::string data;
     if (auto failed = f(data))
       return failed;
-    auto found = kommander::decode<T>(data);
-    if (found)
-      x = std::move(found).value();
-    return kommander::cafx::loaded(found.ok());
+    x = T{};
+    return kommander::cafx::loaded(!kommander::detail::decode_into(data, x));
   } else {
     auto data = kommander::encode(x);
     return f(data);

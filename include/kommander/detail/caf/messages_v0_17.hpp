@@ -1,4 +1,4 @@
-/// Leaner containers for the library's messages and handlers. CAF 0.17 instantiates some sixty functions per message
+/// Leaner containers for our messages and their handlers. CAF 0.17 instantiates some sixty functions per message
 /// type in every file that sends it. These specializations behave the same but share nearly all of that code.
 ///
 /// They only speed up the build: without them, actor files take 20 % longer to compile (tests/bench/optimizations.md).
@@ -9,18 +9,43 @@
 
 #include <caf/all.hpp>
 
+#include "kommander/detail/value_encoding.hpp"
+
 namespace kommander::cafx {
 
 /// Name of a type with `KOMMANDER_LOCAL_MESSAGE`. Null for all others.
 template <class T>
 inline constexpr const char* local_name = nullptr;
 
-/// True for types with `KOMMANDER_LOCAL_MESSAGE` or `KOMMANDER_INSPECTED`.
+/// Finds an application's own `inspect`, because the one in encoded_types.hpp rejects this inspector.
+struct inspect_probe : caf::serializer {};
+
 template <class T>
-concept declared_message = local_name<T>
-!= nullptr || requires(std::type_identity<T> type) {
+concept has_own_inspect = requires(inspect_probe& probe, T& value) {
+  inspect(probe, value);
+};
+
+template <class T>
+concept caf_serializable = caf::detail::has_serialize<T>::value || caf::detail::is_iterable<T>::value;
+
+/// A file without our headers can send such a type. All files must then agree on CAF's own containers for it.
+template <class T>
+concept native_message =
+  std::is_empty_v<T> || has_own_inspect<T> || caf_serializable<T> || caf::allowed_unsafe_message_type<T>::value;
+
+/// True for types that only `KOMMANDER_FIELDS` makes a message.
+template <class T>
+concept encoded_message = detail::has_fields<T> && !native_message<T>;
+
+/// True for types with `KOMMANDER_INSPECTED`.
+template <class T>
+concept inspected_message = requires(std::type_identity<T> type) {
   is_inspected(type);
 };
+
+/// True for the types that get the containers of this file.
+template <class T>
+concept declared_message = (local_name<T> != nullptr) || inspected_message<T> || encoded_message<T>;
 
 /// Type-erased operations of a message type. The inspector functions are null for a local message.
 struct value_type {
@@ -96,11 +121,18 @@ struct value_type_of {
     return inspect(f, *static_cast<T*>(value));
   }
 
+  /// Uses the application's `to_string`, if there is one.
+  static void print(caf::detail::stringification_inspector& f, void* value) {
+    f.consume(*static_cast<T*>(value));
+  }
+
   static constexpr value_type operations = []() -> value_type {
     if constexpr (local_name<T> != nullptr)
       return {&typeid(T), local_name<T>, make};
-    else
+    else if constexpr (inspected_message<T>)
       return {&typeid(T), nullptr, make, pass, pass, pass};
+    else
+      return {&typeid(T), nullptr, make, pass, pass, print};
   }();
 };
 
