@@ -53,7 +53,8 @@ kommander_compile_as(first-program cold)
 set_target_properties(first-program PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/examples")
 kommander_tests(server_program SOURCES program_test.cpp guide_test.cpp LINK kommander_flags REAL_TIME READS_CHECKOUT)
 add_dependencies(test-server_program ledger-node first-program guide shop replicate kommander-server kommanderctl)
-target_compile_definitions(test-server_program PRIVATE PROGRAMS="$<TARGET_FILE_DIR:kommander-server>")
+target_compile_definitions(test-server_program PRIVATE PROGRAMS="$<TARGET_FILE_DIR:kommander-server>"
+                           SANITIZERS="${KOMMANDER_SANITIZE}")
 kommander_tests(service SOURCES service_test.cpp "${PROJECT_SOURCE_DIR}/tests/support/child.cpp"
                 LINK kommander_flags nlohmann_json::nlohmann_json REAL_TIME)
 add_dependencies(test-service bank kommander-server kommanderctl)

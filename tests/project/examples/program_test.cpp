@@ -59,6 +59,11 @@ public:
     kill(pid_, signal);
   }
 
+  void send_to_each_thread(int signal) const {
+    for (const auto& thread : fs::directory_iterator{"/proc/" + std::to_string(pid_) + "/task"})
+      tgkill(pid_, std::stoi(thread.path().filename()), signal);
+  }
+
   /// Reads until a line contains `part`. The time limit of the test suite ends the wait.
   void read_until(const std::string& part) {
     while (next_line())
@@ -275,6 +280,9 @@ CAF_TEST(a server ends after a signal although its output is a full pipe from th
   program server{server_words(dir, port), R"(head -c 65536 /dev/zero; exec "$@")"}; // the size of a pipe on Linux
   CAF_CHECK(takes_lines(dir, port, 10));
   server.send(SIGTERM);
+  // The kernel prefers the main thread, but the thread sanitizer defers its handler until the blocked write returns.
+  if (std::string{SANITIZERS} == "thread")
+    server.send_to_each_thread(SIGTERM);
   CAF_CHECK_EQUAL(server.wait(), -SIGALRM);
 }
 
