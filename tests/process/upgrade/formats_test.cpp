@@ -1,4 +1,5 @@
-/// Compares all formats of messages and records with samples of format 1, and starts a node with a log of format 1.
+/// Compares all formats of messages and records with the released samples, and starts a node with a log of format 1.
+/// A value is written in the oldest format that can represent it, so the samples of format 1 are current too.
 ///
 /// A difference means that members of the previous release could not read this one: add fields with `since`, and raise
 /// `format_max` (actors/design/formats.md). `KOMMANDER_UPDATE=1 sh tests/run.sh formats` adds new samples.
@@ -96,6 +97,29 @@ replicated_state system_state() {
   return state;
 }
 
+sample sample_of_state(const replicated_state& state) {
+  return {std::string{state.encode().view()}, [](const bytes& input) {
+            auto found = replicated_state::decode(input);
+            return found ? std::string{found->encode().view()} : std::string{};
+          }};
+}
+
+/// What format 2 has added to partition 0: the members' initial format, and metadata.
+named_samples samples_of_a_format_2_map() {
+  member_info member{raft_id{(9ull << 32) + 1}, {"10.0.0.1", 4000}, "rack-1", member_role::voter, {}};
+  member.format = 2;
+  const map_command initialize = map_initialize{1, {member}, 1, 77};
+  replicated_state state;
+  std::uint64_t index = 0;
+  for (const auto& command : {initialize, map_command{map_set_metadata{"key", {0, text("value")}}}}) {
+    ++index;
+    state.commit({log_index{index}, raft_term{1}, {index << 22, 1}, entry_kind::control, {}, encode(command), {}});
+  }
+  CAF_CHECK(state.map().map().metadata.contains("key"));
+  return {{"map_command_initialize_2", sample_of(initialize, decode_map_command)},
+          {"replicated_state_2", sample_of_state(state)}};
+}
+
 /// Requests that nodes forward, and the status that they ask each other for.
 named_samples samples_between_nodes() {
   named_samples all;
@@ -149,10 +173,7 @@ named_samples samples(caf::actor_system& system) {
   change.data = text("data");
   change.last = true;
   all["ownership_change"] = sample_of(change, decode_ownership_change);
-  all["replicated_state"] = {std::string{system_state().encode().view()}, [](const bytes& input) {
-                               auto found = replicated_state::decode(input);
-                               return found ? std::string{found->encode().view()} : std::string{};
-                             }};
+  all["replicated_state"] = sample_of_state(system_state());
   all["restored_part"] = sample_of(restored_part{log_index{9}, 3, text("part"), true}, decode_restored_part);
   all["ticket_decision"] = sample_of(ticket_decision{{7 << 22, 1}, verdict::rollback}, decode_decision);
   group_configuration group;
@@ -194,13 +215,13 @@ named_samples samples(caf::actor_system& system) {
   gossip.incarnation = 5;
   gossip.probe = 8;
   all["swim_message"] = sample_of(gossip, decode_swim_message);
-  all["introduction"] = {net::encode_introduction({"10.0.0.1", 4000}, {raft_id{7}, 8, 2, {5, 6}, {1, 0}}),
+  all["introduction"] = {net::encode_introduction({"10.0.0.1", 4000}, {raft_id{7}, 8, 2, {5, 6}, {1, 0}, 1}),
                          [](const bytes& x) {
                            auto found = net::decode_introduction(x);
                            return found ? net::encode_introduction(found->address, found->identity) : std::string{};
                          }};
   for (auto more : {samples_by_caf(system), test::samples_of_each_kind(), test::samples_of_the_client_port(system),
-                    test::samples_of_services(), test::samples_of_small_formats()})
+                    test::samples_of_services(), test::samples_of_small_formats(), samples_of_a_format_2_map()})
     all.merge(more);
   return all;
 }
@@ -274,10 +295,11 @@ CAF_TEST(all messages and records are those of format 1 or extend them) {
   if (cafx::major_version > 0) // the generations do not talk to each other, and encode an absent value differently
     for (const auto& [name, content] : read_golden("format-1-caf1.txt"))
       released[name] = content;
-  if (updates) {
-    std::ofstream file{golden + "/format-2.txt"};
+  if (updates) { // only appends, because a released sample never changes
+    auto extended = read_golden("format-2.txt");
+    std::ofstream file{golden + "/format-2.txt", std::ios::app};
     for (const auto& [name, each] : present)
-      if (!released.contains(name) || released[name] != each.content)
+      if (!released.contains(name) && !extended.contains(name))
         file << name << " " << hex(each.content) << "\n";
   }
   auto known = read_golden("format-2.txt");

@@ -13,7 +13,9 @@
 
 #include "actors/common/entry_line.hpp"
 #include "actors/durable/admin/queries.hpp"
+#include "actors/durable/release_watcher.hpp"
 #include "actors/durable/rows.hpp"
+#include "actors/durable/supervision/type_suspensions.hpp"
 #include "actors/kv/messages.hpp"
 #include "actors/replicated/map_command.hpp"
 #include "actors/replicated/version_raise.hpp"
@@ -184,14 +186,17 @@ const std::set<std::string> appended_fields{"actor_record.named_effects",
                                             "request_batch.schema",
                                             "request_batch.subscription"};
 
+/// Format 1 lacks the `appended_fields`.
+enum class field_set { format_1, format_2 };
+
 /// Gives each field a value that follows from its name, so that two fields cannot change places unnoticed.
 template <class T>
-void fill(T& value, std::string_view name) {
+void fill(T& value, std::string_view name, field_set fields) {
   auto number = std::accumulate(name.begin(), name.end(), 0u);
   if constexpr (detail::has_fields<T>) {
-    for_each_field(value, [](const char* field, auto& member) {
-      if (!appended_fields.contains(unqualified(name_of_type<T>()) + "." + field))
-        test::fill(member, former_field_name(name_of_type<T>(), field));
+    for_each_field(value, [fields](const char* field, auto& member) {
+      if (fields == field_set::format_2 || !appended_fields.contains(unqualified(name_of_type<T>()) + "." + field))
+        test::fill(member, former_field_name(name_of_type<T>(), field), fields);
     });
   } else if constexpr (std::is_same_v<T, bool>) {
     value = number % 2 == 0;
@@ -202,11 +207,15 @@ void fill(T& value, std::string_view name) {
   } else if constexpr (std::is_same_v<T, hlc_timestamp>) {
     value = {number, 2};
   } else if constexpr (detail::is_instance<T, std::optional>) {
-    test::fill(value.emplace(), name);
+    test::fill(value.emplace(), name, fields);
   } else if constexpr (detail::is_instance<T, std::vector>) {
-    test::fill(value.emplace_back(), name);
+    test::fill(value.emplace_back(), name, fields);
+  } else if constexpr (detail::is_instance<T, std::set>) {
+    value.emplace(name);
   } else if constexpr (detail::is_instance<T, std::map>) {
-    test::fill(value[std::string{name}], name);
+    typename T::key_type key;
+    test::fill(key, name, fields);
+    test::fill(value[key], name, fields);
   } else {
     value = T(number);
   }
@@ -225,10 +234,15 @@ template <class T>
 void add_filled(named_samples& all) {
   auto add = [&]<class Content>(Content content) {
     if constexpr (!std::is_same_v<Content, std::monostate>) { // a retired alternative
-      test::fill(content, "content");
       auto name = former_type_name(name_of_type<Content>());
-      all[name + (all.contains(name) && std::is_same_v<T, durable::store_query> ? "_query" : "")] =
-        sample_of_fields(T{content});
+      if (all.contains(name) && std::is_same_v<T, durable::store_query>)
+        name += "_query";
+      auto complete = content;
+      test::fill(content, "content", field_set::format_1);
+      test::fill(complete, "content", field_set::format_2);
+      all[name] = sample_of_fields(T{content});
+      if (auto extended = sample_of_fields(T{complete}); extended.content != all[name].content)
+        all[name + "_filled_2"] = extended;
     }
   };
   if constexpr (detail::is_instance<T, std::variant>)
@@ -303,8 +317,8 @@ named_samples samples_of_services() {
                         call_outcome, detail::table_head, host_task, request_batch_result, continuation, change_list,
                         push_result, store_query, receipt_check, bundle_result, cleanup_entry, inspection_query,
                         list_response, count_response, actor_summary, actor_details, repair_result, kv::wire::command,
-                        kv::wire::receipt, kv::wire::read_query, kv::wire::list_response, kv::lease_info,
-                        guarded_value>();
+                        kv::wire::receipt, kv::wire::read_query, kv::wire::list_response, kv::lease_info, guarded_value,
+                        envelope, partition_time, catalog, type_suspensions, metadata_copy>();
 }
 
 named_samples samples_of_small_formats() {
