@@ -1,6 +1,7 @@
-/// Starts nodes with the data that release 0.9.0 has written: the key-value store, its backup, and durable actors.
+/// Starts nodes with the data that release 0.10.0 can leave behind. A failure means that users could not upgrade.
 ///
-/// A failure means that users could not upgrade, so the archives never change. `KOMMANDER_UPDATE=1` writes only missing ones.
+/// The archives that end in -2 are from 0.10.0, and those in -1 from 0.9.0. An upgrade converts no log entry, row or table
+/// file, so a cluster on 0.10.0 can still have all of these. Open work of durable actors is in stored_actors_test.cpp.
 #define CAF_SUITE stored_data
 
 #include "kommander/kommander.hpp"
@@ -9,38 +10,13 @@
 
 #include <atomic>
 #include <chrono>
-#include <cstdlib>
-#include <filesystem>
 #include <fstream>
 
-#include "tests/process/kv/shell.hpp"
+#include "tests/process/upgrade/archives.hpp"
 
 using namespace process_test;
 
 namespace {
-
-std::string archive_of(const std::string& name) {
-  return KOMMANDER_SOURCE_DIR "/tests/process/upgrade/golden/" + name + "-1.tar.xz";
-}
-
-bool must_write(const std::string& name) {
-  return std::getenv("KOMMANDER_UPDATE") != nullptr && !std::filesystem::exists(archive_of(name));
-}
-
-/// `mode`: "-cJf" packs the directory, and "-xf" unpacks into it.
-void run_tar(const std::string& mode, const std::string& name, const std::string& directory) {
-  temporary_directory scratch;
-  std::filesystem::create_directories(directory);
-  auto done = run_program(scratch, {"/bin/tar", mode, archive_of(name), "--no-same-owner", "-C", directory, "."});
-  CAF_CHECK_EQUAL(done.output, "");
-  CAF_REQUIRE(done.end == ending{});
-}
-
-/// The node then applies its whole log again.
-void empty_the_store(const std::string& data_dir) {
-  CAF_REQUIRE(std::filesystem::remove_all(data_dir + "/store") > 1u);
-  std::filesystem::create_directory(data_dir + "/store");
-}
 
 // -- the key-value store ---------------------------------------------------------------------------------------------------
 
@@ -53,8 +29,8 @@ void start_and_await(cluster& server) {
 /// `name`: of the archive. "rocksdb" has its log on RocksDB, and "keys" in segment files.
 cluster_options server_for(const std::string& name) {
   auto options = store_servers(1, 2);
-  if (name == "rocksdb")
-    options.wal_adapter = name;
+  if (name.starts_with("rocksdb"))
+    options.wal_adapter = "rocksdb";
   return options;
 }
 
@@ -69,9 +45,9 @@ void write_keys(const std::string& name) {
     kommanderctl put users/eve Eve --ttl 1h
     kommanderctl backup create backup)");
   CAF_REQUIRE(server.terminate(0) == ending{});
-  run_tar("-cJf", name, server.data_dir(0));
-  if (must_write("backup"))
-    run_tar("-cJf", "backup", server.scratch() / "backup");
+  pack_archive(name, server.data_dir(0));
+  if (must_write("backup-2"))
+    pack_archive("backup-2", server.scratch() / "backup");
 }
 
 void check_keys(cluster& server) {
@@ -81,7 +57,7 @@ void check_keys(cluster& server) {
   CAF_CHECK_EQUAL(run_script(server, "kommanderctl put order third >/dev/null; kommanderctl get order"), "third");
 }
 
-// -- durable actors, as the archive has them ---------------------------------------------------------------------------------
+// -- durable actors, as release 0.9.0 wrote them ------------------------------------------------------------------------------
 
 struct pay_in {
   std::string receipt;
@@ -144,19 +120,18 @@ struct jar {
 KOMMANDER_FIELDS(jar)
 KOMMANDER_DURABLE(jar, count_cents)
 
-/// Node with the durable actors in a directory. Without `delivers`, its effects fail and stay open.
+/// The archived logs belong to this name.
+constexpr auto purse_node_name = "vm";
+
+/// Node with the durable actors in a directory.
 struct purse_node {
-  purse_node(const std::string& directory, bool delivers, bool adopts = false) {
+  explicit purse_node(const std::string& directory) {
     auto settings = kommander::raft_config::quick();
+    settings.node_name = purse_node_name;
     settings.data_dir = directory;
     kommander::durable_options options;
-    options.adopt_schema = adopts;
     options.key_retention = std::chrono::years{10}; // the maximum
-    options.on_effect<letter>([this, delivers](const letter& news, const kommander::effect_info&) {
-      if (!delivers)
-        throw std::runtime_error{"the post office is closed"};
-      in_letters += news.cents;
-    });
+    options.on_effect<letter>([this](const letter& news, const kommander::effect_info&) { in_letters += news.cents; });
     auto started = kommander::spawn_durable<purse>(system, settings, options);
     if (!started)
       CAF_FAIL(started.error().message);
@@ -180,27 +155,16 @@ struct purse_node {
   std::optional<kommander::durable_node> purses;
 };
 
-/// Stops the node before its timer is due.
-void write_purses() {
-  temporary_directory scratch;
-  {
-    purse_node node{scratch / "data", false};
-    CAF_REQUIRE(node.ask("ann", pay_in{"wage", 500}, kommander::idempotency_key{"wage"}) == 500);
-    CAF_REQUIRE(kommander::call(node.purses->actor<purse>("ann"), pay_out{"bob", 30}).ok());
-    CAF_REQUIRE(node.ask("ann", count_cents{}) == 470);
-  }
-  run_tar("-cJf", "actors", scratch / "data");
-}
-
 } // namespace
 
-CAF_TEST(a server continues with the keys of release 0 9 from its store and from its log) {
-  for (const std::string name : {"keys", "rocksdb"}) {
+CAF_TEST(a server continues with stored keys from its store and from its log) {
+  for (const std::string name : {"keys-2", "rocksdb-2"})
     if (must_write(name))
       write_keys(name);
+  for (const std::string name : {"keys-1", "rocksdb-1", "keys-2", "rocksdb-2"}) {
     for (bool keeps_store : {true, false}) {
       cluster server{server_for(name)};
-      run_tar("-xf", name, server.data_dir(0));
+      unpack_archive(name, server.data_dir(0));
       if (!keeps_store)
         empty_the_store(server.data_dir(0));
       check_keys(server);
@@ -208,49 +172,52 @@ CAF_TEST(a server continues with the keys of release 0 9 from its store and from
   }
 }
 
-CAF_TEST(a backup of release 0 9 becomes a cluster) {
-  cluster server{store_servers(1, 2)};
-  run_tar("-xf", "backup", server.scratch() / "backup");
-  run_script(server, "kommanderctl backup check backup && kommanderctl backup restore backup n1@"
-                       + to_string(server.raft_address(0)) + " --data-dir " + server.data_dir(0));
-  check_keys(server);
+// A restore copies the exports into the log, so a node on 0.10.0 can still have those of backup-1.
+CAF_TEST(a stored backup becomes a cluster) {
+  for (const std::string name : {"backup-1", "backup-2"}) {
+    cluster server{store_servers(1, 2)};
+    unpack_archive(name, server.scratch() / "backup");
+    run_script(server, "kommanderctl backup check backup && kommanderctl backup restore backup n1@"
+                         + to_string(server.raft_address(0)) + " --data-dir " + server.data_dir(0));
+    check_keys(server);
+  }
 }
 
-CAF_TEST(durable actors of release 0 9 keep their tables and keys and messages and timers and effects) {
-  if (must_write("actors"))
-    write_purses();
+// adopted-2 is actors-1 after a run of 0.10.0 with `adopt_schema`, in which no handler or effect has returned.
+CAF_TEST(durable actors that release 0 10 has adopted keep their old rows) {
   for (bool keeps_store : {true, false}) {
     temporary_directory scratch;
-    run_tar("-xf", "actors", scratch / "data");
+    unpack_archive("adopted-2", scratch / "data");
     if (!keeps_store)
       empty_the_store(scratch / "data");
-    if (keeps_store) {
-      purse_node waiting{scratch / "data", true};
-      CAF_CHECK(eventually([&] {
-        auto problems = kommander::call(waiting.purses->node(), kommander::get_status{})->application.problems;
-        return std::ranges::any_of(problems,
-                                   [](const auto& x) { return x.remedy.find("--adopt-schema") != x.remedy.npos; });
-      }));
-      CAF_CHECK(waiting.in_letters == 0);
-    }
-    purse_node node{scratch / "data", true, true};
+    purse_node node{scratch / "data"};
     CAF_CHECK(eventually([&] { return node.ask("ann", find_receipt{"interest"}) == 1; }));
     CAF_CHECK(eventually([&] { return node.ask("bob", count_cents{}) == 30; }));
     CAF_CHECK(eventually([&] { return node.in_letters == 30; }));
     CAF_CHECK(node.ask("ann", find_receipt{"wage"}) == 500);
-    if (std::chrono::system_clock::now()
-        < std::chrono::sys_days{std::chrono::year{2036} / 12 / 1}) // the key's retention
-      CAF_CHECK(node.ask("ann", pay_in{"wage", 500}, kommander::idempotency_key{"wage"}) == 500);
+    CAF_CHECK(node.ask("ann", pay_in{"wage", 500}, kommander::idempotency_key{"wage"}) == 500);
     CAF_CHECK(node.ask("ann", count_cents{}) == 471);
   }
 }
 
+CAF_TEST(durable actors that release 0 10 has not adopted are not served) {
+  temporary_directory scratch;
+  unpack_archive("actors-1", scratch / "data");
+  purse_node node{scratch / "data"};
+  CAF_CHECK(eventually([&] {
+    auto problems = kommander::call(node.purses->node(), kommander::get_status{})->application.problems;
+    return std::ranges::any_of(problems, [](const auto& x) { return contains(x.remedy, "--adopt-schema"); });
+  }));
+  CAF_CHECK(node.in_letters == 0);
+}
+
 CAF_TEST(a conflict fails the start or without a copy of the schema stops the node) {
   temporary_directory scratch;
-  CAF_CHECK(purse_node(scratch / "data", true).ask("ann", count_cents{}) == 0);
+  CAF_CHECK(purse_node(scratch / "data").ask("ann", count_cents{}) == 0);
   kommander::application_config config;
   caf::actor_system system{config};
   auto settings = kommander::raft_config::quick();
+  settings.node_name = purse_node_name;
   settings.data_dir = scratch / "data";
   auto is_conflict = [](const auto& result) {
     return !result && result.error().code == kommander::status::schema_conflict;

@@ -1,0 +1,369 @@
+/// Starts nodes with the durable actors that release 0.10.0 has left with every kind of open work.
+#define CAF_SUITE stored_data
+
+#include "kommander/kommander.hpp"
+
+#include <caf/test/unit_test.hpp>
+#include <spdlog/fmt/fmt.h>
+
+#include <map>
+#include <mutex>
+
+#include "tests/process/upgrade/archives.hpp"
+#include "tests/process/upgrade/clerk.hpp"
+
+using namespace process_test;
+
+namespace {
+
+using archived::clerk;
+
+/// The outside world of the effects. In the writer, an effect's text says how it behaves.
+class post_office {
+public:
+  std::string deliver(const std::string& text, const kommander::effect_info& info) {
+    {
+      std::lock_guard guard{mutex_};
+      ids_[text] = info.id;
+      attempts_[info.actor.name] += text + ";";
+    }
+    if (text == "settled")
+      may_settle.wait(false);
+    else if (text == "running" || text == "cancelled")
+      archived::stay_open();
+    else if (text == "hopeless" || archived::is_writing)
+      throw std::runtime_error{"the post office is closed"};
+    return "shipped " + text;
+  }
+
+  /// Returns the effect ids by text.
+  std::map<std::string, std::string> ids() {
+    std::lock_guard guard{mutex_};
+    return ids_;
+  }
+
+  std::string attempts_of(const std::string& actor) {
+    std::lock_guard guard{mutex_};
+    return attempts_[actor];
+  }
+
+  std::atomic<bool> may_settle = !archived::is_writing;
+
+private:
+  std::mutex mutex_;
+  std::map<std::string, std::string> ids_, attempts_;
+};
+
+kommander::durable_options clerk_options(const std::shared_ptr<post_office>& office) {
+  using kommander::effect_info;
+  constexpr std::chrono::milliseconds backoff{200};
+  kommander::durable_options options;
+  options.keep_history<clerk>();
+  options.on_effect<archived::parcel>(
+    [office](const archived::parcel& x, const effect_info& info) { return office->deliver(x.text, info); },
+    {.backoff = backoff, .backoff_max = backoff});
+  options.on_effect<archived::telegram>(
+    [office](const archived::telegram& x, const effect_info& info) { office->deliver(x.text, info); },
+    {.backoff = backoff, .backoff_max = backoff, .ordered = true});
+  return options;
+}
+
+template <class Result>
+auto required(Result result) {
+  if (!result)
+    CAF_FAIL(result.error().message);
+  return std::move(*result);
+}
+
+/// Runs no handler and changes no row before `serve`, so that a test can see what is open.
+struct clerk_node {
+  explicit clerk_node(const std::string& directory) {
+    settings.node_name = "n1";
+    settings.data_dir = directory;
+    settings.initial_partitions = 4;
+    settings.host = own_address();
+    settings.client_port = next_port();
+    settings.http_port = next_port();
+    opened = required(kommander::detail::open_durable(system, kommander::detail::describe_all<clerk>(),
+                                                      clerk_options(office), {.directory = directory + "/store"}));
+    auto parts = required(kommander::default_parts(settings));
+    opened->complete(parts);
+    raft = required(kommander::spawn_raft(system, settings, std::move(parts), opened->machine()));
+    clerks.emplace(raft, timeout);
+  }
+
+  ~clerk_node() {
+    CAF_CHECK(kommander::call(raft, kommander::stop{}).ok());
+    archived::is_writing = false;
+    archived::is_writing.notify_all();
+  }
+
+  void serve() {
+    required(opened->serve(raft));
+  }
+
+  template <class Message>
+  auto call(const std::string& name, const Message& message, std::optional<kommander::idempotency_key> key = {}) {
+    return kommander::call(clerks->actor<clerk>(name, std::move(key)), message);
+  }
+
+  template <class Request>
+  auto inspect(const Request& request) {
+    return required(kommander::call(clerks->inspector(), request));
+  }
+
+  void run(const std::string& name, const archived::task& order) {
+    required(call(name, order));
+  }
+
+  void repair(const std::string& name, kommander::repair_kind kind) {
+    inspect(kommander::repair_actor{{"clerk", name}, kind});
+  }
+
+  std::vector<kommander::actor_item> items(const std::string& name, const std::string& section) {
+    return inspect(kommander::show_actor{{"clerk", name}, section}).sections.at(0).items;
+  }
+
+  std::string journal(const std::string& name) {
+    return required(call(name, archived::get_journal{}));
+  }
+
+  std::string open_work() {
+    auto counts = inspect(kommander::count_actors{}).types.at(0);
+    return fmt::format("{} messages, {} timers, {} effects, {} dead, {} suspended", counts.outbox, counts.timers,
+                       counts.effects, counts.dead_letters, counts.suspended);
+  }
+
+  void await_open_work(const std::string& expected) {
+    if (!eventually([&] { return open_work() == expected; }))
+      CAF_FAIL("expected " << expected << ", got " << open_work());
+  }
+
+  std::shared_ptr<post_office> office = std::make_shared<post_office>();
+  kommander::raft_config settings = kommander::raft_config::quick();
+  kommander::application_config config;
+  caf::actor_system system{config};
+  std::unique_ptr<kommander::detail::durable_parts> opened;
+  kommander::raft_actor raft;
+  std::optional<kommander::durable_client> clerks;
+};
+
+constexpr auto archived_work = "15 messages, 4 timers, 8 effects, 1 dead, 2 suspended";
+
+const kommander::idempotency_key note_key{"note"}, rejection_key{"rejection"}, review_key{"review"};
+
+// -- writing the archives ---------------------------------------------------------------------------------------------
+
+void write_keys_and_workflows(clerk_node& node) {
+  required(node.call("keeper", archived::note{"once"}, note_key));
+  CAF_REQUIRE(!node.call("keeper", archived::note{"unwelcome"}, rejection_key));
+  node.run("keeper", {"file", "Ann", "a"});
+  auto impatient = node.clerks->with_wait(std::chrono::milliseconds{0});
+  auto awaited = kommander::call(impatient.actor<clerk>("workflow", review_key), archived::review{});
+  CAF_REQUIRE(!awaited && awaited.error().code == kommander::status::accepted);
+  node.run("awaits workflow", {"ask for review", "", "judge"});
+  node.run("awaits read", {"ask for verdict", "", "judge"});
+  node.run("unlucky", {"remind", "unwelcome"});
+  node.await_open_work("0 messages, 0 timers, 0 effects, 1 dead, 0 suspended");
+}
+
+void write_effects(clerk_node& node) {
+  for (const std::string text : {"failing", "hopeless", "running", "cancelled", "settled"})
+    node.run(text, {"ship", text});
+  for (const std::string text : {"first", "second", "third"})
+    node.run("ordered", {"wire", text});
+  CAF_REQUIRE(eventually([&] { return node.office->ids().size() == 6; })); // two wait for their predecessor
+  for (const auto& [text, id] : node.office->ids())
+    node.run("effect ids", {"file", id, text});
+  node.run("cancelled", {"cancel", "cancelled"});
+  node.repair("settled", kommander::repair_kind::suspend);
+  node.office->may_settle = true;
+  node.office->may_settle.notify_all();
+  CAF_REQUIRE(eventually([&] { return node.items("settled", "effects").at(0).status == "ended"; }));
+}
+
+void write_timers(clerk_node& node) {
+  node.run("patient", {"remind in 1000 years", "distant"});
+  node.run("stuck timer", {"remind", "due"});
+  node.run("stuck periodic", {"tick"});
+  node.run("stuck successor", {"file", "gone", "a"});
+  node.run("stuck successor", {"destroy"});
+  node.run("stuck successor", {"remind", "due"});
+}
+
+void write_messages(clerk_node& node) {
+  node.repair("suspended", kommander::repair_kind::suspend);
+  for (const std::string text : {"one", "two"})
+    for (const std::string receiver : {"suspended", "stuck 1", "stuck 2", "stuck 3", "stuck 4"})
+      node.run("sender", {"send", text, receiver});
+  auto traced = node.clerks->with_trace("00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01");
+  required(kommander::call(traced.actor<clerk>("asker"), archived::task{"ask", "question", "stuck callee"}));
+  node.run("stuck asker", {"ask", "question", "callee"});
+  node.run("stuck rejected asker", {"ask", "unwelcome", "callee"});
+  node.run("stuck rejected sender", {"send", "unwelcome", "callee"});
+  CAF_REQUIRE(
+    eventually([&] { return !node.journal("callee").empty() && node.items("callee", "outbox").size() == 3; }));
+  CAF_REQUIRE(eventually([&] { return node.inspect(kommander::count_actors{}).types.at(0).waiting_messages > 0; }));
+  node.await_open_work("14 messages, 4 timers, 8 effects, 1 dead, 2 suspended");
+}
+
+void write_clerks() {
+  temporary_directory scratch;
+  {
+    archived::is_writing = true;
+    clerk_node node{scratch / "data"};
+    node.serve();
+    write_keys_and_workflows(node);
+    write_effects(node);
+    write_timers(node);
+    write_messages(node);
+    // The node must stop before it commits the acknowledgement. If it is too slow, the count below fails: try again.
+    node.run("sender", {"send", "one", "unacknowledged"});
+    CAF_REQUIRE(eventually([&] { return node.journal("unacknowledged") == "old one"; }));
+  }
+  std::filesystem::copy(scratch / "data", scratch / "copy", std::filesystem::copy_options::recursive);
+  clerk_node idle{scratch / "copy"};
+  CAF_REQUIRE_EQUAL(idle.open_work(), archived_work);
+  CAF_REQUIRE(eventually([&] { // kommanderctl takes the address from the roster
+    auto roster = required(kommander::call(idle.raft, kommander::get_membership{})).roster;
+    return !roster.members.empty() && roster.members.front().client.port == idle.settings.client_port;
+  }));
+  run_to_success({ctl_path(), "--node", fmt::format("{}:{}", idle.settings.host, idle.settings.client_port), "backup",
+                  "create", scratch / "backup"});
+  pack_archive("actors-2", scratch / "data");
+  pack_archive("actors-backup-2", scratch / "backup");
+}
+
+// -- reading them -----------------------------------------------------------------------------------------------------
+
+/// Checks the work that waits for a caller or an operator, and lets it continue.
+void release_waiting_work(clerk_node& node) {
+  CAF_CHECK_EQUAL(node.items("judge", "waiting_asks").size(), 2u);
+  CAF_CHECK_EQUAL(node.items("awaits workflow", "asks").size(), 1u);
+  CAF_CHECK_EQUAL(node.items("awaits read", "asks").size(), 1u);
+  node.run("judge", {"decide", "granted"});
+
+  auto impatient = node.clerks->with_wait(std::chrono::milliseconds{0});
+  auto awaited = kommander::call(impatient.actor<clerk>("workflow", review_key), archived::review{});
+  CAF_CHECK(!awaited && awaited.error().code == kommander::status::accepted);
+  node.run("workflow", {"decide", "approved"});
+  CAF_CHECK_EQUAL(required(node.call("workflow", archived::review{}, review_key)), "approved");
+
+  CAF_CHECK(node.items("settled", "effects").at(0).status == "ended");
+  node.repair("settled", kommander::repair_kind::resume);
+  node.repair("suspended", kommander::repair_kind::resume);
+  for (const auto& each :
+       node.inspect(kommander::list_problems{.kind = kommander::problem_kind::waiting_message}).problems)
+    std::ignore = kommander::call(node.clerks->inspector(), kommander::retry_problem{each.id}); // only skips a backoff
+  node.run("hopeless", {"cancel", "hopeless"});
+  CAF_CHECK(node.items("patient", "timers").at(0).name == "distant");
+  node.run("patient", {"cancel", "distant"});
+
+  auto dead = node.items("unlucky", "dead_letters").at(0);
+  CAF_CHECK(contains(dead.error, "not now"));
+  node.inspect(kommander::retry_problem{dead.problem});
+}
+
+void check_keys_and_tables(clerk_node& node) {
+  CAF_CHECK_EQUAL(node.items("keeper", "history").size(), 3u);
+  CAF_CHECK_EQUAL(required(node.call("keeper", archived::note{"once"}, note_key)), "noted once");
+  auto conflict = node.call("keeper", archived::note{"other"}, note_key);
+  CAF_CHECK(!conflict && conflict.error().code == kommander::status::key_conflict);
+  auto rejected = node.call("keeper", archived::note{"unwelcome"}, rejection_key);
+  CAF_CHECK(!rejected && rejected.error().code == kommander::status::rejected);
+  CAF_CHECK_EQUAL(required(node.call("keeper", archived::get_file{"a"})), "Ann");
+  CAF_CHECK_EQUAL(required(node.call("stuck successor", archived::get_file{"a"})), "");
+}
+
+void check_effects(clerk_node& node) {
+  CAF_CHECK_EQUAL(node.office->attempts_of("failing"), "failing;");
+  CAF_CHECK_EQUAL(node.office->attempts_of("running"), "running;");
+  CAF_CHECK_EQUAL(node.office->attempts_of("ordered"), "first;second;third;");
+  CAF_CHECK_EQUAL(node.office->attempts_of("cancelled"), "");
+  CAF_CHECK_EQUAL(node.office->attempts_of("settled"), "");
+  for (const std::string text : {"failing", "running", "first"})
+    CAF_CHECK(node.office->ids().at(text) == required(node.call("effect ids", archived::get_file{text})));
+}
+
+/// An entry without "old" was still open in the archive, apart from the two "new" ones.
+void check_journals(clerk_node& node) {
+  const std::map<std::string, std::string> journals{
+    // messages
+    {"stuck 1", "one, two, new"},
+    {"stuck 2", "one, two"},
+    {"stuck 3", "one, two"},
+    {"stuck 4", "one, two"},
+    {"suspended", "one, two"},
+    {"unacknowledged", "old one, new"},
+    {"stuck rejected sender", "rejected: not now"},
+    // an ask on its way, and outcomes on their way back
+    {"stuck callee", "question"},
+    {"asker", "noted question"},
+    {"callee", "old question"},
+    {"stuck asker", "noted question"},
+    {"stuck rejected asker", "rejected: not now"},
+    // workflows and keys
+    {"judge", "old review"},
+    {"awaits workflow", "granted"},
+    {"awaits read", "granted"},
+    {"workflow", "old review"},
+    {"keeper", "old once"},
+    // timers, and the dead letter of one
+    {"stuck timer", "due"},
+    {"stuck successor", "due"},
+    {"stuck periodic", "tick, tick"},
+    {"patient", ""},
+    {"unlucky", "unwelcome"},
+    // effects
+    {"failing", "shipped failing"},
+    {"running", "shipped running"},
+    {"settled", "shipped settled"},
+    {"cancelled", "unknown: cancelled"},
+    {"hopeless", "unknown: hopeless"},
+  };
+  for (const auto& [name, expected] : journals)
+    CAF_CHECK_EQUAL(name + ": " + node.journal(name), name + ": " + expected);
+}
+
+void finish_open_work(const std::string& directory) {
+  clerk_node node{directory};
+  CAF_CHECK_EQUAL(node.open_work(), archived_work);
+  node.serve();
+  // Most work must continue by itself, before any request touches its actor.
+  node.await_open_work("2 messages, 1 timers, 2 effects, 1 dead, 2 suspended");
+  release_waiting_work(node);
+  for (const std::string receiver : {"stuck 1", "unacknowledged"})
+    node.run("sender", {"send", "new", receiver});
+  node.await_open_work("0 messages, 0 timers, 0 effects, 0 dead, 0 suspended");
+  check_keys_and_tables(node);
+  check_effects(node);
+  check_journals(node);
+  CAF_CHECK(node.items("judge", "waiting_asks").empty());
+  for (const std::string name : {"asker", "stuck asker", "stuck rejected asker", "awaits workflow", "awaits read"})
+    CAF_CHECK(node.items(name, "asks").empty());
+}
+
+} // namespace
+
+CAF_TEST(open work of release 0 10 completes exactly once from the store) {
+  if (must_write("actors-2"))
+    write_clerks();
+  temporary_directory scratch;
+  unpack_archive("actors-2", scratch / "data");
+  finish_open_work(scratch / "data");
+}
+
+CAF_TEST(open work of release 0 10 completes exactly once from the log) {
+  temporary_directory scratch;
+  unpack_archive("actors-2", scratch / "data");
+  empty_the_store(scratch / "data");
+  finish_open_work(scratch / "data");
+}
+
+CAF_TEST(open work of release 0 10 completes exactly once from a backup) {
+  temporary_directory scratch;
+  unpack_archive("actors-backup-2", scratch / "backup");
+  run_to_success({ctl_path(), "backup", "restore", scratch / "backup",
+                  fmt::format("n1@{}:{}", own_address(), next_port()), "--data-dir", scratch / "data"});
+  finish_open_work(scratch / "data");
+}
