@@ -1,12 +1,12 @@
 #!/bin/sh
-# Tests the upgrade from release 0.9.0 with that release's own programs: see previous_release_test.cpp.
+# Tests the upgrade from release 0.10.0 with that release's own programs: see previous_release_test.cpp.
 #
 #   sh tests/process/upgrade/from_previous.sh              builds them from the git history, in build/previous
 #   sh tests/process/upgrade/from_previous.sh DIRECTORY    takes them from this directory
 set -eu
 root=$(cd "$(dirname "$0")/../../.." && pwd)
 . "$root/cmake/prepare.sh"
-commit=9f7f0d31
+commit=389a85a0
 programs="kommander-server kommanderctl bank stalled-bank"
 
 build_previous() (

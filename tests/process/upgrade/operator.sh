@@ -38,9 +38,8 @@ await_progress() {
 init_secure_cluster() {
   old init trial n1@$1 n2@$1 n3@$1
   admin=trial/clients/admin
-  sed 's/^authorities/ca-file/' $admin/kommanderctl.conf >$admin/new.conf
   ln -sf $admin/kommanderctl.conf old.conf
-  ln -sf $admin/new.conf new.conf
+  ln -sf $admin/kommanderctl.conf new.conf
   printf 'cacert trial/authority.pem\noauth2-bearer %s\n' "$(cat $admin/token)" >curl.conf
 }
 
@@ -78,7 +77,7 @@ watch() {
 
 # -- the bank ------------------------------------------------------------------------------------------------------------
 
-send() { http /v1/actors/account/$1 -d "$2" ${3:+-H "Idempotency-Key: $3"} | jq -c '.answer // .response // .'; }
+send() { http /v1/actors/account/$1 -d "$2" ${3:+-H "Idempotency-Key: $3"} | jq -c '.response // .'; }
 has_funds() { prints "{\"available\":$2,\"reserved\":${3:-0}}" send $1/get_funds; }
 open_work() { http /v1/actors | jq -r '.types[0] | "\(.outbox) messages, \(.timers) timers, \(.effects) effects, \(.dead_letters) dead"'; }
 deposit_once() { node=$((RANDOM % 3)) prints $1 send saver/deposit '{"cents": 1}' $1; }

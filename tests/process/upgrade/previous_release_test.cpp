@@ -1,5 +1,5 @@
-/// Follows "Upgrading from 0.9.0" in the handbook, with the programs of that release. CTest does not run this suite:
-/// from_previous.sh does. The shell functions are in operator.sh.
+/// Follows "Upgrade to the next release" in the handbook, with the programs of release 0.10.0. CTest does not run this
+/// suite: from_previous.sh does. The shell functions are in operator.sh.
 #define CAF_SUITE previous_release
 
 #include "kommander/kommander.hpp"
@@ -10,6 +10,7 @@
 #include <cstdlib>
 #include <filesystem>
 
+#include "kommander/detail/formats.hpp"
 #include "tests/process/kv/shell.hpp"
 
 using namespace process_test;
@@ -77,7 +78,7 @@ struct deployment : cluster {
   }
 
   [[nodiscard]] std::vector<std::string> line_of(std::size_t node, const std::string& path,
-                                                 const std::string& option) const {
+                                                 const std::string& option = "") const {
     auto line = is_secure() ? std::vector{path, "--config=" + config_of(node)} : command_line(node);
     line.front() = path;
     if (!option.empty())
@@ -85,14 +86,13 @@ struct deployment : cluster {
     return line;
   }
 
-  void launch(std::size_t node, const std::string& path, const std::string& option = "") {
-    process(node) = child{{line_of(node, path, option), scratch() / name_of(node) + "/output"}};
+  void launch(std::size_t node, const std::string& path) {
+    process(node) = child{{line_of(node, path), scratch() / name_of(node) + "/output"}};
   }
 
-  /// Only the first node gets the option.
-  void launch_all(const std::string& path, const std::string& option = "") {
+  void launch_all(const std::string& path) {
     for (std::size_t i = 0; i < size(); ++i)
-      launch(i, path, i == 0 ? option : "");
+      launch(i, path);
     await_ready();
   }
 
@@ -111,28 +111,48 @@ struct deployment : cluster {
   }
 
   void check_rejected(std::size_t node, const std::string& path, const std::string& reason) const {
-    auto attempt = run_program(scratch(), line_of(node, path, ""));
+    auto attempt = run_program(scratch(), line_of(node, path));
     CAF_MESSAGE(attempt.output);
     CAF_CHECK(attempt.end && attempt.end->code != 0 && attempt.says(reason));
   }
 
   /// Turns the backup of `source` into this cluster's only node, and lets two more join.
-  void restore(const deployment& source, const std::string& option = "") {
+  void restore(const deployment& source) {
     run("find '" + source.scratch().path()
         + "' -mindepth 1 -maxdepth 1 -regex '.*/[a-z]*' -exec cp -r -t . {} +\n"
           "new backup check backup; new backup restore backup n1@"
         + to_string(raft_address(0)) + " --data-dir " + data_dir(0));
-    launch_all(program(0), option);
+    launch_all(program(0));
     start(add_node());
     start(add_node());
     await_ready();
   }
 };
 
-constexpr auto too_late = "the log has format 2";
+constexpr int previous_format = 2;
 
-void use_setting(const deployment& store, std::size_t node, const std::string& name) {
-  store.run("sed -i -E 's/^(authorities|ca-file)/" + name + "/' " + store.config_of(node));
+/// Only a new format ends the option of rolling back.
+bool has_new_format() {
+  return kommander::format_max() > previous_format;
+}
+
+void await_format(const deployment& nodes, int format) {
+  nodes.run("await has_format " + std::to_string(format));
+}
+
+/// Restarts a node of a completely upgraded cluster, and tries the previous release on it in between.
+void try_late_rollback(deployment& nodes, std::size_t node, const std::string& name) {
+  await_format(nodes, kommander::format_max());
+  nodes.stop(node);
+  if (has_new_format()) {
+    nodes.check_rejected(node, old_program(name), "the log has format " + std::to_string(kommander::format_max()));
+  } else {
+    nodes.launch(node, old_program(name));
+    nodes.await_ready();
+    nodes.stop(node);
+  }
+  nodes.launch(node, new_program(name));
+  nodes.await_ready();
 }
 
 /// One step of a rolling restart. The node then leads, so that each release replicates to the other.
@@ -141,8 +161,6 @@ void change_release(deployment& store, std::size_t node, bool upgrades) {
   auto path = (upgrades ? new_program : old_program)("kommander-server");
   store.run("await old member can-stop --wait " + name + "; await old member drain " + name);
   store.stop(node);
-  store.check_rejected(node, path, "ca-file");
-  use_setting(store, node, upgrades ? "ca-file" : "authorities");
   CAF_CHECK(run_program(store.scratch(), store.line_of(node, path, "--check")).end == ending{});
   store.launch(node, path);
   store.await_ready();
@@ -164,22 +182,21 @@ CAF_TEST(a secure store upgrades node by node under load and can roll back until
   store.run("await test -e locked; await_progress old new");
 
   change_release(store, 0, true);
-  store.run("await reports upgrade_in_progress; new partition reseed n3 1 --yes"); // a snapshot from new to old
+  if (has_new_format())
+    store.run("await reports upgrade_in_progress");
+  store.run("new partition reseed n3 1 --yes"); // a snapshot from new to old
   change_release(store, 1, true);
   change_release(store, 0, false);
-  store.run("has_format 1; new partition reseed n2 1 --yes"); // and from old to new
+  await_format(store, previous_format);
+  store.run("new partition reseed n2 1 --yes"); // and from old to new
   change_release(store, 0, true);
   change_release(store, 2, true);
-  store.run("await has_format 2; new partition split 1; await_progress old new; touch stop; rm locked");
+  await_format(store, kommander::format_max());
+  store.run("new partition split 1; await_progress old new; touch stop; rm locked");
   for (auto* each : {&old_load, &new_load, &lock})
     store.await_success(*each);
 
-  store.stop(2);
-  use_setting(store, 2, "authorities");
-  store.check_rejected(2, old_program("kommander-server"), too_late);
-  use_setting(store, 2, "ca-file");
-  store.launch(2, server_path());
-  store.await_ready();
+  try_late_rollback(store, 2, "kommander-server");
 
   auto resumed = store.background("watch new resumed.events --position $(head -n 1 old.events | jq -er .position)");
   store.run(
@@ -193,9 +210,13 @@ CAF_TEST(a store keeps its keys and leases through a full stop and in a backup) 
   store.run("fill_store; old check; old backup create backup; old put leased/short x --ttl 15s");
   store.stop_all();
   store.launch_all(server_path());
-  store.run("await has_format 2; check_store; await prints '' new list leased/");
+  await_format(store, kommander::format_max());
+  store.run("check_store; await prints '' new list leased/");
   store.launch(store.add_node(), old_program("kommander-server"));
-  store.run("await grep format n4/output; new status --json | prints 3 jq '.members | length'");
+  if (has_new_format())
+    store.run("await grep format n4/output; new status --json | prints 3 jq '.members | length'");
+  else
+    store.await_ready();
   store.kill(3);
   store.stop_all();
 
@@ -210,16 +231,12 @@ CAF_TEST(a bank finishes its open messages and timers and effects after a full s
   bank.run("send_orders; check_orders_are_open; old check; old backup create backup; check_orders_are_open");
   bank.stop_all();
   bank.launch_all(new_program("bank"));
-  bank.run("await reports --adopt-schema; prints 0 count_effects mail '.*'");
-  bank.stop(0);
-  bank.check_rejected(0, old_program("bank"), too_late);
-  bank.launch(0, new_program("bank"), "--adopt-schema");
-  bank.await_ready();
   bank.run("check_orders_are_done; new backup create second; new backup check second");
+  try_late_rollback(bank, 0, "bank");
   bank.stop_all();
 
   deployment restored{new_program("bank"), 1};
-  restored.restore(bank, "--adopt-schema");
+  restored.restore(bank);
   restored.run("check_orders_are_done");
 }
 
@@ -238,17 +255,18 @@ CAF_TEST(a bank keeps each cent of its old clients through an abandoned upgrade 
 
   for (std::size_t node : {0u, 1u}) {
     bank.stop(node);
-    bank.launch(node, new_program("bank"), "--adopt-schema");
+    bank.launch(node, new_program("bank"));
     bank.await_ready();
   }
-  bank.run("for p in 0 1; do await new partition transfer $p n1; done; await reports 'Durable actors are paused'");
+  bank.run("for p in 0 1; do await new partition transfer $p n1; done");
+  await_progress();
   bank.stop_all();
   bank.launch_all(old_program("bank"));
   await_progress();
 
-  for (auto node : bank.running()) // interrupts messages at any step of the old protocol
+  for (auto node : bank.running()) // interrupts messages at any step of their delivery
     bank.kill(node);
-  bank.launch_all(new_program("bank"), "--adopt-schema");
+  bank.launch_all(new_program("bank"));
   await_progress();
 
   bank.run("touch stop");

@@ -1,5 +1,5 @@
 /// A bank that accepts work but finishes none, so that a test knows exactly what is open when it stops. from_previous.sh
-/// compiles it in the tree of release 0.9.0.
+/// compiles it in the tree of release 0.10.0.
 #include "examples/durable/bank.hpp"
 
 #include <kommander/kommander.hpp>
@@ -13,32 +13,39 @@ namespace bank = example::bank;
 
 namespace stalled {
 
-// The inherited handlers send these with their fields, so the messages and timers wait for a release that knows them.
-struct credit {};
-KOMMANDER_FIELDS(credit)
-struct expire {};
-KOMMANDER_FIELDS(expire)
+namespace detail = kommander::detail;
 
-struct account : bank::account {
-  using bank::account::on;
-  void on(const credit&) {}
-  void on(const expire&) {}
-};
-KOMMANDER_FIELDS(account, balance, reservations)
-KOMMANDER_DURABLE(account, bank::deposit, bank::transfer, bank::reserve, bank::get_funds, credit, expire)
+struct no_fields {};
+KOMMANDER_FIELDS(no_fields)
+
+/// Fails like a release that lacks the message's fields, so the message waits for one that knows them.
+kommander::bytes stall(detail::durable_object&, const kommander::bytes& payload, const detail::call_outcome&,
+                       detail::invocation& in) {
+  detail::unpack<no_fields>(payload, in);
+  return {};
+}
+
+/// Returns the real bank's types, and so its schema, with handlers that leave credits and timers open.
+std::vector<detail::durable_type> stalled_types() {
+  auto types = detail::describe_all<bank::account>();
+  for (auto& handler : types.front().handlers)
+    if (handler.message == "credit" || handler.message == "expire")
+      handler.run = stall;
+  return types;
+}
 
 sigset_t stop_signals;
 
 void run(caf::actor_system& system, const kommander::application_config& config) {
   kommander::durable_options options;
-  options.offer_http<account, bank::deposit, bank::transfer, bank::reserve, bank::get_funds>();
+  options.offer_http<bank::account, bank::deposit, bank::transfer, bank::reserve, bank::get_funds>();
   options.on_effect<bank::mail>([](const bank::mail&, const kommander::effect_info& info) {
     std::cout << "attempt " + info.id + " to " + info.actor.name + ":\n" << std::flush;
     while (info.actor.name == "hanging")
       pause();
     throw std::runtime_error{"the mail server is down"};
   });
-  auto node = kommander::spawn_durable<account>(system, config.raft, options).value();
+  auto node = detail::spawn_durable(system, config.raft, stalled_types(), options).value();
   auto signal = 0;
   sigwait(&stop_signals, &signal);
   std::_Exit(kommander::call(node.node(), kommander::stop{}) ? EXIT_SUCCESS : EXIT_FAILURE); // cannot join the effect
