@@ -89,9 +89,6 @@ void erasure_driver::poll(const std::shared_ptr<run>& current) {
     request = {random_nonzero(), map->version};
   current->next_poll = node_.now() + erasure_poll_interval;
   auto& round = current->round = erasure_reply(status::success);
-  for (const auto& member : map->roster.members)
-    if (member.format < 2 && map->format < 2)
-      merge_reply(round, node_.links->short_name(member.id), status::errored, "its release cannot erase; upgrade it");
   for (const auto& operation : map->operations)
     if (!request.rewrites_files && !is_over(operation.phase))
       merge_reply(round, "operation " + to_string(operation.id), status::pending, "it is still changing partitions");

@@ -1,5 +1,7 @@
 #include "actors/node/node_identity.hpp"
 
+#include <spdlog/fmt/fmt.h>
+
 #include <algorithm>
 #include <string_view>
 #include <utility>
@@ -57,6 +59,11 @@ std::string node_identity::check_peer(const peer_identity& peer, const endpoint&
       if (is_same_node(member.id, peer.node) && member.role != member_role::leaving && member.address != address)
         return "its name is already in use by a member at " + to_string(member.address)
                + ": give it another name, or remove that member first";
+  // The map's format is not enough: a new cluster has format 1 until all of its members have started.
+  if (peer.format < peer_format_min)
+    return fmt::format("it has an older release, which reads formats up to {}, but a peer must read format {}: "
+                       "upgrade all members to Kommander 0.10 first",
+                       peer.format, peer_format_min);
   static const partition_map no_map;
   if (auto reason = outdated_node_error(peer.format, peer.machine_version, map != nullptr ? *map : no_map);
       !reason.empty())

@@ -381,8 +381,6 @@ void show_actor_state(const options& opts) {
     api.request("reading the actor", "GET", path + (opts.lines != 0 ? "?limit=" + std::to_string(opts.lines) : ""));
   const auto actor = view_json::parse(text);
   std::cout << escaped_json(opts.json ? text : actor.at("state").dump(2) + "\n");
-  if (!actor.contains("sections")) // a node of release 0.9.0
-    return;
   if (!opts.json)
     print_sections(actor);
   if (std::cout.flush(); actor.at("state_error") != "") // a script must not take the null for an absent state

@@ -410,10 +410,9 @@ std::optional<comparison> compare(partition_id id, const std::string& leader, co
   std::string missing;
   for (const auto& [node, response, is_ahead] : all) {
     auto digest = nlohmann::json::parse(response.content, nullptr, false);
-    if (response.ok() && digest.is_object())
-      digests.push_back(
-        {node, digest.value("library", ""), digest.value("bytes", ""), digest.value("records", "0"),
-         digest["size"].is_number_unsigned() ? std::optional{digest["size"].get<std::uint64_t>()} : std::nullopt});
+    if (response.ok() && digest.is_object() && digest["size"].is_number_unsigned())
+      digests.push_back({node, digest.value("library", ""), digest.value("bytes", ""), digest.value("records", "0"),
+                         digest["size"].get<std::uint64_t>()});
     else if (is_ahead)
       return std::nullopt;
     else

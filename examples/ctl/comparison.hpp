@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -13,10 +12,10 @@ namespace ctl {
 /// Response of `GET /v1/partitions/<id>/digest`.
 struct state_digests {
   std::string node;
-  std::string library;                   ///< Digest of the replicated state.
-  std::string bytes;                     ///< Digest of the state machine's export.
-  std::string records;                   ///< Sum of the digests that the state machine reported, or "0" if none.
-  std::optional<std::uint64_t> size = 0; ///< Export size in bytes. Unset if the node runs release 0.9.0.
+  std::string library;    ///< Digest of the replicated state.
+  std::string bytes;      ///< Digest of the state machine's export.
+  std::string records;    ///< Sum of the digests that the state machine reported, or "0" if none.
+  std::uint64_t size = 0; ///< Export size in bytes.
 };
 
 enum class digest_match { same, different, unknown };
@@ -52,14 +51,11 @@ inline std::string majority_caveat(const std::vector<std::string>& largest, cons
                                    std::size_t missing) {
   if (2 * largest.size() <= all.size() + missing)
     return "No state has a majority";
-  for (const auto& each : all)
-    if (!each.size)
-      return each.node + " runs a release that does not verify its exports";
   auto common = std::ranges::find(all, largest.front(), &state_digests::node)->size;
   for (const auto& each : all)
     if (each.size > common && std::ranges::count(largest, each.node) == 0)
-      return each.node + " has more data than the majority (" + std::to_string(*each.size) + " bytes against "
-             + std::to_string(*common) + "), and may be the only intact replica";
+      return each.node + " has more data than the majority (" + std::to_string(each.size) + " bytes against "
+             + std::to_string(common) + "), and may be the only intact replica";
   return {};
 }
 

@@ -141,10 +141,6 @@ void reseed_replica(const options& opts) {
 
 void erase_deleted_data(const options& opts) {
   session cluster{opts.connection};
-  if (cluster.read(get_partition_map{}).format < 2) // an older node would just close the connection
-    for (const auto& member : cluster.read(get_membership{}).roster.members)
-      if (member.format < 2)
-        throw rejection(member.name + " runs a release that cannot erase; upgrade it");
   confirm(opts, "All members rewrite their logs and stores, and watches lose their history. Continue?");
   auto response = ask_with_progress(cluster, cluster.any_node(), erase_deleted{opts.timeout},
                                     "erasure: waiting for all members; durable actors need about a minute");

@@ -10,6 +10,7 @@
 
 #include "kommander/config.hpp"
 #include "kommander/detail/caf_compat.hpp"
+#include "kommander/detail/formats.hpp"
 #include "kommander/detail/raft_message.hpp"
 #include "kommander/status.hpp"
 #include "kommander/types.hpp"
@@ -97,10 +98,10 @@ struct peer_identity {
   std::vector<std::uint64_t> start_values = {};
   /// For each of those starts, how often the node renewed its start record.
   std::vector<std::uint64_t> renewals = {};
-  std::uint8_t format = 1;           ///< Newest wire and disk format that the node's release can read.
-  known_starts known = {};           ///< Its peers' starts. Links resend the identity when one of them restarts.
-  std::uint32_t machine_version = 1; ///< Version of the node's state machine.
-  std::string machine_name = {};     ///< Its `machine_handle::name`.
+  std::uint8_t format = peer_format_min; ///< Newest wire and disk format that the node's release can read.
+  known_starts known = {};               ///< Its peers' starts. Links resend the identity when one of them restarts.
+  std::uint32_t machine_version = 1;     ///< Version of the node's state machine.
+  std::string machine_name = {};         ///< Its `machine_handle::name`.
 
   friend bool operator==(const peer_identity&, const peer_identity&) = default;
 };

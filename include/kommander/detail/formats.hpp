@@ -9,8 +9,11 @@
 
 namespace kommander {
 
-/// Oldest format that this release reads.
+/// Oldest format that this release reads. It also writes it, for every value that needs no newer one.
 inline constexpr std::uint8_t format_min = 1;
+
+/// Newest format of the previous minor release. A node that cannot read it is too old to connect.
+inline constexpr std::uint8_t peer_format_min = 2;
 
 /// Returns the newest format that this release reads and writes. A function, because tests build the next release.
 std::uint8_t format_max() noexcept;

@@ -139,7 +139,7 @@ CAF_TEST(export order alone does not make replicas differ) {
 }
 
 CAF_TEST(check advises no reseed of a replica that may be the only intact one) {
-  auto advises = [](std::optional<std::uint64_t> common, std::uint64_t other, std::size_t missing) {
+  auto advises = [](std::uint64_t common, std::uint64_t other, std::size_t missing) {
     auto verdict = ctl::compare_digests(
       {{"n1", "l", "a", "1", common}, {"n2", "l", "b", "2", other}, {"n3", "l", "a", "1", common}}, missing);
     CAF_CHECK(verdict.remedies("1", "n1").empty() != verdict.caveat.empty());
@@ -147,7 +147,6 @@ CAF_TEST(check advises no reseed of a replica that may be the only intact one) {
   };
   CAF_CHECK(advises(100, 100, 0) && advises(100, 70, 0));
   CAF_CHECK(!advises(70, 100, 0));
-  CAF_CHECK(!advises(std::nullopt, 100, 0));
   CAF_CHECK(!advises(100, 100, 2));
 }
 

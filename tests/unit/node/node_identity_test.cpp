@@ -47,6 +47,17 @@ bool says(const std::string& objection, const std::string& words) {
 
 } // namespace
 
+CAF_TEST(a node that is two releases behind is rejected even if the cluster has its format) {
+  auto self = first_node();
+  auto map = two_members();
+  auto peer = identity(5);
+  peer.format = map.format = 1;
+  CAF_CHECK(says(self.check_peer(peer, second_address, &map), "upgrade all members to Kommander 0.10 first"));
+  CAF_CHECK(says(self.check_peer(peer, second_address, nullptr), "reads formats up to 1"));
+  peer.format = 2;
+  CAF_CHECK_EQUAL(self.check_peer(peer, second_address, &map), "");
+}
+
 CAF_TEST(a node of another cluster is rejected and told both clusters) {
   auto self = first_node();
   auto foreign_peer = identity(5);
