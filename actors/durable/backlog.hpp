@@ -29,7 +29,6 @@ public:
   std::map<std::pair<due_queue, std::string>, item> oldest;        ///< By queue and by the owner's type.
   std::set<std::pair<durable_id, std::string>> full_effect_queues; ///< By actor and effect type.
   std::vector<incident> suspended;                                 ///< The first few suspended actors.
-  bool awaits_upgrade = false; ///< True while the partition has an older rules version.
 
 private:
   /// Queue, target type and one of 64 hash ranges. A slow type or partition therefore congests no other.

@@ -39,9 +39,6 @@ constexpr std::size_t proposed_write_sets_max = 256, proposed_bytes_max = std::s
 
 constexpr millis time_query_backoff{100};
 
-/// A partition may get its version just after its host has started, which is no reason to report an upgrade.
-constexpr std::uint64_t quiet_version_polls = 20;
-
 /// Timeout of a call to another host, which responds within a second even if its actors are slow.
 constexpr millis call_timeout{3000};
 
@@ -136,10 +133,6 @@ private:
       if (!core_)
         start_core(*log_clock_, time.steady);
       has_rules_ = time.version >= rules_version;
-      if (!has_rules_ && ++version_polls_ >= quiet_version_polls)
-        core_->set_rules_version(time.version);
-      else if (has_rules_ && !is_serving_) // ends the report of an upgrade
-        resources_->counters->set_backlog(worker_.partition, std::make_shared<backlog>());
       if (!has_rules_ || !resources_->app->release->is_open())
         delayed_send(this, time_query_backoff, retry_time_query{});
       flush();
@@ -307,7 +300,6 @@ private:
   std::optional<millis> hand_over_at_;
   bool is_flush_pending_ = false;
   bool has_rules_ = false, is_serving_ = false;
-  std::uint64_t version_polls_ = 0;
   std::map<task_id, caf::typed_response_promise<worker_response>> tasks_;
   task_id last_task_ = 0;
   std::shared_ptr<node_services> services_;

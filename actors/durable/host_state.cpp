@@ -26,7 +26,7 @@ constexpr std::size_t input_overhead_bytes = 1024, waiting_requests_max = 2048;
 constexpr std::size_t actor_due_rows_max = 256, queued_due_rows_max = 32'768, receipt_checks_max = 4096;
 constexpr std::size_t queued_expiry_bytes_max = std::size_t{512} << 10;
 
-/// How long a task waits for its actors. Operators and clients of release 0.9.0 get longer, because they see an error.
+/// How long a task waits for its actors. Operators get longer, because they see an error.
 constexpr millis task_wait{1000};
 
 /// For the metrics of an attempt that ends without a result.
@@ -123,9 +123,7 @@ host_state::~host_state() {
 
 void host_state::set_rules_version(std::uint32_t version) {
   is_enabled_ = version >= rules_version;
-  auto latest = std::make_shared<backlog>();
-  latest->awaits_upgrade = !is_enabled_;
-  io_.context->counters->set_backlog(io_.context->partition, std::move(latest));
+  io_.context->counters->set_backlog(io_.context->partition, std::make_shared<backlog>());
 }
 
 host_output host_state::take_output() {
@@ -211,7 +209,8 @@ std::optional<failure> host_state::check_capacity(actor_ptr actor, const queued_
   if (auto blocker = gate.is_open() ? std::nullopt : gate.blocker())
     return failure{status::no_worker, "the leader serves no durable actors, because " + blocker->message};
   if (!is_enabled_)
-    return upgrade_error();
+    return failure{status::no_worker,
+                   "the partition does not have this release's rules version yet; start and upgrade all members"};
   if (const auto* batch = std::get_if<request_batch>(input.content.get()))
     if (auto error = gate.check(*batch))
       return error;

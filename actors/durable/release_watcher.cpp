@@ -150,13 +150,12 @@ private:
     const auto& stored = values[catalog_key];
     if (is_rejected_ || accepted_version_ == stored.version)
       return;
-    if (map_->format < 2)
-      return wait("a member still runs Kommander 0.9.0, or has not started", "Upgrade and start all members");
     auto predates_schemas = [](const partition_info& each) { return each.initial_machine_version < 2; };
-    if (stored.version == 0 && !release_.adopts && std::ranges::any_of(map_->partitions, predates_schemas))
-      return wait("the data are from Kommander 0.9, and have no schema",
-                  "Make sure that this release has the types that wrote them. Then start one node with --adopt-schema "
-                  "(durable_options::adopt_schema)");
+    if (stored.version == 0 && std::ranges::any_of(map_->partitions, predates_schemas))
+      return wait("the data are from Kommander 0.9 and have no schema, which this release requires",
+                  "Upgrade to Kommander 0.10 first, and start one of its nodes with --adopt-schema");
+    if (map_->format < 2) // a new cluster, which cannot store a schema before it knows each member's format
+      return wait("a member has not started yet", "Start all members");
     auto current = release_.replaces == stored.version && !accepted_version_ ? catalog{} : parse_catalog(stored);
     auto next = current ? accept(*current, release_.own) : current;
     if (!next)
@@ -235,7 +234,7 @@ failure_or<local_release> prepare_release(const std::vector<detail::durable_type
   auto own = schema_of(types, options);
   if (!own)
     return own.error();
-  local_release release{*std::move(own), options.adopt_schema, options.replace_schema, load_copy(directory)};
+  local_release release{*std::move(own), options.replace_schema, load_copy(directory)};
   auto stored = metadata_copy{release.saved}.values[catalog_key];
   if (auto current = parse_catalog(stored); current && stored.version > release.replaces)
     if (auto next = accept(*current, release.own); !next)

@@ -20,7 +20,6 @@ KOMMANDER_FIELDS(metadata_copy, cluster, values)
 
 struct local_release {
   schema own;
-  bool adopts = false;        ///< `durable_options::adopt_schema`.
   std::uint64_t replaces = 0; ///< `durable_options::replace_schema`.
   metadata_copy saved = {};   ///< Empty if the file is missing or damaged.
 };

@@ -31,9 +31,6 @@ inline constexpr const char* host_name = "durable";
 /// Version of the store's rules. Version 1 pulled its messages, so a host serves only once all nodes have this one.
 inline constexpr std::uint32_t rules_version = 2;
 
-/// The error of a request while a member has an older rules version.
-failure upgrade_error();
-
 /// Returns the key hash shared by all of an actor's rows. It covers the type and the full name.
 std::uint32_t hash_of(const durable_id& actor);
 

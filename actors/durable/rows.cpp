@@ -4,11 +4,6 @@
 
 namespace kommander::durable {
 
-failure upgrade_error() {
-  return {status::no_worker,
-          "durable actors are paused, because a member still runs Kommander 0.9.0; upgrade all members"};
-}
-
 std::uint32_t hash_of(const durable_id& actor) {
   return routing_value(encode_id(actor));
 }

@@ -322,7 +322,6 @@ durable_node service::start_durable_types(std::vector<detail::durable_type> type
   run_schema_check([&](const auto& path, auto mode) { return detail::check_schema(types, path, options, mode); });
   if (options.release.empty())
     options.release = version_;
-  options.adopt_schema |= option("adopt-schema") == "true";
   if (!option("replace-schema").empty())
     options.replace_schema = std::stoull(option("replace-schema"));
   install_crash_handler();

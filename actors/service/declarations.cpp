@@ -108,14 +108,12 @@ declared_option application_option(const service_option& x, std::string& to) {
   return {x.name, "", x.help, to, choice_option(x.name, {"true", "false"}, to, "").assign, value_kind::flag};
 }
 
-declared_options schema_options(options& out) {
+declared_options schema_options() {
   auto check_version = [](const std::string& input) {
     auto is_number = input.size() < 20 && input.find_first_not_of("0123456789") == input.npos;
     return is_number ? std::string{} : must_be(input, "the number that the schema conflict names");
   };
-  return {application_option({"adopt-schema", "", "Confirms that data of Kommander 0.9 have this program's types."},
-                             out.texts["adopt-schema"]),
-          {"replace-schema", "VERSION", "Replaces this version of the cluster's schema with this program's, unchecked.",
+  return {{"replace-schema", "VERSION", "Replaces this version of the cluster's schema with this program's, unchecked.",
            "", check_version}};
 }
 
@@ -272,9 +270,9 @@ declared_options declare_all(command_line& line, options& out, const service_def
   add("Discovery of other nodes", discovery_options(line, out));
   for (const auto& x : all)
     out.texts.emplace(x.name, "");
-  out.texts.insert({{"adopt-schema", ""}, {"replace-schema", ""}});
+  out.texts.emplace("replace-schema", "");
   if (!definition.machine || definition.machine->name == "durable")
-    add("Durable actors", schema_options(out));
+    add("Durable actors", schema_options());
   for (const auto& x : definition.options)
     add(application_group, {application_option(x, out.texts[x.name])});
   std::ranges::stable_partition(all, std::not_fn(is_advanced));

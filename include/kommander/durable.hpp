@@ -603,8 +603,6 @@ struct durable_options {
   std::size_t suspension_threshold = 3;
   /// Name of this release in the status. Default: `service_definition::version`, or else a hash of the schema.
   std::string release = {};
-  /// Confirms that data of Kommander 0.9, which have no schema, were written with this release's types.
-  bool adopt_schema = false;
   /// If the cluster's schema has this version, replaces it unchecked (include/reference/durable-releases.md).
   std::uint64_t replace_schema = 0;
   /// Actor types ("coupon"), messages ("account.close") and effects ("mail") that this release drops on purpose.

@@ -307,8 +307,7 @@ actor_item describe_problem(const application& app, const key_rows& rows, const 
   return item;
 }
 
-failure_or<actor_details> read_actor_view(const application& app, const key_rows& rows, const show_actor& request,
-                                          bool needs_state) {
+failure_or<actor_details> read_actor_view(const application& app, const key_rows& rows, const show_actor& request) {
   const auto& actor = request.actor;
   const auto* type = app.find(actor.type);
   if (type == nullptr)
@@ -322,7 +321,7 @@ failure_or<actor_details> read_actor_view(const application& app, const key_rows
   auto record = decoded ? *decoded : actor_record{};
   auto has = [&](row_kind kind) { return first_row(rows, {name_of(kind, actor)}).has_value(); };
   if (decoded && !record.state && !has(row_kind::suspension) && request.section != "messages"
-      && (needs_state || std::ranges::none_of(kinds_without_state, has)))
+      && std::ranges::none_of(kinds_without_state, has))
     return failure{status::not_found,
                    describe_actor(actor) + " does not exist: no message has changed it, or it was destroyed"};
 
@@ -330,7 +329,7 @@ failure_or<actor_details> read_actor_view(const application& app, const key_rows
   auto tables = decoded ? read_state(*type, record, found) : decoded.error();
   if (!tables) {
     found.state_error = "the leader cannot show the state of " + describe_actor(actor) + ": " + tables.error().message;
-    if (needs_state || request.section.starts_with("table:"))
+    if (request.section.starts_with("table:"))
       return failure{tables.error().code, found.state_error};
     tables = std::vector<stored_table>{};
   }
@@ -356,7 +355,7 @@ failure_or<actor_details> read_actor_view(const application& app, const key_rows
   if (found.sections.empty())
     return invalid_argument("the section \"" + request.section.substr(0, 64) + "\" is unknown: use one of messages, "
                             + join_with(sources, ", ", &section_source::name));
-  if (!needs_state && encode(found).size() + 64 > response_bytes_max) {
+  if (encode(found).size() + 64 > response_bytes_max) {
     found.state_error = "the state's JSON has " + std::to_string(found.state.size())
                         + " bytes, but a response has at most " + std::to_string(response_bytes_max)
                         + ": move large containers into a table";

@@ -190,8 +190,8 @@ private:
       if (!found)
         return finish(found.error());
       query_types(0, end, [finish, counts = (*found)->counts()](failure_or<types_response> types) mutable {
-        if (!types) // release 0.9.0 knows neither this query nor suspensions
-          return types.error().code == status::unknown_fields ? finish(counts) : finish(types.error());
+        if (!types)
+          return finish(types.error());
         for (auto& each : counts.types)
           each.suspended_handlers = (*types)[each.type];
         finish(counts);

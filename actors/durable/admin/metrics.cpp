@@ -186,11 +186,7 @@ application_report build_report(const application& app, const host_metrics::snap
                                 std::chrono::steady_clock::time_point now) {
   application_report report{{empty_metric_table()}};
   add_supervision(*app.supervision, report);
-  if (std::ranges::any_of(live.backlogs, [](const auto& each) { return each.second->awaits_upgrade; }))
-    report.problems.push_back({"Durable actors are paused",
-                               "A member still runs Kommander 0.9.0, which delivers messages differently.",
-                               "Upgrade all remaining members, and remove any that are permanently down."});
-  else if (auto waiting = app.release->problem())
+  if (auto waiting = app.release->problem())
     report.problems.push_back(*std::move(waiting));
   if (live.newer_states > 0)
     report.problems.push_back(

@@ -66,19 +66,11 @@ struct inspection_reader {
     return encode(found);
   }
 
-  failure_or<bytes> operator()(const actor_query& request) const {
-    auto found = details_of({request.actor, "suspensions"}, true);
-    if (!found)
-      return found.error();
-    return encode(actor_summary{found->state, found->state_bytes, found->outbox, found->timers});
+  failure_or<bytes> operator()(const actor_query&) const {
+    return invalid_argument("the query is from Kommander 0.9, but this node needs 0.10 or later; upgrade the client");
   }
 
   failure_or<bytes> operator()(const show_actor& request) const {
-    auto found = details_of(request, false);
-    return found ? failure_or<bytes>{encode(*found)} : found.error();
-  }
-
-  failure_or<actor_details> details_of(const show_actor& request, bool needs_state) const {
     const auto& actor = request.actor;
     if (!context.keys || !context.keys->contains(hash_of(actor)))
       return wrong_partition_error();
@@ -86,7 +78,8 @@ struct inspection_reader {
       return *error;
     if (auto blocker = app.release->blocker())
       return failure{status::no_worker, "the leader shows no state, because " + blocker->message};
-    return read_actor_view(app, rows.of(request_key::of_hash(hash_of(actor))), request, needs_state);
+    auto found = read_actor_view(app, rows.of(request_key::of_hash(hash_of(actor))), request);
+    return found ? failure_or<bytes>{encode(*found)} : found.error();
   }
 
   failure_or<bytes> operator()(const list_query& request) const {

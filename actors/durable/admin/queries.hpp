@@ -12,12 +12,6 @@
 
 namespace kommander {
 
-/// The part of `actor_details` that a client of release 0.9.0 can decode.
-struct actor_summary {
-  std::string state;
-  std::uint64_t state_bytes = 0, outbox = 0, timers = 0;
-};
-KOMMANDER_FIELDS(actor_summary, state, state_bytes, outbox, timers)
 KOMMANDER_FIELDS(show_actor, actor, section, after, limit)
 KOMMANDER_FIELDS(actor_output, kind, message, peer)
 KOMMANDER_FIELDS(actor_item, name, key, peer, message, content, content_error, status, error, attempts, time, due,
@@ -70,7 +64,7 @@ struct list_response {
 };
 KOMMANDER_FIELDS(list_response, last_hash, rows, rest, is_full, types)
 
-/// Sent by release 0.9.0. The response is an `actor_summary`.
+/// Retired. It keeps its number in `inspection_query`, and its sender is told to upgrade.
 struct actor_query {
   durable_id actor;
 };
@@ -97,9 +91,8 @@ using types_response = std::map<std::string, std::map<std::string, std::string>>
 
 using inspection_query = std::variant<list_query, actor_query, count_query, show_actor, types_query>;
 
-/// Serves `show_actor`. With `needs_state`, an absent or unreadable state is an error, as a client of 0.9.0 expects.
-failure_or<actor_details> read_actor_view(const application& app, const key_rows& rows, const show_actor& request,
-                                          bool needs_state);
+/// Serves `show_actor`.
+failure_or<actor_details> read_actor_view(const application& app, const key_rows& rows, const show_actor& request);
 
 /// Describes a listed row. Adds the size of any other row that it reads to `scanned`.
 actor_item describe_problem(const application& app, const key_rows& rows, const row& stored, std::size_t& scanned);

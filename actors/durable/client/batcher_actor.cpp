@@ -223,7 +223,9 @@ private:
       return;
     }
     if (!response && response.error().code == status::rejected) // only a host that cannot read bundles rejects one
-      response = upgrade_error();
+      response =
+        failure{status::no_worker,
+                "the leader runs Kommander 0.9, but this client needs 0.10 or later; upgrade the nodes to 0.10 first"};
     bundler_.on_response(sent, response,
                          [this, at = now()](const batch_attempt& attempt, const failure_or<bytes>& item) {
                            attempt.id != 0 ? core_.on_response(attempt.actor, attempt.id, item, at)

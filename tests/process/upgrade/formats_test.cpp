@@ -291,6 +291,7 @@ CAF_TEST(all messages and records are those of format 1 or extend them) {
   // Only hosts of rules version 1 exchanged these, and none was ever stored.
   for (std::string retired : {"acknowledgement", "due_rows", "hint", "pull", "pulled"})
     released.erase("kommander::durable::" + retired);
+  released.erase("kommander::actor_details"); // the response to the retired `actor_query`
   auto present = samples(system);
   if (cafx::major_version > 0) // the generations do not talk to each other, and encode an absent value differently
     for (const auto& [name, content] : read_golden("format-1-caf1.txt"))

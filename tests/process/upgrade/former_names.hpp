@@ -14,7 +14,6 @@ inline std::string unqualified(const std::string& type) {
 /// Takes and returns a qualified name.
 inline std::string former_type_name(std::string type) {
   static const std::map<std::string, std::string> renamed{
-    {"kommander::actor_summary", "actor_details"},
     {"kommander::actor_details", "versioned_actor_details"},
     {"kommander::metric_column", "figure_column"},
     {"kommander::metric_row", "figure_row"},

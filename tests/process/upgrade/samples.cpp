@@ -316,7 +316,7 @@ named_samples samples_of_services() {
                         timer_row, effect_row, dead_letter, garbage_row, ask_row, history_entry, waiting_ask,
                         call_outcome, detail::table_head, host_task, request_batch_result, continuation, change_list,
                         push_result, store_query, receipt_check, bundle_result, cleanup_entry, inspection_query,
-                        list_response, count_response, actor_summary, actor_details, repair_result, kv::wire::command,
+                        list_response, count_response, actor_details, repair_result, kv::wire::command,
                         kv::wire::receipt, kv::wire::read_query, kv::wire::list_response, kv::lease_info, guarded_value,
                         envelope, partition_time, catalog, type_suspensions, metadata_copy>();
 }

@@ -206,7 +206,8 @@ CAF_TEST(durable actors that release 0 10 has not adopted are not served) {
   purse_node node{scratch / "data"};
   CAF_CHECK(eventually([&] {
     auto problems = kommander::call(node.purses->node(), kommander::get_status{})->application.problems;
-    return std::ranges::any_of(problems, [](const auto& x) { return contains(x.remedy, "--adopt-schema"); });
+    return std::ranges::any_of(problems,
+                               [](const auto& x) { return contains(x.remedy, "Upgrade to Kommander 0.10 first"); });
   }));
   CAF_CHECK(node.in_letters == 0);
 }

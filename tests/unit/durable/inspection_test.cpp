@@ -364,7 +364,7 @@ CAF_TEST(a damaged row costs only its own item) {
     }
   };
   durable::application app{detail::describe_all<probe>()};
-  auto shown = must(durable::read_actor_view(app, damaged_rows{}, {{"probe", "a"}}, false));
+  auto shown = must(durable::read_actor_view(app, damaged_rows{}, {{"probe", "a"}}));
   CAF_CHECK(shown.state == "null" && !shown.state_error.empty());
   for (const auto& each : shown.sections)
     CAF_CHECK(each.name == "history" || mentions(each.items.at(0).error, "cannot read"));
@@ -607,7 +607,8 @@ CAF_TEST(a suspended actor is shown and counted and listed even without a state)
                         encode(durable::store_query{encode(durable::inspection_query{durable::actor_query{ann}})}),
                       .key = request_key::of_hash(x.key_hash_of(ann))};
   auto response = must(decode<durable::actor_response>(must(x.call(1, of_old_client)).response));
-  CAF_CHECK_EQUAL(must(decode<actor_summary>(response.payload)).state, shown.state);
+  CAF_CHECK(response.code == status::invalid_argument);
+  CAF_CHECK(mentions(std::string{response.payload.view()}, "upgrade the client"));
 }
 
 CAF_TEST(all leaders know the suspension of a type once it is acknowledged) {
