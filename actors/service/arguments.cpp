@@ -78,7 +78,7 @@ std::string option_name_of(const std::string& argument, bool has_value) {
 std::string without_wrong_group(const std::string& name) {
   const std::vector<std::string> groups{"kommander", "security"};
   auto rest = name == "security.mode" ? "auth-mode" : name.substr(name.rfind('.') + 1);
-  auto is_setting = find_setting(rest) != nullptr || rest.starts_with("authorities");
+  auto is_setting = find_setting(rest) != nullptr;
   return is_setting && !similar_name(name.substr(0, name.find('.')), groups).empty() ? rest : name;
 }
 
@@ -177,10 +177,6 @@ void translate(option_values& values) {
 } // namespace
 
 std::string no_such_option(const std::string& name, const declared_options& all, const std::string& dashes) {
-  if (name == "authorities" || name == "authorities-file") // its names in release 0.9
-    return "has been renamed: use " + dashes + "ca-file";
-  if (name == "machine" || name == "apply-log" || name == "digest-file")
-    return "no longer exists, because each program serves one state machine: remove it";
   if (name == "node-auth-header")
     return "has no meaning here, because nodes do not authenticate with HTTP headers: remove it";
   std::vector<std::string> names;

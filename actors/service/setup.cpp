@@ -98,7 +98,6 @@ struct option_group final : cafx::start_hook {
   std::list<target> targets; ///< A list, because CAF keeps pointers to them.
   server::declared_options declared;
   server::option_values values;
-  cafx::option renamed;    ///< Target of the former name of `ca-file`.
   std::string first_error; ///< First error. Empty: none.
   std::string help;        ///< Text before CAF's own help.
 
@@ -109,11 +108,6 @@ struct option_group final : cafx::start_hook {
     if (raft == nullptr)
       return;
     declared = server::declare_settings(*raft);
-    auto hint = server::no_such_option("authorities", declared, "--kommander.");
-    renamed = {"value", [this, hint](const caf::config_value&) { reject("--kommander.authorities " + hint); },
-               [](const std::string& text) { return caf::config_value{text}; }};
-    for (const auto* name : {"authorities", "authorities-file", "authorities_file"})
-      options.add(cafx::make_option(group_name, name, hint, renamed));
     declare({nullptr, file_option}, "path", "File with settings, one per line: name = value. Options override it.");
     for (const auto& setting : all_settings())
       declare({&setting, setting.option()}, setting.accepted(), std::string{setting.text});

@@ -60,10 +60,6 @@ std::string bash_completion(const CLI::App& app);
 
 // -- configuration.cpp ------------------------------------------------------------------------------------------------
 
-/// Returns the end of the error message for an option's name in release 0.9, or an empty string for any other name.
-/// `prefix` precedes the new name.
-std::string renamed_option_error(std::string_view name, const std::string& prefix = {});
-
 /// Fills `out.connection`. The command line and environment variables take precedence over the configuration file.
 /// Throws `command_exit`.
 void configure_connection(command_line& cli);

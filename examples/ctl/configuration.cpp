@@ -61,8 +61,6 @@ void apply_config_file(CLI::App& app, const std::string& path) {
   // A token determines the caller's identity, so the file's token must not override a command-line certificate.
   auto has_own_certificate = app.count("--certificate") > 0;
   for (const auto& each : lines) {
-    if (auto renamed = renamed_option_error(each.name); !renamed.empty())
-      throw wrong_usage(each.rejection(renamed).message);
     if (std::ranges::count(names, each.name) == 0) {
       auto suggestion = similar_name(each.name, names);
       throw wrong_usage(
@@ -102,17 +100,6 @@ void choose_security(security_config& security) {
 }
 
 } // namespace
-
-std::string renamed_option_error(std::string_view name, const std::string& prefix) {
-  static const std::map<std::string_view, const char*> renamed{
-    {"authorities", "ca-file"},
-    {"add-authority", "add-ca"},
-    {"remove-old-authorities", "remove-old-cas"},
-    {"authority-password-file", "ca-password-file"},
-    {"right", "permission"},
-  };
-  return renamed.contains(name) ? "has been renamed: use " + prefix + renamed.at(name) : "";
-}
 
 void configure_connection(command_line& cli) {
   auto& connection = cli.out.connection;

@@ -185,8 +185,6 @@ private:
   [[noreturn]] void report_unknown_option(const std::string& word, const std::string& name) const {
     auto reason = command_path(*command_) + " has no option " + name;
     auto bare = name.substr(std::min(name.find_first_not_of('-'), name.size()));
-    if (auto renamed = renamed_option_error(bare, "--"); !renamed.empty())
-      usage_error(name + " " + renamed);
     for (const auto* argument : arguments_of(*command_))
       if (CLI::detail::to_lower(argument->get_name(true)) == bare)
         usage_error(reason + ". Give " + argument->get_name(true) + " as an argument");

@@ -221,7 +221,6 @@ CAF_TEST(a node does not start with an invalid setting in the file) {
     {"heartbeat-intervall=100ms", "heartbeat-intervall is not an option; the closest match is heartbeat-interval"},
     {"detached-wal-actors=true", "detached-wal-actors is not an option. --help lists"},
     {"config=other.conf", "config is only allowed on the command line"},
-    {"authorities=a.pem", "authorities has been renamed: use ca-file"},
     {"node_name=b", "node-name is also set in line 1"}};
   for (const auto& [line, complaint] : all) {
     auto said = rejection_of("node-name = a\n" + line, "--kommander.config");
@@ -371,10 +370,4 @@ CAF_TEST(the help lists the usual settings) {
   // CAF 1.x then lists all options of the application by itself.
   CAF_CHECK(help.find("inflight-messages-max")
             > (cafx::major_version > 0 ? help.find("--long-help explains") : help.size()));
-}
-
-CAF_TEST(a renamed option gets an error with its new name) {
-  app_config config;
-  CAF_REQUIRE(!parse(config, {"--kommander.authorities=a.pem"}));
-  CAF_CHECK(config.raft.config_error.ends_with("has been renamed: use --kommander.ca-file"));
 }

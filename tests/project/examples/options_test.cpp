@@ -269,16 +269,6 @@ CAF_TEST(each state machine rejects the options of the other) {
   rejected({"--store-memory-bytes", "256"}, {"--store-memory-bytes", "8MiB"});
 }
 
-CAF_TEST(an option of release 0 9 gets an error with its new name) {
-  for (const std::string name : {"authorities", "authorities-file"}) {
-    rejected({"--" + name, "f"}, {name + " has been renamed: use --ca-file"});
-    options_file file{name + " = authority.pem\n"};
-    rejected({"--config", file.path()}, {":1: " + name + " has been renamed: use ca-file"});
-  }
-  for (const auto* option : {"--machine", "--apply-log", "--digest-file"})
-    rejected({option, "x"}, {option, "no longer exists"});
-}
-
 CAF_TEST(options may have the prefix kommander and other prefixes are left to CAF) {
   auto x =
     accepted({"--kommander.node-name=n1", "--kommander.check", "--scheduler.max-threads", "3", "--config-file=f"});

@@ -68,12 +68,11 @@ struct installation {
 CAF_TEST(the exit status distinguishes invalid options from a failed start) {
   for (const auto* name : programs) {
     CAF_CHECK(installation(name, "heartbeat-interval = fast").exits("", 2, "node.conf:4: heartbeat-interval"));
-    CAF_CHECK(installation(name, "authorities = a.pem").exits("--check", 2, "use ca-file"));
+    CAF_CHECK(installation(name, "authorities = a.pem").exits("--check", 2, "authorities is not an option"));
     installation x{name};
     CAF_CHECK(x.exits("--komander.auth-mode=mutual-tls", 2, "komander.auth-mode"));
     CAF_CHECK(x.exits("--komander.node-name=a", 2, "--node-name"));
     CAF_CHECK(x.exits("--security.ca-file=a", 2, "--ca-file"));
-    CAF_CHECK(x.exits("--security.authorities_file=a", 2, "use --ca-file"));
     CAF_CHECK(x.exits("--check --log-file /no/such/file", 1, "/no/such/file"));
     CAF_CHECK(x.exits("--data-dir /dev/null/data --log-file '" + x.dir / "node.log'", 1, "/dev/null/data"));
     CAF_CHECK(x.writes("node.log", "/dev/null/data"));
@@ -160,13 +159,8 @@ CAF_TEST(a start and a check reject a data directory that is locked or incomplet
   }
 }
 
-CAF_TEST(kommanderctl names the successor of a renamed option or variable) {
-  temporary_directory dir;
-  std::ofstream{dir / "old.conf"} << "authorities = authority.pem\n";
+CAF_TEST(kommanderctl does not ignore the former variable for the CA file) {
   const std::string ctl = "'" PROGRAMS "/kommanderctl' ";
-  CAF_CHECK(run_shell(ctl + "--authorities a status").says("renamed: use --ca-file"));
-  CAF_CHECK(run_shell(ctl + "credential add d n --right read").says("renamed: use --permission"));
-  CAF_CHECK(run_shell(ctl + "status --config '" + dir / "old.conf'").says("renamed: use ca-file"));
   CAF_CHECK(run_shell("KOMMANDER_AUTHORITIES=a " + ctl + "status").says("renamed: use KOMMANDER_CA_FILE"));
 }
 
