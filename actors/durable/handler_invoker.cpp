@@ -43,7 +43,8 @@ actor_response failure_response(status code, std::string reason) {
   return {code, bytes{truncate_reason(std::move(reason))}};
 }
 
-/// Data of Kommander 0.9 are adopted unchecked, so only their name hashes can reveal a moved field.
+/// Release 0.10 adopted the states of 0.9 unchecked. Until such a state is saved again, only its name hashes can reveal a
+/// moved field.
 std::optional<failure> check_field_order(const detail::shape& state, const std::string& stored) {
   if (stored.empty() || *state.renames != 0) // after a rename, another field may have the name
     return std::nullopt;

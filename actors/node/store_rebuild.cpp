@@ -37,7 +37,7 @@ struct store_rebuild::survey {
       // A store that still applies entries is often ahead of the others.
       if (was_stopped ? theirs.applied >= mine->applied : theirs.applied + 1 >= mine->first)
         found[theirs.partition] = theirs.state_bytes;
-      // Release 0.9.0 could send incomplete snapshots from the very files that are now found damaged.
+      // A replica may still stem from an unverified snapshot of release 0.9.0, read from the files now found damaged.
       auto bytes_min = theirs.applied == mine->applied ? mine->state_bytes
                        : was_stopped                   ? 0
                                                        : mine->state_bytes / 100 * 99;

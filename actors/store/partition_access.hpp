@@ -7,7 +7,7 @@
 namespace kommander::row_storage {
 
 /// Each deadline is in one of this many indexes, so that a backlog in one does not delay the others. `entry_rows::put`
-/// and `serve_deadlines` use queue 0, which is the only one that release 0.9.0 can read.
+/// and `serve_deadlines` use queue 0.
 inline constexpr std::uint8_t deadline_queues = 8;
 
 /// The dynamic type of the rows that `store_rules::apply` gets.

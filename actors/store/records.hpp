@@ -137,14 +137,13 @@ struct export_totals {
 std::uint64_t pack_header(std::string& to, const export_header& header);
 std::uint64_t pack_row(std::string& to, std::string_view row_key, const std::optional<row_body>& body);
 
-/// Appends the totals and a header. Returns the header's share of the digest, which it also adds to the totals. Release
-/// 0.9.0 reads the totals as a header too, but uses only the last one.
+/// Appends the totals and a header. Returns the header's share of the digest, which it also adds to the totals.
 std::uint64_t pack_totals(std::string& to, export_totals totals, const export_header& header);
 
 /// A reader's running totals for an export.
 struct export_tally {
   export_totals counted;
-  std::optional<export_totals> declared; ///< The latest declared totals. Unset in exports from release 0.9.0.
+  std::optional<export_totals> declared; ///< The latest ones. Unset in exports that 0.9.0 has left in a log.
 
   /// Describes how a complete export differs from its declared totals. Unset if it matches or has none.
   [[nodiscard]] std::optional<std::string> mismatch() const;

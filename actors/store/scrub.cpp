@@ -17,7 +17,7 @@ namespace {
 struct live_file {
   std::string name;
   std::uint64_t bytes = 0;
-  std::string checksum; ///< Empty in files written by release 0.9.0.
+  std::string checksum; ///< Empty in files of release 0.9.0, which last until RocksDB compacts them.
 };
 
 /// Returns the table and blob files by number, newest first.

@@ -259,7 +259,7 @@ struct node_status {
   /// Up to 64 stalled tasks, oldest first. Only the leader of partition 0 reports them.
   std::vector<stalled_work> stalled = {};
   std::vector<quiesced_replica> quiesced = {}; ///< Sorted by partition. Only filled with `get_status::brief`.
-  std::string version = {};                    ///< Library version, for example "0.9.0".
+  std::string version = {};                    ///< Library version, for example "0.10.0".
   std::uint64_t descriptors = 0;               ///< Open file descriptors of the process.
   std::uint64_t descriptors_max = 0;           ///< File descriptor limit, or 0 if unknown.
   std::int64_t certificate_seconds = 0;        ///< Total validity of the node's certificate, or 0 if it has none.
@@ -298,7 +298,7 @@ struct node_status {
   std::uint64_t store_rebuilds = 0; ///< Number of rebuilds that have finished since the store was opened.
   /// Client resources that are nearly exhausted or throttled a client in the last 30 s, each with its top consumer.
   std::vector<reported_problem> client_limits = {};
-  /// The node's wall clock in milliseconds since 1970. 0 if unknown, as in virtual time or with release 0.9.0.
+  /// The node's wall clock in milliseconds since 1970. 0 if unknown, as in virtual time or in format 1.
   std::uint64_t wall_clock = 0;
 };
 

@@ -114,7 +114,7 @@ std::string credentials_digest_of(const std::map<std::string, credential, std::l
         text += ' ' + word;
       text += '\n';
     }
-    // Without patterns, the digest matches that of release 0.9.0, whose nodes compare it during an upgrade.
+    // Nodes of different releases compare this digest, so its input must not change.
     for (const auto& pattern : std::set<std::string>{x.actors.begin(), x.actors.end()})
       text += " actor=" + pattern + '\n';
   }

@@ -1,4 +1,4 @@
-# Node 2 ignores disconnects, as release 0.9.0 does. Node 3 keeps asking, and wins after the minimum election timeout.
+# Node 2 ignores disconnects. Node 3 keeps asking, and wins after the minimum election timeout.
 
 > silently nodes 1 2 3
 > silently time_out 1

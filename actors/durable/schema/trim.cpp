@@ -118,8 +118,9 @@ std::uint64_t payload_digest(const std::string& type, bytes payload) {
   return hash64(encode(detail::packed{type, std::move(payload)}).view());
 }
 
-/// Kommander 0.9 hashed all fields that the sender's structs had. So this tries each combination of field counts that
-/// drops only unused fields, beginning with the counts of this release.
+/// A key lasts up to ten years, so an upgraded cluster can still have those of Kommander 0.9, which hashed all fields that
+/// the sender's structs had. This tries each combination of field counts that drops only unused fields, beginning with
+/// the counts of this release.
 bool matches_untrimmed(const shape& type, const detail::packed& message, std::uint64_t digest) {
   auto full = with_all_fields(type, message.payload.view());
   field_counts used, counts;

@@ -553,7 +553,7 @@ CAF_TEST(a hot key causes few splits and none if it is huge) {
   x.disks[2] = 11 * mib;
   CAF_CHECK(x.is_blocked_by("busy, and not split: the disk of node 2"));
   x.disks.clear();
-  x.findings = {found(finding_code::upgrade_in_progress)}; // release 0.9.0 would merge the halves again
+  x.findings = {found(finding_code::upgrade_in_progress)}; // an older release might merge the halves again
   CAF_CHECK_EQUAL(x.resize(), "");
   x.findings = {found(finding_code::overloaded, 1)};
   CAF_CHECK_EQUAL(x.resize(), "sss");

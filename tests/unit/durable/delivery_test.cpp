@@ -24,7 +24,7 @@ struct delivery_fixture : manual_partition {
     return pushes_in(open.calls).at(0);
   }
 
-  /// Stores the rows of release 0.9.0 for messages that add 1, 10 and 100.
+  /// Stores the rows of release 0.9.0 for messages that add 1, 10 and 100. The upgrade to 0.10 leaves them as they are.
   void store_old_channel(message_position receipt) {
     std::int64_t amount = 1;
     for (std::uint64_t number = 1; number <= 3; ++number, amount *= 10)
