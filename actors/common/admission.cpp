@@ -30,6 +30,9 @@ constexpr resource_info resource_infos[] = {
 /// Reservation per read after small responses, and initially (twice the largest state machine response).
 constexpr std::uint64_t read_estimate_min = std::uint64_t{256} << 10, read_estimate_initial = std::uint64_t{10} << 20;
 
+/// Small reads of one consumer that may run beyond a window full of running reads. More could starve the large ones.
+constexpr std::size_t overtaking_reads_max = 4;
+
 /// File descriptors for the log, the store, the peers and the application.
 constexpr std::uint64_t reserved_descriptors = 1280;
 
@@ -211,14 +214,16 @@ admission_control::read_permit::read_permit(admission_ptr control, const consume
     expects_small_{expects_small},
     on_granted_{std::move(granted)} {
   lock held{control_->mutex_};
-  if ((account_.waiting.empty() && control_->may_read(account_, false))
-      || (expects_small && control_->may_read(account_, true))) {
+  auto is_next = account_.waiting.empty() && control_->may_read(account_, false);
+  has_overtaken_ = !is_next && expects_small && control_->may_read(account_, true);
+  if (is_next || has_overtaken_) {
     control_->start(*this);
     return;
   }
   if (account_.waiting.empty())
     control_->round_robin_.push_back(&account_);
   queue_position_ = account_.waiting.insert(account_.waiting.end(), this);
+  account_.waiting_small += expects_small;
 }
 
 admission_control::read_permit::~read_permit() {
@@ -237,12 +242,14 @@ void admission_control::read_permit::finish(std::optional<std::uint64_t> respons
   lock held{control_->mutex_};
   if (queue_position_) {
     account_.waiting.erase(*std::exchange(queue_position_, std::nullopt));
+    account_.waiting_small -= expects_small_;
     if (account_.waiting.empty())
       control_->round_robin_.remove(&account_);
   }
   if (!epoch_)
     return;
   control_->charge(account_, client_resource::requests, 1, 0);
+  account_.overtaking -= has_overtaken_;
   auto estimate = account_.estimate;
   if (response_bytes) {
     auto is_contended = !account_.waiting.empty() || 2 * account_.running * estimate >= control_->read_window(account_);
@@ -261,6 +268,7 @@ void admission_control::read_permit::finish(std::optional<std::uint64_t> respons
 void admission_control::start(read_permit& permit) {
   auto& holder = permit.account_;
   permit.epoch_ = holder.epoch;
+  holder.overtaking += permit.has_overtaken_;
   if (holder.held[request_slot] == 0) // earlier responses say nothing about this burst
     holder.ticks_without_response = 1;
   reserve(holder, holder.running + 1, holder.estimate);
@@ -283,13 +291,18 @@ bool admission_control::has_response_memory() const {
   return pools_[response_slot].used + reserved_bytes_ < unreserved_limit(client_resource::response_bytes);
 }
 
-/// A read `overtakes` only while unread responses fill the window. Otherwise small reads could starve large ones.
+/// A few small reads may overtake at a time, or each would wait for a large read from every other connection. More may do
+/// so while unread responses fill the window.
 bool admission_control::may_read(const account& holder, bool overtakes) const {
   if (!has_response_memory() || holder.held[request_slot] >= share(holder, client_resource::requests, false))
     return false;
   auto unread = holder.held[response_slot], window = read_window(holder);
   auto taken = unread + holder.running * holder.estimate;
-  return overtakes ? unread > window / 2 && taken <= window + window / 2 : taken <= window;
+  if (!overtakes)
+    return taken <= window;
+  if (unread <= window && holder.overtaking < overtaking_reads_max)
+    return true;
+  return unread > window / 2 && taken <= window + window / 2;
 }
 
 /// Serves consumers round-robin. The callbacks run outside the lock, because they may destroy claims.
@@ -298,7 +311,8 @@ void admission_control::grant_reads(lock held) {
   for (auto turn = round_robin_.begin(); turn != round_robin_.end() && has_response_memory();) {
     auto& holder = **turn;
     auto found = may_read(holder, false) ? holder.waiting.begin() : holder.waiting.end();
-    if (found == holder.waiting.end() && may_read(holder, true))
+    auto overtakes = found == holder.waiting.end() && holder.waiting_small > 0 && may_read(holder, true);
+    if (overtakes)
       found = std::ranges::find_if(holder.waiting, &read_permit::expects_small_);
     if (found == holder.waiting.end()) {
       ++turn;
@@ -306,7 +320,9 @@ void admission_control::grant_reads(lock held) {
     }
     auto& next = **found;
     holder.waiting.erase(found);
+    holder.waiting_small -= next.expects_small_;
     next.queue_position_.reset();
+    next.has_overtaken_ = overtakes;
     start(next);
     granted.push_back(std::move(next.on_granted_));
     if (!holder.waiting.empty())

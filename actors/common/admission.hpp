@@ -105,8 +105,7 @@ public:
   class read_permit {
   public:
     /// If the read must wait, `granted` runs later on any thread, possibly after this object is destroyed, and must not
-    /// block. `expects_small` is for connections with small responses so far, which may overtake reads held up by slow
-    /// readers.
+    /// block. `expects_small` is for connections with small responses so far, which may overtake waiting reads.
     read_permit(std::shared_ptr<admission_control> control, const consumer& client, bool expects_small,
                 std::function<void()> granted);
     ~read_permit();
@@ -124,6 +123,7 @@ public:
     const std::shared_ptr<admission_control> control_;
     account& account_;
     const bool expects_small_;
+    bool has_overtaken_ = false;
     std::function<void()> on_granted_;
     std::optional<std::list<read_permit*>::iterator> queue_position_; ///< Set while it waits.
     std::optional<std::uint64_t> epoch_;                              ///< Set while it runs.
@@ -169,6 +169,8 @@ private:
     std::uint64_t busy_until_tick = 0; ///< Tick until which its last large response counts as recent.
     unsigned waited_ticks = 0;
     unsigned ticks_without_response = 0; ///< Ticks with running reads since its last response.
+    std::size_t waiting_small = 0;       ///< Waiting reads that expect a small response.
+    std::size_t overtaking = 0;          ///< Outstanding reads that have overtaken others.
   };
 
   struct pool {

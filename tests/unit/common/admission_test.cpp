@@ -136,6 +136,18 @@ CAF_TEST(small reads overtake those that wait for slow readers of the same crede
   CAF_CHECK_EQUAL(granted(large), 0);
 }
 
+CAF_TEST(a few small reads at a time overtake a queue of large ones of the same credential) {
+  auto large = read("a", 100);
+  auto window = granted(large);
+  auto small = read("a", 50, true);
+  for (auto round = 0; round < 40; ++round) {
+    CAF_REQUIRE_EQUAL(granted(small), 4);
+    CAF_REQUIRE_GREATER_OR_EQUAL(granted(large), window - 4);
+    respond(small, 1, 10);
+    respond(large, 1, 1'000'000);
+  }
+}
+
 CAF_TEST(waiting consumers take turns and only the large holder is overdrawn) {
   auto& greedy = claims.emplace_back(control, response_bytes, consumer{"greedy"});
   auto& modest = claims.emplace_back(control, response_bytes, consumer{"modest"});
