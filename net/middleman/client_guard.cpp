@@ -396,12 +396,15 @@ private:
   }
 
   /// Charges a read's response and returns its size. Only query results may be discarded, as queries have no effect.
-  std::size_t charge(caf::message& response) {
+  /// Unset after a failure: if timeouts counted as small responses, an overloaded node would admit ever more reads.
+  std::optional<std::uint64_t> charge(caf::message& response, status code) {
     auto is_query = response.match_elements<query_result>();
     auto size = is_query ? response.get_as<query_result>(0).response.size() : 0;
     if (response.match_elements<worker_result>())
       size = response.get_as<worker_result>(0).response.size();
-    if (size > 0) // a timeout says nothing about sizes
+    if (size == 0 && code != status::success && code != status::rejected)
+      return std::nullopt;
+    if (size > 0)
       recent_response_bytes_ = std::max(size, recent_response_bytes_ - recent_response_bytes_ / 16);
     expects_small_response_ = size <= admission_control::small_response_bytes;
     if (auto added = account_->add_response(size, is_query); !added)
@@ -476,7 +479,7 @@ private:
         open.audit_outcome(verdict);
       open.reservation.reset();
       if (permit)
-        permit->finish(charge(reply));
+        permit->finish(charge(reply, verdict.code));
       if (response != nullptr)
         open.promise.deliver(std::move(reply));
       else

@@ -88,6 +88,14 @@ struct mailbox {
   }
 };
 
+/// Returns the size from which admission control predicts further responses. A server error has none: if timeouts counted
+/// as small responses, an overloaded node would admit ever more reads.
+std::optional<std::uint64_t> size_sample(const http_response& response) {
+  if (response.status >= 500)
+    return std::nullopt;
+  return response.body.size();
+}
+
 /// One request, from the handler call to the end of the response.
 struct exchange {
   std::atomic<bool> is_open{true};
@@ -99,7 +107,7 @@ struct exchange {
 
   void finish_read(const http_response& response) {
     if (permit)
-      permit->finish(response.body.size());
+      permit->finish(size_sample(response));
   }
 };
 
@@ -795,7 +803,8 @@ void connection::respond(http_response response) {
       response = handler_error("has given an invalid response: " + fault);
     if (request_->admitted.context)
       request_->admitted.context->record_response(response);
-    had_small_response_ = response.body.size() <= admission_control::small_response_bytes;
+    if (auto size = size_sample(response))
+      had_small_response_ = *size <= admission_control::small_response_bytes;
     port_.parts.counters->responses.at(static_cast<std::size_t>(response.status)).add();
     out.add({serialize_head(response, request_->head.framing, false)});
     if (sends_body(response.status, request_->head.framing))

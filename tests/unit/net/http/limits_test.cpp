@@ -265,6 +265,22 @@ CAF_TEST(a read waits for the response memory of its own consumer only) {
   CAF_CHECK_EQUAL(waiting.response().status, 200);
 }
 
+CAF_TEST(a read that times out does not count as a small response) {
+  bare_port port;
+  port.resources->set_limit(client_resource::response_bytes, 32 * mebibyte); // one read then fills the window
+  raw_http_client one{port.port};
+  auto reserved_for_failing_read = [&] {
+    one.send(request_text("GET /held"));
+    auto reply = port.held.next();
+    auto used = port.resources->usage().at(static_cast<std::size_t>(client_resource::response_bytes)).used;
+    reply->send({504, "too slow"});
+    CAF_REQUIRE_EQUAL(one.response().status, 504);
+    return used;
+  };
+  auto first = reserved_for_failing_read();
+  CAF_CHECK_GREATER_OR_EQUAL(reserved_for_failing_read() / mebibyte, first / mebibyte);
+}
+
 CAF_TEST(a read that waits too long for response memory is rejected) {
   bare_port port{{.body = 100ms}};
   port.resources->set_limit(client_resource::response_bytes, 0);
