@@ -114,12 +114,15 @@ void client_core::on_response(request_number number, std::uint64_t attempt, cons
     return;
   auto& request = at->second;
   if (!request.node || request.tracker.attempts() != attempt) {
-    // A late result of an earlier attempt completes a write, because all attempts are the same write. Late read results
-    // are ignored.
-    if (is_machine_result(result.code))
-      avoided_nodes_.erase(request.timed_out_node); // it was only slow
-    if (is_machine_result(result.code) && request.spec.is_write)
+    if (!is_machine_result(result.code))
+      return pump();
+    avoided_nodes_.erase(request.timed_out.node); // it was only slow
+    // A late result is valid: all attempts of a write are the same write, and those of a read began after the request.
+    // A read must name the replica that served it, though.
+    if (request.spec.is_write)
       complete(at, result.code, result.reason, request.node);
+    else if (attempt == request.timed_out.number && request.partition == request.timed_out.partition)
+      complete(at, result.code, result.reason, request.timed_out.node);
     return pump();
   }
   auto node = request.node;
@@ -162,7 +165,7 @@ void client_core::tick(time_point now) {
       if (auto& request = at->second;
           request.node && !request.spec.is_for_worker && now_ - request.sent_at >= timeout_for(request)) {
         avoided_nodes_[request.node] = now_ + options_.node_avoid_duration;
-        request.timed_out_node = request.node;
+        request.timed_out = {request.tracker.attempts(), request.node, *request.partition};
         ++request.timeouts;
         abandon_attempt(at, {status::proposal_timeout, {}, options_.name_of(request.node) + " does not respond"});
       }

@@ -167,6 +167,12 @@ public:
   }
 
 private:
+  struct timed_out_attempt {
+    std::uint64_t number = 0; ///< 0: none.
+    raft_id node;
+    partition_id partition;
+  };
+
   struct pending_request {
     client_request spec;
     time_point deadline{};
@@ -175,8 +181,8 @@ private:
     retry_tracker tracker;
     raft_id node; ///< Target of the current attempt. 0: none.
     time_point sent_at{};
-    raft_id timed_out_node; ///< Last node that timed out. 0: none.
-    unsigned timeouts = 0;  ///< Number of attempts that timed out.
+    timed_out_attempt timed_out; ///< Last attempt that timed out.
+    unsigned timeouts = 0;       ///< Number of attempts that timed out.
     std::optional<partition_id> maybe_applied_partition =
       {};                      ///< Partition of the last attempt with an unknown outcome.
     attempt_result last_error; ///< Code `success`: none yet.

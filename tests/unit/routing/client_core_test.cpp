@@ -715,16 +715,30 @@ CAF_TEST(a read is retried until it gets a response) {
   CAF_CHECK(x.end().code == status::success);
 }
 
-CAF_TEST(a late response to an earlier attempt of a read is ignored) {
+CAF_TEST(a late response completes a read and names the node that served it) {
   auto x = client::ready();
   x.read(5, read_policy::leader);
   auto first = x.next();
   x.pass(6s);
   auto second = x.next();
+  CAF_REQUIRE(second.node != first.node);
+  x.respond(first, status::success);
+  CAF_CHECK(x.end().node == first.node);
+  x.respond(second, status::success);
+  CAF_CHECK(x.core.take_completions().empty());
+}
+
+CAF_TEST(a late response to a read is ignored after its key has moved) {
+  auto x = client::ready();
+  x.read(50, read_policy::leader);
+  auto first = x.next();
+  x.pass(6s);
+  x.respond(x.next(), status::partition_moved);
+  x.refresh(two_partitions(2, 40));
   x.respond(first, status::success);
   CAF_CHECK(x.core.take_completions().empty());
-  x.respond(second, status::success);
-  CAF_CHECK(x.end().node == second.node);
+  x.respond(x.next(), status::success);
+  CAF_CHECK(x.end().partition == q);
 }
 
 CAF_TEST(a write that may be applied is not retried where its key has moved without sessions) {
