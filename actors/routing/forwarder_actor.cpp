@@ -32,6 +32,13 @@ using response_promise =
   std::variant<caf::typed_response_promise<propose_result>, caf::typed_response_promise<propose_batch_result>,
                caf::typed_response_promise<query_result>, caf::typed_response_promise<worker_result>>;
 
+/// What the handler of a response knows about its attempt, even after the request has completed.
+struct sent_attempt {
+  std::uint64_t number = 0;
+  partition_id partition;
+  time_point sent_at{};
+};
+
 struct served_attempt {
   time_point sent_at{};
   time_point responded_at{};
@@ -339,12 +346,12 @@ private:
     return parts_.clock->milliseconds(now()) * 1000;
   }
 
-  std::uint64_t begin_attempt(pending_request& open) {
+  sent_attempt begin_attempt(pending_request& open) {
     open.retry_at.reset();
     open.give_up_at = time_point::max();
     open.sent_at = now();
-    return open.tracker.begin_attempt(
-      std::visit([](const auto& content) { return idempotence_of(content); }, open.app_request));
+    auto kind = std::visit([](const auto& content) { return idempotence_of(content); }, open.app_request);
+    return {open.tracker.begin_attempt(kind), partition_in(open.app_request), open.sent_at};
   }
 
   void on_leader_moved(partition_id partition) {
@@ -369,20 +376,21 @@ private:
     return {code_of(response), {}, {}, std::move(response)};
   }
 
-  void on_reply(std::uint64_t id, std::uint64_t attempt, forwarded_reply reply, bool was_local) {
+  void on_reply(std::uint64_t id, const sent_attempt& attempt, forwarded_reply reply, bool was_local) {
+    auto is_served = reply.response && reply.code == status::success;
+    // Late responses show progress too. After one round of retries, all responses are late.
+    if (is_served && !pending_requests_.empty())
+      last_served_[attempt.partition] = {attempt.sent_at, now()};
     auto found = pending_requests_.find(id);
     if (found == pending_requests_.end())
       return;
     auto& open = found->second;
-    auto is_served = reply.response && reply.code == status::success;
     // Any attempt of a query started after the request, so even a late response is valid.
-    if (open.tracker.attempts() != attempt) {
+    if (open.tracker.attempts() != attempt.number) {
       if (is_served && std::holds_alternative<query>(open.app_request))
         finish(id, std::move(reply));
       return;
     }
-    if (is_served)
-      last_served_[partition_in(open.app_request)] = {open.sent_at, now()};
     auto code = missed_leader(open, reply, was_local) ? status::node_is_not_leader
                 : reply.response                      ? code_of(*reply.response)
                                                       : reply.code;

@@ -24,7 +24,7 @@ struct forwarder_config : caf::actor_system_config {
 struct forwarder_stage {
   static constexpr partition_id target{1};
 
-  forwarder_stage() {
+  explicit forwarder_stage(std::chrono::milliseconds attempt_timeout = 20ms) {
     leader = system.spawn([this](caf::event_based_actor* self) -> caf::behavior {
       return {
         [this, self](const forwarded_request& request) -> caf::result<forwarded_reply> {
@@ -39,6 +39,10 @@ struct forwarder_stage {
             std::get<propose_batch_result>(response).results.back().code = *last_entry;
           return forwarded_reply{*code, {}, {}, response};
         },
+        [this](std::uint32_t held_query) {
+          held.at(held_query)
+            .deliver(forwarded_reply{status::success, {}, {}, rejection_of(query{}, status::success, {}, {})});
+        },
         [](const propose& local) {
           return rejection_of(local, local.forward ? status::errored : status::success, {}, {});
         },
@@ -52,7 +56,7 @@ struct forwarder_stage {
     parts.budget = std::make_shared<node_budget>(queue_cost{100, 100'000});
     parts.clock = std::make_shared<node_clock>(raft_id{1});
     parts.timeout = 80ms;
-    parts.attempt_timeout = 20ms;
+    parts.attempt_timeout = attempt_timeout;
     forwarder = spawn_forwarder(system, std::move(parts));
   }
 
@@ -122,6 +126,25 @@ CAF_TEST(a proposal bypasses the node caller while this node leads) {
     auto run = x.play(propose{x.target, "type", "payload"}, {status::success});
     CAF_CHECK(run.reported == status::success && run.attempts == (leads ? 0U : 1U));
   }
+}
+
+CAF_TEST(queries are not retried again while the leader works through their earlier attempts) {
+  forwarder_stage x{1s};
+  x.script = {std::nullopt};
+  query read{x.target, bytes{"question"}};
+  read.timeout = 1min;
+  for (auto i = 0; i < 10; ++i)
+    caf::anon_send(x.forwarder, read);
+  x.scheduler.run_for(1500ms);
+  CAF_REQUIRE_EQUAL(x.attempts, 20u);
+  caf::anon_send(x.forwarder, read); // it also waits behind the duplicates, whose requests complete meanwhile
+  for (std::uint32_t i = 0; i < 20; ++i) {
+    caf::anon_send(x.leader, i);
+    x.scheduler.run_for(500ms);
+  }
+  CAF_CHECK_EQUAL(x.attempts, 21u);
+  x.scheduler.run_for(1s); // the last query is lost
+  CAF_CHECK_EQUAL(x.attempts, 22u);
 }
 
 CAF_TEST(a CAF error carries the retry delay) {
