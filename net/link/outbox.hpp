@@ -16,7 +16,7 @@ namespace kommander::net {
 struct outbox_limits {
   std::size_t frame_bytes_max = std::size_t{1} << 20;   ///< Maximum size of a body.
   std::size_t message_bytes_max = std::size_t{6} << 20; ///< Larger messages are dropped.
-  std::size_t queue_bytes_max = std::size_t{32} << 20;  ///< Capacity of the entry queue.
+  std::size_t queue_bytes_max = std::size_t{32} << 20;  ///< Capacity of the entry queue, and of the bulk queue.
   std::size_t control_bytes_max = std::size_t{4} << 20; ///< Capacity of the control queue.
 };
 
@@ -29,6 +29,9 @@ struct outgoing_body {
 
 /// Messages are sent in FIFO order as long as they all fit into one body and entries may be sent. Otherwise control
 /// messages go first, so that an election never waits behind a megabyte of entries.
+///
+/// Large responses to calls are the exception. Readers can request them faster than any link carries them, so they wait
+/// in a *bulk* queue of their own, which takes turns with the entries.
 class outbox {
 public:
   explicit outbox(const outbox_limits& limits) noexcept : limits_{limits} {
@@ -56,12 +59,12 @@ public:
   void clear();
 
   [[nodiscard]] bool empty() const noexcept {
-    return entry_queue_.empty() && control_queue_.empty() && fragmented_body_.empty();
+    return entries_.empty() && bulk_.empty() && control_.empty() && fragmented_body_.empty();
   }
 
   /// Includes the unsent fragments of a message.
   [[nodiscard]] std::size_t queued_bytes() const noexcept {
-    return entry_bytes_ + control_bytes_ + (fragmented_body_.size() - fragment_offset_);
+    return entries_.weight + bulk_.weight + control_.weight + (fragmented_body_.size() - fragment_offset_);
   }
 
   [[nodiscard]] std::uint64_t dropped() const noexcept {
@@ -75,7 +78,17 @@ private:
     raft_message message;
   };
 
-  ring_queue<queued_message>* pick_queue(bool entries);
+  struct message_queue {
+    ring_queue<queued_message> messages;
+    std::size_t weight = 0;
+
+    [[nodiscard]] bool empty() const noexcept {
+      return messages.empty();
+    }
+  };
+
+  message_queue& queue_for(const raft_message& message);
+  message_queue* pick_queue(bool entries);
   std::string encode_batch(bool entries);
   outgoing_body take_fragment();
 
@@ -83,10 +96,10 @@ private:
   std::size_t body_bytes_max_ = 0; ///< Size limit for the current call of `next`.
   std::uint64_t sent_bytes_ = 0;   ///< Total size of all bodies sent.
   retransmit_filter retransmits_;
-  ring_queue<queued_message> entry_queue_;
-  ring_queue<queued_message> control_queue_;
-  std::size_t entry_bytes_ = 0;
-  std::size_t control_bytes_ = 0;
+  message_queue entries_;
+  message_queue bulk_;
+  message_queue control_;
+  std::size_t entry_credit_ = 0; ///< Bytes of entries that may precede the next bulk message.
   std::uint64_t last_enqueue_sequence_ = 0;
   std::uint64_t dropped_messages_ = 0;
   std::uint8_t format_ = format_min;

@@ -90,6 +90,29 @@ CAF_TEST(control messages go ahead of entries that fill more than one body) {
   CAF_CHECK(numbers_in(box.next(true, true)) == list{2});
 }
 
+CAF_TEST(a flood of large responses shares the link with entries and small responses) {
+  outbox box{{.frame_bytes_max = 150'000, .queue_bytes_max = 400'000}};
+  auto respond = [&](std::uint64_t id, std::size_t size) {
+    box.push({partition_id{1}, node_1, node_2, {}, node_response{id, bytes{std::string(size, 'x')}}});
+  };
+  for (std::uint64_t id = 1; id <= 5; ++id)
+    respond(id, 100'000);
+  respond(10, 5);
+  for (std::uint64_t number = 11; number <= 14; ++number)
+    box.push(make_append(number, std::string(60'000, 'x')));
+  CAF_CHECK_EQUAL(box.dropped(), 1u);
+  list sent;
+  while (auto body = box.next(true, true)) {
+    auto messages = decode_messages(bytes{body->content}, node_1, node_2).value();
+    for (const auto& each : messages) {
+      const auto* response = std::get_if<node_response>(&each.body);
+      sent.push_back(response != nullptr ? response->id : number_of(each));
+    }
+  }
+  CAF_CHECK_EQUAL(sent, (list{1, 10, 11, 12, 2, 13, 14, 3, 4}));
+  CAF_CHECK(box.empty() && box.queued_bytes() == 0);
+}
+
 CAF_TEST(gossip goes ahead of entries and calls that the window holds back) {
   outbox box{{}};
   box.push(make_append(1, "a"));
