@@ -10,6 +10,8 @@
 #define CAF_SUITE cluster_following
 #include <caf/test/unit_test.hpp>
 
+#include "tests/support/cluster/member_steps.hpp"
+
 using namespace cluster_test;
 using namespace kommander;
 using namespace std::chrono_literals;
@@ -475,6 +477,30 @@ CAF_TEST(a feed returns within the history after compactions and a restart) {
   auto end = test_feed{x, x.node(2), {.position = old}}.await_end();
   auto needed = feed_position::parse(end.needed).value();
   CAF_CHECK(feed_position::parse(recent)->covers(needed) && !feed_position::parse(old)->covers(needed));
+}
+
+CAF_TEST(a feed does not wait at an empty replica while the others compact its entries) {
+  keyed_cluster x{with_history(20'000)};
+  fill(x, "a", 600);
+  auto emptied = x.follower();
+  x.crash(emptied);
+  x.network->lose([](const raft_message& message) {
+    return message.partition == one && std::holds_alternative<snapshot_chunk>(message.body);
+  });
+  start_with_empty_disks(x, {emptied});
+  auto position = [&] {
+    test_feed earlier{x, x.node(x.leader_of(one))};
+    earlier.await_start();
+    return earlier.heard->position;
+  }();
+  x.scheduler.run_for(20s); // its hold ends, and the node joins
+  CAF_REQUIRE(!x.status_of(emptied).last);
+  test_feed feed{x, x.node(emptied), {.position = position}};
+  x.scheduler.run_for(500ms);
+  for (auto number = 0; number < 600; ++number)
+    CAF_REQUIRE(x.call(x.leader_of(one), word("b", "w")));
+  CAF_CHECK(!has(feed.text_after(600), "compacted"));
+  CAF_CHECK_EQUAL(feed.heard->entries.size(), 600u);
 }
 
 CAF_TEST(with history the source of a merge waits a minute for a feed that returns) {

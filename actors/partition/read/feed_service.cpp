@@ -25,6 +25,10 @@ void feed_service::handle(const read_applied& request, responder<applied_page> r
     return replica_.reject(reply_to, std::move(*stopped));
   if (!request.from.next && (machine_.halted() || !replica_.core().is_ready())) // only the leader knows "now"
     return replica_.reject(reply_to, {status::node_is_not_leader, replica_.name() + " has no leader that is ready"});
+  // No other replica holds entries for a feed that waits here, and the snapshot that comes will not contain them.
+  if (request.from.stage == cursor_stage::reading && request.from.next > log_index{1} && !replica_.core().log().last())
+    return replica_.reject(
+      reply_to, {status::restore_in_progress, replica_.name() + " is still empty on this node; ask another node"});
   if (open_reads_.size() >= reads_max && !evict_idle_read())
     return replica_.reject(reply_to, {status::proposal_queue_full, replica_.name() + " has " + std::to_string(reads_max)
                                                                      + " waiting feeds on this node, the maximum"});
