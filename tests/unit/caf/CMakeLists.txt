@@ -5,5 +5,6 @@ kommander_tests(own_types SOURCES own_types_test.cpp host.cpp LINK kommander::ko
 if(kommander_caf STREQUAL "v1")
   kommander_tests(caf_registry SOURCES registry_test_v1.cpp)
 else()
+  target_sources(test-own_types PRIVATE containers_v0_17.cpp)
   kommander_skip(caf_registry "it tests a part of CAF 1.x")
 endif()

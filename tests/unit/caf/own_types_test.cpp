@@ -15,9 +15,6 @@
 namespace my_app {
 KOMMANDER_FIELDS(greeting, text, number)
 }
-#ifndef CAF_VERSION_MAJOR
-static_assert(!kommander::cafx::declared_message<my_app::greeting>);
-#endif
 
 using namespace kommander;
 
