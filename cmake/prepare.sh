@@ -1,18 +1,21 @@
 # What examples/run.sh and tests/run.sh share: the Debian packages, configuring and building. To be sourced by a POSIX
 # shell with `root` set to the top of the checkout.
 
-# What the library and the demo need on top of a minimal Debian 12. ccache, mold and mimalloc are optional, but installing
+# What the library needs on top of a minimal Debian 12. ccache, mold and mimalloc are optional, but installing
 # them later would change the build commands, and rebuild everything.
-demo_packages="g++ cmake ninja-build libcaf-dev librocksdb-dev libsqlite3-dev libspdlog-dev libxxhash-dev libssl-dev libboost-dev nlohmann-json3-dev ccache mold libmimalloc-dev curl"
+library_packages="g++ cmake ninja-build libcaf-dev librocksdb-dev libsqlite3-dev libspdlog-dev libxxhash-dev libssl-dev libboost-dev nlohmann-json3-dev ccache mold libmimalloc-dev"
+
+# The development build uses Clang, which compiles this code much faster than GCC.
+demo_packages="$library_packages clang-19 curl"
 
 # With the server, kommanderctl and their Debian packages.
-build_packages="$demo_packages make pkgconf libcli11-dev libcpp-httplib-dev libsystemd0 dpkg-dev file xz-utils"
+build_packages="$library_packages curl make pkgconf libcli11-dev libcpp-httplib-dev libsystemd0 dpkg-dev file xz-utils"
 
 # With the tests. tests/tiers.cmake adds the large packages that only a few suites need.
-test_packages="$build_packages libnghttp2-dev openssl iproute2 e2fsprogs jq"
+test_packages="$build_packages clang-19 libnghttp2-dev openssl iproute2 e2fsprogs jq"
 
 # Only sanitizer builds and the fuzzers need these. llvm-19 symbolizes their reports.
-clang_packages="clang-19 libclang-rt-19-dev llvm-19"
+sanitizer_packages="libclang-rt-19-dev llvm-19"
 
 say() {
   printf '%s\n' "$*"
@@ -72,8 +75,13 @@ configure() {
     *-caf1) has_caf1 || die "CAF_ROOT is \"${CAF_ROOT:-}\", but must be the directory with include/ and lib/ of CAF 1.x." ;;
     *) ! has_caf1 || unset CAF_ROOT ;;
   esac
+  compiler=
+  if [ "${1%-caf1}" = dev ] && ! command -v clang++-19 >/dev/null 2>&1; then
+    compiler=${CXX:-c++}
+    say "clang++-19 is not installed, so this build uses $compiler."
+  fi
   if ! (cd "$root" && preset=$1 && shift && cmake --preset "${preset%-caf1}" -B "build/$preset" \
-    ${KOMMANDER_WERROR:+"-DKOMMANDER_WERROR=$KOMMANDER_WERROR"} "$@") >"$log" 2>&1; then
+    ${compiler:+"-DCMAKE_CXX_COMPILER=$compiler"} ${KOMMANDER_WERROR:+"-DKOMMANDER_WERROR=$KOMMANDER_WERROR"} "$@") >"$log" 2>&1; then
     tail -n 40 "$log" >&2
     die "Configuring failed; the whole output is in build/$1/configure.log."
   fi

@@ -13,7 +13,7 @@ if(KOMMANDER_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
       CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime "${KOMMANDER_CCACHE}")
   # GCC recognizes a precompiled file with `#pragma once` by its bytes, comments included. So ccache must compare these files.
   set(kommander_header_launcher env CCACHE_DEPEND=1 CCACHE_NAMESPACE=precompiled ${CMAKE_CXX_COMPILER_LAUNCHER})
-  if(KOMMANDER_SANITIZE AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
     # Clang embeds the checkout path in a precompiled header. So the header itself is not cached, and ccache hashes a constant
     # .sum file in its place. That is safe only with the -include below, which shows ccache every precompiled file. Unlike
     # CMake's default, it names no absolute path.

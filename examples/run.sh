@@ -21,13 +21,13 @@ bank=${KOMMANDER_BANK:-}
 if [ -z "$bank" ]; then
   install_packages "$demo_packages"
   # tests/run.sh builds in the same directory, and reuses the library. If it ran first, its configuration stays.
-  if [ -e "$root/build/release/suites.txt" ]; then
-    configure release
+  if [ -e "$root/build/dev/suites.txt" ]; then
+    configure dev
   else
-    configure release -DKOMMANDER_TESTS=OFF -DKOMMANDER_SERVER=OFF
+    configure dev -DKOMMANDER_TESTS=OFF -DKOMMANDER_SERVER=OFF
   fi
-  build release bank
-  bank="$root/build/release/examples/bank"
+  build dev bank
+  bank="$root/build/dev/examples/bank"
 fi
 
 scratch=$(mktemp -d) || exit 1

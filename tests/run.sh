@@ -4,6 +4,8 @@
 #   sh tests/run.sh                  the quick tier: unit, story and cluster tests, a short simulation and the demo
 #   sh tests/run.sh --all            the quick and the extended tier; installs Chromium, promtool and Spin
 #   sh tests/run.sh NAME...          only these suites
+#   sh tests/run.sh --release ...    in the optimized build with the default compiler, instead of the development build
+#   sh tests/run.sh --gcc ...        with GCC and no optimization, which is too slow for the long suites
 #   sh tests/run.sh --sanitize ...   with ASan and UBSan; by default the suites labelled "sanitize"
 #   sh tests/run.sh --races ...      with TSan; by default the suites labelled "races"
 #   sh tests/run.sh --caf1 ...       with the CAF 1.x in CAF_ROOT; a plain --all includes this if CAF_ROOT is set
@@ -17,7 +19,7 @@ root=$(cd "$(dirname "$0")/.." && pwd) || exit 1
 . "$root/tests/support/counts.sh"
 
 usage() {
-  sed -n '2,13s/^# \{0,1\}//p' "$0"
+  sed -n '2,15s/^# \{0,1\}//p' "$0"
 }
 
 # explain <log>: what failed in a suite, and the end of its output.
@@ -63,8 +65,9 @@ column() {
   say "$suites" | awk -v number="$1" 'NR == FNR { selected[$1]; next } $1 in selected { print $number }' - "$table" | sort -u
 }
 
-kind=release
+kind=dev
 label=quick
+instrumented=
 generation=
 list_only=
 all=
@@ -72,7 +75,8 @@ named=
 for argument in "$@"; do
   case $argument in
     --all) all=yes ;;
-    --sanitize | --races) kind=${argument#--} label=${argument#--} ;;
+    --release | --gcc) kind=${argument#--} ;;
+    --sanitize | --races) kind=${argument#--} label=${argument#--} instrumented=yes ;;
     --caf1) generation=-caf1 ;;
     --list) list_only=yes ;;
     --help | -h) usage; exit 0 ;;
@@ -89,7 +93,7 @@ if [ "$*" = --all ] && has_caf1; then
 fi
 
 needed=$test_packages
-[ "$kind" = release ] || needed="$needed $clang_packages"
+[ -z "$instrumented" ] || needed="$needed $sanitizer_packages"
 install_packages "$needed"
 configure "$preset"
 table="$root/build/$preset/suites.txt"
@@ -110,7 +114,7 @@ logs="$root/build/$preset/test-logs"
 mkdir -p "$logs"
 rm -f "$logs"/*.count "$logs"/*.failures "$logs/ctest.txt"
 say "Running in build/$preset"
-if [ "$kind" = release ]; then
+if [ -z "$instrumented" ]; then
   # Real-time suites mostly wait, so the computing suites run beside them at a lower priority.
   export KOMMANDER_COMPUTING_NICENESS=5
   run_suites --parallel $((2 * ($(nproc) + 2)))
@@ -120,7 +124,7 @@ else
   ASAN_OPTIONS="$ASAN_OPTIONS:allocator_release_to_os_interval_ms=-1" # returned pages would be faulted in again
   # Recording allocation stacks is slow, so only named suites get them in full. With fewer than 2 frames, ASan reports no leaks.
   [ -n "$named" ] || ASAN_OPTIONS="$ASAN_OPTIONS:malloc_context_size=2"
-  [ -z "$label" ] || export KOMMANDER_FEW_SEEDS=1 # the release build runs all seeds
+  [ -z "$label" ] || export KOMMANDER_FEW_SEEDS=1 # the other builds run all seeds
   export UBSAN_OPTIONS="print_stacktrace=1"
   # Instrumented real-time suites saturate the CPUs. A simulation beside them would time out.
   run_suites -L real_time --parallel "$(nproc)"
@@ -143,7 +147,7 @@ if [ "$label" = quick ]; then
     | sort | fold -s -w 110 | sed 's/^/  /; /:/!s/^/    /'
 fi
 options=${generation:+--caf1 }
-[ "$kind" = release ] || options="--$kind $options"
+[ "$kind" = dev ] || options="--$kind $options"
 [ -z "$failed_suites" ] || say "Failed suites:$failed_suites. Run one again with: sh tests/run.sh ${options}NAME"
 if [ -n "$second_caf" ]; then
   run_counted "$counts" env CAF_ROOT="$second_caf" sh "$0" --caf1 --all

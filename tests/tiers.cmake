@@ -1,7 +1,11 @@
 # Which suites run in which tier, and how CTest schedules them. README.md explains the labels.
 
-# The quick tier has the suites of these directories, except the slow ones. All others form the extended tier.
-set(quick_directories cluster stories support unit)
+# The quick tier has the suites of these programs, except the slow ones. All others form the extended tier. It covers each
+# layer, and selects whole programs because compiling one takes longer than running it.
+set(quick_programs
+    common raft stories replicated swim coordinator partition partition_parts hosting node node_request client_core
+    wal_parts wal_scheduler net http cluster diagnosis recovery store kv durable)
+list(TRANSFORM quick_programs PREPEND test-)
 set(quick_suites demo sim_short)
 
 # Slow suites: long seeded runs, fault matrices and load tests. CTest starts them in this order and before all others, so
@@ -12,9 +16,9 @@ set(slow_suites
     http_permissions process_growth cluster_faults headers process_identity cluster_clocks mistakes process_network
     process_faults guide process_disks process_security process_bank process_store cluster_counter http_load overload
     damage_matrix durable_bugs identity_sim kv_histories store_history coordinator_sim roster_sim
-    net_flood net_replay net_caf_settings net_following durable_orders)
+    net_flood net_replay net_caf_settings net_following durable_orders net_tls wal_sqlite wal_damage cluster_following kv_watch)
 
-# Suites with actors that CI repeats under the sanitizers: see README.md.
+# Suites with actors that `run.sh --sanitize` and `--races` select: see README.md.
 set(sanitize_suites cluster_threads cluster_call cluster_worker_threads application_threads store_threads store_disk
     blocking_pool cluster_report_threads durable_handles wal_scheduler process_crash process_split)
 set(races_suites ${sanitize_suites} log net_middleman net_link net_client net_secret net_tls_sockets process_members
@@ -50,7 +54,7 @@ function(kommander_add_suite suite kind target)
   list(FIND slow_suites ${suite} rank)
   if(rank GREATER_EQUAL 0)
     math(EXPR cost "10000 - ${rank}")
-  elseif(directory IN_LIST quick_directories OR suite IN_LIST quick_suites)
+  elseif(target IN_LIST quick_programs OR suite IN_LIST quick_suites)
     set(labels quick)
   endif()
   set(slot computing)
@@ -79,6 +83,11 @@ function(kommander_write_suites)
     # A renamed suite must not drop out of its list unnoticed. Without the server, many suites do not exist.
     if(TARGET kommander-server AND NOT lines MATCHES "(^|\n)${suite} ")
       message(WARNING "tests/tiers.cmake lists the suite ${suite}, which does not exist. Rename or remove it there.")
+    endif()
+  endforeach()
+  foreach(program IN LISTS quick_programs)
+    if(NOT TARGET ${program})
+      message(WARNING "tests/tiers.cmake lists the program ${program}, which does not exist. Rename or remove it there.")
     endif()
   endforeach()
 endfunction()

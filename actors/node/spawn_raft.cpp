@@ -525,6 +525,9 @@ failure_or<raft_actor> spawn_raft(caf::actor_system& system, const raft_config& 
   log->info("node {} ({}) of cluster \"{}\" listens at {}; {} nodes known, {} partitions in its log",
             config.effective_node_name(), without_disk(prepared->self.id).value(), prepared->config.cluster_id,
             to_string(prepared->self.address), prepared->contacts.size() + 1, prepared->recovered.size());
+#ifndef __OPTIMIZE__
+  log->warn("this build of Kommander is not optimized; use CMAKE_BUILD_TYPE=Release for production and benchmarks");
+#endif
   auto finder = prepared->discovery;
   discovery_context context{prepared->config.cluster_id, {without_disk(prepared->self.id), prepared->self.address}, {}};
   raft_actor node = spawn_node(system, std::move(prepared).value());

@@ -13,7 +13,11 @@ add_executable(kommander-bench EXCLUDE_FROM_ALL main.cpp cases.cpp cluster.cpp d
 target_link_libraries(kommander-bench PRIVATE kommander_flags kommander_allocator kommander_kv kommander_testing CLI11::CLI11 OpenSSL::SSL
                       growth_runs RocksDB::rocksdb-shared nlohmann_json::nlohmann_json CppHttplib::CppHttplib nghttp2)
 target_include_directories(kommander-bench PRIVATE "${PROJECT_SOURCE_DIR}")
-kommander_compile_as(kommander-bench actor)
+if(CMAKE_BUILD_TYPE STREQUAL "Development") # only its tests run it there
+  kommander_compile_as(kommander-bench cold)
+else()
+  kommander_compile_as(kommander-bench actor)
+endif()
 kommander_compile_together(kommander-bench MOST 20)
 
 kommander_tests(bench SOURCES durable_test.cpp store_test.cpp ../support/child.cpp LINK nlohmann_json::nlohmann_json kommander_flags REAL_TIME)

@@ -242,5 +242,8 @@ int main(int argc, char** argv) {
   kommander::bench::declare(app, options);
   app.callback([&] { kommander::bench::check_mode(app, options); });
   CLI11_PARSE(app, argc, argv);
+#ifndef __OPTIMIZE__
+  std::fputs("warning: this build is not optimized; measure with the preset `release`\n", stderr);
+#endif
   return kommander::bench::run(std::move(options));
 }

@@ -22,7 +22,7 @@ case $seconds in
 esac
 targets="frames handshake http records values"
 
-install_packages "$test_packages $clang_packages"
+install_packages "$test_packages $sanitizer_packages"
 configure "$preset"
 programs=
 for target in $targets; do

@@ -98,16 +98,18 @@ CAF_TEST(the demo configures without the other dependencies and the tests reuse 
   temporary_directory build;
   auto commands_with = [&](const std::string& options) {
     auto configured =
-      run_shell("cmake -S '" KOMMANDER_SOURCE_DIR "' --preset release -B '" + build.path() + "' " + options);
+      run_shell("cmake -S '" KOMMANDER_SOURCE_DIR "' --preset dev -DCMAKE_CXX_COMPILER='" CXX_COMPILER "' -B '"
+                + build.path() + "' " + options);
     if (configured.status != 0)
       CAF_FAIL(configured.output);
     return run_shell("ninja -C '" + build.path() + "' -t commands bank | sort").output;
   };
   const std::string options = "-DKOMMANDER_TESTS=OFF -DKOMMANDER_SERVER=OFF";
-  CAF_CHECK(contains(read_file(script), "configure release " + options + "\n"));
+  CAF_CHECK(contains(read_file(script), "configure dev " + options + "\n"));
   auto for_demo =
     commands_with(options + " -DCMAKE_DISABLE_FIND_PACKAGE_CLI11=ON -DCMAKE_DISABLE_FIND_PACKAGE_CppHttplib=ON");
   CAF_CHECK(contains(for_demo, "-o examples/bank"));
+  CAF_CHECK(!contains(for_demo, "kommander_kv"));
   CAF_CHECK(for_demo == commands_with("-U 'CMAKE_DISABLE_FIND_PACKAGE_*'"));
   CAF_CHECK(contains(read_file(build / "suites.txt"), " test-demo"));
 }

@@ -26,10 +26,9 @@ set(CMAKE_CXX_LINK_EXECUTABLE "${kommander_usual_link}")
 add_executable(kommander-server-next ${copies} $<TARGET_OBJECTS:ledger-node>)
 target_include_directories(kommander-server-next PRIVATE "${PROJECT_SOURCE_DIR}")
 get_target_property(libraries ledger-node LINK_LIBRARIES)
+list(REMOVE_ITEM libraries kommander_as_actor)
 target_link_libraries(kommander-server-next PRIVATE ${libraries})
-if(NOT KOMMANDER_SANITIZE) # it inherits -O0 there, which does not match this precompiled header
-  kommander_compile_as(kommander-server-next core)
-endif()
+kommander_compile_as(kommander-server-next core)
 target_link_options(kommander-server-next PRIVATE -Wl,--allow-multiple-definition)
 
 kommander_tests(upgrade SOURCES upgrade_test.cpp stored_data_test.cpp stored_actors_test.cpp

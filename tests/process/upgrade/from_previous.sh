@@ -31,6 +31,6 @@ previous=$(cd "${1:-$root/build/previous/$commit/build/release/examples}" && pwd
 for program in $programs; do
   [ -x "$previous/$program" ] || die "$previous lacks $program. Without a directory, this script builds it."
 done
-configure release
-build release test-upgrade bank
-KOMMANDER_PREVIOUS=$previous "$root/build/release/tests/process/upgrade/test-upgrade" -n -v 4 -r 900 -s previous_release
+configure dev
+build dev test-upgrade bank
+KOMMANDER_PREVIOUS=$previous "$root/build/dev/tests/process/upgrade/test-upgrade" -n -v 4 -r 900 -s previous_release

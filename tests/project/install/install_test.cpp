@@ -113,8 +113,8 @@ CAF_TEST(the installed key value store splits and merges partitions under its cl
   elsewhere there{"kv"};
   fs::copy(KOMMANDER_SOURCE_DIR "/tests/project/install/kv_counters.cpp", there.path("source/main.cpp"),
            fs::copy_options::overwrite_existing);
-  std::ofstream{there.path("source/CMakeLists.txt")} << readme_block("cmake")
-                                                     << "target_link_libraries(app PRIVATE kommander::kv kommander::testing)\n";
+  std::ofstream{there.path("source/CMakeLists.txt")}
+    << readme_block("cmake") << "target_link_libraries(app PRIVATE kommander::kv kommander::testing)\n";
   there.install("");
   there.build();
   auto output = there.run("../build/app");
