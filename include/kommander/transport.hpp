@@ -134,7 +134,8 @@ struct transport_context {
   /// Maximum message size across all frames. Independent of settings, so every node can receive every entry.
   std::size_t message_bytes_max = std::size_t{128} << 20;
   std::size_t link_window_bytes = node_limits{}.link_window_bytes; ///< Maximum unacknowledged bytes per peer.
-  std::size_t link_queue_bytes = std::size_t{32} << 20;            ///< Maximum queued bytes per peer.
+  /// Capacity in bytes of each of the two queues per peer: one for entries, and one for large responses.
+  std::size_t link_queue_bytes = std::size_t{32} << 20;
   security_config security;                                        ///< How connections are authenticated.
   std::size_t connections_max = 256;                               ///< Maximum accepted connections.
   /// Rate limit on failed handshakes per address, with authentication. Bursts may be four times as large.
