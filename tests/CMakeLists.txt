@@ -71,10 +71,10 @@ endfunction()
 # matches nothing, hence the expression that fails a run without tests. What a program runs besides itself becomes its
 # dependency, so that `sh tests/run.sh <suite>` builds just what it needs. READS_CHECKOUT defines KOMMANDER_SOURCE_DIR; the other
 # programs do without, because ccache cannot share a file whose compilation names the checkout.
-# The tests are compiled without optimization, unless they say OPTIMIZED. The library is always optimized.
+# The tests are compiled without optimization, unless they say OPTIMIZED.
 # The files are compiled together, unless they say SINGLE_FILES.
 # LINK decides how CTest treats the suites (tiers.cmake):
-#   core       links the cores, not the actors: runs under sanitizers in every CI run
+#   core       links the cores, not the actors: `run.sh --sanitize` selects it
 #   real_time  links the actors or the process harness, or says REAL_TIME: gets the processors first.
 #              A directory of suites in virtual time sets `kommander_virtual_time`; there, only REAL_TIME counts
 #   shared     the rest

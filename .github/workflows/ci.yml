@@ -1,4 +1,4 @@
-# Runs .ci/run on Debian 12, repeats part of the tests with other dependencies, and builds the manual.
+# Runs .ci/run and the longer checks in parallel on Debian 12, repeats part of the tests with other dependencies, and builds the manual.
 name: CI
 
 on:
@@ -15,6 +15,15 @@ concurrency:
 
 jobs:
   tests:
+    name: ${{ matrix.name }}
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - {name: ci, command: sh .ci/run}
+          - {name: optimized, command: sh tests/release.sh optimized}
+          - {name: sanitize, command: sh tests/run.sh --sanitize}
+          - {name: fuzz, command: sh tests/fuzz/run.sh 60}
     runs-on: ubuntu-latest
     timeout-minutes: 240
     container:
@@ -22,6 +31,7 @@ jobs:
       options: --privileged --init # some suites mount disks and make network namespaces
     env:
       CCACHE_DIR: /var/cache/ccache
+      KOMMANDER_WERROR: "ON"
     steps:
       - name: Install what the checkout and the cache need
         run: apt-get -q update && apt-get -q -y install --no-install-recommends ca-certificates git zstd
@@ -29,14 +39,16 @@ jobs:
       - uses: actions/cache@v4
         with:
           path: /var/cache/ccache
-          key: ccache-${{ github.sha }}
-          restore-keys: ccache-
-      - run: sh .ci/run
+          key: ccache-${{ matrix.name }}-${{ github.sha }}
+          restore-keys: ccache-${{ matrix.name }}-
+      - run: ${{ matrix.command }}
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
-          name: test-logs
-          path: build/*/test-logs
+          name: test-logs-${{ matrix.name }}
+          path: |
+            build/*/test-logs
+            build/fuzz/findings
 
   opentelemetry:
     runs-on: ubuntu-latest
@@ -53,7 +65,7 @@ jobs:
             opentelemetry-cpp-dev libgrpc++-dev libprotobuf-dev protobuf-compiler-grpc
       - uses: actions/checkout@v4
       - run: root=$PWD sh -c '. cmake/prepare.sh && install_packages && configure release -DKOMMANDER_OPENTELEMETRY=ON -DKOMMANDER_WERROR=ON'
-      - run: sh tests/run.sh process_tracing
+      - run: sh tests/run.sh --release process_tracing
 
   caf1:
     runs-on: ubuntu-24.04
@@ -65,8 +77,8 @@ jobs:
           eval "$(/home/linuxbrew/.linuxbrew/bin/brew shellenv)"
           brew install --force-bottle caf
           echo "CAF_ROOT=$(brew --prefix caf)" >>"$GITHUB_ENV"
-      - run: sh tests/run.sh --caf1
-      - run: sh tests/run.sh --caf1 install mistakes process_bank ctl
+      - run: sh tests/run.sh --release --caf1
+      - run: sh tests/run.sh --release --caf1 caf_registry own_types durable_handles install mistakes process_bank ctl
 
   # The newest compiler and libraries, on a system without CAF.
   current:
@@ -97,7 +109,7 @@ jobs:
         run: |
           export CAF_ROOT="$PWD/build/release/caf" # for suites that configure a project
           ctest --test-dir build/release --parallel "$(nproc)" -L quick
-          ctest --test-dir build/release --parallel "$(nproc)" -R '^(wal|wal_crash|damage_matrix|store_history|process_store)$'
+          ctest --test-dir build/release --parallel "$(nproc)" -R '^(wal|wal_sqlite|wal_damage|wal_crash|net_tls|store_failure|erasure|backup|damage_matrix|store_history|process_store)$'
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
