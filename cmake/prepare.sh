@@ -50,6 +50,9 @@ install_packages() {
   fi
   say "Installing$missing"
   $as_root apt-get -q update || die "apt-get update failed; the lines above say why."
+  if ! apt-cache show clang-19 2>/dev/null | grep -q '^Version:'; then # `configure` then takes the default compiler
+    missing=$(say "$missing" | sed 's/ clang-19//')
+  fi
   # shellcheck disable=SC2086  # a list of words
   $as_root env DEBIAN_FRONTEND=noninteractive apt-get -q -y install --no-install-recommends $missing \
     || die "apt-get could not install$missing; the lines above say why."

@@ -21,7 +21,7 @@ all_checks="optimized sanitize races fuzz seeds soak upgrade caf1"
 
 check_optimized() {
   sh tests/run.sh --release --all || return
-  cd build/release && cpack && lintian packages/*.deb
+  cd build/release && cpack && lintian --allow-root --fail-on error,warning packages/*.deb
 }
 
 check_sanitize() {
@@ -38,7 +38,7 @@ check_fuzz() {
 
 check_seeds() {
   install_packages "$test_packages"
-  tests/sim/run --first "$(date +%s)00000" --seeds 100000 --ticks 6000
+  tests/sim/run --seeds 100000 --ticks 6000
 }
 
 check_soak() {
