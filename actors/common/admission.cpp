@@ -300,9 +300,9 @@ bool admission_control::may_read(const account& holder, bool overtakes) const {
   auto taken = unread + holder.running * holder.estimate;
   if (!overtakes)
     return taken <= window;
-  if (unread <= window && holder.overtaking < overtaking_reads_max)
-    return true;
-  return unread > window / 2 && taken <= window + window / 2;
+  if (taken > window + window / 2) // each reserves the full estimate, and other consumers need memory too
+    return false;
+  return holder.overtaking < overtaking_reads_max || unread > window / 2;
 }
 
 /// Serves consumers round-robin. The callbacks run outside the lock, because they may destroy claims.

@@ -148,6 +148,16 @@ CAF_TEST(a few small reads at a time overtake a queue of large ones of the same 
   }
 }
 
+CAF_TEST(reads that overtake leave memory for other consumers) {
+  permits all;
+  for (const std::string name : {"a", "b"}) {
+    claims.emplace_back(control, connections, consumer{name}); // keeps its estimate
+    read(name, 1).front().finish(4 << 20);
+    all.splice(all.end(), read(name, 30, true));
+  }
+  CAF_CHECK_EQUAL(granted(read("c", 1)), 1);
+}
+
 CAF_TEST(waiting consumers take turns and only the large holder is overdrawn) {
   auto& greedy = claims.emplace_back(control, response_bytes, consumer{"greedy"});
   auto& modest = claims.emplace_back(control, response_bytes, consumer{"modest"});
