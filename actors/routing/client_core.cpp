@@ -117,11 +117,14 @@ void client_core::on_response(request_number number, std::uint64_t attempt, cons
     if (!is_machine_result(result.code))
       return pump();
     avoided_nodes_.erase(request.timed_out.node); // it was only slow
+    auto is_last_timeout = attempt == request.timed_out.number && request.partition == request.timed_out.partition;
+    if (is_last_timeout && needs_leader(request.spec))
+      confirm_slow_leader(queues_[*request.partition], request.timed_out.node);
     // A late result is valid: all attempts of a write are the same write, and those of a read began after the request.
     // A read must name the replica that served it, though.
     if (request.spec.is_write)
       complete(at, result.code, result.reason, request.node);
-    else if (attempt == request.timed_out.number && request.partition == request.timed_out.partition)
+    else if (is_last_timeout)
       complete(at, result.code, result.reason, request.timed_out.node);
     return pump();
   }
@@ -533,6 +536,16 @@ void client_core::try_next_node(partition_queue& queue, raft_id node) {
     return;
   forget_leader(queue);
   back_off(queue);
+}
+
+/// Otherwise a leader whose responses are all late would get one probe at a time, while the other requests expire.
+void client_core::confirm_slow_leader(partition_queue& queue, raft_id node) {
+  if (queue.is_confirmed)
+    return;
+  queue.leader = node;
+  queue.is_confirmed = true;
+  queue.failures = 0;
+  queue.not_before = time_point{};
 }
 
 void client_core::forget_leader(partition_queue& queue, raft_id next) {

@@ -244,6 +244,7 @@ private:
   void on_attempt_failed(request_map::iterator at, raft_id node, const attempt_result& result);
   void on_not_leader(partition_queue& queue, raft_id node, raft_id hint);
   void forget_leader(partition_queue& queue, raft_id next = {});
+  static void confirm_slow_leader(partition_queue& queue, raft_id node);
   void try_next_node(partition_queue& queue, raft_id node);
   void back_off(partition_queue& queue);
   void complete(request_map::iterator at, status code, std::string reason, raft_id node = {});

@@ -728,6 +728,25 @@ CAF_TEST(a late response completes a read and names the node that served it) {
   CAF_CHECK(x.core.take_completions().empty());
 }
 
+CAF_TEST(a late response confirms a slow leader so that requests no longer go one at a time) {
+  for (bool writes : {false, true}) {
+    auto x = client::ready();
+    if (writes)
+      x.write(5);
+    else
+      x.read(5, read_policy::leader);
+    auto first = x.next();
+    x.pass(6s);
+    x.next();
+    x.respond(first, status::success);
+    x.read(5, read_policy::leader);
+    x.read(6, read_policy::leader);
+    auto sent = x.sends();
+    CAF_REQUIRE_EQUAL(sent.size(), 2u);
+    CAF_CHECK(sent[0].node == first.node && sent[1].node == first.node);
+  }
+}
+
 CAF_TEST(a late response to a read is ignored after its key has moved) {
   auto x = client::ready();
   x.read(50, read_policy::leader);
