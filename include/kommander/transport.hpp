@@ -136,8 +136,8 @@ struct transport_context {
   std::size_t link_window_bytes = node_limits{}.link_window_bytes; ///< Maximum unacknowledged bytes per peer.
   /// Capacity in bytes of each of the two queues per peer: one for entries, and one for large responses.
   std::size_t link_queue_bytes = std::size_t{32} << 20;
-  security_config security;                                        ///< How connections are authenticated.
-  std::size_t connections_max = 256;                               ///< Maximum accepted connections.
+  security_config security;          ///< How connections are authenticated.
+  std::size_t connections_max = 256; ///< Maximum accepted connections.
   /// Rate limit on failed handshakes per address, with authentication. Bursts may be four times as large.
   std::uint32_t handshakes_per_second = 50;
   std::chrono::milliseconds connect_timeout{2000};      ///< Timeout of one connection attempt.
