@@ -100,10 +100,11 @@ struct three_ledgers {
       auto path = dir / (name + ".digest");
       std::filesystem::remove(path);
       node.signal(SIGUSR1);
-      CAF_REQUIRE(await([&] { return !read_file(path).empty(); }));
+      // The file appears atomically, and is empty if a restarted node has applied nothing yet.
+      CAF_REQUIRE(await([&] { return std::filesystem::exists(path); }));
       digests.insert(read_file(path));
     }
-    return digests.size() == 1;
+    return digests.size() == 1 && !digests.contains("");
   }
 
   /// Counts the acknowledged lines that a node has applied at their index and with their text.
