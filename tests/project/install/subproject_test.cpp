@@ -219,8 +219,9 @@ CAF_TEST(a fetched library without its optional parts runs three nodes and names
     CAF_CHECK(contains(output, "was built with " + part.option + "=OFF"));
 
   // The installed library does not need these packages either.
-  there.run(parent::configure("-DKOMMANDER_INSTALL=ON -DCMAKE_INSTALL_LIBDIR=lib") + " && " + cmake
-            + "--install . --prefix ../prefix");
+  there.run(parent::configure("-DKOMMANDER_INSTALL=ON -DCMAKE_INSTALL_LIBDIR=lib"));
+  there.run(cmake + "--build ."); // the libraries that `app` does not link
+  there.run(cmake + "--install . --prefix ../prefix");
   parent user{"user"};
   user.write("find_package(kommander " MINOR_VERSION
              " REQUIRED)\ntarget_link_libraries(app PRIVATE kommander::testing)\n");
