@@ -558,6 +558,7 @@ private:
     reseed_.respond_to_all(code, reason);
     proposals_.fail_deferred(code, reason);
     replies_.fail_all(code, reason);
+    reads_.fail_all(reason);
     copies_.fail_all(code, reason);
     feeds_.fail_all(code, reason);
     moves_.fail_all(code, reason);

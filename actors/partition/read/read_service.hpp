@@ -6,12 +6,16 @@
 #include <vector>
 
 #include "actors/partition/pending_replies.hpp"
+#include "actors/partition/read/query_scheduler.hpp"
 #include "actors/partition/read/replica_freshness.hpp"
 
 namespace kommander {
 
 class read_service {
 public:
+  /// A query that has waited this long for the store is dropped, because its sender has retried it or given up.
+  static constexpr std::chrono::seconds queue_timeout{5};
+
   read_service(local_replica& replica, machine_driver& machine, pending_replies& callers)
     : replica_{replica},
       machine_{machine},
@@ -26,15 +30,19 @@ public:
   void handle(const query& request, const responder<query_result>& reply_to) {
     if (auto error = check_readable(request.policy))
       return replica_.reject(reply_to, std::move(*error));
-    begin(request, [this, reply_to, payload = request.payload, policy = request.policy](read_result barrier) {
-      query_result result{barrier.code, {}, barrier.index, {}, std::move(barrier.leader), std::move(barrier.reason)};
-      result.retry_after = barrier.retry_after;
-      if (result.code != status::success)
-        return reply_to(std::move(result));
-      if (policy == read_policy::local)
-        result.age = contact_age();
-      ask(payload, std::move(result), reply_to);
+    begin(request, [this, request, reply_to](read_result barrier) {
+      // Other state machines may serve queries in parallel, or defer them.
+      if (barrier.code == status::success && machine_.handles.store && !scheduler_.is_window_open())
+        enqueue({request, reply_to, barrier.index, replica_.now()});
+      else
+        serve(request, std::move(barrier), reply_to);
     });
+  }
+
+  /// Fails the waiting queries when the partition terminates.
+  void fail_all(const std::string& reason) {
+    while (scheduler_.waiting() > 0)
+      replica_.reject(scheduler_.pop().reply_to, {replica_.is_stopping() ? status::stopping : status::errored, reason});
   }
 
   /// Keeps track of how stale a local read would be.
@@ -43,6 +51,14 @@ public:
   }
 
 private:
+  /// A query that has passed its read barrier.
+  struct waiting_query {
+    query request;
+    responder<query_result> reply_to;
+    log_index read_index;
+    time_point since;
+  };
+
   [[nodiscard]] std::optional<operation_result> check_readable(read_policy policy) const {
     if (auto stopped = replica_.check_running())
       return stopped;
@@ -59,6 +75,53 @@ private:
     auto id = replies_.add(pending_replies::reader{std::move(reply_to), request.key.hash(), request.expected_generation,
                                                    request.expected_term});
     replica_.step(read_input{id, request.policy});
+  }
+
+  void enqueue(waiting_query next) {
+    if (scheduler_.waiting() >= scheduler_.waiting_max) {
+      auto reason = fmt::format("{} queries wait for the store in {}, the maximum; retry the query later",
+                                scheduler_.waiting(), replica_.name());
+      return next.reply_to(rejection_of(next.request, status::proposal_queue_full, replica_.leader_info(),
+                                        std::move(reason), detail::default_retry_after));
+    }
+    auto key_hash = next.request.key.hash();
+    scheduler_.push(key_hash, std::move(next));
+  }
+
+  void on_machine_response(std::size_t response_bytes) {
+    scheduler_.on_response(response_bytes);
+    while (scheduler_.waiting() > 0 && scheduler_.is_window_open())
+      resume(scheduler_.pop());
+  }
+
+  /// Repeats the checks of the barrier: while the query waited, its key may have moved, or the store may have failed.
+  void resume(const waiting_query& next) {
+    const auto& request = next.request;
+    if (auto error = check_readable(request.policy))
+      return replica_.reject(next.reply_to, std::move(*error));
+    if (replica_.now() - next.since >= queue_timeout) {
+      auto reason = fmt::format("the query has waited {} s behind other queries of {}; retry it later",
+                                queue_timeout.count(), replica_.name());
+      return replica_.reject(next.reply_to, {status::proposal_timeout, std::move(reason)});
+    }
+    auto on_checked = [&](read_result barrier) { serve(request, std::move(barrier), next.reply_to); };
+    pending_replies::reader reader{on_checked, request.key.hash(), request.expected_generation, request.expected_term};
+    core_reply confirmed;
+    confirmed.code = status::success;
+    confirmed.index = next.read_index;
+    if (!reader.respond(replies_, confirmed))
+      replica_.reject(next.reply_to,
+                      {status::restore_in_progress, machine_.name() + " is being rebuilt; retry the query"});
+  }
+
+  void serve(const query& request, read_result barrier, const responder<query_result>& reply_to) {
+    query_result result{barrier.code, {}, barrier.index, {}, std::move(barrier.leader), std::move(barrier.reason)};
+    result.retry_after = barrier.retry_after;
+    if (result.code != status::success)
+      return reply_to(std::move(result));
+    if (request.policy == read_policy::local)
+      result.age = contact_age();
+    ask(request.payload, std::move(result), reply_to);
   }
 
   void ask(const bytes& payload, query_result result, const responder<query_result>& reply_to) {
@@ -81,12 +144,15 @@ private:
                         + " bytes, but the maximum is " + std::to_string(response_bytes_max) + "; ask for it in parts";
       }
       reply_to(std::move(result));
+      on_machine_response(response.payload.size());
     };
     auto on_error = [=, this](const caf::error& reason) mutable {
       result.code = machine_.error_status();
       result.reason = "the state machine has rejected the query: " + machine_.text_of(reason);
       reply_to(std::move(result));
+      on_machine_response(0);
     };
+    scheduler_.on_sent();
     machine_.ask<machine_response>(
       machine_.handles.plain,
       machine_query{replica_.id, payload, *version, replica_.steady_time(), keys ? keys->range : std::nullopt},
@@ -134,6 +200,7 @@ private:
   machine_driver& machine_;
   pending_replies& replies_;
   replica_freshness freshness_;
+  query_scheduler<waiting_query> scheduler_;
 };
 
 } // namespace kommander

@@ -24,6 +24,8 @@ struct machine_script {
   state_chunk range{bytes{"keys"}, {}, true}; ///< Response to `export_range`.
   std::optional<hash_range> keys;             ///< As in the last query.
   std::vector<caf::typed_response_promise<applied>> held;
+  bool holds_queries = false; ///< True if responses to queries are held back, and `heard` lists the queries.
+  std::vector<caf::typed_response_promise<machine_response>> held_queries;
 };
 
 inline divisible_state_machine::behavior_type play(divisible_state_machine::pointer self,
@@ -42,6 +44,8 @@ inline divisible_state_machine::behavior_type play(divisible_state_machine::poin
     [=](const drop_partition&) {
       for (auto& promise : std::exchange(x->held, {}))
         promise.deliver(x->response);
+      for (auto& promise : std::exchange(x->held_queries, {}))
+        promise.deliver(machine_response{});
     },
     [=](const get_durable_index&) { return x->durable; },
     [=](const export_state& part) {
@@ -57,7 +61,13 @@ inline divisible_state_machine::behavior_type play(divisible_state_machine::poin
       return note("import range"), import_result{x->imports, "no room"};
     },
     [=](const drop_range&) { return note("drop range"), applied{}; },
-    [=](const machine_query& question) { return x->keys = question.keys, machine_response{question.payload}; },
+    [=](const machine_query& question) -> caf::result<machine_response> {
+      x->keys = question.keys;
+      if (!x->holds_queries)
+        return machine_response{question.payload};
+      note("query " + std::string{question.payload.view()});
+      return x->held_queries.emplace_back(self->make_response_promise<caf::typed_response_promise<machine_response>>());
+    },
   };
 }
 
@@ -99,6 +109,7 @@ public:
     caf::anon_send_exit(parts.machine.plain, caf::exit_reason::kill);
     scheduler.settle();
     script->held.clear();
+    script->held_queries.clear();
   }
 
   /// Runs `action` within the stand-in, and then all messages that follow from it.
