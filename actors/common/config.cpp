@@ -218,9 +218,9 @@ constexpr setting_info storage[] = {
    "Maximum entries queued for the disk per node. Above it, only partitions without pending writes accept entries."},
   {MEMBER(wal_node_queue_bytes_max), positive, "Maximum bytes queued for the disk per node."},
   {MEMBER(disk_stall_timeout), timespan,
-   "Write latency at which a leader transfers leadership. The node may lead again after three writes within a "
-   "quarter of this time, or after ten times this time without a slow write. Idle partitions issue such writes "
-   "automatically."},
+   "Write latency at which a leader transfers leadership to a faster voter. The node may lead again after three "
+   "writes within a quarter of this time, or after ten times this time without a slow write. Idle partitions "
+   "issue such writes automatically."},
   {MEMBER(machine_stall_timeout), timespan,
    "Time without a response to entries after which a state machine counts as stalled. A leader then transfers "
    "leadership to a responsive node, and leads again only after catching up."},

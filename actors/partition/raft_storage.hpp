@@ -84,12 +84,13 @@ public:
       if (!stall_detector_.stalled())
         replica_.log.info("{}: the disk is fast enough again", replica_.name());
       else if (replica_.core().is_leader())
-        replica_.log.warn("{}: a write takes {} ms; transferring leadership", replica_.name(), took.count());
+        replica_.log.warn("{}: a write takes {} ms; transferring leadership if another voter is faster",
+                          replica_.name(), took.count());
       else
         replica_.log.warn("{}: a write takes {} ms", replica_.name(), took.count());
       if (stall_detector_.stalled())
         replica_.notify_node(disk_stalled{replica_.id, took});
-      replica_.step(disk_stall_input{stall_detector_.stalled()});
+      replica_.step(disk_stall_input{stall_detector_.stalled(), took});
     }
     if (stall_detector_.try_start_probe())
       replica_.step(disk_probe_input{});

@@ -5,6 +5,7 @@
 #include <map>
 
 #include "actors/common/ring_queue.hpp"
+#include "actors/raft/latency_sampler.hpp"
 #include "kommander/types.hpp"
 
 namespace kommander {
@@ -109,6 +110,7 @@ public:
   std::uint64_t quiesced_round = 0; ///< Last round in which it reported being quiesced.
   bool wants_snapshot = false;      ///< `wants_snapshot` of the last response.
   bool awaits_commit = false;       ///< `awaits_commit` of the last acknowledgement.
+  latency_sampler write_latency;    ///< Includes the round trip.
 
 private:
   struct inflight_append {

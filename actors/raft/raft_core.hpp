@@ -90,6 +90,7 @@ struct entries_read_input {
 /// The disk has stalled or recovered; see disk_stall_detector.hpp.
 struct disk_stall_input {
   bool stalled = false;
+  time_span latency = std::chrono::seconds{1}; ///< Of the write that has stalled, so far.
 };
 
 /// Allows a core that `awaits_permit` to start its election.
@@ -540,6 +541,8 @@ private:
 
   [[nodiscard]] bool avoids_leadership() const noexcept;
   void abort_transfer(leader& self);
+  [[nodiscard]] bool has_faster_voter(const leader& self) const;
+  void sample_write_latencies(leader& self);
   bool transfer_if_stalled(leader& self);
   [[nodiscard]] bool should_yield_leadership(const leader& self) const;
   [[nodiscard]] bool has_better_leader(const leader& self) const;

@@ -467,6 +467,7 @@ void raft_core::on_process_pause() {
 }
 
 void raft_core::tick_leader(leader& self) {
+  sample_write_latencies(self);
   if (try_quiesce(self) || transfer_if_stalled(self))
     return;
   if (options_.enable_check_quorum && now_ - self.last_quorum_check >= options_.start_election_timeout) {

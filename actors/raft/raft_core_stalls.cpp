@@ -1,11 +1,12 @@
 // What the core does when its disk is too slow, its state machine is unresponsive, or its node is in maintenance.
 //
 // A node with a stalled disk keeps voting but should not lead, because its own writes pile up. A leader transfers
-// leadership to the most up-to-date responsive voter, and steps down if that does not succeed within an election
-// timeout. The node does not campaign until its disk recovers or the group has been leaderless for several election
+// leadership to the most up-to-date responsive voter once that stores entries much faster, and steps down if the transfer
+// does not succeed within an election timeout. If all disks are slow, it stays: an election would only fail the pending writes.
+// The node does not campaign until its disk recovers or the group has been leaderless for several election
 // timeouts: a slow leader is better than none. A leader elected this way stays leader.
 //
-// A shared disk stalls on all nodes at once. The transferee then cannot campaign and the leader accepts no proposals,
+// The transferee's disk may stall too. It then cannot campaign and the leader accepts no proposals,
 // so no write reveals the end of the stall. The owner therefore issues probes, and the transferee campaigns once its
 // disk recovers.
 //
@@ -36,6 +37,10 @@ namespace {
 /// proposals.
 constexpr int transfer_backoff_timeouts = 4;
 
+/// How much faster a transferee must store entries. Equal disks differ by up to a factor of 2, because a write may have to
+/// wait for the previous sync.
+constexpr int transferee_speedup_min = 3;
+
 } // namespace
 
 void raft_core::step(const disk_stall_input& input) {
@@ -52,11 +57,13 @@ void raft_core::step(const disk_stall_input& input) {
       campaign_as_transferee();
     return;
   }
+  self->has_stalled_in_term = input.stalled;
   if (!input.stalled) {
     abort_transfer(*self);
   } else if (!group().is_only_voter(options_.self)) {
     wake();
-    self->transfer_deadline = now_ + options_.end_election_timeout;
+    sample_write_latencies(*self);
+    self->write_latency.record(input.latency);
     transfer_if_stalled(*self);
   }
 }
@@ -107,8 +114,21 @@ bool raft_core::avoids_leadership() const noexcept {
   return health_.is_impaired() || (is_in_maintenance(options_.self) && !group().is_only_voter(options_.self));
 }
 
-/// True if this node has a stalled state machine or is in maintenance, and another voter can lead instead.
+void raft_core::sample_write_latencies(leader& self) {
+  self.write_latency.update(durable_index_, log_.last(), now_);
+  for (auto& [id, peer] : self.peers)
+    peer.write_latency.update(peer.match(), log_.last(), now_);
+}
+
+bool raft_core::has_faster_voter(const leader& self) const {
+  auto best = best_transferee(self);
+  return best && self.peers.at(best).write_latency.latency() * transferee_speedup_min < self.write_latency.latency();
+}
+
+/// True if this node has a stalled disk or state machine or is in maintenance, and another voter would lead better.
 bool raft_core::should_yield_leadership(const leader& self) const {
+  if (self.has_stalled_in_term && has_faster_voter(self))
+    return true;
   if (is_in_maintenance(options_.self) && now_ >= self.next_transfer_at && has_better_leader(self))
     return true;
   if (!health_.is_apply_blocked() || now_ - health_.apply_stall_changed_at < options_.start_election_timeout)

@@ -72,6 +72,8 @@ struct leader {
   time_point transfer_deadline{};     ///< Deadline for finding a successor. 0: not looking for one.
   time_point next_transfer_at{};      ///< In maintenance: earliest time of the next transfer.
   std::uint64_t transferee_round = 0; ///< Round that an automatically chosen transferee must have acknowledged.
+  latency_sampler write_latency;      ///< Of the leader's own disk.
+  bool has_stalled_in_term = false;   ///< True if that disk is stalled, and was not when this node was elected.
   log_index processed_config_index;   ///< Last committed configuration that was processed.
   std::multimap<raft_id, peer_read> peer_reads;
   quiesce_state quiescence;

@@ -220,3 +220,27 @@ CAF_TEST(a candidacy from before the stall does not win) {
   x.receive(2, x.core.current_term().value(), vote_reply{false, true});
   CAF_CHECK(!x.core.is_leader());
 }
+
+CAF_TEST(a leader with a slow disk hands over only to a faster voter) {
+  for (auto peer_latency : {100, 900, 1500, 3000}) {
+    auto options = options_for({1, 2, 3});
+    options.enable_check_quorum = false;
+    owner x{options};
+    x.lead();
+    auto has_yielded = false;
+    for (auto time = 50; time <= 20'000 && !has_yielded; time += 50) {
+      x.core.step(proposal(static_cast<std::uint64_t>(time), {"a"}));
+      x.advance(milliseconds{50});
+      auto write = x.core.take_output().write;
+      if (time % 1500 == 0)
+        x.core.step(write_durable_input{write});
+      if (time % peer_latency == 0)
+        for (auto peer : {2u, 3u})
+          x.receive(peer, 1, append_reply{false, x.core.log().last(), {}, {}});
+      if (time == 1050)
+        x.core.step(disk_stall_input{true, milliseconds{1000}});
+      has_yielded = !x.core.is_leader() || x.core.is_transferring_leadership();
+    }
+    CAF_CHECK_EQUAL(has_yielded, peer_latency == 100);
+  }
+}
