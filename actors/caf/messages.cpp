@@ -16,7 +16,8 @@ hlc_timestamp hybrid_clock::now() const noexcept {
 failure_or<done> hybrid_clock::advance(const hlc_timestamp& seen) const {
   if (!shared_)
     return invalid_argument("this hybrid_clock belongs to no node; ask a node with get_clock");
-  return shared_->push(seen, wall_milliseconds(), local_time(steady_->now()));
+  auto at = local_time(steady_->now());
+  return shared_->push(seen, shared_->wall_clock(at), at);
 }
 
 std::chrono::milliseconds hybrid_clock::uncertainty() const noexcept {
@@ -24,7 +25,8 @@ std::chrono::milliseconds hybrid_clock::uncertainty() const noexcept {
 }
 
 failure_or<done> detail::follow_peer_clock(const hybrid_clock& clock, const hlc_timestamp& seen) {
-  return clock.shared_->follow(seen, wall_milliseconds(), local_time(clock.steady_->now()));
+  auto at = local_time(clock.steady_->now());
+  return clock.shared_->follow(seen, clock.shared_->wall_clock(at), at);
 }
 
 std::string_view to_string(raft_role role) noexcept {

@@ -1,15 +1,21 @@
 /// A node's log clock. All partitions on the node draw their tickets from it, so tickets stay unique even when they
-/// move to another partition. Lock-free and thread-safe.
+/// move to another partition. Thread-safe.
 ///
-/// It advances with the steady clock, starting from the latest ticket in any local log. Wall clocks count only as a
-/// majority (see voter_clocks.hpp), so neither a wrong clock on a minority of nodes nor a request can move it. It never
-/// goes backwards but may jump ahead, which is why durations use the steady time instead (see stopwatch.hpp).
+/// It starts from the latest ticket in any local log, and never goes back. Every node follows the latest ticket that it
+/// sees, so a gain on one node spreads to all. Three rules therefore hold the clock back:
+///  - Time counts only once both the monotonic clock and the wall clock of the node show it.
+///  - Dates count only as a majority of the wall clocks (see voter_clocks.hpp).
+///  - While the clock is ahead of that majority, it runs slower.
+///
+/// It may jump ahead, which is why durations use the steady time instead (see stopwatch.hpp).
 #pragma once
 
-#include <algorithm>
 #include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <functional>
+#include <mutex>
+#include <optional>
 #include <string>
 
 #include "actors/common/voter_clocks.hpp"
@@ -18,129 +24,125 @@
 
 namespace kommander {
 
+/// The `clock_source` of a real machine.
+clock_readings read_system_clocks(time_point);
+
+/// The result of asking all members for their clocks.
+struct clock_poll {
+  wall_clock_bounds wall;
+  time_span round_trip{};      ///< The longest one. The readings were at most this old when they arrived.
+  std::uint64_t log_clock = 0; ///< The latest log clock of any member, in milliseconds since 1970.
+};
+
+/// In all functions, `now` is the time of the actor clock.
 class node_clock {
 public:
   /// Wall clocks within this distance count as equal. It allows for the delay in collecting their readings.
   static constexpr std::chrono::milliseconds tolerance{250};
 
-  explicit node_clock(raft_id node) noexcept : node_{node.value()} {}
+  /// Without a source, the clock advances with `now` alone. That is for virtual time outside the test kit.
+  explicit node_clock(raft_id node, clock_source source = {}) : node_{node.value()}, source_{std::move(source)} {}
 
-  /// Returns the log time in milliseconds since 1970. In all functions, `now` is the steady clock time.
-  [[nodiscard]] std::uint64_t milliseconds(time_point now) const noexcept {
-    return std::min(steady(now) + clock_offset_ms_.load(std::memory_order_relaxed), hlc_timestamp::milliseconds_max);
-  }
+  // -- readings ---------------------------------------------------------------------------------------------------
+
+  /// Returns the log time in milliseconds since 1970.
+  [[nodiscard]] std::uint64_t milliseconds(time_point now);
 
   /// Returns a timestamp greater than all issued or observed ones.
-  hlc_timestamp issue(time_point now) noexcept {
-    auto time = milliseconds(now) << hlc_timestamp::counter_bits;
-    auto seen = last_timestamp_.load(std::memory_order_relaxed);
-    auto next = seen;
-    do
-      next = std::max(time, seen + 1);
-    while (!last_timestamp_.compare_exchange_weak(seen, next, std::memory_order_relaxed));
-    return {next, node_};
+  hlc_timestamp issue(time_point now);
+
+  /// True if `wall_clock` is on the same time scale as `now`.
+  [[nodiscard]] bool has_wall_clock() const noexcept {
+    return static_cast<bool>(source_);
   }
+
+  /// Returns this node's wall clock in milliseconds since 1970.
+  [[nodiscard]] std::uint64_t wall_clock(time_point now) const;
+
+  /// Reads a monotonic clock that only counts the time that both local clocks show.
+  [[nodiscard]] time_point confirmed_time(time_point now);
+
+  /// Compares the local clocks. Call this regularly, so that `uncertainty` is current on an idle node too.
+  void tick(time_point now);
+
+  /// Returns how far real time may be ahead of this clock, or 0 if that is within `tolerance`.
+  [[nodiscard]] std::chrono::milliseconds uncertainty() const;
+
+  // -- timestamps of others ---------------------------------------------------------------------------------------
 
   /// Observes a ticket from a log. Ignores tickets beyond `milliseconds_max`, which are corrupt or forged.
-  void observe(const hlc_timestamp& ticket, time_point now) noexcept {
-    if (ticket.milliseconds() > hlc_timestamp::milliseconds_max)
-      return;
-    raise(last_timestamp_, ticket.time);
-    advance(ticket.milliseconds(), now);
-  }
+  void observe(const hlc_timestamp& ticket, time_point now);
 
   /// Advances the clock to at least this time. Ignores times beyond `milliseconds_max` (a broken clock).
-  void advance(std::uint64_t milliseconds, time_point now) noexcept {
-    if (milliseconds <= hlc_timestamp::milliseconds_max && milliseconds > steady(now))
-      raise(clock_offset_ms_, milliseconds - steady(now));
-  }
+  void advance(std::uint64_t milliseconds, time_point now);
 
-  /// Adopts the wall clocks of a majority of the cluster.
-  void synchronize(const wall_clock_bounds& wall, time_point now) noexcept {
-    advance(wall.earliest, now);
-    upper_offset_ms_.store(offset_of(wall.latest, now), std::memory_order_relaxed);
-    is_synchronized_.store(true, std::memory_order_relaxed);
-  }
+  /// Observes another node's timestamp, unless it is too far ahead. `wall` is in milliseconds since 1970.
+  failure_or<done> follow(const hlc_timestamp& seen, std::uint64_t wall, time_point now);
+
+  /// Observes an application timestamp. The limit is cumulative, because small steps would otherwise add up.
+  failure_or<done> push(const hlc_timestamp& seen, std::uint64_t wall, time_point now);
+
+  /// Returns the error for a timestamp that violates `rule`.
+  [[nodiscard]] failure too_far_ahead_error(const hlc_timestamp& time, time_point now, const std::string& rule);
+
+  // -- wall clocks of the cluster ---------------------------------------------------------------------------------
+
+  /// Adopts the wall clocks of a majority after a start or an election. They may be far ahead, because of downtime.
+  void synchronize(const wall_clock_bounds& wall, time_point now);
 
   /// Records the wall clocks of a partition whose majority is only a minority of the cluster. They merely raise the
   /// uncertainty, which triggers a poll.
-  void suggest(std::uint64_t latest, time_point now) noexcept {
-    raise(upper_offset_ms_, offset_of(latest, now));
-  }
+  void suggest(std::uint64_t latest, time_point now);
 
-  /// Returns how far real time may be ahead of this clock, or 0 if that is within `tolerance`.
-  [[nodiscard]] std::chrono::milliseconds uncertainty() const noexcept {
-    auto latest = upper_offset_ms_.load(std::memory_order_relaxed);
-    std::chrono::milliseconds gap(latest - std::min(latest, clock_offset_ms_.load(std::memory_order_relaxed)));
-    return gap > tolerance ? gap : std::chrono::milliseconds{0};
-  }
+  /// True until a majority of the wall clocks has agreed since the last start or election. A poll must `synchronize`.
+  [[nodiscard]] bool needs_poll() const;
 
-  /// True if the node should poll the wall clocks of all voters. Otherwise they count only at elections.
-  [[nodiscard]] bool needs_poll() const noexcept {
-    return !is_synchronized_.load(std::memory_order_relaxed) || uncertainty().count() > 0;
-  }
-
-  /// Observes another node's timestamp, unless it is too far ahead. `wall` is in milliseconds since 1970.
-  failure_or<done> follow(const hlc_timestamp& seen, std::uint64_t wall, time_point now) {
-    if (milliseconds_ahead(seen, wall, now) > ahead_ms_max)
-      return too_far_ahead_error(seen, now, "by more than an hour");
-    observe(seen, now);
-    return done{};
-  }
-
-  /// Observes an application timestamp. The limit is cumulative, because small steps would otherwise add up.
-  failure_or<done> push(const hlc_timestamp& seen, std::uint64_t wall, time_point now) {
-    // The local wall clock is trusted only until this clock has caught up with the node's downtime.
-    auto lead = milliseconds_ahead(seen, is_synchronized_.load(std::memory_order_relaxed) ? 0 : wall, now);
-    auto used = total_advance_ms_.load(std::memory_order_relaxed);
-    do {
-      if (lead > ahead_ms_max - used)
-        return too_far_ahead_error(seen, now, "and all calls of advance together may move it by at most an hour");
-    } while (!total_advance_ms_.compare_exchange_weak(used, used + lead, std::memory_order_relaxed));
-    observe(seen, now);
-    return done{};
-  }
-
-  /// Returns the error for a timestamp that violates `rule`.
-  [[nodiscard]] failure too_far_ahead_error(const hlc_timestamp& time, time_point now, const std::string& rule) const {
-    return invalid_argument("the time " + to_string(time) + " is ahead of this node's clock, which shows "
-                            + std::to_string(milliseconds(now)) + " ms, " + rule
-                            + "; pass only timestamps of this cluster, and check the wall clocks of the nodes");
-  }
+  /// Steers the clock towards the majority. It never jumps past all other log clocks, because a bad time server can step
+  /// all wall clocks at once. Returns true if the clock has drifted enough that the next poll should come soon.
+  bool slew(const clock_poll& poll, time_point now);
 
 private:
-  static constexpr auto ahead_ms_max = static_cast<std::uint64_t>(clock_lead_max.count());
+  /// Finer than the readings, so that a rate also applies to a single microsecond.
+  using nanoseconds = std::chrono::nanoseconds;
+  using lock = std::unique_lock<std::mutex>;
 
-  /// Returns how far `time` is ahead of both this clock and `wall`.
-  [[nodiscard]] std::uint64_t milliseconds_ahead(const hlc_timestamp& time, std::uint64_t wall,
-                                                 time_point now) const noexcept {
-    if (time.milliseconds() > hlc_timestamp::milliseconds_max)
-      return UINT64_MAX;
-    auto current = std::max(milliseconds(now), wall);
-    return time.milliseconds() - std::min(time.milliseconds(), current);
-  }
+  /// A duration by the slower and by the faster of the two local clocks.
+  struct elapsed_bounds {
+    time_span least{};
+    time_span most{};
+  };
 
-  static std::uint64_t offset_of(std::uint64_t milliseconds, time_point now) noexcept {
-    return milliseconds - std::min(milliseconds, steady(now));
-  }
+  struct rate_sample {
+    time_point local;
+    nanoseconds majority;
+  };
 
-  static std::uint64_t steady(time_point now) noexcept {
-    return static_cast<std::uint64_t>(
-      std::chrono::duration_cast<std::chrono::milliseconds>(now.time_since_epoch()).count());
-  }
+  lock update(time_point now);
+  elapsed_bounds take_elapsed(const clock_readings& readings);
+  void measure_rate();
+  void raise_time(std::uint64_t milliseconds);
+  [[nodiscard]] std::chrono::milliseconds lag() const;
+  [[nodiscard]] std::uint64_t milliseconds_ahead(const hlc_timestamp& time, std::uint64_t wall, time_point now);
 
-  static void raise(std::atomic<std::uint64_t>& to, std::uint64_t minimum) noexcept {
-    auto seen = to.load(std::memory_order_relaxed);
-    while (minimum > seen && !to.compare_exchange_weak(seen, minimum, std::memory_order_relaxed))
-      ;
-  }
-
-  std::uint64_t node_;
-  std::atomic<std::uint64_t> last_timestamp_{0};
-  std::atomic<std::uint64_t> clock_offset_ms_{0};  ///< Offset of the log clock from the steady clock, in milliseconds.
-  std::atomic<std::uint64_t> upper_offset_ms_{0};  ///< The same offset for the upper bound on real time.
+  const std::uint64_t node_;
+  const clock_source source_;
+  std::atomic<std::uint64_t> last_timestamp_{0};   ///< Written under the mutex.
   std::atomic<std::uint64_t> total_advance_ms_{0}; ///< Total advance accepted by `push`, in milliseconds.
   std::atomic<bool> is_synchronized_{false};
+
+  mutable std::mutex mutex_;             ///< Guards the fields below.
+  std::optional<clock_readings> origin_; ///< The readings from which `counted_` is measured.
+  elapsed_bounds counted_;
+  time_point confirmed_time_{};
+  double rate_ = 1; ///< Below 1 if both local clocks run faster than the majority.
+  std::optional<rate_sample> rate_sample_;
+
+  // Times since 1970, as of the last update.
+  nanoseconds time_{};
+  nanoseconds earliest_{};             ///< A majority of the wall clocks has reached it. The clock hurries towards it.
+  nanoseconds latest_{};               ///< A majority has not passed it, apart from the delay of the readings.
+  std::optional<nanoseconds> ceiling_; ///< `latest_` with that delay. The clock slows beyond it. Unset before a poll.
+  bool is_disputed_ = false;           ///< True if the last start or election left the time uncertain.
 };
 
 } // namespace kommander

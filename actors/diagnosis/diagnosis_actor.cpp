@@ -6,7 +6,6 @@
 #include "actors/common/finding_log.hpp"
 #include "actors/common/log.hpp"
 #include "actors/common/node_clock.hpp"
-#include "actors/common/real_time.hpp"
 #include "actors/common/times.hpp"
 #include "actors/diagnosis/diagnose.hpp"
 #include "kommander/call.hpp"
@@ -28,6 +27,9 @@ constexpr milliseconds catch_up_timeout{1000};
 constexpr int fast_clock_polls_max = 16;
 constexpr milliseconds poll_backoff_step{40};
 
+/// Interval of the polls that keep a stable log clock with the wall clocks. It grows with the size of the cluster.
+constexpr std::chrono::seconds clock_poll_interval{30};
+
 struct diagnosis_caller {
   caf::typed_response_promise<diagnosis> promise;
   get_diagnosis request;
@@ -38,6 +40,8 @@ struct diagnosis_caller {
 struct diagnosis_round {
   cluster_facts facts;
   voter_clocks clocks;
+  time_point began_at{}; ///< Like the next field, a `node_clock::confirmed_time`.
+  time_point last_response_at{};
   std::vector<diagnosis_caller> callers;
   std::size_t outstanding = 0; ///< Number of outstanding requests.
 };
@@ -71,7 +75,7 @@ public:
         if (!round_ && is_clock_poll_due())
           begin_round(true);
         else if (!round_ && now() - checked_at_ >= diagnosis_interval * intervals - diagnosis_interval / 2)
-          begin_round(must_query_members_);
+          begin_round(must_query_members_ || (log_clock_->has_wall_clock() && now() >= next_clock_poll_));
       },
       [this](const diagnosis_recheck&) {
         std::ranges::move(std::exchange(recheck_callers_, {}), std::back_inserter(waiting_callers_));
@@ -153,6 +157,7 @@ private:
     auto is_brief = std::ranges::all_of(round_->callers, [](const auto& x) { return x.request.without.empty(); });
     auto timeout = std::min(member_timeout + milliseconds{facts.map.partitions.size()}, member_timeout_max);
     round_->outstanding = targets.size();
+    round_->began_at = log_clock_->confirmed_time(now());
     for (auto id : targets)
       query_node(get_status{{}, id, is_brief}, id == self ? milliseconds{0} : timeout, [=, this](node_status* status) {
         if (status != nullptr) {
@@ -166,7 +171,7 @@ private:
 
   /// New leaders may be waiting on an uncertain clock, so the first polls come in quick succession.
   bool is_clock_poll_due() {
-    if (log_clock_->uncertainty().count() == 0 || !is_real_time(clock())) {
+    if (log_clock_->uncertainty().count() == 0 || !log_clock_->has_wall_clock()) {
       fast_clock_polls_ = 0;
       return false;
     }
@@ -178,13 +183,34 @@ private:
 
   /// A majority suffices, so the clock need not wait for an unresponsive member to time out.
   void record_wall_clock(raft_id member, std::uint64_t reading) {
-    round_->clocks.record(member, reading, now());
-    auto wall = round_->clocks.bounds(round_->facts.map.roster.in_role(member_role::voter), now());
-    if (wall && log_clock_->needs_poll())
+    round_->last_response_at = log_clock_->confirmed_time(now());
+    round_->clocks.record(member, reading, round_->last_response_at);
+    if (auto wall = majority_time(); wall && log_clock_->needs_poll())
       log_clock_->synchronize(*wall, now());
   }
 
+  std::optional<wall_clock_bounds> majority_time() {
+    auto voters = round_->facts.map.roster.in_role(member_role::voter);
+    return round_->clocks.bounds(voters, log_clock_->confirmed_time(now()));
+  }
+
+  void slew_log_clock() {
+    auto wall = majority_time();
+    auto is_drifting = false;
+    if (wall) {
+      clock_poll poll{.wall = *wall, .round_trip = round_->last_response_at - round_->began_at};
+      for (const auto& [member, status] : round_->facts.statuses)
+        poll.log_clock = std::max(poll.log_clock, status.clock.milliseconds());
+      is_drifting = log_clock_->slew(poll, now());
+    }
+    next_clock_poll_ = now();
+    if (!is_drifting)
+      next_clock_poll_ += clock_poll_interval * (1 + std::ssize(round_->facts.statuses) / 8);
+  }
+
   void end_round() {
+    if (round_->facts.queried_all_members)
+      slew_log_clock();
     auto round = std::move(*round_);
     round_.reset();
     if (!round.facts.statuses.contains(round.facts.members.self.id)) { // too many status requests are pending
@@ -257,6 +283,7 @@ private:
   diagnosis latest_diagnosis_;
   bool must_query_members_ = false; ///< True if the local status alone cannot explain what this node sees.
   int fast_clock_polls_ = 0;
+  time_point next_clock_poll_{};
   time_point checked_at_{};
   std::optional<time_point> full_diagnosis_at_; ///< Time of `latest_diagnosis_`, if it covers all members.
   finding_log logged_findings_;

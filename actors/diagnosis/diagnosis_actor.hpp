@@ -1,8 +1,8 @@
 /// Collects the facts for a node's diagnosis, serves `get_diagnosis`, and logs findings that persist.
 ///
-/// Periodic checks cover only the local node, so a healthy cluster has no diagnosis traffic. If a check finds a
-/// problem, the actor queries the other members, which may know the cause. The same round polls their wall clocks when
-/// the node's clock needs it: once after startup, and while it is uncertain.
+/// Periodic checks cover only the local node. If a check finds a problem, the actor queries the other members, which
+/// may know the cause. Such a round also polls their wall clocks, so even a healthy cluster has one every 30 s, and more
+/// while the node's log clock is uncertain or drifts.
 #pragma once
 
 #include <array>

@@ -222,7 +222,7 @@ void check_clock_skew(const cluster_view& view, finding_list& out) {
   if (std::abs(logged - median) > skew_max)
     out.add(clock_skew, {}, "The log clock is " + skew_text(logged - median) + " the wall clocks of most members.",
             logged > median ? "Check the wall clocks. If they are right, read \"Wrong clocks\" in the handbook: the "
-                              "log clock never goes back."
+                              "log clock never goes back, but runs 5 % slower until they catch up."
                             : "If the wall clocks are wrong, correct them before the next election: it moves the log "
                               "clock to their time for good. If they are right, transfer a leadership.");
   for (auto [wall, node] : wall_clocks)

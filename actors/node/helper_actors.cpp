@@ -193,6 +193,7 @@ void helper_actors::update_worker_scopes(const leadership_core& leaders) {
 }
 
 void helper_actors::tick() {
+  shared_.clock->tick(node_.now());
   if (node_.now() - diagnosed_at_ < diagnosis_interval && shared_.clock->uncertainty().count() == 0)
     return;
   diagnosed_at_ = node_.now();

@@ -9,8 +9,8 @@
 
 namespace kommander {
 
-replica_resources::replica_resources(const raft_config& config, raft_id self)
-  : clock{std::make_shared<node_clock>(self)},
+replica_resources::replica_resources(const raft_config& config, raft_id self, clock_source clocks)
+  : clock{std::make_shared<node_clock>(self, std::move(clocks))},
     queued{std::make_shared<node_budget>(queue_cost{config.node_queue_entries_max, config.node_queue_bytes_max})},
     writing{
       std::make_shared<node_budget>(queue_cost{config.wal_node_queue_entries_max, config.wal_node_queue_bytes_max})},

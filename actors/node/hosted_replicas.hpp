@@ -11,7 +11,7 @@ namespace kommander {
 
 /// Resources shared by a node's replicas. `partition_parts` describes each field.
 struct replica_resources {
-  replica_resources(const raft_config& config, raft_id self);
+  replica_resources(const raft_config& config, raft_id self, clock_source clocks = {});
 
   std::shared_ptr<node_clock> clock;
   std::shared_ptr<node_budget> queued;  ///< Budget for pending proposals.

@@ -24,6 +24,7 @@ public:
       is_new_node_{!parts.recovered.at(system_partition).state.current_term},
       initial_listeners_{std::move(parts.listeners)},
       node_{parts, this},
+      shared_{node_.config, node_.self.id, std::move(parts.clocks)},
       logs_{node_, parts},
       metadata_{node_, logs_, parts.format, parts.used_machine_version},
       members_{node_, std::move(parts.net)},
@@ -347,7 +348,7 @@ private:
   std::vector<event_listener> initial_listeners_;
   node_context node_;
   leadership_core leadership_{node_.self.id};
-  replica_resources shared_{node_.config, node_.self.id};
+  replica_resources shared_;
   log_actors logs_;
   node_metadata metadata_;
   member_links members_;

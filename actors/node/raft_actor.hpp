@@ -63,6 +63,7 @@ struct node_environment {
 
 /// A node that is ready to start: its log is open and checked, and its port is open. Each field moves to one component.
 struct node_parts : node_environment {
+  clock_source clocks;
   std::uint8_t format = 1;                ///< Newest format in the log.
   std::uint32_t used_machine_version = 1; ///< The cluster's state machine version, according to the log.
   std::vector<event_listener> listeners;

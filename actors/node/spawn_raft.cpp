@@ -9,6 +9,7 @@
 #include "actors/common/entropy.hpp"
 #include "actors/common/log.hpp"
 #include "actors/common/log_metadata.hpp"
+#include "actors/common/real_time.hpp"
 #include "actors/common/times.hpp"
 #include "actors/coordinator/members/member_actor.hpp"
 #include "actors/node/configured_members.hpp"
@@ -479,6 +480,9 @@ failure_or<node_parts> prepare(caf::actor_system& system, const raft_config& con
   node.discovery = std::move(parts.discovery);
   node.listeners = std::move(parts.listeners);
   node.report = std::move(parts.report);
+  node.clocks = std::move(parts.clocks);
+  if (!node.clocks && is_real_time(system.clock()))
+    node.clocks = read_system_clocks;
   if (node.discovery && parts.bootstrap.members.empty())
     parts.bootstrap.join = true; // new nodes that only discover each other must not bootstrap a cluster
   auto nodes = nodes_of(node.self, parts.bootstrap);

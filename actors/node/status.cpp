@@ -2,7 +2,6 @@
 
 #include "actors/common/descriptors.hpp"
 #include "actors/common/node_local.hpp"
-#include "actors/common/real_time.hpp"
 #include "actors/node/metrics_text.hpp"
 #include "actors/node/status_encoding.hpp"
 #include "kommander/call.hpp"
@@ -249,8 +248,8 @@ node_status status_collector::local_status() {
   result.self = node_.links->describe(node_.self.id);
   result.cluster_id = node_.config.cluster_id;
   result.clock = sources_.shares.clock->issue(node_.now());
-  if (is_real_time(node_.actor->clock()))
-    result.wall_clock = wall_milliseconds();
+  if (sources_.shares.clock->has_wall_clock())
+    result.wall_clock = sources_.shares.clock->wall_clock(node_.now());
   result.maintenance = std::ranges::binary_search(*sources_.shares.maintenance, node_.self.id);
   result.version = KOMMANDER_VERSION;
   result.machine_version = node_.machine_version;

@@ -368,7 +368,7 @@ private:
     std::map<raft_id, link_send> by_peer;
     for (auto& message : messages) {
       if (auto* vote = std::get_if<vote_reply>(&message.body)) {
-        vote->clock = wall_milliseconds();
+        vote->clock = replica_.ticket_clock.wall_clock(replica_.now());
       } else if (auto* ack = std::get_if<append_reply>(&message.body)) {
         ack->awaits_commit = feeds_.has_readers();
       } else if (auto* beat = std::get_if<heartbeat>(&message.body)) {

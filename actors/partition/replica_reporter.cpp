@@ -1,6 +1,5 @@
 #include "actors/partition/replica_reporter.hpp"
 
-#include "actors/common/real_time.hpp"
 #include "actors/partition/quarantine_checks.hpp"
 
 namespace kommander {
@@ -48,7 +47,7 @@ void replica_reporter::report() {
     return;
   if (current.leader != reported_.leader || current.term != reported_.term) {
     if (core.is_leader())
-      record_clock(core.options().self, wall_milliseconds());
+      record_clock(core.options().self, replica_.ticket_clock.wall_clock(replica_.now()));
     replica_.log.info("{}: term {}, leader {}", replica_.name(), current.term.value(),
                       current.leader ? replica_.links.short_name(current.leader) : "unknown");
   }
@@ -120,23 +119,24 @@ void replica_reporter::record_clock(raft_id voter, std::uint64_t wall) {
   if (std::exchange(clocks_term_, core.current_term()) != core.current_term())
     clocks_ = {};
   auto at = replica_.now();
-  clocks_.record(voter, wall, at);
+  auto& log_clock = replica_.ticket_clock;
+  auto confirmed = log_clock.confirmed_time(at);
+  clocks_.record(voter, wall, confirmed);
   const auto& group = core.configurations().current();
-  auto by_new = clocks_.bounds(group.voters, at);
-  auto by_old = group.is_joint() ? clocks_.bounds(group.old_voters, at) : by_new;
+  auto by_new = clocks_.bounds(group.voters, confirmed);
+  auto by_old = group.is_joint() ? clocks_.bounds(group.old_voters, confirmed) : by_new;
   if (!core.is_leader() || !by_new || !by_old)
     return;
   wall_clock_bounds both{std::min(by_new->earliest, by_old->earliest), std::max(by_new->latest, by_old->latest)};
   auto map = replica_.links.map();
   auto is_minority =
     replica_.id && (!map || !map->version || 2 * group.majority() <= map->roster.in_role(member_role::voter).size());
-  // A status has no wall clock in format 1, or in virtual time.
-  auto can_poll = !(map && map->version && map->format < 2) && is_real_time(replica_.actor.clock());
-  auto& log_clock = replica_.ticket_clock;
+  // A status has no wall clock in format 1.
+  auto can_poll = !(map && map->version && map->format < 2) && log_clock.has_wall_clock();
   if (!is_minority || !can_poll)
     return log_clock.synchronize(both, at);
   log_clock.suggest(both.latest, at);
-  if (both.earliest > log_clock.milliseconds(at + node_clock::tolerance))
+  if (both.earliest > log_clock.milliseconds(at) + node_clock::tolerance.count())
     clock_poll_deadline_ = at + clock_poll_timeout;
 }
 

@@ -44,7 +44,7 @@ struct forwarder_parts {
   std::shared_ptr<const node_directory> links;
   std::shared_ptr<const partition_routes> routes; ///< Partitions of this node.
   std::shared_ptr<node_budget> budget;            ///< The node's budget for pending proposals.
-  std::shared_ptr<const node_clock> clock;
+  std::shared_ptr<node_clock> clock;
   std::shared_ptr<node_counters> counters = std::make_shared<node_counters>();
   std::chrono::milliseconds timeout{10'500};       ///< For requests without a timeout of their own.
   std::chrono::milliseconds attempt_timeout{4000}; ///< An attempt without a response is retried after this.

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "actors/caf/virtual_time.hpp"
+#include "actors/common/times.hpp"
 
 using namespace std::chrono_literals;
 
@@ -278,6 +279,17 @@ std::optional<exported_state> export_keys(cluster& nodes, const caf::actor_addr&
                                             export_range{what, kit_session, {}, kit_part_bytes});
 }
 
+/// Each machine has booted at another time, and its monotonic clock drifts. The wall clocks are right, so that the log clock
+/// keeps the virtual time.
+clock_source simulated_clocks(std::size_t number, time_span wall_offset) {
+  return [machine = static_cast<time_span::rep>(number), wall_offset](time_point now) {
+    auto time = now.time_since_epoch();
+    auto uptime = machine * (24h + 333us);
+    auto drift = machine * (time / 50'000);
+    return clock_readings{.monotonic = time + uptime + drift, .wall = time + wall_offset};
+  };
+}
+
 void require_down(const cluster& nodes, std::size_t number) {
   if (nodes.is_up(number))
     throw cluster_failure{"node " + std::to_string(number) + " runs: stop or crash it first"};
@@ -301,6 +313,8 @@ cluster::cluster(machine_factory machines, cluster_options options)
     machines_{std::move(machines)},
     options_{std::move(options)},
     client_{system->spawn(client)},
+    wall_clock_offset_{std::chrono::milliseconds{wall_milliseconds()}
+                       - local_time(system->clock().now()).time_since_epoch()},
     scheduler{*system, options_.seed} {
   while (slots_.size() < options_.nodes)
     slot_of(add_node()).joins = false;
@@ -369,6 +383,7 @@ raft_config cluster::config_of(node_number number) const {
 raft_parts cluster::parts_of(node_number number) const {
   raft_parts parts;
   parts.wal = slot_of(number).log;
+  parts.clocks = simulated_clocks(number, wall_clock_offset_);
   parts.transport = in_process_transport(network);
   auto joins = slot_of(number).joins;
   for (std::size_t i = 1; i <= slots_.size(); ++i)

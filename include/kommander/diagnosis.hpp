@@ -298,7 +298,7 @@ struct node_status {
   std::uint64_t store_rebuilds = 0; ///< Number of rebuilds that have finished since the store was opened.
   /// Client resources that are nearly exhausted or throttled a client in the last 30 s, each with its top consumer.
   std::vector<reported_problem> client_limits = {};
-  /// The node's wall clock in milliseconds since 1970. 0 if unknown, as in virtual time or in format 1.
+  /// The node's wall clock in milliseconds since 1970. 0 if unknown, as in format 1.
   std::uint64_t wall_clock = 0;
 };
 

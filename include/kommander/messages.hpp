@@ -417,7 +417,7 @@ failure_or<done> follow_peer_clock(const hybrid_clock& clock, const hlc_timestam
 } // namespace detail
 
 /// The hybrid logical clock that issues a node's tickets. Thread-safe, and valid as long as the actor system exists. It
-/// never blocks or sends a message. See include/reference/time.md.
+/// does no I/O and sends no message. See include/reference/time.md.
 class hybrid_clock {
 public:
   hybrid_clock() = default; ///< A null clock: `now` returns 0 and `advance` fails.
@@ -435,7 +435,7 @@ public:
   /// unchanged if it would exceed `clock_lead_max`.
   failure_or<done> advance(const hlc_timestamp& seen) const;
 
-  /// Returns how far the clock may lag real time. This is 0 unless the reachable voters' wall clocks disagree.
+  /// Returns how far the clock may lag real time. This is 0 unless clocks disagree by more than 250 ms.
   [[nodiscard]] std::chrono::milliseconds uncertainty() const noexcept;
 
 private:

@@ -218,6 +218,9 @@ struct raft_parts {
   std::function<application_report()> report = {};
   key_confinement confine = {};   ///< Without it, prefix-limited credentials cannot read or write on the client port.
   worker_audit audit_worker = {}; ///< Without it, worker requests are not audited.
+  /// The clocks that drive the log clock (include/reference/time.md). Defaults to those of the operating system. The test
+  /// kit simulates them.
+  clock_source clocks = {};
 };
 
 /// Starts a node whose `machine` receives the committed entries of all partitions. The log and port are open on return.

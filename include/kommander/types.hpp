@@ -211,6 +211,15 @@ using time_span = std::chrono::microseconds;
 /// A reading of a node's monotonic clock. The epoch is arbitrary, so readings from different nodes are not comparable.
 using time_point = std::chrono::time_point<struct node_clock_tag, time_span>;
 
+/// What the two clocks of a machine show at one moment.
+struct clock_readings {
+  time_span monotonic{}; ///< Since an arbitrary origin.
+  time_span wall{};      ///< Since 1970.
+};
+
+/// Reads a machine's clocks when the actor clock shows `now`. Must be thread-safe, and must neither block nor throw.
+using clock_source = std::function<clock_readings(time_point now)>;
+
 /// Which replicas may serve a read, and with what consistency.
 enum class read_policy : std::uint8_t {
   leader,   ///< The leader, after it has confirmed its leadership: linearizable.

@@ -1,13 +1,9 @@
-// Wrong wall clocks, and time limits by the log clock. This program replaces the functions that read the wall clock.
-#include <sys/syscall.h>
-#include <sys/time.h>
-#include <unistd.h>
-
-#include <atomic>
-#include <ctime>
+// Wrong clocks, and time limits by the log clock.
+#include <map>
 #include <random>
 #include <thread>
 
+#include "actors/common/times.hpp"
 #include "kommander/encoding.hpp"
 #include "tests/cluster/test.hpp"
 
@@ -20,34 +16,33 @@ namespace {
 
 constexpr long long year = 365 * 86'400;
 
-std::atomic<long long> seconds_ahead{0};
+long long seconds_ahead = 0;                        ///< Error of all wall clocks.
+std::map<std::size_t, clock_readings> clock_errors; ///< Further errors, by node.
 
-/// If set, the steady clock shows this virtual time. The nodes then take it for real, and report their wall clocks.
-thread_local const caf::actor_clock* steady_source = nullptr;
-
-} // namespace
-
-extern "C" int clock_gettime(clockid_t id, timespec* to) noexcept {
-  auto result = static_cast<int>(syscall(SYS_clock_gettime, id, to));
-  if (result == 0 && id == CLOCK_REALTIME)
-    to->tv_sec += seconds_ahead;
-  if (id == CLOCK_MONOTONIC && steady_source != nullptr) {
-    auto time = steady_source->now().time_since_epoch();
-    *to = {time / 1s, time % 1s / 1ns};
-  }
-  return result;
+void add_clock_errors(raft_parts& parts, std::size_t number) {
+  parts.clocks = [right = parts.clocks, number](time_point now) {
+    auto readings = right(now);
+    auto error = clock_errors.contains(number) ? clock_errors.at(number) : clock_readings{};
+    readings.monotonic += error.monotonic;
+    readings.wall += error.wall + std::chrono::seconds{seconds_ahead};
+    return readings;
+  };
 }
 
-namespace {
+cluster_test::cluster_options with_clock_errors(cluster_test::cluster_options options) {
+  options.complete = add_clock_errors;
+  return options;
+}
 
 struct clocked_cluster : virtual_cluster {
-  explicit clocked_cluster(cluster_test::cluster_options options = {}) : virtual_cluster{std::move(options)} {
+  explicit clocked_cluster(cluster_test::cluster_options options = {})
+    : virtual_cluster{with_clock_errors(std::move(options))} {
     start_all();
     propose_with_retry(p, "before");
   }
 
   ~clocked_cluster() override {
-    steady_source = nullptr;
+    clock_errors.clear();
     seconds_ahead = 0;
   }
 
@@ -63,6 +58,14 @@ struct clocked_cluster : virtual_cluster {
     x.client = client_id{client};
     x.sequence = sequence;
     return await(ask<propose_result>(node(leader_of(p)), x));
+  }
+
+  /// Returns how far a new ticket is ahead of the real time.
+  time_span lead() {
+    auto result = await(ask<propose_result>(node(leader_of(p)), kommander::propose{p, "time", bytes::copy("x")}));
+    CAF_REQUIRE(result.code == status::success);
+    auto real = parts_of(1).clocks(local_time(system->clock().now())).wall;
+    return time_span{std::chrono::milliseconds{result.ticket.milliseconds()}} - real;
   }
 
   std::size_t open_tickets() {
@@ -102,7 +105,7 @@ struct timed_cluster : testing::cluster {
 
   explicit timed_cluster(std::uint64_t seed)
     : cluster{[](caf::actor_system& in, std::size_t) { return in.spawn(time_teller); },
-              {.partitions = 2, .seed = seed}},
+              {.partitions = 2, .seed = seed, .complete = add_clock_errors}},
       random{seed} {
     start_all();
   }
@@ -167,12 +170,43 @@ struct timed_cluster : testing::cluster {
 
 } // namespace
 
-CAF_TEST(the wall clock of this program can be set) {
-  auto before = std::chrono::system_clock::now();
-  seconds_ahead = year;
-  auto after = std::chrono::system_clock::now();
-  seconds_ahead = 0;
-  CAF_CHECK(after - before > std::chrono::hours{364 * 24});
+CAF_TEST(a jump of one clock on the leader does not move the tickets) {
+  for (auto error :
+       {clock_readings{.monotonic = 10min}, clock_readings{.wall = 10min}, clock_readings{.wall = -10min}}) {
+    clocked_cluster cluster;
+    auto leader = cluster.leader_of(p);
+    clock_errors[leader] = error;
+    CAF_CHECK(std::chrono::abs(cluster.lead()) < 20ms);
+    cluster.scheduler.run_for(1min);
+    CAF_CHECK(std::chrono::abs(cluster.lead()) < 20ms);
+    CAF_CHECK(cluster.call(leader, get_clock{}).value().uncertainty() == 0ms);
+  }
+}
+
+CAF_TEST(the tickets follow wall clocks that drift in either direction) {
+  for (auto drift : {5ms, -5ms}) {
+    clocked_cluster cluster;
+    for (auto step = 0; step < 60; ++step) {
+      cluster.scheduler.run_for(10s);
+      for (auto number : cluster.up())
+        clock_errors[number].wall += drift;
+    }
+    CAF_CHECK(std::chrono::abs(cluster.lead() - 60 * drift) < 50ms);
+  }
+}
+
+CAF_TEST(a cluster gives back the time that it has gained) {
+  clocked_cluster cluster;
+  cluster.scheduler.run_for(10s);
+  auto leader = cluster.leader_of(p);
+  auto clock = cluster.call(leader, get_clock{}).value();
+  CAF_REQUIRE(clock.advance(later_by(clock.now(), 10s)));
+  CAF_CHECK(cluster.lead() > 9s);
+  kommander::propose deferred{p, "late", "x"};
+  deferred.not_before = later_by(clock.now(), 1900ms);
+  CAF_CHECK(cluster.call(leader, deferred).value().ticket < later_by(deferred.not_before, 5ms));
+  cluster.scheduler.run_for(4min);
+  CAF_CHECK(std::chrono::abs(cluster.lead()) < 20ms);
 }
 
 CAF_TEST(a ticket carries the Unix time) {
@@ -302,7 +336,6 @@ CAF_TEST(no series of requests moves the clock) {
 
 CAF_TEST(a restarted follower polls the wall clocks and a log clock far from them is a finding) {
   clocked_cluster cluster;
-  steady_source = &cluster.system->clock();
   auto leader = cluster.leader_of(p);
   auto skew = [&] {
     auto found = cluster.call(leader, get_diagnosis{}).value().findings;
@@ -324,7 +357,6 @@ CAF_TEST(a restarted follower polls the wall clocks and a log clock far from the
 
 CAF_TEST(the only replica of a partition takes the time from the cluster and not from its own wall clock) {
   clocked_cluster cluster{{.adjust = [](raft_config& config) { config.replication_factor = 1; }, .hooks = {}}};
-  steady_source = &cluster.system->clock();
   auto only = cluster.leader_of(p);
   cluster.scheduler.run_for(10s);
   auto before = cluster.once(7, 1).ticket;

@@ -20,9 +20,6 @@ namespace fs = std::filesystem;
 /// Virtual time between two polls.
 constexpr std::chrono::milliseconds poll_interval{50};
 
-/// Node clocks start this far ahead of the wall clock, so that no election moves them, even on a slow machine.
-constexpr std::chrono::minutes wall_clock_lead{30};
-
 template <class T>
 T value_of(failure_or<T> found, const std::string& what) {
   if (!found)
@@ -46,14 +43,10 @@ struct client_accessor : durable_client {
   using durable_client::batcher_;
 };
 
-/// Sets a node's clock to the virtual wall time. Otherwise no time would pass while all nodes are down.
+/// Sets a node's clock to the virtual wall time. An election would leave it behind by the network delay.
 void set_clock(caf::event_based_actor* self, const raft_actor& node, std::chrono::milliseconds date) {
   auto advance = [target = static_cast<std::uint64_t>(date.count())](const hybrid_clock& clock) {
-    constexpr auto stride = static_cast<std::uint64_t>(clock_lead_max.count());
-    for (auto at = clock.now().milliseconds(); at < target; at = clock.now().milliseconds())
-      if (!detail::follow_peer_clock(
-            clock, {std::min(target, std::max(at + stride, wall_milliseconds())) << hlc_timestamp::counter_bits}))
-        return;
+    std::ignore = detail::follow_peer_clock(clock, {target << hlc_timestamp::counter_bits});
   };
   cafx::use_library_handlers(self);
   ask(self, node, get_clock{}, advance, [](const caf::error&) {});
@@ -102,7 +95,8 @@ struct basic_durable_cluster::state {
   }
 
   [[nodiscard]] std::chrono::milliseconds date() const {
-    return begin + nodes->now();
+    auto clocks = nodes->parts_of(1).clocks;
+    return std::chrono::floor<std::chrono::milliseconds>(clocks(local_time(nodes->system->clock().now())).wall);
   }
 
   /// A default client starts from the real wall clock, so its first batch would have a bad deadline.
@@ -198,7 +192,6 @@ struct basic_durable_cluster::state {
   const durable_release first;
   std::mt19937_64 random; ///< Seeds every node start.
   const fs::path root = make_directory();
-  const std::chrono::milliseconds begin = std::chrono::milliseconds{wall_milliseconds()} + wall_clock_lead;
   basic_durable_cluster* nodes = nullptr;
   std::map<std::size_t, durable_release> installed;
   std::unique_ptr<detail::durable_parts> starting;

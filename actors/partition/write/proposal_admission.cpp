@@ -269,6 +269,15 @@ void proposal_admission::admit_deferred() {
     next.request.not_before = {};
     admit(next.request, std::move(next.reply_to), false);
   }
+  if (deferred_.empty())
+    return;
+  // A log clock that runs slow has not reached a proposal's time when its timer fires.
+  auto now = replica_.now();
+  auto delay = wait_for(deferred_.begin()->first);
+  if (recheck_at_ <= now || now + delay + std::chrono::milliseconds{1} < recheck_at_) {
+    recheck_at_ = now + delay;
+    set_timer_(delay);
+  }
 }
 
 void proposal_admission::fail_deferred(status code, const std::string& reason) {

@@ -103,8 +103,9 @@ private:
   const disk_state& disk_;
   std::function<void(std::chrono::milliseconds)> set_timer_;
   std::multimap<hlc_timestamp, deferred_proposal> deferred_; ///< By `not_before`.
-  bool expiring_tickets_ = false;                            ///< True while a proposal rolls back expired tickets.
-  bool raising_version_ = false;                             ///< True while a proposal raises the version.
+  time_point recheck_at_{};       ///< When the last timer that `admit_deferred` has set fires.
+  bool expiring_tickets_ = false; ///< True while a proposal rolls back expired tickets.
+  bool raising_version_ = false;  ///< True while a proposal raises the version.
   time_point last_tick_{};
   time_point next_disk_transfer_{}; ///< Earliest time for a leadership transfer due to a full disk.
 };

@@ -315,6 +315,7 @@ private:
   partition_map map_;     ///< Newest known version.
   cluster_roster roster_; ///< Newest known version.
   caf::actor client_;
+  time_span wall_clock_offset_{}; ///< From the actor clock.
 
 public:
   virtual_scheduler scheduler; ///< Controls the virtual time.

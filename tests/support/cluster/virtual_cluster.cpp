@@ -16,7 +16,7 @@ virtual_cluster::virtual_cluster(cluster_options options)
                    x.lines = std::make_shared<journal>();
                    return spawn_machine(in, x.lines, hooks);
                  },
-                 {options.nodes, options.partitions, options.seed, options.adjust, {}, {}}},
+                 {options.nodes, options.partitions, options.seed, options.adjust, {}, {}, {}, options.complete}},
     members_(options.nodes) {
   if (!options.rocksdb)
     return;

@@ -16,8 +16,9 @@ struct cluster_options {
   std::uint32_t partitions = 1;
   bool rocksdb = false; ///< False: in memory.
   std::uint64_t seed = 1;
-  std::function<void(kommander::raft_config&)> adjust; ///< May be empty.
-  machine_hooks hooks;                                 ///< Of all state machines.
+  std::function<void(kommander::raft_config&)> adjust;                    ///< May be empty.
+  machine_hooks hooks;                                                    ///< Of all state machines.
+  std::function<void(kommander::raft_parts&, std::size_t)> complete = {}; ///< As in the test kit.
 };
 
 class virtual_cluster : public test_cluster {

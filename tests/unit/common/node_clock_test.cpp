@@ -3,6 +3,8 @@
 
 #include "actors/common/node_clock.hpp"
 
+#include <deque>
+
 #include <caf/test/unit_test.hpp>
 
 #include "actors/partition/stopwatch.hpp"
@@ -20,7 +22,137 @@ hlc_timestamp ticket_at(std::uint64_t milliseconds) {
   return {milliseconds << hlc_timestamp::counter_bits, 2};
 }
 
+struct machine {
+  double monotonic_rate = 1;
+  double wall_rate = 1;
+  time_span monotonic_offset{};
+  time_span wall_offset{};
+
+  [[nodiscard]] clock_readings read(time_point now) const {
+    return {std::chrono::floor<time_span>((now - start) * monotonic_rate) + monotonic_offset,
+            std::chrono::floor<time_span>((now - start) * wall_rate) + wall_offset + std::chrono::milliseconds{today}};
+  }
+};
+
+/// Three nodes that pass a message around every second, and poll each other as the diagnosis actor does.
+struct three_machines {
+  three_machines() {
+    for (int i = 0; i < 3; ++i) {
+      machines[i].monotonic_offset = i * (24h + 333us);
+      clocks.emplace_back(voters[i], [this, i](time_point at) { return machines[i].read(at); });
+      clocks.back().synchronize({today, today}, now);
+    }
+  }
+
+  void poll(int node) {
+    auto& clock = clocks[node];
+    voter_clocks readings;
+    clock_poll result{.wall = {}, .round_trip = 1ms};
+    for (int i = 0; i < 3; ++i) {
+      readings.record(voters[i], clocks[i].wall_clock(now), clock.confirmed_time(now));
+      result.log_clock = std::max(result.log_clock, clocks[i].milliseconds(now));
+    }
+    result.wall = readings.bounds(voters, clock.confirmed_time(now)).value();
+    next_poll[node] = now + (clock.slew(result, now) ? 5s : 30s);
+  }
+
+  void pass_message(int hops) {
+    for (int hop = 0; hop < hops; ++hop) {
+      auto sent = clocks[hop % 3].issue(now);
+      now += 110us;
+      clocks[(hop + 1) % 3].observe(sent, now);
+      is_ascending = is_ascending && sent > last_sent;
+      last_sent = sent;
+    }
+    lead_max = std::max(lead_max, lead());
+    lead_min = std::min(lead_min, lead());
+  }
+
+  void run_for(time_span duration) {
+    for (auto end = now + duration; now < end;) {
+      now += 1s;
+      pass_message(9);
+      for (int i = 0; i < 3; ++i)
+        if (now >= next_poll[i] || clocks[i].uncertainty() > 0ms)
+          poll(i);
+    }
+  }
+
+  /// Returns how far the log clock is ahead of the real time.
+  time_span lead() {
+    return time_span{std::chrono::milliseconds{clocks[0].milliseconds(now)}} - machine{}.read(now).wall;
+  }
+
+  const std::vector<raft_id> voters{raft_id{1}, raft_id{2}, raft_id{3}};
+  machine machines[3];
+  time_point next_poll[3] = {};
+  std::deque<node_clock> clocks;
+  time_point now = start;
+  hlc_timestamp last_sent;
+  bool is_ascending = true;
+  time_span lead_min{};
+  time_span lead_max{};
+};
+
 } // namespace
+
+CAF_TEST(a chain of messages between machines gains no time) {
+  three_machines x;
+  x.pass_message(30'000);
+  CAF_CHECK(x.lead_max <= 0ms && x.is_ascending);
+}
+
+CAF_TEST(a day of messages leaves the log clock with the wall clocks) {
+  for (auto drift : {1e-4, -1e-4}) {
+    three_machines x;
+    for (int i = 0; i < 3; ++i) {
+      x.machines[i].monotonic_rate = 1 + (i + 1) * drift;
+      x.machines[i].wall_offset = (i - 1) * 40ms;
+    }
+    x.run_for(24h);
+    CAF_CHECK(x.lead_min > -20ms && x.lead_max < 20ms && x.is_ascending);
+  }
+}
+
+CAF_TEST(no single clock moves the log clock) {
+  const machine faults[] = {
+    {.monotonic_rate = 2}, {.monotonic_rate = 0.5}, {.monotonic_offset = 1h}, {.wall_rate = 2},
+    {.wall_rate = 0},      {.wall_offset = 1h},     {.wall_offset = -1h},     {.wall_offset = 300 * 365 * 24h}};
+  for (const auto& fault : faults) {
+    three_machines x;
+    x.run_for(10s);
+    x.machines[0] = fault;
+    x.run_for(10min);
+    CAF_CHECK(x.lead_min > -5ms && x.lead_max < 5ms && x.is_ascending);
+  }
+}
+
+CAF_TEST(a machine whose clocks both run fast gains time only until a poll measures its rate) {
+  three_machines x;
+  x.machines[0] = {.monotonic_rate = 1.2, .wall_rate = 1.2};
+  x.run_for(10min);
+  CAF_CHECK(x.lead_max < 2s);
+  CAF_CHECK(std::chrono::abs(x.lead()) < 20ms);
+}
+
+CAF_TEST(after a gain the clock runs slower until the wall clocks catch up) {
+  three_machines x;
+  x.clocks[1].advance(today + 60'000, x.now);
+  x.run_for(10min);
+  CAF_CHECK(x.lead() > 29s && x.lead() < 31s);
+  x.run_for(20min);
+  CAF_CHECK(std::chrono::abs(x.lead()) < 5ms && x.lead_min > -5ms && x.is_ascending);
+}
+
+CAF_TEST(a step of all wall clocks makes the clock uncertain and is followed slowly) {
+  three_machines x;
+  for (auto& each : x.machines)
+    each.wall_offset = 2s;
+  x.run_for(100s);
+  CAF_CHECK(x.lead() < 110ms && x.clocks[0].uncertainty() > 1s && !x.clocks[0].needs_poll());
+  x.run_for(1h);
+  CAF_CHECK(std::chrono::abs(x.lead() - 2s) < 5ms && x.clocks[0].uncertainty() == 0ms);
+}
 
 CAF_TEST(tickets ascend and show the time that has passed) {
   node_clock clock{raft_id{1}};
