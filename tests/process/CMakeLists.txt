@@ -23,6 +23,13 @@ target_compile_definitions(process_harness PRIVATE KOMMANDER_SERVER="$<TARGET_FI
 kommander_compile_as(process_harness actor_test)
 kommander_compile_together(process_harness MOST 20 ACROSS_DIRECTORIES)
 add_dependencies(process_harness ledger-node kommander-server kommanderctl)
+if(NOT KOMMANDER_SANITIZE) # the sanitizers intercept the same functions
+  add_library(machine_preload MODULE harness/machine_preload.cpp)
+  target_link_libraries(machine_preload PRIVATE kommander_flags ${CMAKE_DL_LIBS})
+  target_compile_options(machine_preload PRIVATE -U_FORTIFY_SOURCE) # it would define gethostname
+  target_compile_definitions(process_harness PRIVATE KOMMANDER_MACHINE_PRELOAD="$<TARGET_FILE:machine_preload>")
+  add_dependencies(process_harness machine_preload)
+endif()
 
 kommander_tests(process_checker SOURCES history_test.cpp harness/history.cpp LINK kommander_flags)
 kommander_tests(process_links SOURCES links_test.cpp harness/network.cpp harness/port.cpp

@@ -24,8 +24,18 @@ namespace {
 
 constexpr int cannot_start = 126;
 
+/// Async-signal-safe. The format of `offsets` is in time_namespaces(7).
+void enter_time_namespace(const std::string& offsets) {
+  if (::unshare(CLONE_NEWTIME) != 0)
+    return;
+  auto file = ::open("/proc/self/timens_offsets", O_WRONLY | O_CLOEXEC);
+  if (::write(file, offsets.data(), offsets.size()) > 0)
+    ::setns(::open("/proc/self/ns/time_for_children", O_RDONLY | O_CLOEXEC), CLONE_NEWTIME);
+}
+
 /// Runs in the child between fork and exec, so it may only call async-signal-safe functions. Does not return.
-[[noreturn]] void become(char* const* arguments, int output, pid_t parent, const child_options& options) {
+[[noreturn]] void become(char* const* arguments, char* const* environment, int output, pid_t parent,
+                         const child_options& options) {
   ::prctl(PR_SET_PDEATHSIG, SIGKILL);
   if (::getppid() != parent)
     ::_exit(cannot_start);
@@ -41,7 +51,7 @@ constexpr int cannot_start = 126;
     ::dup2(output, STDOUT_FILENO);
     ::dup2(output, STDERR_FILENO);
   }
-  ::execv(arguments[0], arguments);
+  ::execve(arguments[0], arguments, environment);
   ::_exit(cannot_start);
 }
 
@@ -56,14 +66,26 @@ child::child(const child_options& options) {
   for (const auto& x : options.arguments)
     raw.push_back(const_cast<char*>(x.c_str()));
   raw.push_back(nullptr);
+  std::vector<char*> environment;
+  for (const auto& variable : options.environment)
+    environment.push_back(const_cast<char*>(variable.c_str()));
+  for (auto* variable = environ; *variable != nullptr; ++variable)
+    environment.push_back(*variable);
+  environment.push_back(nullptr);
+  constexpr std::chrono::seconds second{1};
+  auto offsets = "monotonic " + std::to_string(options.clock_offset / second) + " "
+                 + std::to_string((options.clock_offset % second).count());
   auto output =
     options.output.empty() ? -1 : ::open(options.output.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
   if (output < 0 && !options.output.empty())
     throw std::system_error{errno, std::system_category(), options.output};
   auto parent = ::getpid();
   pid_ = ::fork();
-  if (pid_ == 0)
-    become(raw.data(), output, parent, options);
+  if (pid_ == 0) {
+    if (options.clock_offset.count() > 0)
+      enter_time_namespace(offsets);
+    become(raw.data(), environment.data(), output, parent, options);
+  }
   auto error = errno;
   if (output >= 0)
     ::close(output);

@@ -24,6 +24,9 @@ struct child_options {
   std::string output;                 ///< File to which both outputs are appended. Empty: those of this process.
   bool without_privilege = false;     ///< True if file permissions apply to the child even if the test runs as root.
   int name_space = -1;                ///< Descriptor of the child's network namespace. -1: that of this thread.
+  std::vector<std::string> environment = {}; ///< NAME=VALUE, in addition to the variables of this process.
+  /// How far the child's monotonic clock is ahead. Ignored without the permission to create a time namespace.
+  std::chrono::nanoseconds clock_offset{};
 };
 
 /// Child process. SIGKILL ends it at the end of this object. The kernel ends it if the thread that started it ends.

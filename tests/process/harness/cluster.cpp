@@ -19,6 +19,15 @@ std::string text(std::chrono::milliseconds x) {
   return std::to_string(x.count());
 }
 
+/// Nodes on one machine would agree on things that real nodes do not share: see "Separate machines" in tests/README.md.
+void simulate_machine(int number, kommander::test::child_options& options) {
+  options.clock_offset = number * (std::chrono::hours{24} + std::chrono::microseconds{333});
+  options.environment = {"KOMMANDER_TEST_MACHINE=" + std::to_string(number), "TZ=TEST-" + std::to_string(number % 12)};
+#ifdef KOMMANDER_MACHINE_PRELOAD
+  options.environment.emplace_back("LD_PRELOAD=" KOMMANDER_MACHINE_PRELOAD);
+#endif
+}
+
 std::string program_of(const cluster_options& options) {
   if (!options.application.empty())
     return program_path(options.application);
@@ -183,7 +192,9 @@ void cluster::change_host(std::size_t node) {
 
 void cluster::start(std::size_t node) {
   auto name_space = options_.net != nullptr ? options_.net->name_space(node).number() : -1;
-  nodes_[node].process = child{{command_line(node), file_of(node, "output"), false, name_space}};
+  kommander::test::child_options options{command_line(node), file_of(node, "output"), false, name_space};
+  simulate_machine(static_cast<int>(node) + 1, options);
+  nodes_[node].process = child{options};
 }
 
 void cluster::start_all() {
