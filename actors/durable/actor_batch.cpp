@@ -49,9 +49,10 @@ private:
       return;
     // Others may now change the actor, and rows that do not match its state could crash a correct handler.
     bytes latest;
-    context_.read(key_hash_, [&](const key_rows& rows) {
+    auto read_record = [&](const key_rows& rows) {
       latest = rows.get(name_of(row_kind::record, job_.actor)).value_or(row{}).value;
-    });
+    };
+    supervisor::read_disk([&] { context_.read(key_hash_, read_record); });
     if (latest != record_)
       throw run_aborted{"the actor has changed under a fenced batch"};
   }

@@ -116,6 +116,7 @@ struct rows_in_memory final : row_storage::partition_writer, row_storage::deadli
   std::map<std::string, std::uint8_t> queues;
   char broken_kind = 0;                            ///< A read of such a row throws.
   mutable std::function<void()> before_table_read; ///< Runs once.
+  mutable std::function<void()> before_next_read;  ///< Runs once.
   std::uint32_t applied_version = rules_version;
   /// Work as the real store would do it: point reads and seeks, and written records including index keys.
   mutable std::size_t reads = 0;
@@ -123,6 +124,8 @@ struct rows_in_memory final : row_storage::partition_writer, row_storage::deadli
   mutable std::set<std::string, std::less<>> read_by_entry;
 
   std::optional<row> get(std::string_view name) const override {
+    if (before_next_read)
+      std::exchange(before_next_read, {})();
     if (before_table_read && name.starts_with(static_cast<char>(row_kind::table)))
       std::exchange(before_table_read, {})();
     if (name.starts_with(broken_kind))

@@ -213,6 +213,18 @@ CAF_TEST(a fenced handler does not see the rows that a repair has changed) {
   CAF_CHECK(handler_runs() == runs + 1); // only the second run has ended
 }
 
+CAF_TEST(a disk that stalls under a fenced handler suspends nothing) {
+  run(batch_of(ann, fill{3, 1}));
+  auto late = start(batch_of(ann, guess{}), 1);
+  rows.before_table_read = [&] {
+    must(repair({ann}));
+    rows.before_next_read = [&] { CAF_CHECK(tick_for(1min).empty()); };
+  };
+  late.run();
+  CAF_CHECK(!rows.before_next_read && abandoned == 0);
+  late.on_done();
+}
+
 CAF_TEST(messages for a suspended handler congest no other message) {
   type_suspensions all;
   all.add({bob, "add"}, 1);
