@@ -9,6 +9,8 @@
 #include <string>
 #include <utility>
 
+#include "kommander/detail/storage_calls.hpp"
+
 namespace kommander {
 
 namespace detail {
@@ -84,6 +86,9 @@ public:
   }
 
   std::atomic<std::uint64_t> reserve_bytes{0}; ///< The setting `disk_reserve_bytes`.
+
+  detail::storage_calls log_calls; ///< Those of the log's readers. Each replica times its own writes.
+  std::atomic<bool> hangs{false};  ///< True if a call into the log or a store is overdue, or recently was.
 
   /// Returns the health of those state machines that are stores.
   [[nodiscard]] std::set<std::shared_ptr<detail::store_health>> stores() const {

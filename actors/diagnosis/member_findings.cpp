@@ -80,17 +80,31 @@ void check_links(const cluster_view& view, raft_id node, const node_status& stat
   }
 }
 
+bool have_all_stores_failed(const cluster_view& view) {
+  return std::ranges::all_of(view.facts.map.roster.members, [&](const member_info& member) {
+    const auto* status = view.status_of(member.id);
+    return status != nullptr && (!status->store_failure.empty() || status->store_rebuilding);
+  });
+}
+
+void check_store(const cluster_view& view, raft_id node, const node_status& status, finding_list& out) {
+  if (status.store_failure.empty() && !status.store_rebuilding)
+    return;
+  auto name = view.name_of(node);
+  auto text = status.store_failure.empty()
+                ? fmt::format("The store of {} is incomplete, and needs the other replicas for its rebuild.", name)
+                : sentence(fmt::format("The store of {} has failed: {}", name, status.store_failure));
+  std::string remedy =
+    have_all_stores_failed(view)
+      ? "No node has an intact store, so a rebuild may be impossible. Delete nothing, and copy all data directories"
+      : "Check its disk, and keep the other nodes running. The node rebuilds the store by itself as soon as it can";
+  out.add(store_failed, node, text, remedy + "; see examples/server/handbook/failed-store.md.");
+}
+
 void check_disk_health(const std::string& name, raft_id node, const node_status& status, finding_list& out) {
   if (!status.log_failure.empty())
     out.add(log_failed, node, sentence("The log of " + name + " rejects all writes: " + status.log_failure),
             "Repair or replace the disk, and start " + name + " again.");
-  if (!status.store_failure.empty())
-    out.add(store_failed, node, sentence("The store of " + name + " has failed: " + status.store_failure),
-            "Check its disk. The node rebuilds the store by itself as soon as it can; see "
-            "examples/server/handbook/failed-store.md.");
-  else if (status.store_rebuilding)
-    out.add(store_failed, node, "The store of " + name + " is being rebuilt from the other replicas.",
-            "Keep the other nodes running, and check the disk of " + name + ". Its log names the cause.");
   auto used = status.disk_bytes - std::min(status.disk_bytes, status.disk_free_bytes);
   if (status.disk_full)
     out.add(disk_full, node,
@@ -279,6 +293,7 @@ void diagnose_members(const cluster_view& view, finding_list& out) {
     check_liveness(view, member, out);
   for (const auto& [node, status] : view.facts.statuses) {
     check_links(view, node, status, out);
+    check_store(view, node, status, out);
     check_disk_health(view.name_of(node), node, status, out);
     check_process(view.name_of(node), node, status, out);
   }

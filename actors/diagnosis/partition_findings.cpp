@@ -105,6 +105,10 @@ stall_cause cause_of(const cluster_view& view, const partition_view& partition, 
           "Check whether the network between them loses large packets (MTU), or is overloaded."};
 }
 
+bool has_hung_disk(const partition_status& replica) {
+  return replica.load.disk_stalled && replica.load.machine_stalled;
+}
+
 /// Returns true if a follower stalls or is behind.
 bool check_followers(const cluster_view& view, const partition_view& partition, finding_list& out) {
   auto is_lagging = false;
@@ -113,7 +117,7 @@ bool check_followers(const cluster_view& view, const partition_view& partition, 
         || (peer.votes && std::ranges::count(partition.leader_status->peers, peer.peer, &peer_status::peer) > 1))
       continue; // the member has a finding, or this is its former disk
     if (const auto* own = partition.find(peer.peer);
-        own != nullptr && own->status != nullptr && !own->status->failure.empty())
+        own != nullptr && own->status != nullptr && (!own->status->failure.empty() || has_hung_disk(*own->status)))
       continue; // it has stopped, and reports that itself
     auto where = "on " + view.name_of(peer.peer) + " ";
     if (peer.snapshot == snapshot_progress::snapshot_required) {
@@ -214,6 +218,11 @@ void check_replica(const cluster_view& view, raft_id node, const partition_statu
                        "work, take their state: kommanderctl partition reseed "
                          + view.name_of(node) + " PARTITION");
   auto is_disk_full = view.status_of(node)->disk_full;
+  if (has_hung_disk(replica) && !is_disk_full) // the state machine is not at fault
+    return out.add(finding_code::disk_slow, node, id,
+                   where + ": a disk does not respond, so the node avoids leadership.",
+                   "Check the disks of its log and its store. Its log output names the operation that hangs. It "
+                   "continues by itself when the disk responds.");
   if (replica.load.disk_stalled && !is_disk_full)
     out.add(finding_code::disk_slow, node, id, where + ": the disk is too slow, so the node avoids leadership.",
             "Free the disk of other work, or replace it.");

@@ -191,6 +191,8 @@ std::string readiness_blocker(const cluster_view& view, const partition_view& pa
   const auto* status = replica->status;
   if (status != nullptr && !status->failure.empty())
     return "has stopped: " + status->failure;
+  if (status != nullptr && status->load.disk_stalled && status->load.machine_stalled)
+    return "waits for a disk that does not respond";
   if (!partition.leader)
     return "has no leader: a majority of its replicas must run";
   if (!replica->leader)

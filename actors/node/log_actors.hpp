@@ -23,7 +23,7 @@ public:
       writers_.push_back(
         node_.monitored(spawn_wal_collector(node_.system(), spawn_wal_writer(node_.system(), log_, options))));
     for (std::uint32_t i = 0; i < config.wal_readers; ++i)
-      readers_.push_back(node_.monitored(spawn_wal_reader(node_.system(), log_, config)));
+      readers_.push_back(node_.monitored(spawn_wal_reader(node_.system(), log_, node_.disk, config)));
   }
 
   /// Returns an invalid handle if the actor has exited, as does `reader_of`.

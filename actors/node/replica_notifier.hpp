@@ -1,7 +1,8 @@
-/// Notifies replicas, which may be quiesced, of maintenance, new versions, suspected nodes and low disk space.
+/// Notifies replicas, which may be quiesced, of maintenance, new versions, suspected nodes and disk problems.
 #pragma once
 
 #include "actors/node/hosted_replicas.hpp"
+#include "actors/node/storage_watchdog.hpp"
 
 namespace kommander {
 
@@ -67,7 +68,8 @@ public:
 
   /// Quiesced partitions get no ticks, so they need a message to compact their logs or transfer leadership.
   void watch_disks() {
-    if (node_.disk->take_level_increase())
+    auto has_hang_changed = storage_watchdog_.update();
+    if (node_.disk->take_level_increase() || has_hang_changed)
       for (const auto& [id, partition] : partitions_)
         node_.send(partition.actor, disk_degraded{});
   }
@@ -112,6 +114,7 @@ private:
   const replica_table& partitions_;
   replica_resources& shared_;
   const leadership_core& leadership_;
+  storage_watchdog storage_watchdog_{node_};
   std::uint32_t machine_version_ = 1;
   std::vector<partition_id> to_drain_; ///< Partitions led here that have not been notified of the maintenance yet.
 };

@@ -226,6 +226,8 @@ void status_collector::add_application_report(node_status found, status_handler 
   node_.actor->request(sources_.helpers.reporter, caf::infinite, get_report{})
     .then(
       [=](report_result& response) {
+        if (response.content.restart_reason.empty())
+          response.content.restart_reason = result->application.restart_reason; // the store's, if any
         result->application = std::move(response.content);
         next(std::move(*result));
       },
@@ -237,6 +239,10 @@ static void add_store_health(const disk_state& disk, node_status& to) {
     auto state = store->describe();
     if (!state.failure.empty())
       to.store_failure = state.failure + (state.blocker.empty() ? "" : ". It cannot be rebuilt yet: " + state.blocker);
+    if (state.needs_restart) {
+      to.store_failure = state.failure + ". Its files are intact and its disk works again, so restart the node";
+      to.application.restart_reason = "the store has stopped after a disk error that is over now";
+    }
     to.store_rebuilding = to.store_rebuilding || state.is_rebuilding;
     to.store_rebuilds += state.rebuilds;
   }

@@ -59,6 +59,8 @@ void store_rebuild::tick() {
       for (const auto& [id, replica] : running_) // a quiesced replica would not notice
         node_.send(replica.actor, disk_degraded{});
     }
+    if (state.failure.empty())
+      own.backoff = {};
     if (state.failure.empty() && state.is_rebuilding)
       finish_if_complete(store);
     if (state.failure.empty() || node_.now() < own.next_survey)
@@ -104,7 +106,8 @@ void store_rebuild::survey_members(const std::shared_ptr<survey>& poll) {
 
 void store_rebuild::decide(survey& poll) {
   auto& store = *poll.store;
-  if (poll.outstanding > 0 || poll.epoch != store.epoch())
+  auto cause = store.describe().failure;
+  if (poll.outstanding > 0 || cause.empty() || poll.epoch != store.epoch())
     return;
   std::vector<partition_id> missing;
   std::uint64_t needed_bytes = 0;
@@ -125,7 +128,7 @@ void store_rebuild::decide(survey& poll) {
                          + std::to_string(poll.own.available_bytes)
                          + " are available. Free some space, or restart the node with an empty store directory");
   else if (!poll.was_stopped)
-    store.stop(store.describe().failure); // the next survey compares with the final state
+    store.stop(cause); // the next survey compares with the final state
   else
     store.replace_database();
 }

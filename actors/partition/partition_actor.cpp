@@ -210,6 +210,7 @@ private:
 
   void on_disk_degraded() {
     machine_.check_store();
+    machine_.watch_disk(parts_.disk->hangs);
     proposals_.on_disk_degraded();
     compactor_.choose_history(); // a quiesced partition gets no ticks
     compactor_.compact();
@@ -234,6 +235,7 @@ private:
     proposals_.expire_tickets();
     proposals_.raise_version();
     storage_.watch();
+    machine_.watch_disk(parts_.disk->hangs);
     machine_.watch([this] { return replies_.new_id(); });
     proposals_.transfer_if_disk_full();
     compactor_.choose_tail();
@@ -402,7 +404,7 @@ private:
     result.load.operations_per_second = rates.operations_per_second;
     result.load.commit_wait_p50 = std::chrono::duration_cast<std::chrono::microseconds>(rates.wait_p50);
     result.load.commit_wait_p99 = std::chrono::duration_cast<std::chrono::microseconds>(rates.wait_p99);
-    result.load.disk_stalled = storage_.disk().stalled();
+    result.load.disk_stalled = storage_.disk().stalled() || machine_.has_hung_disk();
     compactor_.describe(result);
     if (const auto* self = std::get_if<leader>(&core_.role()))
       for (auto next = result.peers.begin(); const auto& [peer, state] : self->peers)
@@ -480,8 +482,8 @@ private:
   bool may_quiesce() {
     return core_.is_quiesced() && !core_.has_output() && core_.applied_index() == core_.commit_index()
            && core_.next_deadline() == time_point::max() && !machine_.hangs() && !machine_.needs_reseed()
-           && (machine_.halted() ? !core_.is_leader() : !machine_.silent_for()) && compactor_.is_idle()
-           && !storage_.is_writing() && storage_.disk().is_idle()
+           && !machine_.has_hung_disk() && (machine_.halted() ? !core_.is_leader() : !machine_.silent_for())
+           && compactor_.is_idle() && !storage_.is_writing() && storage_.disk().is_idle()
            && proposals_.next_expiry() != std::chrono::milliseconds{0} && proposals_.pending_machine_version() == 0;
   }
 

@@ -75,7 +75,7 @@ struct peer_suspected {
   bool disconnected = false; ///< See `peer_disconnected_input`. Sent to all partitions, maybe without the disk number.
 };
 
-/// A local disk has become low on space or full, or the store has failed or been replaced.
+/// A local disk has become low on space or full, has begun or ceased to hang, or the store has failed or been replaced.
 struct disk_degraded {};
 
 /// The state machine version in the map has increased.

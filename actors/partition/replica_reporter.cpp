@@ -201,7 +201,7 @@ partition_status replica_reporter::describe(const replica_monitor& watch) const 
   result.load.wal_queue_entries = core.backlog().entries;
   result.load.wal_queue_bytes = core.backlog().bytes;
   result.load.waiting_reads = core.waiting_reads();
-  result.load.machine_stalled = machine_.hangs() || machine_.halted_by(halt_cause::silent);
+  result.load.machine_stalled = machine_.hangs() || machine_.has_hung_disk() || machine_.halted_by(halt_cause::silent);
   auto lacks_data = state.missing_up_to() || machine_.halted_by(halt_cause::missing_entries); // partition 0 only
   result.snapshot_required = (snapshot_required_ && !core.is_leader()) || lacks_data;
   result.quarantine_reason = explain_quarantine();

@@ -2,6 +2,7 @@
 
 #include <rocksdb/cache.h>
 #include <rocksdb/file_checksum.h>
+#include <rocksdb/file_system.h>
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/listener.h>
 #include <rocksdb/table.h>
@@ -10,7 +11,6 @@
 
 #include <algorithm>
 #include <array>
-#include <cerrno>
 #include <climits>
 #include <cstdarg>
 #include <filesystem>
@@ -51,10 +51,13 @@ constexpr std::string_view format_prefix = "kommander.store 1 ";
 /// `Resume` itself as their duplicate, and then waits forever. Atomic flushes are never deduplicated.
 constexpr bool resume_drops_queued_flushes = std::pair{ROCKSDB_MAJOR, ROCKSDB_MINOR} >= std::pair{8, 6};
 
-bool is_resource_exhausted(const rocksdb::Status& outcome) {
-  auto text = outcome.ToString();
-  auto names = [&text](int code) { return text.find(std::generic_category().message(code)) != std::string::npos; };
-  return outcome.IsNoSpace() || names(ENOSPC) || names(EDQUOT) || names(EMFILE) || names(ENFILE);
+/// False for a record that the store itself has found invalid. Its file has the right checksum, and proves nothing.
+bool is_file_error(const std::string& cause) {
+  return cause.find("IO error: ") != std::string::npos || cause.find("Corruption: ") != std::string::npos;
+}
+
+time_span scrub_delay_after(std::uint64_t size) {
+  return std::chrono::milliseconds{10 + size * 1000 / scrub_bytes_per_second};
 }
 
 /// Replaces RocksDB's LOG file. RocksDB would write to it again after an error, and abort the process.
@@ -311,6 +314,7 @@ void database::open() {
   flush_gate_.update([&] { flush_gate_.db = db_.get(); }); // keeps the error of an early compaction
   detail::record_manifest_size(*db_);
   reclaim_ = {};
+  scrub_ = {};
   reclaim_space();
 }
 
@@ -396,12 +400,46 @@ void database::remove_failed_files() {
 }
 
 time_span database::scrub() {
-  auto step = health->describe().failure.empty() ? scrubber_.step(*db_) : std::nullopt;
+  if (!health->describe().failure.empty())
+    return verify_after_failure();
+  auto step = scrub_.regular.step(*db_);
   if (!step)
     return scrub_pass_delay;
   if (!step->outcome.ok() && !is_resource_exhausted(step->outcome))
     health->record_corruption("the scrub has found damage: " + step->outcome.ToString());
-  return std::chrono::milliseconds{10 + step->bytes * 1000 / scrub_bytes_per_second};
+  return scrub_delay_after(step->bytes);
+}
+
+/// Never advances past a file that fails, so lasting damage costs one file per attempt, and causes no restart.
+time_span database::verify_after_failure() {
+  auto state = health->describe();
+  if (!db_ || state.blocker.empty() || !is_file_error(state.failure))
+    return scrub_pass_delay;
+  auto advanced = scrub_.after_failure;
+  auto step = advanced.step(*db_);
+  if (step && step->outcome.ok()) {
+    scrub_.after_failure = advanced;
+    return scrub_delay_after(health->is_stopped() ? 0 : step->bytes); // a stopped store has its disk to itself
+  }
+  health->record_verification(!step && (!health->is_stopped() || would_open()));
+  if (health->describe().failure.empty())
+    scrub_ = {};
+  return scrub_pass_delay;
+}
+
+/// A node that fails to start loses its vote, which is worse than a stopped store.
+bool database::would_open() const {
+  auto probe = directory() + "/probe";
+  constexpr auto should_sync = true;
+  auto& files = *env_->GetFileSystem();
+  auto written = rocksdb::WriteStringToFile(&files, "probe", probe, should_sync);
+  files.DeleteFile(probe, {}, nullptr).PermitUncheckedError();
+  try {
+    check_files(options_for(*env_, options_));
+  } catch (const std::exception&) {
+    return false;
+  }
+  return written.ok();
 }
 
 std::optional<std::string> database::get(const std::string& key) const {
@@ -599,6 +637,7 @@ void database::set_reserve(std::uint64_t size) {
 }
 
 void database::measure_disk() {
+  detail::storage_calls::scope pending{health->file_calls, "measuring", directory()};
   std::error_code failed;
   std::uint64_t free = 0;
   auto disk = std::filesystem::space(directory(), failed);

@@ -23,6 +23,7 @@
 #include "actors/store/empty_ranges.hpp"
 #include "actors/store/scrub.hpp"
 #include "actors/store/store_directory.hpp"
+#include "actors/store/store_files.hpp"
 #include "kommander/detail/checked_iterator.hpp"
 #include "kommander/detail/store_health.hpp"
 #include "kommander/store.hpp"
@@ -134,6 +135,7 @@ public:
   std::string erase_removed(std::atomic<bool>& cancelled);
 
   /// Verifies the next file and returns the delay until the next call. Must not overlap `replace`.
+  /// After a failure that no rebuild can repair, it finds out whether the fault has passed.
   time_span scrub();
 
   const std::shared_ptr<detail::store_health> health = std::make_shared<detail::store_health>();
@@ -199,6 +201,8 @@ public:
 private:
   void open();
   void check_files(const rocksdb::Options& db_options) const;
+  time_span verify_after_failure();
+  [[nodiscard]] bool would_open() const;
   void resume();
   rocksdb::Status flush();
   void await_compactions();
@@ -214,11 +218,11 @@ private:
 
   store_options options_;
   std::string rules_name_;
-  std::unique_ptr<rocksdb::Env> env_ = detail::checked_env(options_.env); ///< Outlives `db_`.
+  std::unique_ptr<rocksdb::Env> env_ = store_env(options_, *health); ///< Outlives `db_`.
   flush_gate flush_gate_;
   std::unique_ptr<rocksdb::DB> db_;
   mutable std::shared_mutex db_mutex_; ///< Exclusive while `db_` is replaced.
-  scrubber scrubber_;
+  scrub_state scrub_;
   std::mutex sync_mutex_;
   mutable std::mutex
     resume_mutex_;           ///< Releasing a snapshot schedules background jobs, so it must not overlap `Resume`.

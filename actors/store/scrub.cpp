@@ -2,6 +2,7 @@
 
 #include <rocksdb/convenience.h>
 #include <rocksdb/file_checksum.h>
+#include <rocksdb/file_system.h>
 
 #include <filesystem>
 #include <map>
@@ -35,12 +36,16 @@ auto live_files(rocksdb::DB& db) {
 
 rocksdb::Status verify_checksum(rocksdb::Env& env, const std::string& path, const std::string& expected) {
   auto sum = rocksdb::GetFileChecksumGenCrc32cFactory()->CreateFileChecksumGenerator({});
-  std::unique_ptr<rocksdb::SequentialFile> file;
-  auto outcome = env.NewSequentialFile(path, &file, {});
+  std::unique_ptr<rocksdb::FSRandomAccessFile> file; // only these retry their reads
+  rocksdb::Status outcome = env.GetFileSystem()->NewRandomAccessFile(path, {}, &file, nullptr);
   std::string buffer(std::size_t{256} << 10, '\0');
-  for (rocksdb::Slice part;
-       outcome.ok() && (outcome = file->Read(buffer.size(), &part, buffer.data())).ok() && !part.empty();)
+  rocksdb::Slice part;
+  for (std::uint64_t offset = 0; outcome.ok(); offset += part.size()) {
+    outcome = file->Read(offset, buffer.size(), {}, &part, buffer.data(), nullptr);
+    if (!outcome.ok() || part.empty())
+      break;
     sum->Update(part.data(), part.size());
+  }
   sum->Finalize();
   return !outcome.ok() || sum->GetChecksum() == expected
            ? outcome

@@ -25,6 +25,13 @@ public:
     std::uint64_t bytes = 0;
   };
 
+  /// Returns a scrubber whose first pass skips no file.
+  static scrubber for_all_files() {
+    scrubber result;
+    result.is_pass_running_ = true;
+    return result;
+  }
+
   /// Verifies the next file. Unset at the end of a pass; the next call starts another.
   std::optional<progress> step(rocksdb::DB& db);
 
@@ -34,6 +41,12 @@ private:
   bool is_pass_running_ = false;
   std::uint64_t file_number_bound_ = UINT64_MAX; ///< File numbers descend, so that a pass ends under any load.
   std::optional<std::string> next_key_;          ///< Set if this pass has seen a blob file without a checksum.
+};
+
+/// A store's regular scrub, and its verification of all files after a failure.
+struct scrub_state {
+  scrubber regular;
+  scrubber after_failure = scrubber::for_all_files();
 };
 
 } // namespace kommander::row_storage

@@ -16,6 +16,7 @@
 namespace kommander {
 
 class disk_gauge;
+class disk_state;
 
 // -- messages -----------------------------------------------------------------------------------------------------
 
@@ -68,8 +69,9 @@ using wal_reader = cafx::typed<void(wal_read), void(wal_recover), void(wal_measu
 
 // -- set-up -------------------------------------------------------------------------------------------------------
 
-/// Spawns a reader. It serves requests in order until it receives an exit message.
-wal_reader spawn_wal_reader(caf::actor_system& system, std::shared_ptr<wal> log, wal_settings options = {});
+/// Spawns a reader. It serves requests in order until it receives an exit message, and registers its calls with `disk`.
+wal_reader spawn_wal_reader(caf::actor_system& system, std::shared_ptr<wal> log, std::shared_ptr<disk_state> disk,
+                            wal_settings options = {});
 
 } // namespace kommander
 

@@ -97,8 +97,8 @@ struct partition_load {
   double operations_per_second = 0;             ///< Commit rate for this node's callers over the last 10 s.
   std::chrono::microseconds commit_wait_p50{0}; ///< Median proposal latency over the last 10 s, to within 50 %.
   std::chrono::microseconds commit_wait_p99{0}; ///< 99th percentile of that latency.
-  bool disk_stalled = false; ///< True if writes exceed `disk_stall_timeout`. The node then avoids leadership.
-  /// True if the state machine exceeds `machine_stall_timeout`. The node then avoids leadership.
+  bool disk_stalled = false;                    ///< True if writes exceed `disk_stall_timeout`, or a disk hangs.
+  /// True if the state machine or a disk exceeds `machine_stall_timeout`. The node then avoids leadership.
   bool machine_stalled = false;
 };
 

@@ -92,9 +92,9 @@ std::optional<entry> machine_driver::deliver_next() {
   auto batch = delivering_ && !halt_ ? delivery.next() : std::nullopt;
   if (!batch)
     return std::nullopt;
-  delivered_at_ = replica_.now();
+  last_batch_.sent_at = replica_.now();
   auto is_control = batch->entries.front().kind == entry_kind::control;
-  outstanding_type_ = is_control ? "drop_range" : batch->entries.front().type; // no other step reaches `on_thrown`
+  last_batch_.type = is_control ? "drop_range" : batch->entries.front().type; // no other step reaches `on_thrown`
   if (is_control)
     return std::move(batch->entries.front());
   ask<applied>(
@@ -129,7 +129,7 @@ void machine_driver::on_stopped(const applied& reply) {
   if (is_end && replica_.failure().empty()) {
     report_rejections(reply);
     delivery.stopped(rest, reply.results);
-    outstanding_type_ = rest.front().type;
+    last_batch_.type = rest.front().type;
   }
   on_apply_error(
     cafx::exception_response(reply.stop->thrown ? reply.stop->thrown : std::make_exception_ptr(std::bad_exception{})));
@@ -246,7 +246,7 @@ void machine_driver::check_store() {
 void machine_driver::lose_state(stored_state next, const std::string& cause) {
   store_state_ = next;
   is_state_untrusted = true;
-  replica_.step(apply_stall_input{true});
+  report_stall();
   halt(halt_cause::store_failed, replica_.name() + ": " + cause);
 }
 
@@ -263,7 +263,7 @@ void machine_driver::end_rebuild() {
   exports_under_writes = true; // true for every store, but this one may have failed before reporting it
   resume();
   begin_delivery();
-  replica_.step(apply_stall_input{stall_detector_.stalled()});
+  report_stall();
 }
 
 void machine_driver::report_store_readable() {
@@ -324,7 +324,7 @@ void machine_driver::on_ended(const std::string& cause) {
 void machine_driver::on_thrown(const std::string& thrown) {
   auto is_known = delivery.sent().size() == 1;
   auto first = delivery.sent().front().index;
-  auto where = is_known ? "entry " + to_string(first) + " (type \"" + outstanding_type_ + "\")"
+  auto where = is_known ? "entry " + to_string(first) + " (type \"" + last_batch_.type + "\")"
                         : "one of the entries " + to_string(first) + " to " + to_string(delivery.sent().back().index);
   auto remedy =
     is_known ? "start the node with a corrected state machine, or remove the entry on all nodes with "
@@ -391,7 +391,24 @@ void machine_driver::watch(const std::function<proposal_id()>& new_id) {
   } else {
     replica_.log.info("{}: the state machine responds again", replica_.name());
   }
-  replica_.step(apply_stall_input{stall_detector_.stalled() || has_lost_state()});
+  report_stall();
+}
+
+void machine_driver::watch_disk(bool disk_hangs) {
+  if (!replica_.is_running())
+    return;
+  auto has_changed = std::exchange(has_hung_disk_, disk_hangs) != disk_hangs;
+  if (has_changed)
+    report_stall();
+  // In a quiesced group, the leader would neither look for a successor nor learn the health of its followers.
+  const auto& core = replica_.core();
+  auto needs_heartbeats = has_changed || (disk_hangs && core.is_leader());
+  if (needs_heartbeats && core.is_quiesced())
+    replica_.step(peer_suspected_input{core.leader_id()});
+}
+
+void machine_driver::report_stall() {
+  replica_.step(apply_stall_input{stall_detector_.stalled() || has_lost_state() || has_hung_disk_});
 }
 
 bool machine_driver::seeks_successor() const {

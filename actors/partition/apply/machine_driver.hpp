@@ -107,7 +107,7 @@ public:
 
   /// Time since the last batch was sent.
   [[nodiscard]] time_span time_since_delivery() const {
-    return replica_.now() - delivered_at_;
+    return replica_.now() - last_batch_.sent_at;
   }
 
   /// The applied index to report to the core. It runs ahead of the state machine in partition 0, which the cluster
@@ -198,6 +198,13 @@ public:
     return stall_detector_.stalled();
   }
 
+  /// Treats a hung disk like a stalled state machine, even if no entry waits. Call on every tick, and after a change.
+  void watch_disk(bool disk_hangs);
+
+  [[nodiscard]] bool has_hung_disk() const noexcept {
+    return has_hung_disk_;
+  }
+
   /// True if a reseed would wait forever, because the state machine is stuck on earlier messages.
   [[nodiscard]] bool blocks_import() const {
     return hangs() || (!delivering_ && silent_for() >= time_span{replica_.core().options().snapshot_step_timeout});
@@ -256,6 +263,12 @@ public:
 private:
   enum class stored_state : std::uint8_t { restoring, complete, failed, missing };
 
+  struct sent_batch {
+    std::string type; ///< Of its first entry.
+    time_point sent_at{};
+  };
+
+  void report_stall();
   void lose_state(stored_state next, const std::string& cause);
   void send_to_machine(const caf::strong_actor_ptr& machine, caf::message request, cafx::response_handler on_response);
   void on_stopped(const applied& reply);
@@ -267,13 +280,13 @@ private:
   replica_owner& owner_;
   time_histogram& apply_times_;
   apply_stall_detector stall_detector_;
+  bool has_hung_disk_ = false;
   std::size_t pending_requests_ = 0;
   time_point last_response_at_{}; ///< Also reset by the first request after an idle period.
   bool delivering_ = false;
   bool is_abandoned_ = false;
   std::uint64_t unapplied_bytes_ = 0; ///< Upper bound on the size of the unapplied entries.
-  std::string outstanding_type_;      ///< Type of the first entry in the last batch …
-  time_point delivered_at_{};         ///< … and when that batch was sent.
+  sent_batch last_batch_;
   std::optional<machine_halt> halt_;
   sent_entry last_skipped_entry_;
   map_version published_map_;

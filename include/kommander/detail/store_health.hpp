@@ -11,6 +11,7 @@
 #include <set>
 #include <string>
 
+#include "kommander/detail/storage_calls.hpp"
 #include "kommander/types.hpp"
 
 namespace kommander::detail {
@@ -22,6 +23,7 @@ public:
     std::string blocker;        ///< Why the rebuild cannot start and how to fix that, if known.
     bool is_rebuilding = false; ///< True while a replica may still lack its state.
     std::uint64_t rebuilds = 0; ///< Number of finished rebuilds.
+    bool needs_restart = false; ///< True if the store has stopped, but its files and its disk are fine again.
   };
 
   // The store sets both before it shares this object. They do not block.
@@ -33,6 +35,8 @@ public:
   std::function<std::set<partition_id>()> stored_partitions;
   std::function<std::string(std::atomic<bool>& cancelled)>
     erase_removed; ///< Returns what it must wait for, if anything.
+
+  storage_calls file_calls; ///< Those of all threads, including flushes and compactions.
 
   [[nodiscard]] report describe() const {
     std::lock_guard guard{mutex_};
@@ -63,8 +67,20 @@ public:
   }
 
   void stop(const std::string& reason) {
-    record_corruption(reason);
+    std::lock_guard guard{mutex_};
+    if (state_.failure.empty())
+      state_.failure = reason;
     is_stopped_ = true;
+  }
+
+  /// Records whether the files have passed a verification since the failure. If so, a store that still serves is healthy.
+  void record_verification(bool is_intact) {
+    std::lock_guard guard{mutex_};
+    state_.needs_restart = is_intact && is_stopped_;
+    if (is_intact && !is_stopped_) {
+      state_.failure.clear();
+      state_.blocker.clear();
+    }
   }
 
   void record_blocker(const std::string& reason) {

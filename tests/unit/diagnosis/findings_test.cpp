@@ -117,6 +117,13 @@ CAF_TEST(a quarantined replica that knows departed voters gets another remedy) {
   CAF_CHECK(x.says(replica_quarantined, "delete its log"));
 }
 
+CAF_TEST(a hung disk gives one finding although its replica falls behind) {
+  healthy x;
+  x.replica(2).applied = log_index{100};
+  x.replica(2).load.disk_stalled = x.replica(2).load.machine_stalled = true;
+  CAF_CHECK_EQUAL(x.codes(), "disk_slow");
+}
+
 CAF_TEST(a follower is behind if it lacks more than the last ten seconds) {
   healthy x;
   x.replica(2).applied = log_index{100};

@@ -52,7 +52,7 @@ std::vector<fault> faults_in(const std::string& directory) {
   return all;
 }
 
-/// Fails only one read, so that a second read finds nothing.
+/// Fails only one read, including its `retries`, so that a second read finds nothing.
 class flaky_disk final : public rocksdb::FileSystemWrapper {
 public:
   explicit flaky_disk(fault planned) : FileSystemWrapper{Default()}, fault_{std::move(planned)} {}
@@ -61,10 +61,10 @@ public:
     return "flaky_disk";
   }
 
-  void strike(const fs::path& directory) {
+  void strike(const fs::path& directory, int retries = 0) {
     auto path = directory / fault_.file;
     std::error_code gone; // a start replaces some files
-    is_armed_ = fault_.kind == harm::read_error;
+    failures_left_ = fault_.kind == harm::read_error ? 1 + retries : 0;
     if (fault_.kind == harm::removal)
       fs::remove(path, gone);
     if (fault_.kind == harm::truncation)
@@ -97,7 +97,7 @@ public:
 
 private:
   bool fails(std::uint64_t offset, std::size_t size) {
-    return offset <= fault_.offset && fault_.offset < offset + size && is_armed_.exchange(false);
+    return offset <= fault_.offset && fault_.offset < offset + size && failures_left_-- > 0;
   }
 
   struct random_file : rocksdb::FSRandomAccessFileOwnerWrapper {
@@ -131,7 +131,7 @@ private:
   };
 
   fault fault_;
-  std::atomic<bool> is_armed_{false};
+  std::atomic<int> failures_left_{0};
 };
 
 /// A copy of a directory on a flaky disk.
@@ -278,7 +278,7 @@ std::optional<std::string> run_on_store(const layered_store& original, const fau
   damaged_copy copy{original.path, planned};
   return result_of([&] {
     if (!is_running)
-      copy.disk->strike(copy.path);
+      copy.disk->strike(copy.path, row_storage::read_retries_max);
     row_storage::partition_store rows{
       std::make_shared<row_storage::shared_store>(store_options{copy.path, least_memory, true, &copy}, script_rules()),
       one};
@@ -286,7 +286,7 @@ std::optional<std::string> run_on_store(const layered_store& original, const fau
     if (rows.handle(get_durable_index{one, 7}).index < log_index{original.last.at(one)})
       throw std::runtime_error{"the store asks for its last entries again, as after a power failure"};
     if (is_running)
-      copy.disk->strike(copy.path);
+      copy.disk->strike(copy.path, row_storage::read_retries_max);
     return work(rows);
   });
 }

@@ -6,7 +6,9 @@
 #include "tests/support/cluster/test_cluster.hpp"
 #include "tests/unit/store/direct_store.hpp"
 #include "tests/unit/store/threaded_store.hpp"
+#include "tests/unit/wal/failing_disk.hpp"
 #include "tests/unit/wal/support.hpp"
+#include "tests/unit/wal/unreadable_disk.hpp"
 
 using namespace store_test;
 using namespace std::chrono_literals;
@@ -29,6 +31,56 @@ void flip_bit(const std::string& directory, const std::string& text = "large-val
   CAF_REQUIRE(flips > 0);
 }
 
+/// Returns the failure after one pass.
+std::string scrub_all(row_storage::database& db) {
+  while (db.scrub() != row_storage::scrub_pass_delay) {
+  }
+  return db.health->describe().failure;
+}
+
+/// Does not wait between retries.
+struct flaky_env final : rocksdb::EnvWrapper {
+  explicit flaky_env(std::shared_ptr<rocksdb::FileSystem> files = nullptr) : EnvWrapper{rocksdb::Env::Default()} {
+    file_system_ = files ? files : std::make_shared<wal_test::unreadable_disk>(plan);
+  }
+
+  void SleepForMicroseconds(int) override {}
+
+  void fail_next_reads(std::uint64_t count) {
+    plan->works_from = plan->reads + count;
+    plan->fails_from = plan->reads.load();
+  }
+
+  std::shared_ptr<wal_test::read_plan> plan = std::make_shared<wal_test::read_plan>();
+};
+
+/// A database with `large_value` in a file that it has not read yet.
+struct flaky_database {
+  explicit flaky_database(std::shared_ptr<rocksdb::FileSystem> files = nullptr) : env{std::move(files)} {
+    write("large", large_value);
+    db.sync();
+  }
+
+  void write(const std::string& key, const std::string& value) {
+    rocksdb::WriteBatch batch;
+    batch.Put(key, value);
+    db.write(batch);
+  }
+
+  /// Verifies the files as if no other replica were healthy.
+  bool needs_restart() {
+    db.health->record_blocker("the last copy");
+    scrub_all(db);
+    return db.health->describe().needs_restart;
+  }
+
+  test::temporary_directory directory{true};
+  flaky_env env;
+  row_storage::database db{{directory / "store", least_memory, true, &env}, "scripts"};
+};
+
+using hung_call = std::optional<kommander::detail::storage_calls::scope>;
+
 /// Each store has `large_value` in partition 1, and the logs no longer do.
 class damaged_cluster : public cluster_test::test_cluster {
 public:
@@ -36,7 +88,7 @@ public:
     : test_cluster{
       [this](caf::actor_system& in, std::size_t number) {
         scheduler.settle();
-        machine_handle made = open_store(in, {directory(number), least_memory, false}, script_rules()).value();
+        machine_handle made = open_store(in, {directory(number), least_memory, false, &env}, script_rules()).value();
         health[number] = made.store;
         return made;
       },
@@ -106,6 +158,7 @@ public:
   }
 
   std::map<std::size_t, std::shared_ptr<kommander::detail::store_health>> health;
+  flaky_env env;
 
 private:
   test::temporary_directory disk_{true};
@@ -121,13 +174,6 @@ struct interrupted_env final : rocksdb::EnvWrapper {
 
   std::atomic<int> renames_left{1000};
 };
-
-/// Returns the failure after one pass.
-std::string scrub_all(row_storage::database& db) {
-  while (db.scrub() != row_storage::scrub_pass_delay) {
-  }
-  return db.health->describe().failure;
-}
 
 } // namespace
 
@@ -405,4 +451,176 @@ CAF_TEST(a rejected start changes no file) {
   }
   wal_test::restore(path, intact);
   CAF_CHECK(!open("others").empty() && wal_test::image_of(path) == intact);
+}
+
+// -- hangs ------------------------------------------------------------------------------------------------------------
+
+CAF_TEST(lookups and scans and the scrub are pending file calls while they read) {
+  for (std::string_view reader : {"lookup", "scan", "scrub"}) {
+    flaky_database x;
+    auto pending = [&] { return x.db.health->file_calls.find_overdue(0s, 0s); };
+    auto reads = 0;
+    x.env.plan->before_read = [&] {
+      ++reads;
+      CAF_CHECK(!pending().empty());
+    };
+    if (reader == "lookup")
+      CAF_CHECK(x.db.get("large") == large_value);
+    else if (reader == "scan")
+      x.db.scan("a", "z", [](auto, auto) { return true; });
+    else
+      scrub_all(x.db);
+    CAF_CHECK(reads > 0);
+    x.env.plan->before_read = [] {};
+  }
+}
+
+CAF_TEST(an idle leader with a hung store transfers leadership and is not ready until the call returns) {
+  damaged_cluster x;
+  x.scheduler.run_for(1min);
+  hung_call read{std::in_place, x.health[1]->file_calls, "reading", "a file"};
+  x.scheduler.run_for(4s);
+  CAF_CHECK(x.leader_of(one) == 1 && x.respond(1, get_diagnosis{}).is_ready());
+  x.scheduler.run_for(10s);
+  for (std::uint64_t id = 0; id <= 3; ++id)
+    CAF_CHECK(x.leader_of(partition_id{id}) != 1);
+  x.write("small", "meanwhile");
+  x.scheduler.run_for(1min);
+  auto findings = x.respond(2, get_diagnosis{}).findings;
+  CAF_REQUIRE_EQUAL(findings.size(), 1U);
+  CAF_CHECK(findings[0].code == finding_code::disk_slow && contains(findings[0].text, "does not respond"));
+  CAF_CHECK(!x.respond(1, get_diagnosis{}).is_ready() && x.state(1).application.restart_reason.empty());
+  read.emplace(x.health[1]->file_calls, "reading", "the next file");
+  x.scheduler.run_for(2s);
+  CAF_CHECK(!x.respond(1, get_diagnosis{}).is_ready());
+  read.reset();
+  x.scheduler.run_for(15s);
+  CAF_CHECK(x.respond(1, get_diagnosis{}).is_ready() && x.respond(2, get_diagnosis{}).findings.empty());
+  x.move_leader(one, 1);
+  CAF_CHECK(x.serves(1) && x.health[1]->epoch() == 0);
+}
+
+CAF_TEST(if all stores hang then the leader stays until one of them recovers) {
+  damaged_cluster x;
+  std::map<std::size_t, hung_call> reads;
+  for (auto each : x.up())
+    reads[each].emplace(x.health[each]->file_calls, "reading", "a file");
+  auto term = x.status_of(1).term;
+  for (auto i = 0; i < 12; ++i) {
+    x.scheduler.run_for(5s);
+    x.write("small", std::to_string(i));
+  }
+  CAF_CHECK(x.status_of(1).term == term);
+  reads.erase(3);
+  x.scheduler.run_for(20s);
+  CAF_CHECK_EQUAL(x.leader_of(one), 3U);
+}
+
+// -- transient errors -------------------------------------------------------------------------------------------------
+
+CAF_TEST(one read error on each node stops nothing) {
+  damaged_cluster x;
+  for (auto each : x.up()) {
+    x.env.fail_next_reads(1);
+    CAF_CHECK(x.serves(each) && x.env.plan->reads > x.env.plan->fails_from);
+    CAF_REQUIRE_EQUAL(x.state(each).store_failure, "");
+  }
+  x.write("large", "replaced");
+  x.check_replicas();
+}
+
+CAF_TEST(a read is retried a limited number of times and keeps unsynced writes) {
+  flaky_database x;
+  x.write("unsynced", "value");
+  x.env.fail_next_reads(row_storage::read_retries_max);
+  CAF_CHECK(x.db.get("large") == large_value && x.db.get("unsynced") == "value");
+  x.env.fail_next_reads(row_storage::read_retries_max);
+  CAF_CHECK_EQUAL(scrub_all(x.db), "");
+  x.env.fail_next_reads(row_storage::read_retries_max + 1);
+  CAF_CHECK(contains(scrub_all(x.db), "Input/output error"));
+  CAF_CHECK(!x.needs_restart() && x.db.health->describe().failure.empty()); // only the scrub had met the error
+}
+
+CAF_TEST(a stopped store asks for a restart only while that would cure it) {
+  flaky_database x;
+  x.env.fail_next_reads(1000);
+  CAF_CHECK(contains(thrown_by([&] { return x.db.get("large"); }), "Input/output error"));
+  CAF_CHECK(!x.needs_restart());
+  x.env.fail_next_reads(0);
+  flip_bit(x.db.directory());
+  CAF_CHECK(!x.needs_restart() && !x.needs_restart());
+  flip_bit(x.db.directory(), "marge-value");
+  CAF_CHECK(x.needs_restart());
+  fs::remove(x.db.directory() + "/CURRENT");
+  CAF_CHECK(!x.needs_restart());
+  flaky_database invalid;
+  thrown_by([&] { invalid.db.guarded([] { row_storage::throw_corruption("row"); }); });
+  CAF_CHECK(!invalid.needs_restart());
+}
+
+CAF_TEST(a failed sync stops the store for good and a restart waits for a writable disk) {
+  auto plan = std::make_shared<wal_test::fault_plan>();
+  plan->kind = wal_test::disk_fault::failing;
+  flaky_database x{std::make_shared<wal_test::failing_disk>(plan)};
+  auto synced = x.db.synced();
+  x.write("unsynced", "value");
+  plan->fails_from = 0;
+  CAF_CHECK(!thrown_by([&] { x.db.sync(); }).empty() && !x.needs_restart());
+  plan->fails_from = UINT64_MAX;
+  CAF_CHECK(x.needs_restart());
+  CAF_CHECK(!thrown_by([&] { x.db.sync(); }).empty() && x.db.synced() == synced);
+}
+
+CAF_TEST(nodes with a restart reason after a long read error come back with all writes) {
+  damaged_cluster x;
+  x.write("unsynced", "value");
+  x.env.fail_next_reads(1000);
+  for (auto each : x.up())
+    CAF_REQUIRE(!x.serves(each));
+  x.await_blocker(1, "last copy");
+  x.env.fail_next_reads(0);
+  for (auto each : x.up()) {
+    CAF_CHECK_EQUAL(x.state(each).application.restart_reason, "");
+    x.health[each]->record_verification(true); // the test kit runs no scrub
+    CAF_CHECK(!x.state(each).application.restart_reason.empty() && contains(x.state(each).store_failure, "restart"));
+  }
+  for (auto each : x.up())
+    x.restart(each);
+  x.write("small", "again");
+  x.check_replicas();
+  CAF_CHECK(x.respond(1, query{one, bytes{"unsynced"}}).response.view() == "unsynced=value ");
+}
+
+CAF_TEST(damage in a different partition on each node deletes no copy and promises no rebuild) {
+  for (auto is_found_at_once : {true, false}) {
+    damaged_cluster x;
+    auto marker = [](std::size_t number) { return "only-in-" + std::to_string(number); };
+    for (auto each : x.up())
+      x.write("own", marker(each) + std::string(5000, 'x'), static_cast<std::uint32_t>(key_hash_max / 2 * (each - 1)));
+    x.scheduler.run_for(10s);
+    for (auto each : x.up())
+      flip_bit(x.directory(each), marker(each));
+    auto meet_damage = [&](std::size_t number) {
+      query local{partition_id{number}, bytes{"own"}};
+      local.policy = read_policy::local;
+      local.forward = false;
+      CAF_CHECK(x.respond(number, local).code != status::success);
+    };
+    meet_damage(1);
+    if (!is_found_at_once) {
+      x.lose<snapshot_chunk>();
+      x.wait_until([&] { return x.health[1]->epoch() == 1; }, "the store is set aside");
+    }
+    meet_damage(2);
+    meet_damage(3);
+    x.lose<>();
+    x.scheduler.run_for(30s);
+    for (auto each : x.up()) {
+      auto files = x.directory(each) + (each == 1 && !is_found_at_once ? "/failed-1" : "");
+      flip_bit(files, marker(each % 3 + 1)); // requires that the value is still there
+      CAF_CHECK_EQUAL(x.state(each).application.restart_reason, "");
+    }
+    auto is_truthful = [](const finding& each) { return contains(each.remedy, "No node has an intact store"); };
+    CAF_CHECK_EQUAL(std::ranges::count_if(x.respond(1, get_diagnosis{}).findings, is_truthful), 3);
+  }
 }

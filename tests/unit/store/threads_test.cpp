@@ -136,6 +136,25 @@ CAF_TEST(the store passes the conformance cases) {
   with.clear();
 }
 
+CAF_TEST(a hung sync is overdue after a minute and hung rules never are) {
+  barrier rules, reads, writes;
+  threaded_store x{rocksdb::NewCompositeEnv(std::make_shared<slow_files>(reads, writes)), rules_with(rules)};
+  CAF_REQUIRE(x.start().ok());
+  auto health = machine_handle{*x.store}.store;
+  auto overdue_after = [&](time_span elapsed) {
+    (void)health->file_calls.find_overdue(elapsed, 5s);
+    return health->file_calls.find_overdue(0s, 5s);
+  };
+  rules.set_closed(true);
+  writes.set_closed(true);
+  auto blocked = x.send<applied>(single(one, 1, 0));
+  CAF_CHECK(rules.holds(1) && test::eventually([&] { return overdue_after(1h).empty(); }));
+  rules.set_closed(false);
+  CAF_CHECK(writes.holds(1) && overdue_after(59s).empty() && overdue_after(1s).ends_with(".sst"));
+  writes.set_closed(false);
+  CAF_CHECK(test::eventually([&] { return overdue_after(1h).empty(); }));
+}
+
 CAF_TEST(a blocked entry delays only its own partition) {
   barrier gate;
   threaded_store x{{}, rules_with(gate)};

@@ -4,6 +4,7 @@
 #include <rocksdb/file_system.h>
 
 #include <atomic>
+#include <functional>
 #include <memory>
 
 namespace wal_test {
@@ -12,11 +13,15 @@ namespace wal_test {
 struct read_plan {
   std::atomic<std::uint64_t> reads{0};
   std::atomic<std::uint64_t> fails_from{UINT64_MAX};
+  std::atomic<std::uint64_t> works_from{UINT64_MAX};
+  std::function<void()> before_read = [] {};
 
   /// Runs `read`, unless it must fail.
   template <class Read>
   rocksdb::IOStatus run(Read read) {
-    return reads++ >= fails_from ? rocksdb::IOStatus::IOError("Input/output error") : read();
+    before_read();
+    auto number = reads++;
+    return number >= fails_from && number < works_from ? rocksdb::IOStatus::IOError("Input/output error") : read();
   }
 };
 

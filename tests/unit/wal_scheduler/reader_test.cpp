@@ -2,6 +2,7 @@
 #define CAF_SUITE wal_scheduler
 #include <caf/test/unit_test.hpp>
 
+#include "actors/common/disk_state.hpp"
 #include "actors/wal_scheduler/wal_reader_actor.hpp"
 #include "tests/unit/wal_scheduler/scripted_wal.hpp"
 
@@ -11,10 +12,12 @@ namespace {
 
 class reader_fixture : public fixture {
 public:
+  std::shared_ptr<disk_state> disk = std::make_shared<disk_state>();
+
   reader_fixture() {
     wal_settings options;
     options.detached_wal_actors = false;
-    reader_ = spawn_wal_reader(system(), shared_log(), options);
+    reader_ = spawn_wal_reader(system(), shared_log(), disk, options);
     client_ = system().spawn([received = received_]() -> client::behavior_type {
       return {[received](const wal_read_done& x) { received->reads.push_back(x); },
               [received](const wal_recovered& x) { received->recovered.push_back(x); }};
@@ -141,6 +144,16 @@ CAF_TEST(read errors are reported until the disk works again) {
   run();
   CAF_REQUIRE_EQUAL(reads().size(), 2u);
   CAF_CHECK_EQUAL(reads()[1].failure, "");
+}
+
+CAF_TEST(a read becomes overdue only while it runs) {
+  auto after_a_second = [&] { return disk->log_calls.find_overdue(std::chrono::seconds{1}, std::chrono::seconds{1}); };
+  std::vector<std::string> overdue;
+  log().before_read = [&] { overdue = {after_a_second(), after_a_second()}; };
+  ask(1, 1, 1);
+  run();
+  CAF_CHECK(overdue == (std::vector<std::string>{"", "reading the log"}));
+  CAF_CHECK_EQUAL(after_a_second(), "");
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()

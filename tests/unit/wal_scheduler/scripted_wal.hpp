@@ -30,6 +30,8 @@ public:
   /// the write.
   std::function<std::optional<failure>(const group&)> before_write = [](const group&) { return std::nullopt; };
 
+  std::function<void()> before_read = [] {};
+
   /// Failure of `read` and `recover`, if any.
   std::optional<failure> read_fault;
 
@@ -44,6 +46,7 @@ public:
 
   failure_or<std::vector<entry>> read(partition_id partition, log_index first, log_index last,
                                       std::size_t bytes_max) override {
+    before_read();
     if (read_fault)
       return *read_fault;
     return log_->read(partition, first, last, bytes_max);
