@@ -446,6 +446,8 @@ private:
       core_.on_unauthorized(*reason);
     for (const auto& attempt : core_.take_sends())
       send_attempt(attempt);
+    for (const auto& check : core_.take_checks())
+      send_check(check);
     if (auto node = core_.take_map_refresh_target())
       fetch_map(*node);
     for (auto& completion : core_.take_completions())
@@ -508,6 +510,16 @@ private:
     core_.tick(now());
     core_.on_response(attempt.request, attempt.attempt, result);
     process_outputs();
+  }
+
+  void send_check(const liveness_check& check) {
+    auto on_done = [=, this](const leader_result& result) {
+      core_.tick(now());
+      core_.on_checked(check, result.code == status::success ? result.leader.id : raft_id{});
+      process_outputs();
+    };
+    request(nodes_.at(check.node).handle, caf::infinite, get_leader{check.partition})
+      .then(on_done, [=](const caf::error&) { on_done({}); });
   }
 
   /// Discovers unconfigured nodes, tracks their addresses, and forgets them once they leave the cluster.

@@ -21,8 +21,24 @@ bool moved_without_sessions(const partition_map& map, std::optional<partition_id
             });
 }
 
+bool is_voter_majority(const partition_map& map, partition_id partition, const std::set<raft_id>& nodes) {
+  const auto* info = map.find(partition);
+  std::size_t voters = 0;
+  std::size_t included = 0;
+  for (const auto& member : map.roster.members) {
+    if (member.read_only || info == nullptr || !info->placement.hosts(member.id))
+      continue;
+    ++voters;
+    included += nodes.count(member.id);
+  }
+  return 2 * included > voters;
+}
+
 /// Attempts on a node that claims leadership but is not ready, before other nodes are tried.
 constexpr unsigned unready_attempts_max = 3;
+
+/// Resolution of attempt timeouts and liveness checks. Each scan visits all pending requests.
+constexpr time_span timeout_scan_interval = std::chrono::milliseconds{100};
 
 bool needs_leader(const client_request& request) noexcept {
   return request.is_write || request.policy == read_policy::leader;
@@ -44,13 +60,16 @@ void client_core::on_connected(raft_id node, bool local) {
 
 void client_core::on_disconnected(raft_id node) {
   nodes_.erase(node);
+  // A path that drops large packets would accept the next connection and lose the request again.
+  if (liveness_.is_silent(node))
+    avoided_nodes_[node] = now_ + options_.node_avoid_duration;
+  liveness_.on_disconnected(node);
   if (refresh_.pending_node == node)
     on_map_response(node, nullptr);
   refresh_.is_needed = true; // another node may have replaced it
   attempt_result lost{status::replication_failed, {}, options_.name_of(node) + " was lost before it responded"};
   for (auto next = requests_.begin(); next != requests_.end();)
     if (auto at = next++; at->second.node == node) {
-      // A path that drops large packets would accept the next connection and lose the request again.
       if (now_ - at->second.sent_at >= options_.attempt_timeout / 2)
         avoided_nodes_[node] = now_ + options_.node_avoid_duration;
       abandon_attempt(at, lost);
@@ -114,6 +133,8 @@ void client_core::on_response(request_number number, std::uint64_t attempt, cons
     return;
   auto& request = at->second;
   if (!request.node || request.tracker.attempts() != attempt) {
+    if (attempt == request.timed_out.number)
+      liveness_.on_response(request.timed_out.node, request.timed_out.sent_at, now_);
     if (!is_machine_result(result.code))
       return pump();
     avoided_nodes_.erase(request.timed_out.node); // it was only slow
@@ -129,6 +150,7 @@ void client_core::on_response(request_number number, std::uint64_t attempt, cons
     return pump();
   }
   auto node = request.node;
+  liveness_.on_response(node, request.sent_at, now_);
   finish_attempt(number, request);
   auto& queue = queues_[*request.partition];
   queue.forwards = needs_forwarding(queue, node, result);
@@ -159,8 +181,8 @@ void client_core::tick(time_point now) {
     dirty_partitions_.push_back(partition_backoffs_.extract(partition_backoffs_.begin()).value().second);
   if (now_ >= next_timeout_scan_) {
     queue_visit_count_ += requests_.size();
-    next_timeout_scan_ = now_ + options_.attempt_timeout / 8;
-    // A hung node keeps its connections open, so only a timeout detects it.
+    next_timeout_scan_ = now_ + timeout_scan_interval;
+    // A node may pass its checks while a partition hangs, which only a timeout detects.
     auto cutoff = now_ - options_.attempt_timeout;
     std::erase_if(avoided_nodes_, [this](const auto& each) { return each.second <= now_; });
     for (auto next = requests_.begin(); next != requests_.end();) {
@@ -168,13 +190,12 @@ void client_core::tick(time_point now) {
       if (auto& request = at->second;
           request.node && !request.spec.is_for_worker && now_ - request.sent_at >= timeout_for(request)) {
         avoided_nodes_[request.node] = now_ + options_.node_avoid_duration;
-        request.timed_out = {request.tracker.attempts(), request.node, *request.partition};
-        ++request.timeouts;
-        abandon_attempt(at, {status::proposal_timeout, {}, options_.name_of(request.node) + " does not respond"});
+        time_out(at);
       }
     }
     if (refresh_.pending_node && refresh_.requested_at <= cutoff)
       on_map_response(refresh_.pending_node, nullptr);
+    check_awaited_nodes();
   }
   pump();
 }
@@ -199,13 +220,89 @@ std::vector<client_send> client_core::session_close_requests() {
   return result;
 }
 
+// -- silent nodes -------------------------------------------------------------------------------------------------
+
+void client_core::check_awaited_nodes() {
+  if (nodes_.size() < 2)
+    return;
+  std::map<raft_id, node_liveness::wait> waits;
+  for (const auto& [number, request] : requests_)
+    if (request.node)
+      waits[request.node].add(*request.partition, request.sent_at, request.spec.bytes);
+  if (refresh_.pending_node)
+    waits[refresh_.pending_node].add(system_partition, refresh_.requested_at, 0);
+  for (const auto& [node, open] : waits) {
+    auto is_local = nodes_.at(node);
+    if (is_local || !liveness_.on_waiting(node, open, now_))
+      continue;
+    for (auto partition : open.partitions) {
+      const auto* info = map_ ? map_->find(partition) : nullptr;
+      for (const auto& [witness, local] : nodes_)
+        if (witness != node && (info == nullptr || info->placement.hosts(witness)))
+          liveness_.send({witness, partition, node, now_});
+    }
+  }
+}
+
+void client_core::on_checked(const liveness_check& check, raft_id leader) {
+  auto was_silent = liveness_.is_silent(check.awaited);
+  if (!nodes_.contains(check.node) || !liveness_.on_checked(check, now_))
+    return;
+  if (!was_silent)
+    leave_silent_node(check.awaited);
+  // A worker request cannot be retried, so it waits for as long as its node may lead. One witness may be stale,
+  // but every majority includes a node that has voted for the latest leader.
+  if (leader && leader != check.awaited && map_
+      && is_voter_majority(*map_, check.partition, liveness_.on_other_leader(check))) {
+    attempt_result replaced{status::replication_failed,
+                            {},
+                            options_.name_of(check.awaited)
+                              + " does not respond, and another node leads; the outcome is unknown"};
+    for (auto next = requests_.begin(); next != requests_.end();) {
+      auto at = next++;
+      const auto& request = at->second;
+      if (request.spec.is_for_worker && request.node == check.awaited && request.partition == check.partition)
+        abandon_attempt(at, replaced);
+    }
+  }
+  pump();
+}
+
+/// Retries through other nodes, which forward to the silent one if it still leads.
+void client_core::leave_silent_node(raft_id node) {
+  for (auto next = requests_.begin(); next != requests_.end();) {
+    auto at = next++;
+    const auto& request = at->second;
+    // On a slow link, a large response makes every node look silent. A read therefore moves on early only once.
+    auto may_move = request.spec.is_write || request.timeouts == 0;
+    if (request.node == node && !request.spec.is_for_worker && may_move)
+      time_out(at);
+  }
+  for (auto& [id, queue] : queues_)
+    try_next_node(queue, node);
+  on_map_response(node, nullptr);
+}
+
+/// Abandons the current attempt, but still accepts its response.
+void client_core::time_out(request_map::iterator at) {
+  auto& request = at->second;
+  request.timed_out = {request.tracker.attempts(), request.node, *request.partition, request.sent_at};
+  ++request.timeouts;
+  abandon_attempt(at, {status::proposal_timeout, {}, options_.name_of(request.node) + " does not respond"});
+}
+
 // -- the map ------------------------------------------------------------------------------------------------------
 
 std::optional<raft_id> client_core::take_map_refresh_target() {
   if (!refresh_.is_needed || refresh_.pending_node || now_ < refresh_.not_before || nodes_.empty())
     return std::nullopt;
-  auto next = nodes_.upper_bound(refresh_.last); // a separate rotation, or the leader search could always skip a node
-  refresh_.last = (next == nodes_.end() ? nodes_.begin() : next)->first;
+  // A separate rotation, or the leader search could always skip a node.
+  for (std::size_t i = 0; i <= nodes_.size(); ++i) {
+    auto next = nodes_.upper_bound(refresh_.last);
+    refresh_.last = (next == nodes_.end() ? nodes_.begin() : next)->first;
+    if (!liveness_.is_silent(refresh_.last))
+      break;
+  }
   refresh_.pending_node = refresh_.last;
   refresh_.requested_at = now_;
   return refresh_.pending_node;
@@ -294,7 +391,7 @@ void client_core::enqueue(request_number number, const pending_request& request,
 // -- nodes --------------------------------------------------------------------------------------------------------
 
 bool client_core::is_usable(raft_id node) const {
-  return nodes_.contains(node) && !avoided_nodes_.contains(node);
+  return nodes_.contains(node) && !avoided_nodes_.contains(node) && !liveness_.is_silent(node);
 }
 
 /// A node without a working replica knows no leader, but can find one. A leaderless replica is better left to fail

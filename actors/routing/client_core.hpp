@@ -27,6 +27,7 @@
 #include <vector>
 
 #include "actors/routing/client_sessions.hpp"
+#include "actors/routing/node_liveness.hpp"
 #include "actors/routing/routing_table.hpp"
 #include "kommander/detail/overload_gate.hpp"
 #include "kommander/partition_map.hpp"
@@ -122,6 +123,9 @@ public:
 
   void on_response(request_number number, std::uint64_t attempt, const attempt_result& result);
 
+  /// Handles the response to a check from `take_checks`. `leader` is 0 if the node knows none.
+  void on_checked(const liveness_check& check, raft_id leader);
+
   /// Handles the response to the map request from `take_map_refresh_target`. `map` is null if the request failed.
   void on_map_response(raft_id node, const std::shared_ptr<const partition_map>& map);
 
@@ -136,6 +140,11 @@ public:
 
   std::vector<client_send> take_sends() {
     return std::exchange(sends_, {});
+  }
+
+  /// Returns the `get_leader` requests to send.
+  std::vector<liveness_check> take_checks() {
+    return liveness_.take_checks();
   }
 
   /// Returns the node to fetch the map from, if a refresh is due. At most one refresh is in flight.
@@ -171,6 +180,7 @@ private:
     std::uint64_t number = 0; ///< 0: none.
     raft_id node;
     partition_id partition;
+    time_point sent_at{};
   };
 
   struct pending_request {
@@ -240,6 +250,10 @@ private:
   bool send(partition_id id, partition_queue& queue, request_number number);
   void drop_completed(std::deque<request_number>& numbers) const;
 
+  void check_awaited_nodes();
+  void leave_silent_node(raft_id node);
+  void time_out(request_map::iterator at);
+
   void abandon_attempt(request_map::iterator at, const attempt_result& result);
   void on_attempt_failed(request_map::iterator at, raft_id node, const attempt_result& result);
   void on_not_leader(partition_queue& queue, raft_id node, raft_id hint);
@@ -257,6 +271,7 @@ private:
   std::map<raft_id, bool> nodes_;               ///< Reachable nodes. True: runs in this process.
   std::map<raft_id, time_point> avoided_nodes_; ///< Nodes that timed out, and when their `node_avoid_duration` ends.
   raft_id last_node_;                           ///< Last node in the rotation.
+  node_liveness liveness_;
   std::shared_ptr<const partition_map> map_;
   routing_table routes_;
   map_refresh refresh_;

@@ -245,3 +245,22 @@ CAF_TEST(an operation that begins while the last one ends gets its response) {
   CAF_CHECK_EQUAL(responses->load(), rounds);
   caf::anon_send_exit(rejecting, caf::exit_reason::user_shutdown);
 }
+
+CAF_TEST(a client gives up a paused leader when it is replaced and not at a timeout) {
+  with_cluster(store_servers(3), [](cluster& servers, client& observer) {
+    store_user user{servers, 0};
+    auto leader = observer.leader_of(1, 0);
+    auto reaches_leader = [&] {
+      leader = observer.leader_of(1, 0);
+      auto read = call(user.actor, client_read{"a"});
+      return read && read->node == read->result.leader.id && observer.leader_of(1, 0).term == leader.term;
+    };
+    CAF_REQUIRE(eventually(reaches_leader));
+    servers.pause(leader.node);
+    worker_request task{partition_id{1}, "any"};
+    task.timeout = std::chrono::minutes{1};
+    auto result = call(user.actor, task, std::chrono::minutes{2});
+    servers.resume(leader.node);
+    CAF_CHECK(!result && result.error().code == status::replication_failed);
+  });
+}

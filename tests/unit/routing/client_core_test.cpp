@@ -827,3 +827,107 @@ CAF_TEST(a slow or missing worker delays no write) {
   x.write(5);
   CAF_CHECK_EQUAL(x.sends().size(), 1u);
 }
+
+CAF_TEST(a client reaches a silent leader through another node and returns when it responds) {
+  auto x = client::remote();
+  auto leader = x.establish(5);
+  x.write(5);
+  auto first = x.next();
+  auto held = x.pass_without(leader, leader, 1600ms);
+  auto retries = x.sends();
+  CAF_REQUIRE(held.size() == 1 && retries.size() == 1);
+  x.respond(retries[0], status::node_is_not_leader, leader);
+  auto forwarded = x.next();
+  CAF_CHECK(forwarded.node != leader && forwarded.forwards && forwarded.session == first.session);
+  x.core.on_checked(held[0], leader);
+  x.respond(forwarded, status::success, leader);
+  CAF_CHECK(x.end().code == status::success);
+  x.write(5);
+  x.respond(x.next(), status::node_is_not_leader, leader);
+  CAF_CHECK(x.next().node == leader);
+}
+
+CAF_TEST(a write that has left a silent node keeps its unknown outcome) {
+  auto x = client::remote();
+  x.write(5);
+  x.pass_without(x.next().node, {}, 1600ms);
+  x.respond(x.next(), status::unauthorized);
+  CAF_CHECK(outcome(x.end().code) == proposal_outcome::unknown);
+}
+
+CAF_TEST(a slow leader that responds to checks gets no early retry) {
+  auto x = client::remote();
+  auto leader = x.establish(5);
+  x.write(5);
+  x.next();
+  x.pass_without({}, leader, 4900ms);
+  CAF_CHECK(x.sends().empty());
+}
+
+CAF_TEST(a node is not silent without a witness or behind a large request) {
+  auto alone = client::remote();
+  alone.write(5);
+  alone.next();
+  alone.pass(4900ms);
+  CAF_CHECK(alone.sends().empty() && alone.core.take_checks().size() == 3);
+  auto x = client::remote();
+  x.core.add({.key_hash = 5, .bytes = 1 << 20}, x.now + 1min);
+  x.pass_without(x.next().node, {}, 8s);
+  CAF_CHECK(x.sends().empty());
+}
+
+CAF_TEST(a node whose checks are slow too causes only one early retry) {
+  auto x = client::remote();
+  auto leader = x.establish(5);
+  for (auto round = 0; round < 4; ++round) {
+    x.write(5);
+    auto sent = x.next();
+    auto held = x.pass_without(leader, leader, 3s);
+    CAF_CHECK_EQUAL(x.sends().size(), round == 0 ? 1u : 0u);
+    x.respond(sent, status::success);
+    x.core.on_checked(held.at(0), leader);
+    CAF_CHECK(sent.node == leader && x.end().code == status::success);
+  }
+}
+
+CAF_TEST(a worker request waits for a silent node until another one leads) {
+  auto x = client::remote();
+  auto leader = x.establish(5);
+  x.core.add({.key_hash = 5, .is_write = false, .is_for_worker = true}, x.now + 1min);
+  x.next();
+  x.pass_without(leader, leader, 3s);
+  x.pass_without(leader, {}, 3s);
+  auto stale = leader == a ? b : a;
+  x.pass(200ms);
+  for (const auto& check : x.core.take_checks())
+    x.core.on_checked(check, check.node == stale ? stale : leader);
+  CAF_CHECK(x.core.take_completions().empty());
+  x.pass_without(leader, stale, 200ms);
+  CAF_CHECK(outcome(x.end().code) == proposal_outcome::unknown && x.sends().empty());
+}
+
+CAF_TEST(the second attempt of a durable call does not follow a hint to the silent node) {
+  auto x = client::remote();
+  auto leader = x.establish(5);
+  client_request call{.key_hash = 5, .is_write = false, .is_for_worker = true};
+  x.core.add(call, x.now + 2s);
+  x.next();
+  x.pass_without(leader, leader, 2s);
+  CAF_CHECK(x.end().code == status::proposal_timeout);
+  x.core.add(call, x.now + 4s);
+  x.respond(x.next(), status::node_is_not_leader, leader);
+  auto forwarded = x.next();
+  CAF_CHECK(forwarded.node != leader && forwarded.forwards);
+}
+
+CAF_TEST(a silent node is not asked for the map) {
+  client x;
+  x.core.on_connected(a, false);
+  x.core.on_connected(b, false);
+  CAF_CHECK(x.core.take_map_refresh_target() == a);
+  for (auto i = 0; i < 2; ++i) {
+    x.pass_without(a, {}, 1600ms);
+    CAF_CHECK(x.core.take_map_refresh_target() == b);
+    x.core.on_map_response(b, nullptr);
+  }
+}

@@ -85,6 +85,7 @@ public:
     for (auto& x : core_.take_sends())
       messages_.push_back({now_ + delay(), x, std::nullopt});
     deliver();
+    respond_to_checks();
     for (const auto& x : core_.take_completions())
       judge(x);
   }
@@ -147,6 +148,10 @@ private:
         std::erase_if(messages_, [&](const message& x) { return x.sent.node == node && x.response; });
         core_.on_disconnected(node);
       }
+    }
+    if (now_ >= paused_until_ && happens(1) && happens(200)) {
+      paused_ = raft_id{1 + random_() % nodes_max};
+      paused_until_ = now_ + time_span{random_() % 4'000'000};
     }
     if (happens(5))
       connect(raft_id{1 + random_() % nodes_max});
@@ -223,10 +228,24 @@ private:
 
   // -- nodes --------------------------------------------------------------------------------------------------------
 
+  [[nodiscard]] bool is_paused(raft_id node) const {
+    return node == paused_ && now_ < paused_until_;
+  }
+
+  /// The nodes name any leader.
+  void respond_to_checks() {
+    std::ranges::copy(core_.take_checks(), std::back_inserter(checks_));
+    for (const auto& check : std::exchange(checks_, {}))
+      if (is_paused(check.node))
+        checks_.push_back(check);
+      else
+        core_.on_checked(check, raft_id{random_() % (nodes_max + 1)});
+  }
+
   void deliver() {
     std::vector<message> due;
     for (std::size_t i = 0; i < messages_.size();) {
-      if (messages_[i].due > now_) {
+      if (messages_[i].due > now_ || is_paused(messages_[i].sent.node)) {
         ++i;
         continue;
       }
@@ -309,6 +328,9 @@ private:
   session_table moved_sessions_;
   std::set<raft_id> connected_;
   std::vector<message> messages_;
+  std::vector<liveness_check> checks_;
+  raft_id paused_;
+  time_point paused_until_{};
   std::map<request_number, std::uint32_t> places_;
   std::map<request_number, unsigned> applied_;
   std::set<client_id> sessions_used_;

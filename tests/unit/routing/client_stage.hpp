@@ -50,6 +50,30 @@ struct client {
     return x;
   }
 
+  /// Like `ready`, but all nodes are in other processes.
+  static client remote() {
+    client x;
+    auto map = std::make_shared<partition_map>(*two_partitions());
+    for (auto node : {a, b, c}) {
+      x.core.on_connected(node, false);
+      map->roster.members.emplace_back().id = node;
+    }
+    x.refresh(map);
+    return x;
+  }
+
+  /// Passes time, in which all nodes but `silent` respond to checks and name `leader`. Returns the other checks.
+  std::vector<liveness_check> pass_without(raft_id silent, raft_id leader, time_span time) {
+    std::vector<liveness_check> held;
+    for (auto end = now + time; now < end; pass(20ms))
+      for (const auto& check : core.take_checks())
+        if (check.node == silent)
+          held.push_back(check);
+        else
+          core.on_checked(check, leader);
+    return held;
+  }
+
   void refresh(const map_ptr& map) {
     auto asked = core.take_map_refresh_target();
     CAF_REQUIRE(asked);
