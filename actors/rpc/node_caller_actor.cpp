@@ -75,11 +75,20 @@ struct open_request {
   raft_id target{};                 ///< Unreachable destination to which `via` relays the request. 0: none.
   raft_id via{};
   unsigned relay_tries = 0;
+  bool has_stalled_link = false; ///< True if the link to `target` is still open, as a last resort.
 };
 
 template <class Reply>
 void fulfill(reply_promise<Reply>& promise, node_reply&& reply) {
   promise.deliver(std::get<Reply>(std::move(reply)));
+}
+
+/// A stalled link is probably cut, but stays open for seconds. Applications should not wait for that. Other requests
+/// still try it, so that the diagnosis can tell a silent member from a disconnected one.
+bool can_carry(const link_status& link, const node_request& what) {
+  auto is_from_application =
+    std::holds_alternative<forwarded_request>(what) || std::holds_alternative<read_applied>(what);
+  return link.connected && !(link.stalled && is_from_application);
 }
 
 class caller_impl final : public node_caller_actor::base {
@@ -219,15 +228,24 @@ private:
     waiting.push_back(id);
     if (waiting.size() == 1)
       request(link, caf::infinite, get_link_status{})
-        .then([this, to](const link_status& state) { send_waiting(to, state.connected); },
-              [this, to](const caf::error&) { send_waiting(to, false); });
+        .then([this, to](const link_status& state) { send_waiting(to, state); },
+              [this, to](const caf::error&) { send_waiting(to, {}); });
   }
 
-  void send_waiting(raft_id to, bool is_connected) {
+  void send_waiting(raft_id to, const link_status& link) {
     auto waiting = awaiting_link_status_.extract(to);
-    for (auto id : waiting.mapped())
-      if (auto found = open_.find(id); found != open_.end())
-        is_connected ? send_to(to, partition_of(found->second.what), id) : send_via_relay(id, found->second, to);
+    for (auto id : waiting.mapped()) {
+      auto found = open_.find(id);
+      if (found == open_.end())
+        continue;
+      auto& open = found->second;
+      if (!open.target)
+        open.has_stalled_link = link.connected && link.stalled;
+      if (can_carry(link, open.what))
+        send_to(to, partition_of(open.what), id);
+      else
+        send_via_relay(id, open, to);
+    }
   }
 
   /// Tries a third node that may reach both sides. A relay never uses another relay, so requests cannot loop.
@@ -241,6 +259,8 @@ private:
     open.via = may_try ? relays_.choose(map->roster, parts_.self, open.target) : raft_id{};
     if (open.via)
       return send_if_connected(open.via, id);
+    if (open.has_stalled_link)
+      return send_to(std::exchange(open.target, {}), partition_of(open.what), id);
     reject(id, is_node_level_request(open.what) ? status::errored : status::node_is_not_leader,
            "there is no connection to " + parts_.links->short_name(open.target));
   }

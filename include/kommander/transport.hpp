@@ -46,6 +46,8 @@ struct link_status {
   std::uint64_t received_bytes = 0;   ///< Bytes of all received messages.
   /// Why the last connection failed even though the peer was reachable, such as a bad certificate. Otherwise empty.
   std::string rejection = {};
+  /// True if the connection is open, but the peer's keepalive is overdue. Forwarded requests then take another path.
+  bool stalled = false;
 };
 
 /// The connection to one remote node. It multiplexes all partitions, bounds queued and unacknowledged bytes, and

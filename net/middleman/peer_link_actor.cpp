@@ -466,6 +466,7 @@ link_status peer_link_impl::status() {
   auto result = counters_;
   result.peer = settings_.peer.id;
   result.connected = phase_ == phase::up;
+  result.stalled = result.connected && now() - last_received_ > keepalive_overdue;
   result.queued_bytes = outbox_.queued_bytes();
   result.unacked_bytes = session_.unacked();
   result.dropped_messages += outbox_.dropped();

@@ -56,6 +56,9 @@ inline constexpr std::chrono::milliseconds link_timeout{5000};
 inline constexpr std::chrono::milliseconds keepalive_interval{1000};
 inline constexpr std::chrono::milliseconds link_tick{250};
 
+/// After this silence, a link counts as stalled. The peer sends a keepalive at the first tick after its interval.
+inline constexpr std::chrono::milliseconds keepalive_overdue = keepalive_interval + 2 * link_tick;
+
 /// How long a closed connection may stay down before the link reports a disconnect. It covers three attempts to
 /// reconnect. Counting refused attempts would not do: only one side dials, a proxy accepts for a dead process, and the
 /// address of a dead container may not respond at all.

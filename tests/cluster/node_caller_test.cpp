@@ -339,6 +339,30 @@ CAF_TEST(a node outside the roster is not served and may retry its request) {
   CAF_CHECK(x.await(x.propose(3)).code == status::success);
 }
 
+CAF_TEST(an application request bypasses a stalled link unless there is no relay) {
+  three_nodes x;
+  x.lead(1);
+  x.set_roster(3, {1, 2, 3});
+  auto links = x.at(3).links;
+  auto direct = std::make_shared<int>();
+  links.at(raft_id{1}).link = x.system().spawn([=]() -> peer_link::behavior_type {
+    return {
+      [=](const link_send&) { ++*direct; },
+      [](const link_retarget&) {},
+      [](get_link_status) { return link_status{.peer = raft_id{1}, .connected = true, .stalled = true}; },
+    };
+  });
+  x.at(3).directory->set(std::move(links));
+  x.at(1).routes->set({}); // so that the response shows who has sent it
+  auto reply = x.await(x.ask<forwarded_reply>(3, forwarded_request{query{p, bytes::copy("question")}}));
+  CAF_CHECK(reply.code == status::unknown_partition && x.last_call_of(2) != 0 && *direct == 0);
+  x.network->isolate(raft_id{2});
+  x.ask<forwarded_reply>(3, forwarded_request{query{p, bytes::copy("no link to the relay")}});
+  x.set_roster(3, {1, 3});
+  x.ask<forwarded_reply>(3, forwarded_request{query{p, bytes::copy("no third member")}});
+  CAF_CHECK_EQUAL(*direct, 2);
+}
+
 CAF_TEST(a relay with an old roster gives a former member no access) {
   three_nodes x;
   x.set_roster(1, {1, 2});

@@ -83,6 +83,7 @@ CAF_TEST(a peer that accepts and never reads costs a bounded amount of memory an
   auto frames = status.frames_sent;
   one.send(node_3, {make_heartbeat(1, node_1, node_3)});
   CAF_CHECK(one.await(node_3, [=](const link_status& x) { return x.frames_sent > frames; }));
+  CAF_CHECK(one.await(node_3, [](const link_status& x) { return x.stalled; }));
   // After the silence, the link drops its queue and connects again.
   CAF_CHECK(one.await(node_3, [](const link_status& x) { return !x.connected && x.queued_bytes == 0; }));
   check_other_link();
