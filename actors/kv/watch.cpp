@@ -103,10 +103,11 @@ struct feed_message {
 /// A feed and its recent messages, which are numbered from the start of the feed.
 struct shared_feed {
   log_feed handle;
-  std::optional<hash_range> live_keys; ///< Unset for a catch-up feed.
-  std::uint64_t started = 0;           ///< Tick.
-  bool is_confirmed = false;           ///< The replicas have the entries at its start.
-  bytes base = {};                     ///< Position before `recent`. Empty until the feed starts.
+  std::optional<hash_range> live_keys;    ///< Unset for a catch-up feed.
+  std::uint64_t started = 0;              ///< Tick.
+  bool is_confirmed = false;              ///< The replicas have the entries at its start.
+  bytes base = {};                        ///< Position before `recent`. Empty until the feed starts.
+  std::optional<feed_position> goal = {}; ///< For a catch-up feed: where the live feeds of its watches began.
   std::deque<feed_message> recent = {};
   std::uint64_t first = 0;                                       ///< Number of the first message in `recent`.
   std::uint64_t weight = 0;                                      ///< Weight of all messages.
@@ -135,6 +136,16 @@ struct shared_feed {
   [[nodiscard]] bool is_far_ahead_of_watches() const {
     return parked.empty() && !readers.empty()
            && buffered_bytes_from(readers.rbegin()->first) > feed_buffer_bytes_max / 2;
+  }
+
+  /// True if a catch-up feed shows that the replicas have its entries. With a large backlog it pauses before its goal,
+  /// so progress in each key range must do.
+  [[nodiscard]] bool has_found_its_entries() const {
+    auto start = parsed_position_before(first);
+    auto reached = parsed_position_before(end());
+    return std::ranges::all_of(reached.ranges(), [&](hash_range keys) {
+      return reached.covers(*goal, keys) || (is_far_ahead_of_watches() && !start.covers(reached, keys));
+    });
   }
 };
 
@@ -364,12 +375,7 @@ private:
       feed.base = std::move(feed.recent.front().position);
       feed.recent.pop_front();
     }
-    auto is_reached = [&](const shared_feed& each) {
-      return !each.live_keys
-             || (!each.base.empty()
-                 && feed.parsed_position_before(feed.end()).covers(each.parsed_position_before(each.first)));
-    };
-    if (!feed.is_confirmed && std::ranges::all_of(feeds_, is_reached))
+    if (!feed.is_confirmed && feed.has_found_its_entries())
       confirm(feed);
   }
 
@@ -405,9 +411,18 @@ private:
 
   void start_catch_up() {
     auto from = *watches_.at(*lagging_watches_.begin()).resume_from;
-    for (auto id : lagging_watches_)
+    std::set<const shared_feed*> live_feeds;
+    for (auto id : lagging_watches_) {
       from = from.earliest(*watches_.at(id).resume_from);
+      live_feeds.insert(watches_.at(id).live_feed);
+    }
+    auto goal = from;
+    for (const auto& each : feeds_)
+      if (live_feeds.contains(&each) && !each.base.empty())
+        goal = goal.latest(each.parsed_position_before(each.first));
     auto feed = open({.position = from.encoded()});
+    if (feed)
+      (*feed)->goal = std::move(goal);
     for (auto id : std::exchange(lagging_watches_, {})) {
       ready_watches_.push_back(id);
       feed ? watches_.at(id).attach(**feed, 0) : fail(watches_.at(id), feed.error());
@@ -485,7 +500,29 @@ private:
       return wait_for_budget(watch.id);
     watch.move_to(next);
     held_update_bytes_ += watch.charge = size > small_update_bytes ? size : 0;
-    !found.empty() || watch.is_due ? notify(watch, found) : watch.park();
+    if (!found.empty() || watch.is_due)
+      notify(watch, found);
+    else if (has_caught_up(watch)) // other watches may be waiting for its feed
+      rejoin_live_feed(watch);
+    else
+      watch.park();
+  }
+
+  /// If it rejoined at the live feed's oldest message, the watch would soon lag again.
+  static bool has_caught_up(const running_watch& watch) {
+    const auto* live = watch.live_feed;
+    if (live == nullptr || live == watch.feed || live->base.empty())
+      return false;
+    return watch.current_position().covers(live->parsed_position_before(live->first + live->recent.size() / 2),
+                                           watch.keys);
+  }
+
+  /// May remove the watch.
+  void rejoin_live_feed(running_watch& watch) {
+    watch.detach();
+    watch.is_due = true;
+    ready_watches_.push_back(watch.id);
+    assign_feed(watch);
   }
 
   void wait_for_budget(watch_id id) {
@@ -603,16 +640,8 @@ private:
                                                       + " s while others wait; watch again from the last position"});
     if (watch.feed == nullptr || !assign_live_feed(watch))
       return;
-    const auto& live = *watch.live_feed;
-    // If it rejoined at the live feed's oldest message, the watch would soon lag again.
-    if (watch.feed != &live
-        && watch.current_position().covers(live.parsed_position_before(live.first + live.recent.size() / 2),
-                                           watch.keys)) {
-      watch.detach();
-      watch.is_due = true;
-      ready_watches_.push_back(watch.id);
-      return void(assign_feed(watch)); // may remove the watch
-    }
+    if (has_caught_up(watch))
+      return rejoin_live_feed(watch);
     auto skipped = watch.feed->weight - watch.feed_bytes_at_last_update;
     if (watch.is_parked
         && (skipped >= progress_notify_bytes

@@ -182,6 +182,13 @@ bool feed_position::is_after(partition_id partition, log_index index, std::uint3
                      own.front());
 }
 
+std::vector<hash_range> feed_position::ranges() const {
+  std::vector<hash_range> found;
+  for (const auto& each : cursors_)
+    found.push_back(each.keys);
+  return found;
+}
+
 feed_position feed_position::earliest(const feed_position& other) const {
   return feed_position{combined(cursors_, other.cursors_, false)};
 }
@@ -204,8 +211,11 @@ failure_or<log_feed> follow_log(const feed_source& source, const follow_options&
   if (!cursors)
     return cursors.error();
   auto target = caf::actor_cast<caf::strong_actor_ptr>(source);
-  return log_feed{target->home_system->spawn<feed_impl>(caf::weak_actor_ptr{target.get()}, std::move(listener),
-                                                        feed_core{*cursors, std::min(from.timeout, wait_time_max)})};
+  feed_core core{*cursors, std::min(from.timeout, wait_time_max)};
+  if (!from.position.empty())
+    core.on_resumed(local_time(target->home_system->clock().now()));
+  return log_feed{
+    target->home_system->spawn<feed_impl>(caf::weak_actor_ptr{target.get()}, std::move(listener), std::move(core))};
 }
 
 } // namespace kommander

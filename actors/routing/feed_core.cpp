@@ -172,13 +172,15 @@ std::vector<feed_read> feed_core::take_reads(time_point now) {
       request.until = std::min(request.until, other->second.cursor.next);
     if (request.until < each.cursor.next)
       continue; // it waits for its neighbour
+    request.waits = each.has_read || now >= catch_up_until_;
+    each.has_read = true;
     each.is_pending = true;
     reads.push_back({each.serial, request, now});
     if (!std::exchange(each.is_idle, false))
       continue;
     request.turn += ++each.probes;
     request.waits = false;
-    reads.push_back({each.serial, request, now});
+    reads.push_back({.serial = each.serial, .request = request, .sent = now, .is_probe = true});
   }
   return reads;
 }
@@ -200,9 +202,14 @@ void feed_core::on_response(const feed_read& read, applied_page page, time_point
   auto has_failed = page.code != status::success || page.next.empty();
   auto must_wait = !has_failed && page.merged && reads_from(page.merged, each.cursor.partition);
   if (has_failed || must_wait || page.next == std::vector{each.cursor}) {
-    if (!read.request.waits)
+    if (read.is_probe)
       return;
     each.is_pending = false;
+    // The replica may be just a moment behind, so only a long poll or a missing response counts as a failure.
+    if (!read.request.waits && now - read.sent < feed_poll_timeout) {
+      scheduled_reads_.emplace(now, at->first);
+      return;
+    }
     if (page.code == status::snapshot_required && each.cursor.next != end_of_log)
       each.first = std::min(each.first, page.next.empty() ? each.cursor.next + 1 : page.next.front().next);
     if (each.failures == 0) // the outage began when the read was sent, not when it failed

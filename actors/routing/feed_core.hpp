@@ -29,6 +29,7 @@ struct feed_read {
   std::uint64_t serial = 0; ///< Identifies the cursor. Changes whenever it advances.
   read_applied request;
   time_point sent = {};
+  bool is_probe = false; ///< True for the additional read of an idle cursor.
 };
 
 struct feed_batch {
@@ -47,6 +48,12 @@ public:
 
   /// `timeout`: how long a cursor's reads may keep failing.
   feed_core(const std::vector<log_cursor>& position, time_span timeout);
+
+  /// Call it when the feed resumes from a position. A long poll reports entries that it skips only when it ends, so the
+  /// listener would not learn that it has caught up. For the length of one poll, cursors therefore first read without waiting.
+  void on_resumed(time_point now) {
+    catch_up_until_ = now + feed_poll_timeout;
+  }
 
   /// Returns the reads that are due. Call `on_response` exactly once for each.
   std::vector<feed_read> take_reads(time_point now);
@@ -86,6 +93,7 @@ private:
     unsigned failures = 0;
     time_point failing_since = {};
     std::optional<failure> lost = {}; ///< Error from a replica that lacks the entries. Cleared on success.
+    bool has_read = false;            ///< True once a read was sent at this position.
     log_index first = end_of_log;     ///< First entry that such a replica could serve.
   };
 
@@ -101,6 +109,7 @@ private:
   [[nodiscard]] bytes position() const;
 
   time_span timeout_;
+  time_point catch_up_until_ = time_point::min();
   stream_map streams_;
   std::set<std::pair<time_point, stream_key>> scheduled_reads_;
   std::deque<stream_key> ready_streams_; ///< Cursors with a page, the oldest first.

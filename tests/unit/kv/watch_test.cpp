@@ -341,6 +341,7 @@ CAF_TEST(a thousand watches share one feed and return together after a restart) 
   x.start_for_client(1);
   std::size_t most = 0;
   for (std::size_t i = 0; auto& each : all) {
+    each.waits = i % 7 == 0; // or each catch-up feed would end before the next one starts
     each.resume(store);
     if (i++ % 10 != 0)
       continue;
@@ -348,6 +349,8 @@ CAF_TEST(a thousand watches share one feed and return together after a restart) 
     x.scheduler.run_for(20ms);
     most = std::max(most, x.feeds());
   }
+  for (auto& each : all)
+    each.release();
   for (const auto& each : all)
     x.check(each);
   CAF_CHECK(most > 1 && most <= 5);
@@ -356,6 +359,37 @@ CAF_TEST(a thousand watches share one feed and return together after a restart) 
     x.write(key_of(i));
   for (const auto& each : all)
     x.check(each);
+}
+
+CAF_TEST(resumed watches wait for no timer on an idle cluster) {
+  watched_cluster x{{.partitions = 2}};
+  std::vector<kv::watch_request> places;
+  for (std::size_t i = 0; i < 10; ++i)
+    places.push_back({key_of(i), i < 3, x.position_of({key_of(i), i < 3})});
+  for (std::size_t i = 0; i < 10; ++i)
+    x.write(key_of(i));
+  auto after_writes = x.position_of({});
+  x.move_leader(one, cluster_test::next_node(x.leader_of(one))); // the log now ends with an entry that feeds skip
+  x.scheduler.run_for(10s);
+  std::list<test_watch> all;
+  for (const auto& each : places) {
+    all.emplace_back(x.store(), each);
+    x.scheduler.run_for(50ms);
+    CAF_CHECK_EQUAL(all.back().count, 1u);
+  }
+  test_watch unchanged{x.store(), {"", false, after_writes}};
+  x.scheduler.run_for(50ms);
+  CAF_CHECK(unchanged.calls > 0);
+}
+
+CAF_TEST(a resumed watch with a large backlog waits for no timer) {
+  watched_cluster x{{.nodes = 1, .partitions = 2}};
+  auto position = x.position_of({"a/"});
+  for (auto i = 0; i < 12; ++i)
+    x.write("a/1", 500'000);
+  test_watch watch{x.store(), {"a/", false, position}};
+  x.scheduler.run_for(500ms);
+  CAF_CHECK_EQUAL(watch.count, 12u);
 }
 
 CAF_TEST(slow listeners delay no other watch and miss nothing) {

@@ -104,6 +104,22 @@ CAF_TEST(an idle cursor asks another replica and takes only the first page) {
   CAF_CHECK(!x.core.take_batch() && x.read().request.turn == 1);
 }
 
+CAF_TEST(a resumed feed waits only once it has caught up or after the length of a poll) {
+  staged_feed x{{at(1, 5)}};
+  auto resumed_at = x.now;
+  x.core.on_resumed(x.now);
+  for (auto i = 0; i < 2; ++i) {
+    auto read = x.read();
+    CAF_CHECK(!read.request.waits);
+    x.respond(read, page_to({at(1, 6)}, false));
+  }
+  auto poll = x.read();
+  CAF_CHECK(poll.request.waits && x.now == resumed_at);
+  x.now += feed_poll_timeout;
+  x.respond(poll, page_to({at(1, 7)}, false));
+  CAF_CHECK(x.read().request.waits);
+}
+
 CAF_TEST(entries are lost only if no other replica has them) {
   staged_feed x{{at(1, 5)}};
   for (unsigned attempt = 0; attempt < feed_core::attempts_max; ++attempt)
