@@ -1,9 +1,11 @@
 // The store's HTTP routes. No handler blocks: each starts an operation whose callback sends the response.
 #include "actors/kv/http.hpp"
 #include "actors/common/strings.hpp"
+#include "actors/kv/event_stream.hpp"
 #include "actors/kv/json.hpp"
 
 #include <algorithm>
+#include <mutex>
 
 namespace kommander::kv::web {
 
@@ -13,7 +15,6 @@ using reply_ptr = std::shared_ptr<http_reply>;
 using store_handle = std::shared_ptr<const store>;
 
 constexpr std::size_t if_match_etags_max = 8; ///< Revisions in a write's If-Match. Each may cost a log entry.
-constexpr std::size_t chunk_bytes = std::size_t{256} << 10; ///< Target size of a chunk in a watch stream.
 
 // -- responses --------------------------------------------------------------------------------------------------------
 
@@ -316,26 +317,54 @@ void revoke_lease(const store_handle& keys, http_request request, const reply_pt
 
 // -- watches ----------------------------------------------------------------------------------------------------------
 
-/// Sends the events from `first` on, one chunk at a time, then asks for more. A slow client thus slows only its own
-/// watch.
-void send_events(const reply_ptr& reply, std::shared_ptr<const watch_update> update, std::size_t first,
-                 std::function<void()> more) {
-  std::string chunk;
-  auto next = first;
-  for (; next < update->events.size() && chunk.size() < chunk_bytes; ++next) {
-    const auto& each = update->events[next];
-    chunk += next > first ? "\n" : "";
-    chunk += each.removed ? "event: delete\ndata: " : "event: put\ndata: ";
-    chunk += to_json_line(json_of(each.current, !each.removed)) + '\n';
-  }
-  if (next == update->events.size()) // the position is valid only after the last event
-    return reply->write(std::move(chunk) + "id: " + update->position + "\n\n", std::move(more));
-  reply->write(std::move(chunk) + '\n', [=] { send_events(reply, update, next, more); });
-}
-
 http_response watch_error(const failure& error) {
   return error.code == status::snapshot_required ? http_error(error, 410) : error_response(error);
 }
+
+/// Sends an update one chunk at a time, then asks for more. A slow client thus slows only its own watch.
+class watch_stream : public std::enable_shared_from_this<watch_stream> {
+public:
+  explicit watch_stream(reply_ptr reply) : reply_{std::move(reply)} {}
+
+  void on_update(watch_update update, std::function<void()> more) {
+    std::lock_guard lock{mutex_};
+    if (!std::exchange(has_started_, true)) {
+      reply_->begin_stream({.type = "text/event-stream"});
+      return reply_->write("event: ready\ndata: {}\nid: " + update.position + "\n\n", std::move(more));
+    }
+    unsent_.emplace(std::move(update));
+    send_chunk(std::move(more));
+  }
+
+  void on_error(const failure& error) {
+    std::lock_guard lock{mutex_};
+    auto is_within_event = unsent_ && unsent_->is_within_event();
+    unsent_.reset();
+    if (!has_started_ || is_within_event) // aborts a stream, so that the client discards the partial event
+      return reply_->send(watch_error(error));
+    reply_->write("event: error\ndata: " + to_json_line(json::parse(watch_error(error).body)) + "\n\n");
+    reply_->end_stream();
+  }
+
+private:
+  void send_chunk(std::function<void()> more) {
+    auto chunk = unsent_->next_chunk();
+    if (unsent_->is_done()) {
+      unsent_.reset();
+      return reply_->write(std::move(chunk), std::move(more));
+    }
+    reply_->write(std::move(chunk), [self = shared_from_this(), more] {
+      std::lock_guard lock{self->mutex_};
+      if (self->unsent_)
+        self->send_chunk(more);
+    });
+  }
+
+  std::mutex mutex_; ///< The watch and the server call from different threads.
+  reply_ptr reply_;
+  bool has_started_ = false;
+  std::optional<event_encoder> unsent_;
+};
 
 void watch_keys(const store_handle& keys, http_request request, const reply_ptr& reply) {
   auto key = find_value(request.query, "key");
@@ -344,21 +373,13 @@ void watch_keys(const store_handle& keys, http_request request, const reply_ptr&
   watch_request selection{key.value_or(request.query["prefix"]), key.has_value(), request.headers["last-event-id"]};
   if (selection.position.empty()) // a reconnecting browser reuses its original URL and adds the header
     selection.position = request.query["position"];
-  auto has_started = std::make_shared<bool>(false);
-  auto running =
-    keys->watch(std::move(selection), [reply, has_started](failure_or<watch_update> next, std::function<void()> more) {
-      auto is_first = !std::exchange(*has_started, true);
-      if (!next && is_first)
-        return reply->send(watch_error(next.error()));
-      if (!next) {
-        reply->write("event: error\ndata: " + to_json_line(json::parse(watch_error(next.error()).body)) + "\n\n");
-        return reply->end_stream();
-      }
-      if (!is_first)
-        return send_events(reply, std::make_shared<const watch_update>(std::move(*next)), 0, std::move(more));
-      reply->begin_stream({.type = "text/event-stream"});
-      reply->write("event: ready\ndata: {}\nid: " + next->position + "\n\n", std::move(more));
-    });
+  auto stream = std::make_shared<watch_stream>(reply);
+  auto running = keys->watch(std::move(selection), [stream](failure_or<watch_update> next, std::function<void()> more) {
+    if (next)
+      stream->on_update(std::move(*next), std::move(more));
+    else
+      stream->on_error(next.error());
+  });
   reply->on_close([running]() mutable { running.reset(); });
 }
 

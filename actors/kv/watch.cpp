@@ -3,6 +3,9 @@
 //
 // A live feed starts at the present and never waits for listeners. A watch that falls behind the buffer is queued. One
 // catch-up feed then serves the whole queue from the earliest position, and each watch skips what it has already seen.
+//
+// Updates share their events, and the budget counts each event once, however many listeners hold it. Only watches that
+// catch up wait for the budget. Those on a live feed exceed it, and at a second limit displace the slowest listeners.
 #include "actors/kv/watch.hpp"
 
 #include "actors/kv/confinement.hpp"
@@ -14,6 +17,8 @@
 #include <map>
 #include <mutex>
 #include <set>
+
+#include <spdlog/fmt/fmt.h>
 
 #include "kommander/text_encoding.hpp"
 
@@ -44,6 +49,7 @@ constexpr std::uint64_t feed_buffer_bytes_max = std::uint64_t{8} << 20; ///< Buf
 constexpr std::size_t update_bytes_target = std::size_t{64} << 10;      ///< Target size of an update.
 constexpr std::size_t small_update_bytes = std::size_t{16} << 10;       ///< Smaller updates bypass the budget.
 constexpr std::size_t large_update_bytes_max = std::size_t{64} << 20;   ///< Budget for updates held by listeners.
+constexpr std::size_t held_bytes_max = 2 * large_update_bytes_max;      ///< Above it, the slowest listeners are closed.
 /// A watch gets a position-only update after this many bytes of changes to other keys.
 constexpr std::uint64_t progress_notify_bytes = std::uint64_t{1} << 20;
 
@@ -87,15 +93,18 @@ struct logged_event {
   event data;
   log_index index;
   std::uint32_t key_hash;
+  std::size_t holders = 0; ///< Listeners that hold it in a large update.
 
   [[nodiscard]] std::size_t weight() const noexcept {
     return sizeof(logged_event) + data.current.key.size() + data.current.value.size() + data.current.lease.size();
   }
 };
 
+using logged_events = std::vector<std::shared_ptr<logged_event>>;
+
 struct feed_message {
   partition_id partition;
-  std::vector<logged_event> events;
+  logged_events events;
   bytes position;
   std::uint64_t bytes_before_message; ///< Weight of all earlier messages of the feed.
 };
@@ -167,7 +176,8 @@ struct running_watch {
   std::uint64_t updates_sent = 0;
   std::uint64_t last_update_tick = 0;
   std::uint64_t feed_bytes_at_last_update = 0; ///< Weight of the messages in `feed` up to the last update.
-  std::size_t charge = 0;                      ///< Size of the large update that the listener holds.
+  logged_events held = {};                     ///< The large update that the listener holds.
+  std::uint64_t hold_number = 0;               ///< Orders the large updates of all watches.
 
   [[nodiscard]] bool matches(std::string_view key) const noexcept {
     return (request.exact ? key == request.prefix : key.starts_with(request.prefix))
@@ -294,7 +304,7 @@ public:
       return;
     if (found->second.feed != nullptr)
       found->second.unregister();
-    held_update_bytes_ -= found->second.charge;
+    release(found->second);
     lagging_watches_.erase(id);
     watches_.erase(found);
   }
@@ -363,9 +373,12 @@ private:
     feed.weight += sizeof message + next.position.size();
     for (const auto& each : next.entries)
       for (auto& found : events_of(each))
-        feed.weight += message.events.emplace_back(logged_event{std::move(found), each.index, each.key_hash}).weight();
-    for (const auto& each : message.events)
-      wake_watches_of_key(feed, each.data.current.key);
+        message.events.push_back(
+          std::make_shared<logged_event>(logged_event{std::move(found), each.index, each.key_hash}));
+    for (const auto& each : message.events) {
+      feed.weight += each->weight();
+      wake_watches_of_key(feed, each->data.current.key);
+    }
     feed.recent.push_back(std::move(message));
     for (; feed.recent.size() > 1 && feed.buffered_bytes_from(feed.first) > feed_buffer_bytes_max; ++feed.first) {
       while (!feed.readers.empty() && feed.readers.begin()->first == feed.first) {
@@ -479,27 +492,29 @@ private:
     const auto& feed = *watch.feed;
     if (watch.updates_sent == 0)
       return feed.is_confirmed ? notify(watch, {}) : void();
-    std::vector<const event*> found;
+    logged_events found;
     std::size_t size = 0;
     auto next = watch.next;
     for (; next < feed.end() && size < update_bytes_target; ++next) {
       const auto& message = feed.recent[next - feed.first];
       std::optional<feed_position> after;
       for (const auto& each : message.events) {
-        if (!watch.matches(each.data.current.key))
+        if (!watch.matches(each->data.current.key))
           continue;
         if (watch.resume_from && !after)
           after = feed.parsed_position_before(next + 1);
-        if (watch.resume_from && watch.resume_from->is_after(message.partition, each.index, each.key_hash, *after))
+        if (watch.resume_from && watch.resume_from->is_after(message.partition, each->index, each->key_hash, *after))
           continue;
-        found.push_back(&each.data);
-        size += each.weight();
+        found.push_back(each);
+        size += each->weight();
       }
     }
-    if (size > small_update_bytes && held_update_bytes_ >= large_update_bytes_max)
+    auto is_large = size > small_update_bytes;
+    if (is_large && !feed.live_keys && held_update_bytes_ >= large_update_bytes_max)
       return wait_for_budget(watch.id);
     watch.move_to(next);
-    held_update_bytes_ += watch.charge = size > small_update_bytes ? size : 0;
+    if (is_large)
+      hold(watch, found);
     if (!found.empty() || watch.is_due)
       notify(watch, found);
     else if (has_caught_up(watch)) // other watches may be waiting for its feed
@@ -525,20 +540,42 @@ private:
     assign_feed(watch);
   }
 
+  void hold(running_watch& watch, const logged_events& events) {
+    watch.held = events;
+    watch.hold_number = ++last_hold_number_;
+    holders_.emplace(watch.hold_number, watch.id);
+    for (const auto& each : events)
+      if (++each->holders == 1)
+        held_update_bytes_ += each->weight();
+    while (held_update_bytes_ > held_bytes_max && holders_.size() > 1)
+      fail(watches_.at(holders_.begin()->second),
+           {status::proposal_timeout, fmt::format("listeners hold more than {} MiB of updates, and this one is the "
+                                                  "slowest; watch again from the last position",
+                                                  held_bytes_max >> 20)});
+  }
+
+  void release(running_watch& watch) {
+    holders_.erase(watch.hold_number);
+    for (const auto& each : std::exchange(watch.held, {}))
+      if (--each->holders == 0)
+        held_update_bytes_ -= each->weight();
+  }
+
   void wait_for_budget(watch_id id) {
     if (std::ranges::find(awaiting_budget_, id) == awaiting_budget_.end())
       awaiting_budget_.push_back(id);
   }
 
-  void notify(running_watch& watch, const std::vector<const event*>& events) {
+  void notify(running_watch& watch, const logged_events& events) {
     const auto& feed = *watch.feed;
     if (watch.resume_from && feed.parsed_position_before(watch.next).covers(*watch.resume_from, watch.keys))
       watch.resume_from.reset();
     auto position =
       watch.resume_from || watch.request.exact ? watch.current_position().encoded() : feed.position_before(watch.next);
-    watch_update next{{}, encode_position(position.view(), watch.request)};
-    for (const auto* each : events)
-      next.events.push_back(*each);
+    event_list::pointers shared;
+    for (const auto& each : events)
+      shared.emplace_back(each, &each->data);
+    watch_update next{event_list{std::move(shared)}, encode_position(position.view(), watch.request)};
     watch.is_busy = true;
     watch.is_due = false;
     watch.last_update_tick = ticks_;
@@ -555,7 +592,7 @@ private:
     if (found == watches_.end() || found->second.updates_sent != updates_sent)
       return;
     found->second.is_busy = false;
-    held_update_bytes_ -= std::exchange(found->second.charge, 0);
+    release(found->second);
     ready_watches_.push_back(id);
   }
 
@@ -634,7 +671,7 @@ private:
   }
 
   void tick_watch(running_watch& watch) {
-    if (watch.charge > 0 && !awaiting_budget_.empty() && ticks_ - watch.last_update_tick > update_hold_ticks_max)
+    if (!watch.held.empty() && !awaiting_budget_.empty() && ticks_ - watch.last_update_tick > update_hold_ticks_max)
       return fail(watch, {status::proposal_timeout, "the listener has held a large update for "
                                                       + std::to_string(update_hold_ticks_max)
                                                       + " s while others wait; watch again from the last position"});
@@ -656,10 +693,12 @@ private:
   std::shared_ptr<hub_registry> registry_;
   std::list<shared_feed> feeds_;
   std::map<watch_id, running_watch> watches_;
-  std::deque<watch_id> ready_watches_;   ///< Watches that may have an update.
-  std::set<watch_id> lagging_watches_;   ///< Watches waiting for a catch-up feed.
-  std::deque<watch_id> awaiting_budget_; ///< Watches with a large update to send.
-  std::size_t held_update_bytes_ = 0;    ///< Total size of the large updates that listeners hold.
+  std::deque<watch_id> ready_watches_;        ///< Watches that may have an update.
+  std::set<watch_id> lagging_watches_;        ///< Watches waiting for a catch-up feed.
+  std::deque<watch_id> awaiting_budget_;      ///< Watches with a large update to send.
+  std::size_t held_update_bytes_ = 0;         ///< Size of the distinct events in the large updates that listeners hold.
+  std::map<std::uint64_t, watch_id> holders_; ///< Their watches, by `hold_number`.
+  std::uint64_t last_hold_number_ = 0;
   watch_id last_watch_id_ = 0;
   std::uint64_t ticks_ = 0;
 };

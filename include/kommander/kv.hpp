@@ -158,10 +158,88 @@ struct event {
 /// Returns the changes that an applied entry made, for applications that use `follow_log` instead of a watch.
 std::vector<event> events_of(const entry& applied);
 
+/// A read-only sequence of events. All watches share them, so a listener that keeps an update holds no copy.
+class event_list {
+public:
+  /// The shared events.
+  using pointers = std::vector<std::shared_ptr<const event>>;
+
+  /// A forward iterator.
+  struct iterator {
+    using value_type = event;               ///< For the standard library.
+    using difference_type = std::ptrdiff_t; ///< For the standard library.
+
+    pointers::const_iterator at; ///< Current position.
+
+    /// Returns the current event.
+    const event& operator*() const {
+      return **at;
+    }
+
+    /// Moves to the next event.
+    iterator& operator++() {
+      ++at;
+      return *this;
+    }
+
+    /// Moves to the next event, and returns the former position.
+    iterator operator++(int) {
+      return {at++};
+    }
+
+    /// Compares positions.
+    friend bool operator==(const iterator&, const iterator&) = default;
+  };
+
+  /// Creates an empty list.
+  event_list() = default;
+
+  /// No pointer may be null.
+  explicit event_list(pointers events) : events_{std::move(events)} {}
+
+  /// Returns the position of the first event.
+  [[nodiscard]] iterator begin() const noexcept {
+    return {events_.begin()};
+  }
+
+  /// Returns the position after the last event.
+  [[nodiscard]] iterator end() const noexcept {
+    return {events_.end()};
+  }
+
+  /// Returns the number of events.
+  [[nodiscard]] std::size_t size() const noexcept {
+    return events_.size();
+  }
+
+  /// True if there are no events.
+  [[nodiscard]] bool empty() const noexcept {
+    return events_.empty();
+  }
+
+  /// Requires `!empty()`.
+  [[nodiscard]] const event& front() const {
+    return *events_.front();
+  }
+
+  /// Requires `!empty()`.
+  [[nodiscard]] const event& back() const {
+    return *events_.back();
+  }
+
+  /// Requires `index < size()`.
+  const event& operator[](std::size_t index) const {
+    return *events_[index];
+  }
+
+private:
+  pointers events_;
+};
+
 /// A batch of events from a watch.
 struct watch_update {
-  std::vector<event> events; ///< Empty in the first update, and when only the position has advanced.
-  std::string position;      ///< Resume token for `watch_request`, after these events. Letters, digits, '-' and '_'.
+  event_list events;    ///< Empty in the first update, and when only the position has advanced.
+  std::string position; ///< Resume token for `watch_request`, after these events. Letters, digits, '-' and '_'.
 };
 
 /// Selects the keys of a watch, and where it starts.

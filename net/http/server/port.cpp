@@ -211,6 +211,7 @@ public:
     std::size_t body_bytes = 0;
     clock::time_point min_rate_met_at{}; ///< When the upload last met the minimum rate.
     bool is_event_stream = false;        ///< True if the response is an event stream.
+    bool is_within_line = false;         ///< True if the last chunk has ended where a comment would corrupt the stream.
   };
 
   connection(asio_port& port, tcp::socket socket, const sockaddr_storage& peer);
@@ -658,7 +659,8 @@ void connection::check_timeouts(clock::time_point now) {
     reject({503, status::proposal_queue_full, "this node receives too many large bodies: retry the request later"});
   else if (is_slow || (stage == phase::body && age > limits.body))
     reject(bad_input("the body of the request did not arrive in time", 408));
-  else if (stage == phase::stream && request_->is_event_stream && out.is_empty() && now - out.progress > limits.silence)
+  else if (stage == phase::stream && request_->is_event_stream && !request_->is_within_line && out.is_empty()
+           && now - out.progress > limits.silence)
     out.add({request_->head.framing.supports_chunked ? encode_chunk(": still here\n\n") : ": still here\n\n"});
   else
     return;
@@ -855,6 +857,8 @@ void connection::begin_stream(http_response head) {
 void connection::write(std::string piece, callback sent) {
   if (stage != phase::stream)
     return respond(handler_error("has written a piece before it has begun a stream"));
+  if (!piece.empty())
+    request_->is_within_line = piece.back() != '\n';
   auto after = [&port = port_, open = request_->open, bytes = piece.size(), sent = std::move(sent)]() mutable {
     open->unsent -= bytes;
     if (sent && open->owner != nullptr)

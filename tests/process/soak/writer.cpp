@@ -152,8 +152,8 @@ void directory_watch::begin() {
       return;
     }
     to->position = next->position;
-    for (auto& each : next->events)
-      to->latest = to->items.emplace_back(std::move(each.current)).mod_revision;
+    for (const auto& each : next->events)
+      to->latest = to->items.emplace_back(each.current).mod_revision;
     guard.unlock();
     more();
   };

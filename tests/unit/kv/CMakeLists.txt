@@ -14,7 +14,7 @@ kommander_tests(kv SOURCES
                 store_test.cpp
                 watch_test.cpp
                 "${PROJECT_SOURCE_DIR}/tests/support/child.cpp"
-                LINK cluster_fixture kommander_linearizability kommander_kv kommander REAL_TIME)
+                LINK cluster_fixture kommander_linearizability kommander_kv kommander nlohmann_json::nlohmann_json REAL_TIME)
 target_sources(test-kv PRIVATE "${code}")
 target_include_directories(test-kv PRIVATE "${CMAKE_CURRENT_BINARY_DIR}")
 

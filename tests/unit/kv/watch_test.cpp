@@ -6,6 +6,7 @@
 #include <random>
 #include <set>
 
+#include "actors/kv/event_stream.hpp"
 #include "actors/kv/watch.hpp"
 #include "tests/unit/kv/store_cluster.hpp"
 
@@ -42,6 +43,7 @@ struct test_watch {
       for (const auto& each : next->events)
         values[each.current.key].push_back(each.removed ? "-" : each.current.value.substr(0, 8));
       count += next->events.size();
+      last_event = next->events.empty() ? nullptr : &next->events.back();
       what.position = next->position;
       waits ? void(more = std::move(go_on)) : go_on();
     });
@@ -56,6 +58,7 @@ struct test_watch {
   kv::watch_request what;
   values_by_key values;
   std::size_t calls = 0, count = 0;
+  const void* last_event = nullptr;
   bool waits = false; ///< True if the listener keeps `more`.
   std::function<void()> more;
   std::optional<failure> end;
@@ -418,23 +421,73 @@ CAF_TEST(slow listeners delay no other watch and miss nothing) {
   x.wait_until([&] { return x.actors() == others; }, "all watches share the live feed");
 }
 
+CAF_TEST(frozen listeners share a large update and delay nobody) {
+  watched_cluster x{{.nodes = 1}};
+  std::list<test_watch> frozen;
+  for (auto i = 0; i < 200; ++i)
+    x.begin(frozen.emplace_back(x.store(), kv::watch_request{"big/"}));
+  test_watch healthy{x.store(), {"big/"}};
+  x.begin(healthy);
+  for (auto& each : frozen)
+    each.waits = true;
+  x.write("big/1", kv::value_bytes_max);
+  x.write("big/1", kv::value_bytes_max);
+  x.scheduler.run_for(100ms);
+  CAF_CHECK_EQUAL(healthy.count, 2u);
+  for (const auto& each : frozen)
+    CAF_CHECK(!each.end && each.count == 1 && each.last_event == frozen.front().last_event);
+}
+
 CAF_TEST(large updates share a limit and a listener that holds on to them is closed) {
   watched_cluster x{{.nodes = 1}};
+  test_watch healthy{x.store(), {}};
   std::list<test_watch> stuck;
-  for (auto i = 0; i < 70; ++i)
-    x.begin(stuck.emplace_back(x.store(), kv::watch_request{"big/"}));
-  test_watch large{x.store(), {"big/"}}, small{x.store(), {"small/"}};
-  x.begin(small);
-  for (auto& each : stuck)
-    each.waits = true;
-  x.scheduler.settle();
-  x.write("big/1", kv::value_bytes_max);
-  x.write("small/1");
-  x.check(small);
-  CAF_CHECK_EQUAL(std::ranges::count(stuck, 1u, &test_watch::count), 64);
-  x.check(large);
-  CAF_CHECK(x.end_of(stuck.front()) == status::proposal_timeout);
-  CAF_CHECK(!stuck.back().end && stuck.back().count == 1);
+  kv::watch_request away{key_of(115)};
+  for (std::size_t i = 0; i < 130; ++i) {
+    x.begin(stuck.emplace_back(x.store(), kv::watch_request{key_of(i)}));
+    stuck.back().waits = true;
+    if (key_of(i) == away.prefix)
+      away = stuck.back().what;
+    x.write(key_of(i), kv::value_bytes_max);
+    x.scheduler.run_for(10ms);
+    CAF_CHECK_EQUAL(healthy.count, i + 1);
+  }
+  auto has_ended = [](const test_watch& each) { return each.end && each.end->code == status::proposal_timeout; };
+  CAF_CHECK(has_ended(stuck.front()));
+  CAF_CHECK_EQUAL(std::ranges::count_if(stuck, has_ended), 3);
+  test_watch lagging{x.store(), away};
+  x.begin(lagging);
+  x.scheduler.run_for(100ms);
+  CAF_CHECK_EQUAL(lagging.count, 0u);
+  x.check(lagging);
+  CAF_CHECK(std::ranges::count_if(stuck, has_ended) > 64);
+}
+
+CAF_TEST(the chunks of an event stream are small and add up to whole events) {
+  using kv::web::event_encoder;
+  std::string text;
+  while (text.size() < 8 * event_encoder::chunk_bytes)
+    text += "\"\xe2\x82\xac\n";
+  kv::event_list::pointers events;
+  std::string wanted;
+  for (const auto& value :
+       {text, std::string{"small"}, text + '\0', std::string(2 * event_encoder::chunk_bytes, 'x')}) {
+    kv::event change;
+    change.current.key = "a/\"";
+    change.current.value = value;
+    change.current.lease = "lease";
+    wanted += events.empty() ? "" : "\n";
+    wanted += "event: put\ndata: " + kv::web::to_json_line(kv::web::json_of(change.current)) + "\n";
+    events.push_back(std::make_shared<kv::event>(change));
+  }
+  event_encoder encoder{{kv::event_list{events}, "here"}};
+  std::string stream;
+  while (!encoder.is_done()) {
+    auto chunk = encoder.next_chunk();
+    CAF_CHECK(chunk.size() < 3 * event_encoder::chunk_bytes && chunk.ends_with("\n\n") != encoder.is_within_event());
+    stream += chunk;
+  }
+  CAF_CHECK(stream == wanted + "id: here\n\n");
 }
 
 CAF_TEST(an idle watch gets few positions and they keep it within the history) {

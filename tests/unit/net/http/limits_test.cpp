@@ -85,6 +85,19 @@ CAF_TEST(an idle event stream gets comments) {
   CAF_CHECK(one.chunk() == ": still here\n\n" && one.chunk() == ": still here\n\n");
 }
 
+CAF_TEST(no comment interrupts a line of an event stream) {
+  bare_port port{{.silence = 10ms}};
+  raw_http_client one{port.port}, idle{port.port};
+  auto reply = port.stream_to(one, "text/event-stream");
+  reply->write("data: a");
+  while (one.chunk() == ": still here\n\n")
+    continue;
+  auto other = port.stream_to(idle, "text/event-stream");
+  CAF_CHECK(idle.chunk() == ": still here\n\n" && idle.chunk() == ": still here\n\n");
+  reply->write("b\n\n");
+  CAF_CHECK(one.chunk() == "b\n\n");
+}
+
 CAF_TEST(at a full port unauthenticated connections evict only each other) {
   bare_port port;
   port.resources->set_limit(client_resource::connections, 16);
