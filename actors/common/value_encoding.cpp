@@ -2,6 +2,8 @@
 
 #include <stdexcept>
 
+#include <spdlog/fmt/fmt.h>
+
 #include "kommander/detail/encoding.hpp"
 
 namespace kommander::detail {
@@ -22,6 +24,12 @@ std::string too_much_memory(std::uint64_t memory, std::uint64_t size) {
 } // namespace
 
 // -- value_writer ---------------------------------------------------------------------------------------------------
+
+void throw_unlisted_number(const char* type, const std::string& number) {
+  throw std::out_of_range{fmt::format("cannot encode the number {} as {}, because KOMMANDER_ENUM does not list it: "
+                                      "assign an enumerator, or add one with this number",
+                                      number, type)};
+}
 
 void value_writer::put_unsigned(std::uint64_t value) {
   byte_writer{out_}.put_varint(value);
@@ -144,6 +152,11 @@ void value_reader::expect_known(const char* what, std::uint64_t found, std::size
        "the data have " + std::string{what} + " " + std::to_string(found) + ", but this release knows only "
          + std::to_string(known),
        "a newer release of the application has written them, so upgrade this one");
+}
+
+void value_reader::fail_unlisted_number(const char* type, const std::string& number) {
+  fail(status::unknown_fields, fmt::format("KOMMANDER_ENUM of {} does not list the number {}", type, number),
+       "upgrade to a release of the application that has this enumerator");
 }
 
 std::optional<failure> value_reader::finish() {

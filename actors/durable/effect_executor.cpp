@@ -314,6 +314,24 @@ effect_submitter spawn_effect_executor(const raft_actor& node, const application
   };
 }
 
+namespace {
+
+/// `encoded` is null for an effect without a result.
+failure_or<bytes> encode_effect_result(decltype(detail::handle_message::encoded) encoded,
+                                       cafx::message_content& response) {
+  if (encoded == nullptr)
+    return bytes{};
+  try {
+    if (auto value = encoded(response))
+      return *std::move(value);
+  } catch (const std::exception& error) {
+    return failure{status::errored, error.what()};
+  }
+  return failure{status::errored, "the actor that serves this effect has sent a response of another type"};
+}
+
+} // namespace
+
 } // namespace kommander::durable
 
 /// Each request has an actor of its own, because CAF 0.17 searches an actor's open requests and timeouts linearly.
@@ -327,10 +345,8 @@ void kommander::detail::request_effect(caf::scheduled_actor& executor, const caf
                             caf::event_based_actor* self) {
     cafx::use_library_handlers(self);
     auto on_response = [=](cafx::message_content* response, const caf::error& error) {
-      if (auto value = response == nullptr ? std::nullopt : encoded != nullptr ? encoded(*response) : bytes{})
-        on_done(*value);
-      else if (response != nullptr)
-        on_done(failure{status::errored, "the actor that serves this effect has sent a response of another type"});
+      if (response != nullptr)
+        on_done(durable::encode_effect_result(encoded, *response));
       else if (cafx::is_status_error(error))
         on_done(failure_of(error));
       else

@@ -14,6 +14,7 @@
 
 namespace kommander {
 
+KOMMANDER_OPEN_ENUM(repair_kind)
 KOMMANDER_FIELDS(repair_actor, actor, kind, reason, message, content, version, key, force, receiver, limit)
 KOMMANDER_FIELDS(purged_message, receiver, message, content)
 KOMMANDER_FIELDS(repair_result, response, purged, has_more)

@@ -112,6 +112,7 @@ enum class request_batch_status : std::uint8_t {
   bad_deadline, ///< The deadline has passed or is too far ahead. This attempt had no effect.
   failed,       ///< This attempt had no effect, but a retry may succeed. `error` has the cause, such as `disk_full`.
 };
+KOMMANDER_OPEN_ENUM(request_batch_status)
 
 /// Once an attempt has had an unknown outcome, only `handled` reveals what the batch did.
 struct request_batch_result {

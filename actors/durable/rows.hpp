@@ -214,8 +214,10 @@ inline constexpr std::size_t history_size_max = 1000, history_content_bytes_max 
 
 /// `repair` is a message from an operator. An `event` has no handler: it is "suspend", "resume", "set", "purge" or "discard".
 enum class history_source : std::uint8_t { request, actor, timer, effect, repair, event };
+KOMMANDER_OPEN_ENUM(history_source)
 
 enum class output_kind : std::uint8_t { send, ask, timer, effect };
+KOMMANDER_OPEN_ENUM(output_kind)
 
 struct history_output {
   output_kind kind = {};

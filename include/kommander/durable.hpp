@@ -301,6 +301,7 @@ public:
 
   /// Creates or replaces an element.
   void put(const Key& key, const Value& value) {
+    detail::require_listed_key(key);
     put_row(detail::ordered(key), detail::encode_trimmed(value), detail::shape_of<Value>);
   }
 
@@ -756,7 +757,7 @@ enum class schema_file {
 
 /// Result of `check_schema` for a compatible release.
 struct schema_report {
-  std::vector<std::string> warnings = {}; ///< Changes that can prevent a rollback.
+  std::vector<std::string> warnings = {}; ///< Changes that can prevent a rollback, or that the check cannot verify.
   bool is_outdated = false; ///< True if the file lacks changes of this release, and so cannot protect them yet.
 };
 

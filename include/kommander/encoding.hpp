@@ -11,6 +11,7 @@
 #include <string_view>
 #include <type_traits>
 
+#include "kommander/detail/enum_switch.hpp"
 #include "kommander/detail/value_encoding.hpp"
 #include "kommander/entry.hpp"
 #include "kommander/status.hpp"
@@ -38,21 +39,26 @@
   }
 
 // clang-format off
-/// Names up to 64 enumerators, for JSON and for the schema check of durable actors, which then rejects a change of their
-/// numbers. Place it directly after the enum, in the same namespace: `KOMMANDER_ENUM(color, red, green)`.
-/// List one name for each value; omitting one is a compiler error, except with `-w` or with GCC and `-isystem`.
+/// Makes an enum encodable. Place it directly after the enum, in the same namespace: `KOMMANDER_ENUM(color, red, green)`.
+/// List one name for each value, up to 256; omitting one is a compiler error, except with `-w`. A number that is not
+/// listed can be neither encoded nor decoded. JSON and the schema check of durable actors use the names.
 #define KOMMANDER_ENUM(type, ...)                                                                                      \
   _Pragma("GCC diagnostic push") _Pragma("GCC diagnostic error \"-Wswitch\"")                                          \
-  [[maybe_unused]] inline void kommander_enum_must_name_each_value(type kommander_value) {                             \
+  [[maybe_unused]] constexpr bool kommander_is_listed(::kommander::detail::fields_of<type>, type kommander_value) {    \
     using kommander_enum = type;                                                                                       \
-    switch (kommander_value) { KOMMANDER_SCAN_64(KOMMANDER_CASES(__VA_ARGS__)) break; }                                \
+    KOMMANDER_ENUM_MUST_LIST_EACH_ENUMERATOR(kommander_value) {                                                        \
+      KOMMANDER_SCAN_256(KOMMANDER_CASES(__VA_ARGS__)) return true;                                                    \
+    }                                                                                                                  \
+    return false;                                                                                                      \
   }                                                                                                                    \
   _Pragma("GCC diagnostic pop")                                                                                        \
+  [[maybe_unused]] constexpr const char* kommander_enum_name(::kommander::detail::fields_of<type>) noexcept {          \
+    return #type;                                                                                                      \
+  }                                                                                                                    \
   template <class KommanderShape>                                                                                      \
   void kommander_enumerators(::kommander::detail::fields_of<type>, KommanderShape& kommander_shape) {                  \
     using kommander_enum = type;                                                                                       \
-    kommander_shape.name = #type;                                                                                      \
-    (KOMMANDER_EACH(KOMMANDER_ADD_ENUMERATOR, __VA_ARGS__));                                                           \
+    (KOMMANDER_SCAN_256(KOMMANDER_EACH_NEXT(KOMMANDER_ADD_ENUMERATOR, __VA_ARGS__)));                                  \
   }
 // clang-format on
 
@@ -80,6 +86,7 @@ inline constexpr std::size_t encoding_depth_max = detail::depth_max;
 
 /// Encodes `value`. Equal values give equal bytes, except for 0.0 and -0.0. Throws `std::length_error` if `decode`
 /// would reject the result: for nesting beyond `encoding_depth_max`, or for very many large but empty elements.
+/// Throws `std::out_of_range` for an enum whose number `KOMMANDER_ENUM` does not list.
 template <detail::has_encoding T>
 bytes encode(const T& value) {
   detail::value_writer out;
@@ -95,7 +102,7 @@ bytes encode(detail::without_encoding) {
 
 /// Decodes a value that shares no memory with `data`. Safe on untrusted input. Fields missing from older data keep
 /// their defaults. Errors name the field and the offset:
-///  - `unknown_fields`: a newer release of the application wrote the data.
+///  - `unknown_fields`: a newer release of the application wrote the data, with a new field, alternative or enumerator.
 ///  - `invalid_argument`: the data is corrupt or of a different type.
 template <class T>
 failure_or<T> decode(std::string_view data) {
@@ -118,6 +125,8 @@ requires detail::has_fields<std::remove_const_t<T>>
 void for_each_field(T& value, Visit visit) {
   kommander_fields(detail::fields_of<std::remove_const_t<T>>{}, value, visit);
 }
+
+KOMMANDER_OPEN_ENUM(status)
 
 // A state machine stores these with its data.
 KOMMANDER_FIELDS(entry_result, index, response, rejected)

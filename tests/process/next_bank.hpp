@@ -19,7 +19,7 @@ KOMMANDER_FIELDS(allow_overdraft, cents)
 struct account {
   std::int64_t balance = 0;
   std::map<std::string, std::int64_t> reservations = {};
-  std::int64_t overdraft = 5;
+  std::optional<std::int64_t> overdraft = {};
 
   std::int64_t on(const deposit& order, kommander::context& here) {
     here.emit(example::bank::mail{order.cents});
@@ -27,7 +27,7 @@ struct account {
   }
 
   std::int64_t on(const transfer& order, kommander::context& here) {
-    if (order.cents > balance + overdraft)
+    if (order.cents > balance + overdraft.value_or(5))
       throw kommander::rejection{"not enough money"};
     here.send<account>(order.to, credit{order.cents});
     return balance -= order.cents;
@@ -43,7 +43,7 @@ struct account {
 
   /// Returns the previous value.
   std::int64_t on(const allow_overdraft& order) {
-    return std::exchange(overdraft, order.cents);
+    return std::exchange(overdraft, order.cents).value_or(5);
   }
 };
 KOMMANDER_FIELDS(account, balance, reservations, overdraft)

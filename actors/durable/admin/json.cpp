@@ -342,7 +342,9 @@ private:
 
   /// Converts the name of an enumerator, or the text of a time point.
   json number_for(const shape& type, const json& value) const {
-    if (parse_integer<std::int64_t>(value) || parse_integer<std::uint64_t>(value))
+    auto as_signed = parse_integer<std::int64_t>(value);
+    auto bits = as_signed ? static_cast<std::uint64_t>(*as_signed) : parse_integer<std::uint64_t>(value);
+    if (bits && (type.enumerators.empty() || std::ranges::count(type.enumerators, *bits, &shape::enumerator::bits) > 0))
       return value;
     for (const auto& each : type.enumerators)
       if (value == each.name)
@@ -435,11 +437,10 @@ private:
     }
   }
 
-  /// An encoding with zero fields decodes to the defaults.
   const json& defaults_of(shape_source source) {
     auto& found = defaults_[source];
     if (found.is_null())
-      found = json::parse(json_printer{with_all_fields(source(), {"\0", 1}).view()}.print(source));
+      found = json::parse(json_printer{default_value(source()).view()}.print(source));
     return found;
   }
 
@@ -601,7 +602,7 @@ private:
     return {};
   }
 
-  /// Not every value of an enum or time point has a text.
+  /// An enumerator may also be given by its number, and not every time point has a text.
   json make_integer(const shape& type) const {
     auto number =
       json::object({{"type", "integer"}, {"format", "int64"}, {"minimum", type.min}, {"maximum", type.max}});
@@ -742,7 +743,7 @@ failure_or<bytes> patch_state(const detail::durable_type& type, const std::optio
                               std::string_view text) {
   return try_convert(status::invalid_argument, [&] {
     const auto& state = type.state_shape();
-    auto full = with_all_fields(state, current ? current->view() : std::string_view{"\0", 1});
+    auto full = current ? with_all_fields(state, current->view()) : default_value(state);
     auto patched = json_encoder{full.size() + durable_state_bytes_max}.patch(state, full.view(), parse_document(text));
     patched = detail::trim(type.state_shape, with_all_fields(state, patched.view())); // proves that it can be read
     if (patched.size() > durable_state_bytes_max)

@@ -19,6 +19,7 @@ KOMMANDER_FIELDS(actor_item, name, key, peer, message, content, content_error, s
 KOMMANDER_FIELDS(actor_section, name, items, next)
 KOMMANDER_FIELDS(actor_details, state, state_bytes, outbox, timers, version, suspension, state_error, history_max,
                  sections)
+KOMMANDER_OPEN_ENUM(problem_kind)
 KOMMANDER_FIELDS(actor_problem, id, kind, actor, receiver, message, content, reason, attempts, time)
 
 } // namespace kommander

@@ -389,6 +389,9 @@ public:
       std::optional<bytes> payload;
       try {
         payload = kind.encoded(content);
+      } catch (const std::out_of_range& e) { // an enum with an unlisted number
+        fail(kind, reply_to, {status::invalid_argument, e.what()});
+        return true;
       } catch (const std::exception& e) {
         fail(kind, reply_to, {status::payload_too_large, e.what()});
         return true;

@@ -14,6 +14,9 @@ namespace {
 
 using member_list = std::vector<schema_member>;
 
+/// Ends `catalog::accepted`, unless Kommander 0.10 was the last to write it. A new field would lock out its nodes.
+constexpr std::uint64_t zero_defaults_mark = 1;
+
 /// The outermost level of a type: `head<argument, argument>`.
 struct type_expression {
   explicit type_expression(const std::string& text) : head{text.substr(0, text.find('<'))} {
@@ -80,6 +83,7 @@ public:
   }
 
   std::vector<std::string> conflicts, warnings;
+  bool allows_any_default = false; ///< For appended fields.
 
 private:
   void conflict(const std::string& text) {
@@ -95,11 +99,16 @@ private:
       if (auto remedy = compare_types(type, now[i].type); !remedy.empty())
         conflict(fmt::format("{}.{} is stored as {}, but is now {}: {}", owner, name, type, now[i].type, remedy));
     }
-    for (auto i = before.size(); i < now.size() && !is_client_; ++i)
-      if (has_nonzero_default(now[i].type))
-        warnings.push_back(fmt::format("the new field {}.{} has a default that is not zero or empty, so it is always "
-                                       "written and prevents a rollback: use a zero default or a std::optional",
-                                       owner, now[i].name));
+    if (is_client_ || allows_any_default)
+      return;
+    if (!is_definition(queue_.front().first)) // the new result of an effect is no field of older data
+      return;
+    for (auto i = before.size(); i < now.size(); ++i)
+      if (!starts_at_zero(now[i].type))
+        conflict(
+          fmt::format("the new field {}.{} has a default that is not zero, empty or an enumerator with the number 0, "
+                      "so existing data would depend on it: use such a default, or a std::optional with value_or",
+                      owner, now[i].name));
   }
 
   static std::string describe_displaced(const std::string& owner, const member_list& before, const member_list& now,
@@ -131,7 +140,7 @@ private:
     }
     if (now.size() > before.size())
       warnings.push_back("the enum " + owner
-                         + " has a new enumerator, which an older release reads as a plain number: "
+                         + " has a new enumerator, which an older release cannot read: "
                            "use it only when you will no longer roll back");
   }
 
@@ -159,18 +168,30 @@ private:
     if ((before.head != now.head && !is_widened) || (had != has && !(may_grow && (has > had || is_client_))))
       return is_definition(queue_.front().first) ? "restore the type, and append a new field with the new one"
                                                  : "restore the type, and add a new message for the new one";
+    if (had == 0 && has > 0 && now.arguments[0].starts_with("enum "))
+      warnings.push_back(fmt::format(
+        "the {} was stored as a plain number, so this check cannot verify it: keep its numbers in this release",
+        without_suffix(now.arguments[0])));
     for (std::size_t i = 0; i < std::min(had, has); ++i)
       if (auto remedy = compare_types(before.arguments[i], now.arguments[i]); !remedy.empty())
         return remedy;
     return {};
   }
 
-  bool has_nonzero_default(const std::string& text) const {
+  /// True if the default is zero, and zero is a valid value.
+  bool starts_at_zero(const std::string& text) const {
+    auto holds = [this](const std::string& part) { return starts_at_zero(part); };
+    if (auto found = release_.sections.find(text); found != release_.sections.end()) {
+      if (text.starts_with("enum "))
+        return std::ranges::count(found->second, "0", &schema_member::type) > 0;
+      return std::ranges::all_of(found->second, holds, &schema_member::type);
+    }
     type_expression type{text};
-    auto holds = [this](const std::string& part) { return has_nonzero_default(part); };
-    if (auto found = release_.sections.find(text); found != release_.sections.end())
-      return std::ranges::any_of(found->second, holds, &schema_member::type);
-    return type.head == "nonzero_default" || (type.head == "tuple" && std::ranges::any_of(type.arguments, holds));
+    if (type.head == "variant" || type.head == "array")
+      return type.arguments.empty() || holds(type.arguments.front());
+    if (type.head == "tuple" || type.head == "bool" || type.bits() > 0)
+      return std::ranges::all_of(type.arguments, holds);
+    return type.head != "nonzero_default";
   }
 
   const schema& stored_;
@@ -210,6 +231,8 @@ failure_or<catalog> accept(const catalog& current, const schema& release, std::v
     return current;
   catalog next{{release.sections}, current.accepted};
   schema_comparison comparison{current.known, release, false};
+  // Kommander 0.10 allowed any default, so one of its backups may predate a field that was appended legally.
+  comparison.allows_any_default = !current.accepted.empty() && current.accepted.back() != zero_defaults_mark;
   section_copier copier{current.known, next.known};
   for (const auto& [title, members] : current.known.sections) {
     if (is_definition(title))
@@ -232,9 +255,11 @@ failure_or<catalog> accept(const catalog& current, const schema& release, std::v
     return comparison.error();
   if (warnings != nullptr)
     *warnings = std::move(comparison.warnings);
+  std::erase(next.accepted, zero_defaults_mark);
   if (next.accepted.size() >= accepted_schemas_max)
     next.accepted.erase(next.accepted.begin());
   next.accepted.push_back(fingerprint(release));
+  next.accepted.push_back(zero_defaults_mark);
   return next;
 }
 

@@ -58,7 +58,7 @@ failure_or<schema> schema_of(const std::string& type, std::span<const detail::ha
 std::uint64_t fingerprint(const schema& release);
 
 /// Returns the catalog with `release`, which equals `current` if it was accepted before. Fails with `schema_conflict`.
-/// `warnings` receives the changes that can prevent a rollback.
+/// `warnings` receives the changes that can prevent a rollback, or that cannot be verified.
 failure_or<catalog> accept(const catalog& current, const schema& release, std::vector<std::string>* warnings = nullptr);
 
 /// Fails with `schema_conflict` if either side would misread the other. A client may be older or newer than the nodes.

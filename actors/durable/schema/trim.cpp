@@ -4,6 +4,8 @@
 #include <map>
 #include <memory>
 
+#include "kommander/detail/encoding.hpp"
+
 namespace kommander::durable {
 
 namespace {
@@ -114,6 +116,108 @@ struct field_trimmer {
   }
 };
 
+void append_zero(const shape& type, std::string& out) {
+  switch (type.is) {
+    case shape::form::timestamp: out += encode(hlc_timestamp{}).view(); break;
+    case shape::form::table: out += encode(detail::table_head{}).view(); break;
+    case shape::form::real: out.append(type.size, '\0'); break;
+    case shape::form::structure: byte_writer{out}.put_varint(type.parts.size()); [[fallthrough]];
+    case shape::form::pair:
+    case shape::form::tuple:
+      for (const auto& part : type.parts)
+        append_zero(part.source(), out);
+      break;
+    case shape::form::array:
+      byte_writer{out}.put_varint(type.size);
+      for (std::size_t i = 0; i < type.size; ++i)
+        append_zero(type.parts[0].source(), out);
+      break;
+    case shape::form::variant:
+      out += '\0';
+      append_zero(type.parts[0].source(), out);
+      break;
+    default: out += '\0';
+  }
+}
+
+/// Reverses `field_trimmer`. Safe on untrusted input, because the reader's memory limit bounds the added zeros.
+class zero_restorer {
+public:
+  /// Unset if the data are invalid or lack no zero.
+  static std::optional<std::string> restore(const shape& type, std::string_view data) {
+    zero_restorer restorer{data};
+    restorer.read(type, nullptr);
+    if (restorer.in_.finish() || restorer.out_.empty())
+      return std::nullopt;
+    restorer.flush();
+    return std::move(restorer.out_);
+  }
+
+private:
+  explicit zero_restorer(std::string_view data) : in_{data}, pending_{data} {}
+
+  void read(const shape& type, const zero_map* defaults) {
+    switch (type.is) {
+      case shape::form::timestamp: in_.get_fixed(); [[fallthrough]];
+      case shape::form::flag:
+      case shape::form::integer: in_.get_unsigned(); break;
+      case shape::form::real: in_.get_fixed(type.size); break;
+      case shape::form::text: in_.get_text(); break;
+      case shape::form::table: read(detail::shape_of<detail::table_head>(), nullptr); break;
+      case shape::form::structure: read_struct(type, defaults != nullptr ? *defaults : zero_defaults(type)); break;
+      case shape::form::pair:
+      case shape::form::tuple: read_parts(type, type.parts.size(), defaults); break;
+      case shape::form::variant: read(type.parts[in_.get_unsigned(type.parts.size() - 1)].source(), nullptr); break;
+      case shape::form::optional: read_elements(type, in_.get_unsigned(1)); break;
+      case shape::form::array: read_elements(type, in_.get_unsigned(type.size)); break;
+      default: read_elements(type, in_.get_count(type.element_memory));
+    }
+  }
+
+  void read_parts(const shape& type, std::size_t count, const zero_map* defaults) {
+    for (std::size_t i = 0; i < count; ++i)
+      read(type.parts[i].source(), defaults != nullptr ? &defaults->parts[i] : nullptr);
+  }
+
+  void read_elements(const shape& type, std::uint64_t count) {
+    for (; count > 0 && in_.ok(); --count)
+      read_parts(type, type.parts.size(), nullptr);
+  }
+
+  void read_struct(const shape& type, const zero_map& defaults) {
+    auto outer = in_.at;
+    auto found = in_.begin_struct(type.name);
+    in_.expect_known("field", found, type.parts.size());
+    if (!in_.ok())
+      return;
+    // A field with another default is never trimmed. If it is missing, it was appended while Kommander 0.10 allowed
+    // that, and older data still get its default.
+    auto restored = found;
+    while (restored < type.parts.size() && defaults.parts[restored].is_zero)
+      ++restored;
+    if (restored > found) {
+      flush();
+      out_.back() = static_cast<char>(restored); // a field count takes one byte
+    }
+    read_parts(type, found, &defaults);
+    for (auto i = found; i < restored; ++i) {
+      flush();
+      append_zero(type.parts[i].source(), out_);
+    }
+    in_.at = outer;
+  }
+
+  /// Copies the bytes that were read since the last call.
+  void flush() {
+    out_ += pending_.substr(0, pending_.size() - in_.rest().size());
+    pending_ = in_.rest();
+  }
+
+  detail::value_reader in_;
+  std::string_view pending_;
+  std::string out_;
+};
+
 std::uint64_t payload_digest(const std::string& type, bytes payload) {
   return hash64(encode(detail::packed{type, std::move(payload)}).view());
 }
@@ -153,11 +257,20 @@ bool is_well_formed(const shape& type, std::string_view data) {
 }
 
 bytes with_all_fields(const shape& type, std::string_view data) {
-  detail::value_reader in{data};
+  auto restored = zero_restorer::restore(type, data);
+  detail::value_reader in{restored ? std::string_view{*restored} : data};
   detail::value_writer out;
   type.rewrite(in, out);
   if (auto error = in.finish())
     throw failure{is_well_formed(type, data) ? status::unknown_fields : error->code, error->message};
+  return out.finish();
+}
+
+bytes default_value(const shape& type) {
+  detail::value_reader no_fields{{"\0", 1}};
+  detail::value_writer out;
+  out.takes_any_number = true;
+  type.rewrite(no_fields, out);
   return out.finish();
 }
 
@@ -168,7 +281,7 @@ const zero_map& zero_defaults(const shape& type) {
   auto zeros = std::make_unique<zero_map>();
   const field_counts all;
   for (auto i = 0; i < 2; ++i) // a default that comes from a counter is 0 only once
-    field_trimmer{detail::value_reader{with_all_fields(type, {"\0", 1}).view()}, &all}.mark(type, *zeros);
+    field_trimmer{detail::value_reader{default_value(type).view()}, &all}.mark(type, *zeros);
   return std::atomic_ref{type.defaults}.compare_exchange_strong(known, zeros.get()) ? *zeros.release() : *known;
 }
 
@@ -221,6 +334,11 @@ bytes trim(shape_source type, const bytes& data) {
   if (trimmer.in.finish() || trimmer.memory > durable::trimmed_memory_max || trimmer.out.size() == data.size())
     return data;
   return bytes{std::move(trimmer.out)};
+}
+
+bytes untrim(shape_source type, const bytes& data) {
+  auto restored = durable::zero_restorer::restore(type(), data.view());
+  return restored ? bytes{*std::move(restored)} : data;
 }
 
 } // namespace kommander::detail

@@ -16,8 +16,12 @@ struct kommander::detail::zero_map {
 
 namespace kommander::durable {
 
+/// Returns the encoding of a default-constructed struct. Its enums may have unlisted numbers.
+bytes default_value(const detail::shape& type);
+
 /// Describes a default-constructed struct. A reader overwrites nested structs, pairs and tuples in place, so their
 /// defaults are the `parts` of this result, and not those of their own type: `limits daily{5, 7};`.
+/// The result never changes within a process, and the schema check ensures that all processes agree on it.
 const detail::zero_map& zero_defaults(const detail::shape& type);
 
 /// Ignores the ranges of integers. If `decode` rejects well-formed data, a newer release has probably widened one.

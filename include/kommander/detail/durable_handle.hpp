@@ -59,7 +59,7 @@ failure_or<caf::message> decoded_response([[maybe_unused]] const bytes& data) {
   if constexpr (std::is_void_v<Response>) {
     return caf::message{};
   } else {
-    auto found = decode<Response>(data);
+    auto found = decode_trimmed<Response>(data);
     if (!found)
       return found.error();
     return caf::make_message(std::move(found).value());
@@ -115,7 +115,8 @@ struct handle_of<T, message_list<Messages...>> {
 template <class Value, class Listener>
 packed_listener decoding_listener(Listener listener) {
   return [listener = std::move(listener)](const failure_or<bytes>& next, std::function<void()> more) mutable {
-    auto value = next ? failure_or<Value>{value_or_throw(decode<Value>(*next))} : failure_or<Value>{next.error()};
+    auto value =
+      next ? failure_or<Value>{value_or_throw(decode_trimmed<Value>(*next))} : failure_or<Value>{next.error()};
     if constexpr (std::is_invocable_v<Listener&, failure_or<Value>>)
       listener(std::move(value)), more();
     else

@@ -110,7 +110,7 @@ T value_or_throw(failure_or<T> found) {
 template <class T>
 T unpack(const bytes& data, invocation& in) {
   T value{};
-  if (auto error = detail::decode_into(data.view(), value)) {
+  if (auto error = detail::decode_into(untrim(shape_of<T>, data).view(), value)) {
     in.record_decode_error(*error);
     throw std::runtime_error{error->message};
   }
@@ -174,15 +174,29 @@ std::string ordered(const Key& key) {
   return out;
 }
 
+/// Only a stored key must consist of listed enumerators. The start of a range need not.
+template <class Key>
+void require_listed_key([[maybe_unused]] const Key& key) {
+  if constexpr (fixed_enum<Key>)
+    detail::require_listed(key);
+  else if constexpr (is_tuple<Key>)
+    std::apply([](const auto&... parts) { (detail::require_listed_key(parts), ...); }, key);
+}
+
 [[noreturn]] void reject_wider_key(invocation& in);
 
-/// Fails the invocation if a newer release has stored an integer that `Key` would truncate.
+/// Fails the invocation if a newer release has stored an integer that `Key` would truncate, or a new enumerator.
 template <class Key>
 Key from_ordered(std::string_view stored, invocation& in) {
   auto rest = stored;
   auto key = detail::take_ordered<Key>(rest);
   if (detail::ordered(key) != stored)
     reject_wider_key(in);
+  try {
+    detail::require_listed_key(key);
+  } catch (const std::out_of_range&) {
+    reject_wider_key(in);
+  }
   return key;
 }
 
@@ -476,6 +490,8 @@ public:
   [[nodiscard]] virtual bytes save() const = 0;
 };
 
+KOMMANDER_OPEN_ENUM(handler_kind)
+
 /// The parts of a `completed`, `rejected` or `unknown` besides its message.
 struct call_outcome {
   handler_kind kind = handler_kind::message; ///< The default stands for an ordinary message.
@@ -530,7 +546,8 @@ public:
   static std::unique_ptr<durable_object> load(const std::optional<bytes>& state, invocation& in) {
     auto instance = std::make_unique<object_of>();
     if (state) {
-      value_reader from{state->view()};
+      auto data = untrim(shape_of<stored_actor<T>>, *state);
+      value_reader from{data.view()};
       detail::get_value(from, instance->stored);
       if (auto error = from.finish()) {
         in.record_decode_error(*error);

@@ -76,7 +76,7 @@ effect_handler make_effect_handler(Function function, const effect_policy& polic
       handler.blocks = true;
       handler.start = [function](caf::scheduled_actor*, const bytes& payload, const effect_info& info,
                                  const effect_callback& on_done) {
-        const auto effect = detail::value_or_throw(decode<Effect>(payload));
+        const auto effect = detail::value_or_throw(decode_trimmed<Effect>(payload));
         if constexpr (std::is_void_v<value>)
           function(effect, info), on_done(bytes{});
         else
@@ -102,7 +102,7 @@ effect_handler make_effect_handler(caf::typed_actor<Signatures...> server, const
     handler.start =
       [encoded, to = caf::actor_cast<caf::strong_actor_ptr>(server)](caf::scheduled_actor* self, const bytes& payload,
                                                                      const effect_info& info, effect_callback on_done) {
-        request_effect(*self, to, caf::make_message(detail::value_or_throw(decode<Effect>(payload)), info),
+        request_effect(*self, to, caf::make_message(detail::value_or_throw(decode_trimmed<Effect>(payload)), info),
                        info.timeout, encoded, std::move(on_done));
       };
   }

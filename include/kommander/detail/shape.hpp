@@ -186,8 +186,10 @@ void fill_shape(shape& to) {
   } else if constexpr (std::is_enum_v<T>) {
     detail::fill_shape<std::underlying_type_t<T>>(to);
     to.renames = kommander_renames(fields_of<T>{});
-    if constexpr (requires { kommander_enumerators(fields_of<T>{}, to); })
+    if constexpr (declared_enum<T>) {
+      to.name = kommander_enum_name(fields_of<T>{});
       kommander_enumerators(fields_of<T>{}, to);
+    }
   } else if constexpr (is_instance<T, tagged_number>) {
     detail::fill_shape<std::uint64_t>(to);
   } else if constexpr (is_instance<T, retired>) {
@@ -220,10 +222,19 @@ void fill_shape(shape& to) {
 /// without these fields can then read the data. Returns invalid data unchanged.
 bytes trim(shape_source type, const bytes& data);
 
-/// The encoding of all application values in the durable layer. `decode` reads it.
+/// Restores the zeros that `trim` omits. `decode` alone would leave these fields to the constructor, whose defaults can
+/// have changed since the schema check. Returns invalid data unchanged.
+bytes untrim(shape_source type, const bytes& data);
+
+/// The encoding of all application values in the durable layer. `decode_trimmed` reads it.
 template <class T>
 bytes encode_trimmed(const T& value) {
   return detail::trim(shape_of<T>, kommander::encode(value));
+}
+
+template <class T>
+failure_or<T> decode_trimmed(const bytes& data) {
+  return kommander::decode<T>(detail::untrim(shape_of<T>, data).view());
 }
 
 } // namespace kommander::detail

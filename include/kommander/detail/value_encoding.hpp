@@ -5,6 +5,7 @@
 #include <array>
 #include <bit>
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <limits>
@@ -31,6 +32,7 @@
   macro(first) __VA_OPT__(, KOMMANDER_EACH_LATER KOMMANDER_CALL(macro, __VA_ARGS__))
 #define KOMMANDER_EACH_LATER() KOMMANDER_EACH_NEXT
 #define KOMMANDER_CALL ()
+#define KOMMANDER_SCAN_256(...) KOMMANDER_SCAN_64(KOMMANDER_SCAN_64(KOMMANDER_SCAN_64(KOMMANDER_SCAN_64(__VA_ARGS__))))
 #define KOMMANDER_SCAN_64(...) KOMMANDER_SCAN_16(KOMMANDER_SCAN_16(KOMMANDER_SCAN_16(KOMMANDER_SCAN_16(__VA_ARGS__))))
 #define KOMMANDER_SCAN_16(...) KOMMANDER_SCAN_4(KOMMANDER_SCAN_4(KOMMANDER_SCAN_4(KOMMANDER_SCAN_4(__VA_ARGS__))))
 #define KOMMANDER_SCAN_4(...) KOMMANDER_SCAN(KOMMANDER_SCAN(KOMMANDER_SCAN(KOMMANDER_SCAN(__VA_ARGS__))))
@@ -43,6 +45,11 @@
 #define KOMMANDER_CASES_LATER() KOMMANDER_CASES
 #define KOMMANDER_ADD_ENUMERATOR(name)                                                                                 \
   kommander_shape.add_enumerator(#name, static_cast<std::uint64_t>(kommander_enum::name))
+
+// Makes one of the library's own enums encodable with any number. Its readers expect those of later releases, and a
+// replica must not reject an entry that another release applies.
+#define KOMMANDER_OPEN_ENUM(type)                                                                                      \
+  [[maybe_unused]] constexpr void kommander_open_enum(::kommander::detail::fields_of<type>) noexcept {}
 
 namespace kommander {
 
@@ -143,6 +150,23 @@ struct check_encoding<std::chrono::time_point<Clock, Duration>> {
                                     "node or after a restart: use std::chrono::system_clock");
 };
 
+template <class T>
+concept declared_enum = requires {
+  kommander_enum_name(fields_of<T>{});
+};
+
+template <class T>
+concept open_enum = std::is_same_v<T, std::byte> || requires {
+  kommander_open_enum(fields_of<T>{});
+};
+
+/// Separate from `has_encoding`, so that the error is the same wherever the enum is used.
+template <class T>
+struct check_undeclared_enum {
+  static_assert(open_enum<T>, "this enum needs KOMMANDER_ENUM(type, enumerators...) after it, in its namespace; store "
+                              "bit flags and other arbitrary numbers as integers");
+};
+
 struct without_encoding {
   template <class T>
   without_encoding(const T&) { // NOLINT: implicit on purpose
@@ -203,6 +227,18 @@ std::uint64_t nominal_size() {
 
 // -- writing --------------------------------------------------------------------------------------------------------
 
+[[noreturn]] void throw_unlisted_number(const char* type, const std::string& number);
+
+/// Throws `std::out_of_range` unless `KOMMANDER_ENUM` lists the value.
+template <class T>
+void require_listed([[maybe_unused]] T value) {
+  if constexpr (!declared_enum<T>)
+    static_cast<void>(check_undeclared_enum<T>{});
+  else if (!kommander_is_listed(fields_of<T>{}, value))
+    throw_unlisted_number(kommander_enum_name(fields_of<T>{}),
+                          std::to_string(+static_cast<std::underlying_type_t<T>>(value)));
+}
+
 class value_writer {
 public:
   void put_unsigned(std::uint64_t value);
@@ -228,6 +264,8 @@ public:
   /// Throws if the elements would exceed a reader's memory limit.
   bytes finish();
 
+  bool takes_any_number = false; ///< True to describe defaults, where an enum may be 0 without such an enumerator.
+
 private:
   std::string out_;
   std::uint64_t memory_ = 0; ///< Nominal size of all elements.
@@ -252,6 +290,8 @@ void put_value(value_writer& out, const T& value) {
   } else if constexpr (std::is_signed_v<T>) {
     out.put_signed(value);
   } else if constexpr (std::is_enum_v<T>) {
+    if (!out.takes_any_number)
+      detail::require_listed(value);
     detail::put_value(out, static_cast<std::underlying_type_t<T>>(value));
   } else if constexpr (std::is_same_v<T, std::string>) {
     out.put_text(value);
@@ -329,6 +369,9 @@ public:
 
   /// Fails with `unknown_fields`, unless `found <= known` or no data remain for the unknown part.
   void expect_known(const char* what, std::uint64_t found, std::size_t known);
+
+  /// Fails with `unknown_fields`.
+  void fail_unlisted_number(const char* type, const std::string& number);
 
   /// Returns the error, if any. Trailing data is an error.
   std::optional<failure> finish();
@@ -431,6 +474,10 @@ void get_value(value_reader& in, T& value) {
     std::underlying_type_t<T> number{};
     detail::get_value(in, number);
     value = T{number};
+    if constexpr (!declared_enum<T>)
+      static_cast<void>(check_undeclared_enum<T>{});
+    else if (!kommander_is_listed(fields_of<T>{}, value))
+      in.fail_unlisted_number(kommander_enum_name(fields_of<T>{}), std::to_string(+number));
   } else if constexpr (std::is_same_v<T, std::string>) {
     value = in.get_text();
   } else if constexpr (std::is_same_v<T, bytes>) {

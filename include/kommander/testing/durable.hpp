@@ -49,7 +49,7 @@ failure_or<Response> decoded_response(const failure_or<bytes>& found) {
   if constexpr (std::is_same_v<Response, done>)
     return done{};
   else
-    return decode<Response>(*found);
+    return detail::decode_trimmed<Response>(*found);
 }
 
 // -- a cluster ----------------------------------------------------------------------------------------------------------
@@ -210,12 +210,13 @@ public:
   template <class Effect, class Value = done>
   effect_script<Effect, Value> script() {
     effect_script<Effect, Value> steps;
-    serve_packed(detail::name_of<Effect>(), std::is_same_v<Value, done> ? typeid(void) : typeid(Value),
-                 [this, steps](const bytes& payload, const effect_info& info, detail::effect_callback respond) {
-                   auto next = steps.take_step({detail::value_or_throw(decode<Effect>(payload)), info, now()});
-                   if (next.result)
-                     run_after(next.delay, [respond, next] { respond(*next.result); });
-                 });
+    serve_packed(
+      detail::name_of<Effect>(), std::is_same_v<Value, done> ? typeid(void) : typeid(Value),
+      [this, steps](const bytes& payload, const effect_info& info, detail::effect_callback respond) {
+        auto next = steps.take_step({detail::value_or_throw(detail::decode_trimmed<Effect>(payload)), info, now()});
+        if (next.result)
+          run_after(next.delay, [respond, next] { respond(*next.result); });
+      });
     return steps;
   }
 
@@ -446,7 +447,7 @@ public:
   [[nodiscard]] std::vector<pending_call<Message>> pending_calls() const {
     std::vector<pending_call<Message>> found;
     for (const auto& each : calls_of(detail::name_of<Message>()))
-      found.push_back({each.name, detail::value_or_throw(decode<Message>(each.message)), each.id});
+      found.push_back({each.name, detail::value_or_throw(detail::decode_trimmed<Message>(each.message)), each.id});
     return found;
   }
 
@@ -488,7 +489,7 @@ public:
   std::vector<sent_message<Message>> sent() {
     std::vector<sent_message<Message>> found;
     for (auto& [to, payload] : take_sent(detail::name_of<Message>()))
-      found.push_back({std::move(to), detail::value_or_throw(decode<Message>(payload))});
+      found.push_back({std::move(to), detail::value_or_throw(detail::decode_trimmed<Message>(payload))});
     return found;
   }
 
@@ -497,7 +498,7 @@ public:
   std::vector<Effect> emitted() {
     std::vector<Effect> found;
     for (const auto& each : take_effects(detail::name_of<Effect>()))
-      found.push_back(detail::value_or_throw(decode<Effect>(each.second)));
+      found.push_back(detail::value_or_throw(detail::decode_trimmed<Effect>(each.second)));
     return found;
   }
 };

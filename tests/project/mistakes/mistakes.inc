@@ -36,7 +36,10 @@ struct circle {
 };
 KOMMANDER_FIELDS(circle, radius)
 
+enum class plain_phase { open, frozen };
+
 void mistakes_of_encoding(const bytes& data) {
+  encode(*decode<plain_phase>(data)); // needs KOMMANDER_ENUM
   encode(*decode<order>(data)); // has no encoding
   encode(std::chrono::steady_clock::now()); // has no encoding
   encode(invoice{});            // has no encoding

@@ -4,6 +4,7 @@
 #include <caf/test/unit_test.hpp>
 
 #include <fstream>
+#include <set>
 #include <sstream>
 
 #include "tests/support/shell.hpp"
@@ -76,6 +77,28 @@ CAF_TEST(a message type adds few functions to an application) {
   CAF_CHECK_LESS(std::stoi(counted.output), 150); // 370 with CAF 0.17's own containers
 }
 
+CAF_TEST(an omitted enumerator is an error even if our headers are system headers) {
+  test::temporary_directory directory;
+  std::string listed = "first";
+  for (auto i = 1; i < 256; ++i)
+    listed += ", value_" + std::to_string(i);
+  std::ofstream{directory / "app.cpp"} << "#include <kommander/encoding.hpp>\n"
+                                       << "enum class phase { " << listed << ", frozen };\n"
+                                       << "KOMMANDER_ENUM(phase, " << listed << ")\n";
+  std::set<std::string> compilers{CXX_COMPILER};
+  if (test::run_shell("command -v g++").status == 0)
+    compilers.insert("g++");
+  for (const auto& compiler : compilers) {
+    auto said = test::run_shell("cd '" + directory.path() + "' && LC_ALL=C '" + compiler
+                                + "' -std=c++20 -pedantic-errors -fsyntax-only -isystem '" KOMMANDER_SOURCE_DIR
+                                  "/include' app.cpp")
+                  .output;
+    CAF_MESSAGE(said);
+    CAF_CHECK_EQUAL(lines_with(said, " error: ", "'frozen' not handled"), 1U);
+    CAF_CHECK_EQUAL(lines_with(said, " error: ", ""), 1U);
+  }
+}
+
 CAF_TEST(each wrong request or event gives one readable error) {
   std::string path = KOMMANDER_SOURCE_DIR "/tests/project/mistakes/mistakes.inc";
   auto said = test::run_shell("LC_ALL=C '" CXX_COMPILER "' '@" FLAGS_FILE "' -w -fsyntax-only " + all_errors
@@ -94,6 +117,7 @@ CAF_TEST(each wrong request or event gives one readable error) {
                             "needs a public handler",
                             "and one without",
                             "needs KOMMANDER_FIELDS",
+                            "needs KOMMANDER_ENUM",
                             "a table must be a direct member",
                             "needs a default constructor",
                             "the key of a table",

@@ -6,6 +6,7 @@
 namespace kommander::test {
 
 enum class colour : std::uint8_t { red, green };
+KOMMANDER_ENUM(colour, red, green)
 
 struct branch {
   std::int16_t weight = -1;

@@ -41,6 +41,7 @@ struct new_order {
 KOMMANDER_FIELDS(new_order, lines, is_paid, currency)
 
 enum class level { low, middle, high };
+KOMMANDER_ENUM(level, low, middle, high)
 enum loose { loose_one };
 
 template <class... Ts>
@@ -157,6 +158,24 @@ CAF_TEST(data of a newer release differ from damaged data) {
   CAF_CHECK_EQUAL(
     damaged.error().message,
     "cannot decode old_order.is_paid at byte 2: the number 2 is above 1; the data are damaged, or of another type");
+}
+
+CAF_TEST(an unlisted number is neither written nor read) {
+  auto found = decode<std::vector<level>>(encode(std::vector{2, 3}));
+  CAF_REQUIRE(!found && found.error().code == status::unknown_fields);
+  CAF_CHECK(found.error().message.find("level does not list the number 3") != std::string::npos);
+  std::string thrown;
+  try {
+    encode(std::optional{level{-1}});
+  } catch (const std::out_of_range& error) {
+    thrown = error.what();
+  }
+  CAF_CHECK(thrown.starts_with("cannot encode the number -1 as level"));
+}
+
+CAF_TEST(a byte and a status of a later release keep their numbers) {
+  check_bytes(std::byte{200}, "c8 01");
+  check_bytes(status{200}, "c8 01");
 }
 
 CAF_TEST(invalid numbers and counts and orders are rejected) {

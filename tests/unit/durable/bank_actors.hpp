@@ -32,6 +32,7 @@ enum class task : std::uint8_t {
   reserve,  ///< Holds money until a timer.
   release,  ///< Ends the oldest reservation, and cancels its timer.
 };
+KOMMANDER_ENUM(task, transfer, loan, gift, errand, reserve, release)
 
 /// Request from outside. Its response is the id of the account's previous order.
 struct order {

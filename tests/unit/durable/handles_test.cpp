@@ -51,6 +51,7 @@ struct stall {};
 KOMMANDER_FIELDS(stall)
 
 enum class colour : std::uint8_t { red, green };
+KOMMANDER_ENUM(colour, red, green)
 
 using mixture =
   std::map<colour, std::pair<std::variant<std::monostate, bytes, note>, std::vector<std::optional<double>>>>;
@@ -235,6 +236,8 @@ CAF_TEST(call returns each kind of response) {
   CAF_CHECK(call(bank.actor(kommander::ref<account>{"bob/1"}), own_name{}).value() == "bob/1");
   mixture mixed{{colour::green, {first, {1.5, std::nullopt}}}};
   CAF_CHECK(call(ann, echo{mixed}).value() == mixed);
+  mixed[colour{7}] = {};
+  CAF_CHECK(fails_with(call(ann, echo{mixed}), status::invalid_argument, "the number 7 as colour"));
   CAF_CHECK(fails_with(call(ann, deposit{-1}), status::rejected, "a deposit is positive"));
   for (int i = 0; i < 2; ++i)
     CAF_CHECK(call(bank.actor<account>("ann", idempotency_key{"k"}), deposit{1}).value() == 501);

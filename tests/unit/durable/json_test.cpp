@@ -15,6 +15,7 @@ namespace json_types {
 using namespace kommander;
 
 enum class colour : std::uint8_t { red, green };
+KOMMANDER_ENUM(colour, red, green)
 
 enum class phase : std::int8_t { frozen = -1, open };
 KOMMANDER_ENUM(phase, frozen, open)
@@ -105,7 +106,7 @@ std::string tree_text(std::size_t levels) {
 
 CAF_TEST(each type has the JSON of the page in both directions and fits its schema) {
   const std::string text =
-    R"({"flag":true,"paint":1,"index":300,"pause":100,"real":1.5,"raw":{"base64":"/w=="},"time":"17.0@3",)"
+    R"({"flag":true,"paint":"green","index":300,"pause":100,"real":1.5,"raw":{"base64":"/w=="},"time":"17.0@3",)"
     R"("other":{"name":"bob"},"maybe":[null],"both":{"first":1,"second":true},"items":[{"what":"apple","count":1}],)"
     R"("named":{"a":1},"numbered":{"-2":null},"listed":[{"key":true,"value":1}],)"
     R"("choices":[{"item":{"what":"apple","count":1}},{"1":9},{"monostate":{}}]})";
@@ -153,12 +154,14 @@ CAF_TEST(a patch changes only the fields that it names) {
 
 CAF_TEST(enumerators and floats and further containers have the JSON of the page) {
   using mixed = std::tuple<std::array<phase, 2>, float, std::unordered_map<phase, bool>, std::chrono::sys_days>;
-  const std::string text = R"([["frozen",-7],0.1,{"open":true,"frozen":false},"2024-02-29T00:00:00Z"])";
+  const std::string text = R"([["frozen","open"],0.1,{"open":true,"frozen":false},"2024-02-29T00:00:00Z"])";
   CAF_CHECK_EQUAL(again<mixed>(text), text);
   CAF_CHECK_EQUAL(difference<mixed>(text), "");
   CAF_CHECK(rejects<mixed>("[[0],0,{},0]", "value[0] is an array, but must be an array of 2 values"));
   CAF_CHECK(rejects<mixed>(R"([[0,0],0,{"0":true,"open":true},0])", "a key twice"));
   CAF_CHECK(rejects<phase>(R"("shut")", "one of frozen, open"));
+  CAF_CHECK(rejects<phase>("-7", "is -7, but must be one of frozen, open"));
+  CAF_CHECK_EQUAL(again<phase>("-1"), R"("frozen")");
   CAF_CHECK(rejects<float>("1e39", "range of a float"));
   for (auto number : {-0.0f, 1e-45f, 7.038531e-26f, std::numeric_limits<float>::max(), -INFINITY})
     CAF_CHECK(taken<float>(shown(number)).value() == encode(number));

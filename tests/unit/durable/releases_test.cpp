@@ -57,7 +57,7 @@ using older::total;
 
 struct add {
   std::int64_t cents = 0;
-  std::int64_t tip = 100;
+  std::optional<std::int64_t> tip = {};
 };
 KOMMANDER_FIELDS(add, cents, tip)
 
@@ -77,14 +77,15 @@ KOMMANDER_FIELDS(report)
 
 struct purse {
   std::int64_t cents = 0;
-  std::int64_t tips = 7000;
+  std::optional<std::int64_t> tips = {};
 
   std::int64_t on(const add& order) {
-    return (cents += order.cents) + (tips += order.tip);
+    tips = tips.value_or(7000) + order.tip.value_or(100);
+    return (cents += order.cents) + *tips;
   }
 
   [[nodiscard]] std::int64_t on(const total&) const {
-    return cents + tips;
+    return cents + tips.value_or(7000);
   }
 };
 KOMMANDER_FIELDS(purse, cents, tips)
@@ -137,7 +138,7 @@ void till::on(const plan& order, context& here) {
     return here.send<till>("other", multiply{0});
   here.send<till>("other", multiply{10});
   here.send<till>("other", older::total{});
-  here.send<till>("other", add{5});
+  here.send<till>("other", add{5, 100});
 }
 
 } // namespace newer
@@ -398,7 +399,7 @@ CAF_TEST(an older leader rejects a new type and a new message and a new field of
   };
   CAF_CHECK(is_clear(x.call<newer::safe>("ann", newer::add{1}), "safe"));
   CAF_CHECK(is_clear(x.call<newer::till>("ann", newer::multiply{2}), "multiply"));
-  CAF_CHECK(is_clear(x.call<newer::till>("ann", newer::add{1}), "add"));
+  CAF_CHECK(is_clear(x.call<newer::till>("ann", newer::add{1, 100}), "add"));
   CAF_CHECK_EQUAL(x.rows_after_retention(""), "");
 }
 

@@ -45,7 +45,9 @@ struct crate { int64_t a = 0; };                          KOMMANDER_FIELDS(crate
 struct enclosing { two a{5, 0}; };                        KOMMANDER_FIELDS_AS(enclosing, "box", a)
 struct tree { std::vector<tree> a; };                     KOMMANDER_FIELDS(tree, a)
 struct grown { std::vector<grown> a; std::string b; };    KOMMANDER_FIELDS_AS(grown, "tree", a, b)
-enum class unnamed { red, green };
+enum class unnamed { red, green };                        KOMMANDER_OPEN_ENUM(unnamed) // as 0.10 stored an undeclared one
+enum class grade { good = 1 };                            KOMMANDER_ENUM(grade, good)
+struct graded { int64_t a = 0; grade b{}; };              KOMMANDER_FIELDS_AS(graded, "box", a, b)
 enum class color { red, green };                          KOMMANDER_ENUM(color, red, green)
 enum class extended { red, green, blue };                 KOMMANDER_ENUM(extended, red, green, blue)
 enum class reordered { green, red };                      KOMMANDER_ENUM(reordered, red, green)
@@ -117,7 +119,7 @@ CAF_TEST(an allowed change keeps each value at each place through an upgrade and
     {field<std::variant<one>>, field<std::variant<one, crate>>, R"({"a":{"box":{"a":1}}})", R"({"a":{"box":{"a":1}}})",
      R"({"a":{"crate":{}}})"},
     {field<unnamed>, field<color>, R"({"a":1})", R"({"a":"green"})"},
-    {field<color>, field<extended>, R"({"a":"green"})", R"({"a":"green"})"},
+    {field<color>, field<extended>, R"({"a":"green"})", R"({"a":"green"})", R"({"a":"blue"})"},
     {field<color>, field<reworded>, R"({"a":"green"})", R"({"a":"lime"})"}};
   for (const auto& x : changes) {
     for (std::size_t at = 0; at < place_count; ++at) {
@@ -137,7 +139,7 @@ CAF_TEST(any other change is rejected at each place) {
   struct change {
     placed before, after;
     std::string words;
-    bool suits_a_client = false; ///< It looks like an older release.
+    bool suits_a_client = false; ///< It looks like an older or a newer release.
   };
   const change changes[] = {
     {as<one>, field<std::uint64_t>, "box.a is stored as int64, but is now uint64: restore the type, and append"},
@@ -153,6 +155,8 @@ CAF_TEST(any other change is rejected at each place) {
     {as<two>, as<one>, "kommander::retired", true},
     {as<one>, as<undeclared>, "KOMMANDER_RENAMED(box, c was a)"},
     {as<one>, as<crate>, R"(KOMMANDER_FIELDS_AS(crate, "box")"},
+    {as<one>, as<preset>, "the new field box.b has a default", true},
+    {as<one>, as<graded>, "an enumerator with the number 0", true},
     {as<two>, as<preset>, "its default"},
     {as<preset>, as<two>, "its default"},
     {field<two>, as<enclosing>, "its default"},
@@ -201,9 +205,9 @@ CAF_TEST(a retired message keeps its definition and its releases) {
 
 CAF_TEST(the catalog does not grow with the number of releases) {
   auto stored = catalog_of({schema_with(as<tree>)});
-  stored.accepted.resize(durable::accepted_schemas_max);
+  stored.accepted.insert(stored.accepted.begin(), durable::accepted_schemas_max - 1, 0);
   auto next = durable::accept(stored, schema_with(as<grown>)).value();
-  CAF_CHECK(next.known == schema_with(as<grown>) && next.accepted.size() == durable::accepted_schemas_max);
+  CAF_CHECK(next.known == schema_with(as<grown>) && next.accepted.size() == stored.accepted.size());
 }
 
 CAF_TEST(a malformed schema or declaration is an error) {
@@ -221,7 +225,8 @@ CAF_TEST(a malformed schema or declaration is an error) {
 
 template <class T>
 bool survives(const T& value) {
-  return encode(decode<T>(detail::encode_trimmed(value)).value()) == encode(value);
+  auto stored = detail::encode_trimmed(value);
+  return encode(decode<T>(stored).value()) == encode(value) && detail::untrim(shape_of<T>, stored) == encode(value);
 }
 
 CAF_TEST(a zero is omitted only where the reader supplies it) {
@@ -234,8 +239,108 @@ CAF_TEST(a zero is omitted only where the reader supplies it) {
   using large = box<std::optional<std::array<int64_t, 1000>>>;
   auto many = encode(std::vector<box<bool>>(5000));
   CAF_CHECK(detail::trim(shape_of<std::vector<large>>, many) == many);
-  for (auto damaged : {std::string{}, std::string{"\x01"}, std::string(100'000, '\x01'), std::string("\x02\0\0", 3)})
+  for (auto damaged : {std::string{}, std::string{"\x01"}, std::string(100'000, '\x01'), std::string("\x02\0\0", 3)}) {
     CAF_CHECK(detail::trim(shape_of<tree>, bytes::copy(damaged)).view() == damaged);
+    CAF_CHECK(detail::untrim(shape_of<tree>, bytes::copy(damaged)).view() == damaged);
+  }
+}
+
+CAF_TEST(each kind of zero is restored within the memory limit) {
+  using kinds = std::tuple<hlc_timestamp, float, std::string, std::array<two, 2>, std::variant<two, bool>, tree>;
+  CAF_CHECK(survives(box<kinds>{}));
+  CAF_CHECK(survives(std::map<int, std::optional<two>>{{0, two{}}, {1, {}}, {2, two{1}}}));
+  auto many = encode(std::vector<std::monostate>(10'000));
+  CAF_CHECK(detail::untrim(shape_of<std::vector<box<std::array<int64_t, 1000>>>>, many) == many);
+}
+
+CAF_TEST(a field that was appended with another default under Kommander 0.10 keeps it) {
+  const durable::catalog old_backup{schema_with(as<one>), {durable::fingerprint(schema_with(as<one>))}};
+  auto restored = durable::accept(old_backup, schema_with(as<preset>));
+  CAF_REQUIRE(restored.ok());
+  auto stored = *restored;
+  auto later = stored.known;
+  later.sections.at("struct box").push_back({"c", "nonzero_default<int64>"});
+  CAF_CHECK(conflicts(durable::accept(stored, later), "the new field box.c"));
+  CAF_CHECK(durable::accept({stored.known}, schema_with(as<preset>)).ok());
+  CAF_CHECK_EQUAL(read_as(as<preset>, as<one>, in_state, R"({"a":0})"), R"({"a":0,"b":7})");
+}
+
+int64_t promotion = 0;
+
+struct bonus {
+  int64_t cents = promotion;
+};
+KOMMANDER_FIELDS(bonus, cents)
+
+struct card {
+  table<int, bonus> rows;
+  std::vector<bonus> all;
+  int64_t cents = promotion;
+
+  void on(const crate&) {
+    rows.put(1, bonus{0});
+    all.push_back(bonus{0});
+  }
+
+  bonus on(const bonus& more) const {
+    return {rows.get(1)->cents + all.at(0).cents + cents + more.cents};
+  }
+};
+KOMMANDER_FIELDS(card, rows, all, cents)
+KOMMANDER_DURABLE(card, crate, bonus)
+
+CAF_TEST(a stored zero stays zero when the default changes) {
+  testing::durable_cluster<card> nodes;
+  CAF_CHECK(nodes.call<card>("ann", crate{}).ok());
+  promotion = 500;
+  for (auto node : {1U, 2U}) {
+    nodes.move_leader(nodes.partition_of<card>("ann"), node);
+    CAF_CHECK_EQUAL(nodes.call<card>("ann", bonus{0}).value().cents, 0);
+  }
+  CAF_CHECK_EQUAL(durable::json_of_shape(shape_of<bonus>, detail::encode_trimmed(bonus{0})).value(), R"({"cents":0})");
+  promotion = 0;
+}
+
+CAF_TEST(an enum without zero must be set) {
+  CAF_CHECK(survives(graded{0, grade::good}));
+  CAF_CHECK(contains(durable::encode_from_json(shape_of<graded>, "{}", 100).error().message, "one of good"));
+  CAF_CHECK(detail::decode_trimmed<graded>(detail::encode_trimmed(two{})).error().code == status::unknown_fields);
+}
+
+template <class Color>
+struct palette {
+  table<std::pair<int, Color>, bool> used;
+
+  void on(const box<Color>& x) {
+    used.put({0, x.a}, true);
+  }
+
+  /// Takes the number of a color, and returns how many are in use.
+  std::size_t on(const crate& x) {
+    auto before = used.list(10, std::pair{0, Color{-1}}).size();
+    used.put({0, static_cast<Color>(x.a)}, true);
+    return before;
+  }
+};
+KOMMANDER_FIELDS_AS(palette<color>, "palette", used)
+KOMMANDER_DURABLE(palette<color>, box<color>, crate)
+KOMMANDER_FIELDS_AS(palette<extended>, "palette", used)
+KOMMANDER_DURABLE(palette<extended>, box<extended>, crate)
+
+CAF_TEST(an unlisted number fails in a request and in the key of a table) {
+  using older = palette<color>;
+  using newer = palette<extended>;
+  testing::durable_cluster<older> nodes;
+  auto lead = [&](std::size_t node) { nodes.move_leader(nodes.partition_of<older>("ann"), node); };
+  nodes.install(1, testing::release_of<newer>());
+  lead(2);
+  CAF_CHECK(nodes.call<newer>("ann", box<extended>{extended::blue}).error().code == status::unknown_fields);
+  CAF_CHECK(nodes.call<older>("ann", crate{2}).error().code == status::handler_failed);
+  CAF_CHECK_EQUAL(nodes.call<older>("ann", crate{1}).value(), 0U);
+  lead(1);
+  CAF_CHECK(nodes.call<newer>("ann", box<extended>{extended::blue}).ok());
+  lead(2);
+  CAF_CHECK(nodes.call<older>("ann", crate{1}).error().code == status::unknown_fields);
 }
 
 CAF_TEST(a digest ignores unused fields even if it is from before trimming) {
@@ -370,12 +475,12 @@ CAF_TEST(a schema file gives the same verdicts without a cluster) {
   test::temporary_directory directory;
   auto path = directory / "bank.schema";
   CAF_CHECK(check_schema<old_vault>(path).error().code == status::not_found);
-  CAF_CHECK(check_schema<old_vault>(path, {.effects = {{"mail", {shape_of<one>}}}}, schema_file::update).ok());
+  CAF_CHECK(check_schema<old_vault>(path, {.effects = {{"mail", {shape_of<box<unnamed>>}}}}, schema_file::update).ok());
   CAF_CHECK(contains(test::read_file(path), "\n  rows: table<tuple<time_point<int64, 1 s>, int8>, struct box>\n"));
-  const durable_options next{.effects = {{"mail", {shape_of<preset>}}}};
+  const durable_options next{.effects = {{"mail", {shape_of<box<color>>}}}};
   auto report = check_schema<new_vault>(path, next).value();
   CAF_CHECK(report.is_outdated && report.warnings.size() == 1
-            && contains(report.warnings.at(0), "box.b has a default"));
+            && contains(report.warnings.at(0), "enum color was stored as a plain number"));
   CAF_CHECK(check_schema<new_vault>(path, next, schema_file::update).ok());
   CAF_CHECK(conflicts(check_schema<old_vault>(path, next, schema_file::update), "vault.rows"));
   CAF_CHECK(!check_schema<new_vault>(path, next).value().is_outdated);

@@ -11,6 +11,7 @@ namespace store_test {
 using namespace kommander;
 
 enum class verb : std::uint8_t { put, erase, get, scan, reject, fail, expire };
+KOMMANDER_ENUM(verb, put, erase, get, scan, reject, fail, expire)
 
 struct step {
   verb what = verb::put;

@@ -2,6 +2,7 @@
 /// own `inspect` or type id takes precedence.
 #pragma once
 
+#include <stdexcept>
 #include <string>
 #include <type_traits>
 #include <typeinfo>
@@ -120,8 +121,12 @@ typename std::decay_t<Inspector>::result_type inspect(Inspector&& f, T& x) {
     x = T{};
     return kommander::cafx::loaded(!kommander::detail::decode_into(data, x));
   } else {
-    auto data = kommander::encode(x);
-    return f(data);
+    try {
+      auto data = kommander::encode(x);
+      return f(data);
+    } catch (const std::logic_error&) { // it would terminate the broker, and with it all connections
+      return error{sec::invalid_argument};
+    }
   }
 }
 
