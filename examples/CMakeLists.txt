@@ -45,7 +45,7 @@ kommander_example(kommanderctl ctl/main.cpp ctl/options.cpp ctl/declarations.cpp
                   ctl/health.cpp ctl/output.cpp ctl/status.cpp ctl/top.cpp ctl/members.cpp ctl/partitions.cpp ctl/log.cpp
                   ctl/recover.cpp ctl/backup.cpp ctl/http_client.cpp ctl/streams.cpp ctl/store.cpp ctl/lock.cpp ctl/command_guard.cpp
                   ctl/certificate_authority.cpp ctl/cluster_directory.cpp ctl/init.cpp ctl/credentials.cpp
-                  ctl/actors.cpp COLD
+                  ctl/actors.cpp ctl/risks.cpp COLD
                   LINK kommander::kv CLI11::CLI11 CppHttplib::CppHttplib OpenSSL::Crypto nlohmann_json::nlohmann_json spdlog::spdlog)
 
 kommander_example(kommander-server server/main.cpp LINK kommander::kv kommander_allocator)

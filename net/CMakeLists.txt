@@ -25,11 +25,11 @@ if(NOT KOMMANDER_HTTP)
   target_link_libraries(kommander_http PRIVATE nlohmann_json::nlohmann_json)
   return()
 endif()
-kommander_module(http USES security COLD
+kommander_module(http USES security diagnosis COLD
   ACTORS http/server/access.cpp http/api/admin_routes.cpp http/api/cluster_monitor.cpp http/api/backup_routes.cpp
          http/api/event_streams.cpp http/api/node_access.cpp http/open_port.cpp http/api/console_files.cpp
          http/server/port.cpp http/server/problem.cpp http/api/status_routes.cpp http/api/data_routes.cpp
-         http/server/route_table.cpp http/api/routes.cpp http/api/risks.cpp http/api/timeline.cpp
+         http/server/route_table.cpp http/api/routes.cpp http/api/timeline.cpp
          http/api/schemas.cpp http/api/json.cpp http/api/json_object.cpp http/server/wire.cpp)
 target_link_libraries(kommander_http PRIVATE Boost::headers nlohmann_json::nlohmann_json)
 # Boost is slow to compile, so its two files are built alone, without CAF. ThreadSanitizer does not support Asio's fences, and its

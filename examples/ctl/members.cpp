@@ -2,6 +2,7 @@
 #include "cluster_snapshot.hpp"
 #include "commands.hpp"
 #include "output.hpp"
+#include "risks.hpp"
 
 #include <algorithm>
 #include <thread>
@@ -44,18 +45,6 @@ operation_result transfer_once(session& cluster, partition_id partition, raft_id
   if (!response)
     return {response.error().code, response.error().message};
   return *response;
-}
-
-/// Returns the partitions that the node leads.
-std::vector<partition_id> led_by(session& cluster, const raft_actor& node) {
-  auto status = cluster.ask(node, get_status{});
-  if (!status)
-    throw command_exit{exit_status::outcome_unknown, "the node does not respond: " + status.error().message};
-  std::vector<partition_id> result;
-  for (const auto& partition : status->partitions)
-    if (partition.role == raft_role::leader)
-      result.push_back(partition.partition);
-  return result;
 }
 
 /// Requests a removal at the member itself or, if `member` is invalid, at any node. A retry just waits for the same removal.
@@ -102,6 +91,7 @@ void transfer(const options& opts) {
   cluster.members();
   auto target = opts.node.empty() ? raft_id{} : cluster.find_member(opts.node).id;
   auto what = "transfer of partition " + to_string(partition);
+  confirm_risks(cluster, opts, {admin_action::transfer, target, partition});
   auto before = leader_of(cluster, partition);
   auto deadline = steady_clock::now() + opts.timeout;
   auto leader = before;
@@ -131,8 +121,9 @@ void reseed_replica(const options& opts) {
   auto node = cluster.node(member.id);
   if (!node)
     throw rejection(what + ": " + node.error().message + ". Start the node first");
-  confirm(opts,
-          "The leader's state replaces the state of partition " + to_string(partition) + " on " + name + ". Continue?");
+  confirm_risks(cluster, opts, {admin_action::reseed, member.id, partition},
+                "The leader's state replaces the state of partition " + to_string(partition) + " on " + name
+                  + ". Continue?");
   check(what,
         ask_with_progress(cluster, *node, reseed{partition, opts.timeout}, what + ": waiting for the leader's state"));
   print_result(opts, {{"node", name}, {"partition", partition.value()}},
@@ -158,31 +149,15 @@ void drain(const options& opts) {
   auto node = cluster.node(member.id);
   if (!node)
     throw rejection(name + " cannot be drained: " + node.error().message + ". If it is down, it leads no partition");
-  auto led = led_by(cluster, *node);
-  auto total = led.size();
-  auto least = total;
-  auto deadline = steady_clock::now() + opts.timeout;
-  std::string reason;
+  confirm_risks(cluster, opts, {admin_action::drain, member.id});
   progress status_line;
-  for (; !led.empty(); led = led_by(cluster, *node)) {
-    total = std::max(total, led.size());
-    if (led.size() < std::exchange(least, std::min(least, led.size())))
-      deadline = steady_clock::now() + opts.timeout;
-    for (auto partition : led) {
-      status_line.show(name + ": " + std::to_string(total - led.size()) + " of " + pluralize(total, "leader")
-                       + " transferred, now partition " + to_string(partition));
-      auto response = transfer_once(cluster, partition, member.id, {});
-      if (response.code == status::insufficient_voters || response.code == status::member_not_found)
-        check("drain of " + name, failure_of(response));
-      if (response.code != status::success && response.code != status::node_is_not_leader)
-        reason = "partition " + to_string(partition) + ": " + response.reason;
-      if (steady_clock::now() > deadline)
-        throw command_exit{exit_status::outcome_unknown, name + " still leads " + pluralize(led.size(), "partition")
-                                                           + (reason.empty() ? "" : ": " + reason)};
-    }
-    std::this_thread::sleep_for(retry_delay);
-  }
+  auto drained = drain_member(*node, member.id, opts.timeout, [&](std::size_t transferred) {
+    status_line.show(name + ": " + pluralize(transferred, "leader") + " transferred");
+  });
   status_line.end();
+  if (!drained)
+    check("drain of " + name, drained.error());
+  auto total = *drained;
   auto warning = stop_warning(cluster, member.id);
   screen out;
   if (opts.json)
@@ -197,6 +172,7 @@ void set_maintenance(const options& opts) {
   session cluster{opts.connection};
   auto member = cluster.find_member(opts.node);
   auto name = cluster.name_of(member.id);
+  confirm_risks(cluster, opts, {opts.on ? admin_action::maintenance : admin_action::end_maintenance, member.id});
   auto request = opts.on ? begin_maintenance(member.id, opts.timeout) : end_maintenance(member.id, opts.timeout);
   auto activity = name + (opts.on ? ": its leaders move to other nodes" : ": its maintenance ends");
   check("maintenance of " + name, ask_with_progress(cluster, cluster.any_node(), request, activity));
@@ -228,7 +204,8 @@ void remove_node(const options& opts) {
                : node     ? " runs"
                : is_down  ? " is down"
                           : " does not respond here, but the other members reach it";
-  confirm(opts, name + state + ". After its removal, it cannot join until you admit it. Remove it from the cluster?");
+  confirm_risks(cluster, opts, {admin_action::remove_member, id},
+                name + state + ". After its removal, it cannot join until you admit it. Remove it from the cluster?");
   auto timeout = opts.timeout;
   progress status_line;
   status_line.show("removal of " + name + ": waiting until other nodes have its replicas");

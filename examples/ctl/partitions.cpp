@@ -2,6 +2,7 @@
 #include "cluster_snapshot.hpp"
 #include "commands.hpp"
 #include "output.hpp"
+#include "risks.hpp"
 
 #include <algorithm>
 #include <thread>
@@ -152,6 +153,7 @@ void split(const options& opts) {
   const auto* found = map.find(source);
   auto owns_keys = found == nullptr || found->routed || opts.boundary != any_key;
   auto request = owns_keys ? split_partition(source, opts.boundary, target) : split_unrouted(source, target);
+  confirm_risks(cluster, opts, {.kind = admin_action::split, .partition = source});
   auto result = change(cluster, opts, "split of " + name_of(source), request);
   report_change(opts, result,
                 "Split " + name_of(source) + ": a part of its keys is now in " + name_of(result.partition) + ".");
@@ -161,6 +163,7 @@ void merge(const options& opts) {
   session cluster{opts.connection};
   partition_id survivor{*opts.partition};
   partition_id source{opts.other};
+  confirm_risks(cluster, opts, {.kind = admin_action::merge, .partition = survivor, .source = source});
   auto result = change(cluster, opts, "merge of " + name_of(source), merge_partitions(survivor, source));
   report_change(opts, result, "Merged " + name_of(source) + " into " + name_of(survivor) + ".");
 }
@@ -181,7 +184,8 @@ void remove(const options& opts) {
       throw rejection(name_of(id) + " has a leader: remove it without --force");
     request = remove_lost(id, opts.allow_unowned_keys);
   }
-  confirm(opts, (opts.force ? "All that is left of " + name_of(id) + " will be deleted, even if its disks return."
+  confirm_risks(cluster, opts, {.kind = admin_action::remove_partition, .partition = id},
+                (opts.force ? "All that is left of " + name_of(id) + " will be deleted, even if its disks return."
                             : "This deletes " + name_of(id) + " and its data on all nodes.")
                   + " Continue?");
   auto result = change(cluster, opts, "removal of " + name_of(id), request);
@@ -230,6 +234,7 @@ void cancel(const options& opts) {
   session cluster{opts.connection};
   operation_id id{opts.operation};
   auto what = "cancellation of operation " + to_string(id);
+  confirm_risks(cluster, opts, {.kind = admin_action::cancel, .operation = id});
   auto response = cluster.ask(cluster.any_node(), cancel_operation(id), opts.timeout + rpc_timeout);
   if (!response)
     check(what, response.error());
@@ -246,6 +251,7 @@ void set_replication(const options& opts) {
   partition_id id{opts.partition.value_or(0)};
   auto what = "replication of " + (id ? name_of(id) : "all partitions");
   auto voters = cluster.members().roster.in_role(member_role::voter).size();
+  confirm_risks(cluster, opts, {.kind = admin_action::replication, .partition = id, .factor = opts.factor});
   auto accepted = change(cluster, opts, what, set_replication_factor(opts.factor, id));
   after_acceptance(what, [&] {
     progress status_line;

@@ -1,4 +1,5 @@
 // Admin routes: leadership, partition and membership changes.
+#include "kommander/administration.hpp"
 #include "net/http/api/routes.hpp"
 
 namespace kommander::net {
@@ -102,30 +103,12 @@ api_response transfer(const http_services& services, const api_request& request)
   return done_response();
 }
 
-/// Transfers all of a member's leaderships once. Unlike maintenance, this does not keep it from leading again.
 api_response drain(const http_services& services, const api_request& request) {
-  auto roster = services.node.ask(get_membership{}).roster;
-  auto deadline = std::chrono::steady_clock::now() + request.body.timeout(60s);
-  auto led = services.node.ask(get_status{.node = member_names{roster}.find(request.path.at(0))}).partitions;
-  std::erase_if(led, [](const partition_status& partition) { return partition.role != raft_role::leader; });
-  std::map<raft_id, std::size_t> attempts; // spreads the leaders
-  for (auto& partition : led) {
-    std::erase_if(partition.peers, [&](const peer_status& peer) { return roster.is_read_only(peer.peer); });
-    std::ranges::sort(partition.peers, {}, [&](const peer_status& peer) {
-      return std::pair{!peer.recently_active, attempts[peer.peer]};
-    });
-    failure_or<operation_result> moved =
-      failure{status::insufficient_voters, "partition " + to_string(partition.partition) + " has no other voter"};
-    for (auto peer = partition.peers.begin(); !moved && peer != partition.peers.end(); ++peer) {
-      if (std::chrono::steady_clock::now() > deadline)
-        throw problem_of({status::proposal_timeout, "the member still leads partitions; retry the request"});
-      moved = call(services.node.handle(), transfer_leadership{partition.partition, peer->peer}, node_call_timeout);
-      attempts[peer->peer] += moved ? 1 : led.size();
-    }
-    if (!moved)
-      throw problem_of(moved.error());
-  }
-  return {200, text_of({{"code", "success"}, {"transferred", led.size()}})};
+  auto member = member_names{services.node.ask(get_membership{}).roster}.find(request.path.at(0));
+  auto transferred = drain_member(services.node.handle(), member, request.body.timeout(60s));
+  if (!transferred)
+    throw problem_of(transferred.error());
+  return {200, text_of({{"code", "success"}, {"transferred", *transferred}})};
 }
 
 api_response step_down_leader(const http_services& services, const api_request& request) {

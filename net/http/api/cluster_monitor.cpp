@@ -5,9 +5,9 @@
 #include <cmath>
 #include <set>
 
+#include "actors/common/member_text.hpp"
 #include "actors/common/times.hpp"
 #include "net/http/api/json_object.hpp"
-#include "net/http/api/risks.hpp"
 
 namespace kommander::net {
 

@@ -3,9 +3,9 @@
 #include <sstream>
 
 #include "actors/common/strings.hpp"
+#include "kommander/administration.hpp"
 #include "kommander/types.hpp"
 #include "net/http/api/json_object.hpp"
-#include "net/http/api/risks.hpp"
 #include "net/http/api/routes.hpp"
 
 namespace kommander::net {
@@ -15,7 +15,7 @@ static void describe(json_object& out, const caller& x) {
 }
 
 static void describe(json_object& out, const action_risk& x) {
-  KOMMANDER_JSON(out, "Risk", named("verdict", name_of(x.verdict)), x.effect, x.risks,
+  KOMMANDER_JSON(out, "Risk", named("verdict", to_string(x.verdict)), x.effect, x.risks,
                  named("confirm", only_if(x.verdict == risk_verdict::dangerous, x.subject)));
 }
 
@@ -202,8 +202,31 @@ api_response show_audit(const http_services& services, const api_request&) {
   return json_response(collect_audit_lines(services.node));
 }
 
+/// An action's name and its space-separated parameters. A trailing '?' marks an optional one.
+struct action_spec {
+  std::string_view name;
+  std::string_view parameters;
+};
+
+/// In the order of `admin_action`.
+constexpr action_spec action_specs[] = {
+  {"stop", "member"},
+  {"drain", "member"},
+  {"maintenance", "member"},
+  {"end_maintenance", "member"},
+  {"remove_member", "member"},
+  {"transfer", "partition member?"},
+  {"split", "partition"},
+  {"merge", "partition source"},
+  {"remove_partition", "partition"},
+  {"reseed", "partition"},
+  {"replication", "factor partition?"},
+  {"cancel", "operation"},
+};
+static_assert(std::size(action_specs) == static_cast<std::size_t>(admin_action::cancel) + 1);
+
 /// Missing and unused parameters are errors, because the response would assess a different action than intended.
-action_kind parse_action(const api_request& request) {
+admin_action parse_action(const api_request& request) {
   auto name = request.query.contains("action") ? request.query.at("action") : "";
   const auto* spec = std::ranges::find(action_specs, name, &action_spec::name);
   if (spec == std::end(action_specs))
@@ -215,7 +238,7 @@ action_kind parse_action(const api_request& request) {
   for (std::string each : {"member", "partition", "source", "factor", "operation"})
     if (request.query.contains(each) != has(each) && !has(each + "?"))
       throw bad_input("the action " + name + (has(each) ? " needs the parameter " : " has no parameter ") + each);
-  return static_cast<action_kind>(spec - std::begin(action_specs));
+  return static_cast<admin_action>(spec - std::begin(action_specs));
 }
 
 api_response show_risk(const http_services& services, const api_request& request) {
@@ -228,7 +251,11 @@ api_response show_risk(const http_services& services, const api_request& request
   if (request.query.contains("member"))
     action.member = fetch_member_names(services).find(request.query.at("member"));
   auto diagnosed = services.node.ask(diagnosis_request_for(action), 2 * node_call_timeout);
-  return json_response(json_of(assess_risk(action, diagnosed, services.node.ask(get_partition_map{}))));
+  auto risk = assess_risk(action, diagnosed, services.node.ask(get_partition_map{}));
+  auto removes_this_node = action.kind == admin_action::remove_member && action.member == diagnosed.node;
+  if (removes_this_node && risk.verdict != risk_verdict::impossible)
+    risk.risks.push_back(risk.subject + " serves this console. Continue at another node afterwards.");
+  return json_response(json_of(risk));
 }
 
 constexpr builtin_route status_route(std::string_view path, decltype(builtin_route::handler) handler,

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cmath>
 
-#include "net/http/api/risks.hpp"
+#include "actors/common/member_text.hpp"
 
 namespace kommander::net {
 

@@ -140,7 +140,11 @@ CAF_TEST(partitions are created and split and merged and removed) {
     CAF_CHECK(contains(output_of(servers, {"partition", "remove", made}, wrong_usage), "--yes"));
     CAF_CHECK(contains(output_of(servers, {"partition", "remove", made, "--yes"}), "Removed partition 3."));
     CAF_CHECK(contains(output_of(servers, {"partition", "remove", "1", "--yes"}, rejected), "owns key hashes"));
-    CAF_CHECK(contains(output_of(servers, {"partition", "replication", "1", "1"}), "in force"));
+    CAF_CHECK(contains(output_of(servers, {"partition", "replication", "1"}, wrong_usage), "the loss of one disk"));
+    CAF_CHECK(
+      contains(output_of(servers, {"partition", "remove", "1", "--allow-unowned-keys"}, wrong_usage), "% of all keys"));
+    CAF_CHECK(contains(output_of(servers, {"partition", "replication", "5", "1"}), "Warning: The cluster has only 3"));
+    CAF_CHECK(contains(output_of(servers, {"partition", "replication", "1", "1", "--yes"}), "in force"));
     auto replicas = json_at(output_of(servers, {"partition", "list", "1", "--json"}), "$.partitions[0].voters[1]");
     CAF_CHECK_EQUAL(replicas, "");
     output_of(servers, {"partition", "cancel", "999999"}, rejected);
@@ -190,6 +194,9 @@ CAF_TEST(a node in maintenance leads nothing until its end and preferences are l
 CAF_TEST(dead members are removed and running ones leave) {
   with_known_cluster(long_timeout_options(1), [](cluster& servers, client& user) {
     CAF_CHECK(contains(output_of(servers, {"member", "remove", "n2"}, wrong_usage), "--yes"));
+    CAF_CHECK(eventually([&] {
+      return run_ctl(servers, {0}, {"member", "remove", "n2"}).says("two voters would remain");
+    }));
     servers.kill(1);
     CAF_CHECK(contains(output_of(servers, {"member", "remove", "n2", "--yes"}), "n2 is no longer a member."));
     CAF_CHECK(user.await_voters(0, {0, 2}));

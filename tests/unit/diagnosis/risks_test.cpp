@@ -1,13 +1,13 @@
-// What the console says before each action.
-#include "net/http/api/risks.hpp"
+// What the console and kommanderctl say before each action.
+#include "kommander/administration.hpp"
 #include "tests/unit/diagnosis/facts.hpp"
 
 #define CAF_SUITE diagnosis_risks
 #include <caf/test/unit_test.hpp>
 
 using namespace diagnosis_test;
-using net::planned_action;
-using kind = net::action_kind;
+using kommander::planned_action;
+using kind = kommander::admin_action;
 
 namespace {
 
@@ -17,12 +17,13 @@ constexpr partition_id p1{1}, p2{2};
 /// Returns nothing if the action has the verdict and one risk has the words. Otherwise returns the response.
 std::string differs(const healthy& x, const planned_action& action, std::string_view verdict,
                     std::string_view words = {}) {
-  auto found = net::assess_risk(action, diagnose(x, net::diagnosis_request_for(action)), x.map);
+  auto found = kommander::assess_risk(action, diagnose(x, kommander::diagnosis_request_for(action)), x.map);
   std::string text;
   for (const auto& risk : found.risks)
     text += " " + risk;
-  auto fits = net::name_of(found.verdict) == verdict && (words.empty() ? text.empty() : text.find(words) != text.npos);
-  return fits ? "" : std::string{net::name_of(found.verdict)} + ":" + text;
+  auto fits =
+    kommander::to_string(found.verdict) == verdict && (words.empty() ? text.empty() : text.find(words) != text.npos);
+  return fits ? "" : std::string{kommander::to_string(found.verdict)} + ":" + text;
 }
 
 /// Partitions 1 and 2 own a half of the keys each.
@@ -138,7 +139,7 @@ CAF_TEST(without a majority no change is possible) {
   for (auto known : {true, false}) {
     if (!known)
       x.map = {};
-    for (std::size_t i = 2; i < std::size(net::action_specs); ++i)
-      CAF_CHECK_EQUAL(differs(x, {static_cast<net::action_kind>(i), n2, p1, p2, 3}, "impossible", "."), "");
+    for (std::size_t i = 2; i < std::size(kommander::action_specs); ++i)
+      CAF_CHECK_EQUAL(differs(x, {static_cast<kommander::admin_action>(i), n2, p1, p2, 3}, "impossible", "."), "");
   }
 }

@@ -1,15 +1,22 @@
-#include "net/http/api/risks.hpp"
+#include "kommander/administration.hpp"
 
 #include <algorithm>
 
 #include <spdlog/fmt/fmt.h>
 
-namespace kommander::net {
+#include "actors/common/member_text.hpp"
+
+namespace kommander {
 
 namespace {
 
 bool is_among(const std::vector<raft_id>& all, raft_id node) {
   return std::ranges::find(all, node) != all.end();
+}
+
+/// Returns `partitions_text`, capitalized.
+std::string partitions_subject(const std::vector<partition_id>& ids) {
+  return "P" + partitions_text(ids).substr(1);
 }
 
 class risk_assessor {
@@ -24,21 +31,21 @@ public:
     const auto* member = map_.roster.find(action_.member);
     if (diagnosis_.partitions.empty())
       return {impossible, {}, {"This node does not know its cluster yet."}, {}};
-    if (action_.kind <= action_kind::remove_member && member == nullptr)
+    if (action_.kind <= admin_action::remove_member && member == nullptr)
       return {impossible, {}, {member_name_ + " is not a member."}, {}};
     switch (action_.kind) {
-      case action_kind::stop: stop(); break;
-      case action_kind::drain: drain(); break;
-      case action_kind::maintenance: begin_maintenance(*member); break;
-      case action_kind::end_maintenance: end_maintenance(*member); break;
-      case action_kind::remove_member: remove_member(*member); break;
-      case action_kind::transfer: transfer(); break;
-      case action_kind::split: split(); break;
-      case action_kind::merge: merge(); break;
-      case action_kind::remove_partition: remove_partition(); break;
-      case action_kind::reseed: reseed(); break;
-      case action_kind::replication: replicate(); break;
-      case action_kind::cancel: cancel(); break;
+      case admin_action::stop: stop(); break;
+      case admin_action::drain: drain(); break;
+      case admin_action::maintenance: begin_maintenance(*member); break;
+      case admin_action::end_maintenance: end_maintenance(*member); break;
+      case admin_action::remove_member: remove_member(*member); break;
+      case admin_action::transfer: transfer(); break;
+      case admin_action::split: split(); break;
+      case admin_action::merge: merge(); break;
+      case admin_action::remove_partition: remove_partition(); break;
+      case admin_action::reseed: reseed(); break;
+      case admin_action::replication: replicate(); break;
+      case admin_action::cancel: cancel(); break;
     }
     return std::move(result_);
   }
@@ -161,8 +168,6 @@ private:
                              remaining == 1 ? "one voter" : "two voters"));
     else if (member.role == member_role::voter && remaining < map_.replication_factor)
       add(risky, fmt::format("Only {} voters would remain, fewer than the replication factor.", remaining));
-    if (member.id == diagnosis_.node)
-      add(risky, member_name_ + " serves this console. Continue at another node afterwards.");
   }
 
   // -- partitions -------------------------------------------------------------------------------------------------------
@@ -278,18 +283,19 @@ private:
   }
 
   void reseed() {
-    auto self_name = member_text(map_.roster, diagnosis_.node);
+    auto replica = action_.member ? action_.member : diagnosis_.node;
+    auto name = member_text(map_.roster, replica);
     result_.effect =
-      self_name + " replaces its state of partition " + to_string(action_.partition) + " by that of another replica.";
+      name + " replaces its state of partition " + to_string(action_.partition) + " by that of another replica.";
     const auto* partition = require_leader(action_.partition);
     if (partition == nullptr)
       return;
     const auto* info = map_.find(action_.partition);
-    if (info != nullptr && !info->placement.hosts(diagnosis_.node))
-      reject(self_name + " has no replica of the partition.");
-    if (partition->leader == diagnosis_.node && !has_successor(*partition, diagnosis_.node))
+    if (info != nullptr && !info->placement.hosts(replica))
+      reject(name + " has no replica of the partition.");
+    if (partition->leader == replica && !has_successor(*partition, replica))
       reject("No other voter can lead the partition and send its state.");
-    add(risky, "The present state on " + self_name + " is lost. Find the right replica first: kommanderctl check");
+    add(risky, "The present state on " + name + " is lost. Find the right replica first: kommanderctl check");
   }
 
   void replicate() {
@@ -345,16 +351,16 @@ private:
 
 } // namespace
 
-std::string_view name_of(risk_verdict x) noexcept {
+std::string_view to_string(risk_verdict x) noexcept {
   constexpr std::string_view names[] = {"safe", "risky", "dangerous", "impossible"};
   return names[static_cast<std::size_t>(x)];
 }
 
 get_diagnosis diagnosis_request_for(const planned_action& action) {
   get_diagnosis result;
-  if (action.kind <= action_kind::remove_member && action.kind != action_kind::end_maintenance)
+  if (action.kind <= admin_action::remove_member && action.kind != admin_action::end_maintenance)
     result.without = {action.member};
-  result.departs = action.kind == action_kind::remove_member;
+  result.departs = action.kind == admin_action::remove_member;
   return result;
 }
 
@@ -362,13 +368,4 @@ action_risk assess_risk(const planned_action& action, const diagnosis& diagnosed
   return risk_assessor{action, diagnosed, map}.assess();
 }
 
-std::string member_text(const cluster_roster& roster, raft_id id) {
-  const auto* member = roster.find(id);
-  return member != nullptr && !member->name.empty() ? member->name : "node " + to_string(id);
-}
-
-std::string partitions_subject(const std::vector<partition_id>& ids) {
-  return "P" + partitions_text(ids).substr(1);
-}
-
-} // namespace kommander::net
+} // namespace kommander

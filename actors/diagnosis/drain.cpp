@@ -1,0 +1,96 @@
+// Moves all leaderships away from a member, for kommanderctl and the HTTP port alike.
+#include <algorithm>
+#include <map>
+#include <thread>
+
+#include <spdlog/fmt/fmt.h>
+
+#include "actors/common/member_text.hpp"
+#include "kommander/administration.hpp"
+#include "kommander/call.hpp"
+
+namespace kommander {
+
+namespace {
+
+/// A transfer can take up to the election timeout, which may be long.
+constexpr std::chrono::seconds drain_call_timeout{30};
+
+constexpr std::chrono::milliseconds drain_retry_delay{200};
+
+/// What a drain has asked of one target so far.
+struct transfer_tally {
+  std::size_t failed = 0;
+  std::size_t succeeded = 0;
+};
+
+/// Prefers the peer that has failed least, then a responsive one, and spreads the leaders. Returns 0 if no peer may lead.
+raft_id choose_successor(const partition_status& partition, const cluster_roster& roster,
+                         std::map<raft_id, transfer_tally>& tallies) {
+  auto peers = partition.peers;
+  std::erase_if(peers, [&](const peer_status& peer) {
+    const auto* member = roster.find(peer.peer);
+    return member == nullptr || member->read_only || member->maintenance;
+  });
+  auto best = std::ranges::min_element(peers, {}, [&](const peer_status& peer) {
+    const auto& tally = tallies[peer.peer];
+    return std::tuple{tally.failed, !peer.recently_active, tally.succeeded};
+  });
+  return best != peers.end() ? best->peer : raft_id{};
+}
+
+} // namespace
+
+failure_or<std::size_t> drain_member(const raft_actor& node, raft_id member, std::chrono::milliseconds timeout,
+                                     const std::function<void(std::size_t)>& on_progress) {
+  using std::chrono::steady_clock;
+  std::map<raft_id, transfer_tally> tallies;
+  std::size_t transferred = 0;
+  std::size_t fewest_led = SIZE_MAX;
+  steady_clock::time_point deadline;
+  std::string cause = "it keeps getting new leaderships";
+  for (;; std::this_thread::sleep_for(drain_retry_delay)) {
+    auto members = call(node, get_membership{}, drain_call_timeout);
+    if (!members)
+      return members.error();
+    auto report = call(node, get_status{.node = member}, drain_call_timeout);
+    if (!report)
+      return report.error();
+    auto led = report->partitions;
+    std::erase_if(led, [](const partition_status& partition) { return partition.role != raft_role::leader; });
+    if (led.empty())
+      return transferred;
+    auto remaining = led.size();
+    for (const auto& partition : led) {
+      if (remaining < fewest_led) {
+        fewest_led = remaining;
+        deadline = steady_clock::now() + timeout;
+      }
+      if (steady_clock::now() > deadline)
+        return failure{status::proposal_timeout,
+                       fmt::format("{} still leads {} of the partitions: {}. Follow the findings, and drain it again",
+                                   member_text(members->roster, member), remaining, cause)};
+      auto target = choose_successor(partition, members->roster, tallies);
+      if (!target)
+        return failure{status::insufficient_voters,
+                       fmt::format("partition {} has no other voter outside maintenance: add a replica, or end the "
+                                   "maintenance of one",
+                                   partition.partition.value())};
+      if (on_progress)
+        on_progress(transferred);
+      auto moved = call(node, transfer_leadership{partition.partition, target}, drain_call_timeout);
+      if (moved) {
+        ++tallies[target].succeeded;
+        ++transferred;
+        --remaining;
+      } else if (moved.error().code == status::unauthorized) {
+        return moved.error();
+      } else {
+        ++tallies[target].failed;
+        cause = fmt::format("partition {}: {}", partition.partition.value(), moved.error().message);
+      }
+    }
+  }
+}
+
+} // namespace kommander
