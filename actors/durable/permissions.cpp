@@ -27,6 +27,17 @@ failure scope_error(const caller& sender, const std::string& what) {
                                   + ": give it a matching actor=TYPE/PREFIX*, or use another credential"};
 }
 
+failure inspection_error(const caller& sender) {
+  return permission_error(sender, "reading the names, states and problems of actors",
+                          "the grant inspect: add that word to its line in the credentials file");
+}
+
+std::optional<failure> check_actor_access(const caller& sender, const durable_id& actor) {
+  if (sender.may_use_actor(actor.type, actor.name))
+    return std::nullopt;
+  return scope_error(sender, describe_actor(actor));
+}
+
 /// Returns the `encode_id` prefix shared by all actors that match a pattern.
 std::string id_prefix_of(std::string pattern) {
   if (auto slash = pattern.find('/'); slash != pattern.npos)
@@ -83,15 +94,9 @@ failure_or<bytes> confine_task(const caller& sender, const bytes& payload,
   // Only a permitted read yields a token, and a poll names no actors but those of such reads.
   if (const auto* poll = std::get_if<change_poll>(&*task); poll != nullptr && poll->cancelled.size() <= poll_actors_max)
     return payload;
-  if (std::holds_alternative<repair_actor>(*task))
+  if (std::holds_alternative<repair_actor>(*task) || std::holds_alternative<resolve_request>(*task))
     return permission_error(sender, "a repair", "administer: use another credential");
-  const auto* resolution = std::get_if<resolve_request>(&*task);
-  if (resolution == nullptr || resolution->row.size() > row_name_bytes_max
-      || !parse_problem_id("the id", problem_id_of(resolution->row, resolution->fingerprint)))
-    return raw_access_error(sender);
-  if (auto denied = check_problem_access(sender, *parse_name(resolution->row)))
-    return *denied;
-  return payload;
+  return raw_access_error(sender);
 }
 
 /// Receipt checks are denied, because they would expose any actor's outbox.
@@ -103,9 +108,9 @@ failure_or<bytes> confine_query(const caller& sender, const bytes& payload) {
     return raw_access_error(sender);
   std::optional<failure> denied;
   if (const auto* lookup = std::get_if<actor_query>(&*decoded))
-    denied = check_actor_access(sender, lookup->actor);
+    denied = check_inspection_access(sender, lookup->actor);
   else if (const auto* details = std::get_if<show_actor>(&*decoded))
-    denied = check_actor_access(sender, details->actor);
+    denied = check_inspection_access(sender, details->actor);
   else if (auto* listing = std::get_if<list_query>(&*decoded))
     denied = narrow_listing(sender, *listing);
   else if (!std::holds_alternative<count_query>(*decoded) && !std::holds_alternative<types_query>(*decoded))
@@ -117,10 +122,10 @@ failure_or<bytes> confine_query(const caller& sender, const bytes& payload) {
 
 } // namespace
 
-std::optional<failure> check_actor_access(const caller& sender, const durable_id& actor) {
-  if (sender.may_use_actor(actor.type, actor.name))
-    return std::nullopt;
-  return scope_error(sender, describe_actor(actor));
+std::optional<failure> check_inspection_access(const caller& sender, const durable_id& actor) {
+  if (!sender.may_inspect())
+    return inspection_error(sender);
+  return check_actor_access(sender, actor);
 }
 
 std::optional<failure> check_message_access(const caller& sender, const detail::http_offer& offer,
@@ -132,15 +137,9 @@ std::optional<failure> check_message_access(const caller& sender, const detail::
   return check_actor_access(sender, {offer.type, name});
 }
 
-std::optional<failure> check_problem_access(const caller& sender, const row_name& problem) {
-  if (problem.kind == row_kind::suspension && sender.permission < access_level::administer)
-    return permission_error(sender, "resuming an actor", "administer: use another credential");
-  if (sender.permission < access_level::write)
-    return permission_error(sender, "retrying or deleting a problem", "write: use another credential");
-  return check_actor_access(sender, problem.actor);
-}
-
 std::optional<failure> narrow_listing(const caller& sender, list_query& listing) {
+  if (!sender.may_inspect())
+    return inspection_error(sender);
   if (listing.prefixes.size() > listing_prefixes_max || std::ranges::count(listing.prefixes, std::string{}) > 0)
     return raw_access_error(sender);
   if (!sender.is_limited())

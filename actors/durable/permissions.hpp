@@ -5,17 +5,14 @@
 
 namespace kommander::durable {
 
-/// Returns `unauthorized` if the actor is outside the limits of `sender`.
-std::optional<failure> check_actor_access(const caller& sender, const durable_id& actor);
+/// Returns `unauthorized` if `sender` must not inspect this actor.
+std::optional<failure> check_inspection_access(const caller& sender, const durable_id& actor);
 
 /// Returns `unauthorized` if `sender` must not send this offered message to the actor with this name.
 std::optional<failure> check_message_access(const caller& sender, const detail::http_offer& offer,
                                             const std::string& name, bool has_key);
 
-/// Returns `unauthorized` if `sender` must not retry or delete the problem in this row.
-std::optional<failure> check_problem_access(const caller& sender, const row_name& problem);
-
-/// Narrows a listing to the actors that `sender` may use. Returns `unauthorized` if none remain.
+/// Narrows a listing to the actors that `sender` may inspect. Returns `unauthorized` if none remain.
 std::optional<failure> narrow_listing(const caller& sender, list_query& listing);
 
 /// Returns the value for `raft_parts::confine`. It admits offered messages and inspector requests.

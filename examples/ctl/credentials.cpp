@@ -24,7 +24,11 @@ credential_row& new_credential(cluster_directory& directory, const directory_opt
   if ((!args.prefixes.empty() || !args.actors.empty()) && args.permission != "read" && args.permission != "write")
     throw wrong_usage(std::string{args.prefixes.empty() ? "--actor" : "--prefix"}
                       + " limits only the permissions read and write, but the permission is " + args.permission);
+  if (args.inspects && args.permission == "monitor")
+    throw wrong_usage("--inspect needs at least the permission read, but the permission is monitor");
   auto& row = directory.add(args.name, args.permission);
+  if (args.inspects)
+    row.words.emplace_back("inspect");
   for (const auto& prefix : args.prefixes) {
     if (!prefix.ends_with('/') || std::ranges::any_of(prefix, [](unsigned char c) { return c <= ' '; }))
       throw wrong_usage("--prefix is \"" + prefix + "\", but must end with '/', and have no spaces");
@@ -37,7 +41,7 @@ credential_row& new_credential(cluster_directory& directory, const directory_opt
 }
 
 credential_row& renewed_credential(cluster_directory& directory, const directory_options& args) {
-  if (!args.permission.empty() || !args.prefixes.empty() || !args.actors.empty())
+  if (!args.permission.empty() || !args.prefixes.empty() || !args.actors.empty() || args.inspects)
     throw wrong_usage("--renew keeps the permission and the limits: change them in "
                       + directory.path_of("credentials"));
   validate_name("the name of the credential", args.name, "-_.@", 64);
@@ -83,17 +87,20 @@ void list_credentials(const options& opts) {
              {"EXPIRES", "certificate_expiry"},
              {"TOKENS", "tokens", true},
              {"PREFIXES", "prefixes"},
-             {"ACTORS", "actors"}}};
+             {"ACTORS", "actors"},
+             {"INSPECT", "may_inspect"}}};
   for (const auto& row : directory.rows) {
     if (row.words.empty())
       continue;
     auto expiry = certificate_expiry(directory.path_of(directory.directory_of(row.words[0]) + "/client.pem"));
     auto expires_soon = expiry && *expiry - std::time(nullptr) < std::time_t{certificate_validity_days} * 24 * 3600 / 5;
+    auto may_inspect =
+      row.words[1] == "administer" || std::count(row.words.begin() + 2, row.words.end(), "inspect") > 0;
     all.rows.push_back({row.words[0], row.words[1],
                         row.accepts_certificate() || !row.values_of("certificate-sha256=").empty(),
                         value{expiry ? format_date(*expiry) : "", expires_soon ? tone::warning : tone::plain},
                         row.values_of(token_prefix).size(), value::strings(row.values_of("prefix=")),
-                        value::strings(row.values_of("actor="))});
+                        value::strings(row.values_of("actor=")), may_inspect});
   }
   print_result(opts, {{"credentials", all.json()}}, all);
 }

@@ -225,6 +225,7 @@ private:
                    "Allow only keys with this prefix, which ends with '/'. Repeatable");
     add_repeatable(add_command, "--actor", "PATTERN", args.actors,
                    "Allow only these durable actors: TYPE, TYPE/NAME or TYPE/PREFIX*. Repeatable");
+    add_command.add_flag("--inspect", args.inspects, "Also allow reading the states, histories and problems of actors");
     add_repeatable(add_command, "--proof", "KIND", args.proofs,
                    "certificate (default), token (enough for HTTP), or both with a comma")
       ->delimiter(',')
@@ -520,12 +521,14 @@ private:
       ->option_text("KIND");
     show_command.add_option("--section", args.section, "Print one section in full, such as timers or table:FIELD")
       ->option_text("NAME");
-    for (auto* command : {&list_command, &show_command, &problems})
+    for (auto* command : {&list_command, &show_command, &problems}) {
       add_count(*command);
+      command->footer("Unless it administers, the credential needs the grant inspect.");
+    }
     for (auto* command :
-         {&add(actor, "retry", "Retry messages, timers or effects now", retry_actor_problems, access_level::write),
+         {&add(actor, "retry", "Retry messages, timers or effects now", retry_actor_problems, access_level::administer),
           &add(actor, "delete", "Remove messages, timers or effects permanently", delete_actor_problems,
-               access_level::write)})
+               access_level::administer)})
       command->add_option("ID", args.problems, "Ids, from: kommanderctl actor problems")->required()->check(not_empty_);
     declare_repairs(actor);
   }

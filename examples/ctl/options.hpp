@@ -57,6 +57,7 @@ struct directory_options {
   std::vector<std::string> proofs; ///< "certificate" and "token".
   std::vector<std::string> prefixes;
   std::vector<std::string> actors;
+  bool inspects = false; ///< True to add the grant `inspect`.
 };
 
 /// Options and arguments of all commands. A command uses those that it declares.

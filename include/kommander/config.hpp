@@ -28,7 +28,7 @@ enum class access_level : std::uint8_t {
   monitor,    ///< Status, metrics, findings and events.
   read,       ///< Queries and log entries.
   write,      ///< Proposals, decisions on the caller's own tickets, and worker requests.
-  administer, ///< Leader, partition and membership changes, settings, backups and the audit log.
+  administer, ///< Leader, partition and membership changes, repairs, settings, backups and the audit log.
 };
 
 /// Returns the level's name as spelled in the credentials file.
@@ -216,6 +216,12 @@ struct caller {
   std::vector<std::string> prefixes = {};       ///< If set, the allowed key prefixes. Each ends with '/'.
   /// If set, patterns for the allowed durable actors: `TYPE`, `TYPE/NAME` or `TYPE/PREFIX*`.
   std::vector<std::string> actors = {};
+  bool inspects = false; ///< Whether the credential has the grant `inspect`.
+
+  /// True if the caller may read the names, states, histories and problems of durable actors, bypassing their handlers.
+  [[nodiscard]] bool may_inspect() const noexcept {
+    return inspects || permission == access_level::administer;
+  }
 
   /// True if the credential has `prefixes` or `actors`. It may then use only the keys and actors that they name.
   [[nodiscard]] bool is_limited() const noexcept {

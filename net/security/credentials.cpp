@@ -55,11 +55,14 @@ std::string parse_credential_attribute(std::string_view word, credential& to) {
     to.prefixes.emplace_back(value);
   else if (key == "actor")
     to.actors.emplace_back(value);
+  else if (word == "inspect")
+    to.inspects = true;
   else if (word == "certificate")
     to.matches_common_name = true;
   else
     return "the word that begins with \"" + escaped(key.substr(0, 6))
-           + "\" is unknown: use certificate, certificate-sha256=HEX, token-sha256=HEX, prefix=PREFIX/ or actor=TYPE";
+           + "\" is unknown: use certificate, certificate-sha256=HEX, token-sha256=HEX, prefix=PREFIX/, actor=TYPE or "
+             "inspect";
   return {};
 }
 
@@ -76,6 +79,8 @@ std::string validate_credential(const credential& x) {
     return std::string{x.prefixes.empty() ? "an actor pattern" : "a prefix"}
            + " limits only the permissions read and write, but the permission is "
            + std::string{to_string(x.permission)};
+  if (x.inspects && x.permission < access_level::read)
+    return "inspect needs at least the permission read, but the permission is " + std::string{to_string(x.permission)};
   auto valid = check_actor_patterns(x.actors);
   return valid ? std::string{} : valid.error().message;
 }
@@ -117,6 +122,8 @@ std::string credentials_digest_of(const std::map<std::string, credential, std::l
     // Nodes of different releases compare this digest, so its input must not change.
     for (const auto& pattern : std::set<std::string>{x.actors.begin(), x.actors.end()})
       text += " actor=" + pattern + '\n';
+    if (x.inspects)
+      text += " inspect\n";
   }
   return token_hash(text).substr(0, 16);
 }
@@ -278,7 +285,7 @@ auth_result access_control::identify(const presented_credentials& proof, clock::
     return {{"*anonymous", proof.address, access_level::administer}, {}};
   auto table = current_table(now);
   auto as = [&](const credential& x) {
-    return auth_result{{x.name, proof.address, x.permission, x.prefixes, x.actors}, {}};
+    return auth_result{{x.name, proof.address, x.permission, x.prefixes, x.actors, x.inspects}, {}};
   };
   if (!proof.token.empty()) {
     if (!table)
@@ -326,6 +333,8 @@ std::string missing_permission(const caller& sender, access_level needed, bool c
 }
 
 bool keeps_permissions(const caller& before, const caller& now) {
+  if (before.may_inspect() && !now.may_inspect())
+    return false;
   return before.permission == access_level::none
          || (now.permission >= before.permission && now.prefixes == before.prefixes && now.actors == before.actors);
 }

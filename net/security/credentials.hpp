@@ -25,6 +25,7 @@ struct credential {
   std::vector<std::string> certificates = {}; ///< SHA-256 of each matching certificate, in lower-case hex.
   std::vector<std::string> prefixes = {};
   std::vector<std::string> actors = {}; ///< See `caller::actors`.
+  bool inspects = false;                ///< See `caller::may_inspect`.
 };
 
 /// An error names the line, the rule and the remedy.

@@ -553,10 +553,12 @@ public:
     http_request sample;
     sample.path.resize(2);
     auto operation = openapi_operation(id, summary, response_body(sample, response_of<message>{}), parameters);
+    if (permission == access_level::read)
+      operation["description"] = "Below `administer`, the credential also needs the grant `inspect`.";
     if (body != nullptr)
       operation["requestBody"]["content"]["application/json"]["schema"] = {{"type", "object"}, {"description", body}};
     auto& added = add(method, path, permission, operation, serve);
-    added.is_audited = permission >= access_level::write;
+    added.is_audited = permission == access_level::administer;
     if (body != nullptr)
       added.body_bytes_max = message_body_bytes_max;
   }
@@ -593,10 +595,10 @@ public:
     add_inspector_route("listActorProblems", "GET", "/v1/actor-problems", access_level::read,
                         "Lists dead letters, failing effects, waiting messages and timers, and suspended actors",
                         problems_request, parameters);
-    add_inspector_route("retryActorProblem", "POST", "/v1/actor-problems/{id}/retry", access_level::write,
+    add_inspector_route("retryActorProblem", "POST", "/v1/actor-problems/{id}/retry", access_level::administer,
                         "Starts a retry of a message, timer or effect",
                         [](const route_call& x) { return retry_problem{x.request.path[0]}; });
-    add_inspector_route("deleteActorProblem", "DELETE", "/v1/actor-problems/{id}", access_level::write,
+    add_inspector_route("deleteActorProblem", "DELETE", "/v1/actor-problems/{id}", access_level::administer,
                         "Permanently deletes a message, timer or effect",
                         [](const route_call& x) { return delete_problem{x.request.path[0]}; });
   }

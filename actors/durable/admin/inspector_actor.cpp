@@ -172,7 +172,7 @@ private:
       return finish(*error);
     if (auto error = check_name("the name of an actor", message.actor.name))
       return finish(*error);
-    if (auto denied = check_actor_access(sender_, message.actor))
+    if (auto denied = check_inspection_access(sender_, message.actor))
       return finish(*denied);
     query_store<actor_details>(hash_of(message.actor), message, end, std::move(finish));
   }
@@ -230,8 +230,6 @@ private:
       return finish(resolution.error());
     resolution->discard = discard;
     auto problem = *parse_name(resolution->row);
-    if (auto denied = check_problem_access(sender_, problem))
-      return finish(*denied);
     ask_host(problem.actor, *resolution, end, [finish](failure_or<bytes> payload) {
       finish(payload ? failure_or<operation_result>{operation_result{status::success, {}}} : payload.error());
     });

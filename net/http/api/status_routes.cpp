@@ -11,7 +11,8 @@
 namespace kommander::net {
 
 static void describe(json_object& out, const caller& x) {
-  KOMMANDER_JSON(out, "Caller", x.name, x.permission, x.prefixes, x.actors, x.address);
+  KOMMANDER_JSON(out, "Caller", x.name, x.permission, x.prefixes, x.actors, named("may_inspect", x.may_inspect()),
+                 x.address);
 }
 
 static void describe(json_object& out, const action_risk& x) {

@@ -15,6 +15,7 @@ export const actorPatterns = () => state.me?.actors ?? [];
 export const limits = () => [...prefixes(), ...actorPatterns()];
 // A scoped credential can read only the kind of data that its limits name.
 export const mayRead = ownLimits => may('read') && (limits().length === 0 || ownLimits.length > 0);
+export const mayInspect = patterns => Boolean(state.me?.may_inspect) && mayRead(patterns);
 
 export const token = {
   get: () => sessionStorage.getItem('token'),

@@ -1,5 +1,5 @@
 // Shared components. A tone (good, notice, warning, critical, unknown) is a colour, always with a shape and a label.
-import {actorPatterns, mayRead, state} from './api.js';
+import {actorPatterns, mayInspect, state} from './api.js';
 import {address, setQuery, h, linkTo} from './dom.js';
 import * as format from './format.js';
 
@@ -134,10 +134,10 @@ export const nodeLink = name => (name ? h('a', {href: linkTo(['nodes', name])}, 
 export const partitionLink = (id, text = id) => h('a', {href: linkTo(['partitions', id])}, text);
 /** For a string of the application, which arrives as an object if it is not UTF-8. */
 export const textOf = value => (typeof value === 'string' ? value : `base64 ${value.base64}`);
-const mayReadType = type => mayRead(actorPatterns().filter(x => x.split('/')[0] === type));
-export const typeLink = type => (mayReadType(type) ? h('a', {href: linkTo(['actors', type])}, type) : type);
+const mayInspectType = type => mayInspect(actorPatterns().filter(x => x.split('/')[0] === type));
+export const typeLink = type => (mayInspectType(type) ? h('a', {href: linkTo(['actors', type])}, type) : type);
 export const actorLink = ({type, name}, text = `${type} ${textOf(name)}`) =>
-  typeof name === 'string' && mayReadType(type) ? h('a', {href: linkTo(['actors', type, name])}, text) : text;
+  typeof name === 'string' && mayInspectType(type) ? h('a', {href: linkTo(['actors', type, name])}, text) : text;
 export const consoleLink = (member, text) =>
   h('a', {href: `${location.protocol}//${member.http_address}/${location.hash}`}, text);
 export const since = ms => `since ${format.dateTime(ms)} (${format.duration(state.cluster.time_ms - ms)})`;

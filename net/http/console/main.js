@@ -1,7 +1,7 @@
 // Application shell: sign-in, navigation, and polling the node.
 import {dismissActions} from './actions.js';
 import {actorsView} from './actors.js';
-import {actorPatterns, fetchJson, dropUnwatched, limits, mayRead, prefixes, state, token} from './api.js';
+import {actorPatterns, fetchJson, dropUnwatched, limits, mayInspect, mayRead, prefixes, state, token} from './api.js';
 import {address, h, render} from './dom.js';
 import {eventsView} from './events.js';
 import * as format from './format.js';
@@ -21,7 +21,7 @@ const views = [
     path: 'actors',
     title: 'Actors',
     draw: actorsView,
-    isOffered: () => state.routes.has('/v1/actors') && mayRead(actorPatterns()),
+    isOffered: () => state.routes.has('/v1/actors') && mayInspect(actorPatterns()),
   },
 ];
 

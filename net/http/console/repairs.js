@@ -175,7 +175,7 @@ export function problemButtons(kind, {problem, message, content, peer, id}) {
       h('.tools', retry('Resume', 'Its handlers run again.', 'Waiting messages arrive within 10 s.', [crashRisk]))
     );
   return (
-    may('write') &&
+    may('administer') &&
     h(
       '.tools',
       retry(

@@ -53,8 +53,8 @@ constexpr auto writes = access_level::write;
 constexpr auto administers = access_level::administer;
 
 /// `keyed`: the request uses only keys in shop/, and the route takes credentials with prefixes. `leased`: the same with a lease
-/// of that key group, which does not exist for other prefixes.
-enum class trait { plain, audited, keyed, leased };
+/// of that key group, which does not exist for other prefixes. `inspecting`: it needs the grant `inspect`.
+enum class trait { plain, audited, keyed, leased, inspecting };
 
 struct route_row {
   std::string route; ///< Method and path, as in `/openapi.json`.
@@ -135,15 +135,15 @@ const route_rows store_rows{
 
 const route_rows durable_rows{
   {"GET /v1/actors", monitors},
-  {"GET /v1/actors/{type}", reads},
-  {"GET /v1/actors/{type}/{name}", reads},
-  {"GET /v1/actor-problems", reads},
+  {"GET /v1/actors/{type}", reads, trait::inspecting},
+  {"GET /v1/actors/{type}/{name}", reads, trait::inspecting},
+  {"GET /v1/actor-problems", reads, trait::inspecting},
   {"POST /v1/actors/tally/{name}/add", writes},
   {"POST /v1/actors/{type}/{name}/{message}", reads},
   {"GET /v1/actors/{type}/{name}/{message}/watch", reads},
   {"POST /v1/actors/tally/{name}/total", reads},
-  {"POST /v1/actor-problems/{id}/retry", writes, trait::audited},
-  {"DELETE /v1/actor-problems/{id}", writes, trait::audited},
+  {"POST /v1/actor-problems/{id}/retry", administers, trait::audited},
+  {"DELETE /v1/actor-problems/{id}", administers, trait::audited},
   {"POST /v1/actor-repairs/suspend/{type}", administers, trait::audited},
   {"POST /v1/actor-repairs/resume/{type}", administers, trait::audited},
   {"POST /v1/actor-repairs/suspend/{type}/{name}", administers, trait::audited},
@@ -160,6 +160,7 @@ struct caller_row {
   std::optional<access_level> permission; ///< Unset: the node does not know the caller.
   std::string prefix = {};
   std::string actor = {};
+  bool inspects = false;
 
   /// Returns the status of the rejection. 0: the request is allowed.
   [[nodiscard]] int rejection_at(const route_row& row) const {
@@ -168,6 +169,8 @@ struct caller_row {
     if (!permission)
       return 401;
     if (!actor.empty() && row.permission != monitors && row.route.find("/v1/actor") == std::string::npos)
+      return 403;
+    if (row.is == trait::inspecting && !inspects && permission != administers)
       return 403;
     if (row.is == trait::leased && *permission >= row.permission)
       return prefix == "carts/" ? 404 : 0;
@@ -196,7 +199,8 @@ struct permissions_fixture {
     {"shop-reader", {test::token_of("shop-reader")}, reads, "shop/"},
     {"carts", {test::token_of("carts")}, writes, "carts/"},
     {"shop", {test::token_of("shop")}, writes, "shop/"},
-    {"teller", {test::token_of("teller")}, writes, "", "tally/a*"},
+    {"teller", {test::token_of("teller")}, writes, "", "tally/a*", true},
+    {"support", {test::token_of("support")}, reads, "", "", true},
     {"writer", {test::token_of("writer")}, writes},
     {"admin", {{}, &admin}, administers},
   };
@@ -214,9 +218,10 @@ struct permissions_fixture {
     std::string lines = "admin administer certificate\nscraper monitor certificate\n";
     for (const auto& x : callers)
       if (x.permission && !x.shows.secret.empty())
-        lines += test::credential_line(x.name, std::string{to_string(*x.permission)}, x.shows.secret,
-                                       (x.prefix.empty() ? "" : "prefix=" + x.prefix)
-                                         + (x.actor.empty() ? "" : " actor=" + x.actor));
+        lines +=
+          test::credential_line(x.name, std::string{to_string(*x.permission)}, x.shows.secret,
+                                (x.prefix.empty() ? "" : "prefix=" + x.prefix)
+                                  + (x.actor.empty() ? "" : " actor=" + x.actor) + (x.inspects ? " inspect" : ""));
     settings.node_id = 7;
     settings.http_port = free_port();
     settings.data_dir = directory / "data";

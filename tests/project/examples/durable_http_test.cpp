@@ -44,10 +44,10 @@ httplib::Headers as(const std::string& name) {
   return {{"Authorization", "Bearer " + name + "-0123456789abcdef"}};
 }
 
-/// A caller without a token may write. `kommanderctl` has the administrator's token.
+/// A caller without a token may write and inspect. `kommanderctl` has the administrator's token.
 struct three_banks {
   three_banks() {
-    std::string lines = "* write\n";
+    std::string lines = "* write inspect\n";
     for (std::string permission : {"monitor", "read", "write", "administer"})
       lines += test::credential_line(permission + "-only", permission, permission + "-0123456789abcdef");
     lines += test::credential_line("shop", "write", "shop-0123456789abcdef", "prefix=ann/");
@@ -167,7 +167,7 @@ struct approvals : bank_node {
 
   std::string allow(const std::string& permission, const std::string& limits = {}) {
     return test::write_credentials(directory / "credentials",
-                                   "* write\n" + test::credential_line("app", permission, token, limits));
+                                   "* write inspect\n" + test::credential_line("app", permission, token, limits));
   }
 
   raw_http_client& open(const std::string& method, const std::string& path, const std::string& headers = {},
@@ -439,8 +439,7 @@ CAF_TEST(each route needs its permission and a credential with prefixes gets onl
   for (std::string name : {"monitor", "read", "write", "shop"}) {
     CAF_CHECK_EQUAL(request(2, "GET", "/v1/actors", {}, as(name)).status, 200);
     for (std::string path : {"actors/account", "actors/account/ann", "actor-problems"})
-      CAF_CHECK_EQUAL(request(2, "GET", "/v1/" + path, {}, as(name)).status,
-                      name == "read" || name == "write" ? 200 : 403);
+      CAF_CHECK_EQUAL(request(2, "GET", "/v1/" + path, {}, as(name)).status, 403);
     CAF_CHECK_EQUAL(request(2, "POST", "/v1/actors/account/ann/deposit", R"({"cents":1})", as(name)).status,
                     name == "write" ? 200 : 403);
     CAF_CHECK_EQUAL(request(2, "POST", "/v1/actors/account/ann/steal", "{}", as(name)).status,
@@ -449,28 +448,30 @@ CAF_TEST(each route needs its permission and a credential with prefixes gets onl
   CAF_CHECK(request(2, "GET", "/v1/actors/account/ann").content["state"]["balance"] == 2);
 }
 
-CAF_TEST(only a writer retries or deletes a dead letter and each id works once) {
+CAF_TEST(only an administrator retries or deletes a dead letter and each id works once) {
   auto ids = make_dead_letters(5);
   auto next = request(2, "GET", "/v1/actors/account/ann?limit=3").content["sections"][1]["next"].get<std::string>();
   CAF_CHECK(request(1, "GET", next).content["sections"][0]["items"][0]["problem"] == ids[3]);
   CAF_CHECK(ends(0, "--section dead_letters", "show account ann --count 3"));
   CAF_CHECK(ends(0, "problem:  " + ids[4], "show account ann --section dead_letters"));
   const std::string path = "/v1/actor-problems/";
-  CAF_CHECK(fails(request(2, "POST", path + ids[0] + "/retry", {}, as("read")), 403, "not_applied", "write"));
-  CAF_CHECK(fails(request(2, "DELETE", path + ids[0], {}, as("read")), 403, "not_applied", "write"));
-  CAF_CHECK(fails(request(0, "DELETE", path + "zz"), 400, "not_applied", "id"));
+  CAF_CHECK(fails(request(2, "POST", path + ids[0] + "/retry", {}, as("write")), 403, "not_applied", "administer"));
+  CAF_CHECK(fails(request(2, "DELETE", path + ids[0], {}, as("write")), 403, "not_applied", "administer"));
+  CAF_CHECK(fails(request(0, "DELETE", path + "zz", {}, as("administer")), 400, "not_applied", "id"));
   CAF_REQUIRE(send("bob/freeze", R"({"on":false})").status == 200);
-  CAF_CHECK_EQUAL(request(0, "DELETE", path + ids[0]).status, 200);
+  CAF_CHECK_EQUAL(request(0, "DELETE", path + ids[0], {}, as("administer")).status, 200);
   CAF_CHECK(ends(2, "--yes", "delete " + ids[1]));
   CAF_CHECK(ends(0, R"({"deleted":")" + ids[1], "delete --yes --json " + ids[1]));
-  CAF_CHECK_EQUAL(request(0, "POST", path + ids[2] + "/retry").status, 200);
-  CAF_CHECK_EQUAL(request(1, "POST", path + ids[2] + "/retry").status, 404);
+  CAF_CHECK_EQUAL(request(0, "POST", path + ids[2] + "/retry", {}, as("administer")).status, 200);
+  CAF_CHECK_EQUAL(request(1, "POST", path + ids[2] + "/retry", {}, as("administer")).status, 404);
   CAF_CHECK(ends(1, "Started a retry of " + ids[3], "retry " + ids[3] + " " + ids[0]));
   CAF_CHECK(has_audit_line("success", "DELETE " + path + ids[0]) && has_audit_line("success", ids[2] + "/retry"));
   test::middleman_config own_config;
   caf::actor_system own{own_config};
   const auto& entered = nodes[2].settings;
-  auto remote = connect_durable(own, {.nodes = {{.address = {entered.host, entered.client_port}}}}).value();
+  client_config as_admin{.nodes = {{.address = {entered.host, entered.client_port}}}};
+  as_admin.security.token = "administer-0123456789abcdef";
+  auto remote = connect_durable(own, as_admin).value();
   CAF_CHECK(call(remote.inspector(), delete_problem{ids[4]}).ok() && has_audit_line("request to delete", ids[4]));
   CAF_CHECK(!call(remote.inspector(), retry_problem{ids[4]}) && has_audit_line("request to retry", ids[4]));
   CAF_REQUIRE(test::eventually([&] { return request(0, "GET", "/v1/actors").content["types"][0]["outbox"] == 0; }));

@@ -533,8 +533,8 @@ CAF_TEST(a client process uses the protected port) {
 
 CAF_TEST(a handle without permission learns the reason without waiting for its timeout) {
   using test::token_of;
-  auto lines = test::credential_line("reader", "read", token_of("reader"))
-               + test::credential_line("shop", "write", token_of("shop"), "prefix=ann/");
+  auto lines = test::credential_line("reader", "read", token_of("reader"), "inspect")
+               + test::credential_line("shop", "write", token_of("shop"), "prefix=ann/ inspect");
   config.client_port = test::next_port();
   config.security.credentials_file = test::write_credentials(disk / "credentials", lines);
   auto bank = start(durable_options{}.offer<account, deposit, own_name>());

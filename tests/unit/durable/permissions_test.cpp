@@ -82,7 +82,8 @@ struct guarded_vaults {
     for (const auto* permission : {"read", "write", "administer"})
       lines += test::credential_line(permission, permission, test::token_of(permission));
     lines += test::credential_line("eu", "write", test::token_of("eu"),
-                                   "actor=vault/eu/* actor=vault/eu/a* actor=vault/ann actor=vau");
+                                   "actor=vault/eu/* actor=vault/eu/a* actor=vault/ann actor=vau inspect");
+    lines += test::credential_line("support", "read", test::token_of("support"), "inspect");
     config.node_name = "n1";
     config.host = test::own_address();
     config.port = test::next_port();
@@ -193,7 +194,7 @@ CAF_TEST(only an administrator repairs and the audit line has no content whateve
   for (const auto& target : {ann, durable_id{"vault", ""}}) {
     CAF_CHECK(is_denied(call(writer.inspector(), repair_actor{target}), "administer"));
     CAF_CHECK(call(admin.inspector(), repair_actor{target, repair_kind::suspend, "fraud"}).ok());
-    CAF_CHECK(call(writer.inspector(), show_actor{ann}).value().suspension.has_value());
+    CAF_CHECK(call(admin.inspector(), show_actor{ann}).value().suspension.has_value());
     CAF_CHECK(call(admin.inspector(), repair_actor{target, repair_kind::resume}).ok());
   }
   CAF_CHECK(has_admin_line("request to repair: suspend vault 'ann', reason: fraud"));
@@ -234,7 +235,7 @@ CAF_TEST(a forbidden message fails no request to another actor in its bundle) {
 }
 
 CAF_TEST(a limited credential reaches and lists only its actors and their problems) {
-  auto eu = client_of("eu"), reader = client_of("read");
+  auto eu = client_of("eu"), reader = client_of("support");
   for (const auto* name : {"eu/al", "eu/bo", "ann"})
     CAF_CHECK(call(eu.actor<vault>(name), add{}).ok() && call(eu.inspector(), show_actor{{"vault", name}}).ok());
   for (const auto* name : {"anna", "eu", "us/cy"}) {
@@ -260,9 +261,23 @@ CAF_TEST(a limited credential reaches and lists only its actors and their proble
   CAF_REQUIRE(test::eventually([&] { return (all = call(reader.inspector(), dead).value().problems).size() == 2; }));
   auto own = call(eu.inspector(), list_problems{}).value().problems;
   CAF_CHECK(!own.empty() && std::ranges::all_of(own, [](const auto& x) { return x.actor.name == "eu/al"; }));
-  CAF_CHECK(is_denied(call(eu.inspector(), delete_problem{all[1].id}), "us/cy"));
-  CAF_CHECK(is_denied(call(reader.inspector(), delete_problem{all[0].id}), "needs write"));
-  CAF_CHECK(call(eu.inspector(), delete_problem{all[0].id}).ok());
+  CAF_CHECK(is_denied(call(eu.inspector(), delete_problem{all[1].id}), "administer"));
+  CAF_CHECK(is_denied(call(reader.inspector(), delete_problem{all[0].id}), "administer"));
+  CAF_CHECK(is_denied(call(eu.inspector(), delete_problem{all[0].id}), "administer"));
+  CAF_CHECK(is_denied(call(eu.inspector(), retry_problem{all[0].id}), "administer"));
+  CAF_CHECK(call(client_of("administer").inspector(), delete_problem{all[0].id}).ok());
+}
+
+CAF_TEST(calling an actor does not allow inspecting it) {
+  for (const auto* name : {"read", "write"}) {
+    auto client = client_of(name);
+    CAF_CHECK(is_denied(call(client.inspector(), show_actor{ann}), "grant inspect"));
+    CAF_CHECK(is_denied(call(client.inspector(), list_actors{"vault"}), "grant inspect"));
+    CAF_CHECK(is_denied(call(client.inspector(), list_problems{}), "grant inspect"));
+  }
+  auto support = client_of("support");
+  CAF_CHECK(call(support.inspector(), show_actor{ann}).ok());
+  CAF_CHECK(is_denied(call(support.actor<vault>("ann"), add{}), "needs write"));
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()

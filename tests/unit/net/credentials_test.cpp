@@ -83,6 +83,7 @@ CAF_TEST(each mistake in the file names its line and its rule) {
     {"ada read certificate actor=/ann", "TYPE/PREFIX*"},
     {"ada read certificate actor=account/eu/", "TYPE/PREFIX*"},
     {"ada read certificate actor=account/*/ann", "TYPE/PREFIX*"},
+    {"ada monitor certificate inspect", "inspect needs at least the permission read"},
     {"* administer", "cannot administer"},
     {"* read certificate", "no token and no certificate"},
     {"bob write certificate", "an earlier line has the name bob"},

@@ -129,6 +129,7 @@ CAF_TEST(without admin permission only the log is accessible) {
                      {"permission", "write"},
                      {"prefixes", json::array()},
                      {"actors", json::array()},
+                     {"may_inspect", false},
                      {"address", "127.0.0.1"}}));
 }
 
