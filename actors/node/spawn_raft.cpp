@@ -520,6 +520,8 @@ failure_or<raft_actor> spawn_raft(caf::actor_system& system, const raft_config& 
   auto routes = parts.http_routes;
   auto confine = parts.confine;
   auto audit_worker = parts.audit_worker;
+  auto listed = std::ranges::find(parts.bootstrap.members, config.effective_node_id(), &node_info::id);
+  auto listed_host = listed != parts.bootstrap.members.end() ? listed->address.host : std::string{};
   auto prepared = prepare(system, config, std::move(parts), machines);
   if (!prepared && is_out_of_space(prepared.error()))
     return failure{status::disk_full, prepared.error().message + ". Free space on this disk, and start the node again"};
@@ -544,7 +546,7 @@ failure_or<raft_actor> spawn_raft(caf::actor_system& system, const raft_config& 
     return stop_after(started.error());
   // The node status includes the HTTP port, so open it before any client can connect.
   if (config.http_port != 0) {
-    auto opened = open_http_port(system, node, config, std::move(routes), confine.is_exclusive);
+    auto opened = open_http_port(system, node, config, std::move(routes), confine.is_exclusive, listed_host);
     if (!opened)
       return stop_after(opened.error());
     log->info("node {} serves its console, metrics and probes at port {}", config.effective_node_name(), opened->port);

@@ -35,8 +35,8 @@ std::string qualified_name(const std::string& host) {
   return name;
 }
 
-failure_or<net::access_rules> make_access_rules(const raft_config& config, bool encrypted,
-                                                std::shared_ptr<audit_trail> audit) {
+failure_or<net::access_rules> make_access_rules(const raft_config& config, const std::string& listed_host,
+                                                bool encrypted, std::shared_ptr<audit_trail> audit) {
   auto control = net::access_control::open(config.security, std::move(audit));
   if (!control)
     return control.error();
@@ -44,8 +44,8 @@ failure_or<net::access_rules> make_access_rules(const raft_config& config, bool 
   auto machine = raft_config{}.effective_node_name(); // the default node name is the host name
   auto listens_everywhere = config.host == "0.0.0.0" || config.host == "::";
   for (const auto& host :
-       {config.host, config.advertised_host, config.node_name, machine, machine.substr(0, machine.find('.')),
-        rules.checks_host && listens_everywhere ? qualified_name(machine) : ""})
+       {config.host, config.advertised_host, listed_host, config.node_name, machine,
+        machine.substr(0, machine.find('.')), rules.checks_host && listens_everywhere ? qualified_name(machine) : ""})
     if (!host.empty())
       rules.hosts.insert(host);
   return rules;
@@ -106,7 +106,8 @@ bool encrypts_http(const raft_config& config) {
 }
 
 failure_or<endpoint> open_http_port(caf::actor_system& system, const raft_actor& node, const raft_config& config,
-                                    std::vector<http_route> routes, bool has_private_log) {
+                                    std::vector<http_route> routes, bool has_private_log,
+                                    const std::string& listed_host) {
   auto at = net::own_address({config.host, config.http_port}, net::resolve);
   if (!at)
     return at.error();
@@ -120,7 +121,7 @@ failure_or<endpoint> open_http_port(caf::actor_system& system, const raft_actor&
       return tls.error();
     parts.tls = *tls;
   }
-  auto rules = make_access_rules(config, parts.tls != nullptr, audit_trail_of(&system, node.id()));
+  auto rules = make_access_rules(config, listed_host, parts.tls != nullptr, audit_trail_of(&system, node.id()));
   if (!rules)
     return rules.error();
   auto server = std::make_shared<http_server>(system, node, config, *std::move(rules));

@@ -25,7 +25,7 @@ bool encrypts_http(const raft_config&) {
 }
 
 failure_or<endpoint> open_http_port(caf::actor_system&, const raft_actor&, const raft_config& config,
-                                    std::vector<http_route>, bool) {
+                                    std::vector<http_route>, bool, const std::string&) {
   return missing_http_port(config);
 }
 

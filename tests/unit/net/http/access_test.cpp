@@ -72,6 +72,17 @@ CAF_TEST(a node with a name of its own accepts the host name of its machine) {
   CAF_CHECK_EQUAL(get(client, "/metrics", {{"Host", machine + ".attacker.example"}}).status, 421);
 }
 
+CAF_TEST(a node accepts its host name from the list of members) {
+  auto settings = raft_config::quick();
+  settings.port = free_port();
+  settings.initial_members = "n1@db1.example:" + std::to_string(settings.port);
+  web_node node{settings};
+  CAF_REQUIRE(node.is_up());
+  httplib::Client client{"127.0.0.1", node.port};
+  CAF_CHECK_EQUAL(get(client, "/metrics", {{"Host", "db1.example:80"}}).status, 200);
+  CAF_CHECK_EQUAL(get(client, "/metrics", {{"Host", "db2.example:80"}}).status, 421);
+}
+
 CAF_TEST(cross origin and DNS rebinding requests are rejected) {
   access_rules open;
   open.hosts = {"node.example"};
