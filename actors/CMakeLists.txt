@@ -106,7 +106,7 @@ kommander_module(durable_access USES common
 kommander_module(durable_schema USES common COLD
   ACTORS durable/schema/schema.cpp durable/schema/compatibility.cpp)
 kommander_module(durable_ops USES durable COLD
-  ACTORS durable/admin/inspector_actor.cpp durable/permissions.cpp durable/admin/queries.cpp durable/admin/actor_view.cpp
+  ACTORS durable/admin/inspector_actor.cpp durable/permissions.cpp durable/admin/queries.cpp durable/admin/leftovers.cpp durable/admin/actor_view.cpp
          durable/admin/metrics.cpp durable/admin/scans.cpp durable/release_watcher.cpp)
 kommander_module(durable_kit USES durable PART_OF testing COLD
   ACTORS durable/testing/durable_cluster.cpp durable/testing/standalone_actor.cpp)

@@ -1,6 +1,7 @@
 /// What a replica asks of its store during an erasure (actors/node/erasure.md).
 #pragma once
 
+#include "kommander/proposals.hpp"
 #include "kommander/state_machine.hpp"
 
 namespace kommander {
@@ -14,7 +15,9 @@ struct prepare_erasure {
 
 struct erasure_readiness {
   log_index durable_index;
-  std::string blocker; ///< Empty if no such row is left.
+  std::string blocker;                  ///< Empty if no such row is left.
+  std::string survivors = {};           ///< See `store_rules::survives_erasure`.
+  std::vector<propose> redactions = {}; ///< For the replica to propose.
 };
 
 using erasable_store = cafx::typed<erasure_readiness(prepare_erasure)>;

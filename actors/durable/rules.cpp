@@ -1,6 +1,7 @@
 // The replica's side: applies write sets and cleanups, and serves receipt checks. It runs no handlers.
 #include "actors/durable/actor_rows.hpp"
 #include "actors/durable/admin/inspection.hpp"
+#include "actors/durable/admin/leftovers.hpp"
 #include "actors/durable/runtime.hpp"
 #include "actors/store/partition_access.hpp"
 
@@ -71,20 +72,6 @@ bundle_result check_receipts(const bundle& checks, hash_range keys, const partit
   return result;
 }
 
-/// A garbage row stands for deleted rows, a receipt has responses, and a destroyed actor's record has its name.
-std::uint64_t digest_of_leftover(std::string_view name, const key_rows& rows) {
-  auto is = [name](row_kind kind) { return name.starts_with(static_cast<char>(kind)); };
-  if (auto receipt = is(row_kind::receipt) ? rows.get(name) : std::nullopt)
-    return hash64(unpack_guarded(receipt->value).content.view());
-  if (is(row_kind::garbage)) // the record may have no deadline until the garbage is gone
-    return rows.get(name)
-           || digest_of_leftover(name_of(row_kind::record, parse_name(name).value_or(row_name{}).actor), rows) != 0;
-  if (auto stored = is(row_kind::record) ? rows.get(name) : std::nullopt; stored && stored->deadline)
-    if (auto record = decode<actor_record>(stored->value); record && !record->state)
-      return record->incarnation;
-  return 0;
-}
-
 } // namespace
 
 store_rules make_rules(std::shared_ptr<const application> app) {
@@ -105,6 +92,8 @@ store_rules make_rules(std::shared_ptr<const application> app) {
     return type == removal_type || type == cleanup_type;
   };
   rules.delays_erasure = digest_of_leftover;
+  rules.redact = redact_response;
+  rules.survives_erasure = describe_stuck_payloads;
   return rules;
 }
 

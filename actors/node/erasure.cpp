@@ -1,6 +1,9 @@
 #include "actors/node/erasure.hpp"
 
+#include <sstream>
+
 #include "actors/common/entropy.hpp"
+#include "actors/common/strings.hpp"
 #include "kommander/detail/store_health.hpp"
 
 namespace kommander {
@@ -23,6 +26,13 @@ void merge_reply(control_result& sum, const std::string& source, status code, co
     sum = erasure_reply(code, source + ": " + reason);
 }
 
+/// A successful response has a line for each partition with rows that survive the erasure. Replicas report the same line.
+void collect_survivors(std::set<std::string>& all, const std::string& reason) {
+  std::istringstream lines{reason};
+  for (std::string line; std::getline(lines, line);)
+    all.insert(line);
+}
+
 } // namespace
 
 // -- the cluster ------------------------------------------------------------------------------------------------------
@@ -34,6 +44,7 @@ struct erasure_driver::run {
   std::set<raft_id> awaited = {}; ///< Members that have not responded in this round.
   control_result round = erasure_reply(status::pending, "it has not begun"); ///< Sum of the other responses.
   std::string blocker = {};                                                  ///< Result of the previous round.
+  std::set<std::string> survivors = {};
 };
 
 caf::result<operation_result> erasure_driver::on_request(const erase_deleted& request) {
@@ -62,7 +73,12 @@ void erasure_driver::tick() {
     };
     if (x->round.code != status::success && x->round.code != status::pending)
       return finish(status::errored, x->round.reason + ". Resolve this, and erase again");
-    if (x->awaited.empty() && x->round.code == status::success && x->request.rewrites_files)
+    auto is_complete = x->awaited.empty() && x->round.code == status::success && x->request.rewrites_files;
+    if (is_complete && !x->survivors.empty())
+      return finish(status::errored,
+                    join_with(x->survivors, "; ")
+                      + ". The rest is erased. Retry or delete these (kommanderctl actor problems), and erase again");
+    if (is_complete)
       return finish(status::success, {});
     if (x->awaited.empty())
       x->blocker = x->round.code == status::pending ? x->round.reason : "the files are not rewritten yet";
@@ -87,6 +103,8 @@ void erasure_driver::poll(const std::shared_ptr<run>& current) {
     request.rewrites_files = true;
   else if (!request.rewrites_files && request.map != map->version) // deleted data may have moved to a finished replica
     request = {random_nonzero(), map->version};
+  if (!request.rewrites_files) // the last round of the first phase counts
+    current->survivors.clear();
   current->next_poll = node_.now() + erasure_poll_interval;
   auto& round = current->round = erasure_reply(status::success);
   for (const auto& operation : map->operations)
@@ -98,6 +116,8 @@ void erasure_driver::poll(const std::shared_ptr<run>& current) {
     current->awaited.insert(member.id);
     auto on_reply = [this, current, id = member.id](const control_result& reply) {
       current->awaited.erase(id);
+      if (reply.code == status::success)
+        collect_survivors(current->survivors, reply.reason);
       merge_reply(current->round, node_.links->short_name(id), reply.code, reply.reason);
     };
     node_.actor->request(helpers_.caller, caf::infinite, erasure_call{member.id, request})
@@ -169,6 +189,8 @@ caf::result<control_result> local_eraser::poll_replicas(const erasure_request& r
   for (const auto& [id, replica] : replicas_.running()) {
     auto on_reply = [promise, sum, name = "partition " + to_string(id)](const operation_result& reply) mutable {
       merge_reply(sum->first, name, reply.code, reply.reason);
+      if (sum->first.code == status::success && !reply.reason.empty())
+        sum->first.reason += name + " has " + reply.reason + "\n";
       if (--sum->second == 0)
         promise.deliver(sum->first);
     };

@@ -609,7 +609,7 @@ private:
   replica_monitor monitor_;
   snapshot_export exports_;
   log_compactor compactor_{replica_, machine_, storage_, monitor_, exports_, parts_};
-  replica_eraser eraser_{replica_, machine_, compactor_};
+  replica_eraser eraser_{replica_, machine_, compactor_, parts_.observer};
   machine_recovery recovery_{replica_, *this, machine_, compactor_, parts_};
   copy_service copies_{replica_, machine_, exports_, parts_.reader};
   commit_queue commit_queue_{replica_, machine_, compactor_.plan, exports_, copies_};

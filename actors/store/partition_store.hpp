@@ -95,6 +95,7 @@ private:
     std::uint64_t id = 0;
     std::string scan_from = {}; ///< Next key in the deadline indexes. Empty once all are scanned.
     std::vector<std::pair<std::string, std::uint64_t>> rows = {}; ///< Row keys and digests.
+    std::vector<std::string> unredacted = {};                     ///< Row keys; see `store_rules::redact`.
   };
 
   /// Writes that wait for the same sync.
@@ -125,6 +126,8 @@ private:
   void switch_slots(rocksdb::WriteBatch& batch, log_index index, const latest_times& times, bucket_list last_sizes);
   void publish();
   void discard_import();
+  [[nodiscard]] std::optional<propose> redaction_of(std::string_view row_key) const;
+  std::vector<propose> next_redactions();
   void erase_results(log_index kept);
   applied report();
 

@@ -108,8 +108,9 @@ struct reseed {
 /// Removes all data that was deleted or overwritten before this request from the files of every member's log and
 /// `row_store`. Any node accepts it. include/reference/erasure.md lists its costs, and what remains.
 ///
-/// Returns `success` only when every member has finished. Otherwise the reason names the node and the blocker, with
-/// `proposal_timeout` if the erasure was still waiting. Some data may then remain, and it is safe to send this again.
+/// Returns `success` only when every member has finished, and no dead letter or stuck message may hold the data.
+/// Otherwise the reason lists these, or names the node and the blocker, with `proposal_timeout` if the erasure was still
+/// waiting. Some data may then remain, and it is safe to send this again.
 struct erase_deleted {
   std::chrono::milliseconds timeout{600'000}; ///< How long to wait; 1 ms to 24 h.
 };

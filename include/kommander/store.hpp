@@ -134,6 +134,12 @@ struct store_rules {
   /// Selects rows with a deadline that may hold deleted data and will soon be removed. Returns a digest of such a row's
   /// content, and 0 for any other or missing row. `erase_deleted` waits until each of these digests has changed.
   std::function<std::uint64_t(std::string_view name, const key_rows& rows)> delays_erasure = {};
+  /// For a row with a deadline that must stay but holds deleted data, returns the proposal that removes the data. The store
+  /// sets its key. During `erase_deleted`, every replica repeats it until this returns nothing, so it must be idempotent.
+  std::function<std::optional<propose>(std::string_view name, const key_rows& rows)> redact = {};
+  /// Describes a partition's rows that may hold deleted data, but that only an operator may remove. Unless the result is
+  /// empty, `erase_deleted` erases everything else, and then fails with it.
+  std::function<std::string(const row_counts& rows)> survives_erasure = {};
 };
 
 /// Options of `open_store`.

@@ -9,12 +9,14 @@ namespace kommander {
 
 class replica_eraser {
 public:
-  replica_eraser(local_replica& replica, machine_driver& machine, log_compactor& compactor)
+  replica_eraser(local_replica& replica, machine_driver& machine, log_compactor& compactor, caf::weak_actor_ptr node)
     : replica_{replica},
       machine_{machine},
-      compactor_{compactor} {}
+      compactor_{compactor},
+      node_{std::move(node)} {}
 
-  /// Advances the erasure with this id. Returns `pending` and the blocker until it is complete.
+  /// Advances the erasure with this id. Returns `pending` and the blocker until it is complete, and then
+  /// `success` with the rows that survive it.
   operation_result poll(std::uint64_t id) {
     if (!replica_.is_running() || machine_.halted())
       return {status::errored, replica_.is_running() ? machine_.halt_error().reason : replica_.check_running()->reason};
@@ -22,10 +24,10 @@ public:
     if (!is_waiting_ && (std::exchange(id_, id) != id || has_imported))
       stage_ = stage::barrier;
     if (id == id_ && stage_ == stage::done)
-      return {status::success, {}};
+      return {status::success, survivors_};
     if (!is_waiting_)
       advance();
-    return {status::pending, blocker_};
+    return {status::pending, survivors_.empty() ? blocker_ : blocker_ + "; it also has " + survivors_};
   }
 
 private:
@@ -92,6 +94,9 @@ private:
     is_waiting_ = true;
     auto on_response = [this, next, erasure = compactor_.plan.erasure_index()](const erasure_readiness& reply) {
       is_waiting_ = false;
+      if (stage_ == stage::rows) // a row that is removed later may leave its data in the log
+        survivors_ = reply.survivors;
+      propose_redactions(reply.redactions);
       if (!reply.blocker.empty())
         return void(blocker_ = reply.blocker);
       stage_ = next;
@@ -106,14 +111,30 @@ private:
                                     });
   }
 
+  /// Followers propose too, because their scan may have found rows that the leader's has not. The next poll retries failures.
+  void propose_redactions(const std::vector<propose>& redactions) {
+    auto node = caf::actor_cast<caf::strong_actor_ptr>(node_);
+    if (!node || redactions_in_flight_ > 0)
+      return;
+    redactions_in_flight_ = redactions.size();
+    for (const auto& each : redactions)
+      ask(
+        &replica_.actor, caf::actor_cast<log_actor>(node), each,
+        [this](const propose_result&) { --redactions_in_flight_; },
+        [this](const caf::error&) { --redactions_in_flight_; });
+  }
+
   local_replica& replica_;
   machine_driver& machine_;
   log_compactor& compactor_;
+  caf::weak_actor_ptr node_;
   std::uint64_t id_ = 0;
   stage stage_ = stage::barrier;
   bool is_waiting_ = false; ///< True while a request is pending.
   log_index barrier_;
   std::string blocker_;
+  std::string survivors_;
+  std::size_t redactions_in_flight_ = 0;
 };
 
 } // namespace kommander

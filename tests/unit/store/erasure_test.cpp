@@ -92,6 +92,11 @@ struct forget {
 };
 KOMMANDER_FIELDS(forget, destroys)
 
+struct refer {
+  std::string text;
+};
+KOMMANDER_FIELDS(refer, text)
+
 struct customer {
   std::string address;
   table<std::int64_t, std::string> notes;
@@ -106,13 +111,31 @@ struct customer {
     x.destroys ? here.destroy() : notes.clear();
     return std::exchange(address, "gone"); // stays in the receipt
   }
+
+  /// Leaves a dead letter.
+  void on(const refer& x, context& here);
 };
 KOMMANDER_FIELDS(customer, address, notes)
-KOMMANDER_DURABLE(customer, enroll, forget)
+KOMMANDER_DURABLE(customer, enroll, forget, refer)
 
-struct customer_cluster : testing::basic_durable_cluster {
-  using basic_durable_cluster::basic_durable_cluster;
-  using basic_durable_cluster::machine_of;
+void customer::on(const refer& x, context& here) {
+  if (here.sender())
+    throw rejection{"not interested"};
+  here.send<customer>("friend", x);
+}
+
+struct customer_cluster : own_disk, testing::basic_durable_cluster {
+  customer_cluster()
+    : basic_durable_cluster{testing::release_of<customer>(), {.log = [root = disk / "log"](std::size_t n) {
+                              return small_log("segment", root + std::to_string(n));
+                            }}} {}
+
+  std::string files_with_marker() const {
+    return files_with(stores, marker) + files_with(disk / "", marker);
+  }
+
+  std::string stores =
+    await(ask<durable_state>(machine_of(1).full, get_durable_index{partition_id{9}})).directory + "/..";
 };
 
 } // namespace erasure_test
@@ -232,22 +255,52 @@ CAF_TEST(a state machine in memory keeps its log until a checkpoint and a pendin
 }
 
 CAF_TEST(a destroyed actor and a cleared table leave neither rows nor receipts nor a name) {
-  test::temporary_directory disk{true};
-  customer_cluster x{testing::release_of<customer>(),
-                     {.log = [&](std::size_t n) { return small_log("segment", disk / std::to_string(n)); }}};
-  auto stores =
-    x.await(x.ask<durable_state>(x.machine_of(1).full, get_durable_index{partition_id{9}})).directory + "/..";
+  customer_cluster x;
   x.call<customer>(marker, enroll{marker}).value();
   x.call<customer>("bob", enroll{marker}).value();
   x.run_for(2s);
-  CAF_CHECK(!files_with(stores, marker).empty() && !files_with(disk / "", marker).empty());
+  CAF_CHECK(!files_with(x.stores, marker).empty() && !files_with(x.disk / "", marker).empty());
   x.call<customer>(marker, forget{true}).value();
   x.call<customer>("bob", forget{}).value();
   check_blocker(erase_on(x, 1, 5s), "have yet to expire");
   CAF_CHECK_EQUAL(erase_on(x, 1, 120s), "erased");
-  CAF_CHECK_EQUAL(files_with(stores, marker) + files_with(disk / "", marker), "");
+  CAF_CHECK_EQUAL(x.files_with_marker(), "");
   for (auto node : x.up())
     x.cut_power(node);
   x.start_all();
   CAF_CHECK(x.call<customer>("bob", forget{}).value() == "gone");
+}
+
+CAF_TEST(the keys of a destroyed actor lose their responses but still deduplicate) {
+  customer_cluster x;
+  for (const auto* name : {"gone", "back soon", "back later"}) {
+    x.call<customer>(name, enroll{marker}).value();
+    CAF_CHECK(x.call<customer>(name, forget{true}, {"key"}).value() == marker);
+  }
+  x.call<customer>("back soon", forget{}).value();
+  x.run_for(90s); // the other records expire
+  x.call<customer>("back later", forget{}).value();
+  x.call<customer>("back later", forget{}, {"new key"}).value();
+  CAF_CHECK_EQUAL(erase_on(x, 1, 120s), "erased");
+  CAF_CHECK_EQUAL(x.files_with_marker(), "");
+  for (const auto* name : {"gone", "back soon", "back later"}) {
+    auto retried = x.call<customer>(name, forget{true}, {"key"});
+    CAF_CHECK(!retried && retried.error().code == status::result_lost);
+  }
+  CAF_CHECK(x.call<customer>("back later", forget{}, {"new key"}).value() == "gone");
+  CAF_CHECK(x.call<customer>("back soon", forget{}).value() == "gone"); // the retry has not destroyed it
+  x.check_replicas();
+}
+
+CAF_TEST(an erasure fails while a waiting message or a dead letter may hold the data) {
+  customer_cluster x;
+  x.repair({{"customer", "friend"}, repair_kind::suspend}).value();
+  x.call<customer>("ann", refer{marker}).value();
+  check_blocker(erase_on(x, 1, 120s), "has 1 waiting message of customer. The rest is erased");
+  x.repair({{"customer", "friend"}, repair_kind::resume}).value();
+  x.call<customer>("ann", forget{true}).value();
+  check_blocker(erase_on(x, 1, 180s), "has 1 dead letter of customer. The rest is erased");
+  x.await(x.ask<operation_result>(x.client(1).inspector(), delete_problem{x.problems().at(0).id}));
+  CAF_CHECK_EQUAL(erase_on(x, 1, 120s), "erased");
+  CAF_CHECK_EQUAL(x.files_with_marker(), "");
 }

@@ -1,0 +1,120 @@
+#include "actors/durable/admin/leftovers.hpp"
+
+#include <spdlog/fmt/fmt.h>
+
+#include "actors/common/strings.hpp"
+#include "actors/durable/actor_batch.hpp"
+#include "actors/durable/admin/queries.hpp"
+
+namespace kommander::durable {
+
+namespace {
+
+/// Replicas compare a stored response with this text, so it must not change.
+constexpr std::string_view erased_response = "the request was handled, but its response has been erased";
+
+/// Returns a record without a state if there is none, or if it is corrupt.
+actor_record stored_record(const key_rows& rows, const durable_id& actor) {
+  auto stored = rows.get(name_of(row_kind::record, actor));
+  if (!stored)
+    return {};
+  auto record = decode<actor_record>(stored->value);
+  return record ? *std::move(record) : actor_record{};
+}
+
+/// A destroyed actor's record has its name.
+std::uint64_t digest_of_record(const key_rows& rows, const durable_id& actor) {
+  auto stored = rows.get(name_of(row_kind::record, actor));
+  if (!stored || !stored->deadline)
+    return 0;
+  auto record = decode<actor_record>(stored->value);
+  return record && !record->state ? record->incarnation : 0;
+}
+
+/// Reads the oldest effect, because ordered ones behind it have no deadline. A failing one is reported instead.
+bool has_orphaned_effect(const key_rows& rows, const durable_id& actor) {
+  auto record = stored_record(rows, actor);
+  auto found = false;
+  rows.scan({name_of(row_kind::effect, actor)}, [&](const row& oldest) {
+    auto effect = decode<effect_row>(oldest.value);
+    found = !oldest.listed && effect && effect->incarnation != record.incarnation;
+    return false;
+  });
+  return found;
+}
+
+/// A message in a blocked channel is reported instead.
+bool is_in_transit(const key_rows& rows, const row_name& message) {
+  auto channel = rows.get(name_of(row_kind::channel, message.actor, encode_id(message.peer())));
+  return !channel || !channel->listed;
+}
+
+/// A key does not name its incarnation. So this covers all keys of an actor whose record remembers a `destroy`, and those
+/// that are older than the record.
+bool may_predate_destroy(const row& key, const std::optional<steady_guard>& guard, const actor_record& record) {
+  if (!record.state || record.incarnation > 0)
+    return true;
+  if (!guard)
+    return false;
+  auto stored_at = *key.deadline - guard->length - guard->length / 64; // see `host_context::retain_key`
+  auto created_at = record.keep_until - 2 * write_set_ttl;
+  return stored_at < created_at;
+}
+
+} // namespace
+
+std::uint64_t digest_of_leftover(std::string_view name, const key_rows& rows) {
+  auto parts = parse_name(name);
+  if (!parts)
+    return 0;
+  switch (parts->kind) {
+    case row_kind::receipt: { // it has responses
+      auto receipt = rows.get(name);
+      return receipt ? hash64(unpack_guarded(receipt->value).content.view()) : 0;
+    }
+    case row_kind::record: return digest_of_record(rows, parts->actor);
+    // The record may have no deadline until these two kinds are gone.
+    case row_kind::garbage: return rows.get(name) || digest_of_record(rows, parts->actor) != 0;
+    case row_kind::effect: return has_orphaned_effect(rows, parts->actor) || digest_of_record(rows, parts->actor) != 0;
+    case row_kind::outbox: return rows.get(name) && is_in_transit(rows, *parts);
+    default: return 0;
+  }
+}
+
+std::optional<propose> redact_response(std::string_view name, const key_rows& rows) {
+  auto parts = parse_name(name);
+  if (!parts || parts->kind != row_kind::key)
+    return std::nullopt;
+  auto stored = rows.get(name);
+  if (!stored || !stored->deadline)
+    return std::nullopt;
+  auto [content, guard] = unpack_guarded(stored->value);
+  auto key = decode<idempotency_row>(content);
+  if (!key || key->first.payload.empty() || key->first.payload.view() == erased_response)
+    return std::nullopt;
+  if (!may_predate_destroy(*stored, guard, stored_record(rows, parts->actor)))
+    return std::nullopt;
+  auto code = is_applied(key->first) ? status::result_lost : key->first.code;
+  idempotency_row redacted{key->digest, {code, bytes{std::string{erased_response}}}};
+  row_change change{.name = stored->name,
+                    .value = pack_guarded({encode(redacted), guard}),
+                    .deadline = std::chrono::floor<millis>(*stored->deadline)};
+  cleanup_change if_unchanged{std::move(change), hash64(stored->value.view())};
+  return propose{.type = cleanup_type, .payloads = encode(cleanup_entry{{std::move(if_unchanged)}})};
+}
+
+std::string describe_stuck_payloads(const row_counts& rows) {
+  std::vector<std::string> found;
+  auto add = [&](std::uint64_t count, const char* what, const std::string& type) {
+    if (count > 0)
+      found.push_back(fmt::format("{} {}{} of {}", count, what, count == 1 ? "" : "s", type));
+  };
+  for (const auto& [type, counts] : counts_by_type(rows, {})) {
+    add(counts.dead_letters, "dead letter", type);
+    add(counts.waiting_messages, "waiting message", type);
+    add(counts.failing_effects, "failing effect", type);
+  }
+  return join_with(found, ", ");
+}
+
+} // namespace kommander::durable
