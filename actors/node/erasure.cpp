@@ -30,7 +30,7 @@ void merge_reply(control_result& sum, const std::string& source, status code, co
 void collect_survivors(std::set<std::string>& all, const std::string& reason) {
   std::istringstream lines{reason};
   for (std::string line; std::getline(lines, line);)
-    all.insert(line);
+    all.insert(lines.eof() ? "there are more" : line); // a long response is truncated between nodes
 }
 
 } // namespace

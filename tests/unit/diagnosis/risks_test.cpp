@@ -139,7 +139,7 @@ CAF_TEST(without a majority no change is possible) {
   for (auto known : {true, false}) {
     if (!known)
       x.map = {};
-    for (std::size_t i = 2; i < std::size(kommander::action_specs); ++i)
+    for (std::size_t i = 2; i <= static_cast<std::size_t>(kind::cancel); ++i)
       CAF_CHECK_EQUAL(differs(x, {static_cast<kommander::admin_action>(i), n2, p1, p2, 3}, "impossible", "."), "");
   }
 }

@@ -121,6 +121,14 @@ CAF_TEST(a token or the certificate of a client names the caller) {
   CAF_CHECK(x.of(auth_failures) == "*no credential none");
 }
 
+CAF_TEST(losing the grant inspect ends open requests) {
+  const kommander::caller plain{"ada", "", kommander::access_level::read};
+  auto inspecting = plain;
+  inspecting.inspects = true;
+  CAF_CHECK(kommander::net::keeps_permissions(plain, inspecting));
+  CAF_CHECK(!kommander::net::keeps_permissions(inspecting, plain));
+}
+
 CAF_TEST(an unlisted caller administers only without authentication and without a file) {
   CAF_CHECK(listed_callers("", auth_mode::disabled).of({}) == "*anonymous administer");
   CAF_CHECK(listed_callers("").of(certificate_proof("ada")) == "*ada write");
