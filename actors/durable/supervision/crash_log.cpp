@@ -4,6 +4,7 @@
 #include <poll.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <csignal>
 #include <cstring>
 #include <thread>
@@ -81,6 +82,60 @@ void on_fatal_signal(int signal, siginfo_t* info, void*) {
     ::raise(signal);
 }
 
+/// Ignores the bytes after the names, which are left over from earlier runs.
+bool is_same_code(const run_record& x, const run_record& y) {
+  auto first = x.describe();
+  auto second = y.describe();
+  return first.actor == second.actor && first.handler == second.handler;
+}
+
+/// Skips corrupt records, and the second copy of a run that was both saved and noted.
+std::vector<run_record> runs_in_phase(const std::vector<run_record>& all, run_record::phase wanted) {
+  std::vector<run_record> result;
+  for (const auto& each : all) {
+    if (each.state != wanted || each.describe().handler.empty())
+      continue;
+    auto is_same = [&](const run_record& known) { return is_same_code(known, each); };
+    if (wanted != run_record::phase::running || std::ranges::none_of(result, is_same))
+      result.push_back(each);
+  }
+  return result;
+}
+
+/// Adds the end of the previous process to the kills that its file lists.
+kill_history count_kills(const std::vector<run_record>& file, millis now) {
+  constexpr std::chrono::hours stable_lifetime{6};
+  constexpr std::chrono::minutes recent_for{10};
+  constexpr std::size_t interrupted_max = 128;
+  constexpr std::int32_t count_max = 1'000'000; // a corrupt number must not overflow
+
+  if (file.size() < crash_log::saved_records_max || file.front().state != run_record::phase::process)
+    return {};
+  // A handler's own crash suspends its actor, which has a finding of its own.
+  auto is_crash = [](const run_record& x) { return x.state == run_record::phase::crashed; };
+  if (std::any_of(file.begin() + crash_log::saved_records_max, file.end(), is_crash))
+    return {};
+  kill_history result{.count = 1, .recent_until = std::chrono::steady_clock::now() + recent_for};
+  auto& interrupted = result.interrupted;
+  if (millis{file.front().time} > now - stable_lifetime) {
+    result.count += std::clamp(file.front().detail, 0, count_max);
+    interrupted = runs_in_phase(file, run_record::phase::interrupted);
+  }
+  for (auto run : runs_in_phase(file, run_record::phase::running)) {
+    run.state = run_record::phase::interrupted;
+    run.detail = 1;
+    auto known = std::ranges::find_if(interrupted, [&](const run_record& x) { return is_same_code(x, run); });
+    if (known != interrupted.end()) {
+      run.detail += std::clamp(known->detail, 0, count_max);
+      interrupted.erase(known);
+    }
+    interrupted.insert(interrupted.begin(), run);
+  }
+  std::ranges::stable_sort(interrupted, std::greater{}, &run_record::detail);
+  interrupted.resize(std::min(interrupted.size(), interrupted_max));
+  return result;
+}
+
 } // namespace
 
 void run_record::start(const durable_id& actor, std::string_view handler, millis now) noexcept {
@@ -123,22 +178,22 @@ crash_log::~crash_log() {
 std::vector<run_record> crash_log::open(const std::string& path) {
   auto log = component_logger("durable");
   file_ = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-  std::vector<run_record> failed;
-  std::set<std::pair<durable_id, std::string>> interrupted;
-  std::size_t count = 0;
-  for (run_record next; file_ >= 0 && ::read(file_, &next, sizeof next) == sizeof next; ++count) {
-    auto found = next.state == run_record::phase::idle ? incident{} : next.describe();
-    if (found.handler.empty() || next.state > run_record::phase::crashed)
-      continue;
-    next.state == run_record::phase::running ? void(interrupted.emplace(found.actor, found.handler))
-                                             : failed.push_back(next);
+  std::vector<run_record> all;
+  for (run_record next; file_ >= 0 && ::read(file_, &next, sizeof next) == sizeof next;)
+    all.push_back(next);
+  auto failed = runs_in_phase(all, run_record::phase::timed_out);
+  std::ranges::copy(runs_in_phase(all, run_record::phase::crashed), std::back_inserter(failed));
+  for (const auto& each : runs_in_phase(all, run_record::phase::running)) {
+    auto run = each.describe();
+    log->warn("the handler of {} at {} was running when the previous process ended", run.handler,
+              describe_actor(run.actor));
   }
-  for (const auto& [actor, handler] : interrupted)
-    log->warn("the handler of {} at {} was running when the previous process ended", handler, describe_actor(actor));
+  started_at_ = std::chrono::floor<millis>(std::chrono::system_clock::now().time_since_epoch());
+  kills_ = count_kills(all, started_at_);
   // Writing all of it reserves the space, so that a crash is recorded even on a full disk.
-  auto content = saved_ = failed;
+  auto content = saved_ = with_kills(failed);
   content.resize(saved_records_max);
-  content.resize(std::max(count, 3 * saved_records_max));
+  content.resize(std::max(all.size(), 3 * saved_records_max));
   if (file_ < 0 || !write(0, content.data(), content.size()))
     log->warn("cannot write {}: {}. Until the next start, a crashing handler may not be suspended", path,
               std::strerror(errno));
@@ -146,7 +201,23 @@ std::vector<run_record> crash_log::open(const std::string& path) {
   return failed;
 }
 
-void crash_log::save(std::vector<run_record> records) {
+std::vector<run_record> crash_log::with_kills(std::vector<run_record> records) const {
+  records.insert(records.begin(), run_record{run_record::phase::process, kills_.count, started_at_.count()});
+  records.insert(records.end(), kills_.interrupted.begin(), kills_.interrupted.end());
+  return records;
+}
+
+bool crash_log::expects_kill() const noexcept {
+  return kills_.count >= kill_history::noted_from && std::chrono::steady_clock::now() < kills_.recent_until;
+}
+
+void crash_log::note(const entry& current, const run_record& record) const noexcept {
+  write(current.running_index_, &record, 1);
+}
+
+void crash_log::save(std::vector<run_record> records, bool is_shutting_down) {
+  if (!is_shutting_down)
+    records = with_kills(std::move(records));
   records.resize(std::min(std::max(records.size(), saved_.size()), saved_records_max));
   if (records != saved_ && write(0, records.data(), records.size()))
     saved_ = std::move(records);

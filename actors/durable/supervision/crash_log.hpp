@@ -1,6 +1,7 @@
 /// A file that tells the next start which application code has crashed or hung, and what else was running.
 ///
-/// It is an array of `run_record`s. The first `saved_records_max` come from `save`, and the others from the signal handler.
+/// It is an array of `run_record`s. The first `saved_records_max` come from `save`, and the others from the signal handler
+/// or from `note`.
 /// The file is not mapped into memory, because a full or failing disk would then raise SIGBUS. It is never synced: after a
 /// power failure, a bad actor merely crashes the node once more.
 #pragma once
@@ -14,7 +15,14 @@ namespace kommander::durable {
 
 /// One run of a handler or effect. Plain bytes, so that a signal handler can write it.
 struct run_record {
-  enum class phase : std::uint32_t { idle, running, timed_out, crashed };
+  enum class phase : std::uint32_t {
+    idle,
+    running,
+    timed_out,
+    crashed,
+    process, ///< Stands for the process until it shuts down. Has its start time, and in `detail` the kills before it.
+    interrupted, ///< Was running at `detail` of these kills.
+  };
 
   phase state = phase::idle;
   std::int32_t detail = 0; ///< The timeout in milliseconds, the signal, or 0 for a call of `exit`.
@@ -28,6 +36,17 @@ struct run_record {
   [[nodiscard]] incident describe() const;
 
   friend bool operator==(const run_record&, const run_record&) = default;
+};
+
+/// The preceding processes that ended in a row without a shutdown, and without a handler to blame.
+struct kill_history {
+  /// The watchdog saves only runs that last for two ticks. From this many kills on, each run is noted before it starts.
+  static constexpr std::int32_t noted_from = 2;
+  static constexpr std::int32_t reported_from = 3;
+
+  std::int32_t count = 0;
+  std::vector<run_record> interrupted = {};                ///< The most frequent first, and among those the latest.
+  std::chrono::steady_clock::time_point recent_until = {}; ///< Both noting and reporting end here.
 };
 
 class crash_log {
@@ -74,7 +93,19 @@ public:
   std::vector<run_record> open(const std::string& path);
 
   /// Replaces the saved records. One thread at a time may call it.
-  void save(std::vector<run_record> records);
+  /// A shutdown ends the series of kills.
+  void save(std::vector<run_record> records, bool is_shutting_down);
+
+  /// Constant after `open`.
+  [[nodiscard]] const kill_history& kills() const noexcept {
+    return kills_;
+  }
+
+  /// True if another kill is likely enough to justify two system calls per run.
+  [[nodiscard]] bool expects_kill() const noexcept;
+
+  /// Writes what the calling thread's entry is about to run, or an idle record afterwards.
+  void note(const entry& current, const run_record& record) const noexcept;
 
   /// `added` must live as long as this object. One thread at a time may call it.
   void add(entry& added) noexcept;
@@ -88,9 +119,13 @@ public:
 private:
   bool write(std::size_t index, const run_record* first, std::size_t count) const noexcept;
 
+  [[nodiscard]] std::vector<run_record> with_kills(std::vector<run_record> records) const;
+
   int file_ = -1;
   std::atomic<const entry*> entries_ = nullptr;
   std::vector<run_record> saved_;
+  kill_history kills_;
+  millis started_at_{}; ///< By the wall clock.
 };
 
 } // namespace kommander::durable

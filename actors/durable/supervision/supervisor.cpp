@@ -18,7 +18,7 @@ supervisor::scope::scope(supervisor& owner, const durable_id& actor, std::string
                          bool is_effect)
   : owner_{owner} {
   thread_local const int kernel_thread = ::gettid();
-  std::scoped_lock lock{owner.mutex_};
+  std::unique_lock lock{owner.mutex_};
   if (owner.stopped_for_ || owner.is_exhausted())
     throw run_aborted{owner.stopped_for_ ? "the leader is stopping"
                                          : "the leader has lost too many threads to handlers that hang; restart it"};
@@ -36,6 +36,16 @@ supervisor::scope::scope(supervisor& owner, const durable_id& actor, std::string
   owner.log_.attribute_to(slot_);
   if (!std::exchange(owner.needs_tick_, true))
     owner.wakeup_.notify_one();
+  lock.unlock();
+  if (is_noted_)
+    note(slot_->record());
+}
+
+/// As in `read_disk`, a stalled disk must not use up the handler's time.
+void supervisor::scope::note(const run_record& record) noexcept {
+  ++slot_->disk_events;
+  owner_.log_.note(*slot_, record);
+  ++slot_->disk_events;
 }
 
 supervisor::scope::~scope() {
@@ -49,6 +59,8 @@ void supervisor::scope::finish() {
 }
 
 bool supervisor::scope::release() noexcept {
+  if (is_noted_)
+    note(run_record{});
   owner_.log_.attribute_to(current_ = nullptr);
   std::scoped_lock lock{owner_.mutex_};
   auto was_abandoned = slot_->is_abandoned.exchange(false);
@@ -71,6 +83,7 @@ void supervisor::read_disk(const std::function<void()>& read) {
 void supervisor::open(const std::string& path) {
   auto failed = log_.open(path);
   std::scoped_lock lock{mutex_};
+  is_open_ = true;
   for (const auto& each : failed)
     add_incident(each);
 }
@@ -120,6 +133,11 @@ supervisor::snapshot supervisor::read() const {
   return result;
 }
 
+kill_history supervisor::kills() const {
+  std::scoped_lock lock{mutex_};
+  return is_open_ ? log_.kills() : kill_history{};
+}
+
 bool supervisor::await_tick() {
   std::unique_lock lock{mutex_};
   wakeup_.wait(lock, [&] { return needs_tick_ || stopped_for_; });
@@ -161,8 +179,9 @@ std::vector<incident> supervisor::tick(const std::function<void(std::thread::id)
     if (starts_round)
       unreported.push_back(each.content);
   }
+  auto is_stopping = stopped_for_.has_value();
   lock.unlock();
-  log_.save(std::move(saved));
+  log_.save(std::move(saved), is_stopping);
   return unreported;
 }
 

@@ -43,9 +43,11 @@ public:
 
   private:
     bool release() noexcept;
+    void note(const run_record& record) noexcept;
 
     supervisor& owner_;
     slot* slot_;
+    const bool is_noted_ = owner_.log_.expects_kill();
   };
 
   struct snapshot {
@@ -76,6 +78,7 @@ public:
   }
 
   [[nodiscard]] snapshot read() const;
+  [[nodiscard]] kill_history kills() const;
 
   // -- for the watchdog -------------------------------------------------------------------------------------------------
 
@@ -125,6 +128,7 @@ private:
   std::atomic<std::size_t> abandoned_ = 0;
   std::optional<millis> stopped_for_;
   bool needs_tick_ = false;
+  bool is_open_ = false; ///< The node asks for reports even before `open`.
   crash_log log_;
 };
 
