@@ -10,6 +10,7 @@
 #include <fmt/format.h>
 
 #include "actors/common/application_report.hpp"
+#include "actors/common/log_metadata.hpp"
 
 namespace kommander {
 
@@ -20,6 +21,8 @@ constexpr metric_info metrics[] = {
    "Current findings on this node, by `code` and `severity`. If nonzero, kommanderctl health shows the cause and the "
    "remedy."},
   {"kommander_build_info", "gauge", "Always 1. `version` is the library release."},
+  {"kommander_cluster_info", "gauge",
+   "Always 1. `id` is the random id of the node's cluster. Absent until the node has one."},
   {"kommander_node_machine_version", "gauge", "Version of this node's state machine."},
   {"kommander_cluster_machine_version", "gauge", "State machine version of all members. 0: not known yet."},
   {"kommander_partition_machine_version", "gauge",
@@ -217,6 +220,9 @@ void write_health(sample_writer& out, const metric_sources& from) {
   }
   out.begin("kommander_build_info");
   out.add(1, label("version", from.status.version));
+  out.begin("kommander_cluster_info");
+  if (from.cluster != 0)
+    out.add(1, label("id", format_cluster_id(from.cluster)));
   out.one("kommander_disk_bytes", from.status.disk_bytes);
   out.one("kommander_disk_free_bytes", from.status.disk_free_bytes);
   auto sizes = from.status.quiesced;

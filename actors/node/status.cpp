@@ -381,6 +381,7 @@ caf::result<node_metrics> status_collector::on_get_metrics() {
       from.client_resources = admission_->usage();
       from.http = node_local<http_counters>(&node_.system(), node_.actor->id());
       from.actors = node_local<actor_metrics>(&node_.system(), node_.actor->id());
+      from.cluster = node_.identity->identity().cluster;
       from.read_only = sources_.members.roster().read_only_members().size();
       std::ranges::copy(*sources_.helpers.findings, from.findings.begin());
       (*charge)->close();

@@ -18,6 +18,12 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "no job whose name starts with kommander has a target"
+      - alert: KommanderSplitCluster
+        expr: count by (job, cluster) (count by (job, cluster, id) (kommander_cluster_info)) > 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "the nodes of {{ $labels.cluster }} belong to {{ $value }} different clusters"
       - alert: KommanderCritical
         expr: max by (job, cluster, code) (kommander_findings{severity="critical"}) > 0
         for: 30s

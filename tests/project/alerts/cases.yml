@@ -70,6 +70,20 @@ tests:
           - exp_labels: {severity: warning, job: kommander, cluster: bank, code: member_down}
             exp_annotations: {summary: "finding member_down in bank: kommanderctl health shows the cause and the remedy"}
 
+  - name: nodes with different cluster ids page someone
+    interval: 1m
+    input_series:
+      - {series: 'kommander_cluster_info{job="kommander", cluster="shop", instance="s1", id="a"}', values: "1x10"}
+      - {series: 'kommander_cluster_info{job="kommander", cluster="shop", instance="s2", id="b"}', values: "1x10"}
+      - {series: 'kommander_cluster_info{job="kommander", cluster="bank", instance="b1", id="c"}', values: "1x10"}
+      - {series: 'kommander_cluster_info{job="kommander", cluster="bank", instance="b2", id="c"}', values: "1x10"}
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: KommanderSplitCluster
+        exp_alerts:
+          - exp_labels: {severity: critical, job: kommander, cluster: shop}
+            exp_annotations: {summary: the nodes of shop belong to 2 different clusters}
+
   - name: a larger cluster does not hide the lost member of a smaller one
     interval: 1m
     input_series:
