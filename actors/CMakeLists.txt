@@ -49,7 +49,7 @@ kommander_module(routing USES partition
   ACTORS routing/client_actor.cpp routing/feed_actor.cpp routing/forwarder_actor.cpp)
 kommander_module(diagnosis USES replicated COLD
   ACTORS diagnosis/cluster_view.cpp diagnosis/diagnose.cpp diagnosis/diagnosis_actor.cpp diagnosis/member_findings.cpp
-         diagnosis/partition_findings.cpp diagnosis/readiness.cpp diagnosis/risks.cpp diagnosis/drain.cpp)
+         diagnosis/application_findings.cpp diagnosis/partition_findings.cpp diagnosis/readiness.cpp diagnosis/risks.cpp diagnosis/drain.cpp)
 kommander_module(node USES coordinator routing
   CORES node/hosted_record.cpp node/hosting_core.cpp node/leadership_core.cpp node/worker_core.cpp
   ACTORS node/request_router.cpp node/node_identity.cpp)

@@ -6,11 +6,37 @@
 
 #include <nlohmann/json.hpp>
 
+#include "actors/common/problem_subjects.hpp"
+
 namespace kommander {
 
 namespace {
 
-constexpr const char* report_subject = "The report of the application";
+constexpr std::pair<std::string_view, finding_code> subject_codes[] = {
+  {subjects::outage, finding_code::application_outage},
+  {subjects::suspended_type, finding_code::type_suspended},
+  {subjects::suspended_handler, finding_code::type_suspended},
+  {subjects::no_actors_run, finding_code::handlers_stopped},
+  {subjects::blocked_release, finding_code::handlers_stopped},
+  {subjects::repeated_kills, finding_code::node_killed},
+  {subjects::suspended_actors, finding_code::actor_suspended},
+  {subjects::uncommitted_suspensions, finding_code::actor_suspended},
+  {subjects::failing_handlers, finding_code::handler_failing},
+  {subjects::slow_handler, finding_code::handler_slow},
+  {subjects::abandoned_threads, finding_code::threads_abandoned},
+  {subjects::dead_letters, finding_code::dead_letters},
+  {subjects::failing_effects, finding_code::effect_failing},
+  {subjects::hung_effect, finding_code::effect_hung},
+  {subjects::waiting_messages, finding_code::messages_waiting},
+  {subjects::waiting_timers, finding_code::timers_waiting},
+  {subjects::message_backlog, finding_code::message_backlog},
+  {subjects::timer_backlog, finding_code::timer_backlog},
+  {subjects::effect_backlog, finding_code::effect_backlog},
+  {subjects::newer_states, finding_code::release_outdated},
+  {subjects::unknown_requests, finding_code::release_outdated},
+  {subjects::omitted_metrics, finding_code::report_incomplete},
+  {subjects::faulty_report, finding_code::report_incomplete},
+};
 
 /// Returns a single line of valid UTF-8. One bad byte would make Prometheus reject all of the node's metrics.
 std::string sanitize_line(std::string_view text, std::size_t limit = application_report::text_bytes_max) {
@@ -57,7 +83,24 @@ std::string validate_row(const metric_row& row, std::size_t columns, std::set<st
   return {};
 }
 
+/// Returns the outages and problems, the critical ones first, so that the limit never drops them for a warning.
+std::vector<reported_problem> problems_by_severity(const application_report& report) {
+  auto all = report.outages;
+  for (auto& each : all)
+    each.subject.insert(0, subjects::outage);
+  all.insert(all.end(), report.problems.begin(), report.problems.end());
+  std::ranges::stable_sort(all, std::greater{}, [](const auto& x) { return severity_of(code_of_subject(x.subject)); });
+  return all;
+}
+
 } // namespace
+
+finding_code code_of_subject(std::string_view subject) noexcept {
+  for (auto [known, code] : subject_codes)
+    if (known.ends_with(' ') ? subject.starts_with(known) : subject == known)
+      return code;
+  return finding_code::application_problem;
+}
 
 application_report sanitize_report(const application_report& report) {
   application_report result;
@@ -92,7 +135,7 @@ application_report sanitize_report(const application_report& report) {
       ++rows;
     }
   }
-  for (const auto& each : report.problems) {
+  for (const auto& each : problems_by_severity(report)) {
     if (rejects("problem", each.subject,
                 check_limit(result.problems.size(), application_report::problems_max, "problems")))
       break;
@@ -104,14 +147,24 @@ application_report sanitize_report(const application_report& report) {
   }
   if (!first_error.empty())
     result.problems.push_back(
-      {report_subject, first_error, "Correct the result of raft_parts::report, or report less."});
+      {subjects::faulty_report, first_error, "Correct the result of raft_parts::report, or report less."});
   return result;
 }
 
 application_report failed_report(const std::string& what) {
   return {{},
-          {{report_subject, sanitize_line("The function raft_parts::report " + what),
+          {{subjects::faulty_report, sanitize_line("The function raft_parts::report " + what),
             "Correct this function. Until then, the application's metrics and problems are missing."}}};
+}
+
+application_report call_report(const std::function<application_report()>& report) {
+  try {
+    return report();
+  } catch (const std::exception& e) {
+    return failed_report("has thrown: " + std::string{e.what()});
+  } catch (...) {
+    return failed_report("has thrown an exception that is not a std::exception");
+  }
 }
 
 std::string metric_name_of(const metric_table& table, const metric_column& column) {

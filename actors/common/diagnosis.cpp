@@ -52,6 +52,25 @@ constexpr std::string_view finding_names[] = {
   "client_limit",
   "zone_majority",
   "leader_disk_slow",
+  "application_outage",
+  "type_suspended",
+  "actors_unavailable",
+  "handlers_stopped",
+  "node_killed",
+  "actor_suspended",
+  "handler_failing",
+  "handler_slow",
+  "threads_abandoned",
+  "dead_letters",
+  "effect_failing",
+  "effect_hung",
+  "messages_waiting",
+  "timers_waiting",
+  "message_backlog",
+  "timer_backlog",
+  "effect_backlog",
+  "release_outdated",
+  "report_incomplete",
 };
 static_assert(std::size(finding_names) == finding_codes);
 
@@ -87,6 +106,8 @@ std::string_view to_string(cluster_state x) noexcept {
 finding_severity severity_of(finding_code x) noexcept {
   if (x < finding_code::link_down || x == finding_code::store_failed)
     return finding_severity::critical;
+  if (x >= finding_code::application_outage && x <= finding_code::node_killed)
+    return finding_severity::critical;
   auto is_planned = x >= finding_code::member_joining && x <= finding_code::upgrade_in_progress;
   return is_planned ? finding_severity::notice : finding_severity::warning;
 }
@@ -98,6 +119,13 @@ bool diagnosis::is_ready() const noexcept {
 
 bool diagnosis::takes_writes() const noexcept {
   return !partitions.empty() && std::ranges::all_of(partitions, kommander::takes_writes, &partition_diagnosis::health);
+}
+
+bool diagnosis::has_application_outage() const noexcept {
+  return std::ranges::any_of(findings, [](const finding& x) {
+    return x.code == finding_code::application_outage || x.code == finding_code::type_suspended
+           || x.code == finding_code::actors_unavailable;
+  });
 }
 
 static std::string tolerance_text(std::uint32_t failures) {
@@ -139,6 +167,10 @@ cluster_summary summarize(const diagnosis& judged) {
     auto is_well = result.degraded == 0 && std::ranges::none_of(judged.findings, is_problem);
     result.state = is_well ? cluster_state::healthy : cluster_state::degraded;
     result.headline = is_well ? "The cluster works." : "The cluster works, but needs attention.";
+    if (judged.has_application_outage()) {
+      result.state = cluster_state::partly_down;
+      result.headline = "The application has an outage.";
+    }
     result.tolerates = tolerates != UINT32_MAX ? tolerates : 0;
     result.tolerance = tolerance_text(*result.tolerates);
   }

@@ -7,6 +7,7 @@
 #include <tuple>
 #include <vector>
 
+#include "actors/common/problem_subjects.hpp"
 #include "kommander/diagnosis.hpp"
 #include "kommander/types.hpp"
 
@@ -54,7 +55,7 @@ private:
 
   /// Losing another majority counts as a new problem, and so does a different application subject.
   static kind kind_of(const finding& x) {
-    if (x.code == finding_code::application_problem)
+    if (is_from_application(x.code))
       return {x.code, x.node, x.text.substr(0, x.text.find(": "))};
     return {x.code, x.node, x.code == finding_code::no_majority ? x.text : std::string{}};
   }

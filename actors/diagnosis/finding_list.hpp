@@ -37,6 +37,10 @@ constexpr bool is_near_limit(std::uint64_t used, std::uint64_t limit) noexcept {
 /// Adds the findings about members, their hosts and their links.
 void diagnose_members(const cluster_view& view, finding_list& out);
 
+/// Adds one finding for each cause of the problems in application reports. Unless every partition `takes_writes`, it
+/// leaves out the work that piles up as a result.
+void diagnose_application(const cluster_view& view, bool takes_writes, finding_list& out);
+
 /// Adds the findings about a partition and its replicas, and returns its health.
 partition_health diagnose_partition(const cluster_view& view, const partition_view& partition, finding_list& out);
 

@@ -150,9 +150,6 @@ void check_process(const std::string& name, raft_id node, const node_status& sta
   for (const auto& problem : status.worker_problems)
     out.add(worker_failing, node, problem.partition, "{has|have} a problem on " + name + ": " + sentence(problem.text),
             "Correct this cause in the application. The node restarts a crashed worker with exponential backoff.");
-  for (const auto& problem : status.application.problems)
-    out.add(application_problem, node, problem.subject + " on " + name + ": " + sentence(problem.text), problem.remedy,
-            problem.actor_type, problem.actor_name);
   for (const auto& resize : status.blocked_resizes)
     out.add(resize_blocked, {}, resize.partition, sentence(resize.text), resize.remedy);
   for (const auto& work : status.stalled)

@@ -1,5 +1,6 @@
 #include "actors/durable/release_gate.hpp"
 
+#include "actors/common/problem_subjects.hpp"
 #include "actors/durable/schema/schema.hpp"
 
 namespace kommander::durable {
@@ -38,7 +39,7 @@ std::optional<reported_problem> release_gate::problem() const {
   std::lock_guard guard{mutex_};
   if (is_open_ || remedy_.empty())
     return std::nullopt;
-  return reported_problem{"The application release", "It serves no actors, because " + reason_.message + ".",
+  return reported_problem{subjects::blocked_release, "It serves no actors, because " + reason_.message + ".",
                           remedy_ + "."};
 }
 

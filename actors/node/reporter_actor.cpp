@@ -16,13 +16,7 @@ constexpr std::chrono::seconds report_timeout{1};
 using report_function = std::function<application_report()>;
 
 application_report run_report(const report_function& report) {
-  try {
-    return sanitize_report(report());
-  } catch (const std::exception& e) {
-    return failed_report("has thrown: " + std::string{e.what()});
-  } catch (...) {
-    return failed_report("has thrown an exception that is not a std::exception");
-  }
+  return sanitize_report(call_report(report));
 }
 
 /// Owns the request timeouts, which in the raft actor would keep the node alive after its last handle is gone.

@@ -364,8 +364,7 @@ private:
   void declare_monitoring() {
     constexpr auto permission = access_level::monitor;
     add(monitoring_group, "status", "Show members, problems and operations on one screen", show_status, permission);
-    add(monitoring_group, "health", "Show the findings. Exit status 1: a partition takes no writes", show_health,
-        permission);
+    add(monitoring_group, "health", "Show the findings. Exit status 1: there is an outage", show_health, permission);
     auto& top = add(monitoring_group, "top", "Show rates and latencies, and refresh them", show_top, permission);
     add_duration(top, "--interval", out_.interval, "Refresh interval (default: 2s)", std::chrono::milliseconds{100},
                  std::chrono::hours{1});

@@ -1,4 +1,4 @@
-// Health checks for scripts. The exit status says whether the cluster accepts writes, or whether nodes can stop.
+// Health checks for scripts. The exit status says whether there is an outage, or whether nodes can stop.
 #include "cluster_snapshot.hpp"
 #include "commands.hpp"
 
@@ -8,8 +8,49 @@ namespace ctl {
 
 using namespace kommander;
 
+namespace {
+
+/// Returns the random id of a node's cluster, because two clusters may have the same name and the same member names.
+/// Empty if the node does not respond, or has no cluster yet.
+std::string cluster_id_at(session& cluster, const endpoint& address) try {
+  constexpr std::string_view prefix = "\nkommander_cluster_info{id=\"";
+  auto node = cluster.connect_to(address);
+  auto metrics = node ? cluster.ask(*node, get_metrics{}, 3 * rpc_timeout) : node.error();
+  auto begin = metrics ? metrics->text.find(prefix) : std::string::npos;
+  if (begin == std::string::npos)
+    return {};
+  begin += prefix.size();
+  return metrics->text.substr(begin, metrics->text.find('"', begin) - begin);
+} catch (const command_exit&) { // a member with another credentials file has a finding
+  return {};
+}
+
+/// Otherwise the first address would decide which cluster is checked, while clients write to both.
+void require_one_cluster(session& cluster, const std::vector<endpoint>& addresses) {
+  if (addresses.size() < 2)
+    return;
+  std::vector<std::future<std::string>> ids;
+  for (const auto& address : addresses)
+    ids.push_back(std::async(std::launch::async, cluster_id_at, std::ref(cluster), address));
+  std::map<std::string, std::vector<std::string>> clusters;
+  for (std::size_t i = 0; i < ids.size(); ++i)
+    if (auto id = ids[i].get(); !id.empty())
+      clusters[id].push_back(to_string(addresses[i]));
+  if (clusters.size() < 2)
+    return;
+  std::string text = "the addresses belong to different clusters, which share no data:";
+  for (const auto& [id, members] : clusters)
+    text += "\n  cluster " + escaped(id) + ": " + join_names(members);
+  throw rejection(text
+                  + "\nName the nodes of only one cluster. If these should be one, stop the nodes of the "
+                    "wrong cluster at once, because clients may be writing to both");
+}
+
+} // namespace
+
 void show_health(const options& opts) {
   session cluster{opts.connection};
+  require_one_cluster(cluster, opts.connection.nodes);
   auto report = diagnose(cluster);
   std::vector<partition_id> unavailable;
   for (const auto& partition : report.partitions)
@@ -17,16 +58,20 @@ void show_health(const options& opts) {
       unavailable.push_back(partition.partition);
   screen out;
   if (opts.json) {
-    out.write_json({{"takes_writes", report.takes_writes()}, {"findings", findings_json(cluster, report.findings)}});
+    out.write_json({{"takes_writes", report.takes_writes()},
+                    {"application_outage", report.has_application_outage()},
+                    {"findings", findings_json(cluster, report.findings)}});
   } else {
-    if (report.takes_writes())
+    if (report.takes_writes() && report.has_application_outage())
+      out.write("The application has an outage, although all partitions take writes.", tone::bad);
+    else if (report.takes_writes())
       out.write("All partitions take writes.", tone::good);
     else
       out.write("No writes in " + (unavailable.empty() ? "any partition" : partitions_text(unavailable)) + ".",
                 tone::bad);
     write_findings(out, report.findings);
   }
-  if (!report.takes_writes())
+  if (!report.takes_writes() || report.has_application_outage())
     throw rejection({});
 }
 

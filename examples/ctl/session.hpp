@@ -86,6 +86,9 @@ public:
   /// Like `node`, but does not wait for the port.
   kommander::failure_or<kommander::raft_actor> node_if_known(kommander::raft_id id);
 
+  /// Connects to a client port, or returns the existing connection.
+  kommander::failure_or<kommander::raft_actor> connect_to(const kommander::endpoint& address);
+
   /// True if the node's replica of partition 0 has stopped, so it no longer sees cluster changes.
   bool has_failed(const kommander::raft_actor& node);
 
@@ -130,7 +133,6 @@ private:
     config();
   };
 
-  kommander::failure_or<kommander::raft_actor> connect_to(const kommander::endpoint& address);
   kommander::endpoint client_port_of(kommander::raft_id id); ///< The port is 0 if unknown.
   bool awaits_port_of(kommander::raft_id id);
   bool is_stale(const kommander::endpoint& address, const kommander::raft_actor& node);

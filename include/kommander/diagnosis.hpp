@@ -198,7 +198,7 @@ struct metric_table {
   std::vector<metric_row> rows = {};  ///< Up to `application_report::rows_max` in all tables together.
 };
 
-/// A problem to show as a finding. In an `application_report`, it gets the code `application_problem`.
+/// A problem to show as a finding.
 struct reported_problem {
   std::string subject;         ///< Short title that stays the same while the problem lasts, such as "Unpaid orders".
   std::string text;            ///< Human-readable details and cause.
@@ -218,9 +218,12 @@ struct application_report {
   static constexpr std::size_t text_bytes_max = 1024; ///< Maximum length of a help, subject, text or remedy.
 
   std::vector<metric_table> tables = {};       ///< Exported as metrics.
-  std::vector<reported_problem> problems = {}; ///< Shown as findings.
+  std::vector<reported_problem> problems = {}; ///< Shown as warnings with the code `application_problem`.
   std::string restart_reason = {};             ///< If not empty, `/livez` fails with it, because only a restart helps.
   std::string release = {};                    ///< Name of the application's release, up to `key_bytes_max` bytes.
+  /// Shown as critical findings with the code `application_outage`. A subject names what is down, such as "payments".
+  /// A `node_status` lists them among the `problems`, as "Outage of payments".
+  std::vector<reported_problem> outages = {};
 };
 
 /// Adds one node's metrics to `sum` by name, and sorts the rows by key. Columns named `oldest_*` take the maximum.
@@ -349,10 +352,29 @@ enum class finding_code : std::uint8_t {
   client_limit,           ///< Clients hold most of a shared resource, such as connections.
   zone_majority,          ///< Losing a single zone would cost a partition its majority.
   leader_disk_slow,       ///< A leader's disk is much slower than its followers' disks.
+  application_outage,     ///< The application reports that it is down; see `application_report::outages`.
+  type_suspended,         ///< A type of durable actors, or one of its handlers, is suspended for all actors.
+  actors_unavailable,     ///< A node that runs no handlers leads a partition.
+  handlers_stopped,       ///< A node runs no handlers, but leads no partition either.
+  node_killed,            ///< A node with durable actors is killed again and again, as for lack of memory.
+  actor_suspended,        ///< Individual actors are suspended.
+  handler_failing,        ///< A handler has thrown something other than `rejection` in the last ten minutes.
+  handler_slow,           ///< A handler has been running for 10 s.
+  threads_abandoned,      ///< A node has lost threads to handlers that never returned.
+  dead_letters,           ///< Messages or timers have failed permanently.
+  effect_failing,         ///< Effects have failed, and are being retried.
+  effect_hung,            ///< Calls of an effect function have not returned after their timeout.
+  messages_waiting,       ///< Receivers cannot take their messages.
+  timers_waiting,         ///< A leader's release cannot handle due timers.
+  message_backlog,        ///< A message between actors has waited for 30 s.
+  timer_backlog,          ///< A due timer has waited for 30 s.
+  effect_backlog,         ///< An effect has waited for 30 s.
+  release_outdated,       ///< A node meets requests or states of a newer release.
+  report_incomplete,      ///< An `application_report` is missing, invalid or over a limit.
 };
 
 /// Number of values of `finding_code`.
-inline constexpr std::size_t finding_codes = static_cast<std::size_t>(finding_code::leader_disk_slow) + 1;
+inline constexpr std::size_t finding_codes = static_cast<std::size_t>(finding_code::report_incomplete) + 1;
 
 /// Returns the enumerator's name.
 std::string_view to_string(finding_code x) noexcept;
@@ -465,13 +487,16 @@ struct diagnosis {
 
   /// True if every partition accepts writes.
   [[nodiscard]] bool takes_writes() const noexcept;
+
+  /// True if there is a finding with the code `application_outage`, `type_suspended` or `actors_unavailable`.
+  [[nodiscard]] bool has_application_outage() const noexcept;
 };
 
 /// Overall cluster health, from best to worst.
 enum class cluster_state : std::uint8_t {
   healthy,     ///< All partitions accept writes, and no finding is worse than a notice.
   degraded,    ///< All partitions accept writes, but there is a problem.
-  partly_down, ///< Some partitions accept no writes.
+  partly_down, ///< Some partitions accept no writes, or the application has an outage.
   down,        ///< No application partition accepts writes.
   no_cluster,  ///< The diagnosing node does not know its cluster.
 };

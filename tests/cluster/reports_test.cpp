@@ -38,11 +38,11 @@ struct reporting {
     return nodes.call(2, get_metrics{}).value().text.find(lines) != std::string::npos;
   }
 
-  std::string findings() {
+  std::string findings(finding_code code = finding_code::application_problem) {
     std::string text;
     auto found = nodes.call(1, get_diagnosis{}).value();
     for (const auto& each : found.findings)
-      if (each.code == finding_code::application_problem && each.node == raft_id{2})
+      if (each.code == code && each.node == raft_id{2})
         text += each.text + " " + each.remedy;
     return text;
   }
@@ -87,11 +87,25 @@ CAF_TEST(a report reaches the status of each node and the metrics and the diagno
   CAF_CHECK(nodes.call(1, get_status{}).value().application.tables.empty());
 }
 
+CAF_TEST(an outage is critical and no number of warnings displaces it) {
+  application_report report{.problems = std::vector<reported_problem>(100, {"s", "t", "r"})};
+  make = [&] { return report; };
+  CAF_CHECK(!nodes.call(1, get_diagnosis{}).value().has_application_outage());
+  report.problems.push_back({"Suspended type order", "t", "r"});
+  report.outages.push_back({"payments", "No provider responds", "Call them."});
+  make = [report] { return report; };
+  auto found = nodes.call(1, get_diagnosis{}).value();
+  CAF_CHECK_EQUAL(found.findings.at(0).text, "Outage of payments: No provider responds.");
+  CAF_CHECK(nodes.call(2, get_diagnosis{}).value().has_application_outage());
+  CAF_CHECK(has_metrics("kommander_findings{code=\"application_outage\",severity=\"critical\"} 1\n"));
+  CAF_CHECK(has_metrics("kommander_findings{code=\"type_suspended\",severity=\"critical\"} 1\n"));
+}
+
 CAF_TEST(an exception loses only its own report) {
   make = []() -> application_report { throw std::runtime_error{"no counters"}; };
-  CAF_CHECK(has(findings(), "raft_parts::report has thrown: no counters"));
+  CAF_CHECK(has(findings(finding_code::report_incomplete), "raft_parts::report has thrown: no counters"));
   make = []() -> application_report { throw 5; };
-  CAF_CHECK(has(findings(), "not a std::exception"));
+  CAF_CHECK(has(findings(finding_code::report_incomplete), "not a std::exception"));
   CAF_CHECK_EQUAL(fault_of({{stock()}}), "");
 }
 

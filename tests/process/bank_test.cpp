@@ -6,11 +6,14 @@
 #include <caf/test/unit_test.hpp>
 
 #include <atomic>
+#include <csignal>
 #include <future>
 #include <mutex>
 #include <random>
 #include <sstream>
 
+#include "actors/durable/supervision/crash_log.hpp"
+#include "tests/process/harness/program.hpp"
 #include "tests/process/harness/test.hpp"
 #include "tests/process/next_bank.hpp"
 
@@ -257,7 +260,10 @@ CAF_TEST(each kind of crash suspends its account after one restart and a signal 
       for (auto signal : {SIGKILL, SIGABRT, SIGTERM}) {
         CAF_CHECK(eventually([&] { // until the node has noted the slow handler
           std::ifstream file{servers.store_path(0) + ".handlers"};
-          return contains(std::string{std::istreambuf_iterator<char>{file}, {}}, "hang");
+          for (kommander::durable::run_record run; file.read(reinterpret_cast<char*>(&run), sizeof run);)
+            if (run.state == kommander::durable::run_record::phase::running && run.describe().actor.name == "hang")
+              return true;
+          return false;
         }));
         servers.process(0).signal(signal);
         CAF_CHECK((servers.process(0).await_end(timeout) == ending{0, signal == SIGTERM ? 0 : signal}));
@@ -284,7 +290,32 @@ CAF_TEST(each kind of crash suspends its account after one restart and a signal 
       CAF_CHECK(reports(servers, user, "Suspended handler credit of account"));
       load.pay("payer", "abort 3", 1);
       CAF_CHECK(reports(servers, user, "in the type account is suspended") && servers.process(0).alive());
+      auto health = run_ctl(servers, {0}, {"health"});
+      CAF_MESSAGE(health.output);
+      CAF_CHECK((health.end == ending{1, 0}) && health.says("[type_suspended]"));
+      CAF_CHECK(!health.says("[messages_waiting]") && !health.says("[node_killed]"));
     });
+}
+
+CAF_TEST(health names what was running when a node is killed again and again) {
+  with_cluster({.nodes = 1, .partitions = 1, .application = KOMMANDER_FAULTY_BANK}, [](cluster& servers, client& user) {
+    customers load{servers, false};
+    load.insist("payer", deposit{100});
+    auto payment = std::async(std::launch::async, [&] { return load.pay("payer", "glutton", 1); });
+    for (int kills = 1; kills <= 3; ++kills) {
+      CAF_CHECK((servers.process(0).await_end(timeout) == ending{0, SIGKILL}));
+      if (kills == 3)
+        servers.program(0) = program_path(KOMMANDER_BANK);
+      servers.start(0);
+    }
+    CAF_CHECK(payment.get());
+    user.await_ready(0);
+    auto health = run_ctl(servers, {0}, {"health"});
+    CAF_MESSAGE(health.output);
+    CAF_CHECK(health.says("[node_killed]") && health.says("\"glutton\"") && !health.says("suspended"));
+    upgrade(servers, user, 0, KOMMANDER_BANK);
+    CAF_CHECK(!run_ctl(servers, {0}, {"health"}).says("[node_killed]"));
+  });
 }
 
 CAF_TEST(the bank keeps each cent through kills and a pause and a split) {

@@ -25,6 +25,8 @@ void fail(const std::string& name) {
     *null_pointer = 1;
   if (name == "division")
     std::raise(SIGFPE); // not every CPU traps on a division by zero
+  if (name == "glutton")
+    std::raise(SIGKILL); // as the OOM killer would
   if (name == "overflow")
     recurse("");
   if (name == "exit") {

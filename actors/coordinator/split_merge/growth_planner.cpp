@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "actors/common/problem_subjects.hpp"
 #include "actors/common/strings.hpp"
 #include "actors/replicated/placement_steps.hpp"
 #include "actors/replicated/roster_steps.hpp"
@@ -19,7 +20,6 @@ bool blocks_resizing(finding_code code) {
     case finding_code::few_voters:
     case finding_code::compaction_stalled:
     case finding_code::worker_failing:
-    case finding_code::application_problem:
     case finding_code::resize_blocked:
     case finding_code::overloaded: // a split may be the cure
     case finding_code::disk_near_limit:
@@ -34,7 +34,7 @@ bool blocks_resizing(finding_code code) {
     case finding_code::zone_majority:
     case finding_code::leader_disk_slow:
     case finding_code::cluster_near_limit: return false;
-    default: return true;
+    default: return !is_from_application(code);
   }
 }
 

@@ -1,4 +1,8 @@
 // One node's metrics and problems, for its status, its metrics endpoint and the diagnosis.
+#include <spdlog/fmt/fmt.h>
+
+#include "actors/common/application_report.hpp"
+#include "actors/common/problem_subjects.hpp"
 #include "actors/durable/admin/queries.hpp"
 #include "actors/durable/supervision/supervisor.hpp"
 
@@ -53,19 +57,19 @@ void add_stored_problems(const type_counts& stored, const last_error_map& last_e
       actor = last->second.first;
       text += " Last failure: " + last->second.second;
     }
-    to.push_back({subject + (" of " + stored.type), std::move(text), remedy, actor.type, actor.name});
+    to.push_back({subject + stored.type, std::move(text), remedy, actor.type, actor.name});
   };
-  add(problem_kind::dead_letter, stored.dead_letters, "Dead letters", "message has failed permanently",
+  add(problem_kind::dead_letter, stored.dead_letters, subjects::dead_letters, "message has failed permanently",
       "messages have failed permanently",
       "Correct the cause. Then list them, and retry or delete each: kommanderctl actor problems");
-  add(problem_kind::failing_effect, stored.failing_effects, "Failing effects", "effect has failed and is being retried",
-      "effects have failed and are being retried",
+  add(problem_kind::failing_effect, stored.failing_effects, subjects::failing_effects,
+      "effect has failed and is being retried", "effects have failed and are being retried",
       "Repair the service or the effect handler. To list, retry or delete them: kommanderctl actor problems");
-  add(problem_kind::waiting_message, stored.waiting_messages, "Waiting messages", "sender-receiver pair is blocked",
-      "sender-receiver pairs are blocked",
+  add(problem_kind::waiting_message, stored.waiting_messages, subjects::waiting_messages,
+      "sender-receiver pair is blocked", "sender-receiver pairs are blocked",
       "Resolve other findings first. If the message is unknown, upgrade all nodes. Once all partitions "
       "respond, list them: kommanderctl actor problems");
-  add(problem_kind::waiting_timer, stored.waiting_timers, "Waiting timers", "timer is due, and cannot fire",
+  add(problem_kind::waiting_timer, stored.waiting_timers, subjects::waiting_timers, "timer is due, and cannot fire",
       "timers are due, and cannot fire",
       "Start a release that knows the message and its actor on all nodes. To list them: kommanderctl actor problems");
 }
@@ -90,12 +94,12 @@ void add_backlog(const host_metrics::snapshot& live, const type_counts& stored, 
                                + " s. It belongs to " + describe_actor(oldest.owner) + detail + ".",
                              remedy, oldest.owner.type, oldest.owner.name});
   };
-  add(due_queue::messages, "Message backlog of ",
+  add(due_queue::messages, subjects::message_backlog,
       "Resolve other findings first. If the receiver is too slow, shorten its handlers or spread its work over more "
       "actors. To stop a flood: kommanderctl actor suspend, then purge.");
-  add(due_queue::timers, "Timer backlog of ",
+  add(due_queue::timers, subjects::timer_backlog,
       "Resolve other findings first. Then shorten the actor's handlers, set fewer timers, or add nodes.");
-  add(due_queue::effects, "Effect backlog of ",
+  add(due_queue::effects, subjects::effect_backlog,
       "Check the service that the effect handler calls. If it is healthy, raise effect_policy::concurrency.");
 }
 
@@ -111,7 +115,7 @@ void add_suspended_actors(const host_metrics::snapshot& live, const type_counts&
         text += " " + describe_actor(cause.actor) + ": " + cause.reason + ".";
         first = first.name.empty() ? cause.actor : first;
       }
-  to.push_back({"Suspended actors of " + stored.type, text,
+  to.push_back({subjects::suspended_actors + stored.type, text,
                 "Deploy a fix, or repair the state. Then: kommanderctl actor resume " + stored.type
                   + " NAME. To list them all: kommanderctl actor problems --kind suspended_actor",
                 first.type, first.name});
@@ -121,14 +125,14 @@ void add_supervision(const supervisor& supervision, application_report& to) {
   auto [running, pending, abandoned] = supervision.read();
   if (auto slowest = std::ranges::max_element(running, {}, [](const auto& each) { return each.second; });
       slowest != running.end() && slowest->second > slow_handler_threshold)
-    to.problems.push_back({"A slow handler",
+    to.problems.push_back({subjects::slow_handler,
                            describe_actor(slowest->first.actor) + " has been handling " + slowest->first.handler
                              + " for " + std::to_string(slowest->second / std::chrono::seconds{1})
                              + " s, and its other messages wait.",
                            "Move blocking work into an effect. At its time limit, the actor will be suspended.",
                            slowest->first.actor.type, slowest->first.actor.name});
   if (!pending.empty())
-    to.problems.push_back({"Uncommitted suspensions",
+    to.problems.push_back({subjects::uncommitted_suspensions,
                            "On this node only, " + describe_suspension(pending.front()) + ".",
                            "Resolve other findings, so that the actor's partition and partition 0 accept entries.",
                            pending.front().actor.type, pending.front().actor.name});
@@ -136,18 +140,39 @@ void add_supervision(const supervisor& supervision, application_report& to) {
   for (const auto& [type, content] : suspended->types)
     for (const auto& [handler, reason] : content.reasons)
       to.problems.push_back(
-        {handler.empty() ? "Suspended type " + type : "Suspended handler " + handler + " of " + type,
+        {handler.empty() ? subjects::suspended_type + type : subjects::suspended_handler + handler + " of " + type,
          "Its requests fail and its messages wait, because " + reason + ".",
          "Deploy a fix. Then: kommanderctl actor resume " + type + " --all"});
   if (supervision.is_exhausted())
     to.restart_reason = "too many handlers hang, so the node runs no more of them and gives up its leaderships";
   if (abandoned > 0)
-    to.problems.push_back({supervision.is_exhausted() ? "No durable actors run" : "Abandoned threads",
+    to.problems.push_back({supervision.is_exhausted() ? subjects::no_actors_run : subjects::abandoned_threads,
                            "Threads in handlers that have not returned: " + std::to_string(abandoned)
                              + ". An effect whose own calls keep hanging is not called again until one returns. From "
                              + std::to_string(supervision.limits.abandoned_threads_max)
                              + " on, the node runs no handlers.",
                            "Restart this node, preferably with a fix."});
+}
+
+/// Links no actor, because running at the time of a kill proves nothing.
+void add_kills(const kill_history& kills, std::chrono::steady_clock::time_point now,
+               std::vector<reported_problem>& to) {
+  constexpr std::size_t named_max = 4;
+  if (kills.count < kill_history::reported_from || now >= kills.recent_until)
+    return;
+  auto text = fmt::format("The process has ended {} times in a row without a shutdown.", kills.count);
+  text += kills.interrupted.empty() ? " No handler or effect was seen running"
+                                    : " Running then, but not necessarily at fault:";
+  for (std::size_t i = 0; i < std::min(kills.interrupted.size(), named_max); ++i) {
+    auto run = kills.interrupted[i].describe();
+    text += fmt::format("{} {} at {} (at least {} of {} times)", i > 0 ? "," : "", run.handler,
+                        describe_actor(run.actor), kills.interrupted[i].detail, kills.count);
+  }
+  if (kills.interrupted.size() > named_max)
+    text += ", and others that the node's log names";
+  to.push_back({subjects::repeated_kills, text + ".",
+                "Look for the OOM killer in the kernel log, and for a failing liveness probe. Raise the memory limit, "
+                "or stop an actor that needs too much: kommanderctl actor suspend TYPE NAME"});
 }
 
 /// Describes what failed and why. Empty if the row is not a problem.
@@ -186,37 +211,39 @@ application_report build_report(const application& app, const host_metrics::snap
                                 std::chrono::steady_clock::time_point now) {
   application_report report{{empty_metric_table()}};
   add_supervision(*app.supervision, report);
+  add_kills(app.supervision->kills(), now, report.problems);
   if (auto waiting = app.release->problem())
     report.problems.push_back(*std::move(waiting));
   if (live.newer_states > 0)
     report.problems.push_back(
-      {"Actors of a newer release",
+      {subjects::newer_states,
        "Their states use a field that this node's release lacks, so it does not serve them. It has met "
          + std::to_string(live.newer_states) + (live.newer_states < host_metrics::newer_states_max ? "" : " or more")
          + ", such as " + describe_actor(live.newer_state_sample) + ".",
        "Start a release that has the field on all nodes.", live.newer_state_sample.type, live.newer_state_sample.name});
   auto last = std::ranges::max_element(live.unknown_requests, {}, [](const auto& each) { return each.second.at; });
   if (last != live.unknown_requests.end() && now - last->second.at < unknown_request_window)
-    report.problems.push_back({"Unknown requests",
+    report.problems.push_back({subjects::unknown_requests,
                                "This node's release cannot handle them. Last failure: " + last->second.reason,
                                "Start the newest release of the application on all nodes."});
   for (const auto& [type, failed] : live.handler_failures)
     if (now - failed.at < handler_failure_window)
-      report.problems.push_back({"Failing handlers of " + type, "A handler has a bug. Recent failure: " + failed.reason,
+      report.problems.push_back({subjects::failing_handlers + type,
+                                 "A handler has a bug. Recent failure: " + failed.reason,
                                  "Fix the handler. To reject a message on purpose, throw kommander::rejection.",
                                  failed.actor.type, failed.actor.name});
   for (const auto& [effect, calls] : live.hung)
     if (calls.count > 0)
-      report.problems.push_back({"Hung calls of the effect " + effect,
+      report.problems.push_back({subjects::hung_effect + effect,
                                  "Calls that have timed out and still occupy a thread: " + std::to_string(calls.count)
                                    + ". The oldest belongs to " + describe_actor(calls.oldest) + ". From "
                                    + std::to_string(hung_calls_max) + " on, all attempts of this type fail.",
                                  "Give the function's own calls a timeout, or raise effect_policy::timeout. A restart "
-                                 "of this node frees the threads.",
+                                 "of the node frees the threads.",
                                  calls.oldest.type, calls.oldest.name});
   if (auto others = rows.find(""); others != rows.end())
     report.problems.push_back(
-      {"Durable actor metrics",
+      {subjects::omitted_metrics,
        "They omit " + std::to_string(others->second) + " rows, because there are too many types.",
        "Use fewer types. The lists stay complete: kommanderctl actor problems"});
   for (const auto& [type, stored] : counts_by_type(rows, type_names(app))) {
@@ -239,11 +266,12 @@ std::function<application_report()> make_report(std::shared_ptr<const applicatio
       for (const auto& [group, number] : store.counts(partition))
         rows[group] += number;
     auto report = build_report(*app, live, rows, std::chrono::steady_clock::now());
-    auto custom = custom_report ? custom_report() : application_report{};
+    auto custom = custom_report ? call_report(custom_report) : application_report{};
     if (report.restart_reason.empty())
       report.restart_reason = custom.restart_reason;
     report.tables.insert(report.tables.end(), custom.tables.begin(), custom.tables.end());
     report.problems.insert(report.problems.end(), custom.problems.begin(), custom.problems.end());
+    report.outages = std::move(custom.outages);
     return report;
   };
 }

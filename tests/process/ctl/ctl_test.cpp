@@ -101,7 +101,7 @@ CAF_TEST(one address shows the whole cluster in tables and in JSON) {
     CAF_CHECK(contains(output_of(servers, {"partition", "list", "9"}, rejected), "no partition 9"));
     CAF_CHECK(contains(output_of(servers, {"settings", "n2"}), "node_name"));
     CAF_CHECK(contains(output_of(servers, {"metrics", "n3"}), "# TYPE kommander_proposals_total counter"));
-    CAF_CHECK(contains(output_of(servers, {"health"}), "All partitions take writes."));
+    CAF_CHECK(contains(output_of(servers, {"health"}, done, all), "All partitions take writes."));
     CAF_CHECK(contains(output_of(servers, {"member", "can-stop", "--wait", "n2"}), "n2 can be stopped"));
     CAF_CHECK_EQUAL(json_at(output_of(servers, {"member", "can-stop", "n2", "n3", "--json"}, rejected), "$.can_stop"),
                     "0");
@@ -298,6 +298,18 @@ CAF_TEST(status continues with another node and names partitions without a major
     // n3 appends the entry, but a majority is missing, so the outcome stays unknown.
     output_of(servers, {"log", "propose", "1", "Said", "hello", "--timeout", "1s"}, outcome_unknown, all);
     CAF_CHECK(contains(output_of(servers, {"status"}, unreachable, {0, 1}), "no node responds"));
+  });
+}
+
+CAF_TEST(health fails if its addresses belong to two clusters with the same names) {
+  with_cluster({.nodes = 1, .partitions = 1}, [](cluster& first, client&) {
+    with_cluster({.nodes = 1, .partitions = 1}, [&](cluster& second, client&) {
+      auto arguments = ctl_line(second, {0}, {"health"});
+      arguments.erase(arguments.begin());
+      CAF_CHECK(contains(output_of(first, arguments, rejected), "belong to different clusters"));
+      second.kill(0);
+      output_of(first, arguments);
+    });
   });
 }
 

@@ -119,5 +119,5 @@ CAF_TEST(the report of the shop reaches the metrics and the diagnosis even after
   auto metrics = x.nodes.call(1, get_metrics{}).value().text;
   CAF_CHECK(metrics.find("kommander_app_shop_unpaid{region=\"north\"} 101") != std::string::npos);
   auto findings = x.nodes.call(2, get_diagnosis{}).value().findings;
-  CAF_CHECK_EQUAL(std::ranges::count(findings, "Unpaid orders on n1: 101 orders wait.", &finding::text), 1);
+  CAF_CHECK_EQUAL(std::ranges::count(findings, "Unpaid orders on n1, n2 and n3: 101 orders wait.", &finding::text), 1);
 }

@@ -285,7 +285,8 @@ CAF_TEST(no operation begins in an unhealthy cluster and an oversized partition 
     CAF_CHECK(!x.plan().next && x.plan().blocked.empty());
     x.fill({}, 600 * mib);
     CAF_CHECK(x.is_blocked_by(to_string(code)));
-    x.findings = {found(few_voters), found(resize_blocked), found(disk_near_limit, 1), found(application_problem, 1)};
+    x.findings = {found(few_voters),   found(resize_blocked), found(disk_near_limit, 1), found(application_problem, 1),
+                  found(dead_letters), found(type_suspended)};
     CAF_CHECK_EQUAL(x.resize(), "sss");
     x.fill({}, mib);
     x.findings = {found(code, 2, {partition_id{1}})};

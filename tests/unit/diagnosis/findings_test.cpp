@@ -270,6 +270,41 @@ CAF_TEST(the log has each subject of the application once) {
   CAF_CHECK(begun_at(10s) == 0 && begun_at(15s) == 1);
 }
 
+CAF_TEST(a node that runs no handlers is an outage only while it leads) {
+  healthy x;
+  x.node(2).application.problems = {{"No durable actors run", "Too many hang.", "Restart it."}};
+  CAF_CHECK_EQUAL(x.codes(), "handlers_stopped");
+  CAF_CHECK(x.judged().findings.at(0).node == raft_id{2} && !x.judged().has_application_outage());
+  x.node(1).application = x.node(2).application;
+  CAF_CHECK_EQUAL(x.codes(), "actors_unavailable");
+  CAF_CHECK(x.says(actors_unavailable, "on n1 and n2") && x.judged().has_application_outage());
+}
+
+CAF_TEST(a handler that hangs for its whole type has one finding and hides no other cause) {
+  healthy x;
+  const std::string hang = "the handler of pay ran for more than 20000 ms.";
+  for (std::uint64_t node : {1, 2, 3})
+    x.node(node).application.problems = {
+      {"Suspended handler pay of order", hang, ""},
+      {"Abandoned threads", "1", ""},
+      {"Suspended actors of order", "1 actor is suspended. order \"7\": " + hang, ""}};
+  CAF_CHECK_EQUAL(x.codes(), "type_suspended");
+  CAF_CHECK(x.says(type_suspended, "Consequences: Abandoned threads; Suspended actors of order."));
+  x.node(3).application.problems.back().text =
+    "2 actors are suspended. order \"7\": " + hang + " order \"8\": an operator requested it.";
+  x.node(3).application.problems.push_back({"Message backlog of order", "It is addressed to stock \"tea\".", ""});
+  CAF_CHECK_EQUAL(x.codes(), "type_suspended actor_suspended message_backlog");
+}
+
+CAF_TEST(work that waits for a lost majority has no finding of its own) {
+  healthy x{4};
+  x.place(2, {raft_id{4}});
+  x.node(1).application.problems = {{"Message backlog of order", "It has waited.", ""}};
+  CAF_CHECK_EQUAL(x.codes(), "message_backlog");
+  x.kill(4);
+  CAF_CHECK_EQUAL(x.codes(), "no_majority member_down");
+}
+
 CAF_TEST(the election of a partition that a split fills is not a problem) {
   healthy x;
   for (std::uint64_t node : {1, 2, 3}) {
@@ -285,6 +320,7 @@ CAF_TEST(the election of a partition that a split fills is not a problem) {
 CAF_TEST(the page of the findings has each code with its severity) {
   std::ostringstream page;
   page << std::ifstream{KOMMANDER_SOURCE_DIR "/include/reference/findings.md"}.rdbuf();
+  page << std::ifstream{KOMMANDER_SOURCE_DIR "/include/reference/durable-operations.md"}.rdbuf();
   for (std::size_t i = 0; i < finding_codes; ++i) {
     auto code = static_cast<finding_code>(i);
     auto row = "| `" + std::string{to_string(code)} + "` | " + std::string{to_string(severity_of(code))} + " |";

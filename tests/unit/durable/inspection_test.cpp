@@ -1,6 +1,7 @@
 /// What an operator sees of durable actors, and what a retry or a deletion does.
 #define CAF_SUITE durable_inspection
 
+#include "actors/common/problem_subjects.hpp"
 #include "actors/durable/admin/scans.hpp"
 
 #include <caf/test/unit_test.hpp>
@@ -190,7 +191,7 @@ std::string findings_of(inspected_cluster& x) {
   std::string text;
   auto found = must(x.call(x.up().front(), get_diagnosis{}));
   for (const auto& each : found.findings)
-    if (each.code == finding_code::application_problem)
+    if (is_from_application(each.code))
       text += each.text + "\n";
   CAF_MESSAGE(text);
   return text;
@@ -422,7 +423,7 @@ CAF_TEST(a retry and a deletion work once and end their findings) {
   probe_cluster x;
   make_problems(x);
   auto findings = findings_of(x);
-  CAF_CHECK(mentions(findings, "Dead letters of probe on n") && mentions(findings, "Failing effects of probe on n"));
+  CAF_CHECK(mentions(findings, "Dead letters of probe: ") && mentions(findings, "Failing effects of probe: "));
   CAF_CHECK(mentions(findings, "the message note of probe \"" + x.ann + "\" to probe \"" + x.bob + "\": no bad"));
   auto all = x.problems();
   CAF_CHECK((inspect_at(x, delete_problem{all[1].id}, 2).ok()));
@@ -450,7 +451,7 @@ CAF_TEST(a mistake of a receiver is a finding although its sender handles the re
   CAF_CHECK_EQUAL(findings_of(x), "");
   send(order{false});
   auto findings = findings_of(x);
-  CAF_CHECK(mentions(findings, "Failing handlers of supplier on n") && mentions(findings, "on_effect"));
+  CAF_CHECK(mentions(findings, "Failing handlers of supplier: ") && mentions(findings, "on_effect"));
   CAF_CHECK(x.problems().empty());
   CAF_CHECK_EQUAL(std::ranges::count(must(x.call(1, get_diagnosis{})).findings, "s", &finding::actor_name), 1);
 }
@@ -555,8 +556,8 @@ CAF_TEST(an older leader names what waits and a duplicate deletion spares the ne
   await_problems(x, 2);
   x.run_for(1min);
   auto findings = findings_of(x);
-  CAF_CHECK(mentions(findings, "Waiting messages of fragile on n3") && mentions(findings, "to meter \"m\": "));
-  CAF_CHECK(mentions(findings, "Waiting timers of fragile on n3") && mentions(findings, "the message jump in a timer"));
+  CAF_CHECK(mentions(findings, "Waiting messages of fragile: ") && mentions(findings, "to meter \"m\": "));
+  CAF_CHECK(mentions(findings, "Waiting timers of fragile: ") && mentions(findings, "the message jump in a timer"));
   auto counts = x.counts();
   CAF_CHECK(counts.outbox == 2 && counts.waiting_messages == 1 && counts.timers == 1 && counts.waiting_timers == 1);
   x.install(3, newer);

@@ -68,6 +68,18 @@ std::string findings_of(probe_cluster& x) {
   return text;
 }
 
+/// Lets backlogs age, and returns the codes of all findings. None of them may mark a node.
+std::string settled_codes(probe_cluster& x) {
+  x.run_for(45s);
+  std::string codes;
+  for (auto found = must(x.call(1, get_diagnosis{})); const auto& each : found.findings) {
+    CAF_MESSAGE(each.text);
+    CAF_CHECK(!each.node);
+    codes += (codes.empty() ? "" : " ") + std::string{to_string(each.code)};
+  }
+  return codes;
+}
+
 } // namespace
 
 CAF_TEST_FIXTURE_SCOPE(supervision_tests, supervision_fixture)
@@ -151,6 +163,39 @@ CAF_TEST(an incident outlives its process until it is committed) {
   CAF_CHECK(restarted().empty());
   std::ofstream{scratch / "handlers"} << std::string(100'000, '\3');
   CAF_CHECK(restarted().empty());
+}
+
+CAF_TEST(repeated kills name what was running and suspend nothing) {
+  test::temporary_directory scratch;
+  auto start_node = [&] {
+    code->supervision = make_supervisor();
+    supervision().open(scratch / "handlers");
+  };
+  auto kill_during = [&](const durable_id& actor, millis run_time) {
+    supervisor::scope{supervision(), bob, "finished", now}.finish();
+    supervisor::scope running{supervision(), actor, "fill", now};
+    supervisor::scope{supervision(), bob, "finished", now}.finish();
+    tick_for(run_time);
+    std::filesystem::copy(scratch / "handlers", scratch / "at the kill");
+    running.finish();
+    std::filesystem::rename(scratch / "at the kill", scratch / "handlers");
+    start_node();
+  };
+  start_node();
+  kill_during(ann, 1s);
+  kill_during(bob, 1s);
+  CAF_CHECK(report().problems.empty());
+  kill_during(ann, 0s); // too fast for the watchdog
+  CAF_CHECK(report().problems.at(0).text.ends_with(
+    R"(: fill at tally "ann" (at least 2 of 3 times), fill at tally "bob" (at least 1 of 3 times).)"));
+  kill_during(ann, 1s);
+  CAF_CHECK(test::contains(report().problems.at(0).text, "\"ann\" (at least 3 of 4 times)"));
+  CAF_CHECK(tick_for(1s).empty() && !supervision().find_suspension(ann, "fill"));
+  CAF_CHECK((build_report(*code, {}, {}, std::chrono::steady_clock::now() + 10min).problems.empty()));
+  supervision().stop();
+  tick_for(1s);
+  start_node();
+  CAF_CHECK(supervision().kills().count == 0 && supervision().kills().interrupted.empty());
 }
 
 CAF_TEST(a handler that fails in three actors within an hour is suspended for its type) {
@@ -333,4 +378,42 @@ CAF_TEST(a bug has its own status and a finding and is marked for the sender) {
   CAF_CHECK(x.returned_as_bug == std::set<std::string>{"bug"});
   x.buggy.clear();
   CAF_CHECK(code_of(x.call<probe>(x.bob, note{"bug"}, {"key"})) == status::handler_failed);
+}
+
+CAF_TEST(each cause has one finding with its own code and marks no node) {
+  probe_cluster x;
+  x.move_leader(x.first, 1);
+  x.move_leader(x.second, 2);
+  x.failing = {"bad"};
+  for (const auto& name : {x.ann, x.bob})
+    must(x.run(name, [&](probe&, context& here) {
+      here.emit(durable_test::mail{"bad"});
+      here.send<probe>(x.bob, note{"bad"});
+    }));
+  CAF_CHECK_EQUAL(settled_codes(x), "dead_letters effect_failing");
+  auto found = must(x.call(3, get_diagnosis{}));
+  CAF_CHECK(found.findings.at(0).text.starts_with("Dead letters of probe: 2 messages have failed permanently. Last"));
+  CAF_CHECK(!found.has_application_outage());
+  must(x.repair({{"probe", x.bob}, repair_kind::suspend}));
+  must(x.run(x.ann, [&](probe&, context& here) { here.send<probe>(x.bob, note{"waits"}); }));
+  CAF_CHECK_EQUAL(settled_codes(x), "actor_suspended dead_letters effect_failing");
+  must(x.repair({{"probe", ""}, repair_kind::suspend}));
+  must(x.repair({{"probe", x.bob}, repair_kind::resume}));
+  CAF_CHECK_EQUAL(settled_codes(x), "type_suspended dead_letters effect_failing");
+  found = must(x.call(3, get_diagnosis{}));
+  CAF_CHECK(found.findings.at(0).severity == finding_severity::critical);
+  CAF_CHECK(summarize(found).state == cluster_state::partly_down);
+}
+
+CAF_TEST(a bug and its dead letter are one finding) {
+  probe_cluster x;
+  x.buggy = {"bug"};
+  must(x.run(x.ann, [&](probe&, context& here) { here.send<probe>(x.bob, note{"bug"}); }));
+  CAF_CHECK_EQUAL(settled_codes(x), "handler_failing");
+}
+
+CAF_TEST(a custom report that throws hides no outage) {
+  probe_cluster x{{}, {.report = []() -> application_report { throw std::runtime_error{"no counters"}; }}};
+  must(x.repair({{"probe", ""}, repair_kind::suspend}));
+  CAF_CHECK_EQUAL(settled_codes(x), "type_suspended report_incomplete");
 }
