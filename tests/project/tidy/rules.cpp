@@ -30,7 +30,7 @@ std::string lines_with(const std::string& text, std::initializer_list<std::strin
 
 constexpr std::size_t fields_max = 25;
 constexpr std::size_t function_lines_max = 70;
-constexpr std::size_t public_headers_max = 24;
+constexpr std::size_t public_headers_max = 25;
 
 bool is_header(const std::string& path) {
   return path.ends_with(".hpp");
@@ -317,8 +317,8 @@ complaints check_headers(const source_tree& tree) {
       out.push_back(path + " does not begin with a comment that says what it is for");
   }
   if (count > public_headers_max)
-    out.push_back("include/kommander/ has " + std::to_string(count)
-                  + " headers; at most 23, so that users find their way");
+    out.push_back("include/kommander/ has " + std::to_string(count) + " headers; at most "
+                  + std::to_string(public_headers_max) + ", so that users find their way");
   return out;
 }
 

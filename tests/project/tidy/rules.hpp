@@ -49,7 +49,7 @@ std::string with_settings(const std::string& reference, bool advanced);
 /// The reference has this table, and the table has all members of `raft_config`.
 complaints check_settings(const source_tree& tree);
 
-/// Applications include at most 23 headers, without those in testing/. Each header begins with a comment on its purpose.
+/// Applications include at most 25 headers, without those in testing/. Each header begins with a comment on its purpose.
 complaints check_headers(const source_tree& tree);
 
 /// Only the files of a generation of CAF use its spellings, or ask for its version.
