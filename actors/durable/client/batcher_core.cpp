@@ -18,6 +18,11 @@ constexpr millis attempt_timeout_min{2000}, attempt_timeout_max{16'000};
 /// Added to the expiry of a batch's last request, because a new leader's clock may be ahead of our estimate.
 constexpr millis deadline_margin{5000};
 
+/// Our estimate follows the latest host, but must also follow a log clock that runs 5 % slow. Otherwise deadlines would
+/// drift ahead, and receipts would stay for hours.
+constexpr millis clock_decay_interval{1000};
+constexpr int clock_decay_divisor = 16;
+
 /// An actor with this many pending requests is shed on its own, and leaves an eighth of the limits to the others.
 constexpr std::size_t backlogged_requests_min = 16;
 
@@ -199,6 +204,10 @@ void batcher_core::on_response(const durable_id& actor, std::uint64_t attempt, c
 
 void batcher_core::on_result(actor_queue& queue, request_batch_result& result, time_point now) {
   if (result.now.count() > 0) {
+    if (auto elapsed = now - clock_decayed_at_; elapsed >= clock_decay_interval) {
+      options_.clock_offset -= elapsed / clock_decay_divisor;
+      clock_decayed_at_ = now;
+    }
     auto offset = result.now - now.time_since_epoch();
     auto replaces = !std::exchange(has_clock_sample_, true) || result.code == request_batch_status::bad_deadline;
     options_.clock_offset = replaces ? offset : std::max<time_span>(options_.clock_offset, offset);

@@ -119,6 +119,7 @@ private:
   millis unknown_until_{0};
   std::set<std::uint64_t> sent_schemas_; ///< By digest.
   bool has_clock_sample_ = false;        ///< True once a host has reported its time.
+  time_point clock_decayed_at_{};
   detail::overload_gate overload_gate_;
 };
 

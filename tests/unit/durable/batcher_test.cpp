@@ -184,6 +184,18 @@ CAF_TEST(the estimate of the clock follows the latest host) {
   CAF_CHECK(lead_after("d", 0min) == 10min);
 }
 
+CAF_TEST(deadlines stay close to a log clock that runs slow) {
+  desk at;
+  for (auto minute = 0; minute < 60; ++minute) {
+    auto log_time = at.log_time() - minute * 3s;
+    at.add(std::to_string(minute));
+    auto attempt = at.next();
+    CAF_CHECK(batch_in(attempt).deadline > log_time + 29s && batch_in(attempt).deadline < log_time + 45s);
+    at.reply(attempt, {request_batch_status::handled, log_time, {actor_response{}}});
+    at.now += 1min;
+  }
+}
+
 CAF_TEST(each final failure after an unknown attempt is unknown) {
   for (auto is_mistimed : {true, false}) {
     desk at;
