@@ -48,6 +48,7 @@ private:
   }
 
   void await_barrier() {
+    survivors_.clear();
     is_waiting_ = true;
     blocker_ = "it has no leader, or has not caught up with it";
     auto on_result = [this](const read_result& result) {
@@ -94,7 +95,8 @@ private:
     is_waiting_ = true;
     auto on_response = [this, next, erasure = compactor_.plan.erasure_index()](const erasure_readiness& reply) {
       is_waiting_ = false;
-      if (stage_ == stage::rows) // a row that is removed later may leave its data in the log
+      // A survivor that disappears may live on as a message that the scan has missed, or in the log.
+      if (stage_ == stage::rows && !reply.survivors.empty())
         survivors_ = reply.survivors;
       propose_redactions(reply.redactions);
       if (!reply.blocker.empty())
