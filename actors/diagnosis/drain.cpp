@@ -24,18 +24,31 @@ struct transfer_tally {
   std::size_t succeeded = 0;
 };
 
-/// Prefers the peer that has failed least, then a responsive one, and spreads the leaders. Returns 0 if no peer may lead.
-raft_id choose_successor(const partition_status& partition, const cluster_roster& roster,
-                         std::map<raft_id, transfer_tally>& tallies) {
+/// A transfer to a named peer blocks proposals until that peer has caught up, or until it times out.
+bool is_ready_to_lead(const peer_status& peer) {
+  constexpr std::chrono::seconds delay_max{1};
+  constexpr std::uint64_t lag_max = 1000;
+  return peer.votes && !peer.quarantined && peer.snapshot == snapshot_progress::none && peer.lag <= lag_max
+         && peer.silent_for < delay_max && peer.stalled_for < delay_max;
+}
+
+/// Spreads the leaders over the peers that are ready. Without one it returns 0, so that the leader waits for a healthy
+/// voter while it keeps accepting proposals. Unset if no peer may lead.
+std::optional<raft_id> choose_successor(const partition_status& partition, const membership& members,
+                                        std::map<raft_id, transfer_tally>& tallies) {
   auto peers = partition.peers;
   std::erase_if(peers, [&](const peer_status& peer) {
-    const auto* member = roster.find(peer.peer);
+    const auto* member = members.roster.find(peer.peer);
     return member == nullptr || member->read_only || member->maintenance;
   });
-  auto best = std::ranges::min_element(peers, {}, [&](const peer_status& peer) {
-    const auto& tally = tallies[peer.peer];
-    return std::tuple{tally.failed, !peer.recently_active, tally.succeeded};
+  if (peers.empty())
+    return std::nullopt;
+  std::erase_if(peers, [&](const peer_status& peer) {
+    auto is_dead = std::ranges::count(members.dead, peer.peer) > 0; // a quiesced leader has not noticed
+    return is_dead || !is_ready_to_lead(peer) || tallies[peer.peer].failed > 0;
   });
+  auto best =
+    std::ranges::min_element(peers, {}, [&](const peer_status& peer) { return tallies[peer.peer].succeeded; });
   return best != peers.end() ? best->peer : raft_id{};
 }
 
@@ -70,7 +83,7 @@ failure_or<std::size_t> drain_member(const raft_actor& node, raft_id member, std
         return failure{status::proposal_timeout,
                        fmt::format("{} still leads {} of the partitions: {}. Follow the findings, and drain it again",
                                    member_text(members->roster, member), remaining, cause)};
-      auto target = choose_successor(partition, members->roster, tallies);
+      auto target = choose_successor(partition, *members, tallies);
       if (!target)
         return failure{status::insufficient_voters,
                        fmt::format("partition {} has no other voter outside maintenance: add a replica, or end the "
@@ -78,15 +91,15 @@ failure_or<std::size_t> drain_member(const raft_actor& node, raft_id member, std
                                    partition.partition.value())};
       if (on_progress)
         on_progress(transferred);
-      auto moved = call(node, transfer_leadership{partition.partition, target}, drain_call_timeout);
+      auto moved = call(node, transfer_leadership{partition.partition, *target}, drain_call_timeout);
       if (moved) {
-        ++tallies[target].succeeded;
+        ++tallies[*target].succeeded;
         ++transferred;
         --remaining;
       } else if (moved.error().code == status::unauthorized) {
         return moved.error();
       } else {
-        ++tallies[target].failed;
+        ++tallies[*target].failed;
         cause = fmt::format("partition {}: {}", partition.partition.value(), moved.error().message);
       }
     }
