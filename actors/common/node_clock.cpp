@@ -61,6 +61,8 @@ node_clock::elapsed_bounds node_clock::take_elapsed(const clock_readings& readin
   auto monotonic = readings.monotonic - origin_->monotonic;
   auto wall = readings.wall - origin_->wall;
   auto was_stepped_back = wall + tolerance < counted_.least; // it then says nothing about the elapsed time
+  if (was_stepped_back) // other nodes may share the time server, and a step is no rate
+    rate_sample_.reset();
   auto least = std::max(counted_.least, was_stepped_back ? monotonic : std::min(monotonic, wall));
   auto most = std::max({counted_.most, monotonic, wall});
   elapsed_bounds result{least - counted_.least, most - counted_.most};

@@ -144,6 +144,15 @@ CAF_TEST(after a gain the clock runs slower until the wall clocks catch up) {
   CAF_CHECK(std::chrono::abs(x.lead()) < 5ms && x.lead_min > -5ms && x.is_ascending);
 }
 
+CAF_TEST(a step back of all wall clocks is not taken for a rate) {
+  three_machines x;
+  x.run_for(50s);
+  for (auto& each : x.machines)
+    each.wall_offset = -20s;
+  x.run_for(30s);
+  CAF_CHECK(x.lead() < 0ms && x.lead() > -1500ms);
+}
+
 CAF_TEST(a step of all wall clocks makes the clock uncertain and is followed slowly) {
   three_machines x;
   for (auto& each : x.machines)
