@@ -23,7 +23,7 @@ constexpr std::size_t varint_bytes_max = 10;
 } // namespace
 
 std::uint8_t format_max() noexcept {
-  return 2;
+  return 3;
 }
 
 // -- byte_writer --------------------------------------------------------------------------------------------------

@@ -1,8 +1,8 @@
 /// Compares all formats of messages and records with the released samples, and starts a node with a log of format 1.
 /// A value is written in the oldest format that can represent it, so the samples of format 1 are current too.
 ///
-/// A difference means that members of the previous release could not read this one: add fields with `since`, and raise
-/// `format_max` (actors/design/formats.md). `KOMMANDER_UPDATE=1 sh tests/run.sh formats` adds new samples.
+/// A difference means that members of the previous release could not read this one: add fields with `since`
+/// (actors/design/formats.md). `KOMMANDER_UPDATE=1 sh tests/run.sh formats` rewrites the unreleased samples.
 #define CAF_SUITE formats
 
 #include "kommander/kommander.hpp"
@@ -44,6 +44,7 @@ using test::sample_of;
 namespace {
 
 const std::string golden = KOMMANDER_SOURCE_DIR "/tests/process/upgrade/golden";
+const std::string unreleased = KOMMANDER_SOURCE_DIR "/tests/process/upgrade/unreleased-samples.txt";
 const bool updates = std::getenv("KOMMANDER_UPDATE") != nullptr;
 
 std::string hex(std::string_view content) {
@@ -120,6 +121,13 @@ named_samples samples_of_a_format_2_map() {
           {"replicated_state_2", sample_of_state(state)}};
 }
 
+sample sample_of_status(const node_status& node, std::uint8_t format) {
+  return {std::string{encode(node, format).view()}, [format](const bytes& input) {
+            auto found = decode_node_status(input);
+            return found ? std::string{encode(*found, format).view()} : std::string{};
+          }};
+}
+
 /// Requests that nodes forward, and the status that they ask each other for.
 named_samples samples_between_nodes() {
   named_samples all;
@@ -138,14 +146,11 @@ named_samples samples_between_nodes() {
   node.disconnected = {raft_id{2}};
   node.rejections = {"reason"};
   node.wal_write_milliseconds = 7;
-  all["node_status"] = {std::string{encode(node, 1).view()}, [](const bytes& input) {
-                          auto found = decode_node_status(input);
-                          return found ? std::string{encode(*found, 1).view()} : std::string{};
-                        }};
-  all["node_status_2"] = sample_of(node, decode_node_status);
+  all["node_status"] = sample_of_status(node, 1);
+  all["node_status_2"] = sample_of_status(node, 2);
   test::fill_status(node);
-  all["node_status_filled_1"] = {std::string{encode(node, 1).view()}, all["node_status"].repeat};
-  all["node_status_filled_2"] = sample_of(node, decode_node_status);
+  for (auto format = format_min; format <= format_max(); ++format)
+    all["node_status_filled_" + std::to_string(format)] = sample_of_status(node, format);
   return all;
 }
 
@@ -226,9 +231,9 @@ named_samples samples(caf::actor_system& system) {
   return all;
 }
 
-std::map<std::string, std::string> read_golden(const std::string& file_name) {
+std::map<std::string, std::string> read_samples(const std::string& path) {
   std::map<std::string, std::string> all;
-  std::ifstream file{golden + "/" + file_name};
+  std::ifstream file{path};
   for (std::string name, content; file >> name >> content;)
     all[name] = from_hex(content);
   return all;
@@ -245,6 +250,17 @@ bool only_adds_fields(std::string older, std::string newer) {
     return added + ",";
   };
   return take_added(newer).starts_with(take_added(older)) && older == newer;
+}
+
+/// Only client messages and the structs of state machines can grow. All else keeps its bytes until a new field is used.
+void check_extends(const std::string& name, const sample& present, const std::string& released) {
+  if (name.starts_with("fields_of_"))
+    CAF_CHECK(only_adds_fields(released, present.content));
+  else if (name.starts_with("kommander::")
+           || name.starts_with("client_")) // the sample's new fields have their defaults
+    CAF_CHECK_EQUAL(hex(present.repeat(bytes{released})), hex(present.content));
+  else
+    CAF_CHECK_EQUAL(hex(present.content), hex(released));
 }
 
 struct config : caf::actor_system_config {
@@ -287,35 +303,33 @@ std::size_t run_node(const std::string& log, std::size_t more) {
 CAF_TEST(all messages and records are those of format 1 or extend them) {
   config settings;
   caf::actor_system system{settings};
-  auto released = read_golden("format-1.txt");
+  auto released = read_samples(golden + "/format-1.txt");
   // Only hosts of rules version 1 exchanged these, and none was ever stored.
   for (std::string retired : {"acknowledgement", "due_rows", "hint", "pull", "pulled"})
     released.erase("kommander::durable::" + retired);
   released.erase("kommander::actor_details"); // the response to the retired `actor_query`
   auto present = samples(system);
   if (cafx::major_version > 0) // the generations do not talk to each other, and encode an absent value differently
-    for (const auto& [name, content] : read_golden("format-1-caf1.txt"))
+    for (const auto& [name, content] : read_samples(golden + "/format-1-caf1.txt"))
       released[name] = content;
-  if (updates) { // only appends, because a released sample never changes
-    auto extended = read_golden("format-2.txt");
-    std::ofstream file{golden + "/format-2.txt", std::ios::app};
+  auto previous = read_samples(golden + "/format-2.txt");
+  previous.insert(released.begin(), released.end());
+  if (updates) {
+    std::ofstream file{unreleased};
     for (const auto& [name, each] : present)
-      if (!released.contains(name) && !extended.contains(name))
+      if (!previous.contains(name) || previous[name] != each.content)
         file << name << " " << hex(each.content) << "\n";
   }
-  auto known = read_golden("format-2.txt");
-  known.insert(released.begin(), released.end());
+  auto known = read_samples(unreleased);
+  known.insert(previous.begin(), previous.end());
   CAF_CHECK_EQUAL(known.size(), present.size());
   for (const auto& [name, each] : present) {
     CAF_MESSAGE(name);
     CAF_CHECK_EQUAL(hex(each.content), hex(known[name]));
     CAF_CHECK_EQUAL(hex(each.repeat(bytes{known[name]})), hex(known[name]));
-    if (!released.contains(name) || released[name] == each.content)
-      continue;
-    if (name.starts_with("fields_of_"))
-      CAF_CHECK(only_adds_fields(released[name], each.content));
-    else // a client message: the missing fields get their defaults, which the sample has too
-      CAF_CHECK_EQUAL(hex(each.repeat(bytes{released[name]})), hex(each.content));
+    for (const auto* older : {&released, &previous})
+      if (older->contains(name))
+        check_extends(name, each, older->at(name));
   }
 }
 

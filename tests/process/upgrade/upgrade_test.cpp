@@ -67,14 +67,14 @@ CAF_TEST(servers move to the next release under load and one returns meanwhile) 
     auto present = servers.program(0);
     user.run();
     change_release(servers, user, 0, next);
-    CAF_CHECK(await_formats(user, {2, 2, 3}));
+    CAF_CHECK(await_formats(user, {3, 3, 4}));
     change_release(servers, user, 1, next);
-    CAF_CHECK(await_formats(user, {2, 3, 3}));
+    CAF_CHECK(await_formats(user, {3, 4, 4}));
     change_release(servers, user, 0, present);
-    CAF_CHECK(await_formats(user, {2, 2, 3}));
+    CAF_CHECK(await_formats(user, {3, 3, 4}));
     change_release(servers, user, 0, next);
     change_release(servers, user, 2, next);
-    CAF_CHECK(await_formats(user, {3, 3, 3}));
+    CAF_CHECK(await_formats(user, {4, 4, 4}));
 
     // From now on the new entry can be written, and a downgrade is impossible.
     CAF_CHECK_EQUAL(user.change(1, prefer_zone("next")).reason, "");
@@ -86,7 +86,7 @@ CAF_TEST(servers move to the next release under load and one returns meanwhile) 
     auto rejected = run_program(servers.scratch(), line);
     CAF_MESSAGE(rejected.output);
     CAF_CHECK(rejected.end == (ending{cannot_run, 0}));
-    CAF_CHECK(rejected.says("the log has format 3, but this release reads only formats 1 to 2"));
+    CAF_CHECK(rejected.says("the log has format 4, but this release reads only formats 1 to 3"));
     line.emplace_back("--check");
     CAF_CHECK(run_program(servers.scratch(), line).end == (ending{cannot_run, 0}));
     servers.start(2);

@@ -250,7 +250,7 @@ CAF_TEST(a body of an unknown format is rejected with all formats named) {
   auto x = decode_messages(bytes{body}, node_1, node_2);
   CAF_REQUIRE(!x.ok());
   CAF_CHECK_NOT_EQUAL(x.error().message.find("format 9"), std::string::npos);
-  CAF_CHECK_NOT_EQUAL(x.error().message.find("formats 1 to 2"), std::string::npos);
+  CAF_CHECK_NOT_EQUAL(x.error().message.find("formats 1 to " + std::to_string(format_max())), std::string::npos);
   CAF_CHECK(!decode_messages(bytes{}, node_1, node_2).ok());
 }
 
