@@ -88,8 +88,10 @@ KOMMANDER_STATUS(worker_problem, "WorkerProblem", (), x.partition, x.text)
 KOMMANDER_STATUS(blocked_resize, "BlockedResize", (), x.partition, x.text, x.remedy)
 KOMMANDER_STATUS(quiesced_replica, "QuiescedReplica", (), x.partition, x.leader, x.log_bytes, x.state_bytes,
                  x.machine_version, x.basis)
-KOMMANDER_STATUS(reported_problem, "ReportedProblem", (since<2>(x.actor_type), since<2>(x.actor_name)), x.subject,
-                 x.text, x.remedy)
+KOMMANDER_STATUS(reported_problem, "ReportedProblem",
+                 (since<2>(x.actor_type), since<2>(x.actor_name), since<3>(x.code), since<3>(hidden(x.faults)),
+                  since<3>(hidden(x.causes)), since<3>(hidden(x.count)), since<3>(hidden(x.examples))),
+                 x.subject, x.text, x.remedy)
 KOMMANDER_STATUS(peer_status, "Peer", (hidden(x.name)), x.peer, x.match, hidden(x.next), x.recently_active,
                  x.silent_for, x.lag, x.state, x.snapshot, x.snapshot_bytes, x.problem, x.quarantined, x.votes,
                  x.stalled_for)
@@ -112,7 +114,7 @@ KOMMANDER_STATUS(node_status, "Status",
                  (x.rejections, since<2>(hidden(x.wal_write_milliseconds)), since<2>(x.store_failure),
                   since<2>(x.store_rebuilding), since<2>(x.store_rebuilds), since<2>(hidden(x.client_limits)),
                   since<2>(hidden(x.wall_clock)), since<2>(x.application.restart_reason),
-                  since<2>(x.application.release)),
+                  since<2>(x.application.release), since<3>(x.random_cluster_id)),
                  hidden(x.self), x.cluster_id, hidden(x.members), hidden(x.partitions), x.syncs, x.group_writes,
                  x.writes, x.queued_entries, x.queued_bytes, x.wal_queue_entries, x.wal_queue_bytes, hidden(x.clock),
                  x.maintenance, hidden(x.quiesced), x.version, hidden(x.descriptors), hidden(x.descriptors_max),
@@ -122,8 +124,8 @@ KOMMANDER_STATUS(node_status, "Status",
                  hidden(x.available_bytes), hidden(x.blocked_resizes), x.machine_name, hidden(x.application),
                  hidden(x.overloaded_for), x.uptime, x.http_port, hidden(x.http_encrypted), x.disk_reserve_bytes,
                  hidden(x.credentials_problem), hidden(x.credentials_digest), hidden(x.audit))
-KOMMANDER_STATUS(finding, "Finding", (x.actor_type, x.actor_name), x.code, x.severity, x.node, x.partitions, x.text,
-                 x.remedy)
+KOMMANDER_STATUS(finding, "Finding", (x.actor_type, x.actor_name, hidden(x.subject)), x.code, x.severity, x.node,
+                 x.partitions, x.text, x.remedy)
 KOMMANDER_STATUS(stop_verdict, "Verdict", (), named("can_stop", x.safe), x.partitions, x.reason)
 
 } // namespace kommander::detail

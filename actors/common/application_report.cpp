@@ -6,37 +6,9 @@
 
 #include <nlohmann/json.hpp>
 
-#include "actors/common/problem_subjects.hpp"
-
 namespace kommander {
 
 namespace {
-
-constexpr std::pair<std::string_view, finding_code> subject_codes[] = {
-  {subjects::outage, finding_code::application_outage},
-  {subjects::suspended_type, finding_code::type_suspended},
-  {subjects::suspended_handler, finding_code::type_suspended},
-  {subjects::no_actors_run, finding_code::handlers_stopped},
-  {subjects::blocked_release, finding_code::handlers_stopped},
-  {subjects::repeated_kills, finding_code::node_killed},
-  {subjects::suspended_actors, finding_code::actor_suspended},
-  {subjects::uncommitted_suspensions, finding_code::actor_suspended},
-  {subjects::failing_handlers, finding_code::handler_failing},
-  {subjects::slow_handler, finding_code::handler_slow},
-  {subjects::abandoned_threads, finding_code::threads_abandoned},
-  {subjects::dead_letters, finding_code::dead_letters},
-  {subjects::failing_effects, finding_code::effect_failing},
-  {subjects::hung_effect, finding_code::effect_hung},
-  {subjects::waiting_messages, finding_code::messages_waiting},
-  {subjects::waiting_timers, finding_code::timers_waiting},
-  {subjects::message_backlog, finding_code::message_backlog},
-  {subjects::timer_backlog, finding_code::timer_backlog},
-  {subjects::effect_backlog, finding_code::effect_backlog},
-  {subjects::newer_states, finding_code::release_outdated},
-  {subjects::unknown_requests, finding_code::release_outdated},
-  {subjects::omitted_metrics, finding_code::report_incomplete},
-  {subjects::faulty_report, finding_code::report_incomplete},
-};
 
 /// Returns a single line of valid UTF-8. One bad byte would make Prometheus reject all of the node's metrics.
 std::string sanitize_line(std::string_view text, std::size_t limit = application_report::text_bytes_max) {
@@ -83,24 +55,33 @@ std::string validate_row(const metric_row& row, std::size_t columns, std::set<st
   return {};
 }
 
-/// Returns the outages and problems, the critical ones first, so that the limit never drops them for a warning.
-std::vector<reported_problem> problems_by_severity(const application_report& report) {
-  auto all = report.outages;
-  for (auto& each : all)
-    each.subject.insert(0, subjects::outage);
-  all.insert(all.end(), report.problems.begin(), report.problems.end());
-  std::ranges::stable_sort(all, std::greater{}, [](const auto& x) { return severity_of(code_of_subject(x.subject)); });
+/// Returns the critical problems first, so that the limit never drops one for a warning.
+std::vector<reported_problem> problems_by_severity(std::vector<reported_problem> all) {
+  std::ranges::stable_sort(all, std::greater{}, [](const reported_problem& x) { return severity_of(x.code); });
   return all;
 }
 
-} // namespace
-
-finding_code code_of_subject(std::string_view subject) noexcept {
-  for (auto [known, code] : subject_codes)
-    if (known.ends_with(' ') ? subject.starts_with(known) : subject == known)
-      return code;
-  return finding_code::application_problem;
+reported_problem sanitize_problem(reported_problem x) {
+  for (auto* line : {&x.subject, &x.text, &x.remedy, &x.examples})
+    *line = sanitize_line(*line);
+  // A sanitized name would refer to another actor.
+  if (sanitize_line(x.actor_type) != x.actor_type || sanitize_line(x.actor_name) != x.actor_name) {
+    x.actor_type.clear();
+    x.actor_name.clear();
+  }
+  for (auto* ids : {&x.faults, &x.causes})
+    ids->resize(std::min(ids->size(), reported_problem::links_max));
+  return x;
 }
+
+reported_problem problem_of_report(std::string text, std::string remedy) {
+  return {.subject = "The report of the application",
+          .text = std::move(text),
+          .remedy = std::move(remedy),
+          .code = finding_code::report_incomplete};
+}
+
+} // namespace
 
 application_report sanitize_report(const application_report& report) {
   application_report result;
@@ -135,36 +116,44 @@ application_report sanitize_report(const application_report& report) {
       ++rows;
     }
   }
-  for (const auto& each : problems_by_severity(report)) {
+  for (auto& each : problems_by_severity(report.problems)) {
     if (rejects("problem", each.subject,
                 check_limit(result.problems.size(), application_report::problems_max, "problems")))
       break;
-    // A sanitized name would refer to another actor.
-    auto keeps_actor =
-      sanitize_line(each.actor_type) == each.actor_type && sanitize_line(each.actor_name) == each.actor_name;
-    result.problems.push_back({sanitize_line(each.subject), sanitize_line(each.text), sanitize_line(each.remedy),
-                               keeps_actor ? each.actor_type : "", keeps_actor ? each.actor_name : ""});
+    if (!is_from_application(each.code)) {
+      rejects("code", std::string{to_string(each.code)}, "use application_problem or application_outage");
+      each.code = finding_code::application_problem;
+    }
+    result.problems.push_back(sanitize_problem(std::move(each)));
   }
   if (!first_error.empty())
     result.problems.push_back(
-      {subjects::faulty_report, first_error, "Correct the result of raft_parts::report, or report less."});
+      problem_of_report(first_error, "Correct the result of raft_parts::report, or report less."));
   return result;
 }
 
-application_report failed_report(const std::string& what) {
-  return {{},
-          {{subjects::faulty_report, sanitize_line("The function raft_parts::report " + what),
-            "Correct this function. Until then, the application's metrics and problems are missing."}}};
+application_report failed_report(const std::string& what, const application_report& last) {
+  application_report result{.restart_reason = last.restart_reason, .release = last.release};
+  for (const auto& each : last.problems)
+    if (severity_of(each.code) == finding_severity::critical)
+      result.problems.push_back(each);
+  result.problems.push_back(problem_of_report(
+    "The function raft_parts::report " + what,
+    "Correct this function. Until then, its metrics and warnings are missing, and its last outages remain."));
+  return result;
 }
 
-application_report call_report(const std::function<application_report()>& report) {
-  try {
-    return report();
-  } catch (const std::exception& e) {
-    return failed_report("has thrown: " + std::string{e.what()});
-  } catch (...) {
-    return failed_report("has thrown an exception that is not a std::exception");
+application_report combine_reports(const std::vector<application_report>& parts) {
+  application_report result;
+  for (const auto& part : parts) {
+    result.tables.insert(result.tables.end(), part.tables.begin(), part.tables.end());
+    result.problems.insert(result.problems.end(), part.problems.begin(), part.problems.end());
+    if (result.restart_reason.empty())
+      result.restart_reason = part.restart_reason;
+    if (result.release.empty())
+      result.release = part.release;
   }
+  return result;
 }
 
 std::string metric_name_of(const metric_table& table, const metric_column& column) {

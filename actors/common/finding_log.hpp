@@ -7,7 +7,6 @@
 #include <tuple>
 #include <vector>
 
-#include "actors/common/problem_subjects.hpp"
 #include "kommander/diagnosis.hpp"
 #include "kommander/types.hpp"
 
@@ -55,9 +54,7 @@ private:
 
   /// Losing another majority counts as a new problem, and so does a different application subject.
   static kind kind_of(const finding& x) {
-    if (is_from_application(x.code))
-      return {x.code, x.node, x.text.substr(0, x.text.find(": "))};
-    return {x.code, x.node, x.code == finding_code::no_majority ? x.text : std::string{}};
+    return {x.code, x.node, x.code == finding_code::no_majority ? x.text : x.subject};
   }
 
   struct problem {

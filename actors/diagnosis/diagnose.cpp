@@ -55,7 +55,7 @@ void add_voter_count(const cluster_view& view, const partition_view& partition, 
 } // namespace
 
 void finding_list::add(finding_code code, raft_id node, std::string text, std::string remedy, std::string actor_type,
-                       std::string actor_name) {
+                       std::string actor_name, std::string subject) {
   auto& same = findings_[{code, node}];
   if (same.size() < members_max && std::ranges::count(same, text, &finding::text) == 0)
     same.push_back({code,
@@ -65,7 +65,8 @@ void finding_list::add(finding_code code, raft_id node, std::string text, std::s
                     std::move(text),
                     std::move(remedy),
                     std::move(actor_type),
-                    std::move(actor_name)});
+                    std::move(actor_name),
+                    std::move(subject)});
 }
 
 void finding_list::add(finding_code code, raft_id node, partition_id partition, const std::string& text,

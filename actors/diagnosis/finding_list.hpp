@@ -16,7 +16,7 @@ public:
   static constexpr std::size_t causes_max = 4;
 
   void add(finding_code code, raft_id node, std::string text, std::string remedy, std::string actor_type = {},
-           std::string actor_name = {});
+           std::string actor_name = {}, std::string subject = {});
 
   /// The finding's text is its partition list followed by `text`, in which "{has|have}" selects the singular or plural
   /// form.

@@ -116,7 +116,7 @@ actor_response handler_invoker::run(const packed& message, std::optional<durable
   if (!scope.violation.empty())
     result = handler_failure(*handler, status::handler_failed, scope.violation);
   if (has_thrown_ && !decode_error_)
-    context_.counters->record_handler_failure(self(), result.payload.view());
+    context_.counters->record_handler_failure(self(), message.type, result.payload.view());
   if (decode_error_ && decode_error_->code != status::unknown_fields
       && is_well_formed(handler->message_shape(), message.payload.view())
       && (!before.state || is_well_formed(type->state_shape(), before.state->view()))) // messages and timers must wait

@@ -1,5 +1,7 @@
 #include "actors/durable/outbox.hpp"
 
+#include "actors/durable/faults.hpp"
+
 #include "kommander/detail/overload_gate.hpp"
 
 namespace kommander::durable {
@@ -85,6 +87,7 @@ outbox::channel_head outbox::load(const host_context& context, push next, std::u
     std::size_t size = 0;
     rows.scan_outbox(next.receiver, acknowledged + 1, [&](const std::string& name, const bytes& value) {
       head.numbers.push_back(next.envelopes.emplace_back(decode_row<envelope>(name, value)).position.number);
+      head.types.push_back(next.envelopes.back().message.type);
       head.has_more = head.numbers.size() == limit || (size += value.size()) >= push_bytes_max;
       return !head.has_more;
     });
@@ -124,6 +127,9 @@ void outbox::on_response(handle it, const failure_or<bytes>& response) {
     auto row = head.row.value_or(channel_row{});
     if (++row.attempts >= failed_pushes_max && row.last_error.empty())
       row.last_error = "the receiver's partition does not respond, or accepts no entries: " + result.error().message;
+    if (!row.last_error.empty())
+      io_.context->counters->record_blocked_channel(it->first.first, it->first.second, row.last_error,
+                                                    {reported_problem::unavailable_partition});
     put_channel_row(it, row, 4 * push_retry_delay);
   }
   finish(it, false);
@@ -149,6 +155,11 @@ void outbox::on_result(handle it, const push_result& result) {
     });
   }
   auto is_blocked = !result.last_error.empty();
+  auto handled =
+    static_cast<std::size_t>(std::ranges::upper_bound(head.numbers, result.handled) - head.numbers.begin());
+  if (is_blocked && handled < head.types.size())
+    io_.context->counters->record_blocked_channel(id.first, id.second, result.last_error,
+                                                  causes_of_blocking(id.second, head.types[handled]));
   if (is_blocked)
     put_channel_row(it, {0, head.row && !has_progressed ? head.row->attempts + 1 : 1, result.last_error},
                     std::chrono::seconds{10});

@@ -24,7 +24,8 @@ private:
   struct channel_head {
     std::optional<channel_row> row;
     std::vector<std::uint64_t> numbers;
-    bytes payload; ///< The `push` with these messages.
+    std::vector<std::string> types; ///< Of the messages with these numbers.
+    bytes payload;                  ///< The `push` with these messages.
     bool has_more = false;
   };
 

@@ -1,6 +1,5 @@
 #include "actors/durable/release_gate.hpp"
 
-#include "actors/common/problem_subjects.hpp"
 #include "actors/durable/schema/schema.hpp"
 
 namespace kommander::durable {
@@ -21,10 +20,11 @@ void release_gate::open(std::shared_ptr<const catalog> current) {
   is_open_ = true;
 }
 
-void release_gate::close(failure reason, std::string remedy) {
+void release_gate::close(failure reason, std::string remedy, std::vector<std::uint64_t> causes) {
   std::lock_guard guard{mutex_};
   reason_ = std::move(reason);
   remedy_ = std::move(remedy);
+  causes_ = std::move(causes);
   is_open_ = false;
 }
 
@@ -39,8 +39,11 @@ std::optional<reported_problem> release_gate::problem() const {
   std::lock_guard guard{mutex_};
   if (is_open_ || remedy_.empty())
     return std::nullopt;
-  return reported_problem{subjects::blocked_release, "It serves no actors, because " + reason_.message + ".",
-                          remedy_ + "."};
+  return reported_problem{.subject = "The application release",
+                          .text = "It serves no actors, because " + reason_.message + ".",
+                          .remedy = remedy_ + ".",
+                          .code = finding_code::handlers_stopped,
+                          .causes = causes_};
 }
 
 std::optional<failure> release_gate::check(const request_batch& batch) {

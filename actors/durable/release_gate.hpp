@@ -17,7 +17,7 @@ public:
   void open(std::shared_ptr<const catalog> current);
 
   /// `reason` has `schema_conflict` if the node stops, and `no_worker` if it waits. Without a `remedy`, there is no finding.
-  void close(failure reason, std::string remedy);
+  void close(failure reason, std::string remedy, std::vector<std::uint64_t> causes = {});
 
   [[nodiscard]] bool is_open() const noexcept {
     return is_open_;
@@ -36,6 +36,7 @@ private:
   mutable std::mutex mutex_;
   failure reason_;
   std::string remedy_;
+  std::vector<std::uint64_t> causes_; ///< See `reported_problem::causes`.
   std::shared_ptr<const catalog> catalog_;
   std::unordered_set<std::uint64_t> compatible_; ///< Digests of client schemas that agree with `catalog_`.
 };

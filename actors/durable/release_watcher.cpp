@@ -136,7 +136,8 @@ private:
     auto next = current ? accept(*current, release_.own) : current;
     // After a crash, a node may run its partitions without any map.
     if ((map_->version && release_.saved.cluster != map_->cluster) || !next || *next != *current)
-      return wait("partition 0 has not confirmed the release's schema yet", "Start a majority of the members");
+      return wait("partition 0 has not confirmed the release's schema yet", "Start a majority of the members",
+                  {reported_problem::unavailable_partition});
     app_->supervision->set_type_suspensions(values[type_suspensions_key].content);
     app_->release->open(std::make_shared<catalog>(*std::move(current)));
   }
@@ -184,17 +185,17 @@ private:
                          result.error().message + ": use fewer types, or drop retired ones with --replace-schema"});
         else if (result.error().code != status::version_conflict && !accepted_version_ && !is_rejected_)
           wait("partition 0 has not stored the release's schema: " + result.error().message,
-               "Resolve the other findings");
+               "Resolve the other findings", {reported_problem::unavailable_partition});
         delayed_send(this, acceptance_backoff, retry_acceptance{});
       });
   }
 
   /// Every start waits for a moment, which is not worth a finding.
-  void wait(const std::string& reason, const std::string& remedy) {
+  void wait(const std::string& reason, const std::string& remedy, std::vector<std::uint64_t> causes = {}) {
     auto is_reported = is_overdue_ && !remedy.empty();
     if (is_reported && std::exchange(logged_remedy_, remedy) != remedy)
       log_->info("this node serves no durable actors, because {}. {}", reason, remedy);
-    app_->release->close({status::no_worker, reason}, is_reported ? remedy : "");
+    app_->release->close({status::no_worker, reason}, is_reported ? remedy : "", std::move(causes));
   }
 
   /// A node that has served keeps replicating. Otherwise replacing the schema could cost the cluster its quorum.

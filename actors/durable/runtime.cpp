@@ -91,14 +91,14 @@ void host_metrics::adjust_gauges(const std::string& type, type_metrics delta) {
   }
 }
 
-void host_metrics::record_handler_failure(const durable_id& actor, std::string_view error) {
+void host_metrics::record_handler_failure(const durable_id& actor, const std::string& handler, std::string_view error) {
   constexpr std::chrono::seconds log_interval{10};
   auto now = std::chrono::steady_clock::now();
   std::unique_lock lock{mutex_};
   auto failures = ++live_.handler_failures[actor.type].count;
   if (failures > 1 && now < live_.handler_failures[actor.type].at + log_interval)
     return;
-  live_.handler_failures[actor.type] = {std::string{error}, now, actor, failures};
+  live_.handler_failures[actor.type] = {std::string{error}, now, actor, failures, handler};
   lock.unlock();
   component_logger("durable")->error("{} (failure {} of this type; at most one is logged every {} s)", error, failures,
                                      log_interval.count());

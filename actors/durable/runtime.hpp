@@ -72,11 +72,20 @@ struct recent_failure {
   std::string reason;
   std::chrono::steady_clock::time_point at;
   durable_id actor = {};
-  std::uint64_t count = 0; ///< Of a type's handler failures since startup.
+  std::uint64_t count = 0;  ///< Of a type's handler failures since startup.
+  std::string handler = {}; ///< Message type of the failed handler.
 };
 
-/// Last failing actor and its error message, by row kind and actor type.
-using last_error_map = std::map<std::pair<row_kind, std::string>, std::pair<durable_id, std::string>>;
+/// The error in a row, with its links for a `reported_problem`.
+struct row_error {
+  durable_id actor;
+  std::string text;
+  std::vector<std::uint64_t> faults = {};
+  std::vector<std::uint64_t> causes = {};
+};
+
+/// By row kind and actor type.
+using last_error_map = std::map<std::pair<row_kind, std::string>, row_error>;
 
 /// Metrics shared by a node's hosts. Thread-safe.
 class host_metrics {
@@ -105,7 +114,7 @@ public:
   void adjust_gauges(const std::string& type, type_metrics delta);
 
   /// Logs a bug in a handler, and keeps it for the finding.
-  void record_handler_failure(const durable_id& actor, std::string_view error);
+  void record_handler_failure(const durable_id& actor, const std::string& handler, std::string_view error);
 
   void set_backlog(partition_id partition, std::shared_ptr<const backlog> latest);
   void set_hung_calls(const std::string& effect, hung_calls latest);
@@ -117,6 +126,10 @@ public:
 
   /// Records the error in a row, if it has one, for findings to quote.
   void record_error(const row_change& change);
+
+  /// Does the same for a channel, whose row does not show the `causes`.
+  void record_blocked_channel(const durable_id& sender, const durable_id& receiver, const std::string& error,
+                              std::vector<std::uint64_t> causes);
 
 private:
   std::map<std::string, type_gauges<std::atomic<std::int64_t>>> types_; ///< Its keys never change.

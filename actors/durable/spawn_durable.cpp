@@ -176,11 +176,8 @@ public:
   void complete(raft_parts& parts) const override {
     parts.http_routes.insert(parts.http_routes.end(), options_.http_routes.begin(), options_.http_routes.end());
     parts.listeners.insert(parts.listeners.end(), options_.listeners.begin(), options_.listeners.end());
-    parts.report = [build = make_report(app_, counters_, store_, options_.report), name = options_.release] {
-      auto report = build();
-      report.release = name;
-      return report;
-    };
+    parts.component_reports.push_back(make_report(app_, counters_, store_, options_.release));
+    parts.component_reports.push_back(options_.report);
     parts.confine = confinement(options_.offers);
     parts.audit_worker = [user_audit = std::move(parts.audit_worker)](const worker_request& request) {
       if (auto text = audit_metadata(request); !text.empty())

@@ -156,8 +156,8 @@ void helper_actors::start_monitors() {
   supervisor =
     spawn_supervisor(node_.system(), {node_.weak(), forwarder, node_.links->describe(node_.self.id), shared_.logger,
                                       node_.config.proposal_timeout, node_.config.detached_wal_actors});
-  if (report_)
-    reporter = spawn_reporter(node_.system(), std::exchange(report_, nullptr), node_.config.detached_wal_actors);
+  if (!reports_.empty())
+    reporter = spawn_reporter(node_.system(), std::exchange(reports_, {}), node_.config.detached_wal_actors);
   ticker_ = node_.system().spawn(ticker, tick_interval(node_.config),
                                  std::shared_ptr<const active_partitions>{shared_.active}, node_.weak());
 }

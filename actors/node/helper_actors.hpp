@@ -20,7 +20,7 @@ struct helper_handles {
   diagnosis_actor diagnosis;
   status_feed feed;
   supervisor_actor supervisor;
-  reporter_actor reporter; ///< Null without `raft_parts::report`, and during shutdown.
+  reporter_actor reporter; ///< Null without a report function, and during shutdown.
   std::shared_ptr<finding_counts> findings = std::make_shared<finding_counts>(); ///< Written by `diagnosis`.
   std::map<raft_id, std::string> bootstrap_rejections;                           ///< See `bootstrap_rejected`.
 };
@@ -28,12 +28,12 @@ struct helper_handles {
 class helper_actors : public helper_handles {
 public:
   helper_actors(node_context& node, const log_actors& logs, const replica_resources& shares, discovery_ptr finder,
-                std::function<application_report()> report = {})
+                std::vector<report_function> reports = {})
     : node_{node},
       logs_{logs},
       shared_{shares},
       discovery_{std::move(finder)},
-      report_{std::move(report)} {}
+      reports_{std::move(reports)} {}
 
   /// Starts the node caller and the forwarder.
   void start_caller();
@@ -66,8 +66,8 @@ private:
   const log_actors& logs_;
   const replica_resources& shared_;
   discovery_ptr discovery_;
-  std::function<application_report()> report_; ///< Held until the reporter starts.
-  bootstrap_actor bootstrap_;                  ///< Null if the cluster exists.
+  std::vector<report_function> reports_; ///< Held until the reporter starts.
+  bootstrap_actor bootstrap_;            ///< Null if the cluster exists.
   ticker_actor ticker_;
   std::map<partition_id, worker_scope> scopes_; ///< Scopes last sent to the supervisor.
   time_point diagnosed_at_ = node_.now();       ///< Time of the last `diagnosis_tick`.

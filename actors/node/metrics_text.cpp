@@ -10,7 +10,6 @@
 #include <fmt/format.h>
 
 #include "actors/common/application_report.hpp"
-#include "actors/common/log_metadata.hpp"
 
 namespace kommander {
 
@@ -221,8 +220,8 @@ void write_health(sample_writer& out, const metric_sources& from) {
   out.begin("kommander_build_info");
   out.add(1, label("version", from.status.version));
   out.begin("kommander_cluster_info");
-  if (from.cluster != 0)
-    out.add(1, label("id", format_cluster_id(from.cluster)));
+  if (!from.status.random_cluster_id.empty())
+    out.add(1, label("id", from.status.random_cluster_id));
   out.one("kommander_disk_bytes", from.status.disk_bytes);
   out.one("kommander_disk_free_bytes", from.status.disk_free_bytes);
   auto sizes = from.status.quiesced;

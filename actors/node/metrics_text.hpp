@@ -45,7 +45,6 @@ struct metric_sources {
   std::vector<resource_usage> client_resources{};
   std::shared_ptr<const http_counters> http = std::make_shared<http_counters>();
   std::shared_ptr<const actor_metrics> actors = std::make_shared<actor_metrics>();
-  std::uint64_t cluster = 0; ///< Random cluster id. 0: not known yet.
 };
 
 std::string metrics_text(const metric_sources& from);

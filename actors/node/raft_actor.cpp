@@ -29,7 +29,7 @@ public:
       metadata_{node_, logs_, parts.format, parts.used_machine_version},
       members_{node_, std::move(parts.net)},
       replicas_{node_, parts, logs_, shared_, leadership_, [this](const auto& x) { on_partition_failed(x); }},
-      helpers_{node_, logs_, shared_, std::move(parts.discovery), std::move(parts.report)} {}
+      helpers_{node_, logs_, shared_, std::move(parts.discovery), std::move(parts.reports)} {}
 
   const char* name() const override {
     return "kommander.raft";

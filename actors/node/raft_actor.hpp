@@ -67,8 +67,8 @@ struct node_parts : node_environment {
   std::uint8_t format = 1;                ///< Newest format in the log.
   std::uint32_t used_machine_version = 1; ///< The cluster's state machine version, according to the log.
   std::vector<event_listener> listeners;
-  discovery_ptr discovery;                    ///< Sends `contacts_found`; stopped by the node. May be null.
-  std::function<application_report()> report; ///< May be empty.
+  discovery_ptr discovery; ///< Sends `contacts_found`; stopped by the node. May be null.
+  std::vector<std::function<application_report()>> reports;
   std::shared_ptr<wal> log;
   std::shared_ptr<disk_gauge> gauge;                     ///< Measures the disks for `disk`.
   transport_ptr net;                                     ///< Running transport.

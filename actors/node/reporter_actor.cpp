@@ -1,6 +1,7 @@
 #include "actors/node/reporter_actor.hpp"
 
-#include <deque>
+#include <list>
+#include <mutex>
 
 #include "actors/caf/blocking_pool.hpp"
 #include "actors/common/application_report.hpp"
@@ -13,19 +14,48 @@ namespace {
 /// Below the diagnosis's 1.5 s member timeout, so that a late report does not make the node look unresponsive.
 constexpr std::chrono::seconds report_timeout{1};
 
-using report_function = std::function<application_report()>;
+/// A report function and its latest result, even one that came too late. Shared with the function's thread.
+class report_source {
+public:
+  explicit report_source(report_function report) : report_{std::move(report)} {}
 
-application_report run_report(const report_function& report) {
-  return sanitize_report(call_report(report));
-}
+  application_report run() {
+    try {
+      auto result = report_();
+      std::scoped_lock lock{mutex_};
+      last_ = result;
+      return result;
+    } catch (const std::exception& e) {
+      return stand_in("has thrown: " + std::string{e.what()});
+    } catch (...) {
+      return stand_in("has thrown an exception that is not a std::exception");
+    }
+  }
+
+  application_report timeout_report() const {
+    return stand_in("has not returned within " + std::to_string(report_timeout.count()) + " s");
+  }
+
+private:
+  application_report stand_in(const std::string& what) const {
+    std::scoped_lock lock{mutex_};
+    return failed_report(what, last_);
+  }
+
+  report_function report_;
+  mutable std::mutex mutex_;
+  application_report last_;
+};
 
 /// Owns the request timeouts, which in the raft actor would keep the node alive after its last handle is gone.
 class reporter_impl final : public reporter_actor::base {
 public:
-  reporter_impl(caf::actor_config& config, report_function report, bool has_thread)
-    : reporter_actor::base{config},
-      report_{std::make_shared<report_function>(std::move(report))},
-      pool_{{.system = &system(), .dedicated_threads = has_thread}} {}
+  reporter_impl(caf::actor_config& config, std::vector<report_function> reports, bool has_thread)
+    : reporter_actor::base{config} {
+    for (auto& each : reports)
+      runners_.push_back({std::make_shared<report_source>(std::move(each)),
+                          blocking_pool{pool_options{.system = &system(), .dedicated_threads = has_thread}}});
+  }
 
   const char* name() const override {
     return "kommander.reporter";
@@ -37,43 +67,66 @@ public:
   }
 
   void on_exit() override {
-    pool_.finish();
-    report_.reset();
-    for (auto& caller : std::exchange(callers_, {}))
-      caller.deliver(report_result{});
+    runners_.clear();
+    for (auto& each : std::exchange(requests_, {}))
+      each.promise.deliver(report_result{});
   }
 
 private:
-  static report_result timeout_report() {
-    return {failed_report("has not returned within " + std::to_string(report_timeout.count()) + " s")};
-  }
+  struct runner {
+    std::shared_ptr<report_source> source;
+    blocking_pool pool;
+    bool is_hung = false; ///< True from a timeout until the thread is free again. Keeps the queue bounded.
+  };
+
+  struct open_request {
+    caf::typed_response_promise<report_result> promise;
+    std::vector<application_report> parts; ///< One for each runner.
+    std::size_t outstanding = parts.size();
+  };
+
+  using request_handle = std::list<open_request>::iterator;
 
   caf::result<report_result> on_request() {
-    if (is_hung_)
-      return timeout_report();
-    auto result = std::make_shared<report_result>();
-    auto on_done = [this, result](const caf::error& error) {
-      if (error && !std::exchange(is_hung_, true))
-        pool_.request(
-          *this, "", [] {}, [this](const caf::error&) { is_hung_ = false; });
-      callers_.front().deliver(error ? timeout_report() : std::move(*result));
-      callers_.pop_front();
-    };
-    pool_.request(
-      *this, "", [result, report = report_] { result->content = run_report(*report); }, on_done, report_timeout);
-    return callers_.emplace_back(make_response_promise<caf::typed_response_promise<report_result>>());
+    auto promise = make_response_promise<caf::typed_response_promise<report_result>>();
+    auto open =
+      requests_.insert(requests_.end(), open_request{promise, std::vector<application_report>(runners_.size())});
+    for (std::size_t i = 0; i < runners_.size(); ++i)
+      fetch_part(open, i);
+    return promise;
   }
 
-  std::shared_ptr<report_function> report_;
-  blocking_pool pool_;
-  std::deque<caf::typed_response_promise<report_result>> callers_; ///< One per pending request to the pool.
-  bool is_hung_ = false; ///< True from a timeout until the thread is free again. Keeps the queue bounded.
+  void fetch_part(request_handle open, std::size_t index) {
+    auto& from = runners_[index];
+    if (from.is_hung)
+      return add_part(open, index, from.source->timeout_report());
+    auto result = std::make_shared<application_report>();
+    auto on_done = [this, &from, open, index, result](const caf::error& error) {
+      if (error && !std::exchange(from.is_hung, true))
+        from.pool.request(
+          *this, "", [] {}, [&from](const caf::error&) { from.is_hung = false; });
+      add_part(open, index, error ? from.source->timeout_report() : std::move(*result));
+    };
+    from.pool.request(
+      *this, "", [result, source = from.source] { *result = source->run(); }, on_done, report_timeout);
+  }
+
+  void add_part(request_handle open, std::size_t index, application_report part) {
+    open->parts[index] = std::move(part);
+    if (--open->outstanding > 0)
+      return;
+    open->promise.deliver(report_result{sanitize_report(combine_reports(open->parts))});
+    requests_.erase(open);
+  }
+
+  std::vector<runner> runners_;
+  std::list<open_request> requests_;
 };
 
 } // namespace
 
-reporter_actor spawn_reporter(caf::actor_system& system, std::function<application_report()> report, bool has_thread) {
-  return system.spawn<reporter_impl>(std::move(report), has_thread);
+reporter_actor spawn_reporter(caf::actor_system& system, std::vector<report_function> reports, bool has_thread) {
+  return system.spawn<reporter_impl>(std::move(reports), has_thread);
 }
 
 } // namespace kommander

@@ -1,4 +1,4 @@
-/// Runs `raft_parts::report` on its own thread, so that a callback that blocks or throws affects only the report.
+/// Runs each report function of `raft_parts` on its own thread, so that one that blocks or throws affects no other.
 #pragma once
 
 #include <functional>
@@ -6,6 +6,8 @@
 #include "kommander/messages.hpp"
 
 namespace kommander {
+
+using report_function = std::function<application_report()>;
 
 struct get_report {};
 
@@ -15,8 +17,8 @@ struct report_result {
 
 using reporter_actor = cafx::typed<report_result(get_report)>;
 
-/// `has_thread`: false in virtual time. An exit message stops the actor, which then releases `report`.
-reporter_actor spawn_reporter(caf::actor_system& system, std::function<application_report()> report, bool has_thread);
+/// `has_thread`: false in virtual time. An exit message stops the actor, which then releases `reports`.
+reporter_actor spawn_reporter(caf::actor_system& system, std::vector<report_function> reports, bool has_thread);
 
 } // namespace kommander
 

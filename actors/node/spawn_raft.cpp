@@ -479,7 +479,9 @@ failure_or<node_parts> prepare(caf::actor_system& system, const raft_config& con
   node.links->add_name(self->id, config.effective_node_name());
   node.discovery = std::move(parts.discovery);
   node.listeners = std::move(parts.listeners);
-  node.report = std::move(parts.report);
+  node.reports = std::move(parts.component_reports);
+  node.reports.push_back(std::move(parts.report));
+  std::erase(node.reports, nullptr);
   node.clocks = std::move(parts.clocks);
   if (!node.clocks && is_real_time(system.clock()))
     node.clocks = read_system_clocks;

@@ -1,6 +1,7 @@
 #include "actors/node/status.hpp"
 
 #include "actors/common/descriptors.hpp"
+#include "actors/common/log_metadata.hpp"
 #include "actors/common/node_local.hpp"
 #include "actors/node/metrics_text.hpp"
 #include "actors/node/status_encoding.hpp"
@@ -121,6 +122,10 @@ caf::result<status_report> status_collector::on_status_request(const status_requ
   auto promise = node_.promise<status_report>();
   auto map = node_.links->map();
   auto format = map ? map->format : format_min; // the requester may still run the previous release
+  // One outdated member must not hide the codes of problems, and so an outage, from the others.
+  if (query.requester)
+    format =
+      std::max(format, node_.identity->lowest_format({node_info{node_.links->with_disk(query.requester), {}, {}}}));
   describe_node(query, [promise, format, self = node_.self.id, open = *charge](node_status&& found) mutable {
     promise.deliver(status_report{status::success, self, {}, encode(found, format)});
   });
@@ -253,6 +258,8 @@ node_status status_collector::local_status() {
   node_status result;
   result.self = node_.links->describe(node_.self.id);
   result.cluster_id = node_.config.cluster_id;
+  if (auto cluster = node_.identity->identity().cluster; cluster != 0)
+    result.random_cluster_id = format_cluster_id(cluster);
   result.clock = sources_.shares.clock->issue(node_.now());
   if (sources_.shares.clock->has_wall_clock())
     result.wall_clock = sources_.shares.clock->wall_clock(node_.now());
@@ -381,7 +388,6 @@ caf::result<node_metrics> status_collector::on_get_metrics() {
       from.client_resources = admission_->usage();
       from.http = node_local<http_counters>(&node_.system(), node_.actor->id());
       from.actors = node_local<actor_metrics>(&node_.system(), node_.actor->id());
-      from.cluster = node_.identity->identity().cluster;
       from.read_only = sources_.members.roster().read_only_members().size();
       std::ranges::copy(*sources_.helpers.findings, from.findings.begin());
       (*charge)->close();

@@ -134,6 +134,8 @@ struct added_status_field {
       codec.list(*field.value);
     else if constexpr (detail::is_instance<T, std::chrono::duration>)
       duration_field(codec, *field.value);
+    else if constexpr (std::is_enum_v<T>)
+      codec.choice(*field.value, T{UINT8_MAX}); // an unknown value must not cost the whole status
     else
       codec(*field.value);
   }

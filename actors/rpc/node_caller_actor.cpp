@@ -457,6 +457,8 @@ private:
                                        + parts_.links->short_name(parts_.self) + " knows"));
     if (received.target && !is_for_all)
       return relay(call, received.target, std::move(*what));
+    if (auto* asked = std::get_if<status_request>(&*what); asked != nullptr && !received.origin)
+      asked->requester = from;
     if (auto* step = std::get_if<member_request>(&*what))
       return forward_member_request(call, std::move(*step));
     if (auto served_by = parts_.find_replica(partition); served_by || is_node_level_request(*what))

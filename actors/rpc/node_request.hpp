@@ -222,6 +222,7 @@ struct status_request {
   std::vector<partition_id> partitions;
   bool brief = false;
   bool with_audit = false;
+  raft_id requester = {}; ///< Not sent. The receiver sets it, unless the request was relayed.
 
   friend bool operator==(const status_request&, const status_request&) = default;
 };

@@ -198,6 +198,78 @@ struct metric_table {
   std::vector<metric_row> rows = {};  ///< Up to `application_report::rows_max` in all tables together.
 };
 
+/// Identifies a kind of problem. The values are part of the wire format.
+enum class finding_code : std::uint8_t {
+  no_cluster,             ///< The node is not a member of a running cluster yet.
+  connection_refused,     ///< Two nodes are running, but one rejects the other.
+  no_majority,            ///< Too many voters of a partition are down.
+  no_leader,              ///< A majority of a partition's voters is up, but there is no leader.
+  writes_stalled,         ///< A leader has pending entries but has committed nothing for 30 s.
+  replica_stopped,        ///< A replica or its state machine has stopped.
+  log_failed,             ///< A node's log fails all writes until it restarts.
+  disk_full,              ///< Proposals fail because a node's disk is nearly full.
+  disk_slow,              ///< Writes exceed `disk_stall_timeout`.
+  machine_stalled,        ///< A state machine exceeds `machine_stall_timeout`.
+  snapshot_unavailable,   ///< A replica needs a snapshot, and the leader's state machine exports none.
+  member_superseded,      ///< A process is running on a stale copy of a disk.
+  member_unknown,         ///< A member is missing from another member's roster.
+  link_down,              ///< Two running members are not connected to each other.
+  member_down,            ///< No other member can reach this one.
+  member_silent,          ///< A member is connected but did not respond in time.
+  member_empty,           ///< A member runs with a new disk that the cluster has not accepted yet.
+  few_voters,             ///< The next failure stops all writes, or the replication factor is not reached.
+  replica_quarantined,    ///< A log may lack acknowledged entries, so its replica does not vote.
+  replica_stalled,        ///< A replica has pending entries but has received or applied none for 30 s.
+  replica_behind,         ///< A replica is making progress but lacks entries committed seconds ago.
+  operation_stalled,      ///< A partition, replica or membership change has been stuck for 30 s.
+  compaction_stalled,     ///< A due compaction has not advanced for 30 s.
+  worker_failing,         ///< An application worker has crashed, does not start, or does not respond.
+  application_problem,    ///< The application reports a problem; see `raft_parts::report`.
+  resize_blocked,         ///< An automatic split or merge is due but blocked.
+  overloaded,             ///< A node has been shedding load for 10 s.
+  disk_near_limit,        ///< A disk is 80 % full.
+  sessions_near_limit,    ///< 80 % of a partition's sessions are in use.
+  descriptors_near_limit, ///< 80 % of a process's file descriptors are open.
+  certificate_expiring,   ///< A node's certificate is 80 % through its validity period.
+  certificate_not_loaded, ///< A node has rejected new files, and still uses its previous certificate.
+  cluster_near_limit,     ///< The cluster has 80 % of the maximum members or partitions.
+  credentials_rejected,   ///< A node has rejected a changed credentials file and still uses the old one.
+  credentials_differ,     ///< The members have different credentials, so a revoked one may still work.
+  member_joining,         ///< A member is catching up and does not vote yet.
+  member_in_maintenance,  ///< A member leads no partition until its maintenance ends.
+  upgrade_in_progress,    ///< Members run different releases or state machine versions.
+  store_failed,           ///< A node cannot read or write its store.
+  clock_skew,             ///< A log clock is far from the wall clocks, or the wall clocks disagree.
+  client_limit,           ///< Clients hold most of a shared resource, such as connections.
+  zone_majority,          ///< Losing a single zone would cost a partition its majority.
+  leader_disk_slow,       ///< A leader's disk is much slower than its followers' disks.
+  application_outage,     ///< The application reports that it is down; see `reported_problem::code`.
+  type_suspended,         ///< A type of durable actors, or one of its handlers, is suspended for all actors.
+  actors_unavailable,     ///< A node that runs no handlers leads a partition.
+  handlers_stopped,       ///< A node runs no handlers, but leads no partition either.
+  node_killed,            ///< A node with durable actors is killed again and again, as for lack of memory.
+  actor_suspended,        ///< Individual actors are suspended.
+  handler_failing,        ///< A handler has thrown something other than `rejection` in the last ten minutes.
+  handler_slow,           ///< A handler has been running for 10 s.
+  threads_abandoned,      ///< A node has lost threads to handlers that never returned.
+  dead_letters,           ///< Messages or timers have failed permanently.
+  effect_failing,         ///< Effects have failed, and are being retried.
+  effect_hung,            ///< Calls of an effect function have not returned after their timeout.
+  messages_waiting,       ///< Receivers cannot take their messages.
+  timers_waiting,         ///< A leader's release cannot handle due timers.
+  message_backlog,        ///< A message between actors has waited for 30 s.
+  timer_backlog,          ///< A due timer has waited for 30 s.
+  effect_backlog,         ///< An effect has waited for 30 s.
+  release_outdated,       ///< A node meets requests or states of a newer release.
+  report_incomplete,      ///< An `application_report` is missing, invalid or over a limit.
+};
+
+/// Number of values of `finding_code`.
+inline constexpr std::size_t finding_codes = static_cast<std::size_t>(finding_code::report_incomplete) + 1;
+
+/// Returns the enumerator's name.
+std::string_view to_string(finding_code x) noexcept;
+
 /// A problem to show as a finding.
 struct reported_problem {
   std::string subject;         ///< Short title that stays the same while the problem lasts, such as "Unpaid orders".
@@ -205,6 +277,20 @@ struct reported_problem {
   std::string remedy;          ///< Suggested next step.
   std::string actor_type = {}; ///< Type of a durable actor that has the problem, or empty.
   std::string actor_name = {}; ///< Its name. The node drops both unless they are single lines of UTF-8.
+  /// `application_problem` for a warning, or `application_outage` for a critical finding that fails a health check.
+  /// Durable actors use their own codes. The node replaces any other code with the default, and reports that.
+  finding_code code = finding_code::application_problem;
+  /// Ids of the faults that this problem describes, such as the `hash64` of a name. At most `links_max`.
+  std::vector<std::uint64_t> faults = {};
+  /// Ids of the faults that would explain it, the likeliest first. At most `links_max`. If any node reports one of
+  /// them, a warning becomes a consequence in that finding.
+  std::vector<std::uint64_t> causes = {};
+  std::uint64_t count = 0;   ///< For durable actors: this leader's share of the affected items, or 0 if not counted.
+  std::string examples = {}; ///< With a `count`: the part of `text` that describes individual items.
+
+  static constexpr std::size_t links_max = 64; ///< The node drops further `faults` and `causes`.
+  /// The fault of a partition that takes no writes. While there is one, a problem with this cause has no finding.
+  static constexpr std::uint64_t unavailable_partition = 1;
 };
 
 /// The application's contribution to its node's status, metrics and diagnosis; see `raft_parts::report`. The node drops
@@ -218,12 +304,9 @@ struct application_report {
   static constexpr std::size_t text_bytes_max = 1024; ///< Maximum length of a help, subject, text or remedy.
 
   std::vector<metric_table> tables = {};       ///< Exported as metrics.
-  std::vector<reported_problem> problems = {}; ///< Shown as warnings with the code `application_problem`.
+  std::vector<reported_problem> problems = {}; ///< Shown as findings.
   std::string restart_reason = {};             ///< If not empty, `/livez` fails with it, because only a restart helps.
   std::string release = {};                    ///< Name of the application's release, up to `key_bytes_max` bytes.
-  /// Shown as critical findings with the code `application_outage`. A subject names what is down, such as "payments".
-  /// A `node_status` lists them among the `problems`, as "Outage of payments".
-  std::vector<reported_problem> outages = {};
 };
 
 /// Adds one node's metrics to `sum` by name, and sorts the rows by key. Columns named `oldest_*` take the maximum.
@@ -303,81 +386,11 @@ struct node_status {
   std::vector<reported_problem> client_limits = {};
   /// The node's wall clock in milliseconds since 1970. 0 if unknown, as in format 1.
   std::uint64_t wall_clock = 0;
+  /// Distinguishes clusters with the same name, in hexadecimal. Empty until the node has a cluster, and before format 3.
+  std::string random_cluster_id = {};
 };
 
 // -- the diagnosis ----------------------------------------------------------------------------------------------------
-
-/// Identifies a kind of problem. The values are part of the wire format.
-enum class finding_code : std::uint8_t {
-  no_cluster,             ///< The node is not a member of a running cluster yet.
-  connection_refused,     ///< Two nodes are running, but one rejects the other.
-  no_majority,            ///< Too many voters of a partition are down.
-  no_leader,              ///< A majority of a partition's voters is up, but there is no leader.
-  writes_stalled,         ///< A leader has pending entries but has committed nothing for 30 s.
-  replica_stopped,        ///< A replica or its state machine has stopped.
-  log_failed,             ///< A node's log fails all writes until it restarts.
-  disk_full,              ///< Proposals fail because a node's disk is nearly full.
-  disk_slow,              ///< Writes exceed `disk_stall_timeout`.
-  machine_stalled,        ///< A state machine exceeds `machine_stall_timeout`.
-  snapshot_unavailable,   ///< A replica needs a snapshot, and the leader's state machine exports none.
-  member_superseded,      ///< A process is running on a stale copy of a disk.
-  member_unknown,         ///< A member is missing from another member's roster.
-  link_down,              ///< Two running members are not connected to each other.
-  member_down,            ///< No other member can reach this one.
-  member_silent,          ///< A member is connected but did not respond in time.
-  member_empty,           ///< A member runs with a new disk that the cluster has not accepted yet.
-  few_voters,             ///< The next failure stops all writes, or the replication factor is not reached.
-  replica_quarantined,    ///< A log may lack acknowledged entries, so its replica does not vote.
-  replica_stalled,        ///< A replica has pending entries but has received or applied none for 30 s.
-  replica_behind,         ///< A replica is making progress but lacks entries committed seconds ago.
-  operation_stalled,      ///< A partition, replica or membership change has been stuck for 30 s.
-  compaction_stalled,     ///< A due compaction has not advanced for 30 s.
-  worker_failing,         ///< An application worker has crashed, does not start, or does not respond.
-  application_problem,    ///< The application reports a problem; see `raft_parts::report`.
-  resize_blocked,         ///< An automatic split or merge is due but blocked.
-  overloaded,             ///< A node has been shedding load for 10 s.
-  disk_near_limit,        ///< A disk is 80 % full.
-  sessions_near_limit,    ///< 80 % of a partition's sessions are in use.
-  descriptors_near_limit, ///< 80 % of a process's file descriptors are open.
-  certificate_expiring,   ///< A node's certificate is 80 % through its validity period.
-  certificate_not_loaded, ///< A node has rejected new files, and still uses its previous certificate.
-  cluster_near_limit,     ///< The cluster has 80 % of the maximum members or partitions.
-  credentials_rejected,   ///< A node has rejected a changed credentials file and still uses the old one.
-  credentials_differ,     ///< The members have different credentials, so a revoked one may still work.
-  member_joining,         ///< A member is catching up and does not vote yet.
-  member_in_maintenance,  ///< A member leads no partition until its maintenance ends.
-  upgrade_in_progress,    ///< Members run different releases or state machine versions.
-  store_failed,           ///< A node cannot read or write its store.
-  clock_skew,             ///< A log clock is far from the wall clocks, or the wall clocks disagree.
-  client_limit,           ///< Clients hold most of a shared resource, such as connections.
-  zone_majority,          ///< Losing a single zone would cost a partition its majority.
-  leader_disk_slow,       ///< A leader's disk is much slower than its followers' disks.
-  application_outage,     ///< The application reports that it is down; see `application_report::outages`.
-  type_suspended,         ///< A type of durable actors, or one of its handlers, is suspended for all actors.
-  actors_unavailable,     ///< A node that runs no handlers leads a partition.
-  handlers_stopped,       ///< A node runs no handlers, but leads no partition either.
-  node_killed,            ///< A node with durable actors is killed again and again, as for lack of memory.
-  actor_suspended,        ///< Individual actors are suspended.
-  handler_failing,        ///< A handler has thrown something other than `rejection` in the last ten minutes.
-  handler_slow,           ///< A handler has been running for 10 s.
-  threads_abandoned,      ///< A node has lost threads to handlers that never returned.
-  dead_letters,           ///< Messages or timers have failed permanently.
-  effect_failing,         ///< Effects have failed, and are being retried.
-  effect_hung,            ///< Calls of an effect function have not returned after their timeout.
-  messages_waiting,       ///< Receivers cannot take their messages.
-  timers_waiting,         ///< A leader's release cannot handle due timers.
-  message_backlog,        ///< A message between actors has waited for 30 s.
-  timer_backlog,          ///< A due timer has waited for 30 s.
-  effect_backlog,         ///< An effect has waited for 30 s.
-  release_outdated,       ///< A node meets requests or states of a newer release.
-  report_incomplete,      ///< An `application_report` is missing, invalid or over a limit.
-};
-
-/// Number of values of `finding_code`.
-inline constexpr std::size_t finding_codes = static_cast<std::size_t>(finding_code::report_incomplete) + 1;
-
-/// Returns the enumerator's name.
-std::string_view to_string(finding_code x) noexcept;
 
 /// Urgency of a finding, in ascending order.
 enum class finding_severity : std::uint8_t {
@@ -402,6 +415,7 @@ struct finding {
   std::string remedy;                   ///< Suggested next step.
   std::string actor_type = {};          ///< Type of the durable actor that `text` names first, or empty.
   std::string actor_name = {};          ///< Name of that actor, or empty.
+  std::string subject = {};             ///< `reported_problem::subject` if the application has reported it, or empty.
 };
 
 /// A member's health, as seen by the diagnosing node.

@@ -221,6 +221,9 @@ struct raft_parts {
   /// The clocks that drive the log clock (include/reference/time.md). Defaults to those of the operating system. The test
   /// kit simulates them.
   clock_source clocks = {};
+  /// Further functions like `report`, such as that of durable actors. Each has its own thread, so one that blocks hides
+  /// no other. Their results precede that of `report`.
+  std::vector<std::function<application_report()>> component_reports = {};
 };
 
 /// Starts a node whose `machine` receives the committed entries of all partitions. The log and port are open on return.

@@ -20,11 +20,13 @@ struct no_responses : test::map_rules {
 };
 
 struct reporting_node {
-  explicit reporting_node(std::function<application_report()> report)
+  explicit reporting_node(std::function<application_report()> report,
+                          std::function<application_report()> component = {})
     : node{spawn_raft(system, raft_config::quick(),
                       {.wal = memory_wal(),
                        .transport = in_process_transport(in_process_network::make()),
-                       .report = std::move(report)},
+                       .report = std::move(report),
+                       .component_reports = {std::move(component)}},
                       test::spawn_map<no_responses>(system))
              .value()} {}
 
@@ -51,6 +53,30 @@ CAF_TEST(a report that blocks loses only its own metrics) {
   release.set_value();
   CAF_CHECK(test::eventually([&] { return call(x.node, get_status{}).value().application.tables.size() == 1; }));
   CAF_CHECK_LESS(calls.load(), 50);
+}
+
+CAF_TEST(a report that blocks hides no outage) {
+  auto report_of = [](finding_code code) {
+    return application_report{.problems = {{.subject = "s", .text = "t", .remedy = "r", .code = code}}};
+  };
+  std::promise<void> release;
+  std::atomic<bool> blocks = false;
+  auto custom = [&, released = release.get_future().share()] {
+    if (blocks)
+      released.wait();
+    return report_of(finding_code::application_outage);
+  };
+  reporting_node x{custom, [&] { return blocks ? report_of(finding_code::type_suspended) : application_report{}; }};
+  auto codes = [&] {
+    std::string text;
+    for (auto found = call(x.node, get_status{}).value(); const auto& each : found.application.problems)
+      text += std::string{to_string(each.code)} + " ";
+    return text;
+  };
+  CAF_CHECK(test::eventually([&] { return codes() == "application_outage "; }));
+  blocks = true;
+  CAF_CHECK(test::eventually([&] { return codes() == "type_suspended application_outage report_incomplete "; }));
+  release.set_value();
 }
 
 CAF_TEST(status requests do not keep a node alive after its last handle) {

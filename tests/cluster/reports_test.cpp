@@ -61,6 +61,13 @@ metric_table stock(std::string name = "stock") {
   return {std::move(name), "item", {{"sold_total", "Sold \\ given."}, {"level"}}, {{"a \"b\"", {3, -0.5}}}};
 }
 
+reported_problem outage() {
+  return {.subject = "Payments",
+          .text = "No provider responds",
+          .remedy = "Call them.",
+          .code = finding_code::application_outage};
+}
+
 bool has(const std::string& text, std::string_view part) {
   return text.find(part) != std::string::npos;
 }
@@ -91,14 +98,38 @@ CAF_TEST(an outage is critical and no number of warnings displaces it) {
   application_report report{.problems = std::vector<reported_problem>(100, {"s", "t", "r"})};
   make = [&] { return report; };
   CAF_CHECK(!nodes.call(1, get_diagnosis{}).value().has_application_outage());
-  report.problems.push_back({"Suspended type order", "t", "r"});
-  report.outages.push_back({"payments", "No provider responds", "Call them."});
+  report.problems.push_back({.subject = "Orders", .text = "t", .remedy = "r", .code = finding_code::type_suspended});
+  report.problems.push_back(outage());
   make = [report] { return report; };
   auto found = nodes.call(1, get_diagnosis{}).value();
-  CAF_CHECK_EQUAL(found.findings.at(0).text, "Outage of payments: No provider responds.");
+  CAF_CHECK_EQUAL(found.findings.at(0).text, "Payments on n2: No provider responds.");
   CAF_CHECK(nodes.call(2, get_diagnosis{}).value().has_application_outage());
   CAF_CHECK(has_metrics("kommander_findings{code=\"application_outage\",severity=\"critical\"} 1\n"));
   CAF_CHECK(has_metrics("kommander_findings{code=\"type_suspended\",severity=\"critical\"} 1\n"));
+}
+
+CAF_TEST(the status and the metrics have the random id of the cluster) {
+  auto id = nodes.call(1, get_status{.node = raft_id{2}}).value().random_cluster_id;
+  CAF_CHECK(!id.empty() && id == nodes.call(1, get_status{}).value().random_cluster_id);
+  CAF_CHECK(has_metrics("kommander_cluster_info{id=\"" + id + "\"} 1\n"));
+}
+
+CAF_TEST(only its code makes a problem critical) {
+  make = [] { return application_report{.problems = {{"Suspended type of payment", "t", "r"}}}; };
+  CAF_CHECK_EQUAL(findings(), "Suspended type of payment on n2: t. r");
+  auto foreign = outage();
+  foreign.code = finding_code::no_majority;
+  CAF_CHECK(has(fault_of({.problems = {foreign}}), "the code \"no_majority\""));
+  CAF_CHECK(has(findings(), "Payments"));
+}
+
+CAF_TEST(an outage lasts until a report without it) {
+  make = [] { return application_report{.problems = {outage()}, .restart_reason = "stuck"}; };
+  CAF_CHECK(nodes.call(1, get_diagnosis{}).value().has_application_outage());
+  make = []() -> application_report { throw 5; };
+  CAF_CHECK(nodes.call(1, get_diagnosis{}).value().has_application_outage());
+  CAF_CHECK_EQUAL(seen_at(1).restart_reason, "stuck");
+  CAF_CHECK_EQUAL(fault_of({}), "");
 }
 
 CAF_TEST(an exception loses only its own report) {

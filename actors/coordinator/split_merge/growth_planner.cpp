@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "actors/common/problem_subjects.hpp"
+#include "actors/common/application_report.hpp"
 #include "actors/common/strings.hpp"
 #include "actors/replicated/placement_steps.hpp"
 #include "actors/replicated/roster_steps.hpp"

@@ -32,9 +32,9 @@ durable_inspector spawn_inspector(const feed_source& to, millis timeout,
 application_report build_report(const application& app, const host_metrics::snapshot& live, const row_counts& rows,
                                 std::chrono::steady_clock::time_point now);
 
-/// Returns the `raft_parts::report` callback, which holds the store until the node stops. `custom_report` may be empty.
+/// Returns the function for `raft_parts::component_reports`, which holds the store until the node stops.
 std::function<application_report()> make_report(std::shared_ptr<const application> app,
                                                 std::shared_ptr<const host_metrics> counters, row_store store,
-                                                std::function<application_report()> custom_report);
+                                                std::string release);
 
 } // namespace kommander::durable

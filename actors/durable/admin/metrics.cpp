@@ -1,9 +1,8 @@
 // One node's metrics and problems, for its status, its metrics endpoint and the diagnosis.
 #include <spdlog/fmt/fmt.h>
 
-#include "actors/common/application_report.hpp"
-#include "actors/common/problem_subjects.hpp"
 #include "actors/durable/admin/queries.hpp"
+#include "actors/durable/faults.hpp"
 #include "actors/durable/supervision/supervisor.hpp"
 
 namespace kommander::durable {
@@ -45,39 +44,71 @@ metric_row make_metric_row(const type_counts& stored, const type_metrics& live) 
                                   stored.failing_effects, stored.dead_letters, stored.suspended)};
 }
 
+/// The caller sets any further fields through the result.
+reported_problem& add_problem(std::vector<reported_problem>& to, finding_code code, std::string subject,
+                              std::string text, std::string remedy, const durable_id& actor = {}) {
+  to.push_back({std::move(subject), std::move(text), std::move(remedy), actor.type, actor.name, code});
+  return to.back();
+}
+
+/// True if there are incidents, and all are of one handler. Otherwise no single fault explains them.
+bool have_one_handler(const std::vector<incident>& all) {
+  return !all.empty() && std::ranges::all_of(all, [&](const incident& each) {
+    return each.actor.type == all.front().actor.type && each.handler == all.front().handler;
+  });
+}
+
 void add_stored_problems(const type_counts& stored, const last_error_map& last_errors,
                          std::vector<reported_problem>& to) {
-  auto add = [&](problem_kind kind, std::uint64_t number, const char* subject, const char* singular, const char* plural,
-                 const char* remedy) {
+  auto add = [&](problem_kind kind, std::uint64_t number, finding_code code, const char* subject, const char* singular,
+                 const char* plural, const char* remedy) {
     if (number == 0)
       return;
     auto text = std::to_string(number) + " " + (number == 1 ? singular : plural) + ".";
-    durable_id actor;
-    if (auto last = last_errors.find({row_kind_of(kind), stored.type}); last != last_errors.end()) {
-      actor = last->second.first;
-      text += " Last failure: " + last->second.second;
+    auto found = last_errors.find({row_kind_of(kind), stored.type});
+    auto last = found != last_errors.end() ? found->second : row_error{};
+    auto& added = add_problem(to, code, subject + stored.type, std::move(text), remedy, last.actor);
+    added.count = number;
+    added.faults = std::move(last.faults);
+    added.causes = std::move(last.causes);
+    if (!last.text.empty()) {
+      added.examples = "Last failure: " + last.text;
+      added.text += " " + added.examples;
     }
-    to.push_back({subject + stored.type, std::move(text), remedy, actor.type, actor.name});
   };
-  add(problem_kind::dead_letter, stored.dead_letters, subjects::dead_letters, "message has failed permanently",
-      "messages have failed permanently",
+  add(problem_kind::dead_letter, stored.dead_letters, finding_code::dead_letters, "Dead letters of ",
+      "message has failed permanently", "messages have failed permanently",
       "Correct the cause. Then list them, and retry or delete each: kommanderctl actor problems");
-  add(problem_kind::failing_effect, stored.failing_effects, subjects::failing_effects,
+  add(problem_kind::failing_effect, stored.failing_effects, finding_code::effect_failing, "Failing effects of ",
       "effect has failed and is being retried", "effects have failed and are being retried",
       "Repair the service or the effect handler. To list, retry or delete them: kommanderctl actor problems");
-  add(problem_kind::waiting_message, stored.waiting_messages, subjects::waiting_messages,
+  add(problem_kind::waiting_message, stored.waiting_messages, finding_code::messages_waiting, "Waiting messages of ",
       "sender-receiver pair is blocked", "sender-receiver pairs are blocked",
       "Resolve other findings first. If the message is unknown, upgrade all nodes. Once all partitions "
       "respond, list them: kommanderctl actor problems");
-  add(problem_kind::waiting_timer, stored.waiting_timers, subjects::waiting_timers, "timer is due, and cannot fire",
-      "timers are due, and cannot fire",
+  add(problem_kind::waiting_timer, stored.waiting_timers, finding_code::timers_waiting, "Waiting timers of ",
+      "timer is due, and cannot fire", "timers are due, and cannot fire",
       "Start a release that knows the message and its actor on all nodes. To list them: kommanderctl actor problems");
+}
+
+std::vector<std::uint64_t> causes_of_backlog(due_queue queue, const backlog::item& oldest) {
+  std::vector<std::uint64_t> causes{reported_problem::unavailable_partition};
+  if (queue == due_queue::messages) {
+    causes.push_back(fault_id(fault_kind::suspended_actor, oldest.target.type, oldest.target.name));
+    causes.push_back(fault_id(fault_kind::stopped_receivers, oldest.target.type));
+    causes.push_back(fault_id(fault_kind::blocked_channels, oldest.owner.type, oldest.target.type));
+  } else if (queue == due_queue::timers) {
+    causes.push_back(fault_id(fault_kind::blocked_timers, oldest.owner.type));
+  } else {
+    causes.push_back(fault_id(fault_kind::failing_effect, oldest.target.type));
+  }
+  return causes;
 }
 
 /// Appends the ages of a type's oldest work to its metrics, and reports those above the threshold.
 void add_backlog(const host_metrics::snapshot& live, const type_counts& stored, application_report& to) {
   const auto& type = stored.type;
-  auto add = [&](due_queue queue, const char* subject, const char* remedy) {
+  auto add = [&](due_queue queue, finding_code code, const char* subject, const char* remedy) {
     backlog::item oldest;
     for (const auto& [partition, each] : live.backlogs)
       if (auto found = each->oldest.find({queue, type}); found != each->oldest.end() && found->second.age > oldest.age)
@@ -88,18 +119,19 @@ void add_backlog(const host_metrics::snapshot& live, const type_counts& stored, 
                                                 : "";
     auto is_flood =
       queue == due_queue::messages && stored.outbox >= outbox_messages_max; // it grows faster than it ages
-    if (oldest.age >= (is_flood ? std::chrono::seconds{2} : backlog_age_threshold))
-      to.problems.push_back({subject + type,
-                             "The oldest has waited for " + std::to_string(oldest.age / std::chrono::seconds{1})
-                               + " s. It belongs to " + describe_actor(oldest.owner) + detail + ".",
-                             remedy, oldest.owner.type, oldest.owner.name});
+    if (oldest.age < (is_flood ? std::chrono::seconds{2} : backlog_age_threshold))
+      return;
+    auto text = fmt::format("The oldest has waited for {} s. It belongs to {}{}.", oldest.age / std::chrono::seconds{1},
+                            describe_actor(oldest.owner), detail);
+    auto& added = add_problem(to.problems, code, subject + type, text, remedy, oldest.owner);
+    added.causes = causes_of_backlog(queue, oldest);
   };
-  add(due_queue::messages, subjects::message_backlog,
+  add(due_queue::messages, finding_code::message_backlog, "Message backlog of ",
       "Resolve other findings first. If the receiver is too slow, shorten its handlers or spread its work over more "
       "actors. To stop a flood: kommanderctl actor suspend, then purge.");
-  add(due_queue::timers, subjects::timer_backlog,
+  add(due_queue::timers, finding_code::timer_backlog, "Timer backlog of ",
       "Resolve other findings first. Then shorten the actor's handlers, set fewer timers, or add nodes.");
-  add(due_queue::effects, subjects::effect_backlog,
+  add(due_queue::effects, finding_code::effect_backlog, "Effect backlog of ",
       "Check the service that the effect handler calls. If it is healthy, raise effect_policy::concurrency.");
 }
 
@@ -108,50 +140,86 @@ void add_suspended_actors(const host_metrics::snapshot& live, const type_counts&
   if (stored.suspended == 0)
     return;
   auto text = std::to_string(stored.suspended) + (stored.suspended == 1 ? " actor is" : " actors are") + " suspended.";
-  durable_id first;
+  std::vector<incident> known;
   for (const auto& [partition, each] : live.backlogs)
     for (const auto& cause : each->suspended)
-      if (cause.actor.type == stored.type && text.size() < application_report::text_bytes_max / 2) {
-        text += " " + describe_actor(cause.actor) + ": " + cause.reason + ".";
-        first = first.name.empty() ? cause.actor : first;
-      }
-  to.push_back({subjects::suspended_actors + stored.type, text,
-                "Deploy a fix, or repair the state. Then: kommanderctl actor resume " + stored.type
-                  + " NAME. To list them all: kommanderctl actor problems --kind suspended_actor",
-                first.type, first.name});
+      if (cause.actor.type == stored.type)
+        known.push_back(cause);
+  auto remedy =
+    fmt::format("Deploy a fix, or repair the state. Then: kommanderctl actor resume {} NAME. To list them all: "
+                "kommanderctl actor problems --kind suspended_actor",
+                stored.type);
+  auto& added = add_problem(to, finding_code::actor_suspended, "Suspended actors of " + stored.type, text, remedy,
+                            known.empty() ? durable_id{} : known.front().actor);
+  added.count = stored.suspended;
+  std::size_t named = 0;
+  for (; named < known.size() && added.examples.size() < application_report::text_bytes_max / 2; ++named) {
+    const auto& cause = known[named];
+    added.examples += fmt::format("{}{}: {}.", named > 0 ? " " : "", describe_actor(cause.actor), cause.reason);
+    added.faults.push_back(fault_id(fault_kind::suspended_actor, stored.type, cause.actor.name));
+    added.faults.push_back(fault_id(fault_kind::handler_incident, stored.type, cause.handler));
+  }
+  if (named > 0)
+    added.text += " " + added.examples;
+  if (named < stored.suspended)
+    added.faults.push_back(fault_id(fault_kind::unnamed_suspensions, stored.type));
+  if (have_one_handler(known))
+    added.causes = {fault_id(fault_kind::suspended_handler, stored.type, known.front().handler)};
+}
+
+void add_suspended_types(const type_suspensions& suspended, std::vector<reported_problem>& to) {
+  for (const auto& [type, content] : suspended.types)
+    for (const auto& [handler, reason] : content.reasons) {
+      auto subject =
+        handler.empty() ? "Suspended type " + type : fmt::format("Suspended handler {} of {}", handler, type);
+      auto& added = add_problem(to, finding_code::type_suspended, subject,
+                                fmt::format("Its requests fail and its messages wait, because {}.", reason),
+                                fmt::format("Deploy a fix. Then: kommanderctl actor resume {} --all", type));
+      auto kind = handler.empty() ? fault_kind::suspended_type : fault_kind::suspended_handler;
+      added.faults = {fault_id(kind, type, handler), fault_id(fault_kind::stopped_receivers, type)};
+    }
+}
+
+void add_abandoned_threads(const std::vector<incident>& abandoned, std::size_t limit, application_report& to) {
+  if (abandoned.empty())
+    return;
+  auto text =
+    fmt::format("Threads in handlers that have not returned: {}. An effect whose own calls keep hanging is not "
+                "called again until one returns. From {} on, the node runs no handlers.",
+                abandoned.size(), limit);
+  constexpr auto remedy = "Restart this node, preferably with a fix.";
+  if (abandoned.size() >= limit) {
+    to.restart_reason = "too many handlers hang, so the node runs no more of them and gives up its leaderships";
+    add_problem(to.problems, finding_code::handlers_stopped, "No durable actors run", text, remedy);
+    return;
+  }
+  auto& added = add_problem(to.problems, finding_code::threads_abandoned, "Abandoned threads", text, remedy);
+  if (have_one_handler(abandoned))
+    for (auto kind : {fault_kind::suspended_handler, fault_kind::handler_incident})
+      added.causes.push_back(fault_id(kind, abandoned.front().actor.type, abandoned.front().handler));
 }
 
 void add_supervision(const supervisor& supervision, application_report& to) {
   auto [running, pending, abandoned] = supervision.read();
   if (auto slowest = std::ranges::max_element(running, {}, [](const auto& each) { return each.second; });
       slowest != running.end() && slowest->second > slow_handler_threshold)
-    to.problems.push_back({subjects::slow_handler,
-                           describe_actor(slowest->first.actor) + " has been handling " + slowest->first.handler
-                             + " for " + std::to_string(slowest->second / std::chrono::seconds{1})
-                             + " s, and its other messages wait.",
-                           "Move blocking work into an effect. At its time limit, the actor will be suspended.",
-                           slowest->first.actor.type, slowest->first.actor.name});
-  if (!pending.empty())
-    to.problems.push_back({subjects::uncommitted_suspensions,
-                           "On this node only, " + describe_suspension(pending.front()) + ".",
-                           "Resolve other findings, so that the actor's partition and partition 0 accept entries.",
-                           pending.front().actor.type, pending.front().actor.name});
-  auto suspended = supervision.suspended_types();
-  for (const auto& [type, content] : suspended->types)
-    for (const auto& [handler, reason] : content.reasons)
-      to.problems.push_back(
-        {handler.empty() ? subjects::suspended_type + type : subjects::suspended_handler + handler + " of " + type,
-         "Its requests fail and its messages wait, because " + reason + ".",
-         "Deploy a fix. Then: kommanderctl actor resume " + type + " --all"});
-  if (supervision.is_exhausted())
-    to.restart_reason = "too many handlers hang, so the node runs no more of them and gives up its leaderships";
-  if (abandoned > 0)
-    to.problems.push_back({supervision.is_exhausted() ? subjects::no_actors_run : subjects::abandoned_threads,
-                           "Threads in handlers that have not returned: " + std::to_string(abandoned)
-                             + ". An effect whose own calls keep hanging is not called again until one returns. From "
-                             + std::to_string(supervision.limits.abandoned_threads_max)
-                             + " on, the node runs no handlers.",
-                           "Restart this node, preferably with a fix."});
+    add_problem(to.problems, finding_code::handler_slow, "A slow handler",
+                fmt::format("{} has been handling {} for {} s, and its other messages wait.",
+                            describe_actor(slowest->first.actor), slowest->first.handler,
+                            slowest->second / std::chrono::seconds{1}),
+                "Move blocking work into an effect. At its time limit, the actor will be suspended.",
+                slowest->first.actor);
+  if (!pending.empty()) {
+    const auto& first = pending.front();
+    auto& added =
+      add_problem(to.problems, finding_code::actor_suspended, "Uncommitted suspensions",
+                  fmt::format("On this node only, {}.", describe_suspension(first)),
+                  "Resolve other findings, so that the actor's partition and partition 0 accept entries.", first.actor);
+    added.faults = {fault_id(fault_kind::suspended_actor, first.actor.type, first.actor.name),
+                    fault_id(fault_kind::handler_incident, first.actor.type, first.handler)};
+  }
+  add_suspended_types(*supervision.suspended_types(), to.problems);
+  add_abandoned_threads(abandoned, supervision.limits.abandoned_threads_max, to);
 }
 
 /// Links no actor, because running at the time of a kill proves nothing.
@@ -170,29 +238,66 @@ void add_kills(const kill_history& kills, std::chrono::steady_clock::time_point 
   }
   if (kills.interrupted.size() > named_max)
     text += ", and others that the node's log names";
-  to.push_back({subjects::repeated_kills, text + ".",
-                "Look for the OOM killer in the kernel log, and for a failing liveness probe. Raise the memory limit, "
-                "or stop an actor that needs too much: kommanderctl actor suspend TYPE NAME"});
+  add_problem(to, finding_code::node_killed, "Repeated kills", text + ".",
+              "Look for the OOM killer in the kernel log, and for a failing liveness probe. Raise the memory limit, "
+              "or stop an actor that needs too much: kommanderctl actor suspend TYPE NAME");
 }
 
-/// Describes what failed and why. Empty if the row is not a problem.
-std::string describe_error(const row_name& name, const bytes& value) {
-  auto of = " of " + describe_actor(name.actor);
+void add_outdated_release(const host_metrics::snapshot& live, std::chrono::steady_clock::time_point now,
+                          std::vector<reported_problem>& to) {
+  if (live.newer_states > 0) {
+    auto text =
+      fmt::format("Their states use a field that this node's release lacks, so it does not serve them. It has "
+                  "met {}{}, such as {}.",
+                  live.newer_states, live.newer_states < host_metrics::newer_states_max ? "" : " or more",
+                  describe_actor(live.newer_state_sample));
+    auto& added = add_problem(to, finding_code::release_outdated, "Actors of a newer release", text,
+                              "Start a release that has the field on all nodes.", live.newer_state_sample);
+    added.faults = {fault_id(fault_kind::newer_states), fault_id(fault_kind::outdated_release)};
+  }
+  auto last = std::ranges::max_element(live.unknown_requests, {}, [](const auto& each) { return each.second.at; });
+  if (last == live.unknown_requests.end() || now - last->second.at >= unknown_request_window)
+    return;
+  auto& added = add_problem(to, finding_code::release_outdated, "Unknown requests",
+                            "This node's release cannot handle them. Last failure: " + last->second.reason,
+                            "Start the newest release of the application on all nodes.");
+  added.faults = {fault_id(fault_kind::outdated_release)};
+  if (live.newer_states > 0)
+    added.causes = {fault_id(fault_kind::newer_states)};
+}
+
+row_error describe_dead_letter(const durable_id& owner, const dead_letter& dead) {
+  const auto& message = dead.message.type;
+  auto what =
+    dead.outcome
+      ? fmt::format("the outcome {} of {}", describe_input(message, dead.outcome->kind), describe_actor(owner))
+      : fmt::format("the message {} of {} to {}", message, describe_actor(owner), describe_actor(dead.receiver));
+  return {.actor = owner,
+          .text = fmt::format("{}: {}", what, dead.reason),
+          .causes = {fault_id(fault_kind::failing_handler, dead.receiver.type, message),
+                     fault_id(fault_kind::failing_handler, owner.type, message)}};
+}
+
+/// Describes what failed and why. Unset if the row is not a problem.
+std::optional<row_error> describe_error(const row_name& name, const bytes& value) {
+  auto owner = describe_actor(name.actor);
   if (name.kind == row_kind::dead_letter)
     if (auto dead = decode<dead_letter>(value))
-      return (dead->outcome ? "the outcome " + describe_input(dead->message.type, dead->outcome->kind) + of
-                            : "the message " + dead->message.type + of + " to " + describe_actor(dead->receiver))
-             + ": " + dead->reason;
+      return describe_dead_letter(name.actor, *dead);
   if (name.kind == row_kind::effect)
     if (auto effect = decode<effect_row>(value))
-      return "the effect " + effect->effect.type + of + ": " + effect->last_error;
+      return row_error{.actor = name.actor,
+                       .text = fmt::format("the effect {} of {}: {}", effect->effect.type, owner, effect->last_error),
+                       .faults = {fault_id(fault_kind::failing_effect, effect->effect.type)},
+                       .causes = {fault_id(fault_kind::hung_effect, effect->effect.type)}};
   if (name.kind == row_kind::timer)
-    if (auto timer = decode<timer_row>(value))
-      return "the message " + timer->message.type + " in a timer" + of + ": " + timer->last_error;
-  if (name.kind == row_kind::channel)
-    if (auto channel = decode<channel_row>(value))
-      return "a message" + of + " to " + describe_actor(name.peer()) + ": " + channel->last_error;
-  return {};
+    if (auto timer = decode<timer_row>(unpack_guarded(value).content))
+      return row_error{
+        .actor = name.actor,
+        .text = fmt::format("the message {} in a timer of {}: {}", timer->message.type, owner, timer->last_error),
+        .faults = {fault_id(fault_kind::blocked_timers, name.actor.type)},
+        .causes = {fault_id(fault_kind::outdated_release)}};
+  return std::nullopt;
 }
 
 } // namespace
@@ -201,10 +306,21 @@ void host_metrics::record_error(const row_change& change) {
   if (!change.listed || !change.value || change.name.starts_with(static_cast<char>(row_kind::record)))
     return;
   auto name = parse_name(change.name);
-  if (auto text = name ? describe_error(*name, *change.value) : std::string{}; !text.empty()) {
+  if (auto error = name ? describe_error(*name, *change.value) : std::nullopt) {
     std::lock_guard guard{mutex_};
-    live_.last_errors[{name->kind, name->actor.type}] = {name->actor, std::move(text)};
+    live_.last_errors[{name->kind, name->actor.type}] = *std::move(error);
   }
+}
+
+void host_metrics::record_blocked_channel(const durable_id& sender, const durable_id& receiver,
+                                          const std::string& error, std::vector<std::uint64_t> causes) {
+  row_error last{.actor = sender,
+                 .text =
+                   fmt::format("a message of {} to {}: {}", describe_actor(sender), describe_actor(receiver), error),
+                 .faults = {fault_id(fault_kind::blocked_channels, sender.type, receiver.type)},
+                 .causes = std::move(causes)};
+  std::lock_guard guard{mutex_};
+  live_.last_errors[{row_kind::channel, sender.type}] = std::move(last);
 }
 
 application_report build_report(const application& app, const host_metrics::snapshot& live, const row_counts& rows,
@@ -214,38 +330,33 @@ application_report build_report(const application& app, const host_metrics::snap
   add_kills(app.supervision->kills(), now, report.problems);
   if (auto waiting = app.release->problem())
     report.problems.push_back(*std::move(waiting));
-  if (live.newer_states > 0)
-    report.problems.push_back(
-      {subjects::newer_states,
-       "Their states use a field that this node's release lacks, so it does not serve them. It has met "
-         + std::to_string(live.newer_states) + (live.newer_states < host_metrics::newer_states_max ? "" : " or more")
-         + ", such as " + describe_actor(live.newer_state_sample) + ".",
-       "Start a release that has the field on all nodes.", live.newer_state_sample.type, live.newer_state_sample.name});
-  auto last = std::ranges::max_element(live.unknown_requests, {}, [](const auto& each) { return each.second.at; });
-  if (last != live.unknown_requests.end() && now - last->second.at < unknown_request_window)
-    report.problems.push_back({subjects::unknown_requests,
-                               "This node's release cannot handle them. Last failure: " + last->second.reason,
-                               "Start the newest release of the application on all nodes."});
-  for (const auto& [type, failed] : live.handler_failures)
-    if (now - failed.at < handler_failure_window)
-      report.problems.push_back({subjects::failing_handlers + type,
-                                 "A handler has a bug. Recent failure: " + failed.reason,
-                                 "Fix the handler. To reject a message on purpose, throw kommander::rejection.",
-                                 failed.actor.type, failed.actor.name});
-  for (const auto& [effect, calls] : live.hung)
-    if (calls.count > 0)
-      report.problems.push_back({subjects::hung_effect + effect,
-                                 "Calls that have timed out and still occupy a thread: " + std::to_string(calls.count)
-                                   + ". The oldest belongs to " + describe_actor(calls.oldest) + ". From "
-                                   + std::to_string(hung_calls_max) + " on, all attempts of this type fail.",
-                                 "Give the function's own calls a timeout, or raise effect_policy::timeout. A restart "
-                                 "of the node frees the threads.",
-                                 calls.oldest.type, calls.oldest.name});
+  add_outdated_release(live, now, report.problems);
+  for (const auto& [type, failed] : live.handler_failures) {
+    if (now - failed.at >= handler_failure_window)
+      continue;
+    auto& added =
+      add_problem(report.problems, finding_code::handler_failing, "Failing handlers of " + type,
+                  "A handler has a bug. Recent failure: " + failed.reason,
+                  "Fix the handler. To reject a message on purpose, throw kommander::rejection.", failed.actor);
+    added.faults = {fault_id(fault_kind::failing_handler, type, failed.handler)};
+  }
+  for (const auto& [effect, calls] : live.hung) {
+    if (calls.count == 0)
+      continue;
+    auto text =
+      fmt::format("Calls that have timed out and still occupy a thread: {}. The oldest belongs to {}. From {} "
+                  "on, all attempts of this type fail.",
+                  calls.count, describe_actor(calls.oldest), hung_calls_max);
+    auto& added = add_problem(report.problems, finding_code::effect_hung, "Hung calls of the effect " + effect, text,
+                              "Give the function's own calls a timeout, or raise effect_policy::timeout. A restart "
+                              "of the node frees the threads.",
+                              calls.oldest);
+    added.faults = {fault_id(fault_kind::hung_effect, effect)};
+  }
   if (auto others = rows.find(""); others != rows.end())
-    report.problems.push_back(
-      {subjects::omitted_metrics,
-       "They omit " + std::to_string(others->second) + " rows, because there are too many types.",
-       "Use fewer types. The lists stay complete: kommanderctl actor problems"});
+    add_problem(report.problems, finding_code::report_incomplete, "Durable actor metrics",
+                fmt::format("They omit {} rows, because there are too many types.", others->second),
+                "Use fewer types. The lists stay complete: kommanderctl actor problems");
   for (const auto& [type, stored] : counts_by_type(rows, type_names(app))) {
     auto it = live.types.find(type);
     report.tables.front().rows.push_back(make_metric_row(stored, it != live.types.end() ? it->second : type_metrics{}));
@@ -258,7 +369,7 @@ application_report build_report(const application& app, const host_metrics::snap
 
 std::function<application_report()> make_report(std::shared_ptr<const application> app,
                                                 std::shared_ptr<const host_metrics> counters, row_store store,
-                                                std::function<application_report()> custom_report) {
+                                                std::string release) {
   return [=] {
     auto live = counters->read();
     row_counts rows;
@@ -266,12 +377,7 @@ std::function<application_report()> make_report(std::shared_ptr<const applicatio
       for (const auto& [group, number] : store.counts(partition))
         rows[group] += number;
     auto report = build_report(*app, live, rows, std::chrono::steady_clock::now());
-    auto custom = custom_report ? call_report(custom_report) : application_report{};
-    if (report.restart_reason.empty())
-      report.restart_reason = custom.restart_reason;
-    report.tables.insert(report.tables.end(), custom.tables.begin(), custom.tables.end());
-    report.problems.insert(report.problems.end(), custom.problems.begin(), custom.problems.end());
-    report.outages = std::move(custom.outages);
+    report.release = release;
     return report;
   };
 }

@@ -124,10 +124,12 @@ std::shared_ptr<const type_suspensions> supervisor::suspended_types() const {
 
 supervisor::snapshot supervisor::read() const {
   std::scoped_lock lock{mutex_};
-  snapshot result{.abandoned = abandoned_};
+  snapshot result;
   for (const auto& each : slots_)
     if (each.is_active() && !each.is_effect)
       result.running.emplace_back(each.record().describe(), each.ticks * tick_interval);
+    else if (each.is_abandoned)
+      result.abandoned.push_back(each.record().describe());
   for (const auto& each : pending_)
     result.pending.push_back(each.content);
   return result;

@@ -53,7 +53,7 @@ public:
   struct snapshot {
     std::vector<std::pair<incident, millis>> running = {}; ///< Handlers, and how long they have run.
     std::vector<incident> pending = {};                    ///< Incidents whose suspension is not committed yet.
-    std::size_t abandoned = 0;                             ///< Threads that still run.
+    std::vector<incident> abandoned = {};                  ///< What the abandoned threads still run.
   };
 
   explicit supervisor(supervision_limits settings = {}) : limits{settings} {}

@@ -268,11 +268,16 @@ CAF_TEST(the log has each subject of the application once) {
   CAF_CHECK(begun_at(0s) == 0 && begun_at(5s) == 1);
   problems = {{"Late orders", "2 wait", "Ship them."}, {"Unpaid orders", "1 waits", "Ask for it."}};
   CAF_CHECK(begun_at(10s) == 0 && begun_at(15s) == 1);
+  problems = {{"Stock: tea", "0", ""}};
+  CAF_CHECK(begun_at(20s) == 0 && begun_at(25s) == 1);
+  problems.push_back({"Stock: rice", "0", ""});
+  CAF_CHECK(begun_at(30s) == 0 && begun_at(35s) == 1);
 }
 
 CAF_TEST(a node that runs no handlers is an outage only while it leads) {
   healthy x;
-  x.node(2).application.problems = {{"No durable actors run", "Too many hang.", "Restart it."}};
+  x.node(2).application.problems = {
+    {"No durable actors run", "Too many hang.", "Restart it.", "", "", handlers_stopped}};
   CAF_CHECK_EQUAL(x.codes(), "handlers_stopped");
   CAF_CHECK(x.judged().findings.at(0).node == raft_id{2} && !x.judged().has_application_outage());
   x.node(1).application = x.node(2).application;
@@ -280,26 +285,36 @@ CAF_TEST(a node that runs no handlers is an outage only while it leads) {
   CAF_CHECK(x.says(actors_unavailable, "on n1 and n2") && x.judged().has_application_outage());
 }
 
+static reported_problem linked(finding_code code, std::string subject, std::uint64_t fault, std::uint64_t cause) {
+  return {
+    .subject = std::move(subject), .text = "t", .remedy = "r", .code = code, .faults = {fault}, .causes = {cause}};
+}
+
+CAF_TEST(links hide neither an outage nor the problems of a cycle) {
+  healthy x;
+  x.node(1).application.problems = {linked(dead_letters, "a", 10, 11), linked(effect_hung, "b", 11, 10)};
+  CAF_CHECK_EQUAL(x.codes(), "dead_letters effect_hung");
+  x.node(1).application.problems = {linked(application_problem, "a", 10, 99), linked(application_outage, "a", 11, 10)};
+  CAF_CHECK_EQUAL(x.codes(), "application_outage application_problem");
+}
+
 CAF_TEST(a handler that hangs for its whole type has one finding and hides no other cause) {
   healthy x;
-  const std::string hang = "the handler of pay ran for more than 20000 ms.";
   for (std::uint64_t node : {1, 2, 3})
-    x.node(node).application.problems = {
-      {"Suspended handler pay of order", hang, ""},
-      {"Abandoned threads", "1", ""},
-      {"Suspended actors of order", "1 actor is suspended. order \"7\": " + hang, ""}};
+    x.node(node).application.problems = {linked(type_suspended, "Suspended handler pay of order", 10, 99),
+                                         linked(threads_abandoned, "Abandoned threads", 12, 11),
+                                         linked(actor_suspended, "Suspended actors of order", 11, 10)};
   CAF_CHECK_EQUAL(x.codes(), "type_suspended");
   CAF_CHECK(x.says(type_suspended, "Consequences: Abandoned threads; Suspended actors of order."));
-  x.node(3).application.problems.back().text =
-    "2 actors are suspended. order \"7\": " + hang + " order \"8\": an operator requested it.";
-  x.node(3).application.problems.push_back({"Message backlog of order", "It is addressed to stock \"tea\".", ""});
+  x.node(3).application.problems.back().causes.clear();
+  x.node(3).application.problems.push_back(linked(message_backlog, "Message backlog of order", 13, 99));
   CAF_CHECK_EQUAL(x.codes(), "type_suspended actor_suspended message_backlog");
 }
 
 CAF_TEST(work that waits for a lost majority has no finding of its own) {
   healthy x{4};
   x.place(2, {raft_id{4}});
-  x.node(1).application.problems = {{"Message backlog of order", "It has waited.", ""}};
+  x.node(1).application.problems = {linked(message_backlog, "Backlog", 10, reported_problem::unavailable_partition)};
   CAF_CHECK_EQUAL(x.codes(), "message_backlog");
   x.kill(4);
   CAF_CHECK_EQUAL(x.codes(), "no_majority member_down");

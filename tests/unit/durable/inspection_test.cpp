@@ -1,7 +1,7 @@
 /// What an operator sees of durable actors, and what a retry or a deletion does.
 #define CAF_SUITE durable_inspection
 
-#include "actors/common/problem_subjects.hpp"
+#include "actors/common/application_report.hpp"
 #include "actors/durable/admin/scans.hpp"
 
 #include <caf/test/unit_test.hpp>

@@ -165,6 +165,32 @@ CAF_TEST(an incident outlives its process until it is committed) {
   CAF_CHECK(restarted().empty());
 }
 
+CAF_TEST(a suspended handler explains only its own threads and suspensions) {
+  type_suspensions all;
+  all.add({ann, "add", now, "it hung"}, 1);
+  supervision().set_type_suspensions(encode(all));
+  const row_counts counts{{static_cast<char>(row_kind::suspension) + ("!" + ann.type), 2}};
+  auto found = std::make_shared<backlog>();
+  auto explains = [&](finding_code symptom) {
+    host_metrics::snapshot live;
+    live.backlogs[partition_id{1}] = found;
+    std::map<finding_code, reported_problem> problems;
+    for (auto built = build_report(*code, live, counts, {}); const auto& each : built.problems)
+      problems[each.code] = each;
+    return std::ranges::count(problems.at(symptom).causes, problems.at(finding_code::type_suspended).faults.at(0)) > 0;
+  };
+  found->suspended = {{ann, "add"}, {bob, "add"}};
+  CAF_CHECK(explains(finding_code::actor_suspended));
+  found->suspended.back() = {bob, "", now, "the handler of add is slow"};
+  CAF_CHECK(!explains(finding_code::actor_suspended));
+  supervisor::scope first{supervision(), ann, "add", now};
+  tick_for(21s);
+  CAF_CHECK(explains(finding_code::threads_abandoned));
+  supervisor::scope second{supervision(), bob, "fill", now};
+  tick_for(21s);
+  CAF_CHECK(!explains(finding_code::threads_abandoned));
+}
+
 CAF_TEST(repeated kills name what was running and suspend nothing) {
   test::temporary_directory scratch;
   auto start_node = [&] {
