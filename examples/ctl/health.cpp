@@ -10,37 +10,71 @@ using namespace kommander;
 
 namespace {
 
-/// Returns the random id of a node's cluster, because two clusters may have the same name and the same member names.
-/// Empty if the node does not respond, or has no cluster yet.
-std::string cluster_id_at(session& cluster, const endpoint& address) try {
-  constexpr std::string_view prefix = "\nkommander_cluster_info{id=\"";
+/// An address, and the random id of its cluster, because two clusters may have the same name and the same member names.
+struct seed_address {
+  std::string address;
+  failure_or<std::string> cluster;
+};
+
+failure_or<std::string> cluster_id_at(session& cluster, const endpoint& address) try {
   auto node = cluster.connect_to(address);
-  auto metrics = node ? cluster.ask(*node, get_metrics{}, 3 * rpc_timeout) : node.error();
-  auto begin = metrics ? metrics->text.find(prefix) : std::string::npos;
-  if (begin == std::string::npos)
+  if (!node)
+    return node.error();
+  auto found = cluster.ask(*node, get_status{.partitions = {system_partition}}, 3 * rpc_timeout);
+  if (!found)
+    return found.error();
+  if (found->random_cluster_id.empty())
+    return failure{status::not_found,
+                   "the node has not joined a cluster yet, or runs release 0.10, which does not report it"};
+  return found->random_cluster_id;
+} catch (const command_exit& denial) {
+  return failure{status::unauthorized, denial.message};
+}
+
+/// Returns nothing for a single address, which needs no comparison.
+std::vector<seed_address> identify_clusters(session& cluster, const std::vector<endpoint>& addresses) {
+  if (addresses.size() < 2)
     return {};
-  begin += prefix.size();
-  return metrics->text.substr(begin, metrics->text.find('"', begin) - begin);
-} catch (const command_exit&) { // a member with another credentials file has a finding
-  return {};
+  std::vector<std::future<failure_or<std::string>>> ids;
+  for (const auto& address : addresses)
+    ids.push_back(std::async(std::launch::async, cluster_id_at, std::ref(cluster), address));
+  std::vector<seed_address> result;
+  for (std::size_t i = 0; i < ids.size(); ++i)
+    result.push_back({to_string(addresses[i]), ids[i].get()});
+  return result;
+}
+
+std::string describe_unverified(const seed_address& seed) {
+  return "The cluster of " + seed.address + " is unknown: " + reason_of(seed.cluster.error());
+}
+
+/// If all members are up and accept the same credentials, a node that rejects ours is none of them.
+void require_no_stranger(const std::vector<seed_address>& unverified, const diagnosis& report) {
+  if (std::ranges::count(report.members, member_health::up, &member_diagnosis::health) < std::ssize(report.members))
+    return;
+  for (const auto& each : report.findings)
+    if (each.code == finding_code::credentials_differ || each.code == finding_code::credentials_rejected)
+      return;
+  for (const auto& seed : unverified)
+    if (seed.cluster.error().code == status::unauthorized)
+      throw rejection("the addresses seem to belong to different clusters: " + seed.address
+                      + " rejects the credential that the members accept. Name the nodes of only one cluster");
 }
 
 /// Otherwise the first address would decide which cluster is checked, while clients write to both.
-void require_one_cluster(session& cluster, const std::vector<endpoint>& addresses) {
-  if (addresses.size() < 2)
-    return;
-  std::vector<std::future<std::string>> ids;
-  for (const auto& address : addresses)
-    ids.push_back(std::async(std::launch::async, cluster_id_at, std::ref(cluster), address));
+void require_one_cluster(const std::vector<seed_address>& seeds) {
   std::map<std::string, std::vector<std::string>> clusters;
-  for (std::size_t i = 0; i < ids.size(); ++i)
-    if (auto id = ids[i].get(); !id.empty())
-      clusters[id].push_back(to_string(addresses[i]));
+  for (const auto& seed : seeds)
+    if (seed.cluster)
+      clusters[*seed.cluster].push_back(seed.address);
   if (clusters.size() < 2)
     return;
   std::string text = "the addresses belong to different clusters, which share no data:";
   for (const auto& [id, members] : clusters)
     text += "\n  cluster " + escaped(id) + ": " + join_names(members);
+  for (const auto& seed : seeds)
+    if (!seed.cluster)
+      text += "\n  " + describe_unverified(seed);
   throw rejection(text
                   + "\nName the nodes of only one cluster. If these should be one, stop the nodes of the "
                     "wrong cluster at once, because clients may be writing to both");
@@ -50,7 +84,9 @@ void require_one_cluster(session& cluster, const std::vector<endpoint>& addresse
 
 void show_health(const options& opts) {
   session cluster{opts.connection};
-  require_one_cluster(cluster, opts.connection.nodes);
+  auto unverified = identify_clusters(cluster, opts.connection.nodes);
+  require_one_cluster(unverified);
+  std::erase_if(unverified, [](const seed_address& seed) { return seed.cluster.ok(); });
   auto report = diagnose(cluster);
   std::vector<partition_id> unavailable;
   for (const auto& partition : report.partitions)
@@ -58,8 +94,12 @@ void show_health(const options& opts) {
       unavailable.push_back(partition.partition);
   screen out;
   if (opts.json) {
+    std::vector<value> addresses;
+    for (const auto& seed : unverified)
+      addresses.push_back(value::object({{"address", seed.address}, {"reason", seed.cluster.error().message}}));
     out.write_json({{"takes_writes", report.takes_writes()},
                     {"application_outage", report.has_application_outage()},
+                    {"unverified_addresses", value::array(addresses)},
                     {"findings", findings_json(cluster, report.findings)}});
   } else {
     if (report.takes_writes() && report.has_application_outage())
@@ -70,7 +110,10 @@ void show_health(const options& opts) {
       out.write("No writes in " + (unavailable.empty() ? "any partition" : partitions_text(unavailable)) + ".",
                 tone::bad);
     write_findings(out, report.findings);
+    for (const auto& seed : unverified)
+      out.write(describe_unverified(seed), tone::warning, "! ");
   }
+  require_no_stranger(unverified, report);
   if (!report.takes_writes() || report.has_application_outage())
     throw rejection({});
 }

@@ -134,6 +134,15 @@ CAF_TEST(each command works with the permission in its help and names a missing 
     }
     std::ofstream{files / "wrong"} << token_of("another cluster") << '\n';
     CAF_CHECK(contains(run_script(servers, tool("wrong") + "get a/k", 1), "--token-file"));
+    auto other = store_servers(1, 1);
+    other.clients.token = token_of("another cluster");
+    auto line = kommander::test::credential_line("other", "administer", other.clients.token);
+    other.arguments.push_back("--credentials-file=" + kommander::test::write_credentials(files / "other", line));
+    with_cluster(other, [&](cluster& strangers, client&) {
+      auto both =
+        "health --node " + to_string(servers.client_address(0)) + " --node " + to_string(strangers.client_address(0));
+      CAF_CHECK(contains(run_script(servers, tool("monitor") + both, 1), "different clusters"));
+    });
     auto web = "kommanderctl status --node " + to_string(servers.http_address(0));
     CAF_CHECK(contains(run_script(servers, web, 4), "HTTP port"));
   });

@@ -308,7 +308,10 @@ CAF_TEST(health fails if its addresses belong to two clusters with the same name
       arguments.erase(arguments.begin());
       CAF_CHECK(contains(output_of(first, arguments, rejected), "belong to different clusters"));
       second.kill(0);
-      output_of(first, arguments);
+      auto address = to_string(second.client_address(0));
+      CAF_CHECK(contains(output_of(first, arguments), "The cluster of " + address + " is unknown"));
+      arguments.emplace_back("--json");
+      CAF_CHECK_EQUAL(json_at(output_of(first, arguments), "$.unverified_addresses[0].address"), address);
     });
   });
 }

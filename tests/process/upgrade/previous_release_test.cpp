@@ -186,6 +186,9 @@ CAF_TEST(a secure store upgrades node by node under load and can roll back until
     store.run("await reports upgrade_in_progress");
   store.run("new partition reseed n3 1 --yes"); // a snapshot from new to old
   change_release(store, 1, true);
+  // Upgraded nodes already exchange all status fields, and the old one still reads their status.
+  store.run("await http '/v1/status?node=n2' | grep 'random_cluster_id\": *\"[0-9a-f]'");
+  store.run("node=2; await http '/v1/status?node=n2'; await reports 'runs release 0.10'");
   change_release(store, 0, false);
   await_format(store, previous_format);
   store.run("new partition reseed n2 1 --yes"); // and from old to new
